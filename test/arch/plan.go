@@ -383,7 +383,7 @@ var plan = map[string]rule{
 	"client/entitytest":  {layer: layerTop, imports: []string{"client"}},
 	"client/conformance": {layer: layerTop},
 
-	"examples/...": {layer: layerTop, imports: []string{".", "client", "gestatest", "examples/bank/account", "examples/tickets/shop"}},
+	"examples/...": {layer: layerTop, imports: []string{".", "client", "gestatest", "views", "examples/bank/account", "examples/tickets/shop"}},
 }
 
 // connectors lists the packages, including their subpackages, that talk to other products. The binary passes them to

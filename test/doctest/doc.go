@@ -22,9 +22,6 @@
 // <!-- file: NAME --> is saved as that file. The comment <!-- run: COMMAND --> runs a hidden command that stands in for
 // the reader's application, such as cosbank for Chief of State.
 //
-// The comment <!-- sdk: LANGUAGE --> installs the python or typescript package into the page's directory. The commands
-// "python handler.py" and "node handler.js" then start a handler.
-//
-// The tests also check that relative links resolve, that Go snippets are part of a compiled program, and that the
-// metrics, flags and runbook entries used in deploy/ exist.
+// The tests also check that relative links resolve, that Go snippets and the recipes in Python and TypeScript are part
+// of a tested program, and that the metrics, flags and runbook entries used in deploy/ exist.
 package doctest

@@ -33,7 +33,6 @@ func TestExamples(t *testing.T) {
 			requireTools(t, steps)
 			s := newSession(t, built)
 			s.startDatabase(steps)
-			s.installSDK(p)
 			for _, st := range steps {
 				if err := s.run(st); errors.Is(err, errOutputDiffers) {
 					t.Errorf("%s:%d: %s\n%v", p.name, st.line, st.command, err)
@@ -51,7 +50,7 @@ func build(t *testing.T) string {
 	t.Helper()
 	if !testing.Short() {
 		for _, pkg := range []string{"test/apps/cosbank", "test/apps/goethecall", "test/apps/shop",
-			"examples/bank", "examples/embedded", "examples/orders", "examples/search", "examples/tickets"} {
+			"examples/bank", "examples/embedded", "examples/search", "examples/tickets"} {
 			testbin.Build(t, pkg)
 		}
 	}

@@ -116,8 +116,21 @@ func TestIndexIsComplete(t *testing.T) {
 
 // TestGoCode checks that every Go snippet in the documentation is part of a compiled program.
 func TestGoCode(t *testing.T) {
+	checkSnippets(t, pages(t, "README.md", "docs"), "go", "examples/*/*.go", "examples/*/*/*.go", "client/*_test.go")
+}
+
+// TestRecipes checks that the recipes in Python and TypeScript are part of the programs that tools/sdk tests.
+func TestRecipes(t *testing.T) {
+	guides := pages(t, "docs/guides/recipes.md", "docs/guides/sagas.md", "docs/guides/transactions.md")
+	checkSnippets(t, guides, "python", "examples/python/recipes.py")
+	checkSnippets(t, guides, "ts", "examples/typescript/src/recipes.ts")
+}
+
+// checkSnippets checks that each block in a language occurs in one of the files that match the patterns.
+func checkSnippets(t *testing.T, in []page, language string, patterns ...string) {
+	t.Helper()
 	var code strings.Builder
-	for _, pattern := range []string{"examples/*/*.go", "examples/*/*/*.go", "client/*_test.go"} {
+	for _, pattern := range patterns {
 		files, err := filepath.Glob(filepath.Join(root, pattern))
 		if err != nil {
 			t.Fatal(err)
@@ -130,10 +143,10 @@ func TestGoCode(t *testing.T) {
 			code.WriteString(unindent(string(text)))
 		}
 	}
-	for _, p := range pages(t, "README.md", "docs") {
+	for _, p := range in {
 		for _, b := range p.blocks {
-			if b.kind == "go" && !strings.Contains(code.String(), unindent(b.text)) {
-				t.Errorf("%s:%d: this code is not part of a program in examples/ or an example in client/", p.name, b.line)
+			if b.kind == language && !strings.Contains(code.String(), unindent(b.text)) {
+				t.Errorf("%s:%d: this code is not part of %s", p.name, b.line, strings.Join(patterns, " or "))
 			}
 		}
 	}

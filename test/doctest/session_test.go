@@ -94,7 +94,7 @@ func freePorts(t *testing.T) string {
 // segments because they are faster to preallocate.
 func (s *session) environ() []string {
 	env := []string{
-		"PATH=" + filepath.Join(s.dir, "bin") + ":" + filepath.Join(s.dir, ".venv/bin") + ":" + os.Getenv("PATH"), "HOME=" + s.dir, "COLUMNS=100", "NO_COLOR=1",
+		"PATH=" + filepath.Join(s.dir, "bin") + ":" + os.Getenv("PATH"), "HOME=" + s.dir, "COLUMNS=100", "NO_COLOR=1",
 		"GESTA_ADDR=127.0.0.1:" + s.grpc, "GESTA_GRPC=127.0.0.1:" + s.grpc, "GESTA_HTTP=127.0.0.1:" + s.http,
 		"GESTA_DEV_GRPC=127.0.0.1:" + s.grpc, "GESTA_DEV_HTTP=127.0.0.1:" + s.http, "GESTA_DEV_PEER=127.0.0.1:" + s.peer,
 		"COS=127.0.0.1:" + s.chiefOfState, "COS_ADDRESS=127.0.0.1", "COS_PORT=" + s.chiefOfState, "GESTA_PROBES=127.0.0.1:" + portAt(s.chiefOfState, 1),
@@ -115,7 +115,7 @@ var (
 	goRun          = regexp.MustCompile(`\bgo run \./examples/(\w+)`)
 	startsDev      = regexp.MustCompile(`^(bin/)?gesta dev\b`)
 	startsNode     = regexp.MustCompile(`^(bin/)?gesta serve\b|^(env .*)?\bgesta as\b`)
-	startsHandler  = regexp.MustCompile(`^go run \./examples/\w+ serve\b|^cosbank (write|read)side\b|^shop serve\b|^(python|node) handler\.`)
+	startsHandler  = regexp.MustCompile(`^go run \./examples/\w+ serve\b|^cosbank (write|read)side\b|^shop serve\b`)
 	showsCluster   = regexp.MustCompile(`^gesta cluster status\b`)
 )
 
