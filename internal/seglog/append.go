@@ -103,6 +103,9 @@ func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, marke
 	if _, err := t.file.f.WriteAt(l.padToPage(t.end), t.end); err != nil {
 		return l.poison("write to "+t.file.path, err)
 	}
+	if err := t.fillAhead(len(l.buf)); err != nil {
+		return l.poison("write to "+t.file.path, err)
+	}
 	if err := t.file.f.SyncData(); err != nil {
 		return l.poison("sync "+t.file.path, err)
 	}
@@ -178,7 +181,7 @@ func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err
 	old := l.tail
 	h := old.nextHeader(l)
 	t := newTail(newFile(l.next.f, filepath.Join(l.o.Dir, segmentName(h.first))), segmentName(h.first), h)
-	t.size = l.next.size
+	t.size, t.unwritten = l.next.size, l.next.unwritten
 	t.commit = old.commit
 	n = t.fit(entries)
 	if err := l.ensureSpace(t, entries[:n]); err != nil {
@@ -190,7 +193,7 @@ func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err
 	if err := l.commitFile(t, l.next.path, l.padToPage(pageBytes)); err != nil {
 		return 0, err
 	}
-	l.next = nil
+	l.next, l.bulk = nil, old.isBulk()
 	t.advance(l.buf, batchEntries, entries[:n])
 	t.marked = true
 	l.adopt(t)

@@ -86,7 +86,7 @@ func BenchmarkDisk(b *testing.B) {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
 			sp, err := makeSpare(vfs.OS(), b.TempDir()+"/disk")
 			if err == nil {
-				err = sp.grow(64 << 20)
+				err = sp.grow(64<<20, false)
 			}
 			if err != nil {
 				b.Fatal(err)
@@ -114,7 +114,7 @@ func BenchmarkPreallocate(b *testing.B) {
 	for b.Loop() {
 		sp, err := makeSpare(vfs.OS(), dir+"/spare")
 		if err == nil {
-			err = sp.grow(fullBytes(64 << 20))
+			err = sp.grow(fullBytes(64 << 20), false)
 		}
 		if err != nil {
 			b.Fatal(err)

@@ -97,7 +97,8 @@ type Log struct {
 	preallocating sync.Mutex // guards next; acquire after writing
 
 	tail         *tail    // the active segment
-	next         *spare   // a zero-filled file for the next segment, or nil
+	next         *spare   // the file for the next segment, or nil
+	bulk         bool     // the previous segment had large batches; guarded by preallocating
 	logFirst     uint64   // the first index of the log, as recorded on disk
 	maxLostIndex uint64   // see Recovery.MaxLostIndex
 	buf          []byte   // the encoded batch, reused between writes

@@ -142,6 +142,7 @@ func (l *Log) load(dir *segmentDir) (Recovery, error) {
 		return Recovery{}, err
 	}
 	l.tail = sc.tail
+	l.tail.unwritten = l.tail.isBulk() // a guess, which affects only performance
 	l.recordCompacted(full...)
 	l.state.Store(newState(full, sc.tail.view()))
 	rec := Recovery{Commit: commitOf(full, sc.tail)}

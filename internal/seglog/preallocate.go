@@ -15,13 +15,16 @@ const (
 	rewriteName = "rewrite.tmp" // the segment that a truncation rewrites
 	fillBytes   = 256 << 10     // zeros written per fsync; 4 MiB doubles the wait of a concurrent append
 	growBytes   = 1 << 20       // maximum growth step of a file that is not preallocated
+	// bulkBytes is the batch size from which writing every byte twice costs more than the metadata update that it saves.
+	bulkBytes = 128 << 10
 )
 
-// spare is a zero-filled file that will become a segment.
+// spare is a file of zeros that will become a segment.
 type spare struct {
-	f    vfs.File
-	path string
-	size int64
+	f         vfs.File
+	path      string
+	size      int64
+	unwritten bool // the zeros were allocated instead of written
 }
 
 // discard closes and removes the file.
@@ -57,9 +60,10 @@ func writeZeros(f vfs.File, from, to int64) error {
 	return nil
 }
 
-// Preallocate creates the next segment's file, zero-filled to its full size and durable, so that appends only
-// overwrite. It can take as long as writing a segment. Call it after each roll, concurrently with Append. It does
-// nothing if the file exists. A failure (errs.NoSpace or errs.Unavailable) leaves the log unchanged.
+// Preallocate creates the next segment's file, durable and at its full size. Unless the previous segment had large
+// batches, the file is zero-filled, so that appends only overwrite and their syncs update no metadata. That can take as
+// long as writing a segment. Call Preallocate after each roll, concurrently with Append. It does nothing if the file
+// exists. A failure (errs.NoSpace or errs.Unavailable) leaves the log unchanged.
 func (l *Log) Preallocate() error {
 	if err := l.usable(); err != nil {
 		return err
@@ -94,7 +98,7 @@ func (l *Log) ensureSpare(size int64) error {
 		l.next = s
 	}
 	was := l.next.size
-	if err := l.next.grow(size); err != nil {
+	if err := l.next.grow(size, l.bulk); err != nil {
 		path := l.next.path
 		if was == 0 || l.next.truncate(was) != nil {
 			l.next.discard(l.o.FS)
@@ -134,9 +138,15 @@ func makeSpare(fsys vfs.FS, path string) (*spare, error) {
 	return &spare{f: f, path: path}, nil
 }
 
-// grow zero-fills the file up to size. It syncs in small steps, because one large fsync would delay those of concurrent
-// appends.
-func (s *spare) grow(size int64) error {
+// grow extends the file with zeros up to size. If bulk is set, it only allocates them. Otherwise, or if that fails,
+// it writes them and syncs in small steps, because one large fsync would delay those of concurrent appends.
+func (s *spare) grow(size int64, bulk bool) error {
+	if a, ok := s.f.(vfs.Allocator); ok && bulk && s.size < size && a.Allocate(size) == nil {
+		if err := s.f.SyncData(); err != nil {
+			return err
+		}
+		s.size, s.unwritten = size, true
+	}
 	for s.size < size {
 		to := min(s.size+fillBytes, size)
 		if err := writeZeros(s.f, s.size, to); err != nil {
@@ -148,6 +158,20 @@ func (s *spare) grow(size int64) error {
 		s.size = to
 	}
 	return nil
+}
+
+// isBulk reports whether the segment's batches are large on average.
+func (t *tail) isBulk() bool { return t.seq > 0 && t.end/int64(t.seq) >= bulkBytes }
+
+// fillAhead writes zeros after a small batch of n bytes that reaches unwritten space. The batch's sync covers them, and
+// the syncs of the following batches then update no metadata.
+func (t *tail) fillAhead(n int) error {
+	from := alignPage(t.end + int64(n))
+	if !t.unwritten || n >= bulkBytes || from <= t.filled {
+		return nil
+	}
+	t.filled = min(from+fillBytes, t.size)
+	return writeZeros(t.file.f, from, t.filled)
 }
 
 // spareError returns the error for a failure to create or extend the next segment's file.

@@ -16,6 +16,9 @@ type tail struct {
 	sum    sumState // running digest of the entry headers
 	marked bool     // the last batch cannot be torn: it is a mark, or was durable before the rename
 	commit uint64   // commit index in the last batch
+
+	unwritten bool  // the zeros from filled on may be only allocated
+	filled    int64 // see fillAhead
 }
 
 // newTail returns the write state of a segment with header h that has no batches yet.

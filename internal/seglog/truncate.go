@@ -125,7 +125,7 @@ func (l *Log) openTempFile(seg *segment) (*rewritten, error) {
 	h := seg.head
 	h.salt, h.maxBatch, h.logFirst, h.maxLostIndex = l.o.Salt(), uint32(l.o.MaxBatchEntries), l.logFirst, l.maxLostIndex
 	t := newTail(newFile(sp.f, seg.file.path), seg.name, h)
-	t.size, t.commit = sp.size, l.tail.commit
+	t.size, t.unwritten, t.commit = sp.size, sp.unwritten, l.tail.commit
 	return &rewritten{tail: t, from: sp.path}, nil
 }
 

@@ -11,6 +11,11 @@ func syncData(f *os.File) error {
 	return fdCall(f, "fdatasync", unix.Fdatasync)
 }
 
+// Allocate implements Allocator.
+func (f osFile) Allocate(size int64) error {
+	return fdCall(f.File, "fallocate", func(fd int) error { return unix.Fallocate(fd, 0, 0, size) })
+}
+
 func uncache(f *os.File) {
 	_ = fdCall(f, "fadvise", func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_DONTNEED) })
 }

@@ -44,3 +44,10 @@ type File interface {
 	Size() (int64, error)
 	Close() error
 }
+
+// Allocator is a File that can reserve disk space without writing to it.
+type Allocator interface {
+	// Allocate extends the file to size. The new part reads as zeros, and is durable after SyncData. Allocate fails with
+	// errors.ErrUnsupported if the volume cannot reserve space.
+	Allocate(size int64) error
+}
