@@ -8,6 +8,7 @@ import (
 // Pending is a commit that was started with [Client.Start].
 type Pending struct {
 	call   call
+	lender *call       // the pooled call whose buffer holds the request
 	stop   func() bool // stops watching the context passed to Start
 	done   chan struct{}
 	result Result
@@ -61,6 +62,13 @@ func (p *Pending) Wait(ctx context.Context) (Result, error) {
 func (p *Pending) outcome() (Result, error) {
 	<-p.done
 	return p.result, p.err
+}
+
+// recycleRequest returns the request's buffer to the pool. Like call.recycle, it requires that the server has responded.
+func (p *Pending) recycleRequest() {
+	p.lender.request, p.call.request = p.call.request, nil
+	p.lender.recycle()
+	p.lender = nil
 }
 
 // failedPending returns a Pending that has already failed with err.

@@ -67,7 +67,8 @@ func (l *lane) waitForStreams(ctx context.Context, streams []Append) {
 func (l *lane) start(ctx context.Context, streams []Append, opts []AppendOption) *Pending {
 	p := &Pending{done: make(chan struct{})}
 	k := &p.call
-	k.pending = p
+	p.lender = l.client.calls.get()
+	k.pending, k.request = p, p.lender.request
 	if err := k.encode(ctx, streams, opts); err != nil {
 		return failedPending(err)
 	}
@@ -213,6 +214,7 @@ func (l *lane) handleAttempt(p *Pending, res Result, err *Error) {
 	switch {
 	case err == nil:
 		l.finish(p, res, nil)
+		p.recycleRequest()
 	case p.ended != nil:
 		p.tried.failed(err)
 		l.finish(p, Result{}, p.tried.finalError(abandonedError(false, p.ended)))

@@ -45,6 +45,41 @@ func TestPipelinedExpectationsSurviveFailures(t *testing.T) {
 	}
 }
 
+// Started commits reuse the buffers of completed ones, never those of commits that may still be resent.
+func TestStartedCommitsKeepTheirPayloads(t *testing.T) {
+	f := newFake(t)
+	f.script = func(n int, _ *gestav1.AppendCall) action {
+		if n%7 == 3 && n < 30 {
+			return action{reject: "busy"}
+		}
+		return action{}
+	}
+	c := newClient(t, Options{}, f)
+	payload := func(i int) []byte { return slices.Repeat([]byte{byte(i)}, (1+i%3)*maxPooledRequest) }
+	const commits, inFlight = 40, 4
+	var ps []*Pending
+	for i := range commits + inFlight {
+		if i >= inFlight {
+			if _, err := ps[i-inFlight].Wait(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if i < commits {
+			ps = append(ps, c.Start(t.Context(), []Append{{Topic: "t", Key: strconv.Itoa(i), Events: []Event{{Type: "T", Data: payload(i)}}}}))
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, e := range f.log {
+		if i, _ := strconv.Atoi(e.GetKey()); !slices.Equal(e.GetEvent().GetData(), payload(i)) {
+			t.Errorf("commit %d has another payload", i)
+		}
+	}
+	if len(f.heads) != commits || len(f.log) != commits {
+		t.Errorf("%d events in %d streams, want %d", len(f.log), len(f.heads), commits)
+	}
+}
+
 // When a connection breaks, queued calls do not overtake those in flight, and all are written in order.
 func TestQueuedAppendsDoNotOvertake(t *testing.T) {
 	for _, skip := range []bool{false, true} {
