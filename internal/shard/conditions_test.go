@@ -587,3 +587,33 @@ func TestRecentEventsMatchModel(t *testing.T) {
 		t.Errorf("%d bytes and %d chains without rows", recent.bytes, len(recent.newest))
 	}
 }
+
+// The resolver leaves a short range to the core if the index of recent events covers it. If that index is gone at
+// validation, the range is searched after all, even if the resolver still believes that it is covered.
+func TestSkippedSearch(t *testing.T) {
+	for _, dropped := range []bool{false, true} {
+		t.Run(fmt.Sprint(dropped), func(t *testing.T) {
+			g := newGroup(t, 1)
+			m := g.mustLead()
+			core := m.s.core
+			submit := func(id string) *event.Call {
+				call := &event.Call{Commit: tagged("a", id, "T x", never("a", "x")), Done: func(c *event.Call) { c.User = true }}
+				if err := m.s.Submit(call); err != nil {
+					t.Fatal(err)
+				}
+				return call
+			}
+			first := submit("1")
+			g.until("an answer", func() bool { return first.User != nil })
+			second := submit("2")
+			if s := core.queue[0].searches[0]; s.checkedTo != 0 || s.match.offset != 0 {
+				t.Fatalf("the resolver searched the index: %+v", s)
+			}
+			if dropped {
+				core.proposed.recent, m.s.resolver.recentFrom = nil, new(atomic.Uint64)
+			}
+			g.until("an answer", func() bool { return second.User != nil })
+			wantMatch(t, second.Err, 1)
+		})
+	}
+}

@@ -41,10 +41,12 @@ type queryMatch struct {
 }
 
 // searchConditions searches the applied events for each of a task's conditions in turn, until one fails or exhausts its
-// budget.
+// budget. The first time, it leaves a short range to the core if recentEvents covers it. That may no longer be true at
+// validation. The core then has the task resolved again, and this time the index is searched, so the task makes progress.
 func (r *resolver) searchConditions(t *task) error {
 	commit := t.call.Commit
-	if len(t.searches) != len(commit.Conditions) {
+	first := len(t.searches) != len(commit.Conditions)
+	if first {
 		t.searches = make([]search, len(commit.Conditions))
 	}
 	for i := range commit.Conditions {
@@ -62,6 +64,9 @@ func (r *resolver) searchConditions(t *task) error {
 		end, _, _ := r.tail.end()
 		if err := r.findFirstTime(c, s, end); err != nil {
 			return err
+		}
+		if first && s.checkedTo >= r.recentFrom.Load() && end-min(end, s.checkedTo) <= searchRecords {
+			continue
 		}
 		if err := r.search(c.Topic, s, end); err != nil || s.exhausted || s.match.offset > 0 {
 			clear(t.searches[i+1:]) // their aliases may be outdated

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -75,6 +76,7 @@ type Core struct {
 	inFlight    []*proposal
 	writing     int // writes with entries that are not durable yet
 	linger      lingerState
+	recentFrom  atomic.Uint64 // proposed.recentFrom as of the last Advance, for the resolver
 
 	queue     []*task    // appends waiting for validation, in arrival order
 	held      *task      // the head of the queue, while it waits for the resolver
@@ -123,6 +125,7 @@ func newCore(cfg Config, l *loadedShard) *Core {
 	}}
 	c.confirms.out = &c.out
 	c.proposed.reset(c.lastOffset, c.lastTime)
+	c.recentFrom.Store(c.proposed.recentFrom())
 	return c
 }
 
@@ -184,6 +187,7 @@ func (c *Core) Advance(now time.Time) Step {
 	}
 	c.confirms.releaseReplies()
 	c.confirms.releaseFollowerBarriers()
+	c.recentFrom.Store(c.proposed.recentFrom())
 	out := c.out
 	c.out = Step{}
 	return out

@@ -84,6 +84,7 @@
 //     bound to the condition, the aliases of its types and the history; any other value restarts the search.
 //   - The core searches the rest in recentEvents, an index of the newest events that this leader has numbered. If that
 //     does not reach back to checkedTo, the core waits until the missing entries are applied and resolves the task again.
+//     A short range that recentEvents covers is left entirely to the core.
 //
 // Both parts compare each candidate exactly, and report the first match. IDs are checked before conditions, so a retry
 // never conflicts with its own events. Removals are checked in the core, because one may be applied after the search.

@@ -1,6 +1,9 @@
 package shard
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // pendingState is the state that a leader has validated but not yet applied: the last assigned offset and time, and the
 // stream heads and IDs of the entries in flight. Readers never see it. It lets validation take those entries into
@@ -83,6 +86,14 @@ func (p *pendingState) forgetIDs(f *proposal) {
 	for _, id := range f.ids {
 		p.ids.remove(id)
 	}
+}
+
+// recentFrom returns the offset after which recent has every event, or the maximum if there is no such index.
+func (p *pendingState) recentFrom() uint64 {
+	if p.recent == nil {
+		return math.MaxUint64
+	}
+	return p.recent.from
 }
 
 // dropIdleRecent releases the recent events once conditions are no longer in use.

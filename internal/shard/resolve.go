@@ -3,6 +3,7 @@ package shard
 import (
 	"bytes"
 	"slices"
+	"sync/atomic"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -19,13 +20,17 @@ type resolver struct {
 	tail       *tailCache
 	tombstones *tombstoneCache
 	removed    *removalState
+	recentFrom *atomic.Uint64 // see Core.recentFrom
 	check      func(c *event.Commit, minSchemas uint64) (event.SchemaCheck, error)
 	aliases    func(topic []byte, types [][]byte) [][]byte
 }
 
 // newResolver returns a resolver that shares a core's log, index and caches.
 func newResolver(c *Core) *resolver {
-	return &resolver{log: c.log, ix: c.ix, tail: c.tail, tombstones: &c.tombstones, removed: c.removed, check: c.cfg.CheckSchemas, aliases: c.cfg.TypeAliases}
+	return &resolver{
+		log: c.log, ix: c.ix, tail: c.tail, tombstones: &c.tombstones, removed: c.removed, recentFrom: &c.recentFrom,
+		check: c.cfg.CheckSchemas, aliases: c.cfg.TypeAliases,
+	}
 }
 
 // resolve looks up a task's stream heads and any earlier uses of its IDs, checks its schemas, searches for events that
