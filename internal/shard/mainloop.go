@@ -137,8 +137,6 @@ func (l *mainLoop) advance(step Step) {
 	l.reportLeadership(l.core.leaderTerm())
 	if l.core.segment != was {
 		l.maint.applyBackpressure()
-	}
-	if len(step.Writes) > 0 {
 		l.maint.wake()
 	}
 	if at := l.store.removed.load().at; at != l.notifiedRemoval {
