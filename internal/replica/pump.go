@@ -13,6 +13,10 @@ const noSpaceRetryInterval = 250 * time.Millisecond
 // stored.
 const idleMarkDelay = 10 * time.Millisecond
 
+// sharedMarkDelay replaces idleMarkDelay while several groups are writing. A busy group then pauses between its entries,
+// and a mark in each pause would double its syncs.
+const sharedMarkDelay = 50 * time.Millisecond
+
 // Pump stores writes on its own goroutine. Writes that arrive during an fsync form the next batch (group commit).
 type Pump struct {
 	disk      *Disk
@@ -88,7 +92,7 @@ func (p *Pump) Run() {
 			if p.drain() != nil {
 				return
 			}
-			idle.Reset(idleMarkDelay)
+			idle.Reset(p.markDelay())
 		case <-idle.C:
 			err := p.mark()
 			if err != nil && !p.disk.isRetryable(err) {
@@ -100,6 +104,14 @@ func (p *Pump) Run() {
 			}
 		}
 	}
+}
+
+// markDelay returns how long the log must be idle before it is marked.
+func (p *Pump) markDelay() time.Duration {
+	if p.Scheduler.Shared() {
+		return sharedMarkDelay
+	}
+	return idleMarkDelay
 }
 
 // mark writes a durable mark. A stalled mark blocks all later writes, so it counts toward the latency. A quick one does

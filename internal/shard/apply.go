@@ -62,7 +62,7 @@ func (c *Core) completeProposals(e replica.Entry) {
 		switch {
 		case f.index == e.Index && f.term == e.Term:
 			c.proposed.applied(f, c.lastOffset)
-			c.startLinger(f)
+			c.startLinger(f, len(e.Data))
 			c.finish(f, nil)
 		case f.index <= e.Index || f.term < e.Term:
 			c.finish(f, errs.New(errs.NoLeader, "leadership changed before the append was replicated; nothing was written, retry"))

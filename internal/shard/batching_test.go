@@ -176,6 +176,62 @@ func TestNextEntryLingers(t *testing.T) {
 	g.mustBeInSync()
 }
 
+// A leader backs off in proportion to the queueing delay of small entries, but not because its replicas are distant.
+func TestCongestion(t *testing.T) {
+	const ms = time.Millisecond
+	var g congestion
+	for _, step := range []struct {
+		name     string
+		latency  time.Duration
+		bytes    int
+		entries  int
+		min, max time.Duration
+	}{
+		{"distant replicas", 30 * ms, 100, 1, 0, 0},
+		{"near replicas", ms, 100, 1, 0, 0},
+		{"jitter", ms + latencyJitter, 100, 1, 0, 0},
+		{"overload", 3 * ms, 100, 1, 5 * ms, 6 * ms},
+		{"a stall", 100 * ms, 100, 1, maxBackoff, maxBackoff},
+		{"a large entry", 10 * ms, largeEntryBytes, 1, 0, 0},
+		{"the near replica has failed", 30 * ms, 100, 5 * baseLatencyEntries, 0, 0},
+	} {
+		for range step.entries {
+			g.observe(step.latency, step.bytes)
+		}
+		if g.backoff < step.min || g.backoff > step.max {
+			t.Errorf("%s: the backoff is %v, want %v to %v", step.name, g.backoff, step.min, step.max)
+		}
+	}
+}
+
+// The backoff extends the linger and the wait for an entry in flight, but never delays a single caller.
+func TestBackoffDelaysEntries(t *testing.T) {
+	g, leader := groupOnSharedNode(t, true)
+	core := leader.s.core
+	commit := func(tasks int) {
+		core.congestion.base = time.Millisecond
+		core.startLinger(&proposal{tasks: make([]*task, tasks), proposedAt: g.now.Add(-time.Second)}, 100)
+	}
+	before := leader.s.Status().Last
+	check := func(when string, entries uint64, wait time.Duration) {
+		t.Helper()
+		if got, again := leader.s.Status().Last-before, core.Advance(g.now).AdvanceAfter; got != entries || again != wait {
+			t.Errorf("%s: %d entries and a wait of %v, want %d and %v", when, got, again, entries, wait)
+		}
+	}
+	g.step(leader)
+	commit(8)
+	g.propose(leader, "a")
+	check("one of 8 callers", 0, maxLinger+maxBackoff)
+	commit(1)
+	g.step(leader)
+	g.propose(leader, "b")
+	check("a single caller", 1, maxPipelineWait+2*maxBackoff)
+	g.now = g.now.Add(maxPipelineWait + 2*maxBackoff)
+	g.until("all replicas are in sync", g.inSync)
+	g.mustBeInSync()
+}
+
 // An idle group stores nothing, however long it runs. Its heartbeats cause no sync.
 func TestIdleGroupWritesNothing(t *testing.T) {
 	g := newGroup(t, 3)

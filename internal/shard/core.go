@@ -76,6 +76,7 @@ type Core struct {
 	inFlight    []*proposal
 	writing     int // writes with entries that are not durable yet
 	linger      lingerState
+	congestion  congestion
 	recentFrom  atomic.Uint64 // proposed.recentFrom as of the last Advance, for the resolver
 
 	queue     []*task    // appends waiting for validation, in arrival order
