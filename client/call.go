@@ -38,7 +38,9 @@ const (
 // callPool recycles the calls of one client.
 type callPool struct{ pool sync.Pool }
 
-const maxPooledRequest = 16 << 10 // bytes; retains the buffer of an ordinary commit, but not of a large batch
+// maxPooledRequest is the capacity, in bytes, up to which a request's buffer is always reused. A larger one is reused
+// only while requests fill half of it, so that small commits do not retain the buffers of earlier batches.
+const maxPooledRequest = 16 << 10
 
 func (p *callPool) get() *call {
 	if k, ok := p.pool.Get().(*call); ok {
@@ -50,7 +52,7 @@ func (p *callPool) get() *call {
 // recycle returns the call to its pool. It must be used only after the server has responded, because until then the
 // sender may still be reading the request.
 func (cl *call) recycle() {
-	if cap(cl.request) > maxPooledRequest {
+	if cap(cl.request) > max(maxPooledRequest, 2*len(cl.request)) {
 		cl.request = nil
 	}
 	*cl = call{pool: cl.pool, request: cl.request[:0], done: cl.done}
