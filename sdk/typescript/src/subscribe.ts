@@ -138,7 +138,7 @@ class Consumer {
     try {
       const reason = truncate(messageOf(result), MAX_REASON_BYTES);
       if (result instanceof Park) return { park: true, reason };
-      if (result instanceof Retry && !signal.aborted) return { retry: true, after: durationFromMs(Math.min(Math.max(result.delayMs, 0), MAX_DELAY_MS)), reason };
+      if (result instanceof Retry && !signal.aborted) return { retry: true, after: durationFromMs(Math.min(Math.max(Math.ceil(result.delayMs), 0), MAX_DELAY_MS)), reason };
     } catch (error) {
       result = error; // for example, a delay that is not a number
     }

@@ -172,7 +172,7 @@ export class Worker {
 }
 
 function retry({ delayMs, message }: Retry): Decision {
-  const after = durationFromMs(Math.min(Math.max(delayMs, 1), 60_000));
+  const after = durationFromMs(Math.min(Math.max(Math.ceil(delayMs), 1), 60_000));
   return { outcome: { case: "retry", value: { after, message: truncate(message, MAX_TEXT_BYTES) } } };
 }
 

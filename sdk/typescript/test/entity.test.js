@@ -46,6 +46,11 @@ test("dates and big integers survive commands, events and snapshots", () => {
   given(kind).when({ type: "Add", data: value }).emits({ type: "Added", data: value }).state(value);
 });
 
+test("a fractional retry delay is rounded up, so that it can be encoded", () => {
+  const [{ outcome }] = handler(counter({ decide: () => retryAfter(7 / 3) }))().decisions;
+  assert.equal(outcome.value.after.nanos, 3e6);
+});
+
 test("fold receives an event as it will be read back", () => {
   const events = { Added: z.object({ n: z.string().transform(Number), by: z.string().default("ann") }) };
   const seen = [];
