@@ -3,7 +3,7 @@
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Any, TypeAlias, TypeVar
 
@@ -16,6 +16,8 @@ from gestadb._writes import aware, string
 T = TypeVar("T")
 
 METHOD = "/gesta.v1.Queries/Query"
+
+_EPOCH = datetime.fromtimestamp(0, UTC)
 
 Params: TypeAlias = Sequence[object] | Mapping[str, object]
 
@@ -77,17 +79,20 @@ class Query:
             self._request.after = response.position  # after a reconnect, the node must not return an older result
         columns = tuple(_columns(response.columns))
         names = [column.name for column in columns]
-        rows = (dict(zip(names, row.values, strict=True)) for row in response.rows)
-        result = QueryResult[Any](self._convert(index, row) for index, row in enumerate(rows))
+        rows = (zip(names, row.values[:], strict=True) for row in response.rows)  # a slice is faster to iterate over
+        result: QueryResult[Any]
+        if self._codec:
+            result = QueryResult(_convert(self._codec, index, dict(row)) for index, row in enumerate(rows))
+        else:  # most values are strings, which need no call
+            result = QueryResult({name: value.text or _decode(value) for name, value in row} for row in rows)
         result.columns, result.position, result.warnings = columns, response.position, tuple(response.warnings)
         return result
 
-    def _convert(self, index: int, row: dict[str, queries_pb2.Value]) -> Any:
-        if not self._codec:
-            return {name: _decode(value) for name, value in row.items()}
-        texts = {name: value.json for name, value in row.items() if value.HasField("json")}
-        scalars = {name: None if name in texts else _decode(value) for name, value in row.items()}
-        return self._codec.decode_row(scalars, texts, f"rows.{index}")
+
+def _convert(codec: _codec.Codec[Any], index: int, row: dict[str, queries_pb2.Value]) -> Any:
+    texts = {name: value.json for name, value in row.items() if value.HasField("json")}
+    scalars = {name: None if name in texts else _decode(value) for name, value in row.items()}
+    return codec.decode_row(scalars, texts, f"rows.{index}")
 
 
 def _codec_for(into: type[Any]) -> _codec.Codec[Any]:
@@ -146,7 +151,8 @@ def _decode(value: queries_pb2.Value) -> Any:
         case None:
             return None
         case "timestamp":
-            return value.timestamp.ToDatetime(UTC)
+            time = value.timestamp  # its ToDatetime takes several times as long
+            return _EPOCH + timedelta(0, time.seconds, time.nanos // 1000)
         case "decimal":
             return Decimal(value.decimal)
         case "json":
