@@ -19,6 +19,12 @@ func (s *Shard) End(ctx context.Context, stale bool) (end position.Position, rem
 	return s.position(last), s.LastRemoval(), nil
 }
 
+// Grown returns a channel that is closed when the next event is applied.
+func (s *Shard) Grown() <-chan struct{} {
+	_, grown, _ := s.tail.end()
+	return grown
+}
+
 // NextRemoval returns the events that were removed after the removal record at an entry index: those before r.Offset
 // and those in r.Lists. Both may include events that were removed earlier. It returns the lists of at most one record,
 // so the caller continues after upTo until that is LastRemoval.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -22,7 +23,7 @@ import (
 
 const (
 	// pollInterval is how often a runner looks for new events. A query that needs them wakes it at once. Waking it for
-	// every append would make transactions small, and take CPU from the appends.
+	// every append would make transactions small, and take CPU from the appends; see runner.eager.
 	pollInterval = 100 * time.Millisecond
 	// maxBatchEvents limits a transaction. While queries are waiting for runners, the limit is busyBatchEvents, so that
 	// a build does not occupy the writer for long.
@@ -45,6 +46,8 @@ type runner struct {
 	shard  uint32
 	shared bool
 	wake   chan struct{}
+	// eager makes the runner apply the next append at once. Each query sets it, because the next one would wait for that.
+	eager atomic.Bool
 
 	log      *router.Shard
 	limit    int  // the number of events in the next batch
@@ -74,7 +77,7 @@ func (r *runner) run(ctx context.Context) {
 		if len(members) == 0 && !r.shared {
 			return
 		}
-		done := true
+		done, grown := true, r.store.o.Feed.Grown(r.shard)
 		err := errs.Guard(func() (err error) {
 			if len(members) > 0 {
 				done, err = r.step(ctx, members)
@@ -92,8 +95,12 @@ func (r *runner) run(ctx context.Context) {
 			r.report(members[0], err)
 			_ = backoff.Wait(ctx)
 		case done:
-			backoff.Reset()
+			if backoff.Reset(); !r.eager.Load() {
+				grown = nil
+			}
 			select {
+			case <-grown:
+				r.eager.Store(false)
 			case <-r.wake:
 			case <-poll.C:
 			case <-ctx.Done():

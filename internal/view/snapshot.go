@@ -246,6 +246,11 @@ func (n *Snapshot) begin(r *Request) error {
 		return err
 	}
 	for _, t := range n.tables {
+		for _, l := range t.lanes {
+			if !r.Stale && !l.runner.eager.Swap(true) {
+				signal(l.runner.wake)
+			}
+		}
 		n.changes += t.changes
 		n.Warnings = append(n.Warnings, t.warnings()...)
 		if !t.built() {

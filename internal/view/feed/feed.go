@@ -16,6 +16,7 @@ import (
 // Replica is a running replica of a shard. See shard.Shard for its methods.
 type Replica interface {
 	End(ctx context.Context, stale bool) (end position.Position, removal uint64, err error)
+	Grown() <-chan struct{}
 	NextRemoval(after uint64) (r event.Removal, upTo uint64, err error)
 }
 
@@ -63,6 +64,14 @@ func (f *Feed) ServePeers(mux *peer.Mux) {
 // End returns the end of a shard's log. Unless stale is set, it includes everything that was acknowledged before the call.
 func (f *Feed) End(ctx context.Context, shard uint32, stale bool) (Mark, error) {
 	return ask(ctx, f, methodEnd, end, request{Shard: shard, Stale: stale})
+}
+
+// Grown returns a channel that is closed when the local replica applies the next event, or nil if there is no replica.
+func (f *Feed) Grown(shard uint32) <-chan struct{} {
+	if r := f.Local(shard); r != nil {
+		return r.Grown()
+	}
+	return nil
 }
 
 // Removals returns events that were removed after a removal record: those before r.Offset and those in r.Lists. The caller
