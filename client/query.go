@@ -5,8 +5,10 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
@@ -58,14 +60,23 @@ func (c *Client) Query(ctx context.Context, q Query) (*QueryResult, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c.shortQueries.has(q.SQL) {
+		if result, err := c.lookupQuery(ctx, request); result != nil || err != nil {
+			return result, err
+		}
+		c.shortQueries.set(q.SQL, false)
+	}
 	return unary(ctx, c, queryCall, func(ctx context.Context, conn Conn) (*QueryResult, error) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		stream, err := gestav1.NewQueriesClient(conn).Query(ctx, request)
+		began := time.Now()
+		stream, err := startQuery(ctx, conn, request)
 		if err != nil {
 			return nil, err
 		}
-		return receiveResult(stream)
+		result, parts, err := stream.receiveResult()
+		c.shortQueries.set(q.SQL, err == nil && parts == 1 && time.Since(began) < shortQueryTime)
+		return result, err
 	})
 }
 
@@ -83,25 +94,24 @@ func (c *Client) QueryBatches(ctx context.Context, q Query) iter.Seq2[*QueryResu
 		defer release()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		var stream queryStream
+		var stream *queryStream
 		var addr string
-		m, err := unary(ctx, c, queryCall, func(ctx context.Context, conn Conn) (_ *gestav1.QueryResponse, err error) {
-			if stream, err = gestav1.NewQueriesClient(conn).Query(ctx, request); err != nil {
+		var complete bool
+		batch, err := unary(ctx, c, queryCall, func(ctx context.Context, conn Conn) (batch *QueryResult, err error) {
+			if stream, err = startQuery(ctx, conn, request); err != nil {
 				return nil, err
 			}
-			addr = conn.Target()
-			return receivePart(stream)
+			addr, batch = conn.Target(), &QueryResult{}
+			complete, err = stream.receivePart(batch)
+			return batch, err
 		})
-		columns := columnsOf(m.GetColumns())
 		for err == nil {
-			batch := &QueryResult{Columns: columns}
-			if err = batch.add(m); err != nil {
-				break
-			}
-			if !yield(batch, nil) || m.GetComplete() {
+			next := &QueryResult{Columns: batch.Columns}
+			if !yield(batch, nil) || complete {
 				return
 			}
-			m, err = receivePart(stream)
+			batch = next
+			complete, err = stream.receivePart(batch)
 		}
 		e, _ := errorOf(addr, err)
 		yield(nil, e)
@@ -173,13 +183,13 @@ func (q *liveQuery) follow(ctx context.Context, n *node) error {
 	c := q.client
 	ctx, cancel := context.WithCancel(withTraceMetadata(ctx))
 	defer cancel()
-	stream, err := gestav1.NewQueriesClient(n.conn).Query(ctx, q.request)
+	stream, err := startQuery(ctx, n.conn, q.request)
 	if err != nil {
 		return err
 	}
 	context.AfterFunc(ctx, c.health.watch(n, cancel))
 	for {
-		result, err := receiveResult(stream)
+		result, _, err := stream.receiveResult()
 		if err != nil {
 			return err
 		}
@@ -198,35 +208,48 @@ func (q *liveQuery) follow(ctx context.Context, n *node) error {
 	}
 }
 
-type queryStream = grpc.ServerStreamingClient[gestav1.QueryResponse]
+var queryDesc = grpc.StreamDesc{StreamName: "Query", ServerStreams: true}
 
-// receivePart returns the next response of a result that is not yet complete.
-func receivePart(stream queryStream) (*gestav1.QueryResponse, error) {
-	m, err := stream.Recv()
-	if errors.Is(err, io.EOF) {
-		return nil, &Error{Code: CodeUnavailable, Message: "the server ended the query before its result was complete"}
-	}
-	return m, err
+// queryStream is a call of Queries.Query.
+type queryStream struct {
+	grpc.ClientStream
+	in inFrame
 }
 
-// receiveResult returns the next whole result.
-func receiveResult(stream queryStream) (*QueryResult, error) {
-	result := &QueryResult{}
-	for {
-		m, err := receivePart(stream)
-		if err != nil {
-			return nil, err
-		}
-		if result.Columns == nil {
-			result.Columns = columnsOf(m.GetColumns())
-		}
-		if err := result.add(m); err != nil {
-			return nil, err
-		}
-		if m.GetComplete() {
-			return result, nil
+func startQuery(ctx context.Context, conn Conn, request *gestav1.QueryRequest) (*queryStream, error) {
+	data, err := proto.Marshal(request)
+	if err != nil {
+		return nil, &Error{Code: CodeInvalid, Message: "cannot encode the query: " + err.Error(), cause: err}
+	}
+	stream, err := conn.NewStream(ctx, &queryDesc, gestav1.Queries_Query_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
+	if err != nil {
+		return nil, err
+	}
+	if err := stream.SendMsg(&outFrame{&data}); err != nil && err != io.EOF { // on io.EOF, RecvMsg returns the cause
+		return nil, err
+	}
+	return &queryStream{ClientStream: stream}, stream.CloseSend()
+}
+
+// receivePart adds the next response to a result, and reports whether that completes it.
+func (s *queryStream) receivePart(result *QueryResult) (complete bool, err error) {
+	if err := s.RecvMsg(&s.in); errors.Is(err, io.EOF) {
+		return false, &Error{Code: CodeUnavailable, Message: "the server ended the query before its result was complete"}
+	} else if err != nil {
+		return false, err
+	}
+	return result.add(s.in.data)
+}
+
+// receiveResult returns the next whole result, and the number of its responses.
+func (s *queryStream) receiveResult() (result *QueryResult, parts int, err error) {
+	result = &QueryResult{}
+	for complete := false; !complete; parts++ {
+		if complete, err = s.receivePart(result); err != nil {
+			return nil, 0, err
 		}
 	}
+	return result, parts, nil
 }
 
 func columnsOf(messages []*gestav1.Column) []Column {

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
@@ -102,17 +103,43 @@ func TestWatchReconnectsAfterItsLastResult(t *testing.T) {
 	}
 }
 
+func TestRepeatedQueryWithoutLookups(t *testing.T) {
+	c, _ := scriptQueries(t, []any{resultPart(0, "p")}, []any{resultPart(1, "p")}, []any{resultPart(2, "p")})
+	for want := range int64(3) {
+		if got, err := c.Query(t.Context(), Query{SQL: "select"}); err != nil || got.Rows[0][0] != want {
+			t.Fatal(got, err)
+		}
+	}
+}
+
+func TestMalformedQueryResult(t *testing.T) {
+	part := resultPart(1, "p")
+	whole, _ := proto.Marshal(part)
+	part.Columns = append(part.Columns, &gestav1.Column{Name: "other"})
+	shortRow, _ := proto.Marshal(part)
+	for _, response := range [][]byte{whole[:len(whole)-1], shortRow} {
+		if _, err := new(QueryResult).add(response); CodeOf(err) != CodeInternal {
+			t.Errorf("%x: got %v", response, err)
+		}
+	}
+}
+
 func TestQueryParameters(t *testing.T) {
 	type status string
 	at, seven := time.Date(1969, 7, 20, 20, 17, 40, 5, time.UTC), 7
 	for _, c := range []struct{ in, want any }{
 		{nil, nil}, {(*int)(nil), nil}, {&seven, int64(7)}, {uint8(7), int64(7)}, {int64(math.MinInt64), int64(math.MinInt64)},
-		{1.5, 1.5}, {true, true}, {status("open"), "open"}, {at, at}, {&at, at}, {Decimal("1.10"), Decimal("1.10")}, {[]byte{0}, []byte{0}},
+		{"", ""}, {0, int64(0)}, {false, false}, {[]byte{}, []byte{}}, {1.5, 1.5},
+		{true, true}, {status("open"), "open"}, {at, at}, {&at, at}, {Decimal("1.10"), Decimal("1.10")}, {[]byte{0}, []byte{0}},
 		{netip.IPv6Loopback(), "::1"}, {[]string{"a"}, json.RawMessage(`["a"]`)}, {json.RawMessage(`{"a":1.10}`), json.RawMessage(`{"a":1.10}`)},
 	} {
 		value, err := encodeParameter(c.in)
-		if diff := cmp.Diff(c.want, decodeCell(value)); err != nil || diff != "" {
-			t.Errorf("%#v: %v %s", c.in, err, diff)
+		response, _ := proto.Marshal(&gestav1.QueryResponse{Columns: []*gestav1.Column{{}}, Rows: []*gestav1.Row{{Values: []*gestav1.Value{value}}}})
+		var result QueryResult
+		_, decodeErr := result.add(response)
+		clear(response) // the buffer is reused
+		if diff := cmp.Diff([][]any{{c.want}}, result.Rows); err != nil || decodeErr != nil || diff != "" {
+			t.Errorf("%#v: %v %v %s", c.in, err, decodeErr, diff)
 		}
 	}
 	for _, bad := range []any{uint64(1 << 63), math.NaN(), "\xff", func() {}, time.Unix(1<<50, 0)} {

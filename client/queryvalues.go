@@ -91,44 +91,6 @@ func encodeParameter(v any) (*gestav1.Value, error) {
 	return &gestav1.Value{Kind: &gestav1.Value_Json{Json: string(text)}}, err
 }
 
-// add appends the rows of a response.
-func (r *QueryResult) add(m *gestav1.QueryResponse) error {
-	r.Position, r.Warnings = m.GetPosition(), m.GetWarnings()
-	for _, row := range m.GetRows() {
-		if len(row.GetValues()) != len(r.Columns) {
-			return &Error{Code: CodeInternal, Message: fmt.Sprintf("the server sent %d values for %d columns", len(row.GetValues()), len(r.Columns))}
-		}
-		values := make([]any, len(r.Columns))
-		for i, v := range row.GetValues() {
-			values[i] = decodeCell(v)
-		}
-		r.Rows = append(r.Rows, values)
-	}
-	return nil
-}
-
-func decodeCell(v *gestav1.Value) any {
-	switch v := v.GetKind().(type) {
-	case *gestav1.Value_Text:
-		return v.Text
-	case *gestav1.Value_Integer:
-		return v.Integer
-	case *gestav1.Value_Real:
-		return v.Real
-	case *gestav1.Value_Boolean:
-		return v.Boolean
-	case *gestav1.Value_Timestamp:
-		return v.Timestamp.AsTime()
-	case *gestav1.Value_Decimal:
-		return Decimal(v.Decimal)
-	case *gestav1.Value_Json:
-		return json.RawMessage(v.Json)
-	case *gestav1.Value_Blob:
-		return v.Blob
-	}
-	return nil
-}
-
 // Decode stores the rows in the slice that target points to. For a slice of structs, each exported field takes the
 // column with the name in its json tag or its own name, ignoring case and underscores. Other columns are ignored. A
 // result with one column can also be decoded into a slice of plain values, such as []string.
