@@ -17,3 +17,4 @@ topic: member
 with_state: true
 split: state.loans
 columns: {book: item.book, status: item.status, due: {value: item.due, type: timestamp}}
+indexes: [[status, due]]
