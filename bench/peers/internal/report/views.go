@@ -14,8 +14,8 @@ var viewsLayout = sectionLayout{Views, "Views and SQL",
 		"no view exists, and the `with_state` views have 100 entities. Lag growth compares the two halves of a run: it is " +
 		"0% if the view keeps up and 100% if it stops. Each lookup in `events` returns 10 events. The counted events were " +
 		"recorded during the run, so they fall in one month. Memory is the server's peak RssAnon.", []row{
-		{key: "lookup key", workload: "lookup by key, 64 callers", unit: "/s", baseline: "lookup key postgres", baselineName: "PostgreSQL", target: target{lower: 0.5}},
-		{key: "lookup member", workload: "lookup of 5 rows by index, 64 callers", unit: "/s", baseline: "lookup member postgres", baselineName: "PostgreSQL", target: target{lower: 0.5}},
+		{key: "lookup key", workload: "lookup by key, 64 callers", unit: "/s", baseline: "lookup key postgres", baselineName: "PostgreSQL", target: target{lower: 1}},
+		{key: "lookup member", workload: "lookup of 5 rows by index, 64 callers", unit: "/s", baseline: "lookup member postgres", baselineName: "PostgreSQL", target: target{lower: 1}},
 		{key: "append query", workload: "append, then a query that sees it: p50", unit: "ms", baseline: "append alone", baselineName: "the append alone", target: target{upper: 2}},
 		{key: "snapshots query", workload: "command, then a query, snapshot per event: p50", unit: "ms", baseline: "snapshots alone", baselineName: "the command alone"},
 		{key: "folded query", workload: "command, then a query, snapshot every 100 events: p50", unit: "ms", baseline: "folded alone", baselineName: "the command alone"},
