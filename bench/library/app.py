@@ -71,7 +71,8 @@ async def lend(key: str, book: str, id: UUID) -> None:
             raise Rejected("This member already has a copy of this book.")
         if len(borrowed) >= MAX_LOANS:
             raise Rejected(f"A member can borrow at most {MAX_LOANS} books.")
-        sql = """with lent as (update books set available = available - 1 where key = $2 and available > 0 returning key)
+        sql = """with lent as (
+                   update books set available = available - 1 where key = $2 and available > 0 returning key)
                  insert into loans (member, book, due) select $1, key, $3 from lent returning true"""
         if not await db.fetchval(sql, key, book, datetime.now(UTC) + LOAN_PERIOD):
             raise Rejected("No copy of this book is available.")
