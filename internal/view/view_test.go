@@ -391,6 +391,25 @@ func TestSnapshotsSeeWholeCommits(t *testing.T) {
 	})
 }
 
+func TestAppendAfterQueryIsAppliedBeforeTheNextPoll(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply("{kind: view, name: v, topic: t}")
+		c.put("t", "a", "Set", "1")
+		n.want("v", "select key from v", "a")
+		for revision := 2; revision < 6; revision++ {
+			wait(time.Millisecond) // until the runner is idle
+			n.want("v", "select key from v", "a")
+			c.put("t", "a", "Set", "1")
+			wait(time.Millisecond)
+			rows, _, err := n.query(t.Context(), view.Request{Views: []string{"v"}, Stale: true}, "select revision from v")
+			if err != nil || !slices.Equal(rows, []string{fmt.Sprint(revision)}) {
+				t.Fatalf("got %v, %v; want revision %d", rows, err, revision)
+			}
+		}
+	})
+}
+
 func TestStaleSnapshotWithoutQuorum(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, c *cluster) {
 		n := c.members[0]
