@@ -89,6 +89,7 @@ type Client struct {
 	executes      *lane
 	lookups       *lane
 	calls         callPool
+	shortQueries  shortQueries
 	closeOnce     sync.Once
 }
 

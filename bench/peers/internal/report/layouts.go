@@ -151,6 +151,7 @@ var layouts = []sectionLayout{
 			{key: "sse deliver", workload: "fan-out of one event to 1,000 followers", unit: "ms"},
 		}},
 	viewsLayout,
+	libraryLayout,
 	conditionsLayout,
 	{Schemas, "Schema validation",
 		"256 callers append an event of about 250 bytes, alternating between topics with and without an enforced " +
