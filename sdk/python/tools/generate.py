@@ -44,10 +44,9 @@ def private(code: str) -> str:
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as out:
-        protoc(f"--python_out={out}", f"--pyi_out={out}", f"--grpc_python_out={out}")
+        protoc(f"--python_out={out}", f"--pyi_out={out}")
         made = Path(out, "gesta/v1")
         wanted = {SDK / "src/gestadb/_pb" / f.name: private(f.read_text()) for f in made.glob("*_pb2.py*")}
-        wanted[SDK / "bench/log_pb2_grpc.py"] = private((made / "log_pb2_grpc.py").read_text())
     for path, code in sorted(wanted.items()):
         if sys.argv[1:] != ["--check"]:
             path.write_text(code)

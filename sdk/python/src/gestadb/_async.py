@@ -4,13 +4,15 @@ import asyncio
 import contextlib
 import inspect
 import os
+import time
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
 from datetime import datetime
-from typing import Any, Literal, Self, TypeVar, overload
+from typing import Any, Literal, Self, TypeAlias, TypeVar, overload
 
 import grpc
 import grpc.aio
 from gestadb import _consumer, _handler, _query, _read
+from gestadb._batching import CallStream, Reply, instrumented, stream_for
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options, closed_error
 from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
@@ -39,6 +41,8 @@ S = TypeVar("S")
 C = TypeVar("C")
 T = TypeVar("T")
 
+_Stream: TypeAlias = CallStream[asyncio.Future[Reply]]
+
 
 class _Tasks:
     """Opens channels and runs the background work of one client, in the event loop of its first call."""
@@ -49,6 +53,8 @@ class _Tasks:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._discovery: asyncio.Task[None] | None = None
         self._closing: set[asyncio.Task[None]] = set()
+        self._streams: set[asyncio.Task[None]] = set()
+        self._batching = True
 
     def enter(self) -> None:
         """Bind the client to the running loop. It moves to a new loop only if the previous one has been closed."""
@@ -59,11 +65,12 @@ class _Tasks:
         if self._loop is not None:
             if not self._loop.is_closed():
                 raise GestaError("invalid", "the client is in use in another event loop; create one for each loop")
-            self._discovery, self._closing = None, set()
+            self._discovery, self._closing, self._streams = None, set(), set()
             self.cluster.reset()
         self._loop = loop
 
     def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any:
+        self._batching = not instrumented(grpc.aio.secure_channel, grpc.aio.insecure_channel)
         if credentials:
             return grpc.aio.secure_channel(target, credentials, options)
         return grpc.aio.insecure_channel(target, options)
@@ -77,8 +84,9 @@ class _Tasks:
     async def close(self) -> None:
         self.cluster.close()
         if self._loop is asyncio.get_running_loop() and self._discovery:
-            self._discovery.cancel()
-            await asyncio.wait([self._discovery])
+            for task in (tasks := [self._discovery, *self._streams]):
+                task.cancel()
+            await asyncio.wait(tasks)
         if self._closing:
             await asyncio.wait(self._closing)
 
@@ -98,6 +106,64 @@ class _Tasks:
                         result = await _unary(attempt, step[1], b"", PROBE_TIMEOUT)
                 except AttemptFailed as failure:
                     result = failure
+
+    async def batched(self, attempt: Attempt, call: Call[Any]) -> bytes | None:
+        """Make a call on the connection's stream. Return None if the attempt must be a unary call instead."""
+        if not call.stream or not self._batching:
+            return None
+        assert self._loop
+        stream, future = stream_for(attempt, call.stream, self._start_stream), self._loop.create_future()
+        if not (call_id := stream.add(future, call)):
+            return None
+        if call.deadline - time.monotonic() < POLL_INTERVAL:
+            _expire(stream, future, call.deadline)
+        try:
+            reply: Reply = await future
+        finally:
+            stream.forget(call_id)
+        if isinstance(reply, AttemptFailed):
+            raise reply
+        return reply
+
+    def _start_stream(self, stream: _Stream) -> None:
+        task = asyncio.create_task(_run_stream(stream), name="gestadb-calls")
+        self._streams.add(task)
+        task.add_done_callback(self._streams.discard)
+
+
+async def _run_stream(stream: _Stream) -> None:
+    queued, cause = asyncio.Event(), None
+    stream.wake = queued.set
+
+    async def next_frame() -> bytes:
+        while not (frame := stream.next_frame()):
+            queued.clear()
+            await queued.wait()
+        return frame
+
+    def poll() -> bool:
+        for future, deadline in stream.due(time.monotonic() + 2 * POLL_INTERVAL):  # cheaper than a timer for each call
+            _expire(stream, future, deadline)
+        return stream.finished()
+
+    try:
+        async for frame in _stream(stream.attempt, stream.method, next_frame, poll, stream.opened):
+            for future, reply in stream.receive(frame):
+                _settle(future, reply)
+    except AttemptFailed as failure:
+        cause = failure
+    finally:
+        for future, reply in stream.end(cause):
+            _settle(future, reply)
+
+
+def _expire(stream: _Stream, future: asyncio.Future[Reply], deadline: float) -> None:
+    future.get_loop().call_later(deadline - time.monotonic(), _settle, future, stream.timed_out())
+
+
+def _settle(future: asyncio.Future[Reply], reply: Reply) -> None:
+    if not future.done():
+        future.set_result(reply)
 
 
 _GRPC_ERRORS = (grpc.RpcError, grpc.aio.BaseError, asyncio.CancelledError)
@@ -121,7 +187,11 @@ async def _joined(attempt: Attempt, method: str, request: bytes, timeout: float)
 
 
 async def _stream(
-    attempt: Attempt, method: str, request: "bytes | asyncio.Queue[bytes | None]", must_cancel: Callable[[], bool]
+    attempt: Attempt,
+    method: str,
+    request: bytes | Callable[[], Awaitable[bytes | None]],
+    must_cancel: Callable[[], bool],
+    on_headers: Callable[[Any], None] | None = None,
 ) -> AsyncGenerator[bytes, None]:
     """Yield the responses of a streaming call. It is canceled when `must_cancel`, which is polled, returns True."""
     connection, loop = attempt.connection, asyncio.get_running_loop()
@@ -144,6 +214,8 @@ async def _stream(
         else:
             call = connection.channel.stream_stream(method)(metadata=attempt.metadata)
             writer = loop.create_task(_write(call, request))
+        if on_headers:
+            on_headers(await call.initial_metadata())
         while (frame := await call.read()) is not grpc.aio.EOF:
             yield frame
     except _GRPC_ERRORS as e:
@@ -156,9 +228,9 @@ async def _stream(
             call.cancel()
 
 
-async def _write(call: Any, outbox: "asyncio.Queue[bytes | None]") -> None:
+async def _write(call: Any, next_frame: Callable[[], Awaitable[bytes | None]]) -> None:
     with contextlib.suppress(grpc.RpcError, grpc.aio.BaseError, asyncio.InvalidStateError):  # the reader reports it
-        while (frame := await outbox.get()) is not None:
+        while (frame := await next_frame()) is not None:
             await call.write(frame)
         await call.done_writing()
 
@@ -679,7 +751,7 @@ class AsyncClient(BaseClient[AsyncReader]):
             outbox: asyncio.Queue[bytes | None] = asyncio.Queue()
             consumer = _consumer.Consumer(name, concurrency, outbox.put_nowait)
             try:
-                async for frame in _stream(attempt, _consumer.METHOD, outbox, lambda: consumer.poll(stopping())):
+                async for frame in _stream(attempt, _consumer.METHOD, outbox.get, lambda: consumer.poll(stopping())):
                     policy.responded()
                     consumer.poll(stopping())
                     deliveries, late = consumer.receive(frame)
@@ -756,7 +828,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         async def attach(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
             outbox: asyncio.Queue[bytes | None] = asyncio.Queue()
             handler = _handler.Handler(served, outbox.put_nowait)
-            async for frame in _stream(attempt, _handler.METHOD, outbox, lambda: handler.poll(stopping())):
+            async for frame in _stream(attempt, _handler.METHOD, outbox.get, lambda: handler.poll(stopping())):
                 policy.responded()
                 handler.receive(frame)
 
@@ -767,7 +839,9 @@ class AsyncClient(BaseClient[AsyncReader]):
         while True:
             try:
                 with call.begin() as attempt:
-                    response = await send(attempt, call.method, call.request, call.remaining())
+                    response = await self._tasks.batched(attempt, call)
+                    if response is None:
+                        response = await send(attempt, call.method, call.request, call.remaining())
                 return call.succeeded(response)
             except AttemptFailed as e:
                 failure = e

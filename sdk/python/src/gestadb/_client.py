@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from typing import Any, Generic, Literal, TypeVar
 
 from gestadb import _erasures
+from gestadb._batching import APPENDS, COMMANDS, TRANSACT
 from gestadb._cluster import Cluster, Driver
 from gestadb._conditions import Conditions, EventQuery, add_conditions, encode_query
 from gestadb._credentials import TLS, Token
@@ -29,7 +30,14 @@ from gestadb._results import (
     snapshot_of,
 )
 from gestadb._retry import Call
-from gestadb._transactions import Command, TransactionResult, command_fields, expected_revision, transaction_result
+from gestadb._transactions import (
+    Command,
+    TransactionResult,
+    add_commands,
+    expected_revision,
+    set_command,
+    transaction_result,
+)
 from gestadb._waits import StateWait, SubscriptionWait, Write, written_to
 from gestadb._writes import (
     Append,
@@ -47,6 +55,7 @@ from gestadb._writes import (
 )
 
 R = TypeVar("R")
+T = TypeVar("T")
 
 POLL_INTERVAL = 0.1  # how often streaming calls check for a shutdown or an overdue response
 
@@ -174,8 +183,7 @@ class BaseClient(ABC, Generic[R]):
         def parse(response: bytes) -> AppendResult:
             return written_to(_appended(response), [(topic, key)])
 
-        data, limit = request.SerializeToString(), self._limit(timeout)
-        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, parse, [id] if id else ids)
+        return self._write(request, parse, [id] if id else ids, timeout)
 
     def _commit(
         self,
@@ -196,8 +204,14 @@ class BaseClient(ABC, Generic[R]):
         def parse(response: bytes) -> CommitResult:
             return written_to(_committed(response), ((a.topic, a.key) for a in appends))
 
+        return self._write(request, parse, [id] if id else ids, timeout)
+
+    def _write(
+        self, request: log_pb2.AppendRequest, parse: Callable[[bytes], T], ids: list[str], timeout: float | None
+    ) -> Call[T]:
         data, limit = request.SerializeToString(), self._limit(timeout)
-        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, parse, [id] if id else ids)
+        stream = None if request.conditions else APPENDS  # only Append completes a long search for a condition
+        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, parse, ids, stream)
 
     def _head(self, topic: str, key: str, timeout: float | None) -> Call[Head]:
         data = log_pb2.HeadRequest(stream={"topic": topic, "key": string("key", key)}).SerializeToString()
@@ -234,30 +248,31 @@ class BaseClient(ABC, Generic[R]):
         return_state: bool,
         timeout: float | None,
     ) -> Call[Outcome[Any]]:
-        fields = command_fields(Command(entity, key, command, name=name, expect=expect, metadata=metadata))
-        request = entities_pb2.ExecuteRequest(**fields, id=id or new_id(), return_state=return_state, as_json=True)
+        id = id or new_id()
+        request = entities_pb2.ExecuteRequest(id=id, return_state=return_state, as_json=True)
+        set_command(request, entity, key, command, name, expect, metadata)
 
-        def parse(response: bytes) -> Outcome[Any]:
+        def parse(response: bytes) -> "Outcome[Any]":  # quoted, because it would be evaluated for each command
             outcome = Outcome(entities_pb2.ExecuteResponse.FromString(response), _state_decoder(entity))
-            return written_to(outcome, [(request.kind, request.key)])
+            return written_to(outcome, [(_kind(entity), key)])
 
         data, limit = request.SerializeToString(), self._limit(timeout)
-        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [request.id])
+        stream = None if return_state else COMMANDS  # a stream pauses while the server reserves memory for states
+        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [id], stream)
 
     def _transact(
         self, commands: Iterable[Command[Any]], id: str | None, timeout: float | None
     ) -> Call[TransactionResult]:
-        request = entities_pb2.TransactRequest(
-            id=id or new_id(), commands=[*map(command_fields, commands)], as_json=True
-        )
+        request = entities_pb2.TransactRequest(id=id or new_id(), as_json=True)
+        add_commands(request, commands)
 
         def parse(response: bytes) -> TransactionResult:
             result = transaction_result(response)
             wrote = [c for c, r in zip(request.commands, result.results, strict=False) if r.events]
             return written_to(result, ((c.kind, c.key) for c in wrote or request.commands))
 
-        data, limit, method = request.SerializeToString(), self._limit(timeout), "/gesta.v1.Entities/Transact"
-        return Call(self._cluster, limit, "idempotent", method, data, parse, [request.id])
+        data, limit = request.SerializeToString(), self._limit(timeout)
+        return Call(self._cluster, limit, "idempotent", TRANSACT, data, parse, [request.id], COMMANDS)
 
     def _state(
         self,

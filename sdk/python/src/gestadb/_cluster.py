@@ -57,6 +57,7 @@ class Connection:
         self.channel = channel
         self.users = 0
         self.closed = False
+        self.streams: dict[str, Any] = {}  # the current CallStream for each method
         self._unary: dict[str, Any] = {}
 
     def unary(self, method: str) -> Any:

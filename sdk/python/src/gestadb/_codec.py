@@ -103,6 +103,12 @@ class Codec(Generic[T]):
             return self._dump_untyped(value, None)
         return self._dump_untyped(value, data)
 
+    def encode_and_read(self, value: T) -> tuple[bytes, T]:
+        """Return the result of `encode`, and what it decodes to."""
+        if self._annotated or self._binary:
+            return self.round_trip(value)
+        return (data := self.encode(value)), self.decode(JSON, data)
+
     def decode(self, content_type: str, data: bytes) -> T:
         """Decode and validate a value. Missing data counts as an empty object."""
         if self._binary:

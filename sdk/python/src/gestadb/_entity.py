@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any, Generic, TypeVar
 
 from gestadb._actions import Action, write_action
-from gestadb._codec import Changed, codec_for
+from gestadb._codec import Changed, Codec, codec_for
 from gestadb._compare import difference
 from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, invalid
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
@@ -203,16 +203,20 @@ class Entity(Generic[S, C, E]):
         return decoded
 
     def _write_event(self, event: E, context: Context | None = None) -> event_pb2.Event:
+        self._emit(written := event_pb2.Event(), event, context)
+        return written
+
+    def _emit(self, into: event_pb2.Event, event: E, context: Context | None) -> E:
+        """Encode an event, and return it as it will be read back."""
         if type(event) not in self._emitted:
             raise invalid("type", f"{type(event).__name__} is not a registered event of {self.kind}")
-        name, version = self._emitted[type(event)]
-        codec = codec_for(type(event))
-        written = event_pb2.Event(
-            type=name, schema_version=version, content_type=codec.content_type, data=codec.encode(event)
-        )
+        into.type, into.schema_version = self._emitted[type(event)]
+        codec: Codec[E] = codec_for(type(event))
+        into.content_type = codec.content_type
+        into.data, read = codec.encode_and_read(event)
         if self._envelope and context:
-            set_attributes(written, self._envelope(event, context))
-        return written
+            set_attributes(into, self._envelope(event, context))
+        return read
 
     def _write_actions(self, actions: Sequence[Action], key: str) -> list[runtime_pb2.Action]:
         """Encode actions and check the kind's own command names, since a typo would otherwise fail only on delivery."""

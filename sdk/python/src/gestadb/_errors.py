@@ -176,6 +176,14 @@ def require_response(addr: str, response: bytes | None) -> bytes:
     return response
 
 
+def error_of(code: str, message: str, details: Mapping[str, str]) -> GestaError:
+    """Return the error that a server has reported."""
+    if code == "rejected":
+        others = dict(details)
+        return Rejected(others.pop("rejection_code", ""), message, **others)
+    return GestaError(cast(ErrorCode, code), message, details)
+
+
 def _server_error(rpc_error: Any) -> GestaError | None:
     for name, value in rpc_error.trailing_metadata() or ():
         if name != "grpc-status-details-bin":
@@ -184,12 +192,8 @@ def _server_error(rpc_error: Any) -> GestaError | None:
             status = status_pb2.Status.FromString(value)
             for detail in status.details:
                 info = error_details_pb2.ErrorInfo()
-                if not detail.Unpack(info) or info.domain != "gesta":
-                    continue
-                details = dict(info.metadata)
-                if info.reason == "rejected":
-                    return Rejected(details.pop("rejection_code", ""), status.message, **details)
-                return GestaError(cast(ErrorCode, info.reason), status.message, details)
+                if detail.Unpack(info) and info.domain == "gesta":
+                    return error_of(info.reason, status.message, info.metadata)
         except DecodeError:
             return None
     return None

@@ -77,7 +77,7 @@ class _Session:
 
     def replay(self, events: Iterable[event_pb2.RecordedEvent]) -> None:
         entity = self.entity
-        for recorded in events:
+        for recorded in events or ():  # iterating over an empty repeated field is slow
             if recorded.revision <= self.revision:
                 continue
             event = recorded.event
@@ -218,11 +218,13 @@ class Handler:
             if deleted:  # only the server knows whether the entity can be recreated
                 result.decisions.append(_retry(0, "the previous command deleted the entity"))
                 continue
-            decision, events = _decide(session, task.key, command)
-            if decision.HasField("acceptance"):
-                _apply(session, events, decision.acceptance, command.return_state, states)
-                deleted = decision.acceptance.delete
-            result.decisions.append(decision)
+            decision = result.decisions.add()
+            decided = _decide(session, task.key, command, acceptance := decision.acceptance)
+            if isinstance(decided, list):
+                _apply(session, decided, acceptance, command.return_state, states)
+                deleted = acceptance.delete
+            else:
+                decision.CopyFrom(decided)
         if task.session and not deleted:
             result.kept, result.revision = True, session.revision
             self._sessions[task.kind, task.key] = session
@@ -240,37 +242,42 @@ class _WantedStates:
     budget: int = MAX_STATE_BYTES
 
 
-def _decide(session: _Session, key: str, command: pb.Command) -> tuple[pb.Decision, list[Any]]:
-    """Decide a command without changing the session. Return the decision, and its events as they will be read back."""
-    entity = session.entity
-    codec = entity._commands.get(command.name)
+def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptance) -> list[Any] | pb.Decision:
+    """Decide a command without changing the session.
+
+    If it is accepted, fill `into` and return the events as they will be read back. Otherwise return the decision.
+    """
+    entity, name, payload = session.entity, command.name, command.payload
+    codec = entity._commands.get(name)
     if codec is None:
-        return _rejection("unknown_command", f"{entity.kind} has no command {command.name!r}", {}), []
+        return _rejection("unknown_command", f"{entity.kind} has no command {name!r}", {})
     try:
         try:
-            data = codec.decode(command.payload.content_type, command.payload.data)
+            data = codec.decode(payload.content_type, payload.data)
         except Rejected:
             raise  # from the class's own validation
         except GestaError as e:
-            return _rejection("invalid", e.message, e.details), []
-        now = time_of(command.received_unix_nanos)
-        context = Context(entity.kind, key, command.name, command.id, session.revision, dict(command.metadata), now)
+            return _rejection("invalid", e.message, e.details)
+        metadata, now = dict(command.metadata or ()), time_of(command.received_unix_nanos)
+        context = Context(entity.kind, key, name, command.id, session.revision, metadata, now)
         decided = entity._decide(session.state, data, context)
-        written = [entity._write_event(event, context) for event in decided.events]
-        acceptance = pb.Acceptance(events=written, delete=decided.delete)
+        into.SetInParent()
+        if decided.delete:
+            into.delete = True
+        events = [entity._emit(into.events.add(), event, context) for event in decided.events]
         if decided.actions:
-            acceptance.actions.extend(entity._write_actions(decided.actions, key))
+            into.actions.extend(entity._write_actions(decided.actions, key))
         if decided.reply is not None:
-            acceptance.reply.content_type, acceptance.reply.data = _codec.encode(decided.reply)
-        return pb.Decision(acceptance=acceptance), [entity._read_event(event) for event in written]
+            into.reply.content_type, into.reply.data = _codec.encode(decided.reply)
+        return events
     except Rejected as e:
         details = {name: value for name, value in e.details.items() if name != "rejection_code"}
-        return _rejection(e.rejection_code, e.message, details), []
+        return _rejection(e.rejection_code, e.message, details)
     except RetryAfter as e:
-        return _retry(e.delay, e.reason), []
+        return _retry(e.delay, e.reason)
     except USER_ERRORS as e:
-        log.exception("command %s for %s/%s failed", command.name, entity.kind, key)
-        return pb.Decision(failure={"message": truncate(describe(e), MAX_TEXT_BYTES)}), []
+        log.exception("command %s for %s/%s failed", name, entity.kind, key)
+        return pb.Decision(failure={"message": truncate(describe(e), MAX_TEXT_BYTES)})
 
 
 def _apply(session: _Session, events: list[Any], into: pb.Acceptance, return_state: bool, want: _WantedStates) -> None:
@@ -282,7 +289,7 @@ def _apply(session: _Session, events: list[Any], into: pb.Acceptance, return_sta
         if want.every_event and want.budget > 0 and i < len(events):
             into.earlier_states.append(session.snapshot())
             want.budget -= len(into.earlier_states[-1].data)
-    if len(into.earlier_states) + 1 < len(events):
+    if len(events) > 1 and len(into.earlier_states) + 1 < len(events):
         del into.earlier_states[:]  # the server computes them from the events
     session.revision += into.delete
     due = 0 < want.at_revision <= session.revision

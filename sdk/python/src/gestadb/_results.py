@@ -19,7 +19,7 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def time_of(unix_nanos: int) -> datetime:
-    return _EPOCH + timedelta(microseconds=unix_nanos // 1000)
+    return _EPOCH + timedelta(0, 0, unix_nanos // 1000)
 
 
 def _event_field(name: str) -> Any:

@@ -82,12 +82,13 @@ class Policy:
 
 
 class Call(Policy, Generic[T]):
-    """A unary call. Its request is encoded once, so that every attempt has the same IDs.
+    """A call with one response. Its request is encoded once, so that every attempt has the same IDs.
 
-    A "read" has no effect, an "idempotent" write can be repeated, and any other "write" cannot.
+    A "read" has no effect, an "idempotent" write can be repeated, and any other "write" cannot. `stream` is the method
+    on which the call may be batched with others.
     """
 
-    __slots__ = ("_deadline", "_ids", "_kind", "_last", "_parse", "_timeout", "_unknown", "method", "request")
+    __slots__ = ("_ids", "_kind", "_last", "_parse", "_timeout", "_unknown", "deadline", "method", "request", "stream")
 
     def __init__(
         self,
@@ -98,19 +99,21 @@ class Call(Policy, Generic[T]):
         request: bytes,
         parse: Callable[[bytes], T],
         ids: Sequence[str] = (),
+        stream: str | None = None,
     ) -> None:
         if len(request) > MAX_REQUEST:
             message = f"request of {len(request)} bytes exceeds the client's limit of {MAX_REQUEST}; split it"
             raise GestaError("too_large", message, {"limit": str(MAX_REQUEST)})
         super().__init__(cluster)
         self.method, self.request, self._kind, self._parse, self._ids = method, request, kind, parse, ids
+        self.stream = stream
         self._timeout = min(timeout, MAX_TIMEOUT)
-        self._deadline = time.monotonic() + self._timeout
+        self.deadline = time.monotonic() + self._timeout
         self._last: GestaError | None = None  # the last attempt that is known to have failed
         self._unknown: GestaError | None = None  # an attempt that may have been stored
 
     def remaining(self) -> float:
-        return max(self._deadline - time.monotonic(), 0)
+        return max(self.deadline - time.monotonic(), 0)
 
     def succeeded(self, response: bytes) -> T:
         self.cluster.succeeded()

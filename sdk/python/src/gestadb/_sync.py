@@ -10,10 +10,11 @@ import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
-from typing import Any, Literal, Self, TypeVar, overload
+from typing import Any, Literal, Self, TypeAlias, TypeVar, overload
 
 import grpc
 from gestadb import _consumer, _handler, _query, _read
+from gestadb._batching import CallStream, Reply, instrumented, stream_for
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options, closed_error
 from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
@@ -42,6 +43,8 @@ S = TypeVar("S")
 C = TypeVar("C")
 T = TypeVar("T")
 
+_Stream: TypeAlias = CallStream[queue.SimpleQueue[Reply]]
+
 
 class _Threads:
     """Opens channels and runs the background work of one client. Its threads exit when they have nothing to do."""
@@ -52,8 +55,10 @@ class _Threads:
         self._lock = threading.RLock()
         self._watched: dict[Any, Callable[[], bool]] = {}
         self._watching = False
+        self._batching = True
 
     def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any:
+        self._batching = not instrumented(grpc.secure_channel, grpc.insecure_channel)
         return (
             grpc.secure_channel(target, credentials, options) if credentials else grpc.insecure_channel(target, options)
         )
@@ -78,8 +83,56 @@ class _Threads:
                 except AttemptFailed as failure:
                     result = failure
 
+    def batched(self, attempt: Attempt, call: Call[Any]) -> bytes | None:
+        """Make a call on the connection's stream. Return None if the attempt must be a unary call instead."""
+        if not call.stream or not self._batching:
+            return None
+        stream = stream_for(attempt, call.stream, self._start_stream)
+        replies: queue.SimpleQueue[Reply] = queue.SimpleQueue()
+        if not (call_id := stream.add(replies, call)):
+            return None
+        try:
+            reply = replies.get(timeout=min(call.remaining(), threading.TIMEOUT_MAX))
+        except queue.Empty:
+            reply = stream.timed_out()
+        finally:
+            stream.forget(call_id)
+        if isinstance(reply, AttemptFailed):
+            raise reply
+        return reply
+
+    def _start_stream(self, stream: _Stream) -> None:
+        with contextlib.suppress(RuntimeError):  # no thread can start at exit, and the calls then remain unary
+            threading.Thread(target=self._run_stream, args=[stream], name="gestadb-calls", daemon=True).start()
+
+    def _run_stream(self, stream: _Stream) -> None:
+        wakeups, cause = queue.SimpleQueue[None](), None
+        stream.wake = lambda: wakeups.put(None)
+
+        def requests() -> Iterator[bytes]:
+            while not stream.ended:
+                if frame := stream.next_frame():
+                    yield frame
+                else:
+                    wakeups.get()
+
+        try:
+            for frame in self.frames(stream.attempt, stream.method, requests(), stream.finished, stream.opened):
+                for replies, reply in stream.receive(frame):
+                    replies.put(reply)
+        except AttemptFailed as failure:
+            cause = failure
+        finally:
+            for replies, reply in stream.end(cause):
+                replies.put(reply)
+
     def frames(
-        self, attempt: Attempt, method: str, request: bytes | Iterator[bytes], must_cancel: Callable[[], bool]
+        self,
+        attempt: Attempt,
+        method: str,
+        request: bytes | Iterator[bytes],
+        must_cancel: Callable[[], bool],
+        on_headers: Callable[[Any], None] | None = None,
     ) -> Generator[bytes, None, None]:
         """Yield the responses of a streaming call. It is canceled when `must_cancel`, which is polled, returns True."""
         channel, call = attempt.connection.channel, None
@@ -91,6 +144,8 @@ class _Threads:
                 start, self._watching = not self._watching, True
             if start:
                 threading.Thread(target=self._watch, name="gestadb-streams", daemon=True).start()
+            if on_headers:
+                on_headers(call.initial_metadata())
             yield from call
         except (grpc.RpcError, ValueError) as e:
             raise _failure(attempt, e) from None
@@ -754,7 +809,9 @@ class Client(BaseClient[Reader]):
         while True:
             try:
                 with call.begin() as attempt:
-                    response = send(attempt, call.method, call.request, call.remaining())
+                    response = self._threads.batched(attempt, call)
+                    if response is None:
+                        response = send(attempt, call.method, call.request, call.remaining())
                 return call.succeeded(response)
             except AttemptFailed as e:
                 failure = e

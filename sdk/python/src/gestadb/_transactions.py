@@ -1,6 +1,6 @@
 """The commands and results of transactions."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Generic, Literal, TypeVar
 
@@ -85,25 +85,34 @@ def expected_revision(expect: int | str) -> int | None:
     return 0 if expect == "none" else None
 
 
-def command_fields(command: Command[Any]) -> dict[str, Any]:
-    """Return the fields that an ExecuteRequest and a TransactionCommand share."""
-    if not isinstance(command, Command):
-        raise invalid("commands", f"commands must be gestadb.Command(entity, key, command), not {command!r}")
-    entity, name = command.entity, command.name
+def set_command(
+    into: entities_pb2.ExecuteRequest | entities_pb2.TransactionCommand,
+    entity: Entity[Any, Any, Any] | str,
+    key: str,
+    command: object,
+    name: str | None,
+    expect: int | str,
+    metadata: Mapping[str, str] | None,
+) -> None:
     declared = entity._command_classes.get(name) if name and isinstance(entity, Entity) else None
-    content_type, data = _codec.encode(command.command, declared)
+    payload = into.payload
+    payload.content_type, payload.data = _codec.encode(command, declared)
     if isinstance(entity, Entity):
-        name = name or entity._command_name(command.command)
+        name = name or entity._command_name(command)
     elif not name:
         raise invalid("name", "a command for a kind that is given as a string needs a name")
-    return {
-        "kind": entity if isinstance(entity, str) else entity.kind,
-        "key": string("key", command.key),
-        "command": name,
-        "payload": {"content_type": content_type, "data": data},
-        "expected_revision": expected_revision(command.expect),
-        "metadata": string_map("metadata", command.metadata),
-    }
+    into.kind, into.key, into.command = entity if isinstance(entity, str) else entity.kind, string("key", key), name
+    if (revision := expected_revision(expect)) is not None:
+        into.expected_revision = revision
+    if metadata:
+        into.metadata.update(string_map("metadata", metadata))
+
+
+def add_commands(request: entities_pb2.TransactRequest, commands: Iterable[Command[Any]]) -> None:
+    for c in commands:
+        if not isinstance(c, Command):
+            raise invalid("commands", f"commands must be gestadb.Command(entity, key, command), not {c!r}")
+        set_command(request.commands.add(), c.entity, c.key, c.command, c.name, c.expect, c.metadata)
 
 
 def transaction_result(data: bytes) -> TransactionResult:

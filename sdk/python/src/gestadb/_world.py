@@ -17,7 +17,7 @@ from gestadb._pb import entities_pb2
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._pb.entities_pb2 import Payload
 from gestadb._results import time_of
-from gestadb._transactions import Command, CommandResult, TransactionResult, command_fields
+from gestadb._transactions import Command, CommandResult, TransactionResult, add_commands
 
 __unittest = True  # unittest and pytest then omit this module's frames from tracebacks
 __tracebackhide__ = True
@@ -107,8 +107,8 @@ class World:
         It returns or raises what `Client.transact` does, without a position. After an error, the world is unchanged.
         The default limits of a commit apply. Only the data of events, actions and replies counts toward its size.
         """
-        encoded = [entities_pb2.TransactionCommand(**command_fields(command)) for command in commands]
-        if not encoded:
+        add_commands(request := entities_pb2.TransactRequest(), commands)
+        if not (encoded := request.commands):
             raise invalid("commands", "must contain at least one command")
         check_limit("transaction_commands", len(encoded))
         actions = list(self._outbox), list(self._timers), dict(self._cancelled)
