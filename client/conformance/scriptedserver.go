@@ -125,6 +125,9 @@ func (s *scriptedServer) handle(_ any, stream grpc.ServerStream) error {
 	c := &serverCall{server: s, stream: stream, actions: make(chan action), ended: make(chan struct{})}
 	if method == gestav1.Log_AppendStream_FullMethodName || method == gestav1.Entities_ExecuteStream_FullMethodName {
 		method, c.batched = strings.TrimSuffix(method, "Stream"), true
+		if err := stream.SendHeader(metadata.Pairs("gesta-stream", "accepted")); err != nil {
+			return err
+		}
 	}
 	c.name = method[strings.LastIndex(method, "/")+1:]
 	if scriptedMethods[c.name] != method {

@@ -51,6 +51,8 @@ type Call struct {
 	// ClockShift is how far the clock of handlers and timers has been advanced for testing. It does not affect
 	// timeouts.
 	ClockShift time.Duration
+	// Abandoned, if not nil, has the effect of Cancel when it is closed. Many calls can share it.
+	Abandoned <-chan struct{}
 	// Done is called once, on the dispatcher's goroutine, after Outcome and Err are set. It must not block.
 	Done func(*Call)
 	// User is for the caller's own use.
@@ -64,6 +66,16 @@ type Call struct {
 
 // Cancel marks the call as abandoned by its caller, so that it is not started. A call in progress continues.
 func (c *Call) Cancel() { c.canceled.Store(true) }
+
+// isCanceled reports whether the caller has abandoned the call.
+func (c *Call) isCanceled() bool {
+	select {
+	case <-c.Abandoned:
+		return true
+	default:
+		return c.canceled.Load()
+	}
+}
 
 // presentedTime returns the arrival time on the clock of handlers and timers.
 func (c *Call) presentedTime() time.Time { return c.Received.Add(c.ClockShift) }

@@ -102,6 +102,19 @@ func TestCanceledCommand(t *testing.T) {
 	s.failed(third, errs.Rejected, "rejection_code", "no")
 }
 
+func TestAbandonedCommand(t *testing.T) {
+	s := newHarness(t, &gestav1.EntityKind{})
+	first, second := s.send("a"), s.send("a")
+	abandoned := make(chan struct{})
+	first.Abandoned, second.Abandoned = abandoned, abandoned
+	close(abandoned)
+	s.respond(true)
+	s.failed(first, errs.Rejected, "rejection_code", "no")
+	if errs.CodeOf(second.Err) != errs.Unavailable || len(s.tasks) != 0 {
+		t.Errorf("the queued command ended with %v, and %d tasks were sent", second.Err, len(s.tasks))
+	}
+}
+
 // An entity is loaded only once for a stateless handler, even if its commands write nothing.
 func TestLoadedStateIsCachedForStatelessHandler(t *testing.T) {
 	s := newHarness(t, kindWithSnapshotPerEvent())

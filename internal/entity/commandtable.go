@@ -84,7 +84,7 @@ func (t *commandTable) drop(cmd *command) {
 // for them. It reports whether any command remains.
 func (t *commandTable) pruneQueue(e *entity) bool {
 	for first := e.queue.first; first != nil; first = e.queue.first {
-		if !first.responded && first.call.canceled.Load() {
+		if !first.responded && first.call.isCanceled() {
 			first.responded = true
 			t.out.complete(first.call, errs.New(errs.Unavailable, "the caller canceled before the command was executed; nothing was written"))
 		}

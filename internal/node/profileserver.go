@@ -22,7 +22,7 @@ func observabilityFields() []Field {
 		text(Field{Name: "admin", Kind: Address, Help: "listen address for pprof profiles (/debug/pprof), served without TLS; disabled if unset. A non-loopback address requires --insecure. Port 0 selects a free port",
 			Reason: "profiles expose process internals and cost CPU time to collect"},
 			func(c *Config) *string { return &c.Admin }),
-		count(Field{Name: "trace.stream_every", Default: "1000", Help: "trace one in this many messages of a gRPC AppendStream call when traces are exported. 0 disables tracing of these calls",
+		count(Field{Name: "trace.stream_every", Default: "1000", Help: "trace one in this many messages of a gRPC AppendStream or ExecuteStream call when traces are exported. 0 disables tracing of these calls",
 			Reason: "one message can contain hundreds of appends, and a span for each would cost more than the append itself"},
 			func(c *Config) *int64 { return &c.TraceEvery }),
 	}

@@ -17,7 +17,8 @@ import (
 // executor serves one ExecuteStream call.
 type executor struct {
 	callStream
-	names wire.Names // interns the strings that repeat across commands
+	names  wire.Names // interns the strings that repeat across commands
+	traced bool       // the current frame is sampled
 }
 
 // execution is a command in flight. It is stored in entity.Call.User.
@@ -36,6 +37,7 @@ func (srv *Server) executeStream(stream grpc.ServerStream) error {
 
 // submit implements submitter.
 func (x *executor) submit(calls []rawCall, overhead int) {
+	x.traced = x.server.sampled()
 	for len(calls) > decodeChunk {
 		x.submitChunk(calls[:decodeChunk], 0)
 		calls = calls[decodeChunk:]
@@ -46,7 +48,7 @@ func (x *executor) submit(calls []rawCall, overhead int) {
 // submitChunk decodes and executes commands, and charges overhead to the last one. Malformed commands are answered
 // immediately.
 func (x *executor) submitChunk(wires []rawCall, overhead int) {
-	now := time.Now()
+	now, abandoned := time.Now(), x.stream.Context().Done()
 	store := make([]execution, len(wires))
 	calls := make([]*entity.Call, 0, len(wires))
 	for i := range wires {
@@ -69,7 +71,7 @@ func (x *executor) submitChunk(wires []rawCall, overhead int) {
 		if w.timeout > 0 {
 			c.Deadline = now.Add(w.timeout)
 		}
-		c.Done, c.User = onExecuted, c
+		c.Done, c.User, c.Abandoned = onExecuted, c, abandoned
 		if calls = x.reserveState(c, calls); c.Err != nil {
 			x.reply(c)
 			continue
@@ -99,9 +101,13 @@ func (x *executor) reserveState(c *execution, pending []*entity.Call) []*entity.
 }
 
 func (x *executor) execute(calls []*entity.Call) {
-	if len(calls) > 0 {
-		x.server.gw.Execute(x.caller, calls)
+	if len(calls) == 0 {
+		return
 	}
+	if x.traced {
+		x.server.traceCommands(x.stream.Context(), calls)
+	}
+	x.server.gw.Execute(x.caller, calls)
 }
 
 // onExecuted is the Done callback of every command.

@@ -162,6 +162,33 @@ func TestAppendStreamsAreSampled(t *testing.T) {
 	}
 }
 
+func TestSampledCommandsJoinParentTrace(t *testing.T) {
+	f, r := openTraced(t, 1)
+	s, err := gestav1.NewEntitiesClient(f.conn).ExecuteStream(testContext(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if header, err := s.Header(); err != nil || !slices.Equal(header.Get("gesta-stream"), []string{"accepted"}) {
+		t.Fatalf("before the first call, the header is %v, %v", header, err)
+	}
+	q := commands("Do", 2, false)
+	q.Calls[1].Request.Metadata = map[string]string{"traceparent": testTraceparent}
+	if err := s.Send(q); err != nil {
+		t.Fatal(err)
+	}
+	for n := 0; n < len(q.Calls); {
+		frame, err := s.Recv()
+		if err != nil {
+			t.Fatal(err)
+		}
+		n += len(frame.GetReplies())
+	}
+	// The node has no entity runtime.
+	if got, want := r.all(), "gesta.v1.Entities/ExecuteStream "+testTraceparent+" unsupported"; !slices.Equal(got, []string{want}) {
+		t.Errorf("got the spans %q, want %q", got, want)
+	}
+}
+
 // In a sampled frame, every append that belongs to a trace gets a span in that trace, up to a limit.
 func TestSampledAppendsJoinParentTrace(t *testing.T) {
 	f, r := openTraced(t, 1)

@@ -1,13 +1,17 @@
 """An entity and helpers that several tests use."""
 
+import asyncio
 import contextlib
+import functools
 import os
 import subprocess
 import sys
+import threading
 from dataclasses import dataclass
 from pathlib import Path
 
-from gestadb import Context, Decision, Entity, Rejected
+import pytest
+from gestadb import Context, Decision, Entity, GestaError, Rejected
 
 ROOT = Path(__file__).resolve().parents[3]
 TIMEOUT = 120  # a loaded machine can stall for many seconds
@@ -73,3 +77,42 @@ def background(node, *args, cwd=None):
             assert process.wait(TIMEOUT) == 0
         finally:
             process.kill()
+
+
+class Threaded:
+    """Gives a Client the interface of an AsyncClient, so that one test covers both."""
+
+    def __init__(self, client):
+        self.client = client
+
+    def __getattr__(self, name):
+        return functools.partial(asyncio.to_thread, getattr(self.client, name))
+
+    def read(self, *args, **options):
+        return self.client.read(*args, **options)
+
+
+def event_for(db):
+    return threading.Event() if isinstance(db, Threaded) else asyncio.Event()
+
+
+def in_loop(test):
+    @functools.wraps(test)
+    def run(db, **fixtures):
+        async def main():
+            try:
+                await asyncio.wait_for(test(db, **fixtures), TIMEOUT)
+            finally:
+                await db.close()
+
+        asyncio.run(main())
+
+    return run
+
+
+@contextlib.contextmanager
+def fails(code, **details):
+    with pytest.raises(GestaError) as caught:
+        yield caught
+    assert caught.value.code == code
+    assert details.items() <= caught.value.details.items()

@@ -1,33 +1,14 @@
 """Runs both clients against a real node. Retries, failover and TLS are covered by `gesta conform --client`."""
 
 import asyncio
-import contextlib
-import functools
 import inspect
 import threading
 from datetime import UTC, datetime
 
 import pytest
-from gestadb import Append, AsyncClient, Client, Envelope, Event, GestaError, RecordedEvent, Rejected, RetryAfter
+from gestadb import Append, AsyncClient, Client, Envelope, Event, RecordedEvent, Rejected, RetryAfter
 
-from shared import TIMEOUT, Add, Added, Counter, apply, counter
-
-
-class Threaded:
-    """Gives a Client the interface of an AsyncClient, so that one test covers both."""
-
-    def __init__(self, client):
-        self.client = client
-
-    def __getattr__(self, name):
-        return functools.partial(asyncio.to_thread, getattr(self.client, name))
-
-    def read(self, *args, **options):
-        return self.client.read(*args, **options)
-
-
-def event_for(db):
-    return threading.Event() if isinstance(db, Threaded) else asyncio.Event()
+from shared import TIMEOUT, Add, Added, Counter, Threaded, apply, counter, event_for, fails, in_loop
 
 
 async def take(reader, count=None):
@@ -49,28 +30,6 @@ async def take(reader, count=None):
 @pytest.fixture(params=["sync", "async"])
 def db(request, node):
     return Threaded(node.client(TIMEOUT)) if request.param == "sync" else node.async_client(TIMEOUT)
-
-
-def in_loop(test):
-    @functools.wraps(test)
-    def run(db, **fixtures):
-        async def main():
-            try:
-                await asyncio.wait_for(test(db, **fixtures), TIMEOUT)
-            finally:
-                await db.close()
-
-        asyncio.run(main())
-
-    return run
-
-
-@contextlib.contextmanager
-def fails(code, **details):
-    with pytest.raises(GestaError) as caught:
-        yield caught
-    assert caught.value.code == code
-    assert details.items() <= caught.value.details.items()
 
 
 def test_clients_have_the_same_methods():

@@ -11,6 +11,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -45,6 +46,10 @@ const frameBytes = limits.MiB
 // initialFrameCap is the initial capacity of each further frame.
 const initialFrameCap = 4 * limits.KiB
 
+// maxBacklogDelay is how long frames are held for a handler that has a backlog. It must expire, because the handler may
+// instead be deciding slow tasks concurrently.
+const maxBacklogDelay = 5 * time.Millisecond
+
 // process is the entity.Handler for one attached process.
 type process struct {
 	stream Stream
@@ -54,6 +59,10 @@ type process struct {
 	ended  error          // the error passed to End
 	closed bool
 	wake   chan struct{}
+
+	// Task IDs increase, so they show how far the handler has read.
+	sent     [2]uint64 // the first task of each of the last two batches, oldest first
+	answered uint64    // the highest task with a result
 }
 
 // Serve attaches the handler that sends its hello on stream, and relays frames in both directions until the stream
@@ -132,6 +141,7 @@ func (p *process) receiveLoop(a *entity.Attached) error {
 			return errs.New(errs.Invalid, "hello was already sent on this gRPC stream; open a new stream to attach again").With("field", "hello")
 		}
 		a.Results(f.Results, int(f.Credit))
+		p.markAnswered(f.Results)
 		if f.Drain != nil {
 			a.Drain(*f.Drain)
 		}
@@ -139,6 +149,27 @@ func (p *process) receiveLoop(a *entity.Attached) error {
 			return nil
 		}
 	}
+}
+
+// markAnswered records the handler's results, and releases the frames that were held for its backlog.
+func (p *process) markAnswered(results []*entity.Result) {
+	p.mu.Lock()
+	for _, r := range results {
+		p.answered = max(p.answered, r.TaskID)
+	}
+	held := len(p.frames) > 0
+	p.mu.Unlock()
+	if held {
+		p.wakeSender()
+	}
+}
+
+// hasBacklog reports whether frames are queued while the last two batches of tasks have no result. The handler then has
+// one batch to decide and one to read, so it is cheaper for it to receive the further tasks together.
+func (p *process) hasBacklog() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.frames) > 0 && p.answered < p.sent[0] && !p.closed
 }
 
 // Send queues a frame for the handler.
@@ -168,9 +199,17 @@ func (p *process) wakeSender() {
 // sendLoop sends queued frames until either side ends the attachment.
 func (p *process) sendLoop(a *entity.Attached, ended <-chan error) error {
 	draining := p.stream.Draining()
+	var overdue <-chan time.Time // set while frames are held
 	for {
 		select {
 		case <-p.wake:
+			if p.hasBacklog() {
+				if overdue == nil {
+					overdue = time.After(maxBacklogDelay)
+				}
+				continue
+			}
+		case <-overdue:
 		case err := <-ended:
 			return err
 		case <-draining:
@@ -178,6 +217,7 @@ func (p *process) sendLoop(a *entity.Attached, ended <-chan error) error {
 		case <-p.stream.Context().Done():
 			return context.Cause(p.stream.Context())
 		}
+		overdue = nil
 		if err := p.flush(a); err != nil {
 			return err
 		}
@@ -201,6 +241,9 @@ func (p *process) flush(a *entity.Attached) error {
 	p.mu.Lock()
 	frames := p.frames
 	p.frames = nil
+	if id := firstTask(frames); id != 0 {
+		p.sent = [2]uint64{p.sent[1], id}
+	}
 	p.mu.Unlock()
 	if len(frames) == 0 {
 		return nil
@@ -233,6 +276,18 @@ func (p *process) flush(a *entity.Attached) error {
 		a.Sent()
 	}
 	return nil
+}
+
+// firstTask returns the ID of the first task that the handler can answer, or 0 if there is none.
+func firstTask(frames []entity.Frame) uint64 {
+	for i := range frames {
+		for _, t := range frames[i].Tasks {
+			if !t.More {
+				return t.ID
+			}
+		}
+	}
+	return 0
 }
 
 // encodableFaults converts the errors of faults, in place, to the type that a ServerFrame can encode.

@@ -113,7 +113,7 @@ class _Tasks:
             return None
         assert self._loop
         stream, future = stream_for(attempt, call.stream, self._start_stream), self._loop.create_future()
-        if not (call_id := stream.add(future, call)):
+        if not stream or not (call_id := stream.add(future, call)):
             return None
         if call.deadline - time.monotonic() < POLL_INTERVAL:
             _expire(stream, future, call.deadline)

@@ -192,11 +192,12 @@ def instrumented(*factories: Callable[..., object]) -> bool:
     )
 
 
-def stream_for(attempt: Attempt, method: str, start: Callable[[CallStream[W]], None]) -> CallStream[W]:
-    """Return the connection's stream for a method. It calls `start` if there is none for the attempt's credentials."""
+def stream_for(attempt: Attempt, method: str, start: Callable[[CallStream[W]], None]) -> CallStream[W] | None:
+    """Return the connection's stream for a method and the attempt's credentials, or start one for later attempts."""
     streams = attempt.connection.streams
     stream: CallStream[W] | None = streams.get(method)
-    if stream is None or not stream.is_current(attempt):
-        stream = streams[method] = CallStream(attempt, method)
-        start(stream)
-    return stream
+    if stream and stream.is_current(attempt):
+        return stream
+    stream = streams[method] = CallStream(attempt, method)
+    start(stream)
+    return None

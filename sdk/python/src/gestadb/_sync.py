@@ -89,7 +89,7 @@ class _Threads:
             return None
         stream = stream_for(attempt, call.stream, self._start_stream)
         replies: queue.SimpleQueue[Reply] = queue.SimpleQueue()
-        if not (call_id := stream.add(replies, call)):
+        if not stream or not (call_id := stream.add(replies, call)):
             return None
         try:
             reply = replies.get(timeout=min(call.remaining(), threading.TIMEOUT_MAX))
