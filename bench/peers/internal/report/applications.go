@@ -1,0 +1,33 @@
+package report
+
+// Applications is the name of the section on applications in Python and TypeScript.
+const Applications = "applications"
+
+var applicationsLayout = sectionLayout{Applications, "Python and TypeScript applications",
+	"The same program uses Gesta and PostgreSQL in turn, with all callers in one process. Every call stores one JSON " +
+		"event of about 220 bytes, and the stored events are counted afterwards. A command goes to one of 1,000 accounts. " +
+		"Gesta's handler is a second process in the same language. For PostgreSQL, a command is a transaction that locks " +
+		"the account's row, inserts the event and updates the row, and an append is one insert. It uses prepared " +
+		"statements and a connection pool: asyncpg for asyncio, psycopg for threads, and pg for TypeScript.",
+	applicationRows()}
+
+func applicationRows() (rows []row) {
+	for _, client := range []struct{ key, title string }{
+		{"asyncio", "Python, asyncio"}, {"threads", "Python, threads"}, {"typescript", "TypeScript"},
+	} {
+		for _, w := range []struct {
+			key, title string
+			ratio      float64
+		}{
+			{"commands 64", "commands, 64 callers", 2}, {"appends 64", "appends, 64 callers", 2},
+			{"commands 1", "commands, one caller", 0.8}, {"appends 1", "appends, one caller", 0.8},
+		} {
+			key := client.key + " " + w.key
+			rows = append(rows, row{
+				key: key, workload: client.title + ": " + w.title, unit: "/s",
+				baseline: key + " postgres", baselineName: "PostgreSQL", target: target{lower: w.ratio},
+			})
+		}
+	}
+	return rows
+}

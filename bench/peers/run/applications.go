@@ -1,0 +1,189 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/bench/peers/internal/gesta"
+	"github.com/gesta-db/gesta/bench/peers/internal/peer"
+	"github.com/gesta-db/gesta/bench/peers/internal/process"
+	"github.com/gesta-db/gesta/bench/peers/internal/report"
+)
+
+// A round has 24 measurements, each in a new process, so this part has fewer and shorter ones than the others.
+const (
+	maxApplicationRounds  = 2
+	maxApplicationMeasure = 2 * time.Second
+	maxApplicationCallers = 64
+	handlerStartTimeout   = time.Minute
+)
+
+// application is a program in sdk/*/bench, which bench/run installs. It has these commands:
+//
+//	handler --addr ADDR
+//	commands|appends --addr ADDR|--postgres URL --callers N --warmup SECONDS --duration SECONDS
+//
+// The first serves the kind accounts, prints "ready", and runs until SIGTERM. The others print an applicationOutput.
+type application struct {
+	name, program string
+	flags         []string
+	warmup        time.Duration
+}
+
+// applicationOutput is the result of a run. Acknowledged includes the warm-up, and each call stores one event.
+type applicationOutput struct {
+	Rate         float64 `json:"rate"`
+	Acknowledged uint64  `json:"acknowledged"`
+}
+
+// database is what an application runs against.
+type database struct {
+	suffix string // of the result's label
+	flags  []string
+	stored func(ctx context.Context, topic string) (uint64, error)
+}
+
+// applications compares Gesta with PostgreSQL from Python and TypeScript.
+func (b *bench) applications(ctx context.Context) error {
+	rounds, measure := min(b.rounds, maxApplicationRounds), min(b.measure, maxApplicationMeasure)
+	jitWarmup := 6 * b.warmup // Node needs several seconds to compile the hot code
+	settings := fmt.Sprintf("%d rounds of %v after a warm-up of %v, or %v for TypeScript", rounds, measure, b.warmup, jitWarmup)
+	return b.section(ctx, report.Applications, settings, func(ctx context.Context, s *section) error {
+		for _, a := range []application{
+			{"asyncio", "application-python", nil, b.warmup}, {"threads", "application-python", []string{"--threads"}, b.warmup},
+			{"typescript", "application-typescript", nil, jitWarmup},
+		} {
+			if _, err := os.Stat(filepath.Join(b.tools, a.program)); err != nil {
+				s.skip(a.name + ": bench/run has not installed " + a.program)
+				continue
+			}
+			a.flags = append(a.flags, "--warmup", fmt.Sprint(a.warmup.Seconds()), "--duration", fmt.Sprint(measure.Seconds()))
+			err := s.try(ctx, a.name, func(ctx context.Context) error {
+				return b.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
+					return s.compareApplication(ctx, a, server, rounds)
+				})
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// compareApplication starts the application's handler and PostgreSQL, and runs all rounds.
+func (s *section) compareApplication(ctx context.Context, a application, server *gesta.Server, rounds int) error {
+	handler, err := s.startApplicationHandler(ctx, a, server.GRPC)
+	if err != nil {
+		return err
+	}
+	defer handler.Stop()
+	databases := []database{{"", []string{"--addr", server.GRPC}, server.Events}}
+	if s.peers {
+		dir, done, err := s.tempDir()
+		if err != nil {
+			return err
+		}
+		defer done()
+		s.installPostgres(ctx)
+		p, err := peer.OpenApplication(ctx, peer.Setup{Dir: dir, Callers: maxApplicationCallers})
+		if err != nil {
+			return err
+		}
+		defer p.Close()
+		stored := func(ctx context.Context, _ string) (uint64, error) { return p.Stored(ctx) }
+		databases = append(databases, database{" postgres", []string{"--postgres", p.URL()}, stored})
+	}
+	if _, err := server.Run(ctx, "topics", "create", "appends"); err != nil {
+		return err
+	}
+	for round := 1; round <= rounds; round++ {
+		if err := s.applicationRound(ctx, round, a, databases); err != nil {
+			return err
+		}
+		slices.Reverse(databases)
+	}
+	return nil
+}
+
+func (s *section) startApplicationHandler(ctx context.Context, a application, addr string) (*process.Server, error) {
+	ready := make(chan struct{})
+	markReady := sync.OnceFunc(func() { close(ready) })
+	handler, err := process.Start(process.Spec{
+		Path: filepath.Join(s.tools, a.program), Args: []string{"handler", "--addr", addr},
+		Line: func(line string) {
+			if line == "ready" {
+				markReady()
+			}
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case <-ready:
+		return handler, nil
+	case <-handler.Exited():
+		err = handler.Failure()
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	case <-time.After(handlerStartTimeout):
+		err = fmt.Errorf("the handler was not ready within %v", handlerStartTimeout)
+	}
+	handler.Stop()
+	return nil, err
+}
+
+// applicationRound measures each workload once for each database.
+func (s *section) applicationRound(ctx context.Context, round int, a application, databases []database) error {
+	for _, w := range []struct {
+		work, topic string
+		callers     int
+	}{
+		{"commands", "accounts", maxApplicationCallers}, {"commands", "accounts", 1},
+		{"appends", "appends", maxApplicationCallers}, {"appends", "appends", 1},
+	} {
+		for _, db := range databases {
+			label := fmt.Sprintf("%s %s %d%s", a.name, w.work, w.callers, db.suffix)
+			args := slices.Concat([]string{w.work, "--callers", strconv.Itoa(w.callers)}, db.flags, a.flags)
+			rate, err := runApplication(ctx, exec.CommandContext(ctx, filepath.Join(s.tools, a.program), args...), db, w.topic)
+			if err != nil {
+				return fmt.Errorf("%s: %w", label, err)
+			}
+			s.record(round, label, rate)
+		}
+	}
+	return nil
+}
+
+// runApplication runs cmd and returns its rate, after it has checked that every acknowledged call stored one event.
+func runApplication(ctx context.Context, cmd *exec.Cmd, db database, topic string) (float64, error) {
+	before, err := db.stored(ctx, topic)
+	if err != nil {
+		return 0, err
+	}
+	raw, err := cmd.Output()
+	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
+		return 0, fmt.Errorf("%w: %s", err, exit.Stderr)
+	} else if err != nil {
+		return 0, err
+	}
+	var out applicationOutput
+	if err := json.Unmarshal(raw, &out); err != nil {
+		return 0, err
+	}
+	after, err := db.stored(ctx, topic)
+	if err == nil && after-before != out.Acknowledged {
+		err = fmt.Errorf("%d calls were acknowledged, but %d events were stored", out.Acknowledged, after-before)
+	}
+	return out.Rate, err
+}
