@@ -22,7 +22,7 @@ import (
 // A round has 24 measurements, each in a new process, so this part has fewer and shorter ones than the others.
 const (
 	maxApplicationRounds  = 2
-	maxApplicationMeasure = 2 * time.Second
+	maxApplicationMeasure = 1500 * time.Millisecond
 	maxApplicationCallers = 64
 	handlerStartTimeout   = time.Minute
 )

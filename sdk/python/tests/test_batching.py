@@ -305,6 +305,27 @@ def test_concurrent_calls_on_a_real_node(kind, node, name):
     run(Threaded(node.client(TIMEOUT)) if kind == "sync" else node.async_client(TIMEOUT))
 
 
+def test_fork_ends_idle_streams(node, name):
+    program = f"""
+import os
+os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
+import gestadb
+from gestadb import _batching
+_batching.STREAM_LIFETIME = 3600
+db = gestadb.Client(timeout={TIMEOUT})
+def append():
+    db.append({name!r}, "k", gestadb.Event("A"))
+    return db._cluster.choose().connection.streams[_batching.APPENDS]
+while not (stream := append())._accepted:
+    pass
+if not os.fork():
+    os._exit(0)
+os.wait()
+print(stream.finished(), append() is stream)
+"""
+    assert python(node, "-c", program) == "True False\n"
+
+
 def test_interpreter_exits_with_open_streams(node, name):
     program = f"""
 import asyncio, gestadb

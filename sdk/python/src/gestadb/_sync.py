@@ -45,6 +45,21 @@ T = TypeVar("T")
 
 _Stream: TypeAlias = CallStream[queue.SimpleQueue[Reply]]
 
+_open_streams: dict[_Stream, threading.Thread] = {}  # of all clients
+
+
+def _end_idle_streams() -> None:
+    """Prepare for a fork. gRPC works in the child, for a new client, only if no thread was waiting in it."""
+    for stream, thread in _open_streams.copy().items():
+        stream.retire()
+        stream.wake()
+        if stream.finished():
+            thread.join(1)
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(before=_end_idle_streams)
+
 
 class _Threads:
     """Opens channels and runs the background work of one client. Its threads exit when they have nothing to do."""
@@ -108,9 +123,10 @@ class _Threads:
     def _run_stream(self, stream: _Stream) -> None:
         wakeups, cause = queue.SimpleQueue[None](), None
         stream.wake = lambda: wakeups.put(None)
+        _open_streams[stream] = threading.current_thread()
 
         def requests() -> Iterator[bytes]:
-            while not stream.ended:
+            while not (stream.ended or stream.finished()):
                 if frame := stream.next_frame():
                     yield frame
                 else:
@@ -125,6 +141,7 @@ class _Threads:
         finally:
             for replies, reply in stream.end(cause):
                 replies.put(reply)
+            del _open_streams[stream]
 
     def frames(
         self,
