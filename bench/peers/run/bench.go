@@ -32,7 +32,8 @@ func parts() []part {
 	return []part{
 		{single, (*bench).single}, {report.Releases, (*bench).releases}, {report.Cluster, (*bench).cluster},
 		{report.ScaleOut, (*bench).scaleOut}, {report.Entities, (*bench).entityCommands},
-		{report.Transactions, (*bench).transactions}, {report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
+		{report.Transactions, (*bench).transactions}, {report.Applications, (*bench).applications},
+		{report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
 		{report.Mirror, (*bench).mirror}, {report.CaptureKafka, (*bench).captureKafka},
 		{report.ChiefOfState, (*bench).chiefOfState},
 		{report.Filters, (*bench).filters}, {report.Views, (*bench).views}, {report.Library, (*bench).library}, {report.Conditions, (*bench).conditions},

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -13,6 +14,10 @@ import (
 
 // decodeChunk is how many calls of a frame are decoded at a time. One chunk is processed while the next is decoded.
 const decodeChunk = 128
+
+// acceptedHeader is sent once a call stream has been admitted and authorized. A client that waits for it never has
+// calls in flight on a stream that is refused.
+var acceptedHeader = metadata.Pairs("gesta-stream", "accepted")
 
 // callStream is a bidirectional stream of pipelined calls: an AppendStream, ExecuteStream or LookupStream. One
 // goroutine receives frames and submits their calls, while the gRPC handler's goroutine sends the accumulated replies.
@@ -47,6 +52,9 @@ func (s *callStream) serve(srv *Server, stream grpc.ServerStream, sub submitter)
 		return err
 	}
 	defer s.grant.Release()
+	if err := stream.SendHeader(acceptedHeader); err != nil {
+		return err
+	}
 	s.unsent = srv.replyBudget(stream.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- s.receiveLoop(sub) }()

@@ -23,7 +23,7 @@ type Options struct {
 	Memory         *gateway.Memory // shared by all connections; nil means no limit
 	TLS            *tls.Config     // nil means plaintext only
 	AllowPlaintext bool            // accept plaintext in addition to TLS
-	// TraceSampleInterval traces the appends of one in every TraceSampleInterval frames of append streams. Zero
+	// TraceSampleInterval traces the calls of one in every TraceSampleInterval frames of call streams. Zero
 	// disables this.
 	TraceSampleInterval uint64
 	// ReceiveTimeout is how long a client may take to send a complete request. It defaults to 30 seconds.

@@ -220,6 +220,7 @@ var layouts = []sectionLayout{
 			{key: "many postgres", workload: "PostgreSQL, 10,000 accounts", unit: "/s"},
 			{key: "few postgres", workload: "PostgreSQL, 10 accounts", unit: "/s"},
 		}},
+	applicationsLayout,
 	{Keep, "Erasure and compaction",
 		"Erasing a stream that has events in every segment forces a rewrite of all segments. This is measured " +
 			"when idle and with 64 callers appending 256-byte events. The baseline copies and syncs the same files. " +
