@@ -44,6 +44,7 @@ func (s *smallLog) open(fs vfs.FS) (*Index, error) {
 	if err == nil {
 		ix.width = 2
 		ix.RequestTagTables()
+		ix.request(&ix.wantsPostings)
 	}
 	return ix, err
 }

@@ -98,8 +98,10 @@ type Index struct {
 	saved    uint64     // the store version that the summary file reflects; see saveSummaries
 	width    int        // number of tables per merge
 
-	wantsTags     atomic.Bool   // Merge maintains tag tables
-	tagsRequested chan struct{} // closed when wantsTags is set
+	wantsTags      atomic.Bool   // Merge maintains tag tables
+	wantsPostings  atomic.Bool   // Merge maintains posting tables
+	postingDemand  atomic.Int64  // see postingTableDemand
+	mergeRequested chan struct{} // signaled when wantsTags or wantsPostings is set
 }
 
 // Generation returns a counter that changes just before an active table is dropped. Earlier results of SealedHead and

@@ -11,6 +11,8 @@ type Iter struct {
 	from       uint64 // the lowest (backward: highest) revision or offset still to return
 	segment    uint64 // the current segment
 	in         locator
+	listed     postingList
+	demands    bool // count toward postingTableDemand
 	positioned bool
 	ended      bool // only for backward iteration
 }
@@ -73,7 +75,7 @@ func (it *Iter) nextForward(v *view, dst []Posting) (int, error) {
 		if err != nil || u.none() {
 			return 0, err
 		}
-		n, err := it.fill(u, dst)
+		n, err := it.fill(v, u, dst)
 		if err != nil {
 			return 0, err
 		}
@@ -95,7 +97,7 @@ func (it *Iter) nextBackward(v *view, dst []Posting) (int, error) {
 		if u.none() {
 			break
 		}
-		n, err := it.fill(u, dst)
+		n, err := it.fill(v, u, dst)
 		if err != nil {
 			return 0, err
 		}
@@ -122,8 +124,8 @@ func (it *Iter) positionOf(p *Posting) uint64 {
 	return p.Offset
 }
 
-// fill reads postings from one segment.
-func (it *Iter) fill(u segmentRef, dst []Posting) (int, error) {
+// fill reads postings from one segment of v. A topic iteration does not use v.
+func (it *Iter) fill(v *view, u segmentRef, dst []Posting) (int, error) {
 	switch {
 	case u.table != nil && it.stream:
 		return u.table.streamRows(&it.q, it.from, dst), nil
@@ -131,16 +133,24 @@ func (it *Iter) fill(u segmentRef, dst []Posting) (int, error) {
 		return u.table.topicRows(it.q.topic, it.from, it.q.backwards, dst), nil
 	case u.sealed.Events == 0:
 		return 0, nil
+	case it.stream:
+		if listed, err := it.listed.in(v, u.sealed, &it.in); len(listed) > 0 || err != nil {
+			return copyListed(dst, listed, it.from, it.q.backwards), err
+		}
 	}
 	c, err := it.ix.cursor()
 	if err != nil {
 		return 0, err
 	}
 	defer c.release()
-	if it.stream {
-		return c.streamPostings(u.sealed, &it.q, it.from, dst)
+	if !it.stream {
+		return c.topicPostings(u.sealed, &it.q, it.from, dst)
 	}
-	return c.topicPostings(u.sealed, &it.q, it.from, dst)
+	n, err := c.streamPostings(u.sealed, &it.q, it.from, dst)
+	if it.demands && n > 0 && !c.block.entry.external {
+		it.ix.countDemand(v, u.sealed)
+	}
+	return n, err
 }
 
 // seek finds the starting segment.
@@ -177,6 +187,7 @@ func (it *Iter) seekRevision(v *view) error {
 	if n > 0 {
 		it.segment = back.segment
 	}
+	it.listed = back.listed
 	return err
 }
 

@@ -81,17 +81,22 @@ func (h *locator) nextInMerged(v *view, i int, backwards bool) (next int, ok boo
 	return first + len(m.covers), false, nil
 }
 
+// streamID returns the stream's ID in merged tables.
+func (h *locator) streamID() streamID {
+	if h.id == (streamID{}) {
+		h.id = streamIDOf(h.topic, h.key)
+	}
+	return h.id
+}
+
 // load looks up the stream in the merged table m, unless the result for m is cached. Afterwards h.in lists the segments
 // that contain it.
 func (h *locator) load(m *mergedTable) error {
 	if h.of == m {
 		return nil
 	}
-	if h.id == (streamID{}) {
-		h.id = streamIDOf(h.topic, h.key)
-	}
 	h.of = nil
-	ok, err := m.find(h.id, &h.mergedStream)
+	ok, err := m.find(h.streamID(), &h.mergedStream)
 	if err != nil {
 		return h.ix.readError(err)
 	}

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
@@ -35,22 +37,56 @@ func (ix *Index) nextMerge() (mergeJob, bool) {
 	v := ix.view.Load()
 	inMemory := func(s *segment) bool { return v.table(s.Segment) != nil }
 	job, ok := v.toMerge(streamTables, ix.width, inMemory)
-	if ok || !ix.wantsTags.Load() {
-		return job, ok
+	if !ok && ix.wantsTags.Load() {
+		job, ok = v.toMerge(tagTables, ix.width, func(s *segment) bool { return inMemory(s) || ix.needsRebuild(s) })
 	}
-	return v.toMerge(tagTables, ix.width, func(s *segment) bool { return inMemory(s) || ix.needsRebuild(s) })
+	if !ok && ix.wantsPostings.Load() {
+		// Every segment gets a posting table at once. Tables go first, which keeps their number small while catching up.
+		if job, ok = v.tablesToMerge(postingTables, ix.width); !ok {
+			job, ok = v.segmentsToMerge(postingTables, 1, inMemory)
+		}
+	}
+	return job, ok
 }
+
+// request sets a flag that makes Merge maintain another kind of table.
+func (ix *Index) request(wanted *atomic.Bool) {
+	if wanted.Load() || wanted.Swap(true) {
+		return
+	}
+	select {
+	case ix.mergeRequested <- struct{}{}:
+	default:
+	}
+}
+
+// MergeRequested returns a channel that is signaled when reads have given Merge new work.
+func (ix *Index) MergeRequested() <-chan struct{} { return ix.mergeRequested }
 
 // toMerge returns the next merge job of a kind, or false if there is none. Unmerged segments have priority, because
 // lookups must check each of them. mustWait reports whether a segment cannot be merged yet.
 func (v *view) toMerge(kind mergedKind, width int, mustWait func(*segment) bool) (mergeJob, bool) {
-	c := v.chain(kind)
-	if next := v.sealed[c.covered:]; len(next) >= width && !slices.ContainsFunc(next[:width], mustWait) {
-		return mergeJob{kind: kind, from: c.covered, segments: next[:width], at: len(c.merged)}, true
+	if job, ok := v.segmentsToMerge(kind, width, mustWait); ok {
+		return job, true
 	}
+	return v.tablesToMerge(kind, width)
+}
+
+// segmentsToMerge returns the job that merges the next n unmerged segments, or false if they are not ready.
+func (v *view) segmentsToMerge(kind mergedKind, n int, mustWait func(*segment) bool) (mergeJob, bool) {
+	c := v.chain(kind)
+	if next := v.sealed[c.covered:]; len(next) >= n && !slices.ContainsFunc(next[:n], mustWait) {
+		return mergeJob{kind: kind, from: c.covered, segments: next[:n], at: len(c.merged)}, true
+	}
+	return mergeJob{}, false
+}
+
+// tablesToMerge returns the job that merges the first run of at least width similar tables, or false if there is none.
+func (v *view) tablesToMerge(kind mergedKind, width int) (mergeJob, bool) {
+	c := v.chain(kind)
 	job := mergeJob{kind: kind, dropped: c.dropped, firstOffset: v.firstOffset}
 	for ; job.at < len(c.merged); job.at++ {
-		if job.tables = similarSizedPrefix(c.merged[job.at:]); len(job.tables) >= width {
+		if job.tables = similarSizedPrefix(kind, c.merged[job.at:]); len(job.tables) >= width {
 			n := 0
 			for i := range job.tables {
 				n += c.coveredCount(job.at + i)
@@ -66,10 +102,15 @@ func (v *view) toMerge(kind mergedKind, width int, mustWait func(*segment) bool)
 
 // similarSizedPrefix returns the leading tables that have similar sizes. It goes by size rather than segment count: if
 // most streams occur in every segment, a table over many segments is barely larger than one over a few.
-func similarSizedPrefix(tables []*mergedTable) []*mergedTable {
-	lowest, highest := tables[0].size, tables[0].size
+// Posting tables are the exception, because they grow with their events.
+func similarSizedPrefix(kind mergedKind, tables []*mergedTable) []*mergedTable {
+	lowest, highest := int64(math.MaxInt64), int64(0)
 	for i, m := range tables {
-		if lowest, highest = min(m.size, lowest), max(m.size, highest); highest > 2*lowest || i == maxMergeInputs {
+		size := m.size
+		if kind == postingTables {
+			size = int64(len(m.covers))
+		}
+		if lowest, highest = min(size, lowest), max(size, highest); highest > 2*lowest || i == maxMergeInputs {
 			return tables[:i]
 		}
 	}
@@ -84,6 +125,7 @@ func similarSizedPrefix(tables []*mergedTable) []*mergedTable {
 func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 	ix.saveSummaries(summarySaveChanges)
 	ix.dropOutdated(tagTables)
+	ix.dropOutdated(postingTables)
 	if ix.dropOutdated(streamTables) {
 		if err := ix.rebalanceFilters(); err != nil {
 			return false, err
@@ -146,7 +188,9 @@ func (st *store) checkSpace(job mergeJob) error {
 			if job.kind == tagTables {
 				entries = s.terms
 			}
-			need += entries * mergedStreamBytes
+			if need += entries * mergedStreamBytes; job.kind == postingTables {
+				need += s.Events * listedPostingBytes
+			}
 		}
 	}
 	du, err := st.fs.GetDiskUsage(st.o.Dir)

@@ -14,7 +14,8 @@ import (
 
 // mergedTable summarizes the streams of adjacent ingested segments: each stream's head and the segments that contain
 // it. A lookup therefore checks only a few tables, regardless of the number of segments and of the cache state. A
-// merged table is immutable. A tag table (see tagtables.go) is a merged table of terms. DESIGN.md describes its format.
+// merged table is immutable. Tag tables (tagtables.go) and posting tables (postingtables.go) are merged tables with
+// other entries. DESIGN.md describes the formats.
 type mergedTable struct {
 	path string
 	file vfs.File
@@ -44,11 +45,18 @@ type mergedStream struct {
 	head   Head     // revision 0 if it has no events in these segments
 	states bool     // it has snapshots in these segments
 	in     []uint32 // segments with its events or snapshots, ascending, relative to the table's first
+
+	// An entry of a posting table has only an ID and a list. Set isList before decoding one.
+	isList bool
+	list   []byte // see appendListed
 }
 
 // append appends the encoded entry: the ID, the length of the rest, the head, and the delta-encoded segments.
 func (h *mergedStream) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, h.id.hi), h.id.lo)
+	if h.isList {
+		return append(binary.AppendUvarint(dst, uint64(len(h.list))), h.list...)
+	}
 	var buf [64]byte
 	states := uint64(0)
 	if h.states {
@@ -74,9 +82,14 @@ func readID(b []byte) streamID {
 
 // decode decodes the part of an entry that follows the ID and the length.
 func (h *mergedStream) decode(body []byte) error {
+	if h.isList {
+		h.list = append(h.list[:0], body...)
+		return nil
+	}
 	in := decoder{b: body}
 	tag := in.uvarint()
-	h.head, h.states, h.in = Head{Revision: tag >> 1, Offset: in.uvarint()}, tag&1 != 0, h.in[:0]
+	h.head, h.states = Head{Revision: tag >> 1, Offset: in.uvarint()}, tag&1 != 0
+	h.in = slices.Grow(h.in[:0], len(in.b))
 	for next := uint32(0); len(in.b) > 0; next++ {
 		next += uint32(in.uvarint())
 		h.in = append(h.in, next)

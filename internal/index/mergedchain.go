@@ -19,12 +19,13 @@ type mergedChain struct {
 type mergedKind string
 
 const (
-	streamTables mergedKind = ".merged"
-	tagTables    mergedKind = ".tags"
+	streamTables  mergedKind = ".merged"
+	tagTables     mergedKind = ".tags"
+	postingTables mergedKind = ".postings"
 )
 
 // mergedKinds lists the kinds in the order of their priority for merging.
-var mergedKinds = [...]mergedKind{streamTables, tagTables}
+var mergedKinds = [...]mergedKind{streamTables, tagTables, postingTables}
 
 // newChain returns the chain of the given tables. It omits those whose segments have all been dropped.
 func newChain(sealed []*segment, merged []*mergedTable) mergedChain {
@@ -68,8 +69,11 @@ func (c *mergedChain) mergedOver(segment uint64) *mergedTable {
 
 // chain returns the view's merged tables of a kind.
 func (v *view) chain(kind mergedKind) *mergedChain {
-	if kind == tagTables {
+	switch kind {
+	case tagTables:
 		return &v.tags
+	case postingTables:
+		return &v.postings
 	}
 	return &v.mergedChain
 }
@@ -90,7 +94,9 @@ func (v *view) withoutMerged(segment uint64) *view {
 }
 
 // allMerged returns the merged tables of all kinds.
-func (v *view) allMerged() []*mergedTable { return slices.Concat(v.merged, v.tags.merged) }
+func (v *view) allMerged() []*mergedTable {
+	return slices.Concat(v.merged, v.tags.merged, v.postings.merged)
+}
 
 // isMergedFile reports whether a file name is that of a merged table.
 func isMergedFile(name string) bool {

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"runtime"
 	"slices"
+	"sort"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -141,11 +142,7 @@ func (m *mergedFooter) lastTime() (t int64) {
 
 // countBefore returns the number of covered segments that precede segment.
 func (m *mergedFooter) countBefore(segment uint64) int {
-	n := slices.IndexFunc(m.covers, func(s SegmentSummary) bool { return s.Segment >= segment })
-	if n < 0 {
-		return len(m.covers)
-	}
-	return n
+	return sort.Search(len(m.covers), func(i int) bool { return m.covers[i].Segment >= segment })
 }
 
 // matches reports whether sealed starts with the segments that the table was built from, ignoring the first dropped

@@ -57,6 +57,10 @@ func (s *mergeSource) read() error {
 
 // dropSegments removes the first dropped segments from a stream's entry. It returns false if no segment remains.
 func (h *mergedStream) dropSegments(dropped uint32, front uint64) bool {
+	if h.isList {
+		h.list = listFrom(h.list, front)
+		return len(h.list) > 0
+	}
 	n := 0
 	for _, i := range h.in {
 		if i >= dropped {
@@ -81,7 +85,7 @@ func join(from []*mergeSource, h *mergedStream) (bool, error) {
 	if lowest == nil {
 		return false, nil
 	}
-	*h = mergedStream{id: lowest.at.id, in: h.in[:0]}
+	*h = mergedStream{id: lowest.at.id, in: h.in[:0], isList: lowest.at.isList, list: h.list[:0]}
 	for _, s := range from {
 		if s.ended || s.at.id != h.id {
 			continue
@@ -89,7 +93,7 @@ func join(from []*mergeSource, h *mergedStream) (bool, error) {
 		if s.at.head.Revision > 0 {
 			h.head = s.at.head
 		}
-		h.states = h.states || s.at.states
+		h.states, h.list = h.states || s.at.states, append(h.list, s.at.list...)
 		for _, i := range s.at.in {
 			h.in = append(h.in, s.base+i)
 		}
@@ -154,27 +158,32 @@ func (c *cursor) sortedByID(s *segment, topics map[string]uint64) ([]byte, error
 	if err := c.eachState(s, func(topic, key []byte) { add(topic, key, Head{}) }); err != nil {
 		return nil, err
 	}
-	order = radixSort(order)
+	order = sortByID(order, func(i uint64) uint64 { return all[i].lo })
 	out := make([]byte, 0, len(all)*(mergedStreamBytes-4))
 	for at := 0; at < len(order); {
-		end := at + 1
+		h := mergedStream{id: streamID{order[at].key, all[order[at].value].lo}, in: []uint32{0}}
+		for ; at < len(order) && h.id == (streamID{order[at].key, all[order[at].value].lo}); at++ {
+			if e := &all[order[at].value]; e.revision == 0 {
+				h.states = true
+			} else {
+				h.head = Head{Revision: e.revision, Offset: e.offset}
+			}
+		}
+		out = h.append(out)
+	}
+	return out, nil
+}
+
+// sortByID stably sorts items whose keys are the high halves of stream IDs. lo returns the low half for an item's value.
+func sortByID(order []sortItem, lo func(value uint64) uint64) []sortItem {
+	order = radixSort(order)
+	for at, end := 0, 0; at < len(order); at = end {
 		for end < len(order) && order[end].key == order[at].key {
 			end++
 		}
-		slices.SortStableFunc(order[at:end], func(x, y sortItem) int { return compare(all[x.value].lo, all[y.value].lo) })
-		for at < end {
-			h := mergedStream{id: streamID{order[at].key, all[order[at].value].lo}, in: []uint32{0}}
-			for ; at < end && all[order[at].value].lo == h.id.lo; at++ {
-				if e := &all[order[at].value]; e.revision == 0 {
-					h.states = true
-				} else {
-					h.head = Head{Revision: e.revision, Offset: e.offset}
-				}
-			}
-			out = h.append(out)
-		}
+		slices.SortStableFunc(order[at:end], func(x, y sortItem) int { return compare(lo(x.value), lo(y.value)) })
 	}
-	return out, nil
+	return order
 }
 
 // eachTopic calls f for each topic of a segment.

@@ -80,7 +80,7 @@ func (w *mergeWriter) write(job mergeJob) error {
 	if err := w.streams(from); err != nil {
 		return err
 	}
-	if err := w.lines(); err != nil {
+	if err := w.lines(job.kind); err != nil {
 		return err
 	}
 	if _, err := w.buf.Write(w.footer.append(nil)); err != nil {
@@ -89,11 +89,11 @@ func (w *mergeWriter) write(job mergeJob) error {
 	return w.buf.Flush()
 }
 
-// sources returns the merge inputs, oldest first, and sums their topic counts. A tag table has none.
+// sources returns the merge inputs, oldest first, and sums their topic counts. Only stream tables have any.
 func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 	w.footer.topics = map[string]uint64{}
 	var inputs []*mergeSource
-	base := uint32(0)
+	base, isList := uint32(0), job.kind == postingTables
 	c, err := w.store.cursor()
 	if err != nil {
 		return nil, err
@@ -108,7 +108,10 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 		if err := w.addTopics(c, m, covered, job.kind == streamTables && (dropped > 0 || m.outdated(covered) > 0)); err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, &mergeSource{base: base, dropped: uint32(dropped), firstOffset: job.firstOffset, more: m.buckets()})
+		if isList { // the locations are those of the generations from which m was built
+			copy(w.footer.covers[base:], m.covers[dropped:])
+		}
+		inputs = append(inputs, &mergeSource{base: base, dropped: uint32(dropped), firstOffset: job.firstOffset, more: m.buckets(), at: mergedStream{isList: isList}})
 		base += uint32(len(m.covers) - dropped)
 	}
 	if len(job.tables) > 0 {
@@ -122,11 +125,16 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 		if err := w.stopped(); err != nil {
 			return nil, err
 		}
-		b, err := c.sortedByID(s, w.footer.topics)
+		var b []byte
+		if isList {
+			b, err = c.listsByID(s)
+		} else {
+			b, err = c.sortedByID(s, w.footer.topics)
+		}
 		if err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, &mergeSource{base: uint32(i), in: decoder{b: b}})
+		inputs = append(inputs, &mergeSource{base: uint32(i), in: decoder{b: b}, at: mergedStream{isList: isList}})
 	}
 	return inputs, nil
 }
@@ -157,8 +165,8 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 	}
 	var h mergedStream
 	var raw []byte
-	for {
-		if w.footer.streams%stopCheckInterval == 0 {
+	for n := 0; ; n++ {
+		if n%stopCheckInterval == 0 {
 			if err := w.stopped(); err != nil {
 				return err
 			}
@@ -170,6 +178,9 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 		if !ok {
 			return w.buf.Flush()
 		}
+		if len(h.list) > maxListBytes {
+			continue
+		}
 		raw = h.append(raw[:0])
 		if _, err := w.buf.Write(raw); err != nil {
 			return err
@@ -180,13 +191,17 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 }
 
 // lines rereads the streams, which are in the page cache, and writes the line for each bucket.
-func (w *mergeWriter) lines() error {
+func (w *mergeWriter) lines(kind mergedKind) error {
 	f, err := w.store.fs.Open(w.path)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	w.footer.lines = uint32((w.footer.streams + lineStreams - 1) / lineStreams)
+	perLine := uint64(lineStreams)
+	if kind == postingTables {
+		perLine = listsPerLine
+	}
+	w.footer.lines = uint32((w.footer.streams + perLine - 1) / perLine)
 	in := bufio.NewReaderSize(io.NewSectionReader(f, 0, w.footer.linesAt), mergeBuffer)
 	var bucket []byte
 	at := int64(0)

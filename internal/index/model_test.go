@@ -44,6 +44,7 @@ func (m *model) open() {
 	m.ix = ix
 	ix.width = 2
 	ix.RequestTagTables()
+	ix.request(&ix.wantsPostings)
 	if m.first > 0 {
 		ix.Drop(m.first, m.front)
 	}

@@ -58,7 +58,7 @@ func (ix *Index) newestExcludingIn(u segmentRef, topics []string, last uint64) (
 	newest := make([][]Posting, len(topics)) // per topic, the newest postings up to last
 	read := func(i int) error {
 		it := Iter{ix: ix, q: streamQuery{topic: []byte(topics[i]), backwards: true}, from: last}
-		n, err := it.fill(u, buffers[i][:])
+		n, err := it.fill(nil, u, buffers[i][:])
 		newest[i] = buffers[i][:n]
 		return err
 	}

@@ -28,7 +28,7 @@ const (
 // listener, because the index can be rebuilt from the log. It fails only if the directory is unusable, for example with
 // errs.Unavailable if another process has it open.
 func Open(o Options) (*Index, error) {
-	ix := &Index{store: store{o: o, fs: o.FS, cursors: make(chan *cursor, idleCursors)}, width: mergeWidth, tagsRequested: make(chan struct{})}
+	ix := &Index{store: store{o: o, fs: o.FS, cursors: make(chan *cursor, idleCursors)}, width: mergeWidth, mergeRequested: make(chan struct{}, 1)}
 	ix.sealedCaches = sealedCaches{store: &ix.store, views: &ix.viewHolder}
 	if ix.fs == nil {
 		ix.fs = vfs.Default
@@ -62,7 +62,7 @@ func (ix *Index) open() error {
 		return err
 	}
 	ix.heads.partial.Store(len(sealed) > 0)
-	v := newView(sealed, nil, nil, nil)
+	v := newView(sealed, nil)
 	for _, kind := range mergedKinds {
 		merged, err := ix.findMerged(kind, sealed)
 		if err != nil {
@@ -74,6 +74,9 @@ func (ix *Index) open() error {
 	}
 	if ix.view.Store(v); len(v.tags.merged) > 0 {
 		ix.RequestTagTables()
+	}
+	if len(v.postings.merged) > 0 {
+		ix.request(&ix.wantsPostings)
 	}
 	ix.warmUp(sealed)
 	return nil

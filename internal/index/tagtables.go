@@ -20,14 +20,7 @@ func termID(hash uint64) streamID {
 }
 
 // RequestTagTables makes Merge maintain tag tables from now on.
-func (ix *Index) RequestTagTables() {
-	if !ix.wantsTags.Load() && !ix.wantsTags.Swap(true) {
-		close(ix.tagsRequested)
-	}
-}
-
-// TagTablesRequested returns a channel that is closed once Merge maintains tag tables.
-func (ix *Index) TagTablesRequested() <-chan struct{} { return ix.tagsRequested }
+func (ix *Index) RequestTagTables() { ix.request(&ix.wantsTags) }
 
 // DropTagTables durably deletes the tag tables that cover a segment or a later one, so that no file keeps the hashes of
 // tags that are being erased from it. Later merges rebuild them. No merge may run concurrently.

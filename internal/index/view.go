@@ -21,20 +21,20 @@ func (s *segment) has(hash uint64) bool {
 
 // view is an immutable snapshot of the readable tables. All its lists are ordered oldest first.
 type view struct {
-	sealed      []*segment              // every ingested segment
-	summaries   func() []SegmentSummary // the summaries of sealed, computed on demand
-	readable    []*segment              // sealed segments with events and no active table; a segment briefly has both
-	active      []*table
-	mergedChain // the merged tables of streams
-	tags        mergedChain
+	sealed         []*segment              // every ingested segment
+	summaries      func() []SegmentSummary // the summaries of sealed, computed on demand
+	readable       []*segment              // sealed segments with events and no active table; a segment briefly has both
+	active         []*table
+	mergedChain    // the merged tables of streams
+	tags, postings mergedChain
 	// After a Drop, first is the first retained segment and firstOffset the offset of its first event. Nothing earlier is
 	// returned to readers.
 	first, firstOffset uint64
 }
 
-// newView returns a view of the given tables and computes its derived fields.
-func newView(sealed []*segment, active []*table, merged, tags []*mergedTable) *view {
-	v := &view{sealed: sealed, active: active, mergedChain: newChain(sealed, merged), tags: newChain(sealed, tags)}
+// newView returns a view of the given tables, without merged tables, and computes its derived fields.
+func newView(sealed []*segment, active []*table) *view {
+	v := &view{sealed: sealed, active: active}
 	v.summaries = sync.OnceValue(func() []SegmentSummary { return summariesOf(sealed) })
 	v.readable = make([]*segment, 0, len(sealed))
 	for _, s := range sealed {
@@ -56,7 +56,10 @@ func summariesOf(all []*segment) []SegmentSummary {
 
 // withTables returns a view with the given tables, and the same merged tables and drop boundary.
 func (v *view) withTables(sealed []*segment, active []*table) *view {
-	next := newView(sealed, active, v.merged, v.tags.merged)
+	next := newView(sealed, active)
+	for _, kind := range mergedKinds {
+		*next.chain(kind) = newChain(sealed, v.chain(kind).merged)
+	}
 	next.first, next.firstOffset = v.first, v.firstOffset
 	return next
 }

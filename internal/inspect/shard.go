@@ -113,7 +113,7 @@ func (c *checker) openIndex() error {
 // tables verifies the checksums of the index tables, both next to the segments and in the index directory.
 func (c *checker) tables() error {
 	indexDir := ShardDir(c.o.Dir, IndexDir, c.shard.Number)
-	for _, in := range []struct{ dir, ext string }{{c.dir, ".idx"}, {indexDir, ".sst"}, {indexDir, ".merged"}, {indexDir, ".tags"}} {
+	for _, in := range []struct{ dir, ext string }{{c.dir, ".idx"}, {indexDir, ".sst"}, {indexDir, ".merged"}, {indexDir, ".tags"}, {indexDir, ".postings"}} {
 		names, err := c.o.FS.List(in.dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
