@@ -1,5 +1,7 @@
 package seglog
 
+import "slices"
+
 // readBuffer holds the most recently read part of a file.
 type readBuffer struct {
 	file    *file
@@ -20,7 +22,7 @@ func (w *readBuffer) cached(f *file, pos int64, n int) ([]byte, bool) {
 // load reads n bytes at pos into the read buffer, or fewer at the end of the file.
 func (w *readBuffer) load(f *file, pos int64, n int) error {
 	if cap(w.storage) < n {
-		w.storage = make([]byte, n)
+		w.storage = slices.Grow([]byte(nil), n) // rounds up, so that a slightly larger record fits too
 	}
 	w.file = nil
 	b, err := f.read(w.storage[:n], pos)

@@ -25,6 +25,14 @@ func (c *Core) unpark() {
 	c.ready()
 }
 
+// settled reports whether this replica is the serving leader and only member of its group, and has applied everything
+// that it proposed. No other replica can then have newer data.
+func (c *Core) settled() bool {
+	conf := c.rep.Conf()
+	alone := len(conf.Voters) == 1 && conf.Voters[0] == c.cfg.Replica && len(conf.VotersOutgoing)+len(conf.Learners) == 0
+	return alone && c.canValidate() && c.rep.Status().Applied == c.confirms.lastProposed()
+}
+
 // followsLeader reports whether this replica is a follower that knows its leader.
 func (c *Core) followsLeader() bool {
 	s := c.rep.Status()

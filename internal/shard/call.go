@@ -66,6 +66,9 @@ func (s *Shard) Append(ctx context.Context, c *event.Commit) (event.Outcome, err
 // Barrier waits until every write acknowledged before the call is readable on this replica. A follower asks its leader
 // for the commit index.
 func (s *Shard) Barrier(ctx context.Context) error {
+	if s.isCurrent() {
+		return nil
+	}
 	got := make(chan error, 1)
 	q := &readBarrier{done: func(err error) { got <- err }}
 	if d, ok := ctx.Deadline(); ok {
@@ -77,6 +80,17 @@ func (s *Shard) Barrier(ctx context.Context) error {
 		return err
 	case <-ctx.Done():
 		return errs.New(errs.Unavailable, "request canceled: %w", ctx.Err())
+	}
+}
+
+// isCurrent reports whether a barrier has nothing to confirm or wait for, so that it need not pass through the main
+// loop. The loop publishes its status before it acknowledges an append, and before it can hear from a new member.
+func (s *Shard) isCurrent() bool {
+	select {
+	case <-s.mail.halted:
+		return false
+	default:
+		return s.admission.queued.Load() == 0 && s.status.Load().settled
 	}
 }
 

@@ -273,7 +273,7 @@ func (l *loader) state(revision uint64, loc index.Loc) (event.SnapshotRecord, er
 
 // events reads the events after the base, up to l.upTo. If it reaches the size limit first, it sets More.
 func (l *loader) events() error {
-	it := l.r.s.ix.Stream(l.spec.Topic, l.spec.Key, l.Revision+1, false)
+	it := l.r.s.ix.ReadStream(l.spec.Topic, l.spec.Key, l.Revision+1, false)
 	defer it.Close()
 	var at [64]index.Posting
 	for size := 0; l.Revision < l.upTo; {

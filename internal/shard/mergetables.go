@@ -20,7 +20,7 @@ func (k *maintainer) merge() {
 	retry := time.NewTimer(mergeRetryInterval)
 	defer retry.Stop()
 	defer k.s.o.Health.Register(k.removalProblems)()
-	for tagsRequested := k.s.ix.TagTablesRequested(); ; {
+	for {
 		k.compactMu.Lock() // tables must not be swapped while they are merged
 		err := errors.Join(k.rebuildOverflowed(), mergeAll(k.s.ix, k.stop))
 		k.compactMu.Unlock()
@@ -39,8 +39,7 @@ func (k *maintainer) merge() {
 		case <-k.halted:
 			return
 		case <-k.merging:
-		case <-tagsRequested:
-			tagsRequested = nil
+		case <-k.s.ix.MergeRequested():
 		case <-retry.C:
 		}
 	}

@@ -23,9 +23,12 @@ const (
 	batchBytes  = 256 << 10
 	batchEvents = 4096
 	// initialArenaBytes is the initial size of a reader's buffer for events from disk.
-	initialArenaBytes = 16 << 10
+	initialArenaBytes = 4 << 10
 	// maxArenaBytes is the size up to which that buffer grows. A batch ends with a whole entry, usually of up to 1 MiB.
 	maxArenaBytes = batchBytes + 1<<20
+	// minPostings and maxPostings are how many postings a short and a long read fetch at once.
+	minPostings = 16
+	maxPostings = 128
 	// batchOffsets limits the offsets that a filter may skip before the reader reports its progress.
 	batchOffsets = 100_000
 )
@@ -75,6 +78,9 @@ func (s *Shard) readBarrier(ctx context.Context, spec *event.ReadSpec) error {
 
 // barrierWithTimeout is like Barrier, but fails with errs.NoLeader after the read timeout.
 func (s *Shard) barrierWithTimeout(ctx context.Context) error {
+	if s.isCurrent() {
+		return nil // saves the timer
+	}
 	limited, cancel := context.WithTimeout(ctx, cmp.Or(s.o.ReadTimeout, defaultReadTimeout))
 	defer cancel()
 	err := s.Barrier(limited)
@@ -107,15 +113,15 @@ type reader struct {
 	start   *position.Position // see event.Batch.Start
 	started bool               // a batch has been returned
 
-	revision    uint64             // a stream's first revision to read, if the starting point determines it
-	minRevision uint64             // events with a lower revision are skipped
-	postings    *index.Iter        // of a stream or a topic
-	finder      *index.Finder      // candidates for the filter, possibly a superset
-	scanUpTo    uint64             // up to this offset, scan the log because any event may match
-	at          [128]index.Posting // buffer for fetched
-	fetched     []index.Posting    // postings that were fetched but not yet examined
-	lastEntry   uint64             // entry of the last posting consumed, or 0 after a skip
-	commit      openCommit         // used only if the read reports commits
+	revision    uint64          // a stream's first revision to read, if the starting point determines it
+	minRevision uint64          // events with a lower revision are skipped
+	postings    *index.Iter     // of a stream or a topic
+	finder      *index.Finder   // candidates for the filter, possibly a superset
+	scanUpTo    uint64          // up to this offset, scan the log because any event may match
+	at          []index.Posting // buffer for fetched
+	fetched     []index.Posting // postings that were fetched but not yet examined
+	lastEntry   uint64          // entry of the last posting consumed, or 0 after a skip
+	commit      openCommit      // used only if the read reports commits
 
 	startTrimmed  bool           // the starting point was trimmed, so the first batch reports the actual start
 	resolved      uint64         // the actual start offset
@@ -301,6 +307,9 @@ func (r *reader) addToBatch(payload []byte, copied bool) {
 		}
 		r.arena = append(r.arena, payload...)
 		payload = r.arena[start:len(r.arena):len(r.arena)]
+	}
+	if r.batch.Events == nil {
+		r.batch.Events = make([][]byte, 0, minPostings)
 	}
 	r.batch.Events = append(r.batch.Events, payload)
 	r.bytes += len(payload)

@@ -56,7 +56,7 @@ func (r *reader) fetch() (bool, error) {
 			return false, err
 		}
 	}
-	n, err := r.postings.Next(r.at[:])
+	n, err := r.postings.Next(r.postingBuffer())
 	if err != nil {
 		return false, err
 	}
@@ -73,12 +73,24 @@ func (r *reader) fetch() (bool, error) {
 	return n > 0, nil
 }
 
+// postingBuffer returns r.at for the next fetch. It is small until the read has turned out to be long.
+func (r *reader) postingBuffer() []index.Posting {
+	size := minPostings
+	if r.examined >= minPostings {
+		size = maxPostings
+	}
+	if len(r.at) < size {
+		r.at = make([]index.Posting, size)
+	}
+	return r.at
+}
+
 // fetchFiltered is fetch for a filtered read. If a part of the log has no match, the reader advances past it.
 func (r *reader) fetchFiltered() (bool, error) {
 	if r.finder == nil {
 		r.finder = find(r.s.ix, r.query(), r.first(), r.spec.Backwards)
 	}
-	n, more, err := r.finder.Next(r.at[:])
+	n, more, err := r.finder.Next(r.postingBuffer())
 	if err != nil {
 		return false, err
 	}
@@ -133,7 +145,7 @@ func (r *reader) openPostings() error {
 			}
 		}
 	}
-	r.postings = r.s.ix.Stream(r.spec.Topic, r.spec.Key, revision, r.spec.Backwards)
+	r.postings = r.s.ix.ReadStream(r.spec.Topic, r.spec.Key, revision, r.spec.Backwards)
 	return nil
 }
 

@@ -104,7 +104,7 @@ func (r *reader) progressTimerFired() bool {
 // are idle most of the time.
 func (r *reader) releaseBuffers() {
 	r.arena, r.disk = nil, nil
-	if clear(r.batch.Events[:cap(r.batch.Events)]); cap(r.batch.Events) > len(r.at) {
+	if clear(r.batch.Events[:cap(r.batch.Events)]); cap(r.batch.Events) > maxPostings {
 		r.batch.Events, r.batch.Commits = nil, nil
 	}
 }

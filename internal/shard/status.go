@@ -33,6 +33,7 @@ type Status struct {
 	WriteLatency time.Duration
 	segment      uint64 // the segment being applied
 	settings     event.Settings
+	settled      bool // see Core.settled
 	// Stopped is the reason why the shard has stopped, or nil while it runs.
 	Stopped error
 	// Rejection is the error with which appends are being rejected, or nil.
