@@ -49,7 +49,7 @@ func (g *growthBench) measure(ctx context.Context) error {
 	if err := g.try(ctx, "appends compared with a small log", g.compareWithSmallLog); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{g.restartClean, g.restartKilled, g.sizes, g.withoutIndex} {
+	for _, step := range []func(context.Context) error{g.restartClean, g.restartKilled, g.sizes, g.streamReads, g.withoutIndex} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -177,12 +177,26 @@ func (g *growthBench) sizes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	g.record(1, "log", m["gesta_shard_log_bytes"]/mib)
+	return g.recordIndexSize("index")
+}
+
+func (g *growthBench) recordIndexSize(label string) error {
 	index, err := diskUsage(filepath.Join(g.dir, "gesta"), func(path string) bool {
 		return strings.Contains(path, "/gesta/index/") || strings.HasSuffix(path, ".idx")
 	})
-	g.record(1, "log", m["gesta_shard_log_bytes"]/mib)
-	g.record(1, "index", float64(index)/mib)
+	g.record(1, label, float64(index)/mib)
 	return err
+}
+
+// streamReads compares stream reads with PostgreSQL.
+func (g *growthBench) streamReads(ctx context.Context) error {
+	return g.try(ctx, "stream reads", func(ctx context.Context) error {
+		if err := g.compareReads(ctx, g.server, "bench-grow"); err != nil {
+			return err
+		}
+		return g.recordIndexSize("index read")
+	})
 }
 
 // diskUsage returns the total size of the selected files, counting hard links once.
