@@ -172,7 +172,7 @@ func (l *mainLoop) publish() {
 	l.store.status.Store(&Status{
 		Status: l.core.rep.Status(), History: l.core.cfg.Lineage.history(l.core.settings.History), originalHistory: l.core.settings.History,
 		LastOffset: l.core.lastOffset, LastRecorded: l.core.lastTime, LastEvent: l.core.lastEvent, Serving: l.core.serving, segment: l.core.segment, settings: l.core.settings,
-		Members: l.members, Committed: l.committed, Conf: l.core.rep.Conf(), VotingRestriction: l.core.rep.VotingRestriction(),
+		Members: l.members, Committed: l.committed, Conf: l.core.rep.Conf(), VotingRestriction: l.core.rep.VotingRestriction(), settled: l.core.settled(),
 	})
 }
 

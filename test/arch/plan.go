@@ -369,6 +369,7 @@ var plan = map[string]rule{
 	"bench/cosbench": {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb"}},  // load generator for Chief of State servers
 
 	"bench/viewbench":      {layer: layerTop, imports: []string{"client", "internal/view/sqlite"}}, // load generator for views and SQL
+	"bench/readbench":      {layer: layerTop, imports: []string{"client"}},                         // load generator for stream reads
 	"bench/conditionbench": {layer: layerTop, imports: []string{"client"}},                         // load generator for append conditions
 
 	// The root package embeds a node in a Go program. It combines the node and the client.
@@ -418,7 +419,7 @@ var restrictedImports = map[string][]string{
 	"github.com/itchyny":              {"internal/compat/committed/jq"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
-	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/viewbench"},
+	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/readbench", "bench/viewbench"},
 	"modernc.org":                     {"internal/view/sqlite", "internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"test/sim"},
 	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "test/testkit", "test/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},

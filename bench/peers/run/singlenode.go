@@ -218,7 +218,7 @@ func (b *bench) loads(ctx context.Context) error {
 				return err
 			}
 		}
-		return nil
+		return b.reads(ctx, s)
 	})
 }
 

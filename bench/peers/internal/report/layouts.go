@@ -44,6 +44,7 @@ var layouts = []sectionLayout{
 			{key: "start", workload: "`gesta version`", unit: "ms", baseline: "start before", baselineName: FirstRelease, target: target{upper: 1.3}},
 			{key: "size", workload: "binary size", unit: "MiB", target: target{upper: 70}},
 		}},
+	readsLayout,
 	{Growth, "Log growth",
 		"Single-event commits of 256 bytes go to 2,000,000 uniformly chosen streams until the log has " +
 			"20,000,000 events. The rate in the last five seconds is compared with the five seconds after event " +
@@ -63,6 +64,8 @@ var layouts = []sectionLayout{
 			{key: "ready killed", workload: "startup after kill -9 under load", unit: "s", target: target{upper: 5}},
 			{key: "log", workload: "log size", unit: "MiB"},
 			{key: "index", workload: "index size, including event IDs for deduplication", unit: "MiB", baseline: "log", baselineName: "the log", target: target{upper: 0.1}},
+			read1Row, read64Row,
+			{key: "index read", workload: "index size with the posting tables that these reads cause", unit: "MiB", baseline: "log", baselineName: "the log"},
 			{key: "ready no index", workload: "startup after deleting index/", unit: "s", target: target{upper: 60}},
 			{key: "ready no tables", workload: "startup after also deleting the segment index files", unit: "s", target: target{upper: 60}},
 			{key: "progress lines", workload: "progress messages logged during the index rebuild", unit: "lines", target: target{lower: 1}},
