@@ -2,9 +2,12 @@ package grpc
 
 import (
 	"bytes"
+	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/gesta-db/gesta/api/wire"
@@ -17,8 +20,9 @@ import (
 // executor serves one ExecuteStream call.
 type executor struct {
 	callStream
-	names  wire.Names // interns the strings that repeat across commands
-	traced bool       // the current frame is sampled
+	names     wire.Names      // interns the strings that repeat across commands
+	traced    bool            // the current frame is sampled
+	abandoned <-chan struct{} // see entity.Call.Abandoned
 }
 
 // execution is a command in flight. It is stored in entity.Call.User.
@@ -31,8 +35,17 @@ type execution struct {
 }
 
 func (srv *Server) executeStream(stream grpc.ServerStream) error {
-	x := &executor{callStream: callStream{pauseForReplies: true}, names: wire.Names{}}
+	x := &executor{callStream: callStream{pauseForReplies: true}, names: wire.Names{}, abandoned: dropOnCancel(stream.Context())}
 	return x.serve(srv, stream, x)
+}
+
+// dropOnCancel returns the stream's Done channel if the client asks that its queued commands end with the stream, and
+// otherwise nil. It is not the default, because it can reorder the commands that a client resends on a new stream.
+func dropOnCancel(ctx context.Context) <-chan struct{} {
+	if slices.Contains(metadata.ValueFromIncomingContext(ctx, streamHeader), "drop-on-cancel") {
+		return ctx.Done()
+	}
+	return nil
 }
 
 // submit implements submitter.
@@ -48,7 +61,7 @@ func (x *executor) submit(calls []rawCall, overhead int) {
 // submitChunk decodes and executes commands, and charges overhead to the last one. Malformed commands are answered
 // immediately.
 func (x *executor) submitChunk(wires []rawCall, overhead int) {
-	now, abandoned := time.Now(), x.stream.Context().Done()
+	now := time.Now()
 	store := make([]execution, len(wires))
 	calls := make([]*entity.Call, 0, len(wires))
 	for i := range wires {
@@ -71,7 +84,7 @@ func (x *executor) submitChunk(wires []rawCall, overhead int) {
 		if w.timeout > 0 {
 			c.Deadline = now.Add(w.timeout)
 		}
-		c.Done, c.User, c.Abandoned = onExecuted, c, abandoned
+		c.Done, c.User, c.Abandoned = onExecuted, c, x.abandoned
 		if calls = x.reserveState(c, calls); c.Err != nil {
 			x.reply(c)
 			continue

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -109,6 +110,16 @@ func TestInFlightStatesAreBounded(t *testing.T) {
 				t.Fatalf("call %d: %.200s", one.GetCallId(), one)
 			}
 		}
+	}
+}
+
+func TestQueuedCommandsAreDroppedOnlyOnRequest(t *testing.T) {
+	ctx := t.Context()
+	if dropOnCancel(ctx) != nil {
+		t.Error("the commands of a stream without the header end with it")
+	}
+	if dropOnCancel(metadata.NewIncomingContext(ctx, metadata.Pairs("gesta-stream", "drop-on-cancel"))) != ctx.Done() {
+		t.Error("the commands of a stream with the header outlive it")
 	}
 }
 

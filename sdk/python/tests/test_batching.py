@@ -18,6 +18,7 @@ from google.rpc import error_details_pb2, status_pb2
 from shared import TIMEOUT, Add, Threaded, counter, event_for, fails, in_loop, python
 
 UNARY, STREAMED = 1, 2  # the revisions that a scripted node reports
+ATTEMPT = SimpleNamespace(node=SimpleNamespace(addr="a"), metadata=())
 
 
 def appended(revision):
@@ -51,6 +52,7 @@ class Scripted:
         outbox, ended = queue.SimpleQueue(), threading.Event()
         context.add_callback(lambda: (ended.set(), outbox.put(None)))
         if self.accepts_streams:
+            assert _batching.DROP_HEADER in context.invocation_metadata()
             context.send_initial_metadata([_batching.ACCEPTED_HEADER])
 
         def reply(call_id, error=None, **details):
@@ -229,7 +231,7 @@ async def test_instrumented_channels_make_an_rpc_for_each_call(db, monkeypatch):
 
 
 def new_stream(headers=(_batching.ACCEPTED_HEADER,)):
-    stream = CallStream(SimpleNamespace(node=SimpleNamespace(addr="a"), metadata=()), _batching.APPENDS)
+    stream = CallStream(ATTEMPT, _batching.APPENDS)
     stream.opened(headers)
     return stream
 
@@ -265,10 +267,10 @@ def test_refused_stream_takes_no_calls_until_it_is_replaced(monkeypatch):
     stream = new_stream(headers=())
     assert not stream.add(None, new_call())
     assert not list(stream.end(None))
-    assert stream.is_current(stream.attempt)
+    assert stream.is_current(ATTEMPT)
     monkeypatch.setattr(_batching, "STREAM_LIFETIME", 0)
     assert new_stream().finished()
-    assert not (expired := new_stream()).is_current(expired.attempt)
+    assert not new_stream().is_current(ATTEMPT)
 
 
 @pytest.mark.parametrize("kind", ["sync", "async"])

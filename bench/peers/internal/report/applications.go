@@ -8,7 +8,8 @@ var applicationsLayout = sectionLayout{Applications, "Python and TypeScript appl
 		"event of about 220 bytes, and the stored events are counted afterwards. A command goes to one of 1,000 accounts. " +
 		"Gesta's handler is a second process in the same language. For PostgreSQL, a command is a transaction that locks " +
 		"the account's row, inserts the event and updates the row, and an append is one insert. It uses prepared " +
-		"statements and a connection pool: asyncpg for asyncio, psycopg for threads, and pg for TypeScript.",
+		"statements and a pool of up to 16 connections in Python (asyncpg for asyncio, psycopg for threads), or 32 in " +
+		"TypeScript (pg).",
 	applicationRows()}
 
 func applicationRows() (rows []row) {

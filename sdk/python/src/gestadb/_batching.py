@@ -4,6 +4,7 @@ A stream carries calls only after the server has accepted it. Until then, and wh
 attempt is a unary call. So a server or proxy that refuses streams changes nothing but the speed.
 """
 
+import copy
 import functools
 import itertools
 import time
@@ -24,6 +25,7 @@ APPENDS = "/gesta.v1.Log/AppendStream"
 COMMANDS = "/gesta.v1.Entities/ExecuteStream"
 TRANSACT = "/gesta.v1.Entities/Transact"
 ACCEPTED_HEADER = ("gesta-stream", "accepted")
+DROP_HEADER = ("gesta-stream", "drop-on-cancel")  # queued commands end with their stream, as with a unary call
 
 # A frame must stay below 128 KiB, the lowest limit that a server can have, because a larger one ends the stream.
 MAX_CALL_BYTES = 32 << 10
@@ -80,7 +82,9 @@ class CallStream(Generic[W]):
     """
 
     def __init__(self, attempt: Attempt, method: str) -> None:
-        self.attempt, self.method, self.ended = attempt, method, False
+        self.attempt, self.method, self.ended = copy.copy(attempt), method, False
+        self.attempt.metadata += (DROP_HEADER,)
+        self._metadata = attempt.metadata
         self.wake: Callable[[], None] = lambda: None  # notifies the driver's sender of new calls, or of the end
         self._addr = attempt.node.addr
         self._expires = time.monotonic() + STREAM_LIFETIME
@@ -98,7 +102,7 @@ class CallStream(Generic[W]):
 
     def is_current(self, attempt: Attempt) -> bool:
         """Report whether an attempt should use this stream, and retire the stream otherwise."""
-        if attempt.metadata != self.attempt.metadata or time.monotonic() >= self._expires:
+        if attempt.metadata != self._metadata or time.monotonic() >= self._expires:
             self.retire()
         return not self._retired
 
