@@ -15,9 +15,12 @@ import (
 // decodeChunk is how many calls of a frame are decoded at a time. One chunk is processed while the next is decoded.
 const decodeChunk = 128
 
+// streamHeader is the metadata key of a call stream, in both directions.
+const streamHeader = "gesta-stream"
+
 // acceptedHeader is sent once a call stream has been admitted and authorized. A client that waits for it never has
 // calls in flight on a stream that is refused.
-var acceptedHeader = metadata.Pairs("gesta-stream", "accepted")
+var acceptedHeader = metadata.Pairs(streamHeader, "accepted")
 
 // callStream is a bidirectional stream of pipelined calls: an AppendStream, ExecuteStream or LookupStream. One
 // goroutine receives frames and submits their calls, while the gRPC handler's goroutine sends the accumulated replies.
