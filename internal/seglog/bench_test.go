@@ -114,7 +114,7 @@ func BenchmarkPreallocate(b *testing.B) {
 	for b.Loop() {
 		sp, err := makeSpare(vfs.OS(), dir+"/spare")
 		if err == nil {
-			err = sp.grow(fullBytes(64 << 20), false)
+			err = sp.grow(fullBytes(64<<20), false)
 		}
 		if err != nil {
 			b.Fatal(err)

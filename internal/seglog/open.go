@@ -142,7 +142,6 @@ func (l *Log) load(dir *segmentDir) (Recovery, error) {
 		return Recovery{}, err
 	}
 	l.tail = sc.tail
-	l.tail.unwritten = l.tail.isBulk() // a guess, which affects only performance
 	l.recordCompacted(full...)
 	l.state.Store(newState(full, sc.tail.view()))
 	rec := Recovery{Commit: commitOf(full, sc.tail)}
@@ -154,6 +153,8 @@ func (l *Log) load(dir *segmentDir) (Recovery, error) {
 	if err != nil {
 		return Recovery{}, err
 	}
+	// This guess affects only performance. Before recovery, it would let fillAhead clear a batch that has no marker yet.
+	l.tail.unwritten = l.tail.isBulk()
 	l.clearMaxLostIndexIfPassed()
 	rec.MaxLostIndex, rec.AtTruncation = l.maxLostIndex, rec.Truncation != nil || sc.newest.kind == batchTruncation
 	rec.Commit = min(rec.Commit, l.tail.last)

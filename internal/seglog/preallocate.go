@@ -138,14 +138,19 @@ func makeSpare(fsys vfs.FS, path string) (*spare, error) {
 	return &spare{f: f, path: path}, nil
 }
 
-// grow extends the file with zeros up to size. If bulk is set, it only allocates them. Otherwise, or if that fails,
-// it writes them and syncs in small steps, because one large fsync would delay those of concurrent appends.
+// grow extends the file with zeros up to size. If bulk is set and the volume supports it, grow only allocates them.
+// Otherwise it writes them and syncs in small steps, because one large fsync would delay those of concurrent appends.
 func (s *spare) grow(size int64, bulk bool) error {
-	if a, ok := s.f.(vfs.Allocator); ok && bulk && s.size < size && a.Allocate(size) == nil {
-		if err := s.f.SyncData(); err != nil {
-			return err
+	if a, ok := s.f.(vfs.Allocator); ok && bulk && s.size < size {
+		switch err := a.Allocate(size); {
+		case noSpace(err):
+			return err // a partial allocation may occupy all free space, so the caller must release it at once
+		case err == nil:
+			if err := s.f.SyncData(); err != nil {
+				return err
+			}
+			s.size, s.unwritten = size, true
 		}
-		s.size, s.unwritten = size, true
 	}
 	for s.size < size {
 		to := min(s.size+fillBytes, size)

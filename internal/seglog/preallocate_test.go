@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
@@ -13,7 +16,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 )
 
-// allocatingFS makes the files that it creates implement vfs.Allocator. If err is set, Allocate returns it.
+// allocatingFS makes the files that it creates implement vfs.Allocator. If err is set, Allocate returns it after
+// allocating half of the space.
 type allocatingFS struct {
 	vfs.FS
 	err error
@@ -31,7 +35,7 @@ type allocatingFile struct {
 
 func (f allocatingFile) Allocate(size int64) error {
 	if f.err != nil {
-		return f.err
+		return errors.Join(f.err, f.Truncate(size/2))
 	}
 	return f.Truncate(size)
 }
@@ -108,6 +112,42 @@ func TestZeroFillIfAllocationFails(t *testing.T) {
 	bytesWritten(t, disk, l, bulkSteps(1, 5)...)
 	if n, want := bytesWritten(t, disk, l, preallocateStep), fullBytes(4*bulkBytes); n != want {
 		t.Errorf("%d zeros were written, want %d", n, want)
+	}
+}
+
+// A partial allocation on a full disk is released without being zero-filled, and the log remains usable.
+func TestAllocationOnFullDisk(t *testing.T) {
+	disk := crashfs.New(1)
+	o := bulkOptions(allocatingFS{disk, syscall.ENOSPC})
+	l, _ := mustOpen(t, o)
+	bytesWritten(t, disk, l, bulkSteps(1, 5)...)
+	before := disk.Counts().WrittenBytes
+	wantCode(t, l.Preallocate(), errs.NoSpace)
+	if _, err := disk.Stat(filepath.Join(o.Dir, spareName)); err == nil || disk.Counts().WrittenBytes != before {
+		t.Errorf("%d zeros were written, and Stat of the file returned %v", disk.Counts().WrittenBytes-before, err)
+	}
+	bytesWritten(t, disk, l, bulkSteps(6, 6)...)
+}
+
+// Recovery clears a corrupt large batch only after its truncation marker is durable.
+func TestTruncationMarkerPrecedesZeros(t *testing.T) {
+	disk := crashfs.New(1)
+	o := bulkOptions(disk)
+	l, _ := mustOpen(t, o)
+	bytesWritten(t, disk, l, bulkSteps(1, 3)...)
+	after, at := disk.CrashKeepSynced(), l.tail.end-bulkBytes/2
+	if err := after.Flip(l.tail.file.path, at-1); err != nil {
+		t.Fatal(err)
+	}
+	f, err := after.Open(l.tail.file.path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	remains := make([]byte, 8)
+	o.FS, o.Listener = after, &Listener{Synced: func(time.Duration, int, int) { _, err = f.ReadAt(remains, at) }}
+	if _, rec := mustOpen(t, o); rec.Truncation == nil || err != nil || isZero(remains) {
+		t.Errorf("truncation %v; when its marker was synced, the batch read as %x (%v)", rec.Truncation, remains, err)
 	}
 }
 
