@@ -17,6 +17,7 @@ func TestConcurrentReaders(t *testing.T) {
 	// too small for the heads
 	ix, err := Open(Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 64 << 10})
 	ok(t, err)
+	ix.request(&ix.wantsPostings)
 	ix.width = 2
 	var added atomic.Int64 // events whose Add has returned
 	var all []Event

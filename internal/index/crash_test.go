@@ -396,6 +396,11 @@ func (s *smallLog) readable(ix *Index) bool {
 				return false
 			}
 		}
+		for _, e := range slices.Concat(s.batches[i]...) {
+			if _, err := ix.Stream(e.Topic, e.Key, e.Revision, false).Next(scratch[:1]); err != nil {
+				return false
+			}
+		}
 	}
 	f := ix.Find(Query{Types: benchTypes[:1]}, ^uint64(0), true)
 	for more := true; more; {

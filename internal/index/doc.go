@@ -23,6 +23,7 @@
 //   - A merged table is a file that maps each stream of several adjacent segments to its head and its segments. Its
 //     streams are grouped in buckets, and each bucket has a line: 64 bytes with its location and a Bloom filter.
 //   - A tag table is a merged table that maps terms, instead of streams, to their segments.
+//   - A posting table is a merged table that maps short streams to their postings.
 //   - A view is an immutable list of the tables that readers can see.
 //   - The ID window is an in-memory filter over the IDs of the most recent events, used to detect duplicates.
 //   - Retention drops whole segments from the start of the log; the front is the first offset that remains. Compaction

@@ -37,6 +37,20 @@ func (ix *Index) Free() error {
 	return ix.removeUnusedMerged()
 }
 
+// PrepareErasure durably deletes the tag and posting tables that cover a segment or a later one, so that no file keeps
+// the tag hashes or sizes of events that are being erased from it. Later merges rebuild them. No merge may run
+// concurrently.
+func (ix *Index) PrepareErasure(segment uint64) error {
+	if !ix.wantsTags.Load() && !ix.wantsPostings.Load() {
+		return nil
+	}
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	v := ix.view.Load()
+	ix.view.Store(v.withChain(tagTables, v.tags.mergedBefore(segment)).withChain(postingTables, v.postings.mergedBefore(segment)))
+	return errors.Join(ix.removeUnusedMerged(), syncDir(ix.fs, ix.o.Dir))
+}
+
 // removeUnusedMerged deletes the files of the merged tables that are not in the view.
 func (ix *Index) removeUnusedMerged() error {
 	v := ix.view.Load()

@@ -59,6 +59,8 @@ type Options struct {
 	IDWindow uint64
 	// TermBytes limits the memory for the types and tags of each segment. The default is 128 MiB.
 	TermBytes int
+	// ReserveBytes is the disk space that building posting tables leaves free.
+	ReserveBytes uint64
 	// ReadOnly prevents changes to the directory. Open fails on corruption instead of emptying it, and nothing can be
 	// ingested.
 	ReadOnly bool

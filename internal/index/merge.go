@@ -179,6 +179,9 @@ func (ix *Index) dropOutdated(kind mergedKind) bool {
 // checkSpace returns an error if the merge could fill the disk.
 func (st *store) checkSpace(job mergeJob) error {
 	need := uint64(minFreeBytes)
+	if job.kind == postingTables {
+		need += st.o.ReserveBytes
+	}
 	for _, m := range job.tables {
 		need += uint64(m.size)
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // spreadLog is an index whose every segment has one event of each of 20 short streams, 40 of a stream that outgrows its
@@ -159,4 +161,25 @@ func TestPostingTablesAfterRemovals(t *testing.T) {
 	if check(); l.read("short1") > 0 {
 		t.Error("the tables were not rebuilt")
 	}
+}
+
+// fixedSpaceFS is a file system that always has 1 GiB free.
+type fixedSpaceFS struct{ vfs.FS }
+
+func (fixedSpaceFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: 1 << 30}, nil
+}
+
+func TestOnlyPostingTablesLeaveTheReserveFree(t *testing.T) {
+	l := newSpreadLog(t)
+	ok(t, l.ix.Close())
+	l.o.FS, l.o.ReserveBytes = fixedSpaceFS{l.o.FS}, 1<<30
+	l.open()
+	l.grow(4)
+	l.ix.request(&l.ix.wantsPostings)
+	err := mergeAll(l.ix)
+	if v := l.ix.view.Load(); errs.CodeOf(err) != errs.NoSpace || len(v.merged) != 1 || len(v.postings.merged) != 0 {
+		t.Fatalf("%d stream tables and %d posting tables, %v", len(v.merged), len(v.postings.merged), err)
+	}
+	l.read("short0")
 }

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"errors"
 	"io"
 	"math"
 	"math/bits"
@@ -21,19 +20,6 @@ func termID(hash uint64) streamID {
 
 // RequestTagTables makes Merge maintain tag tables from now on.
 func (ix *Index) RequestTagTables() { ix.request(&ix.wantsTags) }
-
-// DropTagTables durably deletes the tag tables that cover a segment or a later one, so that no file keeps the hashes of
-// tags that are being erased from it. Later merges rebuild them. No merge may run concurrently.
-func (ix *Index) DropTagTables(segment uint64) error {
-	ix.mu.Lock()
-	defer ix.mu.Unlock()
-	v := ix.view.Load()
-	ix.view.Store(v.withChain(tagTables, v.tags.mergedBefore(segment)))
-	if !ix.wantsTags.Load() {
-		return nil
-	}
-	return errors.Join(ix.removeUnusedMerged(), syncDir(ix.fs, ix.o.Dir))
-}
 
 // NextOverflowed returns the oldest segment whose table should be rebuilt and passed to ReplaceTable, because its terms
 // exceeded a smaller budget than the current one. Its tag table is built afterward.

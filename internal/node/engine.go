@@ -157,7 +157,7 @@ func shardOptions(f *datadir.Dir, c *Config, m *metrics, opts *options, number u
 			Number: number, Cluster: event.OriginalCluster(f.Identity().ClusterID), Replica: f.Identity().Incarnation, Limits: c.Limits,
 			NewHistory: newHistory, Logger: log, Listener: shardListener(log, m),
 		},
-		FS: opts.fs, Dir: f.Path("shards", name), IndexDir: f.Path("index", name), Clock: opts.clock,
+		FS: opts.fs, Dir: f.Path("shards", name), IndexDir: f.Path("index", name), MinFreeDisk: uint64(c.MinFreeDisk), Clock: opts.clock,
 		LogListener: m.logListener(), IndexListener: indexListener(m.indexListener(), log),
 	}
 	opts.shard(&o)

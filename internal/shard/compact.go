@@ -115,7 +115,7 @@ func (c *compactor) swap(result seglog.Segment, in string) error {
 	}
 	return c.excludeReads(func() error {
 		if c.removed.load().awaitsErasure(result.First) { // first, because a crash must not leave them behind
-			if err := c.ix.DropTagTables(result.First); err != nil {
+			if err := c.ix.PrepareErasure(result.First); err != nil {
 				return diskError(err, c.dir)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
@@ -58,8 +59,23 @@ func TestErasureReadsItsSegments(t *testing.T) {
 	}
 }
 
-// A tag table has the hashes of its segments' tags, so none that was built before an erasure may outlive it.
-func TestErasureDeletesTagTables(t *testing.T) {
+// A tag table has the hashes of its segments' tags, and a posting table the sizes of their events, so none that was built
+// before an erasure may outlive it.
+func TestErasureDeletesDerivedTables(t *testing.T) {
+	t.Run("tags", func(t *testing.T) { checkErasureDeletes(t, "-4.tags", (*index.Index).RequestTagTables) })
+	t.Run("postings", func(t *testing.T) {
+		checkErasureDeletes(t, "-4.postings", func(ix *index.Index) {
+			for range 1000 {
+				if _, err := ix.ReadStream([]byte("a"), []byte("1"), 1, false).Next(make([]index.Posting, 1)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		})
+	})
+}
+
+// checkErasureDeletes calls request until the index has a file with a suffix, and erases an event that the file covers.
+func checkErasureDeletes(t *testing.T, suffix string, request func(*index.Index)) {
 	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(tagged("a", "1", "T email:ann"))
@@ -71,14 +87,16 @@ func TestErasureDeletesTagTables(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range names {
-			if info, err := r.mem.Stat(r.mem.PathJoin(r.o.IndexDir, name)); err == nil && strings.HasSuffix(name, ".tags") {
+			if info, err := r.mem.Stat(r.mem.PathJoin(r.o.IndexDir, name)); err == nil && strings.HasSuffix(name, suffix) {
 				found = append(found, info)
 			}
 		}
 		return found
 	}
-	r.s.ix.RequestTagTables()
-	until(t, "a tag table is built", func() bool { return len(tables()) > 0 })
+	until(t, "a table is built", func() bool {
+		request(r.s.ix)
+		return len(tables()) > 0
+	})
 	before := tables()[0].ModTime()
 
 	r.erase(t, "a", "1")
@@ -88,8 +106,8 @@ func TestErasureDeletesTagTables(t *testing.T) {
 		return err == nil && known && upTo >= removal
 	})
 	if slices.ContainsFunc(tables(), func(f vfs.FileInfo) bool { return f.ModTime().Equal(before) }) {
-		t.Error("the tag table still exists")
+		t.Error("the table still exists")
 	}
 	wake(r.s.maint.merging)
-	until(t, "the tag table is rebuilt", func() bool { return len(tables()) > 0 })
+	until(t, "the table is rebuilt", func() bool { return len(tables()) > 0 })
 }

@@ -3,12 +3,14 @@ package shard
 import (
 	"errors"
 	"time"
-
-	"github.com/gesta-db/gesta/internal/index"
 )
 
 // mergeRetryInterval is the delay before retrying a failed merge of index tables.
 const mergeRetryInterval = time.Minute
+
+// mergesPerRound limits the merges before removals are applied again. Building the tables of a long log takes
+// thousands, for which retention, erasures and repairs must not wait.
+const mergesPerRound = 16
 
 // erasePollInterval is the retry interval for files that must be erased soon but cannot be rewritten yet. Nothing
 // signals the conditions that they wait for.
@@ -22,7 +24,7 @@ func (k *maintainer) merge() {
 	defer k.s.o.Health.Register(k.removalProblems)()
 	for {
 		k.compactMu.Lock() // tables must not be swapped while they are merged
-		err := errors.Join(k.rebuildOverflowed(), mergeAll(k.s.ix, k.stop))
+		err := errors.Join(k.rebuildOverflowed(), k.mergeRound())
 		k.compactMu.Unlock()
 		if err != nil && !k.stopped() {
 			k.s.o.Logger.Warn("failed to merge index tables; retrying", "error", err)
@@ -59,11 +61,13 @@ func (k *maintainer) rebuildOverflowed() error {
 	return nil
 }
 
-// mergeAll merges until there is nothing left to merge, or stop is closed.
-func mergeAll(ix *index.Index, stop <-chan struct{}) error {
-	for {
-		if merged, err := ix.Merge(stop); !merged || err != nil {
+// mergeRound performs up to mergesPerRound merges, and schedules another round if there may be more.
+func (k *maintainer) mergeRound() error {
+	for range mergesPerRound {
+		if merged, err := k.s.ix.Merge(k.stop); !merged || err != nil {
 			return err
 		}
 	}
+	wake(k.merging)
+	return nil
 }

@@ -35,6 +35,7 @@ func Open(o Options) (*Shard, error) {
 		return nil, fmt.Errorf("load shard %d: %w", o.Number, err)
 	}
 	io := index.Options{Dir: o.IndexDir, FS: o.IndexFS, BlockCacheBytes: o.Limits.BlockCacheBytes, HeadsCacheBytes: o.Limits.HeadsCacheBytes, IDWindow: idWindow(o.Config, settings), Listener: o.IndexListener}
+	io.ReserveBytes = 2 * o.MinFreeDisk // reads cause posting tables to be built, and must not stop appends
 	if o.tune != nil {
 		o.tune(&io)
 	}

@@ -27,6 +27,8 @@ type Options struct {
 	// IndexFS is the file system of the index and of the tables next to the segments. If nil, it is the operating
 	// system's.
 	IndexFS IndexFS
+	// MinFreeDisk is the free space below which the node rejects appends.
+	MinFreeDisk uint64
 	// Voters lists the initial members of a new shard's group. If it is empty, the replica is not new, and Open fails
 	// if the directory has lost it.
 	Voters []uint64

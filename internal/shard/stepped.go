@@ -118,7 +118,11 @@ func (s *Stepped) Seal() error {
 	if err := sealFull(s.disk.Log, s.ix, s.fs, s.dir, s.core.segment); err != nil {
 		return err
 	}
-	return mergeAll(s.ix, nil)
+	for {
+		if merged, err := s.ix.Merge(nil); !merged || err != nil {
+			return err
+		}
+	}
 }
 
 // Remove removes events like Shard.Remove. If deferred is set, the active segment stays open.
