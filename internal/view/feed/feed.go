@@ -5,6 +5,7 @@ package feed
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -26,6 +27,8 @@ type Feed struct {
 	Local func(shard uint32) Replica
 	// Others returns the reachable replicas on other nodes, in order of preference.
 	Others func(shard uint32) []peer.Sender
+
+	ends sync.Map // *sharedEnd by shard
 }
 
 // Mark identifies a state of a shard's log. Removals use no offsets, so a position alone does not.
@@ -63,7 +66,11 @@ func (f *Feed) ServePeers(mux *peer.Mux) {
 
 // End returns the end of a shard's log. Unless stale is set, it includes everything that was acknowledged before the call.
 func (f *Feed) End(ctx context.Context, shard uint32, stale bool) (Mark, error) {
-	return ask(ctx, f, methodEnd, end, request{Shard: shard, Stale: stale})
+	send := func() (Mark, error) { return ask(ctx, f, methodEnd, end, request{Shard: shard, Stale: stale}) }
+	if stale || f.Local(shard) != nil { // a replica confirms all of its waiting barriers in one round
+		return send()
+	}
+	return f.sharedEndOf(shard).get(ctx, send)
 }
 
 // Grown returns a channel that is closed when the local replica applies the next event, or nil if there is no replica.
