@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/wire"
@@ -48,8 +49,8 @@ type lookupResult struct {
 // lookup sends an encoded request to the current node. The caller owns response. If complete is false and err is nil,
 // the caller must use the ordinary RPC; response may then hold the beginning of a read.
 func (c *Client) lookup(ctx context.Context, kind lookupKind, request []byte) (response []byte, complete bool, err *Error) {
-	// A client's first call is often its only one. A traceparent needs the headers of an RPC.
-	if !c.everResponded.Load() || len(request) > maxLookupRequest || traceparentOf(ctx) != "" || !c.nodes.current().servesLookups() {
+	// A client's first call is often its only one.
+	if !c.everResponded.Load() || len(request) > maxLookupRequest || needsHeaders(ctx) || !c.nodes.current().servesLookups() {
 		return nil, false, nil
 	}
 	k := c.calls.get()
@@ -68,6 +69,12 @@ func (c *Client) lookup(ctx context.Context, kind lookupKind, request []byte) (r
 	r := k.found
 	k.recycle()
 	return r.response, r.complete, r.err
+}
+
+// needsHeaders reports whether ctx has a traceparent or gRPC metadata, such as credentials. Only an RPC can carry them.
+func needsHeaders(ctx context.Context) bool {
+	headers, _ := metadata.FromOutgoingContext(ctx)
+	return len(headers) > 0 || traceparentOf(ctx) != ""
 }
 
 // servesLookups reports whether n is connected and has not recently refused a stream of lookups.

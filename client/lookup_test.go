@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -111,7 +112,8 @@ func TestShortReadsShareOneStream(t *testing.T) {
 		}
 		wg.Wait()
 		mustReadFive(WithTraceparent(t.Context(), "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"), t, c)
-		if l.streams.Load() != 1 || l.calls.Load() != 20 || l.ordinaryReads() != 2 {
+		mustReadFive(metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer ann"), t, c)
+		if l.streams.Load() != 1 || l.calls.Load() != 20 || l.ordinaryReads() != 3 {
 			t.Errorf("%d lookups on %d streams, and %d reads", l.calls.Load(), l.streams.Load(), l.ordinaryReads())
 		}
 	})
@@ -193,6 +195,40 @@ func TestLookupsUseTheCurrentToken(t *testing.T) {
 		mustReadFive(t.Context(), t, c)
 		if got, _ := l.token.Load().([]string); !slices.Equal(got, []string{"Bearer second"}) || l.calls.Load() != 2 {
 			t.Errorf("%d lookups, the last with %q", l.calls.Load(), got)
+		}
+	})
+}
+
+// silentQueries never answers a query or a lookup.
+type silentQueries struct {
+	gestav1.UnimplementedLookupsServer
+	gestav1.UnimplementedQueriesServer
+}
+
+func (silentQueries) LookupStream(s grpc.BidiStreamingServer[gestav1.LookupStreamRequest, gestav1.LookupStreamResponse]) error {
+	<-s.Context().Done()
+	return s.Context().Err()
+}
+
+func (silentQueries) Query(_ *gestav1.QueryRequest, s grpc.ServerStreamingServer[gestav1.QueryResponse]) error {
+	<-s.Context().Done()
+	return s.Context().Err()
+}
+
+func TestTimeoutOfAQueryIncludesItsLookup(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := newFakeWith(t, func(s *grpc.Server) {
+			gestav1.RegisterLookupsServer(s, silentQueries{})
+			gestav1.RegisterQueriesServer(s, silentQueries{})
+		})
+		f.fill("orders", "a", 5)
+		c := newClient(t, Options{}, f)
+		mustReadFive(t.Context(), t, c)
+		c.shortQueries.set("select", true)
+		began := time.Now()
+		_, err := c.Query(t.Context(), Query{SQL: "select"})
+		if took := time.Since(began); CodeOf(err) != CodeUnavailable || took > DefaultTimeout+time.Second {
+			t.Errorf("got %v after %v", err, took)
 		}
 	})
 }

@@ -61,10 +61,14 @@ func (c *Client) Query(ctx context.Context, q Query) (*QueryResult, error) {
 		return nil, err
 	}
 	if c.shortQueries.has(q.SQL) {
+		began := time.Now()
 		if result, err := c.lookupQuery(ctx, request); result != nil || err != nil {
 			return result, err
 		}
 		c.shortQueries.set(q.SQL, false)
+		var cancel context.CancelFunc
+		ctx, cancel = timeout(ctx, c.opts.Timeout-time.Since(began))
+		defer cancel()
 	}
 	return unary(ctx, c, queryCall, func(ctx context.Context, conn Conn) (*QueryResult, error) {
 		ctx, cancel := context.WithCancel(ctx)

@@ -85,6 +85,11 @@ func TestStreamsEndOnRevocation(t *testing.T) {
 			s, err := f.log.Read(ctx, &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}, Follow: true})
 			return func() error { _, err := s.Recv(); return err }, err
 		},
+		"lookup": func(ctx context.Context) (func() error, error) {
+			s := f.lookups(ctx, t)
+			err := s.Send(&gestav1.LookupStreamRequest{Calls: []*gestav1.LookupCall{readCall(streamScope("orders", "k"))}})
+			return func() error { _, err := s.Recv(); return err }, err
+		},
 		"append": func(ctx context.Context) (func() error, error) {
 			s, err := f.log.AppendStream(ctx)
 			if err == nil {

@@ -99,7 +99,7 @@ func (l *lookups) start(c lookup) {
 	}
 }
 
-// work runs c and then further lookups, until the stream has ended.
+// work runs c and then further lookups, until it has been idle for up to lookupTimeout or the stream has ended.
 func (l *lookups) work(c lookup) {
 	defer func() { <-l.workers }()
 	var buffer []byte
@@ -111,7 +111,7 @@ func (l *lookups) work(c lookup) {
 		}
 		select {
 		case c = <-l.idle:
-		case <-l.ctx.Done():
+		case <-c.ctx.Done():
 			return
 		}
 	}
@@ -121,6 +121,9 @@ func (l *lookups) work(c lookup) {
 func (l *lookups) run(c *lookup, dst []byte) wire.Reply {
 	if c.err != nil {
 		return wire.Reply{ID: c.id, Error: errorOf(c.err)}
+	}
+	if l.unsent.Acquire(0) != nil { // the client is not reading, and one frame can have thousands of calls
+		return wire.Reply{ID: c.id, Incomplete: true}
 	}
 	ctx := c.ctx
 	if c.timeout > 0 && c.timeout < lookupTimeout {

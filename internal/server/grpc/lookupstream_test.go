@@ -148,3 +148,39 @@ func TestStuckLookupsAreIncomplete(t *testing.T) {
 		t.Error(r)
 	}
 }
+
+func TestLookupRequiresTheCurrentPermission(t *testing.T) {
+	f, guard := enforced(t)
+	c, q := f.lookups(withAuthorization(testContext(t), "Bearer ann"), t), streamScope("orders", "a")
+	if r := c.read(q, true); r.GetError() != nil {
+		t.Fatal(r)
+	}
+	guard.SetRules(testRules()[1])
+	if r := c.read(q, true); r.GetError().GetCode() != string(errs.Forbidden) {
+		t.Error(r)
+	}
+}
+
+func TestIdleLookupStreamEndsOnShutdown(t *testing.T) {
+	f := open(t, "orders")
+	c := f.lookups(testContext(t), t)
+	c.read(streamScope("orders", "a"), true)
+	if err := f.server.Close(testContext(t)); err != nil {
+		t.Fatal(err)
+	}
+	_, err := c.Recv()
+	if code, details := codeOf(t, err); code != errs.Unavailable || details["reason"] != "draining" {
+		t.Error(err)
+	}
+}
+
+func TestLookupDoesNotRunWhileRepliesAreUnread(t *testing.T) {
+	f := open(t, "orders")
+	l := &lookups{}
+	l.server, l.unsent = f.server, gateway.NewReplies(f.limits)
+	l.unsent.Add(1 << 30)
+	request, _ := proto.Marshal(streamScope("orders", "a"))
+	if r := l.run(&lookup{rawCall: rawCall{request: request}, ctx: testContext(t)}, nil); !r.Incomplete || r.Response != nil {
+		t.Errorf("got %+v", r)
+	}
+}

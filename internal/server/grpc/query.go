@@ -2,7 +2,6 @@ package grpc
 
 import (
 	"context"
-	"errors"
 
 	"google.golang.org/grpc"
 
@@ -15,13 +14,7 @@ func (srv *Server) query(_ any, stream grpc.ServerStream) (err error) {
 	srv.streams.Add(1)
 	defer srv.streams.Add(-1)
 	ctx, span := srv.Trace(stream.Context(), gestav1.Queries_Query_FullMethodName)
-	defer func() {
-		if errors.Is(err, context.Canceled) {
-			span.End(nil) // cancellation is the normal end of a live query
-		} else {
-			span.End(err)
-		}
-	}()
+	defer func() { endRead(span, err) }()
 	q := new(gestav1.QueryRequest)
 	if err := stream.RecvMsg(q); err != nil {
 		return err
