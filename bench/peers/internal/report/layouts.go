@@ -29,7 +29,7 @@ const (
 )
 
 // SmallMemory holds the flags of a node with small caches.
-var SmallMemory = []string{"--memory-limit=128MiB", "--limits-heads-cache-bytes=8MiB", "--limits-block-cache-bytes=8MiB"}
+var SmallMemory = []string{"--memory-limit=192MiB", "--limits-heads-cache-bytes=8MiB", "--limits-block-cache-bytes=8MiB"}
 
 // layouts lists the sections in display order, each with its targets.
 var layouts = []sectionLayout{
