@@ -19,6 +19,7 @@ import (
 
 	"github.com/google/pprof/profile"
 
+	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/ports"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cli"
@@ -42,7 +43,7 @@ func record(file string) error {
 		return err
 	}
 	err := withCluster(1, func(c *cluster) error {
-		return errors.Join(c.bench(singleNode...), c.appendOverHTTP(), c.deliverToWebhook())
+		return errors.Join(c.bench(singleNode...), c.appendOverHTTP(), c.deliverToWebhook(), c.queryView())
 	})
 	if err == nil {
 		err = withCluster(3, func(c *cluster) error { return c.bench(threeNodes...) })
@@ -76,6 +77,7 @@ var (
 	singleNode = []string{
 		"append --concurrency 1" + timing, "append --concurrency 64" + timing, "append --concurrency 256" + timing,
 		"append --batch 1000" + timing, "read", "execute --no-appends" + timing, "consume --streams 5000 --singles 100",
+		"load --streams 20000 --concurrency 64 --duration 2s",
 	}
 	threeNodes = []string{"append --concurrency 256" + timing, "execute --no-appends" + timing}
 )
@@ -143,10 +145,10 @@ func (c *cluster) bench(workloads ...string) error {
 	return nil
 }
 
-const httpCallers = 64
+const callers = 64
 
 var (
-	httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: httpCallers}}
+	httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: callers}}
 	order      = `{"events":[{"type":"OrderPaid","data":{"total":12.5,"items":[{"sku":"a","n":1}],"note":"` + strings.Repeat("x", 150) + `"}}]}`
 )
 
@@ -166,16 +168,39 @@ func (c *cluster) post(path string) error {
 
 // appendOverHTTP fills the topic orders.
 func (c *cluster) appendOverHTTP() error {
-	failures := make([]error, httpCallers)
-	var callers sync.WaitGroup
-	for i := range httpCallers {
-		callers.Go(func() {
+	return forEachOrder(func(key string) error { return c.post("/v1/streams/orders/" + key + "/events") })
+}
+
+// queryView defines a view of the topic orders and looks up its rows.
+func (c *cluster) queryView() error {
+	file := filepath.Join(c.dir, "view.yaml")
+	view := "{kind: view, name: totals, topic: orders, columns: {total: data.total}}"
+	if err := errors.Join(os.WriteFile(file, []byte(view), 0o600), c.run("apply", file, "--addr", c.grpc)); err != nil {
+		return err
+	}
+	db, err := client.New(client.Options{Addrs: []string{c.grpc}})
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	return forEachOrder(func(key string) error {
+		_, err := db.Query(c.ctx, client.Query{SQL: "select total from totals where key = ?", Params: []any{key}})
+		return err
+	})
+}
+
+// forEachOrder calls f concurrently with the keys of orders, until workloadTime has passed.
+func forEachOrder(f func(key string) error) error {
+	failures := make([]error, callers)
+	var running sync.WaitGroup
+	for i := range callers {
+		running.Go(func() {
 			for n, end := 0, time.Now().Add(workloadTime); failures[i] == nil && time.Now().Before(end); n++ {
-				failures[i] = c.post(fmt.Sprintf("/v1/streams/orders/%d-%d/events", i, n%100))
+				failures[i] = f(fmt.Sprintf("%d-%d", i, n%100))
 			}
 		})
 	}
-	callers.Wait()
+	running.Wait()
 	return errors.Join(failures...)
 }
 

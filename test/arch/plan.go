@@ -365,7 +365,7 @@ var plan = map[string]rule{
 	"cmd/gesta": {layer: layerTop, imports: []string{"internal/cli"}},
 
 	"bench/compare":  {layer: layerTop, imports: []string{"client", "internal/cli/localcluster"}}, // compares the performance of two builds
-	"bench/profile":  {layer: layerTop, imports: []string{"internal/cli"}},                        // records the profile for the compiler
+	"bench/profile":  {layer: layerTop, imports: []string{"client", "internal/cli"}},              // records the profile for the compiler
 	"bench/cosbench": {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb"}},  // load generator for Chief of State servers
 
 	"bench/viewbench":      {layer: layerTop, imports: []string{"client", "internal/view/sqlite"}}, // load generator for views and SQL
