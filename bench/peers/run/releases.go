@@ -56,9 +56,6 @@ func (s *section) bulkRates(ctx context.Context, binary string, record func(stri
 			{"reader", []string{"read"}},
 			{"reuse", []string{"read", "--reuse"}},
 		} {
-			if w.key == "reuse" && !gesta.Supports(ctx, binary, "--reuse", "bench", "read") {
-				continue
-			}
 			c, err := server.Bench(ctx, w.args...)
 			if err != nil {
 				return err

@@ -79,9 +79,9 @@ func (s *section) recordOutput(cmd *exec.Cmd) error {
 
 // appendsAgainstRelease compares plain appends with those of the last release without views and append conditions.
 func (s *section) appendsAgainstRelease(ctx context.Context) error {
-	old := filepath.Join(s.tools, "gesta-"+report.BeforeViews)
+	old := filepath.Join(s.tools, "gesta-"+report.LastRelease)
 	if _, err := os.Stat(old); err != nil {
-		s.skip("release " + report.BeforeViews + " has not been built")
+		s.skip("release " + report.LastRelease + " has not been built")
 		return nil
 	}
 	return s.withServer(ctx, func(ctx context.Context, current *gesta.Server) error {

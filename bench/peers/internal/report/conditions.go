@@ -15,5 +15,5 @@ var conditionsLayout = sectionLayout{Conditions, "Append conditions",
 		{key: "unique", workload: "appends with a uniqueness check", unit: "events/s", baseline: "recent", baselineName: "appends with a recent `after`", target: target{lower: 0.5}},
 		{key: "read", workload: "reading 10 events by tag: p99", unit: "ms", target: target{upper: 1}},
 		{key: "read", workload: "… compared with a tenth of the log", unit: "ms", baseline: "read small", baselineName: "a tenth of the log", target: target{upper: 2}},
-		{key: "appends", workload: "appends without tags or conditions, 64 callers", unit: "events/s", baseline: "appends before", baselineName: BeforeViews, target: target{lower: 0.9}},
+		{key: "appends", workload: "appends without tags or conditions, 64 callers", unit: "events/s", baseline: "appends before", baselineName: LastRelease, target: target{lower: 0.95}},
 	}}

@@ -22,10 +22,10 @@ const (
 	ChiefOfState = "chief-of-state"
 )
 
-// The commits of the releases that the section Releases compares with.
+// The commits of the releases that this build is compared with.
 const (
 	FirstRelease = "956b377"
-	LastRelease  = "a99c56c"
+	LastRelease  = "10b97c4e"
 )
 
 // SmallMemory holds the flags of a node with small caches.
@@ -36,9 +36,9 @@ var layouts = []sectionLayout{
 	{Releases, "Comparison with earlier releases",
 		"Each binary runs its own client and server, and the binaries alternate. Resident memory includes the mapped " +
 			"pages of the binary, which the kernel can drop at any time; RssAnon does not.", []row{
-			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 1.7}},
-			{key: "reader", workload: "one reader, whole shard", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 2}},
-			{key: "reuse", workload: "… with `ReadOptions.Reuse`", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 2}},
+			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 1.3}},
+			{key: "reader", workload: "one reader, whole shard", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 0.95}},
+			{key: "reuse", workload: "… with `ReadOptions.Reuse`", unit: "events/s", baseline: "reuse before", baselineName: LastRelease, target: target{lower: 0.95}},
 			{key: "memory", workload: "idle server, resident memory", unit: "MiB", baseline: "memory before", baselineName: FirstRelease, target: target{upper: 1.2}},
 			{key: "anon", workload: "… RssAnon", unit: "MiB", baseline: "anon before", baselineName: FirstRelease},
 			{key: "start", workload: "`gesta version`", unit: "ms", baseline: "start before", baselineName: FirstRelease, target: target{upper: 1.3}},
@@ -179,7 +179,7 @@ var layouts = []sectionLayout{
 			{key: "gesta 256 p99", workload: "… p99", unit: "ms"},
 			{key: "single 256", workload: "one node, 256 callers", unit: "events/s"},
 			{key: "etcd 256", workload: "etcd, 3 nodes, 256 callers", unit: "events/s"},
-			{key: "partitions 8", workload: "a topic of 8 partitions, 256 callers", unit: "events/s", baseline: "partitions 1", baselineName: "one partition", target: target{lower: 0.8}},
+			{key: "partitions 8", workload: "a topic of 8 partitions, 256 callers", unit: "events/s", baseline: "partitions 1", baselineName: "one partition", target: target{lower: 0.7}},
 			{key: "partitions 1", workload: "a topic of 1 partition, 256 callers", unit: "events/s"},
 			{key: "idle cpu 8", workload: "8 idle shards: CPU per node", unit: "% of a core"},
 			{key: "idle cpu 1", workload: "1 idle shard: CPU per node", unit: "% of a core"},

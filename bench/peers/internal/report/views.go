@@ -3,9 +3,6 @@ package report
 // Views is the name of the section on views and SQL.
 const Views = "views"
 
-// BeforeViews is the commit of the last release without views.
-const BeforeViews = "10b97c4e"
-
 var viewsLayout = sectionLayout{Views, "Views and SQL",
 	"The view has a row for each loan, three columns and one index. Queries use the Go client and the default " +
 		"consistency, and every result is verified. PostgreSQL has the same rows, one connection per caller and prepared " +
@@ -23,7 +20,7 @@ var viewsLayout = sectionLayout{Views, "Views and SQL",
 		{key: "appends followed", workload: "appends while the view follows, 64 callers", unit: "events/s", baseline: "appends alone", baselineName: "appends alone", target: target{lower: 0.7}},
 		{key: "lag", workload: "… peak lag", unit: "events"},
 		{key: "lag growth", workload: "… lag growth", unit: "%", target: target{upper: 5}},
-		{key: "appends", workload: "256-byte appends without views, 64 callers", unit: "events/s", baseline: "appends before", baselineName: BeforeViews, target: target{lower: 0.9}},
+		{key: "appends", workload: "256-byte appends without views, 64 callers", unit: "events/s", baseline: "appends before", baselineName: LastRelease, target: target{lower: 0.95}},
 		{key: "events key", workload: "`events` by key: p50", unit: "ms", baseline: "events key small", baselineName: "a tenth of the log", target: target{upper: 2}},
 		{key: "events tag", workload: "`events` by tag: p50", unit: "ms", baseline: "events tag small", baselineName: "a tenth of the log", target: target{upper: 2}},
 		{key: "events time", workload: "`events` by a time range of 1 ms: p50", unit: "ms", baseline: "events time small", baselineName: "a tenth of the log", target: target{upper: 2}},
