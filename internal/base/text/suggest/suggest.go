@@ -21,7 +21,7 @@ func DidYouMean(word string, known []string) string {
 		} else if d < bestDistance {
 			d = Distance(lower, strings.ToLower(k))
 		}
-		if d < bestDistance {
+		if d < bestDistance && d < max(len(word), len(k)) { // at that distance, the names have nothing in common
 			best, bestDistance = k, d
 		}
 	}

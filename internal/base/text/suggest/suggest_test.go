@@ -21,10 +21,10 @@ func TestDistance(t *testing.T) {
 
 func TestDidYouMean(t *testing.T) {
 	long := strings.Repeat("x", maxWordLength)
-	known := []string{"topic", "topics", "key_prefix", long}
+	known := []string{"topic", "topics", "key_prefix", "id", long}
 	for word, name := range map[string]string{
 		"tpoic": "topic", "TOPICS": "topics", "keyPrefix": "key_prefix", "key-prefix": "key_prefix",
-		"shipping": "", long + "x": "",
+		"di": "id", "sq": "", "shipping": "", long + "x": "",
 	} {
 		want := ""
 		if name != "" {
