@@ -300,7 +300,7 @@ func (c *DeleteCmd) Run(a *command.App) error {
 		a.Note("%s %s: %s", c.Kind, c.Name, note)
 	}
 	if c.Kind == "source" && !c.Force {
-		a.Note("the source's events are kept; the objects it created upstream were dropped")
+		a.Note("the source's events are kept; anything that it created upstream was dropped")
 	}
 	return nil
 }
