@@ -17,7 +17,8 @@ type RetentionPolicy struct {
 	// When it is exceeded, the oldest events are deleted, but at least this much data is retained. Default: no limit.
 	Bytes Size `json:"bytes,omitempty"`
 	// Events is the limit on the number of events in the topic. The limit is divided among the partitions. When it is
-	// exceeded, the oldest events are deleted, but at least this many are retained. Default: no limit.
+	// exceeded, the oldest events are deleted, but at least this many are retained. Events expire one segment at a time,
+	// so a topic can exceed the limit by 25%, or by about 1,000 events if that is more. Default: no limit.
 	Events int `json:"events,omitempty" min:"1"`
 	// Newest enables compaction by key: only the newest event of each key is retained.
 	Newest bool `json:"newest,omitempty"`
