@@ -9,7 +9,19 @@ from types import SimpleNamespace
 
 import grpc
 import pytest
-from gestadb import AppendCondition, AsyncClient, Client, Command, Event, GestaError, Rejected, _batching, _cluster
+from gestadb import (
+    AppendCondition,
+    AsyncClient,
+    Client,
+    Command,
+    Event,
+    GestaError,
+    Rejected,
+    _async,
+    _batching,
+    _cluster,
+    _sync,
+)
 from gestadb._batching import CallStream
 from gestadb._pb import log_pb2
 from gestadb._retry import Call
@@ -218,6 +230,53 @@ async def test_close_ends_the_calls_in_flight(db, nodes):
     assert not [task for task in asyncio.all_tasks() if task.get_name().startswith("gestadb")]
     with fails("unknown_outcome"):
         await task
+
+
+@pytest.mark.parametrize("db", ["sync"], indirect=True)
+def test_close_joins_the_threads(db, monkeypatch):
+    monkeypatch.setattr(_sync, "CLOSE_TIMEOUT", TIMEOUT)
+    monkeypatch.setattr(_sync, "POLL_INTERVAL", 3600)
+    monkeypatch.setattr(_cluster, "DISCOVERY_RETRY_INTERVAL", 3600)
+    others = set(threading.enumerate())
+    asyncio.run(open_stream(db))
+    threads = [thread for thread in set(threading.enumerate()) - others if thread.name.startswith("gestadb")]
+    assert {thread.name for thread in threads} == {"gestadb-calls", "gestadb-discovery", "gestadb-streams"}
+    db.client.close()
+    assert not [thread for thread in threads if thread.is_alive()]
+
+
+def test_close_can_be_called_from_a_thread_of_the_client(nodes, monkeypatch):
+    db, closed = Client(nodes[0].addr), queue.SimpleQueue()
+    started = threading.Event()
+
+    def refresh(_):
+        started.wait(TIMEOUT)
+        closed.put(db.close())
+        return iter(())
+
+    monkeypatch.setattr(_cluster.Cluster, "_refresh", refresh)
+    db.append("t", "open", Event("A"), timeout=TIMEOUT)
+    started.set()
+    closed.get(timeout=TIMEOUT)
+
+
+@pytest.mark.parametrize("close", [False, True])
+@pytest.mark.parametrize("db", ["async"], indirect=True)
+def test_loop_outlasts_the_operations_of_its_stream(db, nodes, monkeypatch, close):
+    monkeypatch.setattr(_async, "DRAIN_TIMEOUT", TIMEOUT)
+    round_trips = []
+    status = grpc.unary_unary_rpc_method_handler(lambda request, _: round_trips.append(request) or b"")
+    nodes[0].server.add_generic_rpc_handlers(
+        [grpc.method_handlers_generic_handler("gesta.v1.Node", {"Status": status})]
+    )
+
+    async def main():
+        await open_stream(db)
+        if close:
+            await db.close()
+
+    asyncio.run(main())
+    assert round_trips
 
 
 @in_loop

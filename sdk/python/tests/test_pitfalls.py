@@ -47,6 +47,42 @@ in_child()
     )
 
 
+BAD = "a\ud800"
+
+
+@pytest.mark.parametrize(
+    ("field", "cls", "call"),
+    [
+        ("topic", UnicodeEncodeError, lambda db: db.append(BAD, "k", Event("A"))),
+        ("key", UnicodeEncodeError, lambda db: db.append("t", BAD, Event("A"))),
+        ("type", UnicodeEncodeError, lambda db: db.append("t", "k", Event(BAD))),
+        ("id", UnicodeEncodeError, lambda db: db.append("t", "k", Event("A", id=BAD))),
+        ("id", UnicodeEncodeError, lambda db: db.append("t", "k", Event("A"), id=BAD)),
+        ("tags", UnicodeEncodeError, lambda db: db.append("t", "k", Event("A", tags=[BAD]))),
+        ("metadata", UnicodeEncodeError, lambda db: db.append("t", "k", Event("A", metadata={BAD: "v"}))),
+        ("metadata.m", UnicodeEncodeError, lambda db: db.append("t", "k", Event("A", metadata={"m": BAD}))),
+        ("name", UnicodeEncodeError, lambda db: db.execute("t", "k", None, name=BAD)),
+        ("name", UnicodeEncodeError, lambda db: db.cursor(BAD)),
+        ("where", UnicodeEncodeError, lambda db: db.read("t", where=BAD)),
+        ("params.0", UnicodeEncodeError, lambda db: db.query("SELECT ?", [BAD])),
+        ("schema_version", ValueError, lambda db: db.append("t", "k", Event("A", schema_version=2**32))),
+        ("schema_version", ValueError, lambda db: db.append("t", "k", Event("A", schema_version=-1))),
+        ("expect", ValueError, lambda db: db.append("t", "k", Event("A"), expect=2**64)),
+        ("expect", ValueError, lambda db: db.execute("t", "k", None, name="A", expect=2**64)),
+        ("at", ValueError, lambda db: db.state("t", "k", at=2**64)),
+        ("shard", ValueError, lambda db: db.read(shard=-1)),
+        ("limit", ValueError, lambda db: db.read("t", limit=2**64)),
+    ],
+)
+def test_argument_that_cannot_be_encoded_is_invalid(node, field, cls, call):
+    with node.client(TIMEOUT) as db, pytest.raises(cls) as caught:
+        call(db)
+    for error in (caught.value, pickle.loads(pickle.dumps(caught.value))):
+        assert isinstance(error, GestaError)
+        assert (error.code, error.details) == ("invalid", {"field": field})
+        assert str(error).startswith(f"invalid: {field} ")
+
+
 def test_async_client_created_outside_a_loop_works_in_successive_loops(node, name):
     db = node.async_client(TIMEOUT)
 

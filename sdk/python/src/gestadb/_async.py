@@ -43,6 +43,8 @@ T = TypeVar("T")
 
 _Stream: TypeAlias = CallStream[asyncio.Future[Reply]]
 
+DRAIN_TIMEOUT = 0.1
+
 
 class _Tasks:
     """Opens channels and runs the background work of one client, in the event loop of its first call."""
@@ -82,11 +84,14 @@ class _Tasks:
             task.add_done_callback(self._closing.discard)
 
     async def close(self) -> None:
-        self.cluster.close()
-        if self._loop is asyncio.get_running_loop() and self._discovery:
-            for task in (tasks := [self._discovery, *self._streams]):
-                task.cancel()
-            await asyncio.wait(tasks)
+        self.cluster.closed = True
+        try:
+            if self._loop is asyncio.get_running_loop() and self._discovery:
+                for task in (tasks := [self._discovery, *self._streams]):
+                    task.cancel()
+                await asyncio.wait(tasks)  # they need their connections to drain
+        finally:
+            self.cluster.close()
         if self._closing:
             await asyncio.wait(self._closing)
 
@@ -103,7 +108,8 @@ class _Tasks:
                     continue
                 try:
                     with self.cluster.connect(step[0]) as attempt:
-                        result = await _unary(attempt, step[1], b"", PROBE_TIMEOUT)
+                        async with _draining(attempt):
+                            result = await _unary(attempt, step[1], b"", PROBE_TIMEOUT)
                 except AttemptFailed as failure:
                     result = failure
 
@@ -146,15 +152,31 @@ async def _run_stream(stream: _Stream) -> None:
             _expire(stream, future, deadline)
         return stream.finished()
 
-    try:
-        async for frame in _stream(stream.attempt, stream.method, next_frame, poll, stream.opened):
-            for future, reply in stream.receive(frame):
+    async with _draining(stream.attempt):
+        try:
+            async for frame in _stream(stream.attempt, stream.method, next_frame, poll, stream.opened):
+                for future, reply in stream.receive(frame):
+                    _settle(future, reply)
+        except AttemptFailed as failure:
+            cause = failure
+        finally:
+            for future, reply in stream.end(cause):
                 _settle(future, reply)
-    except AttemptFailed as failure:
-        cause = failure
-    finally:
-        for future, reply in stream.end(cause):
-            _settle(future, reply)
+
+
+@contextlib.asynccontextmanager
+async def _draining(attempt: Attempt) -> AsyncIterator[None]:
+    """Keep a canceled background task, and thus its loop, running until gRPC has completed the task's operations.
+
+    Otherwise, gRPC logs "Event loop is closed" for each of them in the next loop. They cannot be awaited, but they
+    complete before a later round trip on the same connection.
+    """
+    try:
+        yield
+    except asyncio.CancelledError:
+        with contextlib.suppress(AttemptFailed):
+            await _unary(attempt, "/gesta.v1.Node/Status", b"", DRAIN_TIMEOUT)
+        raise
 
 
 def _expire(stream: _Stream, future: asyncio.Future[Reply], deadline: float) -> None:

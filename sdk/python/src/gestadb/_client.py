@@ -11,7 +11,7 @@ from gestadb._batching import APPENDS, COMMANDS, TRANSACT
 from gestadb._cluster import Cluster, Driver
 from gestadb._conditions import Conditions, EventQuery, add_conditions, encode_query
 from gestadb._credentials import TLS, Token
-from gestadb._errors import check_seconds, invalid
+from gestadb._errors import check_seconds, invalid, unsigned, utf8
 from gestadb._handler import AnyEntity
 from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
 from gestadb._query import METHOD as QUERY_METHOD
@@ -132,9 +132,11 @@ class BaseClient(ABC, Generic[R]):
             raise invalid("topic", "read needs a topic, a topic and a key, or a shard")
         if limit is not None and limit < 0:
             raise invalid("limit", f"limit must not be negative, got {limit}")
+        topic, after = utf8("topic", topic), utf8("after", after)
+        limit = limit and unsigned("limit", limit, 64)
         request = log_pb2.ReadRequest(follow=follow, backwards=backwards, stale=stale, latest=latest, json=json)
         if shard is not None:
-            request.shard = shard
+            request.shard = unsigned("shard", shard, 32)
         elif key is not None:
             request.stream.CopyFrom(log_pb2.StreamRef(topic=topic, key=string("key", key)))
         elif topic is not None:
@@ -146,7 +148,10 @@ class BaseClient(ABC, Generic[R]):
         if by_time:
             request.order = log_pb2.READ_ORDER_RECORDED
         only = log_pb2.Filter(
-            types=strings("types", types), key_prefix=key_prefix, tags=strings("tags", tags), where=where
+            types=strings("types", types),
+            key_prefix=utf8("key_prefix", key_prefix),
+            tags=strings("tags", tags),
+            where=utf8("where", where),
         )
         if (alternatives := encode_query("query", query)).items:
             only.query.CopyFrom(alternatives)
@@ -175,7 +180,7 @@ class BaseClient(ABC, Generic[R]):
         new_life: bool,
         timeout: float | None,
     ) -> Call[AppendResult]:
-        request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
+        request = log_pb2.AppendRequest(command_id=utf8("id", id), no_create=no_create, new_life=new_life)
         add_guards(request, guards)
         add_conditions(request, condition)
         ids = add_stream(request, topic, key, events, expect)
@@ -195,7 +200,7 @@ class BaseClient(ABC, Generic[R]):
         new_life: bool,
         timeout: float | None,
     ) -> Call[CommitResult]:
-        request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
+        request = log_pb2.AppendRequest(command_id=utf8("id", id), no_create=no_create, new_life=new_life)
         add_guards(request, guards)
         add_conditions(request, condition)
         appends = list(appends)
@@ -214,14 +219,16 @@ class BaseClient(ABC, Generic[R]):
         return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, parse, ids, stream)
 
     def _head(self, topic: str, key: str, timeout: float | None) -> Call[Head]:
-        data = log_pb2.HeadRequest(stream={"topic": topic, "key": string("key", key)}).SerializeToString()
+        data = log_pb2.HeadRequest(
+            stream={"topic": utf8("topic", topic), "key": string("key", key)}
+        ).SerializeToString()
         return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Log/Head", data, _head)
 
     def _query(self, query: Query, timeout: float | None) -> Call[QueryResult[Any]]:
         return Call(self._cluster, self._limit(timeout), "read", QUERY_METHOD, query.request(), query.parse)
 
     def _cursor(self, name: str, timeout: float | None) -> Call[Cursor]:
-        data = cursors_pb2.GetCursorRequest(name=name).SerializeToString()
+        data = cursors_pb2.GetCursorRequest(name=utf8("name", name)).SerializeToString()
 
         def parse(response: bytes) -> Cursor:
             return _cursor(cursors_pb2.GetCursorResponse.FromString(response).cursor)
@@ -229,7 +236,9 @@ class BaseClient(ABC, Generic[R]):
         return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Cursors/GetCursor", data, parse)
 
     def _set_cursor(self, name: str, position: str, expect: str | None, timeout: float | None) -> Call[Cursor]:
-        data = cursors_pb2.SetCursorRequest(name=name, position=position, expected_position=expect).SerializeToString()
+        data = cursors_pb2.SetCursorRequest(
+            name=utf8("name", name), position=utf8("position", position), expected_position=utf8("expect", expect)
+        ).SerializeToString()
 
         def parse(response: bytes) -> Cursor:
             return _cursor(cursors_pb2.SetCursorResponse.FromString(response).cursor)
@@ -248,7 +257,7 @@ class BaseClient(ABC, Generic[R]):
         return_state: bool,
         timeout: float | None,
     ) -> Call[Outcome[Any]]:
-        id = id or new_id()
+        id = utf8("id", id) or new_id()
         request = entities_pb2.ExecuteRequest(id=id, return_state=return_state, as_json=True)
         set_command(request, entity, key, command, name, expect, metadata)
 
@@ -263,7 +272,7 @@ class BaseClient(ABC, Generic[R]):
     def _transact(
         self, commands: Iterable[Command[Any]], id: str | None, timeout: float | None
     ) -> Call[TransactionResult]:
-        request = entities_pb2.TransactRequest(id=id or new_id(), as_json=True)
+        request = entities_pb2.TransactRequest(id=utf8("id", id) or new_id(), as_json=True)
         add_commands(request, commands)
 
         def parse(response: bytes) -> TransactionResult:
@@ -286,7 +295,7 @@ class BaseClient(ABC, Generic[R]):
             kind=_kind(entity), key=string("key", key), as_json=True, from_events=from_events
         )
         if isinstance(at, int) and is_revision(at):
-            request.revision = at
+            request.revision = unsigned("at", at, 64)
         elif at is not None:
             request.at = _point("at", at)
 
@@ -309,7 +318,7 @@ class BaseClient(ABC, Generic[R]):
         request = entities_pb2.DeleteRequest(
             kind=_kind(entity),
             key=string("key", key),
-            id=id or new_id(),
+            id=utf8("id", id) or new_id(),
             expected_revision=expected_revision(expect),
             metadata=string_map("metadata", metadata),
         )
@@ -339,7 +348,9 @@ class BaseClient(ABC, Generic[R]):
     def _erase(
         self, topic: AnyEntity | str, key: str, now: bool, id: str | None, timeout: float | None
     ) -> Call[_erasures.Erasure]:
-        return _erasures.erase(self._cluster, self._limit(timeout), _kind(topic), string("key", key), now, id)
+        return _erasures.erase(
+            self._cluster, self._limit(timeout), _kind(topic), string("key", key), now, utf8("id", id)
+        )
 
     def _erasure(self, topic: AnyEntity | str, key: str, timeout: float | None) -> Call[_erasures.Erasure]:
         return _erasures.receipt(self._cluster, self._limit(timeout), _kind(topic), string("key", key))
@@ -351,7 +362,7 @@ def check_concurrency(concurrency: int) -> None:
 
 
 def _kind(entity: AnyEntity | str) -> str:
-    return entity if isinstance(entity, str) else entity.kind
+    return utf8("entity", entity) if isinstance(entity, str) else entity.kind
 
 
 def _state_decoder(entity: AnyEntity | str) -> Callable[[Snapshot], Any]:
@@ -359,7 +370,9 @@ def _state_decoder(entity: AnyEntity | str) -> Callable[[Snapshot], Any]:
 
 
 def _point(field: str, point: int | str | datetime) -> str:
-    return "time:" + aware(field, point).astimezone(UTC).isoformat() if isinstance(point, datetime) else str(point)
+    if isinstance(point, datetime):
+        return "time:" + aware(field, point).astimezone(UTC).isoformat()
+    return utf8(field, str(point))
 
 
 def _appended(data: bytes) -> AppendResult:

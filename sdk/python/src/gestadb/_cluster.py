@@ -157,6 +157,9 @@ class Cluster:
                 "make the first call after forking, or use the spawn start method",
             )
 
+    def used_in_this_process(self) -> bool:
+        return self._pid == os.getpid()
+
     def choose(self) -> Node:
         """Return the node for a caller's next attempt, and keep discovery running."""
         self._last_used = time.monotonic()
@@ -203,7 +206,7 @@ class Cluster:
         with self._lock:
             was_open, connection.closed = not connection.closed, True
             self._connections.discard(connection)
-        if was_open and self._pid == os.getpid():
+        if was_open and self.used_in_this_process():
             self._driver.close_channel(connection.channel)
 
     def _disconnect(self, node: Node) -> None:
@@ -215,7 +218,7 @@ class Cluster:
 
     def reset(self) -> None:
         """Close all connections. The next call connects again."""
-        if self._pid != os.getpid():
+        if not self.used_in_this_process():
             return  # never connected, or the connections and the lock belong to the parent process
         with self._lock:
             connections, self._discovering = list(self._connections), False

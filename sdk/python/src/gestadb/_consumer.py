@@ -5,7 +5,7 @@ import threading
 import time
 from collections.abc import Callable
 
-from gestadb._errors import Park, RetryAfter, describe, truncate
+from gestadb._errors import Park, RetryAfter, describe, truncate, utf8
 from gestadb._pb import consumers_pb2
 from gestadb._results import Delivery
 
@@ -25,7 +25,7 @@ class Consumer:
         self._running: set[str] = set()
         self._leaving = False
         self._deadline: float | None = None
-        send(consumers_pb2.ConsumeRequest(name=name, max=concurrency).SerializeToString())
+        send(consumers_pb2.ConsumeRequest(name=utf8("name", name), max=concurrency).SerializeToString())
 
     def receive(self, data: bytes) -> tuple[dict[str, Delivery], list[str]]:
         """Return the deliveries to handle, by attempt, and the attempts that the server has taken back."""

@@ -3,11 +3,13 @@
 from asyncio import CancelledError
 from collections.abc import Mapping
 from datetime import timedelta
-from typing import Any, Literal, TypeAlias, cast
+from typing import Any, Literal, TypeAlias, TypeVar, cast
 
 import grpc
 from google.protobuf.message import DecodeError
 from google.rpc import error_details_pb2, status_pb2
+
+T = TypeVar("T")
 
 ErrorCode: TypeAlias = Literal[
     "invalid",
@@ -89,6 +91,42 @@ class Park(Exception):
 
 def invalid(field: str, message: str) -> GestaError:
     return GestaError("invalid", message, {"field": field})
+
+
+class OutOfRange(GestaError, ValueError):
+    """An `invalid` error that programs can also catch as the ValueError that Protobuf raises."""
+
+
+class NotUnicode(UnicodeEncodeError, GestaError):
+    """An `invalid` error that programs can also catch as the UnicodeEncodeError that Protobuf raises."""
+
+    def __init__(self, field: str, cause: UnicodeEncodeError) -> None:
+        message = f"{field} is not valid Unicode: it has a lone surrogate at index {cause.start}"
+        GestaError.__init__(self, "invalid", message, {"field": field})
+        UnicodeEncodeError.__init__(self, *cause.args)
+        self._cause = cause
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return NotUnicode, (self.details["field"], self._cause)
+
+    __str__ = GestaError.__str__
+
+
+def utf8(field: str, value: T) -> T:
+    """Return value, unless it is a string that UTF-8 cannot encode."""
+    if isinstance(value, str) and not value.isascii():
+        try:
+            value.encode()
+        except UnicodeEncodeError as e:
+            raise NotUnicode(field, e) from None
+    return value
+
+
+def unsigned(field: str, value: int, bits: int) -> int:
+    """Return value, unless it is an integer that does not fit an unsigned field of this size."""
+    if isinstance(value, int) and value >> bits:
+        raise OutOfRange("invalid", f"{field} must be between 0 and {(1 << bits) - 1}", {"field": field})
+    return value
 
 
 def check_seconds(field: str, value: object) -> None:

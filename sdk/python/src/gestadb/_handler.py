@@ -9,7 +9,7 @@ from typing import Any, TypeAlias, cast
 
 from gestadb import _codec
 from gestadb._entity import TOMBSTONE, Context, Entity
-from gestadb._errors import USER_ERRORS, GestaError, Rejected, RetryAfter, describe, invalid, truncate
+from gestadb._errors import USER_ERRORS, GestaError, Rejected, RetryAfter, describe, invalid, truncate, utf8
 from gestadb._pb import entities_pb2, event_pb2
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._results import snapshot_of, time_of
@@ -41,6 +41,7 @@ class Service:
         self.accepted = False  # by any server, at any time
         self._refusal: BaseException | None = None
         kinds = [entity._kind for entity in entities]
+        name, build, process = utf8("service", name), utf8("build", build), utf8("process", process)
         hello = pb.Hello(
             service=name, build=build, process=process, protocol=PROTOCOL_VERSION, credit=CREDIT, kinds=kinds
         )

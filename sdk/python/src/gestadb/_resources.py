@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any, Literal, cast
 
 from gestadb._cluster import Cluster
-from gestadb._errors import AttemptFailed, GestaError, invalid
+from gestadb._errors import AttemptFailed, GestaError, invalid, utf8
 from gestadb._pb import resources_pb2
 from gestadb._retry import Call
 
@@ -41,10 +41,12 @@ class Apply(Call[list[Effect]]):
 
 def _file(resources: str | os.PathLike[str]) -> resources_pb2.ResourceFile:
     if isinstance(resources, os.PathLike):
-        return resources_pb2.ResourceFile(name=os.fspath(resources), text=Path(resources).read_bytes())
+        return resources_pb2.ResourceFile(
+            name=utf8("resources", os.fspath(resources)), text=Path(resources).read_bytes()
+        )
     if not isinstance(resources, str) or (resources.strip() and ":" not in resources):
         raise invalid("resources", f"resources must be YAML text or a pathlib.Path, not {resources!r:.80}")
-    return resources_pb2.ResourceFile(text=resources.encode())
+    return resources_pb2.ResourceFile(text=utf8("resources", resources).encode())
 
 
 def _effects(data: bytes) -> list[Effect]:

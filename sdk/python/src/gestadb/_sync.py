@@ -5,6 +5,7 @@ import inspect
 import os
 import queue
 import signal
+import sys
 import threading
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
@@ -45,6 +46,8 @@ T = TypeVar("T")
 
 _Stream: TypeAlias = CallStream[queue.SimpleQueue[Reply]]
 
+CLOSE_TIMEOUT = 2.0  # how long `close` waits for threads, one of which may be in a token function
+
 _open_streams: dict[_Stream, threading.Thread] = {}  # of all clients
 
 
@@ -71,6 +74,29 @@ class _Threads:
         self._watched: dict[Any, Callable[[], bool]] = {}
         self._watching = False
         self._batching = True
+        self._threads: set[threading.Thread] = set()
+        self._closed = threading.Event()
+
+    def close(self) -> None:
+        """Disconnect and wait for the threads. gRPC can hang in a process that was forked while one was running."""
+        self.cluster.close()
+        if not self.cluster.used_in_this_process() or sys.is_finalizing():
+            return
+        self._closed.set()
+        deadline, joined = time.monotonic() + CLOSE_TIMEOUT, {threading.current_thread()}
+        while threads := self._threads.copy() - joined:  # a thread may have started another
+            for thread in threads:
+                thread.join(max(deadline - time.monotonic(), 0))
+            joined |= threads
+
+    def _start(self, name: str, run: Callable[..., None], *args: object) -> None:
+        thread = threading.Thread(target=run, args=args, name=name, daemon=True)
+        thread.start()
+        self._track(thread)
+
+    def _track(self, thread: threading.Thread) -> None:
+        self._threads.difference_update([old for old in self._threads.copy() if not old.is_alive()])
+        self._threads.add(thread)
 
     def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any:
         self._batching = not instrumented(grpc.secure_channel, grpc.insecure_channel)
@@ -82,7 +108,7 @@ class _Threads:
         channel.close()
 
     def run_discovery(self, steps: Discovery) -> None:
-        threading.Thread(target=self._discover, args=[steps], name="gestadb-discovery", daemon=True).start()
+        self._start("gestadb-discovery", self._discover, steps)
 
     def _discover(self, steps: Discovery) -> None:
         result: bytes | AttemptFailed | None = None
@@ -90,7 +116,7 @@ class _Threads:
             while True:
                 step, result = steps.send(result), None
                 if not isinstance(step, tuple):
-                    time.sleep(step)
+                    self._closed.wait(step)
                     continue
                 try:
                     with self.cluster.connect(step[0]) as attempt:
@@ -118,7 +144,7 @@ class _Threads:
 
     def _start_stream(self, stream: _Stream) -> None:
         with contextlib.suppress(RuntimeError):  # no thread can start at exit, and the calls then remain unary
-            threading.Thread(target=self._run_stream, args=[stream], name="gestadb-calls", daemon=True).start()
+            self._start("gestadb-calls", self._run_stream, stream)
 
     def _run_stream(self, stream: _Stream) -> None:
         wakeups, cause = queue.SimpleQueue[None](), None
@@ -126,6 +152,7 @@ class _Threads:
         _open_streams[stream] = threading.current_thread()
 
         def requests() -> Iterator[bytes]:
+            self._track(threading.current_thread())  # gRPC's sender
             while not (stream.ended or stream.finished()):
                 if frame := stream.next_frame():
                     yield frame
@@ -160,7 +187,7 @@ class _Threads:
                 self._watched[call] = must_cancel
                 start, self._watching = not self._watching, True
             if start:
-                threading.Thread(target=self._watch, name="gestadb-streams", daemon=True).start()
+                self._start("gestadb-streams", self._watch)
             if on_headers:
                 on_headers(call.initial_metadata())
             yield from call
@@ -172,8 +199,7 @@ class _Threads:
                 call.cancel()
 
     def _watch(self) -> None:
-        while True:
-            time.sleep(POLL_INTERVAL)
+        while not self._closed.wait(POLL_INTERVAL):  # closing the channels has canceled all calls
             with self._lock:
                 watched = self._watched.copy()
                 if not watched:
@@ -347,7 +373,7 @@ class Client(BaseClient[Reader]):
 
     def close(self) -> None:
         """Close the connections. Calls and reads in progress fail, and `subscribe` and `serve` return."""
-        self._cluster.close()
+        self._threads.close()
 
     def append(
         self,

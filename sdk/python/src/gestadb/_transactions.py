@@ -6,7 +6,7 @@ from typing import Any, Generic, Literal, TypeVar
 
 from gestadb import _codec
 from gestadb._entity import Entity
-from gestadb._errors import GestaError, invalid
+from gestadb._errors import GestaError, invalid, unsigned, utf8
 from gestadb._pb import entities_pb2
 from gestadb._results import Written
 from gestadb._writes import is_revision, string, string_map
@@ -79,7 +79,7 @@ class TransactionResult(Written):
 
 def expected_revision(expect: int | str) -> int | None:
     if isinstance(expect, int) and is_revision(expect):
-        return expect
+        return unsigned("expect", expect, 64)
     if expect not in ("any", "none"):
         raise invalid("expect", f'expect must be a revision, "any" or "none", not {expect!r}')
     return 0 if expect == "none" else None
@@ -101,7 +101,8 @@ def set_command(
         name = name or entity._command_name(command)
     elif not name:
         raise invalid("name", "a command for a kind that is given as a string needs a name")
-    into.kind, into.key, into.command = entity if isinstance(entity, str) else entity.kind, string("key", key), name
+    into.kind = utf8("entity", entity) if isinstance(entity, str) else entity.kind
+    into.key, into.command = string("key", key), utf8("name", name)
     if (revision := expected_revision(expect)) is not None:
         into.expected_revision = revision
     if metadata:

@@ -6,7 +6,7 @@ from typing import Any, TypeAlias, TypeVar
 
 from gestadb._cluster import Cluster
 from gestadb._entity import has_not_run
-from gestadb._errors import AttemptFailed, GestaError, invalid
+from gestadb._errors import AttemptFailed, GestaError, invalid, utf8
 from gestadb._pb import log_pb2, subscriptions_pb2
 from gestadb._read import Read
 from gestadb._results import AppendResult, CommitResult, Outcome, StateResult, Written
@@ -31,7 +31,9 @@ class SubscriptionWait(Call[None]):
         if not isinstance(write, Written | str | None):
             raise invalid("write", f"write must be the result of a write or a position, not {type(write).__name__}")
         position = write.position if isinstance(write, Written) else write
-        request = subscriptions_pb2.WaitForSubscriptionRequest(name=name, position=position)
+        request = subscriptions_pb2.WaitForSubscriptionRequest(
+            name=utf8("name", name), position=utf8("write", position)
+        )
         self._for_all = request.SerializeToString()
         for topic, key in dict.fromkeys(getattr(write, "_streams", ())):
             request.streams.add(topic=topic, key=key)

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Literal, Protocol, TypeAlias
 
 from gestadb import _codec
-from gestadb._errors import invalid
+from gestadb._errors import invalid, unsigned, utf8
 from gestadb._pb import event_pb2, log_pb2
 
 Expect: TypeAlias = int | Literal["any", "none", "exists"]
@@ -72,7 +72,7 @@ def new_id() -> str:
 def string(field: str, value: object) -> str:
     if not isinstance(value, str):
         raise invalid(field, f"{field} must be a string, not {type(value).__name__}")
-    return value
+    return value if value.isascii() else utf8(field, value)
 
 
 def string_map(field: str, values: Mapping[str, str] | None) -> dict[str, str]:
@@ -83,7 +83,7 @@ def strings(field: str, values: Iterable[str]) -> Iterable[str]:
     """Return values, unless it is a single string, which would be split into characters."""
     if isinstance(values, str):
         raise invalid(field, f"{field} must be a list of strings, not the string {values!r}")
-    return values
+    return [utf8(field, value) for value in values or ()]
 
 
 def aware(field: str, time: datetime) -> datetime:
@@ -94,11 +94,11 @@ def aware(field: str, time: datetime) -> datetime:
 
 def set_attributes(into: event_pb2.Event, attributes: Attributes) -> None:
     if attributes.id:
-        into.id = attributes.id
+        into.id = utf8("id", attributes.id)
     if attributes.time is not None:
         into.time.FromDatetime(aware("time", attributes.time))
     if attributes.source:
-        into.source = attributes.source
+        into.source = utf8("source", attributes.source)
     if attributes.metadata:
         into.metadata.update(string_map("metadata", attributes.metadata))
     if attributes.tags:
@@ -115,7 +115,7 @@ def _set_expectation(into: log_pb2.Expectation, expect: Expect) -> None:
     elif isinstance(expect, str) and expect in _STREAM_STATES:
         into.state = _STREAM_STATES[expect]
     elif isinstance(expect, int) and is_revision(expect):
-        into.revision = expect
+        into.revision = unsigned("expect", expect, 64)
     else:
         raise invalid("expect", f'expect must be a revision, "any", "none" or "exists", not {expect!r}')
 
@@ -142,10 +142,13 @@ def add_stream(
         # With a command ID, the server derives the missing IDs, so that a repeated commit is a duplicate.
         event_id = event.id or ("" if request.command_id else new_id())
         added = stream.events.add(
-            id=event_id, type=event.type, content_type=event.content_type or content_type, data=data
+            id=utf8("id", event_id),
+            type=utf8("type", event.type),
+            content_type=utf8("content_type", event.content_type or content_type),
+            data=data,
         )
         if event.schema_version:
-            added.schema_version = event.schema_version
+            added.schema_version = unsigned("schema_version", event.schema_version, 32)
         set_attributes(added, event)
         ids.append(event_id)
     return ids
