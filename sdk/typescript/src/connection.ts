@@ -8,6 +8,7 @@ import * as grpc from "@grpc/grpc-js";
 
 import { Batcher } from "./batch.js";
 import { messageOf } from "./errors.js";
+import { Entities } from "./gen/gesta/v1/entities_pb.js";
 import { Node } from "./gen/gesta/v1/node_pb.js";
 import { hostOf, isLoopback, type TlsOptions } from "./options.js";
 import { canceled, type Failure, failureOf, unavailable } from "./status.js";
@@ -160,6 +161,7 @@ export class Connection {
     const current = this.#batchers.get(method);
     if (current?.client === client && current.headers === headers && current.batcher.open) return current.batcher;
     const metadata = metadataOf(headers);
+    if (method === Entities.method.executeStream) metadata.set("gesta-stream", "drop-on-cancel"); // queued commands end with their stream
     const batcher = new Batcher(this.address, this.#open(method, metadata));
     this.#batchers.set(method, { batcher, client, headers });
     this.#traced = metadata.get("traceparent").length > 0;

@@ -137,6 +137,12 @@ test("a new token gets a new stream, and the previous one completes its calls", 
   assert.deepEqual(await results, keys(2));
 });
 
+test("a command stream asks the server to drop its queued commands when it is canceled", async (t) => {
+  const answer = (_, call) => ({ position: call.metadata.get("gesta-stream").join() });
+  const db = connect(t, { address: (await fakeServer(t, [Entities.method.execute, answer])).address });
+  assert.equal((await db.execute("t", "k", { type: "Do" })).position, "drop-on-cancel");
+});
+
 test("calls that a stream would change are unary", async (t) => {
   const answer = (_, call) => ({ streams: [{}], position: call.getPath().split("/").at(-1) });
   const db = connect(t, { address: (await fakeServer(t, [Log.method.append, answer], [Entities.method.execute, answer])).address });

@@ -9,7 +9,7 @@ from typing import Any, TypeAlias, TypeVar
 
 import pydantic_core
 from gestadb import _codec
-from gestadb._errors import AttemptFailed, GestaError, invalid
+from gestadb._errors import AttemptFailed, GestaError, invalid, utf8
 from gestadb._pb import queries_pb2
 from gestadb._writes import aware, string
 
@@ -50,7 +50,9 @@ class Query:
     ) -> None:
         if isinstance(params, (str, bytes)) or not isinstance(params, (Sequence, Mapping)):
             raise invalid("params", f"params must be a list or a dict, not {type(params).__name__}")
-        self._request = queries_pb2.QueryRequest(sql=string("sql", sql), after=after, stale=stale, follow=follow)
+        self._request = queries_pb2.QueryRequest(
+            sql=string("sql", sql), after=utf8("after", after), stale=stale, follow=follow
+        )
         for name, value in params.items() if isinstance(params, Mapping) else enumerate(params):
             parameter = self._request.params.add(name=string("params", name) if isinstance(params, Mapping) else "")
             _encode(parameter.value, value, f"params.{name}")
