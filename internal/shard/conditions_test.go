@@ -74,7 +74,7 @@ func wantMatch(t fataler, err error, offset uint64) map[string]string {
 // erase removes the event of a commit that tagged returned.
 func (r *fixture) erase(t *testing.T, topic, id string) {
 	t.Helper()
-	p, ok, err := r.s.postingAt([]byte(topic), []byte(id), 1)
+	p, ok, err := lockedPostingAt(r.s, []byte(topic), []byte(id), 1)
 	if !ok || err != nil {
 		t.Fatal(ok, err)
 	}

@@ -26,7 +26,7 @@ func TestLoadAfterEarlyEventsAreRemoved(t *testing.T) {
 	}
 	var x Selection
 	for revision := uint64(1); revision < kept; revision++ {
-		p, ok, err := r.s.postingAt([]byte("bank"), []byte("a"), revision)
+		p, ok, err := lockedPostingAt(r.s, []byte("bank"), []byte("a"), revision)
 		if err != nil || !ok {
 			t.Fatal(ok, err)
 		}

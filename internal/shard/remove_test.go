@@ -202,7 +202,7 @@ func TestRemoveSelected(t *testing.T) {
 	for _, some := range [][]int{{0, 3, 4}, {4, 5, 40}, {6}} {
 		var x Selection
 		for _, n := range some {
-			p, ok, err := r.s.postingAt([]byte("filler"), []byte("x"), uint64(n)+1)
+			p, ok, err := lockedPostingAt(r.s, []byte("filler"), []byte("x"), uint64(n)+1)
 			if err != nil || !ok {
 				t.Fatal(ok, err)
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/index"
 )
 
 // TestReadDuringRemovals reads in every way during appends, removals and compactions. No read may return an event
@@ -80,7 +81,7 @@ func TestReadDuringRemovals(t *testing.T) {
 				mu.Unlock()
 				continue
 			}
-			p, ok, err := r.s.postingAt([]byte("a"), []byte("k"), uint64(40*round+i+1))
+			p, ok, err := lockedPostingAt(r.s, []byte("a"), []byte("k"), uint64(40*round+i+1))
 			if !ok || err != nil {
 				t.Fatal(ok, err)
 			}
@@ -99,4 +100,13 @@ func TestReadDuringRemovals(t *testing.T) {
 	eventually(t, func() bool { return r.s.swaps.Load() > 2 || t.Failed() })
 	close(ended)
 	readers.Wait()
+}
+
+// lockedPostingAt calls postingAt under the read lock, because compaction may be replacing the index's tables.
+func lockedPostingAt(s *Shard, topic, key []byte, revision uint64) (index.Posting, bool, error) {
+	if err := s.acquire(); err != nil {
+		return index.Posting{}, false, err
+	}
+	defer s.release()
+	return s.postingAt(topic, key, revision)
 }

@@ -23,7 +23,7 @@ func withGaps(t *testing.T, test func(*testing.T, *fixture)) {
 	r.s.maint.compactMu.Lock()
 	var x Selection
 	for _, revision := range []uint64{2, 4, 5, 6} {
-		p, ok, err := r.s.postingAt([]byte("a"), []byte("k"), revision)
+		p, ok, err := lockedPostingAt(r.s, []byte("a"), []byte("k"), revision)
 		if !ok || err != nil {
 			t.Fatal(ok, err)
 		}
