@@ -48,7 +48,8 @@ func loadPostgres(ctx context.Context, url string, d *dataset) (p *postgres, err
 			return []any{stream.Topic, stream.Key, n + 1, stream.Events[n].Type, now, stream.Events[n].Data}, nil
 		}),
 		exec("alter table loans add primary key (key); create index on loans (member)"),
-		exec("vacuum analyze"))
+		exec("vacuum analyze"),
+		exec("create extension pg_prewarm; select pg_prewarm(name) from unnest('{loans,loans_pkey,loans_member_idx}'::regclass[]) name"))
 }
 
 func (p *postgres) rows(ctx context.Context, caller int, sql string, params ...any) ([][]any, error) {
