@@ -54,7 +54,7 @@ func randomResponse(random *rand.Rand) *gestav1.QueryResponse {
 	text := func() string { return strings.Repeat("é", []int{0, 1, 5, 64}[random.IntN(4)]) }
 	extend := func(m proto.Message) {
 		if random.IntN(4) == 0 {
-			m.ProtoReflect().SetUnknown([]byte{13<<3 | 0, 1, 14<<3 | 1, 1, 2, 3, 4, 5, 6, 7, 8, 15<<3 | 2, 1, 0})
+			m.ProtoReflect().SetUnknown([]byte{13 << 3, 1, 14<<3 | 1, 1, 2, 3, 4, 5, 6, 7, 8, 15<<3 | 2, 1, 0})
 		}
 	}
 	m := &gestav1.QueryResponse{Complete: random.IntN(2) == 0, Position: text()}

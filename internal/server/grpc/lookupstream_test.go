@@ -89,7 +89,7 @@ func TestLookupErrorsAffectOnlyTheirCall(t *testing.T) {
 	f, _ := enforced(t)
 	c := f.lookups(withAuthorization(testContext(t), "Bearer ann"), t)
 	newer := streamScope("orders", "a")
-	newer.ProtoReflect().SetUnknown([]byte{15<<3 | 0, 1})
+	newer.ProtoReflect().SetUnknown([]byte{15 << 3, 1})
 	for q, want := range map[*gestav1.ReadRequest]errs.Code{
 		streamScope("payroll", "a"): errs.Forbidden, {}: errs.Invalid, newer: errs.Unsupported,
 		{Scope: newer.Scope, Follow: true}: errs.Invalid, streamScope("orders", "a"): "",
