@@ -11,7 +11,7 @@ import (
 func (d *Dialect) Check(ctx context.Context, s *Session, t *sqlsink.Table, missing []sqlsink.Definition) error {
 	all := append(d.InternalDDL(nil, s.Info.MariaDB), addColumns(t, missing)...)
 	if t.Exists {
-		if err := d.Validate(ctx, s, t); err != nil {
+		if err := d.CheckTable(ctx, s, t); err != nil {
 			return err
 		}
 		fields := sqlsink.NewRows(d.plan, t, d.plan.ColumnNames()).Trial(filter.Null).Fields

@@ -12,9 +12,9 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// Validate rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
+// CheckTable rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
 // exactly once.
-func (d *Dialect) Validate(ctx context.Context, s *Session, t *sqlsink.Table) error {
+func (d *Dialect) CheckTable(ctx context.Context, s *Session, t *sqlsink.Table) error {
 	more, keys := t.Detail.(*table), d.plan.KeyNames()
 	switch {
 	case more.view:

@@ -137,7 +137,7 @@ func (d *Dialect) Check(ctx context.Context, s *Session, t *sqlsink.Table, missi
 	if err := d.runDDL(ctx, s, trial...); err != nil {
 		return err
 	}
-	if err := d.Validate(ctx, s, t); err != nil {
+	if err := d.CheckTable(ctx, s, t); err != nil {
 		return err
 	}
 	if err := d.CheckRowSecurity(ctx, s, *d.accesses.Load()); err != nil || d.Plan.Custom() {

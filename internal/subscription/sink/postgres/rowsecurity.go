@@ -35,9 +35,9 @@ func accessesOf(statement string) (all []Access) {
 	return all
 }
 
-// Validate accepts every table, because the server rejects the statements for an unsuitable one. If it is a view, the
+// CheckTable accepts every table, because the server rejects the statements for an unsuitable one. If it is a view, the
 // table that it changes with the sink's privileges is added to those whose policies are checked.
-func (d *Dialect) Validate(ctx context.Context, s *Session, t *sqlsink.Table) error {
+func (d *Dialect) CheckTable(ctx context.Context, s *Session, t *sqlsink.Table) error {
 	if !t.Strict || t.Name != d.Plan.Live { // every view is strict
 		return nil
 	}

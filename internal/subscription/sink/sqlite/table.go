@@ -93,8 +93,8 @@ func (*Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsink
 	return t, err
 }
 
-// Validate accepts every table, because SQLite rejects the statements for an unsuitable one.
-func (*Dialect) Validate(context.Context, *Session, *sqlsink.Table) error { return nil }
+// CheckTable accepts every table, because SQLite rejects the statements for an unsuitable one.
+func (*Dialect) CheckTable(context.Context, *Session, *sqlsink.Table) error { return nil }
 
 // Define returns the type for a new column. The type "any" stores each value unchanged, so no column is converted.
 func (*Dialect) Define(n *sqlsink.Need) (typ, comment string) {

@@ -210,7 +210,7 @@ func (s *Sink[S]) ensure(ctx context.Context, c S, b *Batch) (*Table, error) {
 		}
 	}
 	if t.Exists {
-		if err := s.dialect.Validate(ctx, c, t); err != nil {
+		if err := s.dialect.CheckTable(ctx, c, t); err != nil {
 			return nil, err
 		}
 	}

@@ -90,8 +90,8 @@ type Schema[S Session] interface {
 	Describe(ctx context.Context, s S, table string) (*Table, error)
 	// DescribeStatements returns what Call needs to know about the custom statements, as a Table without fields.
 	DescribeStatements(ctx context.Context, s S) (*Table, error)
-	// Validate rejects an existing table that cannot be written exactly once. No transaction need be open.
-	Validate(ctx context.Context, s S, t *Table) error
+	// CheckTable rejects an existing table that cannot be written exactly once. No transaction need be open.
+	CheckTable(ctx context.Context, s S, t *Table) error
 	// RelationQuery returns a query that has one row if the table exists. Its columns are the fields of relation.
 	RelationQuery(table string) string
 	// Define returns the type and comment for a missing column, or for an existing one that must be converted. The
