@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bufio"
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -80,10 +81,22 @@ func settings(t *testing.T, program string, given map[string]any) any {
 	}
 }
 
-// effectiveSettings starts a server, returns the settings that it logs, and kills it.
-func effectiveSettings(t *testing.T, program, dir string, variables []string, flags ...string) any {
+// effectiveSettings returns the settings that a server logs. The default ports cannot be reserved, so it waits while
+// another process uses them.
+func effectiveSettings(t *testing.T, program, dir string, variables []string, flags ...string) (logged map[string]any) {
 	t.Helper()
-	flags = append([]string{"serve"}, flags...)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	defer cancel()
+	until(t, ctx, "the server's ports are free", func() bool {
+		logged = logSettings(t, program, dir, variables, append([]string{"serve"}, flags...))
+		return logged != nil
+	})
+	return logged
+}
+
+// logSettings starts a server, returns the settings that it logs, and kills it. It returns nil if a port is in use.
+func logSettings(t *testing.T, program, dir string, variables, flags []string) map[string]any {
+	t.Helper()
 	serve := exec.CommandContext(t.Context(), program, flags...)
 	serve.Dir, serve.Env = dir, append([]string{"GESTA_LOG_FORMAT=json"}, variables...)
 	log, err := serve.StderrPipe()
@@ -102,7 +115,9 @@ func effectiveSettings(t *testing.T, program, dir string, variables []string, fl
 			}
 			return map[string]any(line)
 		}
-		t.Log(lines.Text())
+		if t.Log(lines.Text()); strings.Contains(lines.Text(), "already in use") {
+			return nil
+		}
 	}
 	t.Fatalf("gesta %s did not log its settings", strings.Join(flags, " "))
 	return nil
