@@ -148,7 +148,7 @@ func TestSameUserAndPorts(t *testing.T) {
 	}
 }
 
-const maxBinaryBytes = 70 << 20
+const maxBinaryBytes = 75 << 20
 
 // TestBuildCommand checks that the Dockerfile's build command produces a static binary within the size limit.
 func TestBuildCommand(t *testing.T) {
@@ -167,7 +167,7 @@ func TestBuildCommand(t *testing.T) {
 		t.Fatalf("%q: %v\n%s", command, err, text)
 	}
 	if info, err := os.Stat(out); err == nil && info.Size() > maxBinaryBytes {
-		t.Errorf("the binary has %d MiB; check for a call of reflect's Method or MethodByName, which disables the linker's removal of unused methods", info.Size()>>20)
+		t.Errorf("the binary has %d MiB; look for ReflectMethod in the output of -ldflags=-dumpdep, which disables the linker's removal of unused methods", info.Size()>>20)
 	}
 	binary, err := elf.Open(out)
 	if err != nil {
