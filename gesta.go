@@ -7,8 +7,9 @@
 //	…
 //	out, err := account.Entity.Send(ctx, n.Client(), "ann", account.Deposit{Amount: 10}, "")
 //
-// An embedded node is the same as one started by `gesta serve`. It has the same data directory format, settings,
-// guarantees and listeners, so other programs, the CLI and other cluster nodes can connect to it.
+// An embedded node has the same data directory format, settings, guarantees and listeners as one started by
+// `gesta serve`, so other programs, the CLI and other cluster nodes can connect to it. It has no web console, secrets or
+// connectors to external systems.
 //
 // [Node.Handle] runs entity handlers in the same process, passing tasks and results as Go values. It accepts the same
 // entities as client.Client.Serve, and isolates their failures in the same way. Only a failure that ends the process,
