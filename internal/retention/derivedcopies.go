@@ -63,30 +63,43 @@ func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest) []der
 	return all[1:]
 }
 
-// eraseCopies applies a request to the copies of its streams. If a source propagates the erasure, only the deadline
-// needs to be passed on.
-func (s *Erasures) eraseCopies(ctx context.Context, q eraseRequest, copies []derivedCopy) error {
-	if q.Dry {
-		return nil
+// requests applies q to the streams of c.
+func (c *derivedCopy) requests(q eraseRequest) []eraseRequest {
+	all := make([]eraseRequest, len(c.keys))
+	for i, key := range c.keys {
+		all[i] = eraseRequest{Topic: c.topic, Key: key, Erase: true, Now: q.Now, Expedite: c.followed, ID: q.ID}
 	}
-	waiting, cancel := context.WithTimeout(ctx, propagationTimeout)
-	defer cancel()
-	for _, c := range copies {
-		if c.followed && (!q.Now || c.paused) {
+	return all
+}
+
+// eraseFormerCopies applies a request to the copies to which no source propagates it. A copy is recognized by its input
+// events, so each is erased before its input. A retry then finds the ones that a failed request has left.
+func (s *Erasures) eraseFormerCopies(ctx context.Context, q eraseRequest, copies []derivedCopy) error {
+	for _, c := range slices.Backward(copies) {
+		if c.followed || q.Dry {
 			continue
 		}
-		requests := make([]eraseRequest, len(c.keys))
-		for i, key := range c.keys {
-			if c.followed {
-				s.o.Lineage.awaitTombstone(waiting, c.topic, key)
-			}
-			requests[i] = eraseRequest{Topic: c.topic, Key: key, Erase: true, Now: q.Now, Expedite: c.followed, ID: q.ID}
-		}
-		if _, err := s.execute(ctx, requests); err != nil && !c.followed {
-			return fmt.Errorf("the events of %s were erased, but not their copies in topic %s; repeat the request: %w", q.Topic, c.topic, err)
+		if _, err := s.execute(ctx, c.requests(q)); err != nil {
+			return fmt.Errorf("the events of %s were not erased, because erasing their copies in topic %s failed; repeat the request: %w", q.Topic, c.topic, err)
 		}
 	}
 	return nil
+}
+
+// expediteCopies passes the deadline of an immediate erasure on to the copies to which a source propagates it. After a
+// failure, their files are rewritten on the usual schedule.
+func (s *Erasures) expediteCopies(ctx context.Context, q eraseRequest, copies []derivedCopy) {
+	waiting, cancel := context.WithTimeout(ctx, propagationTimeout)
+	defer cancel()
+	for _, c := range copies {
+		if !c.followed || c.paused || !q.Now || q.Dry {
+			continue
+		}
+		for _, key := range c.keys {
+			s.o.Lineage.awaitTombstone(waiting, c.topic, key)
+		}
+		_, _ = s.execute(ctx, c.requests(q))
+	}
 }
 
 // awaitTombstone waits until a stream is empty or ends with the tombstone of an erasure, or ctx is done.

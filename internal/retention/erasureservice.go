@@ -158,14 +158,18 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
+	if _, err := s.validate(ctx, requests); err != nil { // an invalid request must not erase any copy
+		return nil, err
+	}
 	copies := s.o.Lineage.findCopies(ctx, requests)
+	if err := s.eraseFormerCopies(ctx, requests[0], copies); err != nil {
+		return nil, err
+	}
 	all, err := s.execute(ctx, requests)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.eraseCopies(ctx, requests[0], copies); err != nil {
-		return nil, err
-	}
+	s.expediteCopies(ctx, requests[0], copies)
 	if err := s.eraseExpired(ctx, all); err != nil {
 		return nil, err
 	}
@@ -208,20 +212,28 @@ func parseEraseRequest(q *gestav1.EraseRequest) (all []eraseRequest, err error) 
 	return all, nil
 }
 
-// execute sends the requests to the leaders of their shards, and retries until each has a result.
-func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eraseResult, error) {
-	topic := requests[0].Topic
-	info, err := s.topic(ctx, topic)
+// validate checks the topic, keys and IDs of requests, and returns the topic.
+func (s *Erasures) validate(ctx context.Context, requests []eraseRequest) (TopicInfo, error) {
+	info, err := s.topic(ctx, requests[0].Topic)
 	if err != nil {
-		return nil, err
+		return info, err
 	}
 	for i := range requests {
-		if requests[i].Reads = info.Reads; requests[i].Key == "" && requests[i].Event == "" {
-			return nil, errs.New(errs.Invalid, "key is required: events without a key cannot be deleted as a stream; erase them by ID, or delete the topic").With("field", "key")
+		if requests[i].Key == "" && requests[i].Event == "" {
+			return info, errs.New(errs.Invalid, "key is required: events without a key cannot be deleted as a stream; erase them by ID, or delete the topic").With("field", "key")
 		}
 		if err := cmp.Or(event.CheckKey(requests[i].Key, s.o.Limits), event.CheckID(requests[i].ID, s.o.Limits)); err != nil {
-			return nil, err
+			return info, err
 		}
+	}
+	return info, nil
+}
+
+// execute sends the requests to the leaders of their shards, and retries until each has a result.
+func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eraseResult, error) {
+	info, err := s.validate(ctx, requests)
+	if err != nil {
+		return nil, err
 	}
 	if !requests[0].Dry {
 		if err := s.o.RequireFeatureLevel(ctx); err != nil {
@@ -233,7 +245,7 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 	all := make([]eraseResult, len(requests))
 	open := make([]int, len(requests))
 	for i := range open {
-		open[i] = i
+		open[i], requests[i].Reads = i, info.Reads
 	}
 	for {
 		some := make([]eraseRequest, len(open))
@@ -256,7 +268,7 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 			return all, nil
 		}
 		if retry.Sleep(ctx, leaderRetryInterval) != nil {
-			return nil, errs.New(errs.NoLeader, "shard %d has no leader to delete %s/%s; retry", info.ShardOf(requests[open[0]].Key), topic, requests[open[0]].Key)
+			return nil, errs.New(errs.NoLeader, "shard %d has no leader to delete %s/%s; retry", info.ShardOf(requests[open[0]].Key), requests[0].Topic, requests[open[0]].Key)
 		}
 	}
 }

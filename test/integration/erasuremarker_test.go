@@ -331,6 +331,35 @@ func TestReceiptNamesOtherCopies(t *testing.T) {
 	})
 }
 
+// TestFormerCopiesAreErasedBeforeTheirInputs checks that a request that fails at any point leaves the events by which a
+// retry recognizes the remaining copies, and that an invalid request erases none.
+func TestFormerCopiesAreErasedBeforeTheirInputs(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x := newErasureFixture(t)
+		x.put("customers", "c-1", "", personalData)
+		x.apply(derivedTopic("first", "first", "customers", ""), derivedTopic("second", "second", "first", ""))
+		x.remove("source", "first")
+		x.remove("source", "second")
+		if _, err := x.db.Erase(t.Context(), "customers", []string{"c-1", ""}, client.EraseOptions{}); client.CodeOf(err) != client.CodeInvalid {
+			t.Fatalf("erasing an empty key: %v", err)
+		}
+		if head, err := x.db.Head(t.Context(), "second", "c-1"); err != nil || head.Revision != 1 {
+			t.Fatalf("an invalid request has changed a copy: %+v, %v", head, err)
+		}
+		x.erase()
+		var tombstones []uint64
+		for _, topic := range []string{"second", "first", "customers"} {
+			head, err := x.db.Head(t.Context(), topic, "c-1")
+			x.check(err)
+			tombstones = append(tombstones, head.Offset)
+		}
+		if !slices.IsSorted(tombstones) {
+			t.Errorf("the tombstones of the copy's copy, the copy and the original have the offsets %v", tombstones)
+		}
+		x.awaitNoFile()
+	})
+}
+
 // TestEraseEventWithoutKey erases one event of a plain log.
 func TestEraseEventWithoutKey(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
