@@ -199,7 +199,7 @@ type executeRun struct {
 }
 
 func (r *executeRun) run(ctx context.Context) (ExecuteResult, error) {
-	before, err := r.events(ctx)
+	before, err := countEvents(ctx, r.client, Kind, 0)
 	if err != nil {
 		return ExecuteResult{}, err
 	}
@@ -211,7 +211,7 @@ func (r *executeRun) run(ctx context.Context) (ExecuteResult, error) {
 	if err := r.drive(ctx); err != nil {
 		return ExecuteResult{}, err
 	}
-	after, err := r.events(ctx)
+	after, err := countEvents(ctx, r.client, Kind, before+r.total.Load())
 	elapsed := time.Duration(r.ends.Load() - r.began.Load())
 	n := r.counted.Load()
 	res := ExecuteResult{Concurrency: r.cfg.Concurrency, Entities: r.cfg.Entities, Size: r.cfg.Size, Seconds: elapsed.Seconds(), Commands: n, CommandsPerSecond: perSecond(n, elapsed),
@@ -221,14 +221,6 @@ func (r *executeRun) run(ctx context.Context) (ExecuteResult, error) {
 	}
 	res.Verified = res.Failed == 0 && (res.Found == res.Acknowledged || r.cfg.Cold > 0)
 	return res, err
-}
-
-func (r *executeRun) events(ctx context.Context) (uint64, error) {
-	t, err := r.client.Topic(ctx, Kind)
-	if client.CodeOf(err) == client.CodeNotFound {
-		return 0, nil
-	}
-	return t.Events, err
 }
 
 func (r *executeRun) drive(ctx context.Context) error {

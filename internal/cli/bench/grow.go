@@ -71,8 +71,8 @@ func Grow(ctx context.Context, cfg GrowConfig) (GrowResult, error) {
 	if err := g.drive(ctx, g.until); err != nil {
 		return GrowResult{}, err
 	}
-	after, err := c.Topic(ctx, growTopic)
-	return g.result(after.Events - before.Events), err
+	after, err := countEvents(ctx, c, growTopic, before.Events+g.total.Load())
+	return g.result(after - before.Events), err
 }
 
 // growRun is an append run that ends after a fixed number of events.

@@ -7,7 +7,28 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
+
+// replicationTimeout is how long countEvents waits for a follower to apply the acknowledged events.
+const replicationTimeout = 2 * time.Second
+
+// countEvents returns the number of events in a topic, or 0 if it does not exist. The count comes from the responding
+// node's replica, which may lag, so countEvents waits briefly for it to reach expected.
+func countEvents(ctx context.Context, c *client.Client, topic string, expected uint64) (uint64, error) {
+	for deadline := time.Now().Add(replicationTimeout); ; {
+		t, err := c.Topic(ctx, topic)
+		if client.CodeOf(err) == client.CodeNotFound {
+			err = nil
+		}
+		if err != nil || t.Events >= expected || time.Now().After(deadline) {
+			return t.Events, err
+		}
+		if err := retry.Sleep(ctx, 10*time.Millisecond); err != nil {
+			return 0, err
+		}
+	}
+}
 
 // verify reads the topic from its position before the run, and counts the acknowledged and duplicated events.
 func (r *appendRun) verify(ctx context.Context, from string, res *AppendResult) error {
