@@ -19,9 +19,8 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// A round has 24 measurements, each in a new process, so this part has fewer and shorter ones than the others.
+// A round has 24 measurements, each in a new process, so they are shorter than in the other parts.
 const (
-	maxApplicationRounds  = 2
 	maxApplicationMeasure = 1500 * time.Millisecond
 	maxApplicationCallers = 64
 	handlerStartTimeout   = time.Minute
@@ -54,9 +53,9 @@ type database struct {
 
 // applications compares Gesta with PostgreSQL from Python and TypeScript.
 func (b *bench) applications(ctx context.Context) error {
-	rounds, measure := min(b.rounds, maxApplicationRounds), min(b.measure, maxApplicationMeasure)
+	measure := min(b.measure, maxApplicationMeasure)
 	jitWarmup := 6 * b.warmup // Node needs several seconds to compile the hot code
-	settings := fmt.Sprintf("%d rounds of %v after a warm-up of %v, or %v for TypeScript", rounds, measure, b.warmup, jitWarmup)
+	settings := fmt.Sprintf("%d rounds of %v after a warm-up of %v, or %v for TypeScript", b.rounds, measure, b.warmup, jitWarmup)
 	return b.section(ctx, report.Applications, settings, func(ctx context.Context, s *section) error {
 		for _, a := range []application{
 			{"asyncio", "application-python", nil, b.warmup}, {"threads", "application-python", []string{"--threads"}, b.warmup},
@@ -69,7 +68,7 @@ func (b *bench) applications(ctx context.Context) error {
 			a.flags = append(a.flags, "--warmup", fmt.Sprint(a.warmup.Seconds()), "--duration", fmt.Sprint(measure.Seconds()))
 			err := s.try(ctx, a.name, func(ctx context.Context) error {
 				return b.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
-					return s.compareApplication(ctx, a, server, rounds)
+					return s.compareApplication(ctx, a, server)
 				})
 			})
 			if err != nil {
@@ -81,7 +80,7 @@ func (b *bench) applications(ctx context.Context) error {
 }
 
 // compareApplication starts the application's handler and PostgreSQL, and runs all rounds.
-func (s *section) compareApplication(ctx context.Context, a application, server *gesta.Server, rounds int) error {
+func (s *section) compareApplication(ctx context.Context, a application, server *gesta.Server) error {
 	handler, err := s.startApplicationHandler(ctx, a, server.GRPC)
 	if err != nil {
 		return err
@@ -106,7 +105,7 @@ func (s *section) compareApplication(ctx context.Context, a application, server 
 	if _, err := server.Run(ctx, "topics", "create", "appends"); err != nil {
 		return err
 	}
-	for round := 1; round <= rounds; round++ {
+	for round := 1; round <= s.rounds; round++ {
 		if err := s.applicationRound(ctx, round, a, databases); err != nil {
 			return err
 		}
