@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/event"
@@ -38,22 +39,20 @@ func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest) []der
 	ctx, cancel := context.WithTimeout(ctx, lineageTimeout)
 	defer cancel()
 	all := []derivedCopy{{output: output{topic: requests[0].Topic}}}
+	type stream struct{ topic, key string }
+	found := map[stream]bool{}
 	for i := range requests {
-		all[0].keys = append(all[0].keys, requests[i].Key)
+		all[0].keys, found[stream{all[0].topic, requests[i].Key}] = append(all[0].keys, requests[i].Key), true
 	}
 	for i := 0; i < len(all); i++ {
 		input := all[i]
 		outputs, _ := l.outputs(ctx, input.topic)
 		for _, o := range outputs {
-			if !o.sameKeys || slices.ContainsFunc(all, func(c derivedCopy) bool { return c.topic == o.topic }) {
-				continue
-			}
-			keys := input.keys
-			if !o.followed {
-				keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
-					c, err := l.inspect(ctx, input.topic, &o, key)
-					return err != nil || !c.isCopy() && c != origins{erased: true}
-				})
+			var keys []string
+			for _, key := range input.keys {
+				if s := (stream{o.topic, key}); !found[s] && l.reaches(ctx, input.topic, &o, key) {
+					keys, found[s] = append(keys, key), true
+				}
 			}
 			if o.paused = o.paused || input.paused && o.followed; len(keys) > 0 {
 				all = append(all, derivedCopy{o, keys})
@@ -63,7 +62,24 @@ func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest) []der
 	return all[1:]
 }
 
-// requests applies q to the streams of c.
+// reaches reports whether the erasure of a stream of input includes the stream with the same key in an output.
+func (l *Lineage) reaches(ctx context.Context, input string, o *output, key string) bool {
+	if !o.sameKeys || o.followed {
+		return o.sameKeys
+	}
+	c, err := l.inspect(ctx, input, o, key)
+	return err == nil && (c.isCopy() || c == origins{erased: true})
+}
+
+// erasableCopies returns the result of findCopies without the Kafka-backed topics, which only the receipt names.
+func (s *Erasures) erasableCopies(ctx context.Context, requests []eraseRequest) []derivedCopy {
+	return slices.DeleteFunc(s.o.Lineage.findCopies(ctx, requests), func(c derivedCopy) bool {
+		_, err := s.topic(ctx, c.topic)
+		return errs.CodeOf(err) == errs.Unsupported
+	})
+}
+
+// requests returns a request like q for each stream of c.
 func (c *derivedCopy) requests(q eraseRequest) []eraseRequest {
 	all := make([]eraseRequest, len(c.keys))
 	for i, key := range c.keys {
@@ -72,18 +88,30 @@ func (c *derivedCopy) requests(q eraseRequest) []eraseRequest {
 	return all
 }
 
-// eraseFormerCopies applies a request to the copies to which no source propagates it. A copy is recognized by its input
-// events, so each is erased before its input. A retry then finds the ones that a failed request has left.
-func (s *Erasures) eraseFormerCopies(ctx context.Context, q eraseRequest, copies []derivedCopy) error {
+// eraseWithCopies executes requests and applies them to the copies of their streams. A copy in a former derived topic is
+// recognized by its input events, so it is erased before them, which lets a retry find the remaining copies.
+func (s *Erasures) eraseWithCopies(ctx context.Context, requests []eraseRequest, copies []derivedCopy) ([]eraseResult, error) {
+	q, erasedCopy := requests[0], false
+	if q.Dry {
+		return s.execute(ctx, requests)
+	}
 	for _, c := range slices.Backward(copies) {
-		if c.followed || q.Dry {
+		if c.followed {
 			continue
 		}
-		if _, err := s.execute(ctx, c.requests(q)); err != nil {
-			return fmt.Errorf("the events of %s were not erased, because erasing their copies in topic %s failed; repeat the request: %w", q.Topic, c.topic, err)
+		if _, err := s.execute(ctx, c.requests(q)); err != nil && errs.CodeOf(err) != errs.NotFound {
+			return nil, fmt.Errorf("the events of %s were not erased, because erasing their copies in topic %s failed; repeat the request: %w", q.Topic, c.topic, err)
 		}
+		erasedCopy = true
 	}
-	return nil
+	all, err := s.execute(ctx, requests)
+	if err != nil && erasedCopy {
+		return nil, fmt.Errorf("the copies in former derived topics were erased, but erasing the events of %s failed: %w", q.Topic, err)
+	}
+	if err == nil && q.Now {
+		s.expediteCopies(ctx, q, copies)
+	}
+	return all, err
 }
 
 // expediteCopies passes the deadline of an immediate erasure on to the copies to which a source propagates it. After a
@@ -92,7 +120,7 @@ func (s *Erasures) expediteCopies(ctx context.Context, q eraseRequest, copies []
 	waiting, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
 	for _, c := range copies {
-		if !c.followed || c.paused || !q.Now || q.Dry {
+		if !c.followed || c.paused {
 			continue
 		}
 		for _, key := range c.keys {

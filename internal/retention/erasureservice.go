@@ -161,15 +161,11 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	if _, err := s.validate(ctx, requests); err != nil { // an invalid request must not erase any copy
 		return nil, err
 	}
-	copies := s.o.Lineage.findCopies(ctx, requests)
-	if err := s.eraseFormerCopies(ctx, requests[0], copies); err != nil {
-		return nil, err
-	}
-	all, err := s.execute(ctx, requests)
+	copies := s.erasableCopies(ctx, requests)
+	all, err := s.eraseWithCopies(ctx, requests, copies)
 	if err != nil {
 		return nil, err
 	}
-	s.expediteCopies(ctx, requests[0], copies)
 	if err := s.eraseExpired(ctx, all); err != nil {
 		return nil, err
 	}
@@ -212,7 +208,7 @@ func parseEraseRequest(q *gestav1.EraseRequest) (all []eraseRequest, err error) 
 	return all, nil
 }
 
-// validate checks the topic, keys and IDs of requests, and returns the topic.
+// validate checks that the cluster can execute requests, and returns their topic.
 func (s *Erasures) validate(ctx context.Context, requests []eraseRequest) (TopicInfo, error) {
 	info, err := s.topic(ctx, requests[0].Topic)
 	if err != nil {
@@ -226,7 +222,10 @@ func (s *Erasures) validate(ctx context.Context, requests []eraseRequest) (Topic
 			return info, err
 		}
 	}
-	return info, nil
+	if requests[0].Dry {
+		return info, nil
+	}
+	return info, s.o.RequireFeatureLevel(ctx)
 }
 
 // execute sends the requests to the leaders of their shards, and retries until each has a result.
@@ -234,11 +233,6 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 	info, err := s.validate(ctx, requests)
 	if err != nil {
 		return nil, err
-	}
-	if !requests[0].Dry {
-		if err := s.o.RequireFeatureLevel(ctx); err != nil {
-			return nil, err
-		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()

@@ -331,8 +331,8 @@ func TestReceiptNamesOtherCopies(t *testing.T) {
 	})
 }
 
-// TestFormerCopiesAreErasedBeforeTheirInputs checks that a request that fails at any point leaves the events by which a
-// retry recognizes the remaining copies, and that an invalid request erases none.
+// TestFormerCopiesAreErasedBeforeTheirInputs checks the order on which a retry relies to recognize the remaining
+// copies, and that an invalid request erases none.
 func TestFormerCopiesAreErasedBeforeTheirInputs(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		x := newErasureFixture(t)
@@ -356,6 +356,24 @@ func TestFormerCopiesAreErasedBeforeTheirInputs(t *testing.T) {
 		if !slices.IsSorted(tombstones) {
 			t.Errorf("the tombstones of the copy's copy, the copy and the original have the offsets %v", tombstones)
 		}
+		x.awaitNoFile()
+	})
+}
+
+// TestFormerTopicWithTwoInputs erases two streams whose copies have reached one topic by different paths.
+func TestFormerTopicWithTwoInputs(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x := newErasureFixture(t)
+		x.put("customers", "c-1", "", personalData)
+		x.put("customers", "c-2", "", personalData)
+		x.apply(derivedTopic("left", "left", "customers", ""), derivedTopic("right", "right", "customers", ""),
+			derivedTopic("both", "both", "left", `, where: 'key == "c-1"'`), derivedTopic("both", "both", "right", `, where: 'key == "c-2"'`))
+		x.remove("source", "both")
+		if both, err := x.db.Topic(t.Context(), "both"); err != nil || both.Events != 2 {
+			t.Fatalf("the topic has %d copies, want 2: %v", both.Events, err)
+		}
+		_, err := x.db.Erase(t.Context(), "customers", []string{"c-1", "c-2"}, client.EraseOptions{Now: true})
+		x.check(err)
 		x.awaitNoFile()
 	})
 }
