@@ -211,7 +211,11 @@ func (r *executeRun) run(ctx context.Context) (ExecuteResult, error) {
 	if err := r.drive(ctx); err != nil {
 		return ExecuteResult{}, err
 	}
-	after, err := countEvents(ctx, r.client, Kind, before+r.total.Load())
+	expected := before + r.total.Load()
+	if r.cfg.Cold > 0 { // queries store no events
+		expected = 0
+	}
+	after, err := countEvents(ctx, r.client, Kind, expected)
 	elapsed := time.Duration(r.ends.Load() - r.began.Load())
 	n := r.counted.Load()
 	res := ExecuteResult{Concurrency: r.cfg.Concurrency, Entities: r.cfg.Entities, Size: r.cfg.Size, Seconds: elapsed.Seconds(), Commands: n, CommandsPerSecond: perSecond(n, elapsed),
