@@ -5,12 +5,14 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -133,12 +135,24 @@ func (l *lines) last() string {
 	return strings.Join(l.recent, "\n")
 }
 
-// FreePort returns a free loopback port.
-func FreePort() (int, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, err
+// The ports of FreePort lie between those of Gesta's tests and the ephemeral range. The kernel could give an ephemeral
+// port to an outgoing connection before the server binds it.
+const firstPort, portCount = 32000, 768
+
+var (
+	portOffset = rand.Int64N(portCount) // keeps concurrent processes apart
+	portsTried atomic.Int64
+)
+
+// FreePort returns a free loopback port. It cycles through the ports, so that servers that start together get different
+// ones.
+func FreePort() (port int, err error) {
+	for range portCount {
+		port = firstPort + int((portOffset+portsTried.Add(1))%portCount)
+		var l net.Listener
+		if l, err = net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
+			return port, l.Close()
+		}
 	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port, nil
+	return 0, fmt.Errorf("no free port between %d and %d: %w", firstPort, firstPort+portCount-1, err)
 }
