@@ -23,6 +23,9 @@ const (
 	streamEvents = 10
 	// maxCallers is the concurrency of the throughput measurements.
 	maxCallers = 64
+	// demandReads exceeds the number of reads after which the server builds posting tables. A fixed time is not enough,
+	// because reads from a cold disk are slow.
+	demandReads = 12_000
 )
 
 // system is a database that holds the topic.
@@ -74,8 +77,10 @@ func (b *bench) prepare(ctx context.Context, addr, topic, url string) error {
 		return fmt.Errorf("topic %s has no stream of %d events", topic, streamEvents)
 	}
 	// These reads make the server build its posting tables, which it does while PostgreSQL is loaded.
-	if _, err := b.rate(ctx, b.systems[0], maxCallers, b.measure); err != nil {
-		return err
+	for i := range demandReads {
+		if err := verifyRead(ctx, b.systems[0], 0, b.keys[i%len(b.keys)]); err != nil {
+			return err
+		}
 	}
 	if url != "" {
 		p, err := openPostgres(ctx, url, log)
@@ -83,6 +88,12 @@ func (b *bench) prepare(ctx context.Context, addr, topic, url string) error {
 			return err
 		}
 		b.systems = append(b.systems, system{" postgres", p.read})
+		// PostgreSQL has just been prewarmed. Do the same for the log, which may have left the page cache meanwhile.
+		for _, err := range log.all(ctx) {
+			if err != nil {
+				return err
+			}
+		}
 	}
 	return record(1, "read events", float64(events))
 }
