@@ -39,12 +39,15 @@ func (c *Core) mayRetry() bool {
 // needsSample reports whether the last free request is reserved for sampling the window after a timeout. Otherwise, the
 // request in log order and the retries could occupy all requests with streams that hang.
 func (c *Core) needsSample() bool {
+	if !c.health.timeoutsUntil.After(c.now) { // first, because this runs for every delivery
+		return false
+	}
 	for _, d := range c.deliveries.inFlight {
 		if d.sample {
 			return false
 		}
 	}
-	return len(c.deliveries.inFlight) >= max(c.settings.Concurrency-1, 1) && c.health.timeoutsUntil.After(c.now)
+	return len(c.deliveries.inFlight) >= max(c.settings.Concurrency-1, 1)
 }
 
 // nextSlot returns when another delivery may start although those in flight use up a reduced concurrency, or zero if it
