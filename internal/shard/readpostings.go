@@ -199,7 +199,7 @@ func (r *reader) recordOf(p index.Posting) (payload []byte, inMemory bool, err e
 	return payload, inMemory, err
 }
 
-// record returns the kind and payload of the record at loc, whose size is only a hint. simulatedCluster is set if the
+// record returns the kind and payload of the record at loc, whose size is only a hint. inMemory is set if the
 // payload came from the tail cache; otherwise the next disk read overwrites it.
 func (r *reader) record(loc index.Loc) (kind event.Kind, payload []byte, inMemory bool, err error) {
 	if data, ok := r.s.tail.entry(loc.Entry); ok {
