@@ -21,9 +21,9 @@ func (f *Results) comparisons() (all []comparison) {
 	}
 	for _, c := range []struct{ workload, peer, section, key, baseline string }{
 		{"Appends, three nodes", "etcd", Cluster, "gesta 256", "etcd 256"},
-		{"Commands from Python", "PostgreSQL", Applications, "asyncio commands 64", "asyncio commands 64 postgres"},
+		{"Python commands", "PostgreSQL", Applications, "asyncio commands 64", "asyncio commands 64 postgres"},
 		{"… with one caller", "PostgreSQL", Applications, "asyncio commands 1", "asyncio commands 1 postgres"},
-		{"Commands from TypeScript", "PostgreSQL", Applications, "typescript commands 64", "typescript commands 64 postgres"},
+		{"TypeScript commands", "PostgreSQL", Applications, "typescript commands 64", "typescript commands 64 postgres"},
 		{"… with one caller", "PostgreSQL", Applications, "typescript commands 1", "typescript commands 1 postgres"},
 		{"Stream reads", "PostgreSQL", Reads, "read 64", "read 64 postgres"},
 		{"… with one caller", "PostgreSQL", Reads, "read 1", "read 1 postgres"},
