@@ -78,6 +78,7 @@ type Client struct {
 	nodes         nodes
 	everConnected atomic.Bool // a connection has been established at least once
 	everResponded atomic.Bool // a Gesta server has responded at least once
+	longReads     atomic.Bool // the latest read by key or tag exceeded longReadBytes, so the next one is not a lookup
 	affinity      *clusterAffinity
 	tokens        *tokenCache
 	background    sync.WaitGroup

@@ -119,6 +119,27 @@ func TestShortReadsShareOneStream(t *testing.T) {
 	})
 }
 
+func TestReadAfterALongOneIsNotALookup(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		l := newFakeLookups(t, nil)
+		l.fill("orders", "long", longReadBytes/32)
+		c := newClient(t, Options{}, l.fake)
+		mustReadFive(t.Context(), t, c)
+		var lookups []int32
+		for _, key := range []string{"long", "long", "a", "a"} {
+			for _, err := range c.Read(t.Context(), StreamScope("orders", key), ReadOptions{}).All() {
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			lookups = append(lookups, l.calls.Load())
+		}
+		if !slices.Equal(lookups, []int32{1, 1, 1, 2}) {
+			t.Errorf("the number of lookups after each read was %v", lookups)
+		}
+	})
+}
+
 func TestLookupsFallBackToRead(t *testing.T) {
 	failWith := func(code Code) func(context.Context, *gestav1.LookupReply) error {
 		return func(_ context.Context, r *gestav1.LookupReply) error {

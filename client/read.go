@@ -103,7 +103,8 @@ type Reader struct {
 	stop   context.CancelFunc
 	closed atomic.Bool // all other fields are owned by the caller of Next
 
-	lookedUp  bool     // the read has been attempted as a lookup
+	begun     bool     // the first request has been attempted
+	received  int      // total size of the frames
 	queued    [][]byte // the lookup's frames that are not yet parsed
 	stream    grpc.ClientStream
 	cancel    context.CancelFunc

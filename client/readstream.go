@@ -69,8 +69,10 @@ func (r *Reader) fill() error {
 	if r.ended || limitReached {
 		return io.EOF
 	}
-	if !r.lookedUp && r.probablyShort() {
-		return r.lookUp()
+	if !r.begun {
+		if r.begun = true; r.mayBeShort() && !r.client.longReads.Load() {
+			return r.lookUp()
+		}
 	}
 	if r.stream == nil {
 		if err := r.open(); err != nil {
@@ -98,16 +100,16 @@ func (r *Reader) fill() error {
 	return r.accept(r.in.data)
 }
 
-// probablyShort reports whether the read selects its events by key or tag, and can do without cancellation. Expressions
+// mayBeShort reports whether the read selects its events by key or tag, and can do without cancellation. Expressions
 // can be slow.
-func (r *Reader) probablyShort() bool {
+func (r *Reader) mayBeShort() bool {
 	o := &r.opts
 	return !o.Follow && o.Where == "" && (r.scope.kind == scopeStream || len(o.Tags) > 0 || len(o.Query.Items) > 0)
 }
 
 // lookUp attempts the read as a lookup and queues its frames. If they are incomplete, a stream resumes after them.
 func (r *Reader) lookUp() error {
-	r.lookedUp, r.quietSince = true, time.Now()
+	r.quietSince = time.Now()
 	request, err := r.request()
 	if err != nil {
 		return nil // open reports it
@@ -132,6 +134,10 @@ func (r *Reader) accept(frame []byte) error {
 		return &Error{Code: CodeInternal, Message: "malformed frame from server", cause: err}
 	}
 	r.events, r.unread = f.Events, true
+	r.received += len(frame)
+	if long := r.received > longReadBytes; long != r.client.longReads.Load() && r.mayBeShort() {
+		r.client.longReads.Store(long)
+	}
 	if f.ResolvedOffset != 0 {
 		r.resolved = f.ResolvedOffset
 	}
