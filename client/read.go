@@ -103,7 +103,7 @@ type Reader struct {
 	stop   context.CancelFunc
 	closed atomic.Bool // all other fields are owned by the caller of Next
 
-	begun     bool     // the first request has been attempted
+	begun     bool     // the choice between a lookup and a stream has been made
 	received  int      // total size of the frames
 	queued    [][]byte // the lookup's frames that are not yet parsed
 	stream    grpc.ClientStream

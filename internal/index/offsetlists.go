@@ -66,7 +66,7 @@ func (l *storedRuns) seek(c *cursor, from uint64, backwards bool) (run, error) {
 type rowList struct {
 	t    *table
 	rows []uint32
-	hint int // the index at which the next search ends if the caller visits every row
+	hint int // the index that the next search tries first
 }
 
 // seek implements offsetSource. Every run that it returns has one offset.
