@@ -14,7 +14,7 @@ type StreamID struct{ Topic, Key string }
 
 // WaitForWrite waits until a subscription has delivered a write, given as the position that it returned and the streams
 // that it wrote to. Unlike [Client.WaitForSubscription], it is not affected by other streams that are parked or failing,
-// unless the server is too old to distinguish them.
+// unless there are more than 256 streams or the server is too old to distinguish them.
 //
 // Errors: CodeNotFound, CodeRejected if one of the streams is parked, CodeUnavailable after the timeout.
 func (c *Client) WaitForWrite(ctx context.Context, subscription, position string, streams ...StreamID) error {
@@ -27,7 +27,7 @@ func (c *Client) WaitForWrite(ctx context.Context, subscription, position string
 	_, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.WaitForSubscriptionResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).WaitForSubscription(ctx, req)
 	})
-	if len(streams) > 0 && CodeOf(err) == CodeUnsupported {
+	if code := CodeOf(err); len(streams) > 0 && (code == CodeUnsupported || code == CodeTooLarge) {
 		return c.WaitForWrite(ctx, subscription, position)
 	}
 	return err

@@ -120,6 +120,10 @@ func TestWaitForWriteIgnoresOtherStreams(t *testing.T) {
 				t.Fatalf("wait for all streams up to %s: %v", key, err)
 			}
 		}
+		many := slices.Repeat([]client.StreamID{{Topic: "t", Key: "good0"}}, 257)
+		if err := c.db.WaitForWrite(t.Context(), "s", "", many...); client.CodeOf(err) != client.CodeRejected {
+			t.Fatalf("a wait for too many streams must cover all, including the parked ones: %v", err)
+		}
 		c.must(c.retry(func() error { return c.db.PauseLane(t.Context(), "s", 1) }))
 		if _, err := write("b", time.Minute); err != nil { // "b" is in lane 0, and "a" in lane 1
 			t.Fatalf("wait while another lane is paused: %v", err)
