@@ -31,6 +31,16 @@ func (l *topicLog) all(ctx context.Context) iter.Seq2[*client.Recorded, error] {
 	return l.client.Read(ctx, client.TopicScope(l.topic), client.ReadOptions{Reuse: true}).All()
 }
 
+// warm reads the topic into the page cache.
+func (l *topicLog) warm(ctx context.Context) error {
+	for _, err := range l.all(ctx) {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // streamsOfLength returns the keys of the streams that have exactly n events, and the number of events in the topic.
 func (l *topicLog) streamsOfLength(ctx context.Context, n uint64) (keys []string, events int, err error) {
 	found := map[string]bool{}

@@ -88,9 +88,13 @@ func (b *bench) prepare(ctx context.Context, addr, topic, url string) error {
 			return err
 		}
 		b.systems = append(b.systems, system{" postgres", p.read})
-		// PostgreSQL has just been prewarmed. Do the same for the log, which may have left the page cache meanwhile.
-		for _, err := range log.all(ctx) {
-			if err != nil {
+		// A virtual machine may evict cached pages within a minute, so neither system waits for the other. The second
+		// pass is quick, and restores what was evicted during the first.
+		for range 2 {
+			var g errgroup.Group
+			g.Go(func() error { return p.warm(ctx) })
+			g.Go(func() error { return log.warm(ctx) })
+			if err := g.Wait(); err != nil {
 				return err
 			}
 		}

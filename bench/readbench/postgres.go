@@ -12,7 +12,7 @@ import (
 // postgres is a copy of the topic in PostgreSQL, with one connection for each caller.
 type postgres struct{ conns [maxCallers]*pgx.Conn }
 
-// openPostgres connects, copies the topic unless the table exists, and fills the shared buffers.
+// openPostgres connects, and copies the topic unless the table exists.
 func openPostgres(ctx context.Context, url string, log *topicLog) (*postgres, error) {
 	p := &postgres{}
 	for i := range p.conns {
@@ -25,13 +25,16 @@ func openPostgres(ctx context.Context, url string, log *topicLog) (*postgres, er
 	if err := p.conns[0].QueryRow(ctx, "select to_regclass('events') is not null").Scan(&exists); err != nil {
 		return nil, err
 	}
-	if !exists {
-		if err := load(ctx, p.conns[0], log); err != nil {
-			return nil, err
-		}
+	if exists {
+		return p, nil
 	}
+	return p, load(ctx, p.conns[0], log)
+}
+
+// warm reads the table and its index into the page cache and the shared buffers.
+func (p *postgres) warm(ctx context.Context) error {
 	_, err := p.conns[0].Exec(ctx, "create extension if not exists pg_prewarm; select pg_prewarm('events'); select pg_prewarm('events_pkey')")
-	return p, err
+	return err
 }
 
 // load creates the table from the topic's events, in log order. It is unlogged, which shortens the load and does not
