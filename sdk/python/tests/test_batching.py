@@ -62,7 +62,8 @@ class Scripted:
 
     def _stream(self, frames, context):
         outbox, ended = queue.SimpleQueue(), threading.Event()
-        context.add_callback(lambda: (ended.set(), outbox.put(None)))
+        if not context.add_callback(lambda: (ended.set(), outbox.put(None))):
+            return  # the call has already ended, so nothing would stop this thread
         if self.accepts_streams:
             assert _batching.DROP_HEADER in context.invocation_metadata()
             context.send_initial_metadata([_batching.ACCEPTED_HEADER])
