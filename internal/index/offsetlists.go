@@ -66,25 +66,18 @@ func (l *storedRuns) seek(c *cursor, from uint64, backwards bool) (run, error) {
 type rowList struct {
 	t    *table
 	rows []uint32
-	hint int // the index that the next search tries first
 }
 
 // seek implements offsetSource. Every run that it returns has one offset.
-func (l *rowList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
+func (l rowList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 	defer l.t.runlock(l.t.rlock())
 	offset := func(i int) uint64 { return l.t.base + uint64(l.t.rows.at(l.rows[i]).offset) }
-	i := l.hint
-	if i < len(l.rows) && offset(i) < from || i > 0 && offset(i-1) >= from {
-		i = sort.Search(len(l.rows), func(i int) bool { return offset(i) >= from })
-	}
+	i := sort.Search(len(l.rows), func(i int) bool { return offset(i) >= from })
 	if backwards && (i == len(l.rows) || offset(i) > from) {
 		i--
 	}
 	if i < 0 || i == len(l.rows) {
 		return run{}, nil
-	}
-	if l.hint = i + 1; backwards {
-		l.hint = i
 	}
 	return run{offset(i), 1}, nil
 }

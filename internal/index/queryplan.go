@@ -307,7 +307,7 @@ func (f *Finder) tablePlan(t *table, m SegmentSummary) *plan {
 	}
 	if i, ok := t.byTopic[string(f.q.Topic)]; ok {
 		rows := t.topics[i].rows
-		p.require(uint64(len(rows)), &rowList{t: t, rows: rows})
+		p.require(uint64(len(rows)), rowList{t, rows})
 	} else {
 		p.none = true
 	}
@@ -332,7 +332,7 @@ func (t *table) planTerms(p *plan, hashes []uint64, unindexed run) {
 		if r := t.terms.find(hash); r != nil {
 			rows := r.rows()
 			n += uint64(len(rows))
-			any = append(any, &rowList{t: t, rows: rows})
+			any = append(any, rowList{t, rows})
 		}
 	}
 	p.require(n, any.simplified())
@@ -353,7 +353,7 @@ func (t *table) planStream(p *plan, f *Finder) {
 	for at := s.first; at != noRow; at = t.rows.at(at).next {
 		rows = append(rows, at)
 	}
-	p.require(uint64(len(rows)), &rowList{t: t, rows: rows})
+	p.require(uint64(len(rows)), rowList{t, rows})
 }
 
 // matchingPosting returns the posting at offset if its topic and key match the query.
