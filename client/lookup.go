@@ -28,8 +28,8 @@ const (
 	// maxLookupRequest is the size of the largest request that is sent as a lookup. A request that exceeds the server's
 	// limit would break the shared stream.
 	maxLookupRequest = 16 << 10
-	// longReadBytes is the size above which a read is faster as an RPC, which copies less and overlaps the work of the
-	// server and the client.
+	// longReadBytes is the size above which a read counts as long. An RPC suits a long read better, because it copies
+	// less and overlaps the work of the server and the client.
 	longReadBytes = 32 << 10
 	// lookupRetryInterval is how long a node that refused the stream is not asked again. It may be upgraded meanwhile.
 	lookupRetryInterval = time.Minute

@@ -89,7 +89,7 @@ func (b *bench) prepare(ctx context.Context, addr, topic, url string) error {
 		}
 		b.systems = append(b.systems, system{" postgres", p.read})
 		// A virtual machine may evict cached pages within a minute, so neither system waits for the other. The second
-		// pass is quick, and restores what was evicted during the first.
+		// pass restores what was evicted during the first.
 		for range 2 {
 			var g errgroup.Group
 			g.Go(func() error { return p.warm(ctx) })
