@@ -60,14 +60,15 @@ func (w *Worker) execute(ctx context.Context, q *eraseRequest) (e event.Erasure,
 		} else {
 			e, offset, err = w.eraseStream(ctx, q)
 		}
-		if errs.CodeOf(err) != errs.Conflict || errs.As(err).Details["actual_revision"] == "" {
+		appended := errs.CodeOf(err) == errs.Conflict && errs.As(err).Details["actual_revision"] != ""
+		if !appended && errs.CodeOf(err) != errs.Trimmed {
 			return e, offset, err
 		}
 	}
 	return e, 0, errs.New(errs.Busy, "cannot delete %s/%s because of concurrent writes; no event was deleted, retry later", q.Topic, q.Key)
 }
 
-// maxAppendAttempts limits the attempts to delete a stream that is being written concurrently.
+// maxAppendAttempts limits the attempts to delete a stream that is being written or trimmed concurrently.
 const maxAppendAttempts = 16
 
 // eraseStream deletes a stream. It writes no second tombstone if the stream is already deleted and has no newer events.
@@ -178,9 +179,16 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 	if err != nil {
 		return e, 0, err
 	}
-	found, err := w.readOne(ctx, event.ReadSpec{Topic: []byte(q.Topic), Key: []byte(q.Key), From: event.Point{Kind: event.AtID, ID: []byte(q.Event)}})
-	if errs.CodeOf(err) == errs.NotFound {
-		span := shard.Span{Topic: []byte(q.Topic), Key: []byte(q.Key), First: 1, End: math.MaxUint64, ID: []byte(q.Event)}
+	span := shard.Span{Topic: []byte(q.Topic), Key: []byte(q.Key), First: 1, End: math.MaxUint64, ID: []byte(q.Event)}
+	all, err := w.Shard.Extent(span)
+	if err != nil {
+		return e, 0, err
+	}
+	newest, err := w.newest(ctx, q.Topic, q.Key)
+	if err != nil {
+		return e, 0, err
+	}
+	if all.Events == 0 || newest == nil { // the stream may have expired after its extent was read
 		if before != nil {
 			span.First = before.End
 		}
@@ -193,17 +201,7 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 		case before != nil:
 			return *before, at, nil
 		}
-	}
-	if err != nil || found == nil {
-		return e, 0, err
-	}
-	newest, err := w.newest(ctx, q.Topic, q.Key)
-	if err != nil || newest == nil {
-		return e, 0, err
-	}
-	all, err := w.Shard.Extent(shard.Span{Topic: []byte(q.Topic), Key: []byte(q.Key), First: 1, End: newest.Revision + 1, ID: []byte(q.Event)})
-	if err != nil {
-		return e, 0, err
+		return e, 0, errs.New(errs.NotFound, "stream %s/%s has no event with ID %q", q.Topic, q.Key, q.Event)
 	}
 	if all.To >= newest.Revision && q.Key == "" {
 		return e, 0, errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s without a key and records their revision; append another event without a key first", q.Event, q.Topic)
@@ -219,7 +217,7 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 			return e, 0, err
 		}
 	}
-	e.First, e.End, e.Offset, e.Events, e.Since = all.From, all.To+1, found.Offset, all.Events, all.First
+	e.First, e.End, e.Offset, e.Events, e.Since = all.From, all.To+1, all.Offset, all.Events, all.First
 	if before != nil && before.Removal == 0 { // The files may still contain events from the earlier erasure.
 		e.First = min(e.First, before.First)
 	}

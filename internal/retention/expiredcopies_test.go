@@ -83,6 +83,46 @@ func TestErasureReachesExpiredEvents(t *testing.T) {
 	}
 }
 
+// interruptedLog calls a function before or after it opens a read, as the given step. Each read has two steps.
+type interruptedLog struct {
+	Log
+	step      int
+	interrupt func()
+}
+
+func (l *interruptedLog) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+	l.advance()
+	defer l.advance()
+	return l.Log.Read(ctx, spec)
+}
+
+func (l *interruptedLog) advance() {
+	if l.step--; l.step == 0 {
+		l.interrupt()
+	}
+}
+
+// TestErasureDuringExpiry lets a stream expire at each step of an erasure, which must still reach the files.
+func TestErasureDuringExpiry(t *testing.T) {
+	for _, id := range []string{"note", ""} {
+		for step, interrupted := 1, true; interrupted; step++ {
+			x := newFixture(t)
+			x.append(event.NewSystem("beats", "b", event.Expect{}, &event.Event{ID: "note", Type: "put", Data: []byte(expiredMarker)}, nil))
+			x.put("beats", "b", "last", 10, nil)
+			x.share(2, 3000, 10)
+			log := &interruptedLog{Log: x.w.Log, step: step, interrupt: x.expire}
+			x.w.Log = log
+			e, offset, err := x.w.execute(t.Context(), &eraseRequest{Topic: "beats", Key: "b", Event: id, Erase: true})
+			if err != nil || offset == 0 {
+				t.Fatalf("event %q, step %d: %+v, %v", id, step, e, err)
+			}
+			interrupted, x.w.Log = log.step <= 0, log.Log
+			x.round(day)
+			x.awaitMarkerErased()
+		}
+	}
+}
+
 // TestErasureReachesExpiredCopies erases a stream whose copy in another topic has expired, so that nothing links the two.
 func TestErasureReachesExpiredCopies(t *testing.T) {
 	t.Run("same shard", func(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 )
@@ -24,6 +25,7 @@ type Span struct {
 type Extent struct {
 	Events, From, To uint64
 	First, Last      time.Time
+	Offset           uint64 // of the first event
 }
 
 // SelectSpan adds a span's events to a selection until it has limit events. It includes removed events that may still
@@ -44,16 +46,16 @@ func (s *Shard) SelectSpan(x *Selection, p Span, limit int) (next uint64, err er
 	return p.End, nil
 }
 
-// Extent returns the extent of a span's retained events.
+// Extent returns the extent of a span's retained events. It returns errs.Trimmed if they leave the files during the call.
 func (s *store) Extent(p Span) (e Extent, err error) {
-	var first, last uint64
+	var last uint64
 	removals := s.removed.load()
 	err = s.eachInSpan(p, func(at index.Posting) bool {
 		if removals.isRemoved(at.Offset) {
 			return true
 		}
-		if e.Events++; first == 0 {
-			first, e.From = at.Offset, at.Revision
+		if e.Events++; e.Offset == 0 {
+			e.Offset, e.From = at.Offset, at.Revision
 		}
 		last, e.To = at.Offset, at.Revision
 		return true
@@ -61,7 +63,7 @@ func (s *store) Extent(p Span) (e Extent, err error) {
 	if err != nil || e.Events == 0 {
 		return e, err
 	}
-	if e.First, err = s.recordedAt(first); err != nil {
+	if e.First, err = s.recordedAt(e.Offset); err != nil {
 		return e, err
 	}
 	e.Last, err = s.recordedAt(last)
@@ -75,6 +77,9 @@ func (s *store) recordedAt(offset uint64) (time.Time, error) {
 	}
 	defer s.release()
 	v, err := s.resolver.view(offset)
+	if isRemovedError(err) {
+		return time.Time{}, errs.New(errs.Trimmed, "the event at offset %d has been deleted", offset)
+	}
 	return time.Unix(0, v.Recorded), s.reportCorruption(err)
 }
 
