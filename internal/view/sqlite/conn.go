@@ -142,8 +142,8 @@ func (c *Conn) interrupted() bool {
 	}
 }
 
-// OnProgress sets a function that is called about every thousand instructions. It may block, and may be nil.
-func (c *Conn) OnProgress(f func()) { c.progress = f }
+// OnProgress sets a function that is called about every thousand instructions from now on. It may block, and may be nil.
+func (c *Conn) OnProgress(f func()) { c.progress, c.checks = f, 0 }
 
 func onProgress(tls *libc.TLS, _ uintptr) int32 { return libc.Bool32(connOf(tls).checkProgress()) }
 

@@ -79,6 +79,24 @@ func TestInterruptionAfterTheFirstRow(t *testing.T) {
 	}
 }
 
+// A short query must not be suspended because of the work that earlier ones did on its connection.
+func TestProgressCountsFromOnProgress(t *testing.T) {
+	c := openMemory(t, "")
+	calls := func(rows int) (n int) {
+		c.OnProgress(func() { n++ })
+		column(t, c, "with recursive n(i) as (select 1 union all select i + 1 from n limit ?) select count(*) from n", int64(rows))
+		return n
+	}
+	for range 2 * yieldInterval {
+		if n := calls(20); n != 0 {
+			t.Fatalf("%d calls during a short query", n)
+		}
+	}
+	if calls(1000) == 0 {
+		t.Error("no call during a long query")
+	}
+}
+
 // A row may have thousands of slow calls, and SQLite checks for an interruption only between rows.
 func TestSlowFunctionsCheckForAnInterruption(t *testing.T) {
 	c, err := OpenSandbox(Memory, Limits{ValueBytes: 1 << 20, TextWork: 1 << 20, MemoryReserve: 1 << 30})
