@@ -189,7 +189,13 @@ func (o *oracle) eraseEvent() {
 	topic, key := oracleTopics[o.random.IntN(2)], fmt.Sprint("k", o.random.IntN(5))
 	if events := o.eventsOf(topic, key); len(events) > 1 {
 		e := events[max(len(events)-2-o.random.IntN(3), 0)]
-		if err := o.eraseNow(topic, key, e.ID); client.CodeOf(err) != client.CodeConflict {
+		switch err := o.eraseNow(topic, key, e.ID); {
+		case client.CodeOf(err) == client.CodeConflict:
+		case client.CodeOf(err) == client.CodeNotFound && topic == "expiring": // retention has removed it from the files meanwhile
+			if slices.ContainsFunc(o.eventsOf(topic, key), func(r client.Recorded) bool { return r.ID == e.ID }) {
+				o.t.Fatalf("the event is still readable: %v", err)
+			}
+		default:
 			o.must(err)
 			o.noteErased(e)
 		}

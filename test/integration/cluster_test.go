@@ -176,8 +176,12 @@ func (c *testCluster) remove(at, name string, acceptLoss bool) {
 			c.t.Log("the last error:", err)
 		}
 	}()
+	uncertain := false
 	c.waitUntil(name+" is removed", func() bool {
-		err = c.host(at).Remove(testContext(c.t), name, acceptLoss)
+		if err = c.host(at).Remove(testContext(c.t), name, acceptLoss); uncertain && errs.CodeOf(err) == errs.NotFound {
+			err = nil
+		}
+		uncertain = uncertain || errs.CodeOf(err) == errs.UnknownOutcome
 		return err == nil
 	})
 }

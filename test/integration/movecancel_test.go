@@ -64,7 +64,10 @@ func TestCancelMoveToFailedNode(t *testing.T) {
 	c.appendN("n2", "a", 1)
 
 	c.start("n4")
-	c.waitUntil("another move is accepted", func() bool { return db.MoveShard(testContext(t), 1, "n2", "n4") == nil })
+	c.waitUntil("another move is accepted", func() bool {
+		s, _ := m.Shard(1) // an attempt with an unknown outcome may have succeeded
+		return slices.Contains(s.Replicas, destination) || db.MoveShard(testContext(t), 1, "n2", "n4") == nil
+	})
 	c.awaitSettled("n1", 1, 1, "n1", "n3", "n4")
 	c.checkHeads("a", 2)
 

@@ -130,6 +130,9 @@ func TestTransfersBetweenViewsKeepTheirTotal(t *testing.T) {
 	members[0].apply(`{kind: view, name: debits, topic: debit, per_event: true, columns: {amount: data.amount}}
 ---
 {kind: view, name: credits, topic: credit, per_event: true, columns: {amount: data.amount}}`)
+	for _, topic := range []string{"debit", "credit"} { // a query of events misses a topic that is created while it runs
+		must(members[0].CreateTopic(t.Context(), topic))(t)
+	}
 	var writers, readers sync.WaitGroup
 	done := make(chan struct{})
 	for i, m := range members {

@@ -416,7 +416,12 @@ func failSyncs(s *site, m *member) func() {
 
 // replaceNode removes n3 from the cluster. The result adds n4.
 func replaceNode(s *site) func() {
-	s.retry(func() error { return s.client.RemoveNode(s.t.Context(), "n3") })
+	s.retry(func() error {
+		if err := s.client.RemoveNode(s.t.Context(), "n3"); client.CodeOf(err) != client.CodeNotFound { // an earlier attempt succeeded
+			return err
+		}
+		return nil
+	})
 	stop(s.members["n3"].Node)
 	return func() {
 		m := s.configure("n4")

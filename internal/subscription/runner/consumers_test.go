@@ -121,7 +121,8 @@ func TestPoisonEventCrashesConsumer(t *testing.T) {
 				log.Add("orders", "another", "Paid", 1)
 			}
 		}
-		if s := singleLaneStatus(t, m); len(handled) != 30 || len(s.Held) != 1 || s.Held[0].Key != "7" || !s.Held[0].Parked() || killed > 10 {
+		// It usually takes 10 crashes. One that overlaps the failures of an earlier batch is not attributed to the event.
+		if s := singleLaneStatus(t, m); len(handled) != 30 || len(s.Held) != 1 || s.Held[0].Key != "7" || !s.Held[0].Parked() || killed > 12 {
 			t.Errorf("%d streams completed, %d consumers crashed: %+v", len(handled), killed, s)
 		}
 	})
