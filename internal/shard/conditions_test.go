@@ -424,7 +424,9 @@ func TestSearchBudget(t *testing.T) {
 				}
 				r.mustAppend(commit)
 			}
-			until(t, "the segments are sealed", func() bool { return len(unsealed(r.s.disk.Log, r.s.ix)) == 1 && r.s.Status().Rejection == nil })
+			until(t, "the segments are sealed", func() bool { // a search that overlaps an ingestion gets a new budget
+				return len(unsealed(r.s.disk.Log, r.s.ix)) == 1 && r.s.Index().Tables == 1 && r.s.Status().Rejection == nil
+			})
 			slow := tagged("a", "slow", "T p q", never("a", c.items...))
 			incomplete, other := r.submit(slow, time.Time{}), r.submit(tagged("b", "other", "T"), time.Time{})
 			busy := await(t, incomplete).Err

@@ -87,7 +87,7 @@ func TestChangesCopyOnePath(t *testing.T) {
 		t.Errorf("one change took %v allocations and was reported as %d", allocs, changes)
 	}
 	long := []byte(strings.Repeat("0", 100))
-	if allocs := testing.AllocsPerRun(1, func() { m.AtBytes(long) }); allocs > 0 {
+	if allocs := testing.AllocsPerRun(100, func() { m.AtBytes(long) }); allocs > 0 {
 		t.Errorf("AtBytes took %v allocations", allocs)
 	}
 }
