@@ -65,7 +65,7 @@ func (w *Worker) execute(ctx context.Context, q *eraseRequest) (e event.Erasure,
 			return e, offset, err
 		}
 	}
-	return e, 0, errs.New(errs.Busy, "cannot delete %s/%s because of concurrent writes; no event was deleted, retry later", q.Topic, q.Key)
+	return e, 0, errs.New(errs.Busy, "cannot delete %s/%s because it keeps changing; no event was deleted, retry later", q.Topic, q.Key)
 }
 
 // maxAppendAttempts limits the attempts to delete a stream that is being written or trimmed concurrently.
@@ -174,8 +174,8 @@ func (w *Worker) erasure(ctx context.Context, name string) (*event.Erasure, uint
 // eraseEvent erases the events with a given ID. It refuses to erase the stream's newest event or an event that is
 // needed to load an entity.
 func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
-	e = event.Erasure{Topic: q.Topic, Key: q.Key, Event: q.Event}
-	before, at, err := w.erasure(ctx, e.Name())
+	e = event.Erasure{Topic: q.Topic, Key: q.Key, Event: q.Event, First: 1}
+	before, at, err := w.erasure(ctx, e.Name()) // this read also brings the index up to date
 	if err != nil {
 		return e, 0, err
 	}
@@ -188,40 +188,43 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 	if err != nil {
 		return e, 0, err
 	}
-	if all.Events == 0 || newest == nil { // the stream may have expired after its extent was read
+	if all.Events > 0 && newest != nil { // the stream may have expired after its extent was read
+		err = w.prepareRemoval(ctx, q, all.To, newest)
+	} else { // Retention or a deletion may have left the event in the files. No reader or entity depends on it.
 		if before != nil {
 			span.First = before.End
 		}
-		switch expired, err := w.Shard.ExpiredIn(span); {
-		case err != nil:
-			return e, 0, err
-		case len(expired) > 0: // no reader or entity depends on them
-			e.First, e.End, e.Offset, e.Events = 1, expired[len(expired)-1].Revision+1, expired[0].Offset, uint64(len(expired))
-			return w.writeErasure(ctx, q, e, time.Time{}, nil)
-		case before != nil:
-			return *before, at, nil
+		if all, err = w.Shard.RemovedExtent(span); all.Offset <= w.Shard.ExpiredUpTo(q.Topic) {
+			all.Last = time.Time{} // an expired event does not wait for the deduplication window
 		}
-		return e, 0, errs.New(errs.NotFound, "stream %s/%s has no event with ID %q", q.Topic, q.Key, q.Event)
 	}
-	if all.To >= newest.Revision && q.Key == "" {
-		return e, 0, errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s without a key and records their revision; append another event without a key first", q.Event, q.Topic)
-	}
-	if all.To >= newest.Revision {
-		return e, 0, errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s/%s and records the stream's revision; append another event first, or erase the stream", q.Event, q.Topic, q.Key)
-	}
-	if err := w.checkNotNeeded(q, all.To, newest); err != nil {
+	switch {
+	case err != nil:
 		return e, 0, err
+	case all.Events > 0:
+		e.End, e.Offset, e.Events, e.Since = all.To+1, all.Offset, all.Events, all.First
+		return w.writeErasure(ctx, q, e, all.Last, nil)
+	case before == nil:
+		return e, 0, errs.New(errs.NotFound, "stream %s/%s has no event with ID %q", q.Topic, q.Key, q.Event)
+	case q.Now && before.Removal == 0:
+		return w.writeErasure(ctx, q, *before, time.Time{}, nil)
 	}
-	if !q.Dry { // the event may be the tombstone of a recreated entity
-		if err := timers.CancelIfDeleted(ctx, w.timerLog(), w.Log, action.Entity{Kind: q.Topic, Key: q.Key}); err != nil {
-			return e, 0, err
-		}
+	return *before, at, nil
+}
+
+// prepareRemoval checks that the retained event at the given revision can be erased. newest is the stream's newest event.
+func (w *Worker) prepareRemoval(ctx context.Context, q *eraseRequest, revision uint64, newest *eventwire.Recorded) error {
+	if revision >= newest.Revision && q.Key == "" {
+		return errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s without a key and records their revision; append another event without a key first", q.Event, q.Topic)
 	}
-	e.First, e.End, e.Offset, e.Events, e.Since = all.From, all.To+1, all.Offset, all.Events, all.First
-	if before != nil && before.Removal == 0 { // The files may still contain events from the earlier erasure.
-		e.First = min(e.First, before.First)
+	if revision >= newest.Revision {
+		return errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s/%s and records the stream's revision; append another event first, or erase the stream", q.Event, q.Topic, q.Key)
 	}
-	return w.writeErasure(ctx, q, e, all.Last, nil)
+	if err := w.checkNotNeeded(q, revision, newest); err != nil || q.Dry {
+		return err
+	}
+	// The event may be the tombstone of a recreated entity.
+	return timers.CancelIfDeleted(ctx, w.timerLog(), w.Log, action.Entity{Kind: q.Topic, Key: q.Key})
 }
 
 // checkNotNeeded returns an error if an entity needs the event at the given revision to load. The event must be covered

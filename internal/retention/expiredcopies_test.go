@@ -83,6 +83,43 @@ func TestErasureReachesExpiredEvents(t *testing.T) {
 	}
 }
 
+// TestErasureReachesHiddenEvents erases an event that is unreadable but still on disk, and then repeats that with Now.
+func TestErasureReachesHiddenEvents(t *testing.T) {
+	note := eraseRequest{Topic: "beats", Key: "b", Event: "note", Erase: true}
+	for name, hide := range map[string]func(*fixture){
+		"compacted": func(x *fixture) {
+			x.w.Rules["beats"] = Policy{Newest: true, ForcedAt: x.clock.Now().Add(time.Second)}
+			x.expire()
+		},
+		"deleted": func(x *fixture) { x.remove(eraseRequest{Topic: "beats", Key: "b"}) },
+		"erased":  func(x *fixture) { x.remove(note) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			x := newFixture(t)
+			x.append(event.NewSystem("beats", "b", event.Expect{}, &event.Event{ID: "note", Type: "put", Data: []byte(expiredMarker)}, nil))
+			x.put("beats", "b", "last", 10, nil)
+			for _, key := range "abcdefgh" { // so that too few events are removed to cause a rewrite
+				x.put("other", string(key), "1", 10, nil)
+			}
+			hide(x.share(2, 3000, 10))
+			x.round(time.Minute)
+			x.round(time.Minute)
+			if left := x.revisions("beats", "b"); len(left) != 1 || !x.hasMarker() {
+				t.Fatalf("revisions %v are readable, or the event is no longer on disk", left)
+			}
+			if e := x.mustErase(note); e.Events != 1 || name != "compacted" && !e.Due.After(x.clock.Now()) {
+				t.Errorf("erasure = %+v", e)
+			}
+			now := note
+			now.Now = true
+			if e := x.mustErase(now); e.Events != 1 || e.Due.After(x.clock.Now()) {
+				t.Errorf("immediate erasure = %+v", e)
+			}
+			x.awaitMarkerErased()
+		})
+	}
+}
+
 // interruptedLog calls a function before or after it opens a read, as the given step. Each read has two steps.
 type interruptedLog struct {
 	Log

@@ -116,18 +116,6 @@ func (s *store) ExpiredUpTo(topic string) uint64 {
 	return s.removed.load().forTopic([]byte(topic)).ExpiredUpTo
 }
 
-// ExpiredIn returns the postings of a span's expired events that are still in the files, oldest first.
-func (s *store) ExpiredIn(p Span) (all []index.Posting, err error) {
-	expired := s.ExpiredUpTo(string(p.Topic))
-	err = s.eachInSpan(p, func(at index.Posting) bool {
-		if at.Offset <= expired {
-			all = append(all, at)
-		}
-		return at.Offset < expired
-	})
-	return all, err
-}
-
 // SelectExpiredInFiles extends a selection to every segment whose file may still contain expired events, so that
 // erasing the selection rewrites those files too. It selects only events that are already removed.
 func (s *store) SelectExpiredInFiles(x *Selection) {

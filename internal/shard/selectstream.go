@@ -20,7 +20,7 @@ type Span struct {
 	ID []byte
 }
 
-// Extent describes the retained events of a span: their number, and the revisions and recorded times of the first and
+// Extent describes some events of a span: their number, and the revisions and recorded times of the first and
 // the last.
 type Extent struct {
 	Events, From, To uint64
@@ -47,11 +47,16 @@ func (s *Shard) SelectSpan(x *Selection, p Span, limit int) (next uint64, err er
 }
 
 // Extent returns the extent of a span's retained events. It returns errs.Trimmed if they leave the files during the call.
-func (s *store) Extent(p Span) (e Extent, err error) {
+func (s *store) Extent(p Span) (Extent, error) { return s.extent(p, false) }
+
+// RemovedExtent is like Extent for the events that are removed but still in the files.
+func (s *store) RemovedExtent(p Span) (Extent, error) { return s.extent(p, true) }
+
+func (s *store) extent(p Span, removed bool) (e Extent, err error) {
 	var last uint64
 	removals := s.removed.load()
 	err = s.eachInSpan(p, func(at index.Posting) bool {
-		if removals.isRemoved(at.Offset) {
+		if removals.isRemoved(at.Offset) != removed {
 			return true
 		}
 		if e.Events++; e.Offset == 0 {
