@@ -171,6 +171,9 @@ func (l *layout) check(b []byte, remainingDepth int) *Violation {
 		if n < 0 {
 			return truncated()
 		}
+		if number > protowire.MaxValidNumber {
+			return &Violation{Rule: fmt.Sprintf("is not a valid Protobuf message: field number %d is out of range", number)}
+		}
 		b = b[n:]
 		size := protowire.ConsumeFieldValue(number, wire, b)
 		if size < 0 {

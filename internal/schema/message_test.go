@@ -71,6 +71,7 @@ func TestMessageViolations(t *testing.T) {
 		"data.counts has a truncated packed value":                                          text(3, "\x80"),
 		"data.within.buyer is not valid UTF-8":                                              text(6, string(text(1, "\xff"))),
 		"data is not a valid Protobuf message: a field is truncated":                        data[:len(data)-1],
+		"data is not a valid Protobuf message: field number 536870912 is out of range":      text(1<<29, ""),
 	} {
 		if got := m.Check(data); got == nil || got.Error() != want {
 			t.Errorf("got %v, want %s", got, want)
