@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster"
@@ -240,10 +241,11 @@ func (c *testCluster) leader(shard uint32) (name string) {
 // preferred leader two seconds after the election.
 func (c *testCluster) pinLeader(shard uint32) string {
 	c.t.Helper()
-	name := c.leader(shard)
-	if err := c.host(name).TransferShard(testContext(c.t), shard, name); err != nil {
-		c.t.Fatal(err)
-	}
+	var name string
+	c.waitUntil(fmt.Sprintf("the leader of shard %d is pinned", shard), func() bool { // the meta group may have no leader yet
+		name = c.leader(shard)
+		return c.host(name).TransferShard(testContext(c.t), shard, name) == nil
+	})
 	c.waitUntil(fmt.Sprintf("%s leads shard %d", name, shard), func() bool { return c.leader(shard) == name })
 	return name
 }
@@ -532,10 +534,10 @@ func TestLaggingReplicaFetchesSegments(t *testing.T) {
 	c.appendN("n1", "a", 1)
 	c.leader(1)
 	c.kill("n3")
-	log := dial(t, c.nodes["n1"])
+	db := clientOf(t, c.nodes["n1"]) // it retries if sealing falls behind
 	payload := bytes.Repeat([]byte("x"), 30<<10)
 	for i := range 1000 { // about 7 segments
-		if _, err := log.Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Key: "big", Events: []*gestav1.Event{{Type: "Happened", Data: payload}}}}}); err != nil {
+		if _, err := db.Append(testContext(t), client.Append{Topic: "orders", Key: "big", Events: []client.Event{{Type: "Happened", Data: payload}}}); err != nil {
 			t.Fatalf("append %d: %v", i, err)
 		}
 	}

@@ -172,6 +172,7 @@ func (k *retentionFixture) checkHoldExpires(had int) {
 	k.now.Advance(8 * 24 * time.Hour)
 	k.apply(countLimitedTopic, client.Immediately())
 	testkit.Eventually(t, "undelivered events are deleted", func() bool { return k.topic().Events < 9000 })
+	k.apply("kind: topic\nname: beats\n") // otherwise, retention could delete another segment after the restart
 	closeNode(t, k.n)
 	k.table.unavailable.Store(false)
 	k.start().resume()

@@ -86,16 +86,22 @@ func TestRetentionInCluster(t *testing.T) {
 		}
 		return cuts[0].Offset > 0 && cuts[0] == cuts[1] && cuts[1] == cuts[2]
 	})
-	revision := uint64(0)
-	for e, err := range db.Read(testContext(t), client.StreamScope("beats", "pump"), client.ReadOptions{}).All() {
-		if err != nil {
-			t.Fatal(err)
+	var revision uint64
+	c.waitUntil("retention does not overtake the read", func() bool {
+		revision = 0
+		for e, err := range db.Read(testContext(t), client.StreamScope("beats", "pump"), client.ReadOptions{}).All() {
+			if client.CodeOf(err) == client.CodeTrimmed {
+				return false
+			} else if err != nil {
+				t.Fatal(err)
+			}
+			if e.ID != fmt.Sprint(e.Revision) || revision > 0 && e.Revision != revision+1 {
+				t.Fatalf("revision %d is followed by event %s at revision %d", revision, e.ID, e.Revision)
+			}
+			revision = e.Revision
 		}
-		if e.ID != fmt.Sprint(e.Revision) || revision > 0 && e.Revision != revision+1 {
-			t.Fatalf("revision %d is followed by event %s at revision %d", revision, e.ID, e.Revision)
-		}
-		revision = e.Revision
-	}
+		return true
+	})
 	if revision != uint64(written) {
 		t.Errorf("the stream ends at revision %d of %d", revision, written)
 	}

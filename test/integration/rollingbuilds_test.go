@@ -49,7 +49,7 @@ func TestRollingBuilds(t *testing.T) {
 	b := &buildTracker{last: map[string]string{}, left: map[string]bool{}}
 	oldStop := attachService(t, c.nodes["n1"], b.build("old"))
 	c.awaitServed("account", 1)
-	const entities = 12
+	const entities = 32 // enough that each build owns some, although owners are random
 	caller, round := clientOf(t, c.all()...), 0
 	rounds := func(n int) {
 		for range n {

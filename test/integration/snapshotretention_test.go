@@ -38,6 +38,11 @@ func TestSnapshotBasedRetention(t *testing.T) {
 		}
 	}
 	stop()
+	testkit.Eventually(t, "all full segments are sealed", func() bool { // otherwise, compaction takes two rounds
+		s := n.Internals().Host.Local(1)
+		stats, err := s.SegmentStats() // merges the unsealed segments into one part
+		return err == nil && len(stats) == len(s.Segments())
+	})
 	now.Advance(2 * time.Minute)
 	rule := []client.Declarations{{Text: []byte("kind: topic\nname: stock\nkeep: {state: stock/0, after: 0s}\n")}}
 	if _, _, err := db.Apply(testContext(t), rule, client.Immediately()); err != nil {

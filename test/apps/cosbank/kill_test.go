@@ -190,9 +190,9 @@ type account struct {
 	unknown  uint64 // credits with an unknown outcome
 }
 
-// creditLoop credits an account repeatedly.
+// creditLoop credits an account repeatedly, until ctx is done and at least one credit has succeeded.
 func (a *account) creditLoop(ctx context.Context, d *deployment, id string) error {
-	for ctx.Err() == nil {
+	for end := time.Now().Add(testTimeout); ctx.Err() == nil || a.credited == 0 && time.Now().Before(end); {
 		resp, err := d.send(id, "credit", 1)
 		switch status.Code(err) {
 		case codes.OK:
