@@ -22,39 +22,36 @@ var (
 
 // TestWhole simulates complete clusters.
 func TestWhole(t *testing.T) {
-	var total Stats
-	for seed := *first; seed < *first+uint64(seeds()); seed++ {
-		total.add(runSeed(t, seed, "TestWhole"))
-	}
-	t.Logf("%d seeds: %+v", seeds(), total)
-	if seeds() > 5 && (total.Acked == 0 || total.Duplicates == 0 || total.Conflicts == 0 || total.Unknown == 0 || total.Reads == 0 || total.Followed == 0 || total.Crashes == 0 || total.Doomed == 0 ||
-		total.PowerCuts == 0 || total.Restarts == 0 || total.Cuts == 0 || total.Resets == 0 || total.Transfers == 0 || total.Shards == 0 || total.Joined == 0 || total.Removed == 0) {
-		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
-	}
+	runSeeds(t, testkit.Scale(8), func(s *Stats) int {
+		return min(s.Acked, s.Duplicates, s.Conflicts, s.Unknown, s.Reads, s.Followed, s.Crashes, s.Doomed, s.PowerCuts, s.Restarts, s.Cuts,
+			s.Resets, s.Transfers, s.Shards, s.Joined, s.Removed)
+	})
 }
 
 // TestBank checks that transfers between accounts on two shards conserve their sum.
 func TestBank(t *testing.T) {
 	testkit.Slow(t, "simulates clusters")
-	var total Stats
-	for seed := *first; seed < *first+uint64(cmp.Or(*seedsFlag, 2)); seed++ {
-		total.add(runSeed(t, seed, "TestBank"))
-	}
-	if t.Logf("%+v", total); total.Deposits == 0 || total.Refunds == 0 {
-		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
-	}
+	runSeeds(t, 2, func(s *Stats) int { return min(s.Deposits, s.Refunds) })
 }
 
 // TestLedger checks that transactions are atomic and serializable.
 func TestLedger(t *testing.T) {
 	testkit.Slow(t, "simulates clusters")
+	runSeeds(t, 2, func(s *Stats) int { return min(s.Acked, s.Rejected, s.Followed) })
+}
+
+// runSeeds runs n seeds. rarest returns the count of the least frequent intended case. A seed does not determine which
+// cases occur, so more seeds follow while that count is 0, unless the run is short or -seeds is given.
+func runSeeds(t *testing.T, n int, rarest func(*Stats) int) {
 	var total Stats
-	for seed := *first; seed < *first+uint64(cmp.Or(*seedsFlag, 2)); seed++ {
-		total.add(runSeed(t, seed, "TestLedger"))
+	ran, fixed := 0, *seedsFlag > 0 || testing.Short()
+	for n = cmp.Or(*seedsFlag, n); ran < n || !fixed && rarest(&total) == 0; ran++ {
+		if ran == 5*n {
+			t.Fatalf("the runs did not exercise the intended cases: %+v", total)
+		}
+		total.add(runSeed(t, *first+uint64(ran), t.Name()))
 	}
-	if t.Logf("%+v", total); total.Acked == 0 || total.Rejected == 0 || total.Followed == 0 {
-		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
-	}
+	t.Logf("%d seeds: %+v", ran, total)
 }
 
 // TestSoak runs seeds for the requested duration.
@@ -112,6 +109,3 @@ func (s *Stats) add(o Stats) {
 	s.Deposits += o.Deposits
 	s.Refunds += o.Refunds
 }
-
-// seeds returns the number of seeds to run for each scenario.
-func seeds() int { return cmp.Or(*seedsFlag, testkit.Scale(8)) }
