@@ -171,8 +171,7 @@ func (w *Worker) erasure(ctx context.Context, name string) (*event.Erasure, uint
 	return &e, r.Offset, err
 }
 
-// eraseEvent erases the events with a given ID. It refuses to erase the stream's newest event or an event that is
-// needed to load an entity.
+// eraseEvent erases the events with a given ID, including those that retention or a deletion has left in the files.
 func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
 	e = event.Erasure{Topic: q.Topic, Key: q.Key, Event: q.Event, First: 1}
 	before, at, err := w.erasure(ctx, e.Name()) // this read also brings the index up to date
@@ -180,47 +179,49 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 		return e, 0, err
 	}
 	span := shard.Span{Topic: []byte(q.Topic), Key: []byte(q.Key), First: 1, End: math.MaxUint64, ID: []byte(q.Event)}
-	all, err := w.Shard.Extent(span)
-	if err != nil {
-		return e, 0, err
+	if before != nil {
+		span.First = before.End
 	}
-	newest, err := w.newest(ctx, q.Topic, q.Key)
-	if err != nil {
-		return e, 0, err
-	}
-	if all.Events > 0 && newest != nil { // the stream may have expired after its extent was read
-		err = w.prepareRemoval(ctx, q, all.To, newest)
-	} else { // Retention or a deletion may have left the event in the files. No reader or entity depends on it.
-		if before != nil {
-			span.First = before.End
-		}
-		if all, err = w.Shard.RemovedExtent(span); all.Offset <= w.Shard.ExpiredUpTo(q.Topic) {
-			all.Last = time.Time{} // an expired event does not wait for the deduplication window
-		}
-	}
+	all, err := w.Shard.StoredExtent(span)
 	switch {
 	case err != nil:
 		return e, 0, err
 	case all.Events > 0:
-		e.End, e.Offset, e.Events, e.Since = all.To+1, all.Offset, all.Events, all.First
-		return w.writeErasure(ctx, q, e, all.Last, nil)
 	case before == nil:
 		return e, 0, errs.New(errs.NotFound, "stream %s/%s has no event with ID %q", q.Topic, q.Key, q.Event)
-	case q.Now && before.Removal == 0:
+	case q.Now && before.Removal == 0 && before.Due.After(w.Clock.Now()):
 		return w.writeErasure(ctx, q, *before, time.Time{}, nil)
+	default:
+		return *before, at, nil
 	}
-	return *before, at, nil
+	span.End = all.To + 1
+	if err := w.prepareRemoval(ctx, q, span); err != nil {
+		return e, 0, err
+	}
+	if all.LastOffset <= w.Shard.ExpiredUpTo(q.Topic) {
+		all.Last = time.Time{} // expired events do not wait for the deduplication window
+	}
+	e.End, e.Offset, e.Events, e.Since = span.End, all.FirstOffset, all.Events, all.First
+	return w.writeErasure(ctx, q, e, all.Last, nil)
 }
 
-// prepareRemoval checks that the retained event at the given revision can be erased. newest is the stream's newest event.
-func (w *Worker) prepareRemoval(ctx context.Context, q *eraseRequest, revision uint64, newest *eventwire.Recorded) error {
-	if revision >= newest.Revision && q.Key == "" {
+// prepareRemoval refuses to erase a span that has the stream's newest event, or an event that is needed to load an entity.
+func (w *Worker) prepareRemoval(ctx context.Context, q *eraseRequest, span shard.Span) error {
+	retained, err := w.Shard.Extent(span)
+	if err != nil || retained.Events == 0 {
+		return err
+	}
+	newest, err := w.newest(ctx, q.Topic, q.Key)
+	if err != nil || newest == nil { // the stream has expired meanwhile
+		return err
+	}
+	if retained.To >= newest.Revision && q.Key == "" {
 		return errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s without a key and records their revision; append another event without a key first", q.Event, q.Topic)
 	}
-	if revision >= newest.Revision {
+	if retained.To >= newest.Revision {
 		return errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s/%s and records the stream's revision; append another event first, or erase the stream", q.Event, q.Topic, q.Key)
 	}
-	if err := w.checkNotNeeded(q, revision, newest); err != nil || q.Dry {
+	if err := w.checkNotNeeded(q, retained.To, newest); err != nil || q.Dry {
 		return err
 	}
 	// The event may be the tombstone of a recreated entity.

@@ -120,6 +120,24 @@ func TestErasureReachesHiddenEvents(t *testing.T) {
 	}
 }
 
+// TestErasureCoversHiddenUseOfID erases an ID whose first use was deleted. The receipt must cover both events.
+func TestErasureCoversHiddenUseOfID(t *testing.T) {
+	x := newFixture(t)
+	began := x.clock.Now()
+	x.append(event.NewSystem("beats", "b", event.Expect{}, &event.Event{ID: "note", Type: "put", Data: []byte(expiredMarker)}, nil))
+	for _, key := range "abcdefgh" { // so that too few events are removed to cause a rewrite
+		x.put("other", string(key), "1", 10, nil)
+	}
+	x.share(2, 3000, 10).remove(eraseRequest{Topic: "beats", Key: "b"})
+	x.round(25 * time.Hour)
+	x.put("beats", "b", "note", 10, nil)
+	x.put("beats", "b", "last", 10, nil)
+	if e := x.mustErase(eraseRequest{Topic: "beats", Key: "b", Event: "note", Erase: true, Now: true}); e.Events != 2 || !e.Since.Equal(began) {
+		t.Errorf("erasure = %+v", e)
+	}
+	x.awaitMarkerErased()
+}
+
 // interruptedLog calls a function before or after it opens a read, as the given step. Each read has two steps.
 type interruptedLog struct {
 	Log

@@ -20,12 +20,12 @@ type Span struct {
 	ID []byte
 }
 
-// Extent describes some events of a span: their number, and the revisions and recorded times of the first and
+// Extent describes some events of a span: their number, and the revisions, offsets and recorded times of the first and
 // the last.
 type Extent struct {
-	Events, From, To uint64
-	First, Last      time.Time
-	Offset           uint64 // of the first event
+	Events, From, To        uint64
+	FirstOffset, LastOffset uint64
+	First, Last             time.Time
 }
 
 // SelectSpan adds a span's events to a selection until it has limit events. It includes removed events that may still
@@ -49,29 +49,28 @@ func (s *Shard) SelectSpan(x *Selection, p Span, limit int) (next uint64, err er
 // Extent returns the extent of a span's retained events. It returns errs.Trimmed if they leave the files during the call.
 func (s *store) Extent(p Span) (Extent, error) { return s.extent(p, false) }
 
-// RemovedExtent is like Extent for the events that are removed but still in the files.
-func (s *store) RemovedExtent(p Span) (Extent, error) { return s.extent(p, true) }
+// StoredExtent is like Extent, but includes the removed events that are still in the files.
+func (s *store) StoredExtent(p Span) (Extent, error) { return s.extent(p, true) }
 
-func (s *store) extent(p Span, removed bool) (e Extent, err error) {
-	var last uint64
+func (s *store) extent(p Span, withRemoved bool) (e Extent, err error) {
 	removals := s.removed.load()
 	err = s.eachInSpan(p, func(at index.Posting) bool {
-		if removals.isRemoved(at.Offset) != removed {
+		if !withRemoved && removals.isRemoved(at.Offset) {
 			return true
 		}
-		if e.Events++; e.Offset == 0 {
-			e.Offset, e.From = at.Offset, at.Revision
+		if e.Events++; e.Events == 1 {
+			e.FirstOffset, e.From = at.Offset, at.Revision
 		}
-		last, e.To = at.Offset, at.Revision
+		e.LastOffset, e.To = at.Offset, at.Revision
 		return true
 	})
 	if err != nil || e.Events == 0 {
 		return e, err
 	}
-	if e.First, err = s.recordedAt(e.Offset); err != nil {
+	if e.First, err = s.recordedAt(e.FirstOffset); err != nil {
 		return e, err
 	}
-	e.Last, err = s.recordedAt(last)
+	e.Last, err = s.recordedAt(e.LastOffset)
 	return e, err
 }
 
