@@ -258,6 +258,9 @@ func TestLeaderFailover(t *testing.T) {
 	var first []*goethepb.Event
 	for i, c := range clients { // the killed node is last
 		events, err := read(ctx, c, fmt.Sprint("reader-", i), 0)
+		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded { // an election interrupted saving the cursor
+			events, err = read(ctx, c, fmt.Sprint("second-reader-", i), 0)
+		}
 		if status.Code(err) != codes.ResourceExhausted {
 			t.Fatal(err)
 		}
