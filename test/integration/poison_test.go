@@ -53,8 +53,9 @@ func attachCrashingHandler(t *testing.T, n *node.Node, ended *atomic.Int32) {
 	}
 }
 
-// TestPoisonAcrossNodes repeatedly sends a command that crashes its handler, through every node. Only two handlers may
-// crash in the whole cluster, and the others must keep serving.
+// TestPoisonAcrossNodes repeatedly sends a command that crashes its handler, through every node. It is quarantined after
+// two crashes, and the other handlers must keep serving. A third may crash if the second crash moves the entity to a node
+// that has not seen the command, which depends on the nodes' random IDs.
 func TestPoisonAcrossNodes(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
@@ -72,12 +73,12 @@ func TestPoisonAcrossNodes(t *testing.T) {
 		if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
 			t.Errorf("%+v", e)
 		}
+		if n := ended.Load(); n < 2 || n > 3 || n == 3 && i == 0 {
+			t.Fatalf("%d handlers crashed in %d calls", n, i+1)
+		}
 		if _, err := a.Send(testContext(t), from, fmt.Sprint("bob", i), deposit{1}, ""); err != nil {
 			t.Errorf("others are not served: %v", err)
 		}
-	}
-	if n := ended.Load(); n != 2 {
-		t.Errorf("%d handlers crashed", n)
 	}
 }
 
