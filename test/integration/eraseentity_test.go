@@ -35,7 +35,9 @@ func TestEraseEntityEvent(t *testing.T) {
 	wantCode(t, erase(1), client.CodeConflict)
 	move()
 	move()
-	testkit.Eventually(t, "the event is erased", func() bool { return erase(1) == nil })
+	if err := erase(1); err != nil {
+		t.Fatal(err)
+	}
 	stop()
 	newer := stocks("stock", 3)
 	newer.StateVersion = 1
