@@ -206,6 +206,7 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 }
 
 // prepareRemoval refuses to erase a span that has the stream's newest event, or an event that is needed to load an entity.
+// Otherwise it cancels the timers of a deleted entity, because the span may contain its tombstone.
 func (w *Worker) prepareRemoval(ctx context.Context, q *eraseRequest, span shard.Span) error {
 	retained, err := w.Shard.Extent(span)
 	if err != nil || retained.Events == 0 {
@@ -224,7 +225,6 @@ func (w *Worker) prepareRemoval(ctx context.Context, q *eraseRequest, span shard
 	if err := w.checkNotNeeded(q, retained.To, newest); err != nil || q.Dry {
 		return err
 	}
-	// The event may be the tombstone of a recreated entity.
 	return timers.CancelIfDeleted(ctx, w.timerLog(), w.Log, action.Entity{Kind: q.Topic, Key: q.Key})
 }
 

@@ -20,10 +20,10 @@ type Span struct {
 	ID []byte
 }
 
-// Extent describes some events of a span: their number, and the revisions, offsets and recorded times of the first and
-// the last.
+// Extent summarizes the events of a span: their number, the last one's revision, and the offsets and recorded times of
+// the first and the last.
 type Extent struct {
-	Events, From, To        uint64
+	Events, To              uint64
 	FirstOffset, LastOffset uint64
 	First, Last             time.Time
 }
@@ -59,7 +59,7 @@ func (s *store) extent(p Span, withRemoved bool) (e Extent, err error) {
 			return true
 		}
 		if e.Events++; e.Events == 1 {
-			e.FirstOffset, e.From = at.Offset, at.Revision
+			e.FirstOffset = at.Offset
 		}
 		e.LastOffset, e.To = at.Offset, at.Revision
 		return true
