@@ -41,6 +41,11 @@ func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
 // Open creates the data directory if necessary, locks it, and loads or creates the node's identity.
 func Open(fsys vfs.FS, dir, nodeID string) (*Dir, error) {
+	return OpenWith(fsys, dir, nodeID, RandomIncarnation)
+}
+
+// OpenWith is like Open, but takes the incarnation of a new identity from random.
+func OpenWith(fsys vfs.FS, dir, nodeID string, random func() uint64) (*Dir, error) {
 	if err := createDataDir(fsys, dir); err != nil {
 		return nil, err
 	}
@@ -54,7 +59,7 @@ func Open(fsys vfs.FS, dir, nodeID string) (*Dir, error) {
 	f := &Dir{dir: dir, fs: fsys, lock: lock}
 	// The previous process may have been killed after renaming a file but before syncing the directory.
 	if err = fsys.SyncDir(dir); err == nil {
-		err = f.loadOrCreateIdentity(nodeID)
+		err = f.loadOrCreateIdentity(nodeID, random)
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
@@ -153,7 +158,7 @@ func lockFailed(dir string, err error) error {
 	return errs.New(errs.Unavailable, "data directory %s is in use by another process; stop that process or use another directory", dir).With("file", filepath.Join(dir, lockName))
 }
 
-func (d *Dir) loadOrCreateIdentity(nodeID string) error {
+func (d *Dir) loadOrCreateIdentity(nodeID string, random func() uint64) error {
 	i, err := readIdentity(d.fs, d.dir)
 	switch {
 	case err == nil && (nodeID == "" || nodeID == i.NodeID):
@@ -167,7 +172,7 @@ func (d *Dir) loadOrCreateIdentity(nodeID string) error {
 	case err != nil && !isNotExist(err):
 		return err
 	}
-	d.identity, d.Fresh = newIdentity(nodeID), true
+	d.identity, d.Fresh = newIdentity(nodeID, random), true
 	if err := WriteIdentity(d.fs, d.dir, d.identity); err != nil {
 		return fmt.Errorf("create %s: %w", filepath.Join(d.dir, identityName), err)
 	}

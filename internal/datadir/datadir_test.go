@@ -16,7 +16,7 @@ import (
 
 func TestIdentityRoundTrip(t *testing.T) {
 	for n := range 20 {
-		i := newIdentity("")
+		i := newIdentity("", RandomIncarnation)
 		i.AccessEnforced = n%2 == 1
 		i.ClusterID, i.Founders = "c1", []cluster.Founder{{Replica: i.Incarnation, Node: "n1", Peer: "127.0.0.1:7090"}, {Replica: 7, Node: "n2"}, {Replica: 8}}
 		i.Groups = []uint32{0, 1}
@@ -30,7 +30,7 @@ func TestIdentityRoundTrip(t *testing.T) {
 // Any modified byte is detected as corruption, unless it changes the format version to a newer one, which is rejected
 // too.
 func TestCorruptIdentityIsDetected(t *testing.T) {
-	whole := newIdentity("").encode()
+	whole := newIdentity("", RandomIncarnation).encode()
 	for at := range whole {
 		for _, flip := range []byte{1, 0x20} {
 			b := append([]byte(nil), whole...)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -56,12 +55,20 @@ type identityFile struct {
 }
 
 // newIdentity returns a random identity for a new data directory. If nodeID is empty, it generates one.
-func newIdentity(nodeID string) Identity {
-	var raw [8]byte
-	for binary.BigEndian.Uint64(raw[:]) == 0 { // 0 is not a valid Raft replica ID
-		mustRead(raw[:])
+func newIdentity(nodeID string, random func() uint64) Identity {
+	var incarnation uint64
+	for incarnation == 0 { // 0 is not a valid Raft replica ID
+		incarnation = random()
 	}
-	return Identity{Format: FormatVersion, NodeID: cmp.Or(nodeID, "n-"+hex.EncodeToString(raw[:4])), Incarnation: binary.BigEndian.Uint64(raw[:])}
+	nodeID = cmp.Or(nodeID, fmt.Sprintf("n-%08x", incarnation>>32))
+	return Identity{Format: FormatVersion, NodeID: nodeID, Incarnation: incarnation}
+}
+
+// RandomIncarnation returns an incarnation from the operating system's random source.
+func RandomIncarnation() uint64 {
+	var raw [8]byte
+	mustRead(raw[:])
+	return binary.BigEndian.Uint64(raw[:])
 }
 
 // unused reports whether the directory has never belonged to a cluster or held a replica, because the node was rejected

@@ -77,7 +77,7 @@ func BeginRestore(fsys vfs.FS, dir string) (*RestoreDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Dir{dir: dir, fs: fsys, lock: lock, identity: newIdentity("")}
+	d := &Dir{dir: dir, fs: fsys, lock: lock, identity: newIdentity("", RandomIncarnation)}
 	if _, err = CheckRestoreDir(fsys, dir); err == nil {
 		err = vfs.Replace(fsys, d.Path(restoringName), []byte("A restore is in progress. Run gesta backup restore again to complete it.\n"))
 	}

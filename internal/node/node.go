@@ -140,7 +140,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	if n.dataDir, err = datadir.Open(o.fs, c.Data, c.Cluster.NodeID); err != nil {
+	if n.dataDir, err = datadir.OpenWith(o.fs, c.Data, c.Cluster.NodeID, o.incarnations); err != nil {
 		return err
 	}
 	if err := n.initAdminAuth(o); err != nil {

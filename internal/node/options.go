@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -40,6 +41,7 @@ type options struct {
 	feature      uint32
 	clock        clock.Clock
 	network      Network
+	incarnations func() uint64
 	shard        func(*shard.Options)
 	retention    func(*retention.Options)
 	extraServers []ExtraServer
@@ -90,6 +92,7 @@ func newOptions(opts []Option) *options {
 		version: "unknown", log: slog.New(slog.DiscardHandler), fs: vfs.OS(), clock: clock.System(), network: osNetwork{},
 		feature: cluster.MaxFeatureLevel, shard: func(*shard.Options) {}, stallThreshold: health.StallThreshold,
 		retention: func(*retention.Options) {}, sinkUsage: func() SinkUsage { return SinkUsage{} }, onListen: func(*Node) {},
+		incarnations: datadir.RandomIncarnation,
 	}
 	for _, set := range opts {
 		set(o)
@@ -130,6 +133,9 @@ func WithStallThreshold(d time.Duration) Option { return func(o *options) { o.st
 
 // WithNetwork makes the node listen and connect to its peers through n.
 func WithNetwork(n Network) Option { return func(o *options) { o.network = n } }
+
+// WithIncarnations replaces the random source of a new data directory's replica ID, so that a test can seed it.
+func WithIncarnations(next func() uint64) Option { return func(o *options) { o.incarnations = next } }
 
 // WithShards registers a function that can inspect and modify each shard's options before the shard is opened.
 func WithShards(change func(*shard.Options)) Option { return func(o *options) { o.shard = change } }
