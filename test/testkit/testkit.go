@@ -54,14 +54,23 @@ var raceDetector = sync.OnceValue(func() bool {
 // Eventually polls until condition returns true, and fails the test after Timeout.
 func Eventually(t testing.TB, description string, condition func() bool) {
 	t.Helper()
-	deadline := time.After(Timeout)
-	for interval := time.Millisecond; !condition(); interval = min(2*interval, 10*time.Millisecond) {
-		select {
-		case <-deadline:
-			t.Fatalf("timed out after %v waiting for: %s", Timeout, description)
-		case <-time.After(interval):
-		}
+	if !Poll(condition) {
+		t.Fatalf("timed out after %v waiting for: %s", Timeout, description)
 	}
+}
+
+// Poll calls condition until it returns true, and reports whether it did so within Timeout. The interval grows with the
+// time that has passed, so a long wait is cheap.
+func Poll(condition func() bool) bool {
+	start := time.Now()
+	for !condition() {
+		waited := time.Since(start)
+		if waited >= Timeout {
+			return false
+		}
+		<-time.After(min(time.Millisecond+waited/16, 100*time.Millisecond))
+	}
+	return true
 }
 
 // FreeAddr returns a loopback address that stays reserved for the test, also while no server listens on it.
@@ -92,6 +101,9 @@ func Chaos(t testing.TB) {
 // Random is the source of random choices in chaos tests. It is safe for concurrent use. Setting TEST_SEED repeats its
 // sequence, though not the scheduling of the processes under test.
 var Random = rand.New(&lockedSource{source: rand.NewPCG(seed, 0)})
+
+// Seed returns the value of TEST_SEED, or a random number for the process if it is not set.
+func Seed() uint64 { return seed }
 
 var seed = func() uint64 {
 	given := os.Getenv("TEST_SEED")

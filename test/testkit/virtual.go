@@ -31,20 +31,34 @@ func IsVirtual(t testing.TB) bool {
 	return ok
 }
 
+// SetLatency sets the one-way delay of the later connections of a test in VirtualTime. The default is none.
+func SetLatency(t testing.TB, latency time.Duration) {
+	value, _ := networks.Load(t)
+	network := value.(*memoryNetwork)
+	network.mu.Lock()
+	defer network.mu.Unlock()
+	network.latency = latency
+}
+
 // Listen listens at addr. If addr is empty, it picks a loopback address that stays reserved until the test ends.
 func Listen(t testing.TB, addr string) net.Listener {
 	t.Helper()
-	listen := func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
-	if network, ok := networks.Load(t); ok {
-		listen = network.(*memoryNetwork).listen
-	} else if addr == "" {
-		addr = FreeAddr(t)
+	if addr == "" {
+		addr = Addr(t)
 	}
-	l, err := listen(addr)
+	l, err := TryListen(t, addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return l
+}
+
+// TryListen is like net.Listen, on the network of a test.
+func TryListen(t testing.TB, addr string) (net.Listener, error) {
+	if network, ok := networks.Load(t); ok {
+		return network.(*memoryNetwork).listen(addr)
+	}
+	return net.Listen("tcp", addr)
 }
 
 // Addr returns an unused address for Listen. It opens no real socket, which a concurrently forked process could inherit.
@@ -53,7 +67,7 @@ func Addr(t testing.TB) string {
 	if !IsVirtual(t) {
 		return FreeAddr(t)
 	}
-	l := Listen(t, "")
+	l := Listen(t, "127.0.0.1:0")
 	defer l.Close()
 	return l.Addr().String()
 }
