@@ -321,6 +321,7 @@ var plan = map[string]rule{
 		"internal/backup", "internal/backup/repository", "internal/backup/objects/memstore"}},
 	"test/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
 	"test/sim/whole":     {layer: layerTop, imports: []string{"test/sim", "test/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/base/vfs/crashfs"}},
+	"test/testcluster":   {layer: layerTop, imports: []string{"client", "internal/node", "internal/cluster", "internal/cluster/meta", "test/testkit"}},
 	"test/sim/mutations": {layer: layerTop},
 	"test/arch":          {layer: layerTop},
 	"test/doctest":       {layer: layerTop}, // documentation tests; use only public interfaces
@@ -397,12 +398,12 @@ var connectors = []string{"internal/subscription/sink", "internal/mirror/postgre
 var restrictedImports = map[string][]string{
 	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "test/sim", "internal/cluster/transport", "internal/node"},
 	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "test/sim", "test/sim/whole"},
-	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/server/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench", "bench/conditionbench"},
+	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/server/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/testcluster", "test/apps/...", "bench/cosbench", "bench/conditionbench"},
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "internal/cli/eventcmd", "internal/cli/servecmd"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/datadir", "internal/cli/resourcecmd", "internal/resource", "internal/server/http", "internal/server/apidocs", "internal/base/text/yamltext", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/server/apidocs", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/server/apidocs", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "test/testcluster", "bench/profile", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/connector/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
@@ -422,7 +423,7 @@ var restrictedImports = map[string][]string{
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/readbench", "bench/viewbench"},
 	"modernc.org":                     {"internal/view/sqlite", "internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"test/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "test/testkit", "test/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
+	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "test/testkit", "test/testcluster", "test/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},
 	"github.com/rogpeppe/go-internal": {"test/testbin"},
 	"go.uber.org/goleak":              {},
