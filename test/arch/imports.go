@@ -54,6 +54,9 @@ func testMayImport(name, to string, from rule) bool {
 		// "go mod tidy" in a program that imports the client also downloads what the client's tests import.
 		return to == "test/testkit" || to == "test/testbin" || slices.Contains(upwardTestImports[name], to)
 	}
+	if to == "test/testcluster" {
+		to = "internal/node" // a test that may use a node starts it with the fixture
+	}
 	at, known := find(to)
 	return known && at.layer <= from.layer || isVFS(to) || slices.Contains(upwardTestImports[name], to)
 }

@@ -1,7 +1,6 @@
 package restore_test
 
 import (
-	"context"
 	"encoding/hex"
 	"flag"
 	"fmt"
@@ -17,8 +16,10 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/backup/restore"
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 var benchmarkMiB = flag.Int("restore.mib", 1024, "size of the log in BenchmarkRestore")
@@ -42,7 +43,7 @@ func BenchmarkRestore(b *testing.B) {
 		restored := time.Now()
 		n := startOnDisk(b, data)
 		restoring, starting = restoring+restored.Sub(began), starting+time.Since(restored)
-		check(b, n.Close(context.Background()))
+		n.Stop()
 		began = time.Now()
 		bytes += copySegments(b, data, dir)
 		copying += time.Since(began)
@@ -63,11 +64,12 @@ func check(b *testing.B, err error) {
 	}
 }
 
-func startOnDisk(b *testing.B, dir string) *node.Node {
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = dir, "127.0.0.1:0", "127.0.0.1:0"
-	n, err := node.Start(b.Context(), c)
-	check(b, err)
+// startOnDisk starts a node with the default limits and real syncs.
+func startOnDisk(b *testing.B, dir string) *testcluster.Node {
+	n := testcluster.NewNode(b, testcluster.DefaultConfig(b), node.WithFS(vfs.OS()))
+	n.Config.Data = dir
+	n.Config.Limits = limits.Default()
+	n.Start()
 	return n
 }
 
@@ -98,7 +100,7 @@ func fillBackup(b *testing.B, backupDir string, bytes int) {
 	_, err = c.CreateRestorePoint(b.Context(), "", "filled")
 	check(b, err)
 	check(b, c.Close())
-	check(b, n.Close(context.Background()))
+	n.Stop()
 	check(b, os.RemoveAll(dir))
 }
 

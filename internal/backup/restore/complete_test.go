@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/restore"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -38,7 +39,7 @@ func TestShutdownUploadsEverything(t *testing.T) {
 		s.rarely()
 		orders, audit := s.put("orders", "o", 12), s.put("audit", "a", 1)
 		s.stop()
-		if log := s.log.String(); strings.Contains(log, "failed to upload") {
+		if log := s.node.Log(); strings.Contains(log, "failed to upload") {
 			w.t.Errorf("the node logged %s", log)
 		}
 		r, _ := w.restore(restore.Request{})
@@ -55,7 +56,7 @@ func TestShutdownReportsFailedUpload(t *testing.T) {
 				s.put("orders", "o", 1)
 				began := time.Now()
 				s.stop()
-				if log := s.log.String(); !strings.Contains(log, "failed to upload the last writes") || time.Since(began) > 15*time.Second {
+				if log := s.node.Log(); !strings.Contains(log, "failed to upload the last writes") || time.Since(began) > 15*time.Second {
 					w.t.Errorf("the node stopped after %s and logged %s", time.Since(began), log)
 				}
 			})
@@ -76,7 +77,7 @@ func TestDeletionsLeaveNoGap(t *testing.T) {
 		_, err := s.DeleteTopicWithEvents(w.t.Context(), "logs", false)
 		w.must(err)
 		advanceTime(2 * settleTime)
-		if log := s.log.String(); !strings.Contains(log, "compacted segment") {
+		if log := s.node.Log(); !strings.Contains(log, "compacted segment") {
 			w.t.Fatalf("no segment was rewritten: %s", log)
 		}
 		_, err = s.CreateRestorePoint(w.t.Context(), "", "after")
@@ -169,7 +170,7 @@ func TestDownloadsAreRetried(t *testing.T) {
 // TestVerifyRepairsKeyAndDescriptor damages the objects that a restore needs first.
 func TestVerifyRepairsKeyAndDescriptor(t *testing.T) {
 	testkit.Slow(t, "derives keys with scrypt")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		w := &testEnv{t: t, store: memstore.New(nil), key: secretValue("key")}
 		s := w.start(newDisk(), nil)
 		s.apply(encryptedYAML("key"))
@@ -214,7 +215,7 @@ func TestVerifyPassesAfterRepair(t *testing.T) {
 
 // TestVerifyNeedsARestorableState verifies a backup whose objects are intact, but whose first upload is incomplete.
 func TestVerifyNeedsARestorableState(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		w := &testEnv{t: t, store: memstore.New(nil)}
 		s := w.start(newDisk(), nil)
 		s.put("orders", "o", 25)

@@ -2,15 +2,11 @@ package restore_test
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"net"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -30,7 +26,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/shard"
-	"github.com/gesta-db/gesta/test/testkit"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // The tests run real nodes in virtual time. Their disks, their network and the object store are in memory.
@@ -56,7 +52,7 @@ type testEnv struct {
 // withTestEnv runs a test with a new single-node cluster that is being backed up.
 func withTestEnv(t *testing.T, shards int, test func(w *testEnv, original *server)) {
 	t.Helper()
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		w := &testEnv{t: t, store: memstore.New(nil)}
 		s := w.start(newDisk(), nil)
 		for range shards - 1 {
@@ -117,27 +113,8 @@ func diskOn(fsys vfs.FS) disk {
 type server struct {
 	*client.Client
 	w     *testEnv
-	node  *node.Node
+	node  *testcluster.Node
 	clock *skewedClock
-	log   *logBuffer
-}
-
-// logBuffer collects a node's log.
-type logBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *logBuffer) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
 }
 
 // secretValue returns the value of any secret.
@@ -148,20 +125,6 @@ type skewedClock struct{ ahead atomic.Int64 }
 
 func (c *skewedClock) Now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
 
-// network attaches a node to the in-memory network of a test.
-type network struct{ t *testing.T }
-
-func (n network) Listen(addr string) (net.Listener, error) {
-	if strings.HasSuffix(addr, ":0") {
-		addr = ""
-	}
-	return testkit.Listen(n.t, addr), nil
-}
-
-func (n network) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return testkit.Dialer(n.t)(ctx, addr)
-}
-
 // start starts a node. configure may be nil.
 func (w *testEnv) start(d disk, configure func(*node.Config)) *server {
 	w.t.Helper()
@@ -171,26 +134,22 @@ func (w *testEnv) start(d disk, configure func(*node.Config)) *server {
 }
 
 func (w *testEnv) tryStart(d disk, configure func(*node.Config)) (*server, error) {
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = dataDir, "127.0.0.1:0", "127.0.0.1:0"
+	c := testcluster.DefaultConfig(w.t)
+	c.Data = dataDir
 	if configure != nil {
 		configure(&c)
 	}
-	s := &server{w: w, clock: cmp.Or(w.clock, &skewedClock{}), log: &logBuffer{}}
-	var err error
-	s.node, err = node.Start(w.t.Context(), c, node.WithFS(d.FS), node.WithNetwork(network{w.t}), node.WithClock(s.clock),
-		node.WithLogger(slog.New(slog.NewTextHandler(s.log, nil))),
+	s := &server{w: w, clock: cmp.Or(w.clock, &skewedClock{})}
+	s.node = testcluster.NewNode(w.t, c, node.WithFS(d.FS), node.WithClock(s.clock),
 		node.WithSecrets(func(name string) (string, error) { return secretValue(name), nil }),
 		node.WithS3(func(*resource.BackupS3) (objects.Store, error) { return w.store, nil }),
 		node.WithShards(func(o *shard.Options) {
 			o.IndexFS, o.Limits.SegmentBytes, o.Limits.EntryBytes = d.index, segmentBytes, 4<<10
 		}))
-	if err != nil {
+	if err := s.node.TryStart(w.t.Context()); err != nil {
 		return nil, err
 	}
-	s.Client, err = client.New(client.Options{Addrs: []string{s.node.Addr()}, Timeout: time.Minute, Dial: testkit.Dialer(w.t), Token: adminToken(d)})
-	w.must(err)
-	w.t.Cleanup(s.stop)
+	s.Client = testcluster.NewClient(w.t, client.Options{Addrs: []string{s.node.Addr()}, Token: adminToken(d)})
 	return s, nil
 }
 
@@ -205,12 +164,10 @@ func adminToken(d disk) string {
 	return strings.TrimSpace(string(token))
 }
 
-// stop stops the node. It may be called repeatedly.
+// stop shuts the node down gracefully, which uploads its last writes. It may be called repeatedly.
 func (s *server) stop() {
 	_ = s.Close()
-	if err := s.node.Close(context.Background()); err != nil {
-		s.w.t.Error(err)
-	}
+	s.node.Stop()
 }
 
 // finish waits until the backup covers all writes, and stops the node.

@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/backup/restore"
 	"github.com/gesta-db/gesta/internal/datadir"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -52,7 +53,7 @@ func TestTwoClusters(t *testing.T) {
 	testkit.Slow(t, "restores many times, and derives keys with scrypt")
 	for seed := range uint64(*isolationSeeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			testkit.VirtualTime(t, func(t *testing.T) {
+			testcluster.Run(t, func(t *testing.T) {
 				clock := &skewedClock{}
 				clock.ahead.Store(int64(-30 * 24 * time.Hour)) // a node whose clock is ahead finds all deadlines expired
 				x := &twoClusters{testEnv: &testEnv{t: t, store: memstore.New(clock.Now), clock: clock}, random: rand.New(rand.NewPCG(seed, 51)), foreign: map[string]string{}}

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -590,7 +591,7 @@ func TestOlderForksAreClamped(t *testing.T) {
 // TestThreeNodes restores one node of a cluster under the name and address of an old one, and lets two more join.
 func TestThreeNodes(t *testing.T) {
 	testkit.Slow(t, "starts two clusters")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		w := &testEnv{t: t, store: memstore.New(nil)}
 		member := func(i int) func(*node.Config) {
 			return func(c *node.Config) {
@@ -621,7 +622,7 @@ func TestThreeNodes(t *testing.T) {
 		}
 
 		restored := grow(d)
-		restored[0].stop()
+		restored[0].node.Crash()
 		survivor := restored[1]
 		survivor.wantStream("orders", "o", slices.Concat(orders, survivor.put("orders", "o", 12)))
 		survivor.wantStream("audit", "a", slices.Concat(audit, survivor.put("audit", "a", 12)))
