@@ -1,6 +1,7 @@
 package chiefofstate
 
 import (
+	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
@@ -26,6 +27,11 @@ const (
 	connectTimeout = 5 * time.Second
 )
 
+// Dialer opens connections to a handler, as net.Dialer does. It must be comparable.
+type Dialer interface {
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
 // Address returns the handler's address as HOST:PORT.
 func (h Handler) Address() string { return net.JoinHostPort(h.Host, strconv.Itoa(h.Port)) }
 
@@ -45,6 +51,11 @@ func (h Handler) Dial(k Keepalive) (*grpc.ClientConn, error) {
 			MinConnectTimeout: 5 * time.Second,
 		}),
 	}
+	if h.Dialer != nil {
+		opts = append(opts, grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+			return h.Dialer.DialContext(ctx, "tcp", addr)
+		}))
+	}
 	if k.Enabled {
 		opts = append(opts, grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: k.Time, Timeout: k.Timeout, PermitWithoutStream: k.WithoutCalls}))
 	}
@@ -63,6 +74,9 @@ func (h Handler) Client(maxIdle int) (c *http.Client, base string) {
 	t := &http.Transport{
 		DialContext: (&net.Dialer{Timeout: connectTimeout}).DialContext, TLSHandshakeTimeout: connectTimeout,
 		MaxIdleConnsPerHost: maxIdle, IdleConnTimeout: time.Minute, DisableCompression: true,
+	}
+	if h.Dialer != nil {
+		t.DialContext = h.Dialer.DialContext
 	}
 	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}, base
 }

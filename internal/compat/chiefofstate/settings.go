@@ -1,6 +1,8 @@
 package chiefofstate
 
-import "time"
+import (
+	"time"
+)
 
 // Settings is the configuration parsed from Chief of State's environment variables.
 type Settings struct {
@@ -34,6 +36,8 @@ type Handler struct {
 	Port int
 	TLS  bool // use TLS, verified against the system's root certificates
 	HTTP bool // use HTTP with JSON instead of gRPC
+
+	Dialer Dialer // nil means TCP; tests use an in-memory network
 }
 
 // WriteSide configures the write handler, which decides commands.

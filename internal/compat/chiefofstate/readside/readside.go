@@ -20,6 +20,7 @@ type ReadSides struct {
 	tags     int
 	retained int // events that each entity retains after its oldest one; 0 retains all
 	log      *slog.Logger
+	dialer   chiefofstate.Dialer             // nil means TCP
 	gateway  atomic.Pointer[gateway.Gateway] // nil until a server has opened
 
 	mu      sync.Mutex

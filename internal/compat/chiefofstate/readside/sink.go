@@ -52,7 +52,7 @@ func (r *ReadSides) Sinks(k chiefofstate.Keepalive) subscription.Factory {
 	all := &connPool{keepalive: k}
 	return func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		to := s.To.ChiefOfState
-		at := chiefofstate.Handler{Host: to.Host, Port: to.Port, TLS: to.TLS, HTTP: to.Protocol == "http"}
+		at := chiefofstate.Handler{Host: to.Host, Port: to.Port, TLS: to.TLS, HTTP: to.Protocol == "http", Dialer: r.dialer}
 		o := &sink{id: to.ReadSide, tags: max(s.Lanes, 1), timeout: time.Duration(to.Timeout), gateway: &r.gateway}
 		var err error
 		if at.HTTP {
