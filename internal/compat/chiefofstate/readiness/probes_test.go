@@ -4,13 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/auth/authz"
@@ -18,22 +16,12 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
-
-// addrReporter wraps a server and reports its listen address.
-type addrReporter struct {
-	*Probes
-	addr chan string
-}
-
-func (h addrReporter) Serve(l net.Listener) error {
-	h.addr <- l.Addr().String()
-	return h.Probes.Serve(l)
-}
 
 func get(t *testing.T, addr, path string) (status int, body string) {
 	t.Helper()
-	answer, err := http.Get("http://" + addr + path)
+	answer, err := testcluster.HTTPClient(t).Get("http://" + addr + path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,46 +34,37 @@ func get(t *testing.T, addr, path string) (status int, body string) {
 }
 
 func TestProbes(t *testing.T) {
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP, c.Cluster.NodeID = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", "n1"
-	at, closed := make(chan string, 1), atomic.Bool{}
-	own := node.ExtraServer{Name: "probes", Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server { return addrReporter{NewProbes(p.Starting), at} }}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	n, err := node.Start(ctx, c, node.WithServer(own), node.WithCheck(func() gateway.Check {
-		return gateway.Check{Name: "test", OK: !closed.Load(), Reason: "the journal is not here"}
-	}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := n.Close(ctx); err != nil {
-			t.Error(err)
+	testcluster.Run(t, func(t *testing.T) {
+		var closed atomic.Bool
+		n := testcluster.NewNode(t, testcluster.DefaultConfig(t), node.WithCheck(func() gateway.Check {
+			return gateway.Check{Name: "test", OK: !closed.Load(), Reason: "the journal is not here"}
+		}))
+		n.Config.Cluster.NodeID = "n1"
+		addr := n.AddServer("probes", func(p *node.Components) node.Server { return NewProbes(p.Starting) })
+		n.Start()
+		for _, path := range []string{"/ready", "/alive", "/startup"} {
+			if status, body := get(t, addr, path); status != http.StatusOK || body != "OK" {
+				t.Errorf("%s: %d %s", path, status, body)
+			}
 		}
-	}()
-	addr := <-at
-	for _, path := range []string{"/ready", "/alive", "/startup"} {
-		if status, body := get(t, addr, path); status != http.StatusOK || body != "OK" {
-			t.Errorf("%s: %d %s", path, status, body)
+		closed.Store(true)
+		if status, body := get(t, addr, "/ready"); status != http.StatusInternalServerError || strings.TrimSpace(body) != "Not Healthy: the journal is not here" {
+			t.Errorf("%d %s", status, body)
 		}
-	}
-	closed.Store(true)
-	if status, body := get(t, addr, "/ready"); status != http.StatusInternalServerError || strings.TrimSpace(body) != "Not Healthy: the journal is not here" {
-		t.Errorf("%d %s", status, body)
-	}
-	if status, _ := get(t, addr, "/alive"); status != http.StatusOK {
-		t.Errorf("liveness probe failed for a node that is not ready: %d", status)
-	}
-	for path, list := range map[string]string{"/cluster/members": "members", "/bootstrap/seed-nodes": "seedNodes"} {
-		_, body := get(t, addr, path)
-		var got map[string]any
-		if err := json.Unmarshal([]byte(body), &got); err != nil || got["selfNode"] != "gesta://n1" || len(got[list].([]any)) != 1 {
-			t.Errorf("%s: %s %v", path, body, err)
+		if status, _ := get(t, addr, "/alive"); status != http.StatusOK {
+			t.Errorf("liveness probe failed for a node that is not ready: %d", status)
 		}
-	}
-	if status, _ := get(t, addr, "/other"); status != http.StatusNotFound {
-		t.Errorf("%d", status)
-	}
+		for path, list := range map[string]string{"/cluster/members": "members", "/bootstrap/seed-nodes": "seedNodes"} {
+			_, body := get(t, addr, path)
+			var got map[string]any
+			if err := json.Unmarshal([]byte(body), &got); err != nil || got["selfNode"] != "gesta://n1" || len(got[list].([]any)) != 1 {
+				t.Errorf("%s: %s %v", path, body, err)
+			}
+		}
+		if status, _ := get(t, addr, "/other"); status != http.StatusNotFound {
+			t.Errorf("%d", status)
+		}
+	})
 }
 
 // notReady simulates a node that is not ready.

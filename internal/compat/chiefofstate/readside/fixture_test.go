@@ -8,33 +8,21 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writeside"
-	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
-
-// testTimeout bounds operations that are expected to succeed, even on a loaded machine.
-const testTimeout = time.Minute
-
-func testContext(t testing.TB) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	t.Cleanup(cancel)
-	return ctx
-}
 
 // writeHandler appends each command's text to the state. The command "50 events" produces 50 events that leave it
 // unchanged.
@@ -112,95 +100,30 @@ func endsWith(calls []call, events ...string) bool {
 	})
 }
 
-// stableAddr keeps an address reserved while its server restarts. It closes connections while there is no server.
-type stableAddr struct {
-	net.Listener
-	register func(*grpc.Server)
-	server   *grpc.Server
-	open     atomic.Pointer[connListener]
-}
+// handlerServer is an application's server, which can be restarted at its address.
+type handlerServer struct{ start, stop func() }
 
-// connListener is the listener of one server instance.
-type connListener struct {
-	net.Listener
-	conns  chan net.Conn
-	closed context.Context
-	end    context.CancelFunc
-}
-
-func (v *connListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-v.conns:
-		return c, nil
-	case <-v.closed.Done():
-		return nil, net.ErrClosed
-	}
-}
-
-func (v *connListener) Close() error { v.end(); return nil }
-
-func (p *stableAddr) start() {
-	v := &connListener{Listener: p.Listener, conns: make(chan net.Conn)}
-	v.closed, v.end = context.WithCancel(context.Background())
-	server := grpc.NewServer()
-	p.register(server)
-	p.server = server
-	p.open.Store(v)
-	go func() { _ = server.Serve(v) }()
-}
-
-func (p *stableAddr) stop() {
-	p.open.Store(nil)
-	p.server.Stop()
-}
-
-// forward passes accepted connections to the current server.
-func (p *stableAddr) forward() {
-	for {
-		c, err := p.Accept()
-		if err != nil {
-			return
-		}
-		v := p.open.Load()
-		if v == nil {
-			_ = c.Close()
-			continue
-		}
-		select {
-		case v.conns <- c:
-		case <-v.closed.Done():
-			_ = c.Close()
-		}
-	}
-}
-
-// serve serves handlers on a stable address.
-func serve(t testing.TB, register func(*grpc.Server)) (chiefofstate.Handler, *stableAddr) {
+// serve serves handlers until the test ends.
+func serve(t testing.TB, register func(*grpc.Server)) (chiefofstate.Handler, *handlerServer) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &stableAddr{Listener: l, register: register}
+	addr := testkit.Addr(t)
+	p := &handlerServer{}
+	p.start = func() { p.stop = testcluster.ServeGRPC(t, addr, register) }
 	p.start()
-	go p.forward()
-	t.Cleanup(func() { p.stop(); _ = l.Close() })
-	host, port, _ := net.SplitHostPort(l.Addr().String())
+	host, port, _ := net.SplitHostPort(addr)
 	number, _ := strconv.Atoi(port)
-	return chiefofstate.Handler{Host: host, Port: number}, p
+	return chiefofstate.Handler{Host: host, Port: number, Dialer: testcluster.Dialer{Test: t}}, p
 }
 
-func serveRead(t testing.TB, h *readHandler) (chiefofstate.Handler, *stableAddr) {
+func serveRead(t testing.TB, h *readHandler) (chiefofstate.Handler, *handlerServer) {
 	return serve(t, func(s *grpc.Server) { cospb.RegisterReadSideHandlerServiceServer(s, h) })
 }
 
-// deployment is a node that replaces Chief of State, with a data directory that survives restarts.
+// deployment is a node that replaces Chief of State.
 type deployment struct {
 	t        testing.TB
-	data     string
 	settings chiefofstate.Settings
-	node     *node.Node
-	gateway  atomic.Pointer[gateway.Gateway]
+	node     *testcluster.Node
 	conn     *grpc.ClientConn
 }
 
@@ -208,31 +131,14 @@ type deployment struct {
 func deploy(t testing.TB, tags int, all ...Definition) *deployment {
 	t.Helper()
 	at, _ := serve(t, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, writeHandler{}) })
-	d := &deployment{t: t, data: t.TempDir(), settings: chiefofstate.Settings{
-		CommandTimeout: testTimeout, Tags: tags, WriteSide: chiefofstate.WriteSide{Handler: at, Timeout: testTimeout},
+	d := &deployment{t: t, node: testcluster.NewNode(t, testcluster.DefaultConfig(t)), settings: chiefofstate.Settings{
+		CommandTimeout: testkit.Timeout, Tags: tags, WriteSide: chiefofstate.WriteSide{Handler: at, Timeout: testkit.Timeout},
 	}}
-	t.Cleanup(d.stop)
 	d.start(all...)
 	return d
 }
 
-// addrReporter wraps a server and reports its listen address and gateway.
-type addrReporter struct {
-	Server
-	addr    chan string
-	gateway *atomic.Pointer[gateway.Gateway]
-}
-
-func (h addrReporter) Open(g *gateway.Gateway) {
-	h.Server.Open(g)
-	h.gateway.Store(g)
-}
-
-func (h addrReporter) Serve(l net.Listener) error {
-	h.addr <- l.Addr().String()
-	return h.Server.Serve(l)
-}
-
+// start starts the node with the current settings and the given read sides.
 func (d *deployment) start(all ...Definition) {
 	d.t.Helper()
 	log := slog.New(slog.DiscardHandler)
@@ -240,53 +146,36 @@ func (d *deployment) start(all ...Definition) {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	reads := &ReadSides{enabled: true, all: all, tags: d.settings.Tags, retained: d.settings.Compaction.RetainedEvents(), log: log}
-	at := make(chan string, 1)
-	server := node.ExtraServer{Name: "chief-of-state", Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server {
+	reads := &ReadSides{
+		enabled: true, all: all, tags: d.settings.Tags, retained: d.settings.Compaction.RetainedEvents(),
+		log: log, dialer: testcluster.Dialer{Test: d.t},
+	}
+	sinks := map[string]subscription.Factory{"chief_of_state": reads.Sinks(chiefofstate.Keepalive{})}
+	d.node.Options = []node.Option{node.WithSinks(sinks)}
+	if _, isBenchmark := d.t.(*testing.B); isBenchmark {
+		d.node.Options = append(d.node.Options, node.WithFS(vfs.OS())) // real syncs
+	}
+	addr := d.node.AddServer("chief-of-state", func(p *node.Components) node.Server {
 		g := write.GRPC(p.RPC())
 		reads.Register(g)
-		return addrReporter{reads.Wrap(g), at, &d.gateway}
-	}}
-	c := node.DefaultConfig()
-	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
-	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
-	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = d.data, "127.0.0.1:0", "127.0.0.1:0", testTimeout
-	receivers := map[string]subscription.Factory{"chief_of_state": Open(chiefofstate.Keepalive{})}
-	if d.node, err = node.Start(testContext(d.t), c, node.WithSinks(receivers), node.WithServer(server)); err != nil {
-		d.t.Fatal(err)
-	}
-	if d.conn, err = grpc.NewClient(<-at, grpc.WithTransportCredentials(insecure.NewCredentials())); err != nil {
-		d.t.Fatal(err)
-	}
-}
-
-func (d *deployment) stop() {
-	if d.node == nil {
-		return
-	}
-	_ = d.conn.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-	defer cancel()
-	if err := d.node.Close(ctx); err != nil {
-		d.t.Error(err)
-	}
-	d.node = nil
+		return reads.Wrap(g)
+	})
+	d.node.Start()
+	d.conn = testcluster.DialGRPC(d.t, addr)
 }
 
 // trace is the trace ID of all test commands.
 const trace = "4bf92f3577b34da6a3ce929d0e0e4736"
 
-// send executes a command that adds text, retrying failures that stored nothing.
+// send executes a command that adds text.
 func (d *deployment) send(entity, text string) *cospb.MetaData {
 	d.t.Helper()
-	var r *cospb.ProcessCommandResponse
-	var err error
-	testkit.Eventually(d.t, fmt.Sprintf("a command of %q is processed", entity), func() bool {
-		q := &cospb.ProcessCommandRequest{EntityId: entity, Command: message("test.Add", text)}
-		traced := metadata.AppendToOutgoingContext(testContext(d.t), "traceparent", "00-"+trace+"-00f067aa0ba902b7-01")
-		r, err = cospb.NewChiefOfStateServiceClient(d.conn).ProcessCommand(traced, q)
-		return err == nil
-	})
+	q := &cospb.ProcessCommandRequest{EntityId: entity, Command: message("test.Add", text)}
+	traced := metadata.AppendToOutgoingContext(testcluster.Context(d.t), "traceparent", "00-"+trace+"-00f067aa0ba902b7-01")
+	r, err := cospb.NewChiefOfStateServiceClient(d.conn).ProcessCommand(traced, q)
+	if err != nil {
+		d.t.Errorf("command %q of %q: %v", text, entity, err)
+	}
 	return r.GetMeta()
 }
 
@@ -298,7 +187,7 @@ func (d *deployment) manager() cospb.ReadSideManagerServiceClient {
 func (d *deployment) offsets(id string) (all []uint64) {
 	d.t.Helper()
 	testkit.Eventually(d.t, id+" has offsets", func() bool {
-		r, err := d.manager().GetLatestOffset(testContext(d.t), &cospb.GetLatestOffsetRequest{ReadSideId: id})
+		r, err := d.manager().GetLatestOffset(testcluster.Context(d.t), &cospb.GetLatestOffsetRequest{ReadSideId: id})
 		all = nil
 		for i, o := range r.GetOffsets() {
 			if o.GetClusterShardNumber() != uint64(i) {

@@ -14,6 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // noQuorum simulates a cluster without a quorum: calls block until they are canceled.
@@ -46,8 +48,8 @@ func TestUnknownOffsetIsNotReportedAsZero(t *testing.T) {
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics})
 	gestav1.RegisterResourcesServer(g.Admin(), noLeader{})
 	gestav1.RegisterSubscriptionsServer(g.Admin(), noLeader{})
-	m := &management{server: isolatedServer{gateway: g}, timeout: testTimeout}
-	r, err := m.GetLatestOffset(testContext(t), &cospb.GetLatestOffsetRequest{ReadSideId: "a"})
+	m := &management{server: isolatedServer{gateway: g}, timeout: testkit.Timeout}
+	r, err := m.GetLatestOffset(testcluster.Context(t), &cospb.GetLatestOffsetRequest{ReadSideId: "a"})
 	if !strings.Contains(status.Convert(err).Message(), "no reachable leader") {
 		t.Errorf("%v, %v", r, err)
 	}
@@ -68,7 +70,7 @@ func TestManagementTimeout(t *testing.T) {
 	g := gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics})
 	gestav1.RegisterResourcesServer(g.Admin(), noQuorum{})
 	m := &management{server: isolatedServer{gateway: g}, timeout: time.Millisecond}
-	ctx := testContext(t)
+	ctx := testcluster.Context(t)
 	for name, call := range map[string]func() error{
 		"offsets": func() error {
 			_, err := m.GetLatestOffset(ctx, &cospb.GetLatestOffsetRequest{ReadSideId: "a"})

@@ -24,6 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -73,7 +74,7 @@ func TestTags(t *testing.T) {
 		}
 		s := open(t, Definition{ID: "r", Handler: at}, tags)
 		for entity, tag := range want {
-			if err := s.Deliver(testContext(t), []subscription.Event{stored(t, entity)}); err != nil {
+			if err := s.Deliver(testcluster.Context(t), []subscription.Event{stored(t, entity)}); err != nil {
 				t.Fatal(err)
 			}
 			all := h.callsFor(entity)
@@ -103,7 +104,7 @@ func TestHandlerRequest(t *testing.T) {
 	h := &readHandler{}
 	at, _ := serveRead(t, h)
 	e := stored(t, "a")
-	if err := open(t, Definition{ID: "READSIDE_1", Handler: at}, 9).Deliver(testContext(t), []subscription.Event{e}); err != nil {
+	if err := open(t, Definition{ID: "READSIDE_1", Handler: at}, 9).Deliver(testcluster.Context(t), []subscription.Event{e}); err != nil {
 		t.Fatal(err)
 	}
 	got := h.callsFor("a")[0]
@@ -131,10 +132,10 @@ func faultOf(t *testing.T, err error) subscription.Fault {
 func TestFailureClassification(t *testing.T) {
 	h := &readHandler{}
 	at, handler := serveRead(t, h)
-	s := open(t, Definition{ID: "r", Handler: at, Timeout: testTimeout}, 9)
+	s := open(t, Definition{ID: "r", Handler: at, Timeout: testkit.Timeout}, 9)
 	deliver := func() subscription.Fault {
 		t.Helper()
-		return faultOf(t, s.Deliver(testContext(t), []subscription.Event{stored(t, "a")}))
+		return faultOf(t, s.Deliver(testcluster.Context(t), []subscription.Event{stored(t, "a")}))
 	}
 	h.reachable(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) { return false, nil })
 	if f := deliver(); f != subscription.FaultEvent {
@@ -158,7 +159,7 @@ func TestFailureClassification(t *testing.T) {
 	})
 	hasty := open(t, Definition{ID: "r", Handler: at, Timeout: 50 * time.Millisecond}, 9)
 	testkit.Eventually(t, "a timeout is the event's fault", func() bool { // it is transient while the sink connects
-		return faultOf(t, hasty.Deliver(testContext(t), []subscription.Event{stored(t, "a")})) == subscription.FaultEvent
+		return faultOf(t, hasty.Deliver(testcluster.Context(t), []subscription.Event{stored(t, "a")})) == subscription.FaultEvent
 	})
 	handler.stop()
 	if f := deliver(); f != subscription.FaultTransient {
@@ -177,7 +178,7 @@ func TestFrozenHandler(t *testing.T) {
 	number, _ := strconv.Atoi(port)
 	for _, httpHandler := range []bool{false, true} {
 		s := open(t, Definition{ID: "r", Handler: chiefofstate.Handler{Host: host, Port: number, HTTP: httpHandler}, Timeout: 50 * time.Millisecond}, 9)
-		if f := faultOf(t, s.Deliver(testContext(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
+		if f := faultOf(t, s.Deliver(testcluster.Context(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
 			t.Errorf("HTTP=%v: got fault %d", httpHandler, f)
 		}
 	}
@@ -213,7 +214,7 @@ func TestOverHTTP(t *testing.T) {
 		{502, "", false, subscription.FaultTransient}, {503, "", false, subscription.FaultTransient},
 	} {
 		code, resp = one.code, one.answer
-		err := s.Deliver(testContext(t), []subscription.Event{stored(t, "ä")})
+		err := s.Deliver(testcluster.Context(t), []subscription.Event{stored(t, "ä")})
 		if one.fine != (err == nil) || err != nil && faultOf(t, err) != one.fault {
 			t.Errorf("%d %s: got %v", one.code, one.answer, err)
 		}
@@ -225,7 +226,7 @@ func TestOverHTTP(t *testing.T) {
 		t.Errorf("the body is %v", body)
 	}
 	server.Close()
-	if f := faultOf(t, s.Deliver(testContext(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
+	if f := faultOf(t, s.Deliver(testcluster.Context(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
 		t.Errorf("stopped handler: got fault %d", f)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 const ownSpan = "00-4bf92f3577b34da6a3ce929d0e0e4736-1111111111111111-01"
@@ -44,7 +45,7 @@ func TestCallsAreTraced(t *testing.T) {
 	defer opened.Sink.Close()
 	for _, successful := range []bool{true, false} {
 		h.reachable(func(context.Context, *cospb.HandleReadSideRequest) (bool, error) { return successful, nil })
-		if err := opened.Sink.Deliver(testContext(t), []subscription.Event{stored(t, "a")}); (err == nil) != successful {
+		if err := opened.Sink.Deliver(testcluster.Context(t), []subscription.Event{stored(t, "a")}); (err == nil) != successful {
 			t.Fatal(err)
 		}
 	}

@@ -3,7 +3,6 @@ package writeside
 import (
 	"context"
 	"fmt"
-	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,8 +10,12 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // trivialHandler is a minimal write handler.
@@ -46,25 +49,20 @@ func (p proxy) ProcessCommand(ctx context.Context, q *cospb.ProcessCommandReques
 
 func listenAndServe(b *testing.B, register func(*grpc.Server)) string {
 	b.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
-	s := grpc.NewServer()
-	register(s)
-	go func() { _ = s.Serve(l) }()
-	b.Cleanup(s.Stop)
-	return l.Addr().String()
+	addr := testkit.Addr(b)
+	testcluster.ServeGRPC(b, addr, register)
+	return addr
 }
 
 // BenchmarkProcessCommand compares command throughput with a stateless proxy that makes the same handler calls.
 func BenchmarkProcessCommand(b *testing.B) {
 	handler := listenAndServe(b, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, trivialHandler{}) })
-	c := node.DefaultConfig()
+	c := testcluster.DefaultConfig(b)
+	c.Limits = limits.Default()
 	targets := map[string]*grpc.ClientConn{
-		"node": startNode(b, settings(splitHostPort(b, handler)), c).ClientConn,
-		"proxy": dial(b, listenAndServe(b, func(s *grpc.Server) {
-			cospb.RegisterChiefOfStateServiceServer(s, proxy{handler: cospb.NewWriteSideHandlerServiceClient(dial(b, handler))})
+		"node": startNode(b, settings(splitHostPort(b, handler)), c, node.WithFS(vfs.OS())).ClientConn,
+		"proxy": testcluster.DialGRPC(b, listenAndServe(b, func(s *grpc.Server) {
+			cospb.RegisterChiefOfStateServiceServer(s, proxy{handler: cospb.NewWriteSideHandlerServiceClient(testcluster.DialGRPC(b, handler))})
 		})),
 	}
 	for _, callers := range []int{64, 256} {

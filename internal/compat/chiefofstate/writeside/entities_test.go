@@ -11,6 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestRetries covers calls that do not succeed on the first attempt. The last result in each case repeats forever.
@@ -38,10 +40,10 @@ func TestRetries(t *testing.T) {
 		"unknown, and refused when it is new": {tries: []error{no(errs.UnknownOutcome), no(errs.Busy)}, id: "1", want: codes.DeadlineExceeded, calls: 2},
 	} {
 		if c.within == 0 {
-			c.within = testTimeout
+			c.within = testkit.Timeout
 		}
 		w, calls := &WriteSide{settings: &chiefofstate.Settings{CommandTimeout: c.within}}, 0
-		_, err := w.withRetry(testContext(t), "e", func(time.Time) (entity.Outcome, string, error) {
+		_, err := w.withRetry(testcluster.Context(t), "e", func(time.Time) (entity.Outcome, string, error) {
 			calls++
 			return entity.Outcome{State: state}, c.id, c.tries[min(calls, len(c.tries))-1]
 		})

@@ -2,7 +2,6 @@ package writeside
 
 import (
 	"context"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -30,7 +30,7 @@ func mustFail(t *testing.T, conn grpc.ClientConnInterface, id, command string) (
 	t.Helper()
 	var trailer metadata.MD
 	q := &cospb.ProcessCommandRequest{EntityId: id, Command: message("test.Do", command)}
-	_, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testContext(t), q, grpc.Trailer(&trailer))
+	_, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testcluster.Context(t), q, grpc.Trailer(&trailer))
 	if err == nil {
 		t.Errorf("%s succeeds", command)
 	}
@@ -101,86 +101,76 @@ func failingApplication() *application {
 // TestHandlerErrors checks that the code, message and details reach the client, that the trailer matches the status,
 // and that nothing is stored.
 func TestHandlerErrors(t *testing.T) {
-	conn := start(t, failingApplication(), func(s *chiefofstate.Settings) {
-		s.WriteSide.Validate, s.WriteSide.Events, s.WriteSide.States = true, []string{"test.Added"}, []string{"test.List"}
+	testcluster.Run(t, func(t *testing.T) {
+		conn := start(t, failingApplication(), func(s *chiefofstate.Settings) {
+			s.WriteSide.Validate, s.WriteSide.Events, s.WriteSide.States = true, []string{"test.Added"}, []string{"test.List"}
+		})
+		for command, want := range map[string]struct {
+			code    codes.Code
+			message string
+			details int
+		}{
+			"plain":         {codes.AlreadyExists, "account already exists", 0},
+			"detailed":      {codes.FailedPrecondition, "too little: 3 €", 2},
+			"other code":    {codes.ResourceExhausted, "in the details", 1},
+			"other message": {codes.ResourceExhausted, "in the details", 1},
+			"unknown":       {codes.InvalidArgument, "invalid event: type.googleapis.com/test.Unknown", 0},
+			"bad fold":      {codes.DataLoss, "cannot be folded", 0},
+			"no state":      {codes.InvalidArgument, "event handler replied with empty state", 0},
+			"unknown state": {codes.InvalidArgument, "invalid state: type.googleapis.com/test.Other", 0},
+			"empty state":   {codes.InvalidArgument, "invalid state: ", 0},
+		} {
+			s, trailerStatus := mustFail(t, conn, "e", command)
+			if s.Code() != want.code || s.Message() != want.message || len(s.Details()) != want.details {
+				t.Errorf("%s: %v, %q with %d details", command, s.Code(), s.Message(), len(s.Details()))
+			}
+			if trailerStatus.GetCode() != int32(s.Code()) || trailerStatus.GetMessage() != s.Message() || len(trailerStatus.GetDetails()) != want.details {
+				t.Errorf("%s: trailer status is %v", command, trailerStatus)
+			}
+		}
+		var trailer metadata.MD
+		_, err := cospb.NewChiefOfStateServiceClient(conn).GetState(testcluster.Context(t), &cospb.GetStateRequest{EntityId: "e"}, grpc.Trailer(&trailer))
+		wantStatus(t, err, codes.NotFound, "")
+		if trailerStatus := statusFromTrailer(t, trailer); trailerStatus.GetCode() != int32(codes.NotFound) || trailerStatus.GetMessage() != "" {
+			t.Errorf("trailer status is %v", trailerStatus)
+		}
 	})
-	for command, want := range map[string]struct {
-		code    codes.Code
-		message string
-		details int
-	}{
-		"plain":         {codes.AlreadyExists, "account already exists", 0},
-		"detailed":      {codes.FailedPrecondition, "too little: 3 €", 2},
-		"other code":    {codes.ResourceExhausted, "in the details", 1},
-		"other message": {codes.ResourceExhausted, "in the details", 1},
-		"unknown":       {codes.InvalidArgument, "invalid event: type.googleapis.com/test.Unknown", 0},
-		"bad fold":      {codes.DataLoss, "cannot be folded", 0},
-		"no state":      {codes.InvalidArgument, "event handler replied with empty state", 0},
-		"unknown state": {codes.InvalidArgument, "invalid state: type.googleapis.com/test.Other", 0},
-		"empty state":   {codes.InvalidArgument, "invalid state: ", 0},
-	} {
-		s, trailerStatus := mustFail(t, conn, "e", command)
-		if s.Code() != want.code || s.Message() != want.message || len(s.Details()) != want.details {
-			t.Errorf("%s: %v, %q with %d details", command, s.Code(), s.Message(), len(s.Details()))
-		}
-		if trailerStatus.GetCode() != int32(s.Code()) || trailerStatus.GetMessage() != s.Message() || len(trailerStatus.GetDetails()) != want.details {
-			t.Errorf("%s: trailer status is %v", command, trailerStatus)
-		}
-	}
-	var trailer metadata.MD
-	_, err := cospb.NewChiefOfStateServiceClient(conn).GetState(testContext(t), &cospb.GetStateRequest{EntityId: "e"}, grpc.Trailer(&trailer))
-	wantStatus(t, err, codes.NotFound, "")
-	if trailerStatus := statusFromTrailer(t, trailer); trailerStatus.GetCode() != int32(codes.NotFound) || trailerStatus.GetMessage() != "" {
-		t.Errorf("trailer status is %v", trailerStatus)
-	}
 }
 
 // TestEmptyEntityID checks that calls without an entity ID are rejected before the handler is called.
 func TestEmptyEntityID(t *testing.T) {
-	a := &application{}
-	conn := start(t, a)
-	_, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testContext(t), &cospb.ProcessCommandRequest{Command: message("test.Add", "a")})
-	wantStatus(t, err, codes.InvalidArgument, "empty entity ID")
-	_, err = state(t, conn, "")
-	wantStatus(t, err, codes.InvalidArgument, "empty entity ID")
-	if n := len(a.calls()); n != 0 {
-		t.Errorf("the handler was called %d times", n)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		a := &application{}
+		conn := start(t, a)
+		_, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testcluster.Context(t), &cospb.ProcessCommandRequest{Command: message("test.Add", "a")})
+		wantStatus(t, err, codes.InvalidArgument, "empty entity ID")
+		_, err = state(t, conn, "")
+		wantStatus(t, err, codes.InvalidArgument, "empty entity ID")
+		if n := len(a.calls()); n != 0 {
+			t.Errorf("the handler was called %d times", n)
+		}
+	})
 }
 
 // TestUnreachableHandler checks that calls fail immediately with UNAVAILABLE, regardless of the deadline, and succeed
 // once the handler is up.
 func TestUnreachableHandler(t *testing.T) {
-	at := testkit.FreeAddr(t)
-	s := settings(splitHostPort(t, at))
-	s.CommandTimeout = 24 * time.Hour
-	conn := startWith(t, s)
-	for range 20 { // there is no circuit breaker
-		if s, _ := mustFail(t, conn, "e", "a"); s.Code() != codes.Unavailable {
-			t.Fatal(s)
-		}
-	}
-	l, err := net.Listen("tcp", at)
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := grpc.NewServer()
-	cospb.RegisterWriteSideHandlerServiceServer(server, &application{})
-	go func() { _ = server.Serve(l) }()
-	t.Cleanup(server.Stop)
-	for ctx := testContext(t); ; {
-		q := &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "a")}
-		r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(ctx, q)
-		if err == nil {
-			if r.GetMeta().GetRevisionNumber() != 1 {
-				t.Errorf("%v", r)
+	testcluster.Run(t, func(t *testing.T) {
+		at := testkit.Addr(t)
+		s := settings(splitHostPort(t, at))
+		s.CommandTimeout = 24 * time.Hour
+		conn := startWith(t, s)
+		for range 20 { // there is no circuit breaker
+			if s, _ := mustFail(t, conn, "e", "a"); s.Code() != codes.Unavailable {
+				t.Fatal(s)
 			}
-			return
 		}
-		if status.Code(err) != codes.Unavailable {
-			t.Fatal(err)
+		testcluster.ServeGRPC(t, at, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, &application{}) })
+		<-time.After(2 * time.Second) // exceeds the longest delay between connection attempts
+		if r := send(t, conn, "e", "a"); r.GetMeta().GetRevisionNumber() != 1 {
+			t.Errorf("%v", r)
 		}
-	}
+	})
 }
 
 // blockingApplication returns an application whose commands block until they are released or canceled.
@@ -199,173 +189,173 @@ func blockingApplication() (a *application, begun chan string, release chan stru
 // TestCommandTimeout checks that a command fails with INTERNAL if the handler outlasts the command timeout. The late
 // response and the commands queued behind it are discarded.
 func TestCommandTimeout(t *testing.T) {
-	a, begun, release := blockingApplication()
-	conn := start(t, a, func(s *chiefofstate.Settings) { s.CommandTimeout = 700 * time.Millisecond })
-	type failure struct {
-		s             *status.Status
-		trailerStatus *spb.Status
-	}
-	both := make(chan failure, 2)
-	request := func() {
-		s, trailerStatus := mustFail(t, conn, "e", "hold")
-		both <- failure{s, trailerStatus}
-	}
-	late := func(f failure) {
-		t.Helper()
-		if f.s.Code() != codes.Internal || !strings.HasPrefix(f.s.Message(), "Ask timed out on [e] after [700 ms].") || f.trailerStatus.GetMessage() != f.s.Message() {
-			t.Errorf("%v, and in the trailer %v", f.s, f.trailerStatus)
+	testcluster.Run(t, func(t *testing.T) {
+		a, begun, release := blockingApplication()
+		conn := start(t, a, func(s *chiefofstate.Settings) { s.CommandTimeout = 700 * time.Millisecond })
+		type failure struct {
+			s             *status.Status
+			trailerStatus *spb.Status
 		}
-	}
-	for asked := false; !asked; { // on a loaded machine the command may time out earlier
+		both := make(chan failure, 2)
+		request := func() {
+			s, trailerStatus := mustFail(t, conn, "e", "hold")
+			both <- failure{s, trailerStatus}
+		}
+		late := func(f failure) {
+			t.Helper()
+			if f.s.Code() != codes.Internal || !strings.HasPrefix(f.s.Message(), "Ask timed out on [e] after [700 ms].") || f.trailerStatus.GetMessage() != f.s.Message() {
+				t.Errorf("%v, and in the trailer %v", f.s, f.trailerStatus)
+			}
+		}
 		go request()
-		select {
-		case <-begun:
-			asked = true
-		case f := <-both:
-			late(f)
+		<-begun
+		go request()
+		late(<-both)
+		late(<-both)
+		close(release)
+		conn.node.Settle()
+		_, err := state(t, conn, "e")
+		if status.Code(err) != codes.NotFound {
+			t.Errorf("timed-out command was stored: %v", err)
 		}
-	}
-	go request()
-	late(<-both)
-	late(<-both)
-	close(release)
-	var err error
-	testkit.Eventually(t, "a query completes within the command timeout", func() bool {
-		_, err = state(t, conn, "e")
-		return status.Code(err) != codes.Internal && status.Code(err) != codes.DeadlineExceeded
 	})
-	if status.Code(err) != codes.NotFound {
-		t.Errorf("timed-out command was stored: %v", err)
-	}
 }
 
 // TestUnknownOutcome checks that a timeout while the events are being written returns DEADLINE_EXCEEDED.
 func TestUnknownOutcome(t *testing.T) {
-	disk, stuck := faultfs.New(vfs.OS()), make(chan struct{})
-	a := &application{}
-	s := settings(serve(t, a))
-	conn := startWith(t, s, node.WithFS(disk))
-	send(t, conn, "e", "a")
-	s.CommandTimeout = 300 * time.Millisecond
-	disk.Fail(faultfs.Rule{Op: faultfs.SyncData, Block: func() { <-stuck }})
-	for ctx, code := testContext(t), codes.OK; code != codes.DeadlineExceeded; {
-		s, _ := mustFail(t, conn, "e", "b")
-		// on a loaded machine the command may time out earlier
-		if code = s.Code(); code != codes.Internal && code != codes.DeadlineExceeded || ctx.Err() != nil {
-			t.Fatal(s)
+	testcluster.Run(t, func(t *testing.T) {
+		disk, stuck := faultfs.New(vfs.OS()), make(chan struct{})
+		a := &application{}
+		s := settings(serve(t, a))
+		conn := startWith(t, s, node.WithFS(disk))
+		send(t, conn, "e", "a")
+		s.CommandTimeout = 300 * time.Millisecond
+		disk.Fail(faultfs.Rule{Op: faultfs.SyncData, Block: func() { <-stuck }})
+		if s, _ := mustFail(t, conn, "e", "b"); s.Code() != codes.DeadlineExceeded {
+			t.Error(s)
 		}
-	}
-	disk.Heal()
-	close(stuck)
-	s.CommandTimeout = testTimeout
-	if r := send(t, conn, "e", "c"); !strings.HasPrefix(string(r.GetState().GetValue()), "ab") {
-		t.Errorf("in-flight write was lost: %v", r)
-	}
+		disk.Heal()
+		close(stuck)
+		s.CommandTimeout = testkit.Timeout
+		if r := send(t, conn, "e", "c"); !strings.HasPrefix(string(r.GetState().GetValue()), "ab") {
+			t.Errorf("in-flight write was lost: %v", r)
+		}
+	})
 }
 
 // TestStorageFailure checks that a command that cannot be stored fails atomically and does not reappear when space is
 // freed.
 func TestStorageFailure(t *testing.T) {
-	a, c := &application{}, node.DefaultConfig()
-	smallSegments(&c)
-	c.MinFreeDisk = 1 << 60
-	conn := startNode(t, settings(serve(t, a)), c)
-	if s, trailerStatus := mustFail(t, conn, "e", "a"); s.Code() != codes.Internal || s.Message() == "" || trailerStatus.GetMessage() != s.Message() {
-		t.Errorf("%v, and in the trailer %v", s, trailerStatus)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		a := &application{}
+		c := testcluster.DefaultConfig(t)
+		c.MinFreeDisk = 1 << 60
+		conn := startNode(t, settings(serve(t, a)), c)
+		if s, trailerStatus := mustFail(t, conn, "e", "a"); s.Code() != codes.Internal || s.Message() == "" || trailerStatus.GetMessage() != s.Message() {
+			t.Errorf("%v, and in the trailer %v", s, trailerStatus)
+		}
+	})
 }
 
 // TestHandlerTimeout checks that DEADLINE_EXCEEDED is returned if the handler timeout expires before the command
 // timeout.
 func TestHandlerTimeout(t *testing.T) {
-	a, _, release := blockingApplication()
-	defer close(release)
-	conn := start(t, a, func(s *chiefofstate.Settings) { s.WriteSide.Timeout = 50 * time.Millisecond })
-	if s, _ := mustFail(t, conn, "e", "hold"); s.Code() != codes.DeadlineExceeded {
-		t.Error(s)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		a, _, release := blockingApplication()
+		defer close(release)
+		conn := start(t, a, func(s *chiefofstate.Settings) { s.WriteSide.Timeout = 50 * time.Millisecond })
+		if s, _ := mustFail(t, conn, "e", "hold"); s.Code() != codes.DeadlineExceeded {
+			t.Error(s)
+		}
+	})
 }
 
 // TestHandlerDeadline checks that the handler sees the configured deadline even if the caller's is shorter.
 func TestHandlerDeadline(t *testing.T) {
-	until := make(chan time.Time, 2)
-	note := func(ctx context.Context) {
-		d, _ := ctx.Deadline()
-		until <- d
-	}
-	a := &application{
-		decide: func(ctx context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
-			note(ctx)
-			return &cospb.HandleCommandResponse{Event: q.GetCommand()}, nil
-		},
-		fold: func(ctx context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
-			note(ctx)
-			return &cospb.HandleEventResponse{ResultingState: q.GetEvent()}, nil
-		},
-	}
-	conn := start(t, a, func(s *chiefofstate.Settings) { s.WriteSide.Timeout = 10 * time.Hour })
-	began := time.Now()
-	send(t, conn, "e", "a")
-	for range 2 {
-		if d := <-until; d.Before(began.Add(9*time.Hour)) || d.After(began.Add(11*time.Hour)) {
-			t.Errorf("handler deadline is %v, start time %v", d, began)
+	testcluster.Run(t, func(t *testing.T) {
+		until := make(chan time.Time, 2)
+		note := func(ctx context.Context) {
+			d, _ := ctx.Deadline()
+			until <- d
 		}
-	}
+		a := &application{
+			decide: func(ctx context.Context, q *cospb.HandleCommandRequest) (*cospb.HandleCommandResponse, error) {
+				note(ctx)
+				return &cospb.HandleCommandResponse{Event: q.GetCommand()}, nil
+			},
+			fold: func(ctx context.Context, q *cospb.HandleEventRequest) (*cospb.HandleEventResponse, error) {
+				note(ctx)
+				return &cospb.HandleEventResponse{ResultingState: q.GetEvent()}, nil
+			},
+		}
+		conn := start(t, a, func(s *chiefofstate.Settings) { s.WriteSide.Timeout = 10 * time.Hour })
+		began := time.Now()
+		send(t, conn, "e", "a")
+		for range 2 {
+			if d := <-until; d.Before(began.Add(9*time.Hour)) || d.After(began.Add(11*time.Hour)) {
+				t.Errorf("handler deadline is %v, start time %v", d, began)
+			}
+		}
+	})
 }
 
 // TestCallerCancels checks that a queued command is dropped, without calling the handler, if its caller cancels.
 func TestCallerCancels(t *testing.T) {
-	a, begun, release := blockingApplication()
-	conn := start(t, a)
-	process := func(ctx context.Context, text string) error {
-		_, err := conn.side.process(ctx, gateway.Caller{}, "e", message("test.Do", text), grpcHeaders(nil))
-		return err
-	}
-	first := make(chan error, 1)
-	go func() { first <- process(testContext(t), "hold") }()
-	<-begun
-	ctx, leave := context.WithCancel(testContext(t))
-	leave()
-	if err := process(ctx, "gone"); status.Code(err) != codes.Canceled {
-		t.Error(err)
-	}
-	close(release)
-	if err := <-first; err != nil {
-		t.Error(err)
-	}
-	if r := send(t, conn, "e", "last"); string(r.GetState().GetValue()) != "holdlast" {
-		t.Errorf("the state is %v", r)
-	}
-	if text := <-begun; text != "last" {
-		t.Errorf("handler was called for %s", text)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		a, begun, release := blockingApplication()
+		conn := start(t, a)
+		process := func(ctx context.Context, text string) error {
+			_, err := conn.side.process(ctx, gateway.Caller{}, "e", message("test.Do", text), grpcHeaders(nil))
+			return err
+		}
+		first := make(chan error, 1)
+		go func() { first <- process(testcluster.Context(t), "hold") }()
+		<-begun
+		ctx, leave := context.WithCancel(testcluster.Context(t))
+		leave()
+		if err := process(ctx, "gone"); status.Code(err) != codes.Canceled {
+			t.Error(err)
+		}
+		close(release)
+		if err := <-first; err != nil {
+			t.Error(err)
+		}
+		if r := send(t, conn, "e", "last"); string(r.GetState().GetValue()) != "holdlast" {
+			t.Errorf("the state is %v", r)
+		}
+		if text := <-begun; text != "last" {
+			t.Errorf("handler was called for %s", text)
+		}
+	})
 }
 
 // TestDuplicateCommand checks that a command with an ID is executed once, even if the retry has other headers.
 func TestDuplicateCommand(t *testing.T) {
-	a := &application{}
-	conn := start(t, a, func(s *chiefofstate.Settings) { s.WriteSide.Propagated = []string{"x-try"} })
-	client := cospb.NewChiefOfStateServiceClient(conn)
-	var answers []*cospb.ProcessCommandResponse
-	for _, try := range []string{"1", "2"} {
-		ctx := metadata.AppendToOutgoingContext(testContext(t), "x-command-id", "c-1", "x-try", try)
-		r, err := client.ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "a")})
-		if err != nil {
-			t.Fatal(err)
+	testcluster.Run(t, func(t *testing.T) {
+		a := &application{}
+		conn := start(t, a, func(s *chiefofstate.Settings) { s.WriteSide.Propagated = []string{"x-try"} })
+		client := cospb.NewChiefOfStateServiceClient(conn)
+		var answers []*cospb.ProcessCommandResponse
+		for _, try := range []string{"1", "2"} {
+			ctx := metadata.AppendToOutgoingContext(testcluster.Context(t), "x-command-id", "c-1", "x-try", try)
+			r, err := client.ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "a")})
+			if err != nil {
+				t.Fatal(err)
+			}
+			answers = append(answers, r)
+			if try == "1" {
+				send(t, conn, "e", "b")
+			}
 		}
-		answers = append(answers, r)
-		if try == "1" {
-			send(t, conn, "e", "b")
+		if !proto.Equal(answers[0], answers[1]) {
+			t.Errorf("duplicate returned %v, original returned %v", answers[1], answers[0])
 		}
-	}
-	if !proto.Equal(answers[0], answers[1]) {
-		t.Errorf("duplicate returned %v, original returned %v", answers[1], answers[0])
-	}
-	if got, err := state(t, conn, "e"); err != nil || string(got.GetState().GetValue()) != "ab" {
-		t.Errorf("the state is %v, %v", got, err)
-	}
-	ctx := metadata.AppendToOutgoingContext(testContext(t), "x-command-id", "c-1")
-	if _, err := client.ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "other")}); status.Code(err) != codes.InvalidArgument {
-		t.Errorf("another command of the same id: %v", err)
-	}
+		if got, err := state(t, conn, "e"); err != nil || string(got.GetState().GetValue()) != "ab" {
+			t.Errorf("the state is %v, %v", got, err)
+		}
+		ctx := metadata.AppendToOutgoingContext(testcluster.Context(t), "x-command-id", "c-1")
+		if _, err := client.ProcessCommand(ctx, &cospb.ProcessCommandRequest{EntityId: "e", Command: message("test.Add", "other")}); status.Code(err) != codes.InvalidArgument {
+			t.Errorf("another command of the same id: %v", err)
+		}
+	})
 }

@@ -8,11 +8,9 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/anypb"
@@ -21,18 +19,9 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
-
-// testTimeout bounds operations that are expected to succeed, even on a loaded machine.
-const testTimeout = time.Minute
-
-func testContext(t testing.TB) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	t.Cleanup(cancel)
-	return ctx
-}
 
 // handlerCall records a call to the write handler.
 type handlerCall struct {
@@ -89,15 +78,9 @@ func message(name, value string) *anypb.Any {
 // serve serves an application and returns its address.
 func serve(t testing.TB, a *application) (host string, port int) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := grpc.NewServer()
-	cospb.RegisterWriteSideHandlerServiceServer(server, a)
-	go func() { _ = server.Serve(l) }()
-	t.Cleanup(server.Stop)
-	return splitHostPort(t, l.Addr().String())
+	addr := testkit.Addr(t)
+	testcluster.ServeGRPC(t, addr, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, a) })
+	return splitHostPort(t, addr)
 }
 
 func splitHostPort(t testing.TB, addr string) (host string, port int) {
@@ -113,33 +96,17 @@ func splitHostPort(t testing.TB, addr string) (host string, port int) {
 	return host, port
 }
 
-// addrReporter wraps a server and reports its listen address.
-type addrReporter struct {
-	node.Server
-	addr chan string
-}
-
-func (h addrReporter) Serve(l net.Listener) error {
-	h.addr <- l.Addr().String()
-	return h.Server.Serve(l)
-}
-
-// withListener returns an option that adds a server on a free port, and a channel that receives its address.
-func withListener(name string, newServer func(*node.Components) node.Server) (node.Option, chan string) {
-	at := make(chan string, 1)
-	return node.WithServer(node.ExtraServer{Name: name, Addr: "127.0.0.1:0", New: func(p *node.Components) node.Server { return addrReporter{newServer(p), at} }}), at
-}
-
 // settings returns the settings for a write handler at the given address.
 func settings(host string, port int) *chiefofstate.Settings {
-	return &chiefofstate.Settings{CommandTimeout: testTimeout, WriteSide: chiefofstate.WriteSide{
-		Handler: chiefofstate.Handler{Host: host, Port: port}, Timeout: testTimeout,
+	return &chiefofstate.Settings{CommandTimeout: testkit.Timeout, WriteSide: chiefofstate.WriteSide{
+		Handler: chiefofstate.Handler{Host: host, Port: port}, Timeout: testkit.Timeout,
 	}}
 }
 
 // testNode is a client connection to a test node, with the node's components.
 type testNode struct {
 	*grpc.ClientConn
+	node *testcluster.Node
 	side *WriteSide
 	web  string // address of the HTTP API
 }
@@ -156,73 +123,49 @@ func start(t testing.TB, a *application, change ...func(*chiefofstate.Settings))
 
 func startWith(t testing.TB, s *chiefofstate.Settings, opts ...node.Option) *testNode {
 	t.Helper()
-	c := node.DefaultConfig()
-	smallSegments(&c)
-	return startNode(t, s, c, opts...)
+	return startNode(t, s, testcluster.DefaultConfig(t), opts...)
 }
 
 func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, opts ...node.Option) *testNode {
 	t.Helper()
+	n := testcluster.NewNode(t, c, opts...)
+	conn := addWriteSide(t, n, s)
+	n.Start()
+	awaitSettled(t, n)
+	return conn
+}
+
+// addWriteSide adds the gRPC and HTTP servers to a node, for one run.
+func addWriteSide(t testing.TB, n *testcluster.Node, s *chiefofstate.Settings) *testNode {
+	t.Helper()
+	if testkit.IsVirtual(t) {
+		s.WriteSide.Dialer = testcluster.Dialer{Test: t}
+	}
 	side, err := New(s, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Data == node.DefaultConfig().Data {
-		c.Data = t.TempDir()
-	}
-	c.GRPC, c.HTTP, c.DrainTimeout = "127.0.0.1:0", "127.0.0.1:0", testTimeout
-	grpcOption, grpcAt := withListener("chief-of-state", func(p *node.Components) node.Server { return side.GRPC(p.RPC()) })
-	httpOption, httpAt := withListener("chief-of-state-http", func(p *node.Components) node.Server { return side.HTTP(p.RPC()) })
-	n, err := node.Start(testContext(t), c, append(opts, grpcOption, httpOption)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { stopNode(t, n) })
-	awaitSettled(t, n)
-	return &testNode{dial(t, <-grpcAt), side, "http://" + <-httpAt}
+	grpcAddr := n.AddServer("chief-of-state", func(p *node.Components) node.Server { return side.GRPC(p.RPC()) })
+	httpAddr := n.AddServer("chief-of-state-http", func(p *node.Components) node.Server { return side.HTTP(p.RPC()) })
+	return &testNode{ClientConn: testcluster.DialGRPC(t, grpcAddr), node: n, side: side, web: "http://" + httpAddr}
 }
 
 // awaitSettled waits until a new node calls the handler only once for each command.
-func awaitSettled(t testing.TB, n *node.Node) {
+func awaitSettled(t testing.TB, n *testcluster.Node) {
 	t.Helper()
 	// Below this level, a command with several events is retried, and so reaches the handler more than once.
-	testkit.Eventually(t, "the feature level is raised", func() bool { return n.Internals().Host.FeatureLevel() >= meta.FeatureResources })
+	testkit.Eventually(t, "the feature level is raised", func() bool { return n.Host().FeatureLevel() >= meta.FeatureResources })
 	// So is the first command, if its topic cannot be marked as used within half a second.
 	testkit.Eventually(t, "the topic is marked as used", func() bool {
-		return n.Internals().Host.Meta().UseTopics(testContext(t), []string{chiefofstate.Topic}) == nil
+		return n.Host().Meta().UseTopics(testcluster.Context(t), []string{chiefofstate.Topic}) == nil
 	})
-}
-
-func stopNode(t testing.TB, n *node.Node) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-	defer cancel()
-	if err := n.Close(ctx); err != nil {
-		t.Error(err)
-	}
-}
-
-// smallSegments configures small segments, which are quick to preallocate.
-func smallSegments(c *node.Config) {
-	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
-	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
-}
-
-func dial(t testing.TB, addr string) *grpc.ClientConn {
-	t.Helper()
-	conn, err := grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = conn.Close() })
-	return conn
 }
 
 // send executes a command that adds text.
 func send(t *testing.T, conn grpc.ClientConnInterface, id, text string) *cospb.ProcessCommandResponse {
 	t.Helper()
 	q := &cospb.ProcessCommandRequest{EntityId: id, Command: message("test.Add", text)}
-	r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testContext(t), q)
+	r, err := cospb.NewChiefOfStateServiceClient(conn).ProcessCommand(testcluster.Context(t), q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +175,7 @@ func send(t *testing.T, conn grpc.ClientConnInterface, id, text string) *cospb.P
 // state returns an entity's current state.
 func state(t *testing.T, conn grpc.ClientConnInterface, id string) (*cospb.GetStateResponse, error) {
 	t.Helper()
-	return cospb.NewChiefOfStateServiceClient(conn).GetState(testContext(t), &cospb.GetStateRequest{EntityId: id})
+	return cospb.NewChiefOfStateServiceClient(conn).GetState(testcluster.Context(t), &cospb.GetStateRequest{EntityId: id})
 }
 
 // wantStatus checks the code and message of an error.

@@ -65,6 +65,7 @@ func startCollector(t *testing.T) *collector {
 
 // TestTracing follows the trace from each call that the handler receives back to the client.
 func TestTracing(t *testing.T) {
+	testkit.Slow(t, "exports spans in real time")
 	const client, route = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "POST /v1/commands/{id}/process"
 	spans, a := startCollector(t), &application{}
 	n := start(t, a)
