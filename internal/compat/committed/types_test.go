@@ -16,10 +16,13 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestTypes(t *testing.T) {
+	testkit.Slow(t, "starts a jq process")
+	t.Parallel()
 	s := start(t)
 	upsert := func(typ, data string) string {
 		return `{"entities": [{"typeId": "` + typ + `", "data": ` + data + `}]}`
@@ -86,63 +89,67 @@ schema = 'syntax = "proto3"; package shop; import "google/protobuf/timestamp.pro
 
 // Earlier releases generated a deletion for each row of a truncated table.
 func TestScrubKeepsRowsOfEarlierTruncations(t *testing.T) {
-	s := start(t)
-	exchange{"POST /v1/type/orders", plainType, "200"}.check(t, s)
-	own, _ := s.newSession(authz.Server())
-	row := func(key string, deleted time.Time) event.AppendSpec {
-		captured := map[string]string{resource.MetadataEntityKey: key}
-		return event.AppendSpec{Topic: "orders", Key: key, Events: []event.Event{
-			{Type: resource.TypeUpsert, Metadata: captured, Data: fmt.Appendf(nil, `"row %s"`, key)}, {Type: resource.TypeDelete, Metadata: captured, Time: deleted},
-		}}
-	}
-	truncation := event.AppendSpec{Topic: "orders", Events: []event.Event{{Type: "TableTruncated", Time: time.Unix(2, 0)}}}
-	other := event.AppendSpec{Topic: "orders", Key: "other", Events: []event.Event{{Type: "TableTruncated", Time: time.Unix(1, 0)}}}
-	if err := own.append(t.Context(), row("deleted", time.Unix(1, 0)), row("truncated", time.Unix(2, 0)), truncation, other); err != nil {
-		t.Fatal(err)
-	}
-	testkit.Eventually(t, "the scrub", func() bool {
-		exchange{"POST /v1/scrub", "", "202"}.check(t, s)
-		return !strings.Contains(exchange{"GET /proposal?type=orders", "", "200 row truncated"}.check(t, s), "row deleted")
+	testcluster.Run(t, func(t *testing.T) {
+		s := start(t)
+		exchange{"POST /v1/type/orders", plainType, "200"}.check(t, s)
+		own, _ := s.newSession(authz.Server())
+		row := func(key string, deleted time.Time) event.AppendSpec {
+			captured := map[string]string{resource.MetadataEntityKey: key}
+			return event.AppendSpec{Topic: "orders", Key: key, Events: []event.Event{
+				{Type: resource.TypeUpsert, Metadata: captured, Data: fmt.Appendf(nil, `"row %s"`, key)}, {Type: resource.TypeDelete, Metadata: captured, Time: deleted},
+			}}
+		}
+		truncation := event.AppendSpec{Topic: "orders", Events: []event.Event{{Type: "TableTruncated", Time: time.Unix(2, 0)}}}
+		other := event.AppendSpec{Topic: "orders", Key: "other", Events: []event.Event{{Type: "TableTruncated", Time: time.Unix(1, 0)}}}
+		if err := own.append(t.Context(), row("deleted", time.Unix(1, 0)), row("truncated", time.Unix(2, 0)), truncation, other); err != nil {
+			t.Fatal(err)
+		}
+		testkit.Eventually(t, "the scrub", func() bool {
+			exchange{"POST /v1/scrub", "", "202"}.check(t, s)
+			return !strings.Contains(exchange{"GET /proposal?type=orders", "", "200 row truncated"}.check(t, s), "row deleted")
+		})
 	})
 }
 
 // The upserts arrive between a sweep's last read and its deletions.
 func TestSweepRestoresOvertakenUpserts(t *testing.T) {
-	s := start(t)
-	exchange{"POST /v1/type/orders", plainType, "200"}.check(t, s)
-	own, _ := s.newSession(authz.Server())
-	change := func(table, typ, key string) event.AppendSpec {
-		e := event.Event{Type: typ, Metadata: map[string]string{resource.MetadataEntityKey: key}}
-		if typ == resource.TypeUpsert {
-			e.Data = []byte("1")
-		} else if table == "old" {
-			e.Metadata[resource.MetadataReconciled] = "true"
+	testcluster.Run(t, func(t *testing.T) {
+		s := start(t)
+		exchange{"POST /v1/type/orders", plainType, "200"}.check(t, s)
+		own, _ := s.newSession(authz.Server())
+		change := func(table, typ, key string) event.AppendSpec {
+			e := event.Event{Type: typ, Metadata: map[string]string{resource.MetadataEntityKey: key}}
+			if typ == resource.TypeUpsert {
+				e.Data = []byte("1")
+			} else if table == "old" {
+				e.Metadata[resource.MetadataReconciled] = "true"
+			}
+			spec := event.AppendSpec{Topic: "orders", Key: table + "/" + key, Events: []event.Event{e}}
+			if err := own.append(t.Context(), spec); err != nil {
+				t.Fatal(err)
+			}
+			return spec
 		}
-		spec := event.AppendSpec{Topic: "orders", Key: table + "/" + key, Events: []event.Event{e}}
-		if err := own.append(t.Context(), spec); err != nil {
-			t.Fatal(err)
+		change("new", resource.TypeUpsert, "overtaken")
+		change("new", resource.TypeUpsert, "deleted")
+		change("new", resource.TypeUpsert, "moved")
+		change("new", resource.TypeDelete, "deleted")
+		deletions := map[string]event.AppendSpec{}
+		for _, key := range []string{"overtaken", "deleted", "moved", "stale"} {
+			deletions[key] = change("old", resource.TypeDelete, key)
 		}
-		return spec
-	}
-	change("new", resource.TypeUpsert, "overtaken")
-	change("new", resource.TypeUpsert, "deleted")
-	change("new", resource.TypeUpsert, "moved")
-	change("new", resource.TypeDelete, "deleted")
-	deletions := map[string]event.AppendSpec{}
-	for _, key := range []string{"overtaken", "deleted", "moved", "stale"} {
-		deletions[key] = change("old", resource.TypeDelete, key)
-	}
-	change("third", resource.TypeUpsert, "moved")
-	end, err := own.endOf(t.Context(), "orders")
-	var repeated []string
-	err = errors.Join(err, own.restoreOvertaken(t.Context(), "orders", position.Position{}, deletions),
-		own.scan(t.Context(), entitiesAfter("orders", end), func(e *eventwire.Recorded, _ position.Position) bool {
-			repeated = append(repeated, e.Type, e.Key, entityKey(e), string(e.Data))
-			return true
-		}))
-	if got := strings.Join(repeated, " "); err != nil || got != "upsert new/overtaken overtaken 1" {
-		t.Errorf("repeated %q, %v", got, err)
-	}
+		change("third", resource.TypeUpsert, "moved")
+		end, err := own.endOf(t.Context(), "orders")
+		var repeated []string
+		err = errors.Join(err, own.restoreOvertaken(t.Context(), "orders", position.Position{}, deletions),
+			own.scan(t.Context(), entitiesAfter("orders", end), func(e *eventwire.Recorded, _ position.Position) bool {
+				repeated = append(repeated, e.Type, e.Key, entityKey(e), string(e.Data))
+				return true
+			}))
+		if got := strings.Join(repeated, " "); err != nil || got != "upsert new/overtaken overtaken 1" {
+			t.Errorf("repeated %q, %v", got, err)
+		}
+	})
 }
 
 func TestRequestsWaitForTheStart(t *testing.T) {
