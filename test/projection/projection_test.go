@@ -13,6 +13,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -92,166 +93,176 @@ func (l readModel) expect(n uint64) {
 
 // A projection that loses its server resumes after the last event that it applied.
 func TestProjectSurvivesServerRestarts(t *testing.T) {
-	f, l := newServer(t), newReadModel(t)
-	f.fill(7)
-	ctx, stop := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	c := f.client()
-	go func() {
-		done <- c.Project(ctx, client.TopicScope("t"), l.projection(), client.ReadOptions{Follow: true})
-	}()
-	for n := 7; n <= 21; n += 7 {
-		if n > 7 {
-			f.stop()
-			f.start()
-			f.fill(7)
+	testcluster.Run(t, func(t *testing.T) {
+		f, l := newServer(t), newReadModel(t)
+		f.fill(7)
+		ctx, stop := context.WithCancel(t.Context())
+		done := make(chan error, 1)
+		c := f.Client()
+		go func() {
+			done <- c.Project(ctx, client.TopicScope("t"), l.projection(), client.ReadOptions{Follow: true})
+		}()
+		for n := 7; n <= 21; n += 7 {
+			if n > 7 {
+				f.Crash()
+				f.Start()
+				f.fill(7)
+			}
+			testkit.Eventually(t, "the new events are applied", func() bool {
+				var applied int
+				return l.QueryRow(`select count(*) from applied`).Scan(&applied) == nil && applied >= n
+			})
 		}
-		testkit.Eventually(t, "the new events are applied", func() bool {
-			var applied int
-			return l.QueryRow(`select count(*) from applied`).Scan(&applied) == nil && applied >= n
-		})
-	}
-	stop()
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
-	l.expect(21)
+		stop()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+		l.expect(21)
+	})
 }
 
 // A projection that is started again resumes at its stored position.
 func TestProjectResumesFromPosition(t *testing.T) {
-	f, l := newServer(t), newReadModel(t)
-	c := f.client()
-	for n := uint64(30); n <= 90; n += 30 {
-		f.fill(30)
-		if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
-			t.Fatal(err)
+	testcluster.Run(t, func(t *testing.T) {
+		f, l := newServer(t), newReadModel(t)
+		c := f.Client()
+		for n := uint64(30); n <= 90; n += 30 {
+			f.fill(30)
+			if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
+				t.Fatal(err)
+			}
+			l.expect(n)
 		}
-		l.expect(n)
-	}
-	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
-		t.Error("with nothing new:", err)
-	}
-	l.expect(90)
+		if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
+			t.Error("with nothing new:", err)
+		}
+		l.expect(90)
+	})
 }
 
 // Each event is applied without waiting for the next one, also long after the read has caught up.
 func TestProjectDoesNotWaitForMoreEvents(t *testing.T) {
-	f, l := newServer(t), newReadModel(t)
-	c := f.client()
-	f.fill(3)
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	live, applied, ended := make(chan int, 1), make(chan uint64, 8), make(chan error, 1)
-	p := l.projection()
-	apply := p.Apply
-	p.Apply = func(ctx context.Context, tx *sql.Tx, events []*client.Recorded) error {
-		for _, e := range events {
-			applied <- e.Revision
-		}
-		return apply(ctx, tx, events)
-	}
-	go func() {
-		ended <- c.Project(ctx, client.TopicScope("t"), p, client.ReadOptions{Follow: true, OnLive: func() {
-			var n int
-			if err := l.QueryRow(`select count(*) from applied`).Scan(&n); err != nil {
-				t.Error(err)
+	testcluster.Run(t, func(t *testing.T) {
+		f, l := newServer(t), newReadModel(t)
+		c := f.Client()
+		f.fill(3)
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		live, applied, ended := make(chan int, 1), make(chan uint64, 8), make(chan error, 1)
+		p := l.projection()
+		apply := p.Apply
+		p.Apply = func(ctx context.Context, tx *sql.Tx, events []*client.Recorded) error {
+			for _, e := range events {
+				applied <- e.Revision
 			}
-			live <- n
-		}})
-	}()
-	if n := <-live; n != 3 {
-		t.Errorf("it has caught up with %d of 3 events applied", n)
-	}
-	for want := uint64(1); want <= 6; want++ {
-		if want > 3 {
-			f.fill(1)
+			return apply(ctx, tx, events)
 		}
-		if at := <-applied; at != want {
-			t.Fatalf("offset %d is applied, want %d", at, want)
+		go func() {
+			ended <- c.Project(ctx, client.TopicScope("t"), p, client.ReadOptions{Follow: true, OnLive: func() {
+				var n int
+				if err := l.QueryRow(`select count(*) from applied`).Scan(&n); err != nil {
+					t.Error(err)
+				}
+				live <- n
+			}})
+		}()
+		if n := <-live; n != 3 {
+			t.Errorf("it has caught up with %d of 3 events applied", n)
 		}
-	}
-	stop()
-	if err := <-ended; err != nil {
-		t.Errorf("after cancellation: %v", err)
-	}
-	// The last batch may have been rolled back.
-	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
-		t.Error(err)
-	}
-	l.expect(6)
+		for want := uint64(1); want <= 6; want++ {
+			if want > 3 {
+				f.fill(1)
+			}
+			if at := <-applied; at != want {
+				t.Fatalf("offset %d is applied, want %d", at, want)
+			}
+		}
+		stop()
+		if err := <-ended; err != nil {
+			t.Errorf("after cancellation: %v", err)
+		}
+		// The last batch may have been rolled back.
+		if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
+			t.Error(err)
+		}
+		l.expect(6)
+	})
 }
 
 // A projection that starts at the end stores its starting position before it has applied any event.
 func TestProjectFromEndStoresPosition(t *testing.T) {
-	f, l := newServer(t), newReadModel(t)
-	c := f.client()
-	f.fill(2)
-	ctx, stop := context.WithCancel(t.Context())
-	o := client.ReadOptions{From: "end", Follow: true, OnLive: stop}
-	if err := c.Project(ctx, client.TopicScope("t"), l.projection(), o); err != nil {
-		t.Fatal(err)
-	}
-	f.fill(1)
-	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{From: "end"}); err != nil {
-		t.Fatal(err)
-	}
-	var at uint64
-	if err := l.QueryRow(`select at from applied`).Scan(&at); err != nil || at != 3 {
-		t.Errorf("offset %d, %v", at, err)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		f, l := newServer(t), newReadModel(t)
+		c := f.Client()
+		f.fill(2)
+		ctx, stop := context.WithCancel(t.Context())
+		o := client.ReadOptions{From: "end", Follow: true, OnLive: stop}
+		if err := c.Project(ctx, client.TopicScope("t"), l.projection(), o); err != nil {
+			t.Fatal(err)
+		}
+		f.fill(1)
+		if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{From: "end"}); err != nil {
+			t.Fatal(err)
+		}
+		var at uint64
+		if err := l.QueryRow(`select at from applied`).Scan(&at); err != nil || at != 3 {
+			t.Errorf("offset %d, %v", at, err)
+		}
+	})
 }
 
 func TestProjectAppliesBatchAtomically(t *testing.T) {
-	f, l := newServer(t), newReadModel(t)
-	c := f.client()
-	f.fill(9)
-	p, broken := l.projection(), errors.New("no such customer")
-	apply := p.Apply
-	p.Apply = func(ctx context.Context, tx *sql.Tx, events []*client.Recorded) error {
-		if err := apply(ctx, tx, events); err != nil {
-			return err
+	testcluster.Run(t, func(t *testing.T) {
+		f, l := newServer(t), newReadModel(t)
+		c := f.Client()
+		f.fill(9)
+		p, broken := l.projection(), errors.New("no such customer")
+		apply := p.Apply
+		p.Apply = func(ctx context.Context, tx *sql.Tx, events []*client.Recorded) error {
+			if err := apply(ctx, tx, events); err != nil {
+				return err
+			}
+			if events[len(events)-1].Offset >= 5 {
+				return broken
+			}
+			return nil
 		}
-		if events[len(events)-1].Offset >= 5 {
-			return broken
+		if err := c.Project(t.Context(), client.TopicScope("t"), p, client.ReadOptions{Follow: true}); err != broken {
+			t.Errorf("got %v", err)
 		}
-		return nil
-	}
-	if err := c.Project(t.Context(), client.TopicScope("t"), p, client.ReadOptions{Follow: true}); err != broken {
-		t.Errorf("got %v", err)
-	}
-	var n int
-	if err := l.QueryRow(`select count(*) from applied where at >= 5`).Scan(&n); err != nil || n > 0 {
-		t.Errorf("%d events of the batch that failed are applied, %v", n, err)
-	}
-	if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	l.expect(9)
+		var n int
+		if err := l.QueryRow(`select count(*) from applied where at >= 5`).Scan(&n); err != nil || n > 0 {
+			t.Errorf("%d events of the batch that failed are applied, %v", n, err)
+		}
+		if err := c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		l.expect(9)
+	})
 }
 
 // When several processes maintain one read model, only one of them applies each batch.
 func TestProjectInSeveralProcesses(t *testing.T) {
-	f, l := newServer(t), newReadModel(t)
-	clients := []*client.Client{f.client(), f.client(), f.client()}
-	for range 20 {
-		f.fill(2)
-		ended := make(chan error, len(clients))
-		for _, c := range clients {
-			go func() { ended <- c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}) }()
-		}
-		for range clients {
-			if err := <-ended; err != nil {
-				t.Error(err)
+	testcluster.Run(t, func(t *testing.T) {
+		f, l := newServer(t), newReadModel(t)
+		clients := []*client.Client{f.Client(), f.Client(), f.Client()}
+		for range 20 {
+			f.fill(2)
+			ended := make(chan error, len(clients))
+			for _, c := range clients {
+				go func() { ended <- c.Project(t.Context(), client.TopicScope("t"), l.projection(), client.ReadOptions{}) }()
+			}
+			for range clients {
+				if err := <-ended; err != nil {
+					t.Error(err)
+				}
 			}
 		}
-	}
-	l.expect(40)
+		l.expect(40)
+	})
 }
 
 func TestProjectRejectsBadInput(t *testing.T) {
-	f := newServer(t)
-	f.fill(3)
 	type set struct {
 		readModel
 		client.Projection
@@ -278,15 +289,19 @@ func TestProjectRejectsBadInput(t *testing.T) {
 		"the position of others": {func(s *set) { s.Advance = advanceUnnumberedSQL }, "changed 2 rows"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newReadModel(t)
-			s := set{l, l.projection(), client.ReadOptions{Follow: true}}
-			c.spoil(&s)
-			err := f.client().Project(t.Context(), client.TopicScope("t"), s.Projection, s.ReadOptions)
-			var e *client.Error
-			if !errors.As(err, &e) || !strings.Contains(e.Message, c.want) {
-				t.Errorf("got %v, want %q", err, c.want)
-			}
-			l.expect(0)
+			testcluster.Run(t, func(t *testing.T) {
+				f := newServer(t)
+				f.fill(3)
+				l := newReadModel(t)
+				s := set{l, l.projection(), client.ReadOptions{Follow: true}}
+				c.spoil(&s)
+				err := f.Client().Project(t.Context(), client.TopicScope("t"), s.Projection, s.ReadOptions)
+				var e *client.Error
+				if !errors.As(err, &e) || !strings.Contains(e.Message, c.want) {
+					t.Errorf("got %v, want %q", err, c.want)
+				}
+				l.expect(0)
+			})
 		})
 	}
 }
@@ -298,57 +313,59 @@ const (
 
 // A partitioned topic is applied completely, with each stream in order, across any number of restarts.
 func TestProjectOverSeveralShards(t *testing.T) {
-	c := newServer(t).client()
-	for range 2 {
-		if _, err := c.AddShard(t.Context(), 1); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, err := c.CreateTopic(t.Context(), "orders", client.Partitioned(3)); err != nil {
-		t.Fatal(err)
-	}
-	const keys, each = 10, 6
-	for i := range keys * each {
-		a := client.Append{Topic: "orders", Key: fmt.Sprint("k", i%keys), Events: []client.Event{{Type: "T"}}}
-		if _, err := c.Append(t.Context(), a); err != nil {
-			t.Fatal(err)
-		}
-	}
-	l, seen := newReadModel(t), map[string]uint64{}
-	p, stopped := l.projection(), errors.New("stopped")
-	for stops := 0; ; stops++ {
-		n := 0
-		p.Apply = func(_ context.Context, _ *sql.Tx, events []*client.Recorded) error {
-			if n++; n > 1 && stops < 5 {
-				return stopped
+	testcluster.Run(t, func(t *testing.T) {
+		c := newServer(t).Client()
+		for range 2 {
+			if _, err := c.AddShard(t.Context(), 1); err != nil {
+				t.Fatal(err)
 			}
-			for _, e := range events {
-				if seen[e.Key]++; e.Revision != seen[e.Key] {
-					t.Errorf("%s: revision %d, want %d", e.Key, e.Revision, seen[e.Key])
+		}
+		if _, err := c.CreateTopic(t.Context(), "orders", client.Partitioned(3)); err != nil {
+			t.Fatal(err)
+		}
+		const keys, each = 10, 6
+		for i := range keys * each {
+			a := client.Append{Topic: "orders", Key: fmt.Sprint("k", i%keys), Events: []client.Event{{Type: "T"}}}
+			if _, err := c.Append(t.Context(), a); err != nil {
+				t.Fatal(err)
+			}
+		}
+		l, seen := newReadModel(t), map[string]uint64{}
+		p, stopped := l.projection(), errors.New("stopped")
+		for stops := 0; ; stops++ {
+			n := 0
+			p.Apply = func(_ context.Context, _ *sql.Tx, events []*client.Recorded) error {
+				if n++; n > 1 && stops < 5 {
+					return stopped
 				}
+				for _, e := range events {
+					if seen[e.Key]++; e.Revision != seen[e.Key] {
+						t.Errorf("%s: revision %d, want %d", e.Key, e.Revision, seen[e.Key])
+					}
+				}
+				return nil
 			}
-			return nil
+			if err := c.Project(t.Context(), client.TopicScope("orders"), p, client.ReadOptions{}); err == nil {
+				break
+			} else if err != stopped {
+				t.Fatal(err)
+			}
 		}
-		if err := c.Project(t.Context(), client.TopicScope("orders"), p, client.ReadOptions{}); err == nil {
-			break
-		} else if err != stopped {
-			t.Fatal(err)
+		for key, n := range seen {
+			if n != each {
+				t.Errorf("%s has %d events, want %d", key, n, each)
+			}
 		}
-	}
-	for key, n := range seen {
-		if n != each {
-			t.Errorf("%s has %d events, want %d", key, n, each)
+		if len(seen) != keys {
+			t.Errorf("%d keys, want %d", len(seen), keys)
 		}
-	}
-	if len(seen) != keys {
-		t.Errorf("%d keys, want %d", len(seen), keys)
-	}
 
-	// The read model was built from another log, so resuming here would mix the two.
-	other := position.List{{Shard: 1, History: 7, Offset: 1}, {Shard: 2, History: 7, Offset: 1}, {Shard: 3, History: 7, Offset: 1}}
-	l.exec(`update progress set position = ? where name = 'model'`, other.String())
-	err := c.Project(t.Context(), client.TopicScope("orders"), p, client.ReadOptions{Follow: true})
-	if client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "another cluster") || !strings.Contains(err.Error(), "To rebuild") {
-		t.Errorf("a position of another log: %v", err)
-	}
+		// The read model was built from another log, so resuming here would mix the two.
+		other := position.List{{Shard: 1, History: 7, Offset: 1}, {Shard: 2, History: 7, Offset: 1}, {Shard: 3, History: 7, Offset: 1}}
+		l.exec(`update progress set position = ? where name = 'model'`, other.String())
+		err := c.Project(t.Context(), client.TopicScope("orders"), p, client.ReadOptions{Follow: true})
+		if client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "another cluster") || !strings.Contains(err.Error(), "To rebuild") {
+			t.Errorf("a position of another log: %v", err)
+		}
+	})
 }
