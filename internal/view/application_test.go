@@ -19,13 +19,11 @@ import (
 func TestReplicasApplyAtStartup(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, c *cluster) {
 		const shared = "{kind: view, name: sums, topic: account, with_state: true}"
-		for _, m := range c.members {
-			m.kill()
-		}
+		c.Crash()
 		var running sync.WaitGroup
 		var created atomic.Int64
 		for i := range 12 {
-			db := c.dial(c.members[i%3].config.GRPC)
+			db := c.Client(c.members[i%3].Name)
 			running.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 				defer cancel()
@@ -38,9 +36,7 @@ func TestReplicasApplyAtStartup(t *testing.T) {
 			})
 		}
 		wait(5 * time.Second)
-		for _, m := range c.members {
-			running.Go(m.start)
-		}
+		c.Start()
 		running.Wait()
 		c.awaitLeaders()
 		views, version, err := c.db.Resources(t.Context(), "view")
@@ -157,12 +153,12 @@ func TestWaitForStateAcrossFailovers(t *testing.T) {
 		})
 		for _, m := range c.members {
 			wait(2 * time.Second)
-			m.kill()
+			m.Crash()
 			c.must(c.retry(func() error {
-				_, err := kind.Send(t.Context(), c.db, "saga", deposit{N: 1}, m.config.Cluster.NodeID)
+				_, err := kind.Send(t.Context(), c.db, "saga", deposit{N: 1}, m.Name)
 				return err
 			}))
-			m.start()
+			m.Start()
 			c.awaitLeaders()
 		}
 		if waiting.Wait(); len(slices.Compact(slices.Clone(tested))) != len(tested) {

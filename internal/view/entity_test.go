@@ -111,18 +111,18 @@ func TestViewWithoutHandler(t *testing.T) {
 		if err != nil || rows[0] != "3" {
 			t.Errorf("a stale query returned %v, %v", rows, err)
 		}
-		c.eventually("the view is reported", func() bool { return n.hasProblem(health.ViewStalled, "balances") })
+		c.Await("the view is reported", func() bool { return n.hasProblem(health.ViewStalled, "balances") })
 
 		_, err = c.db.Erase(t.Context(), "account", []string{"ann"}, client.EraseOptions{Now: true})
 		c.must(err)
-		c.eventually("the erasure is complete", func() bool { return c.erasureState("account", "ann") == "erased" })
+		c.Await("the erasure is complete", func() bool { return c.erasureState("account", "ann") == "erased" })
 		if found := n.filesContain("ann-secret", "bob-note"); len(found) == 0 || strings.Contains(fmt.Sprint(found), "ann") {
 			t.Errorf("the files contain %q, want only the note of bob", found)
 		}
 
 		c.serve(accounts(-1, 0, 1))
 		n.want("balances", "select key, sum from balances", "bob|5")
-		c.eventually("the problem has ended", func() bool { return !n.hasProblem(health.ViewStalled, "balances") })
+		c.Await("the problem has ended", func() bool { return !n.hasProblem(health.ViewStalled, "balances") })
 	})
 }
 

@@ -6,13 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,11 +24,13 @@ import (
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/feed"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // cluster is a set of nodes in virtual time. Its tests read the views' file directly, as the query engine does.
 type cluster struct {
+	*testcluster.Cluster
 	t       *testing.T
 	members []*member
 	// db is a client of all nodes.
@@ -45,10 +44,9 @@ type cluster struct {
 func (c *cluster) Now() time.Time { return time.Now().Add(time.Duration(c.skipped.Load())) }
 
 type member struct {
-	c      *cluster
-	config node.Config
-	node   *node.Node // nil while it is down
-	store  *view.Store
+	*testcluster.Node
+	c     *cluster
+	store *view.Store
 	// lowDisk makes the node see little more free space than min_free_disk.
 	lowDisk atomic.Bool
 	// loads counts the states that the views have requested.
@@ -63,66 +61,35 @@ func withCluster(t *testing.T, size int, test func(*testing.T, *cluster)) {
 	if size > 1 {
 		testkit.Slow(t, "starts a cluster")
 	}
-	testkit.VirtualTime(t, func(t *testing.T) {
-		c := &cluster{t: t}
-		var initial, addrs []string
-		for i := range size {
-			m := c.newMember(t.TempDir())
-			m.config.Cluster.NodeID = fmt.Sprint("n", i+1)
-			if size > 1 {
-				m.config.Cluster.PeerListen = testkit.Addr(c.t)
-				initial = append(initial, m.config.Cluster.NodeID+"="+m.config.Cluster.PeerListen)
-			}
-			c.members, addrs = append(c.members, m), append(addrs, m.config.GRPC)
+	testcluster.Run(t, func(t *testing.T) {
+		c := &cluster{Cluster: testcluster.New(t, []string{"n1", "n2", "n3"}[:size]...), t: t}
+		for _, n := range c.Nodes() {
+			c.members = append(c.members, c.newMember(n))
 		}
-		var started sync.WaitGroup
-		for _, m := range c.members {
-			m.config.Cluster.Initial = strings.Join(initial, ",")
-			started.Go(m.start)
-		}
-		if started.Wait(); t.Failed() {
-			t.FailNow()
-		}
-		c.db = c.dial(addrs...)
-		c.eventually("the cluster has formed", func() bool {
-			return !slices.ContainsFunc(c.members, func(m *member) bool {
-				host := m.node.Internals().Host
-				for _, other := range host.Nodes() {
-					if other.Unresponsive {
-						return true
-					}
-				}
-				return host.FeatureLevel() == 0
-			})
-		})
-		c.awaitLeaders()
+		c.Start()
+		c.db = c.Client()
+		defer c.reportViews()
 		test(t, c)
 	})
 }
 
-func (c *cluster) newMember(dir string) *member {
-	m := &member{c: c, config: node.DefaultConfig()}
-	m.config.Data, m.config.GRPC, m.config.HTTP = dir, testkit.Addr(c.t), testkit.Addr(c.t)
-	l := &m.config.Limits
-	l.SegmentBytes, l.CommitEvents = 4<<20, 64
-	l.CommitBytes, l.EventBytes, l.StateBytes, l.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
-	c.t.Cleanup(m.kill)
+// reportViews prints the state of the views and erasures if the test has failed.
+func (c *cluster) reportViews() {
+	if c.t.Failed() {
+		status, _, err := c.db.Views(c.t.Context(), "")
+		c.t.Logf("holders: %+v; views: %+v, %v", c.holders, status, err)
+	}
+}
+
+func (c *cluster) newMember(n *testcluster.Node) *member {
+	m := &member{Node: n, c: c}
+	n.WrapFS = func(disk vfs.FS) vfs.FS { return memberFS{disk, m} }
+	n.Options = []node.Option{
+		node.WithViews(m.openViews),
+		node.WithStallThreshold(2 * time.Second),
+		node.WithRetention(func(o *retention.Options) { o.Clock = c }),
+	}
 	return m
-}
-
-func (c *cluster) Listen(addr string) (net.Listener, error) { return testkit.Listen(c.t, addr), nil }
-
-func (c *cluster) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return testkit.Dialer(c.t)(ctx, addr)
-}
-
-func (c *cluster) dial(addrs ...string) *client.Client { return c.dialAs("", addrs...) }
-
-func (c *cluster) dialAs(token string, addrs ...string) *client.Client {
-	db, err := client.New(client.Options{Addrs: addrs, Token: token, Timeout: time.Minute, Dial: c.Dial})
-	c.must(err)
-	c.t.Cleanup(func() { _ = db.Close() })
-	return db
 }
 
 type memberFS struct {
@@ -132,39 +99,20 @@ type memberFS struct {
 
 func (f memberFS) Free(string) (uint64, error) {
 	if f.m.lowDisk.Load() {
-		return uint64(f.m.config.MinFreeDisk) + 32<<20, nil
+		return uint64(f.m.Config.MinFreeDisk) + 32<<20, nil
 	}
 	return 1 << 40, nil
 }
 
-func (m *member) start() {
-	views := node.WithViews(func(h *node.ViewHost) (node.ViewService, error) {
-		m.feed = h.Feed
-		m.store = view.Open(view.Options{
-			Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed, Schemas: h.Schemas,
-			States: countedStates{h.States, m}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
-		})
-		gestav1.RegisterViewsServer(h.Gateway.Admin(), view.Server{Store: m.store, AuthorizeRebuild: h.AuthorizeRebuild})
-		view.Server{Store: m.store}.ServePeers(h.Mux)
-		return m.store, nil
+func (m *member) openViews(h *node.ViewHost) (node.ViewService, error) {
+	m.feed = h.Feed
+	m.store = view.Open(view.Options{
+		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed, Schemas: h.Schemas,
+		States: countedStates{h.States, m}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
 	})
-	log := slog.New(slog.NewTextHandler(m.c.t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
-	var err error
-	m.node, err = node.Start(m.c.t.Context(), m.config, views, node.WithNetwork(m.c), node.WithFS(memberFS{vfs.OS(), m}), node.WithLogger(log),
-		node.WithStallThreshold(2*time.Second), node.WithRetention(func(o *retention.Options) { o.Clock = m.c }))
-	if err != nil {
-		m.c.t.Error(err)
-	}
-}
-
-// kill stops the node without draining it.
-func (m *member) kill() {
-	if m.node != nil {
-		ctx, cancel := context.WithCancel(context.Background())
-		cancel()
-		_ = m.node.Close(ctx)
-		m.node = nil
-	}
+	gestav1.RegisterViewsServer(h.Gateway.Admin(), view.Server{Store: m.store, AuthorizeRebuild: h.AuthorizeRebuild})
+	view.Server{Store: m.store}.ServePeers(h.Mux)
+	return m.store, nil
 }
 
 func (c *cluster) must(err error) {
@@ -177,25 +125,13 @@ func (c *cluster) must(err error) {
 // wait lets virtual time pass.
 func wait(d time.Duration) { <-time.After(d) }
 
-func (c *cluster) eventually(description string, condition func() bool) {
-	c.t.Helper()
-	for deadline := time.Now().Add(testkit.Timeout); !condition(); wait(200 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			status, _, err := c.db.Views(c.t.Context(), "")
-			c.t.Fatalf("timed out waiting until %s; holders: %+v; views: %+v, %v", description, c.holders, status, err)
-		}
-	}
-}
-
 // retry repeats an idempotent call while it fails for lack of a leader or a connection, and returns its last result.
 func (c *cluster) retry(call func() error) (err error) {
-	c.t.Helper()
-	for deadline := time.Now().Add(testkit.Timeout); ; wait(200 * time.Millisecond) {
-		if err = call(); !isTransient(err) || time.Now().After(deadline) {
-			return err
-		}
-		c.t.Log("retrying after:", err)
-	}
+	testkit.Poll(func() bool {
+		err = call()
+		return !isTransient(err)
+	})
+	return err
 }
 
 func isTransient(err error) bool {
@@ -206,12 +142,12 @@ func isTransient(err error) bool {
 // awaitLeaders waits until every running node can make a linearizable read of every shard.
 func (c *cluster) awaitLeaders() {
 	c.t.Helper()
-	c.eventually("every node reaches every shard", func() bool {
+	c.Await("every node reaches every shard", func() bool {
 		for _, m := range c.members {
-			if m.node == nil {
+			if m.Node.Node == nil {
 				continue
 			}
-			meta := m.node.Internals().Host.Meta()
+			meta := m.Host().Meta()
 			if meta.Refresh(c.t.Context()) != nil {
 				return false
 			}
@@ -257,14 +193,9 @@ func (c *cluster) put(topic, key, typ string, payloads ...string) (id string) {
 // awaitReady waits until every running node serves the current definition of every view.
 func (c *cluster) awaitReady() {
 	c.t.Helper()
-	c.eventually("the views are ready", func() bool {
+	c.Await("the views are ready", func() bool {
 		all, unreachable, err := c.db.Views(c.t.Context(), "")
-		down := 0
-		for _, m := range c.members {
-			if m.node == nil {
-				down++
-			}
-		}
+		down := len(c.Nodes()) - len(c.Running())
 		return err == nil && len(unreachable) == down && !slices.ContainsFunc(all, func(s client.ViewStatus) bool { return s.State != "ready" })
 	})
 }
@@ -331,7 +262,7 @@ func (m *member) want(name, sql string, want ...string) (warnings []string) {
 		return err
 	})
 	if err != nil || !slices.Equal(got, want) {
-		t.Fatalf("%s on %s:\n got %q, %v\nwant %q", sql, m.node.ID(), got, err, want)
+		t.Fatalf("%s on %s:\n got %q, %v\nwant %q", sql, m.Name, got, err, want)
 	}
 	return warnings
 }
@@ -349,10 +280,10 @@ func (m *member) wantUnavailable(name, cause string) {
 }
 
 func (m *member) hasProblem(code health.Code, subject string) bool {
-	return slices.ContainsFunc(m.node.Internals().Health.Problems(), func(p health.Problem) bool { return p.Code == code && p.Subject == subject })
+	return slices.ContainsFunc(m.Internals().Health.Problems(), func(p health.Problem) bool { return p.Code == code && p.Subject == subject })
 }
 
-func (m *member) viewsDir() string { return filepath.Join(m.config.Data, "views") }
+func (m *member) viewsDir() string { return filepath.Join(m.Config.Data, "views") }
 
 // filesContain returns those of the strings that occur in the bytes of the views' files.
 func (m *member) filesContain(texts ...string) (found []string) {

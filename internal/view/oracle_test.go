@@ -21,6 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -63,7 +64,7 @@ func (o *oracle) run() {
 	o.must(err)
 	o.awaitLeaders()
 	first := o.members[0]
-	admin := o.dialAs(first.node.Internals().AdminToken, first.config.GRPC)
+	admin := testcluster.NewClient(o.t, client.Options{Addrs: []string{first.Addr()}, Token: first.Internals().AdminToken})
 	_, _, err = admin.Apply(o.t.Context(), []client.Declarations{{Text: fmt.Appendf(nil, "{kind: backup, name: b, to: {directory: %q}}", backups)}})
 	o.must(err)
 	o.apply("{kind: topic, name: plain, shards: [1, 2]}")
@@ -82,7 +83,7 @@ func (o *oracle) run() {
 		}
 		o.checkErasures()
 	}
-	o.eventually("retention has removed events from both topics", func() bool {
+	o.Await("retention has removed events from both topics", func() bool {
 		done := o.retained["expiring"] > 0 && o.retained["compacted"] > 0
 		if !done {
 			o.write(12)
@@ -226,11 +227,11 @@ func (o *oracle) retain() {
 	}
 }
 
-// restart kills a node, and lets it miss some operations unless that would make a shard unavailable. It may lose its views.
+// restart crashes a node, and lets it miss some operations unless that would make a shard unavailable. It may lose its views.
 func (o *oracle) restart() {
 	m := o.members[o.random.IntN(len(o.members))]
-	needed := m.node.Internals().Host.Local(2) != nil
-	m.kill()
+	needed := m.Host().Local(2) != nil
+	m.Crash()
 	if !needed {
 		o.awaitLeaders()
 		o.write(6)
@@ -241,33 +242,33 @@ func (o *oracle) restart() {
 	if o.random.IntN(3) == 0 {
 		o.must(os.RemoveAll(m.viewsDir()))
 	}
-	m.start()
+	m.Start()
 	o.awaitLeaders()
 	o.awaitReady()
 }
 
 // restore restores an earlier state, and gives the new node the views of the later one.
 func (o *oracle) restore(backups string) {
-	for _, m := range o.members {
-		m.kill()
-	}
+	o.Crash()
 	repo, err := repository.Open(o.t.Context(), repository.Options{Store: objects.NewDirectory(vfs.OS(), backups)})
 	o.must(err)
-	m := o.newMember(o.t.TempDir())
+	o.Cluster = testcluster.New(o.t)
+	m := o.newMember(o.Add("n1"))
 	target, err := restore.ParseTarget("middle")
 	o.must(err)
 	plan, err := restore.Prepare(o.t.Context(), repo, restore.Request{
-		Target: target, FS: vfs.OS(), Dir: m.config.Data, Recovery: datadir.Recovery{AllowReachableNodes: true}, AcceptShardLag: true, EraseBlockedStreams: true,
+		Target: target, FS: vfs.OS(), Dir: m.Config.Data, Recovery: datadir.Recovery{AllowReachableNodes: true}, AcceptShardLag: true, EraseBlockedStreams: true,
 	})
 	o.must(err)
 	_, err = plan.Run(o.t.Context(), nil)
 	o.must(err)
 	o.must(os.CopyFS(m.viewsDir(), os.DirFS(o.members[0].viewsDir())))
-	m.start()
-	o.members, o.db = []*member{m}, o.dial(m.config.GRPC)
+	m.Start()
+	o.members = []*member{m}
+	o.db = m.Client()
 	o.awaitLeaders()
 	o.serve(accounts(3, 0, 1))
-	r, _ := m.node.Internals().Host.Meta().Resource("view", "account_rows")
+	r, _ := m.Host().Meta().Resource("view", "account_rows")
 	spec, err := r.View()
 	o.must(err)
 	_, err = fmt.Sscanf(string(spec.Columns["n"].Value), "int(state.sum) + %d", &o.version)
@@ -280,13 +281,13 @@ func (o *oracle) restore(backups string) {
 
 func (o *oracle) checkErasures() {
 	for _, stream := range slices.SortedFunc(maps.Keys(o.erased), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
-		o.eventually(fmt.Sprint("the erasure is complete in ", stream), func() bool {
+		o.Await(fmt.Sprint("the erasure is complete in ", stream), func() bool {
 			o.skipped.Add(int64(10 * time.Minute)) // the pause between two rewrites of the log's files can be an hour
 			return o.erasureState(stream[0], stream[1]) == "erased"
 		})
 		for _, m := range o.members {
 			if found := m.filesContain(o.erased[stream]...); found != nil {
-				o.t.Fatalf("the views' files on %s contain %q from %s", m.node.ID(), found, stream)
+				o.t.Fatalf("the views' files on %s contain %q from %s", m.Name, found, stream)
 			}
 		}
 	}
@@ -308,7 +309,7 @@ func (o *oracle) check(m *member) {
 					sql = fmt.Sprintf(`select s.key, revision, s.note, n, _error is not null from %[1]s v full join %[1]s_search s on s.rowid = v.rowid
 						where s.note is null or s.rowid in (select rowid from %[1]s_search(search_terms(s.note))) order by 1, 2, v.rowid`, name)
 				}
-				o.eventually("the shards are available", func() bool {
+				o.Await("the shards are available", func() bool {
 					rows, _, err := m.query(ctx, view.Request{Views: []string{name}}, sql)
 					if got[name] = rows; ctx.Err() != nil || errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable { // a client would retry
 						o.must(err)
@@ -319,7 +320,7 @@ func (o *oracle) check(m *member) {
 			checked = len(o.read(topic)) == len(events)
 			for name := range want {
 				if checked && !slices.Equal(got[name], want[name]) {
-					o.t.Fatalf("view %s on %s:\n got %q\nwant %q", name, m.node.ID(), got[name], want[name])
+					o.t.Fatalf("view %s on %s:\n got %q\nwant %q", name, m.Name, got[name], want[name])
 				}
 			}
 		}

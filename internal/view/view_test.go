@@ -67,7 +67,7 @@ func TestWarnings(t *testing.T) {
 		c.put("t", "a", "Set", `{"size":1,"n":"x"}`)
 		c.put("t", "b", "Set", `{"size":1,"n":"y"}`, `{"n":1}`)
 		wantWarnings("2|2", "2 rows", "columns.title")
-		c.eventually("the problem is reported", func() bool { return n.hasProblem(health.ViewWarning, "v") })
+		c.Await("the problem is reported", func() bool { return n.hasProblem(health.ViewWarning, "v") })
 
 		c.put("t", "a", "Set", `{"size":1,"title":"Dune"}`) // the error stays with its column
 		c.put("t", "b", "Set", `{"size":1,"n":1}`)
@@ -80,7 +80,7 @@ func TestWarnings(t *testing.T) {
 		c.put("t", "a", "Set", `{"size":1,"n":2,"title":null,"unchanged":["title"]}`)
 		wantWarnings("2|0")
 		n.want("v", "select title from v where key = 'a'", "Dune")
-		c.eventually("the problem has ended", func() bool { return !n.hasProblem(health.ViewWarning, "v") })
+		c.Await("the problem has ended", func() bool { return !n.hasProblem(health.ViewWarning, "v") })
 
 		c.put("t", "c", "Set", `{"size":"large"}`)
 		wantWarnings("2|0", "where failed for 1")
@@ -112,8 +112,8 @@ func TestChangesWithoutRebuild(t *testing.T) {
 			t.Errorf("wrong owners in %+v", catalog)
 		}
 
-		n.kill()
-		n.start()
+		n.Crash()
+		n.Start()
 		n.want("works", "select mark from works", "marked")
 		c.must(c.db.RebuildView(t.Context(), "works"))
 		c.awaitReady()
@@ -165,9 +165,9 @@ func TestUnusableFileIsRebuilt(t *testing.T) {
 			t.Log(name)
 			n.want("v", "select n from v where key = 'first'", "1")
 			path := n.store.Catalog().Path
-			n.kill()
+			n.Crash()
 			c.must(damage(path))
-			n.start()
+			n.Start()
 			c.put("t", "second", "Set", `{"n":2}`)
 			wait(2 * time.Second)
 			n.want("v", "select sum(n) from v", "3")
@@ -201,14 +201,14 @@ func TestDeletions(t *testing.T) {
 		c.must(err)
 		n.want("t", "select data from t")
 		c.must(c.db.DeleteResource(t.Context(), "view", "u"))
-		c.eventually("the data has left the files", func() bool { return n.filesContain("in-topic", "in-view") == nil })
+		c.Await("the data has left the files", func() bool { return n.filesContain("in-topic", "in-view") == nil })
 		_, err = c.db.CreateTopic(t.Context(), "t")
 		c.must(err)
 		c.put("t", "b", "Set", `"again"`)
 		n.want("t", "select key from t", "b")
 
 		c.must(c.db.DeleteResource(t.Context(), "view", "t"))
-		c.eventually("the file is deleted", func() bool { entries, _ := os.ReadDir(n.viewsDir()); return len(entries) == 0 })
+		c.Await("the file is deleted", func() bool { entries, _ := os.ReadDir(n.viewsDir()); return len(entries) == 0 })
 	})
 }
 
@@ -224,7 +224,7 @@ func TestViewsStopBeforeTheLog(t *testing.T) {
 		n.wantUnavailable("v", "free up disk space")
 		_, err := c.db.Erase(t.Context(), "t", []string{"a"}, client.EraseOptions{Now: true})
 		c.must(err)
-		c.eventually("the erasure is complete", func() bool { return c.erasureState("t", "a") == "erased" })
+		c.Await("the erasure is complete", func() bool { return c.erasureState("t", "a") == "erased" })
 		if found := n.filesContain("a-secret"); found != nil {
 			t.Error("the files contain erased data")
 		}
@@ -250,7 +250,7 @@ func TestErasureClearsMovedRows(t *testing.T) {
 		n.want("v", "select count(*) from v", "5000")
 		_, err := c.db.Erase(t.Context(), "t", []string{"erased"}, client.EraseOptions{Now: true})
 		c.must(err)
-		c.eventually("the erasure is complete", func() bool { return c.erasureState("t", "erased") == "erased" })
+		c.Await("the erasure is complete", func() bool { return c.erasureState("t", "erased") == "erased" })
 		if found := slices.Compact(n.filesContain("erasedsecret", "keptsecret")); !slices.Equal(found, []string{"keptsecret"}) {
 			t.Errorf("the files contain %q", found)
 		}
@@ -276,7 +276,7 @@ func TestErasureClearsSearchIndex(t *testing.T) {
 		}
 		n.want("v", "select count(*) > 0 from v_search_idx where instr(term, cast('erasedsecret' as blob))", "1")
 		c.must(c.eraseNow("t", "erased"))
-		c.eventually("the erasure is complete", func() bool { return c.erasureState("t", "erased") == "erased" })
+		c.Await("the erasure is complete", func() bool { return c.erasureState("t", "erased") == "erased" })
 		if found := slices.Compact(n.filesContain("erasedsecret", "keptsecret")); !slices.Equal(found, []string{"keptsecret"}) {
 			t.Errorf("the files contain %q", found)
 		}
@@ -316,7 +316,7 @@ func TestErasureWaitsForReader(t *testing.T) {
 		}
 		c.must(conn.Close())
 		snapshot.Release()
-		c.eventually("the erasure is complete", func() bool { return c.erasureState("t", "a") == "erased" })
+		c.Await("the erasure is complete", func() bool { return c.erasureState("t", "a") == "erased" })
 	})
 }
 
@@ -327,20 +327,20 @@ func TestErasureWaitsForNodeWithoutReplica(t *testing.T) {
 		c.awaitLeaders()
 		c.apply(fmt.Sprintf("{kind: topic, name: t, shards: [%d]}\n---\n{kind: view, name: v, topic: t}", shard.Shard))
 		c.put("t", "a", "Set", `"a-secret"`)
-		n := c.members[slices.IndexFunc(c.members, func(m *member) bool { return m.node.Internals().Host.Local(shard.Shard) == nil })]
+		n := c.members[slices.IndexFunc(c.members, func(m *member) bool { return m.Host().Local(shard.Shard) == nil })]
 		n.want("v", "select key from v", "a")
-		id := n.node.ID()
-		n.kill()
+		id := n.Name
+		n.Crash()
 		c.awaitLeaders()
 		c.must(c.eraseNow("t", "a"))
-		c.eventually("the erasure waits only for the stopped node", func() bool {
+		c.Await("the erasure waits only for the stopped node", func() bool {
 			return c.erasureState("t", "a") == "removed" && len(c.holders) == 1 && c.holders[0].Name == id
 		})
 		if n.filesContain("a-secret") == nil {
 			t.Fatal("the stopped node never had the data")
 		}
-		n.start()
-		c.eventually("the erasure is complete", func() bool { return c.erasureState("t", "a") == "erased" })
+		n.Start()
+		c.Await("the erasure is complete", func() bool { return c.erasureState("t", "a") == "erased" })
 		if n.filesContain("a-secret") != nil {
 			t.Error("the files contain erased data")
 		}
@@ -416,10 +416,8 @@ func TestStaleSnapshotWithoutQuorum(t *testing.T) {
 		c.apply("{kind: view, name: v, topic: t}")
 		c.put("t", "a", "Set", "1")
 		n.want("v", "select key from v", "a")
-		for _, m := range c.members {
-			m.kill()
-		}
-		n.start()
+		c.Crash()
+		n.Start()
 		if rows, _, err := n.query(t.Context(), view.Request{Views: []string{"v"}, Stale: true}, "select key from v"); err != nil || len(rows) != 1 {
 			t.Errorf("got %v, %v", rows, err)
 		}
