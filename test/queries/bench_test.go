@@ -11,14 +11,19 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/view/viewnode"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 var benchEvents = flag.Int("events", 200_000, "the number of events, and of rows, that BenchmarkQueries writes")
 
 func BenchmarkQueries(b *testing.B) {
-	config := testConfig(b)
-	config.Limits = limits.Default()
-	f := connect(b, must(startNode(b, config))(b), "")
+	n := testcluster.NewNode(b, testcluster.DefaultConfig(b), node.WithViews(viewnode.Start), node.WithFS(vfs.OS()))
+	n.Config.Limits = limits.Default()
+	n.Start()
+	f := connect(b, n, "")
 	var middle time.Time
 	for first := 0; first < *benchEvents; first += 250 {
 		commit := make([]client.Append, 250)

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -195,30 +196,32 @@ func (g *generator) compare(f *fixture, statements int) {
 
 // Random statements return the same rows from events as from an ordinary table, on two shards, and again after deletions.
 func TestPushdownMatchesAnOrdinaryTable(t *testing.T) {
-	now := clock.NewManual(time.Now().Truncate(24 * time.Hour).Add(-26 * time.Hour))
-	f := start(t, node.WithClock(now))
-	trimLog(f, now)
-	g := &generator{Rand: rand.New(rand.NewPCG(52, 3))}
-	must(f.AddShard(t.Context(), 1))(t)
-	must(f.CreateTopic(t.Context(), "b", client.Partitioned(2)))(t)
-	for range 30 {
-		g.fill(f, 4)
-		now.Advance(11 * time.Minute)
-	}
-	f.apply(placedSchema)
-	statements := 400
-	if testing.Short() {
-		statements = 100
-	}
-	g.compare(f, statements)
-	if testing.Short() {
-		return
-	}
-	must(f.Erase(t.Context(), "b", []string{"k", "5"}, client.EraseOptions{Now: true}))(t)
-	testkit.Eventually(t, "the events are erased", func() bool {
-		return format(f.query("select count(*) from events where topic = 'b' and key in ('k', '5') and data is not null and type not like 'gesta.%'").Rows) == "0"
+	testcluster.Run(t, func(t *testing.T) {
+		now := clock.NewManual(time.Now().Truncate(24 * time.Hour).Add(-26 * time.Hour))
+		f := start(t, node.WithClock(now))
+		trimLog(f, now)
+		g := &generator{Rand: rand.New(rand.NewPCG(52, 3))}
+		must(f.AddShard(t.Context(), 1))(t)
+		must(f.CreateTopic(t.Context(), "b", client.Partitioned(2)))(t)
+		for range 30 {
+			g.fill(f, 4)
+			now.Advance(11 * time.Minute)
+		}
+		f.apply(placedSchema)
+		statements := 400
+		if testing.Short() {
+			statements = 100
+		}
+		g.compare(f, statements)
+		if testing.Short() {
+			return
+		}
+		must(f.Erase(t.Context(), "b", []string{"k", "5"}, client.EraseOptions{Now: true}))(t)
+		testkit.Eventually(t, "the events are erased", func() bool {
+			return format(f.query("select count(*) from events where topic = 'b' and key in ('k', '5') and data is not null and type not like 'gesta.%'").Rows) == "0"
+		})
+		g.compare(f, statements)
 	})
-	g.compare(f, statements)
 }
 
 // trimLog makes retention delete the first segments, so that low offsets are before the start of the log.
@@ -235,29 +238,33 @@ func trimLog(f *fixture, now *clock.Manual) {
 }
 
 func TestQueryPlanShowsThePushdown(t *testing.T) {
-	f := startLibrary(t)
-	for sql, want := range map[string]string{
-		"select * from events where topic = 'a' and key in ('k', 'l') and revision > 3":       "topic=?, key=?, revision>?",
-		"select * from events where type = 'T' and has_tag(tags, 'x') and has_tag(tags, 'y')": "type=?, has_tag(tags,?), has_tag(tags,?)",
-		"select * from events where recorded between '2026-01-01' and now()":                  "recorded>=?, recorded<=?",
-		"select * from events order by offset desc limit 10":                                  "limit ?, order by offset desc",
-		"select * from events where key = 'k' collate nocase":                                 "all",
-		"select * from events e join loans l on e.topic = 'loan' and e.key = l.key":           "topic=?, key=?",
-	} {
-		if got := format(f.query("explain query plan " + sql).Rows); !strings.HasSuffix(got, "VIRTUAL TABLE INDEX 0:"+want) {
-			t.Errorf("%s: the plan is %s", sql, got)
+	testcluster.Run(t, func(t *testing.T) {
+		f := startLibrary(t)
+		for sql, want := range map[string]string{
+			"select * from events where topic = 'a' and key in ('k', 'l') and revision > 3":       "topic=?, key=?, revision>?",
+			"select * from events where type = 'T' and has_tag(tags, 'x') and has_tag(tags, 'y')": "type=?, has_tag(tags,?), has_tag(tags,?)",
+			"select * from events where recorded between '2026-01-01' and now()":                  "recorded>=?, recorded<=?",
+			"select * from events order by offset desc limit 10":                                  "limit ?, order by offset desc",
+			"select * from events where key = 'k' collate nocase":                                 "all",
+			"select * from events e join loans l on e.topic = 'loan' and e.key = l.key":           "topic=?, key=?",
+		} {
+			if got := format(f.query("explain query plan " + sql).Rows); !strings.HasSuffix(got, "VIRTUAL TABLE INDEX 0:"+want) {
+				t.Errorf("%s: the plan is %s", sql, got)
+			}
 		}
-	}
+	})
 }
 
 func TestEventsConvertsProtobufAndWarnsOfFailedMigrations(t *testing.T) {
-	f := start(t)
-	must(f.Append(t.Context(), client.Append{Topic: "a", Events: []client.Event{{Type: "Placed", Data: []byte(`{"n":"text"}`)}}}))(t)
-	f.apply(placedSchema + `---
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		must(f.Append(t.Context(), client.Append{Topic: "a", Events: []client.Event{{Type: "Placed", Data: []byte(`{"n":"text"}`)}}}))(t)
+		f.apply(placedSchema + `---
 {kind: schema, name: paid, topic: b, type: Paid, versions: {0: {message: Paid, proto: 'syntax = "proto3"; message Paid { int64 cents = 1; }'}}}`)
-	must(f.Append(t.Context(), client.Append{Topic: "b", Events: []client.Event{{Type: "Paid", ContentType: "application/protobuf", Data: []byte{8, 7}}}}))(t)
-	f.want("7", "select data ->> 'cents' from events where topic = 'b'")
-	if result := f.query("select data from events where topic = 'a'"); format(result.Rows) != `{"n":"text"}` || len(result.Warnings) != 1 {
-		t.Errorf("got %+v", result)
-	}
+		must(f.Append(t.Context(), client.Append{Topic: "b", Events: []client.Event{{Type: "Paid", ContentType: "application/protobuf", Data: []byte{8, 7}}}}))(t)
+		f.want("7", "select data ->> 'cents' from events where topic = 'b'")
+		if result := f.query("select data from events where topic = 'a'"); format(result.Rows) != `{"n":"text"}` || len(result.Warnings) != 1 {
+			t.Errorf("got %+v", result)
+		}
+	})
 }

@@ -1,10 +1,8 @@
 package queries
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -12,23 +10,14 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/view/query"
 	"github.com/gesta-db/gesta/internal/view/viewnode"
-	"github.com/gesta-db/gesta/test/testkit"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // fixture is a node and a client of it.
 type fixture struct {
 	*client.Client
 	t    testing.TB
-	node *node.Node
-}
-
-func testConfig(t testing.TB) node.Config {
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
-	// Small segments are zero-filled quickly.
-	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 512
-	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
-	return c
+	node *testcluster.Node
 }
 
 // withLimits enables views, and changes the limits of queries that are read on each use.
@@ -42,30 +31,16 @@ func withLimits(change func(*query.Limits)) node.Option {
 	})
 }
 
-func startNode(t testing.TB, c node.Config, opts ...node.Option) (*node.Node, error) {
-	defaults := []node.Option{node.WithViews(viewnode.Start), node.WithLogger(slog.New(slog.DiscardHandler))}
-	n, err := node.Start(t.Context(), c, append(defaults, opts...)...)
-	if err == nil {
-		t.Cleanup(func() { kill(n) })
-	}
-	return n, err
-}
-
-func kill(n *node.Node) {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	_ = n.Close(ctx)
-}
-
+// start starts a node with views. A test whose queries keep a CPU busy until a timer fires must run in real time.
 func start(t testing.TB, opts ...node.Option) *fixture {
 	t.Helper()
-	return connect(t, must(startNode(t, testConfig(t), opts...))(t), "")
+	opts = append([]node.Option{node.WithViews(viewnode.Start)}, opts...)
+	return connect(t, testcluster.StartNode(t, opts...), "")
 }
 
-func connect(t testing.TB, n *node.Node, token string) *fixture {
+func connect(t testing.TB, n *testcluster.Node, token string) *fixture {
 	t.Helper()
-	c := must(client.New(client.Options{Addrs: []string{n.Addr()}, Token: token, Timeout: testkit.Timeout}))(t)
-	t.Cleanup(func() { _ = c.Close() })
+	c := testcluster.NewClient(t, client.Options{Addrs: []string{n.Addr()}, Token: token})
 	return &fixture{c, t, n}
 }
 
@@ -165,9 +140,6 @@ func startLibrary(t testing.TB, opts ...node.Option) *fixture {
 	f.put("loan", "l-1", `{"member": "ann", "title": "Les Misérables", "due": "2020-03-01T00:30:00+01:00", "fine": 9.50, "renewed": true, "notes": {"a":[1]}, "barcode": 9007199254740993}`)
 	f.put("loan", "l-2", `{"member": "bob", "title": "Dune", "due": "2020-02-29T23:45:00Z", "fine": 10.10}`)
 	f.put("loan", "l-3", `{"member": "bob", "title": "Emma", "due": "2999-01-01T00:00:00Z", "fine": 0.20}`)
-	testkit.Eventually(t, "the view is built", func() bool { // a test may have a short time limit
-		_, err := f.Query(t.Context(), client.Query{SQL: "select 1 from loans"})
-		return err == nil
-	})
+	f.query("select 1 from loans") // waits until the view is built
 	return f
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/view/query"
 	"github.com/gesta-db/gesta/internal/view/viewnode"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -79,6 +80,8 @@ func TestLimitsKeepTheNodeWithinOneGiB(t *testing.T) {
 }
 
 func TestTimeLimit(t *testing.T) {
+	testkit.Slow(t, "runs endless queries in real time")
+	t.Parallel()
 	f := start(t, withLimits(func(l *query.Limits) { l.Time = 300 * time.Millisecond }))
 	f.wantLimit("query_time", endless+"select count(*) from n")
 	f.wantLimit("query_time", endless+"select i from n where i = 1")
@@ -132,28 +135,30 @@ func TestStalledLiveQueriesDoNotBlockSlowQueries(t *testing.T) {
 
 func TestStalledClientDoesNotBlockAnErasure(t *testing.T) {
 	testkit.Slow(t, "waits for the time limit")
-	// A query of events does not delay the erasure at all.
-	for table, limit := range map[string]time.Duration{"loans": 2 * time.Second, "events": time.Hour} {
-		f := startLibrary(t, withLimits(func(l *query.Limits) { l.Time = limit }))
-		var err error
-		stalled := false
-		for _, err = range f.QueryBatches(t.Context(), client.Query{SQL: endless + "select key, zeroblob(100000) from n cross join " + table}) {
-			if stalled || err != nil {
-				continue
+	testcluster.Run(t, func(t *testing.T) {
+		// A query of events does not delay the erasure at all.
+		for table, limit := range map[string]time.Duration{"loans": 2 * time.Second, "events": time.Hour} {
+			f := startLibrary(t, withLimits(func(l *query.Limits) { l.Time = limit }))
+			var err error
+			stalled := false
+			for _, err = range f.QueryBatches(t.Context(), client.Query{SQL: endless + "select key, zeroblob(100000) from n cross join " + table}) {
+				if stalled || err != nil {
+					continue
+				}
+				stalled = true
+				must(f.Erase(t.Context(), "loan", []string{"l-2"}, client.EraseOptions{Now: true}))(t)
+				testkit.Eventually(t, "the files of the views lack the erased title", func() bool {
+					return !containsText(t, f.node.Internals().Config.Data+"/views", "Dune")
+				})
+				if table == "events" {
+					break
+				}
 			}
-			stalled = true
-			must(f.Erase(t.Context(), "loan", []string{"l-2"}, client.EraseOptions{Now: true}))(t)
-			testkit.Eventually(t, "the files of the views lack the erased title", func() bool {
-				return !containsText(t, f.node.Internals().Config.Data+"/views", "Dune")
-			})
-			if table == "events" {
-				break
+			if code := client.CodeOf(err); !stalled || table == "loans" && code != client.CodeTooLarge && code != client.CodeUnavailable {
+				t.Errorf("the query of %s ended with %v", table, err)
 			}
 		}
-		if code := client.CodeOf(err); !stalled || table == "loans" && code != client.CodeTooLarge && code != client.CodeUnavailable {
-			t.Errorf("the query of %s ended with %v", table, err)
-		}
-	}
+	})
 }
 
 func containsText(t *testing.T, dir, text string) bool {
