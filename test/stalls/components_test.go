@@ -226,7 +226,7 @@ const sqliteSink = "sqlite: {node_id: %s, file: x.db, " + tableMapping + "}"
 func startSQLiteSink(s *site, _ *shared) {
 	s.subscribe(sqliteSink, "n3")
 	s.retry(func() error { return s.client.WaitForSubscription(s.t.Context(), "x", "") })
-	s.connect("sqlite", filepath.Join(s.members["n3"].config.Data, "sqlite", "x.db")).SetMaxOpenConns(1)
+	s.connect("sqlite", filepath.Join(s.members["n3"].Config.Data, "sqlite", "x.db")).SetMaxOpenConns(1)
 }
 
 func startKafkaSink(s *site, all *shared) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -16,7 +17,7 @@ const backupResource = "{kind: backup, name: x, every: 1s, to: {s3: {bucket: tes
 // is busy or idle. In virtual time, a slow machine cannot cause a stall.
 func TestHealthyCluster(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		s, ctx := newSite(t, 3, 10*time.Second), t.Context()
 		watch := func(when string) {
 			t.Helper()
@@ -26,7 +27,7 @@ func TestHealthyCluster(t *testing.T) {
 				}
 			}
 		}
-		s.await("the replicas have joined", func() bool { return len(s.problems()) == 0 })
+		s.Await("the replicas have joined", func() bool { return len(s.problems()) == 0 })
 		s.serveTarget()
 		s.serve("sender", noteKind("sender", func() ([]client.Action, error) {
 			return []client.Action{client.Send("target", "a", "Note", note{}), client.Timer("t", time.Now().Add(time.Second), "Note", note{}).To("target", "b")}, nil

@@ -18,6 +18,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -26,6 +27,8 @@ type row struct {
 	name  string
 	nodes int // the size of the cluster, if it is more than 1
 	start func(*site, *shared)
+	// realTime is set if the connector opens real sockets.
+	realTime bool
 
 	refuses, hangs, diskFull, nodeRemoved, secretMissing, handlerMissing cell
 }
@@ -73,14 +76,14 @@ const (
 
 // sourceRow returns the row of a source that connects to a server.
 func sourceRow(name string, start func(*site, *shared)) row {
-	return row{name: name, start: start,
+	return row{name: name, start: start, realTime: true,
 		refuses: sourceStalls(serverRefuses, refusedCause), hangs: sourceStalls(serverHangs, silentCause), diskFull: sourceStalls(fillDisk, lowDiskCause),
 		nodeRemoved: followsLeader, secretMissing: sourceStalls(removeSecret(sourceControl), secretCause), handlerMissing: noHandler}
 }
 
 // sinkRow returns the row of a sink that connects to a server.
 func sinkRow(name string, start func(*site, *shared), diskFull cell) row {
-	return row{name: name, start: start,
+	return row{name: name, start: start, realTime: true,
 		refuses: sinkStalls(serverRefuses, refusedCause), hangs: sinkStalls(serverHangs, silentCause), diskFull: diskFull,
 		nodeRemoved: followsLeader, secretMissing: sinkStalls(removeSecret(subscriptionControl("x")), secretCause), handlerMissing: noHandler}
 }
@@ -122,7 +125,7 @@ var matrix = []row{
 		"create trigger fail before insert on copied for each row signal sqlstate 'HY000' set mysql_errno = 1021"), "1021")),
 	sinkRow("kafka sink", startKafkaSink, because("its checkpoint is in Kafka, and a broker whose disk is full shuts down, so it refuses")),
 	sinkRow("webhook sink", startWebhookSink, sinkStalls(fillTarget, "507")),
-	{name: "chief of state sink", start: startChiefOfStateSink,
+	{name: "chief of state sink", start: startChiefOfStateSink, realTime: true,
 		refuses: sinkStalls(serverRefuses, "cannot be reached|"+refusedCause), hangs: sinkStalls(serverHangs, silentCause), diskFull: sinkStalls(fillTarget, "507"),
 		nodeRemoved: followsLeader, secretMissing: noSecret, handlerMissing: because("its handler is its target")},
 	{name: "sqlite sink", nodes: 3, start: startSQLiteSink,
@@ -172,14 +175,26 @@ var matrix = []row{
 		secretMissing: because("its certificates are checked when the node starts"), handlerMissing: noHandler},
 }
 
-// TestMatrix puts each obstacle in the way of each component. The rows run concurrently, each in its own cluster. They
-// wait for conditions only, so the short threshold cannot fail them on a busy machine.
+// TestMatrix puts each obstacle in the way of each component that can run in virtual time.
 func TestMatrix(t *testing.T) {
 	testkit.Slow(t, "waits for stalls and backoffs")
-	all := newShared(t)
-	var rows sync.WaitGroup
 	for _, r := range matrix {
-		rows.Go(func() { t.Run(r.name, func(t *testing.T) { r.test(t, all) }) }) // t.Parallel would run only one for each CPU
+		if !r.realTime {
+			t.Run(r.name, func(t *testing.T) { testcluster.Run(t, func(t *testing.T) { r.test(t, nil) }) })
+		}
+	}
+}
+
+// TestMatrixWithServers runs the other rows concurrently, each with its own node. They wait for conditions only, so the
+// short threshold cannot fail them on a busy machine.
+func TestMatrixWithServers(t *testing.T) {
+	testkit.Slow(t, "waits for stalls and backoffs")
+	all := newShared(t)
+	var rows sync.WaitGroup // t.Parallel would run only one for each CPU
+	for _, r := range matrix {
+		if r.realTime {
+			rows.Go(func() { t.Run(r.name, func(t *testing.T) { r.test(t, all) }) })
+		}
 	}
 	rows.Wait()
 }
@@ -204,7 +219,7 @@ func (r *row) test(t *testing.T, all *shared) {
 		}
 		s.awaitHealthy("before the obstacle: " + c.name)
 		began, remove, cause := time.Now(), c.obstruct(s), regexp.MustCompile(c.cause)
-		s.await(c.name+" raises "+string(c.code)+" with the cause "+c.cause, func() bool {
+		s.Await(c.name+" raises "+string(c.code)+" with the cause "+c.cause, func() bool {
 			return slices.ContainsFunc(s.problems(), func(p client.Problem) bool {
 				found := p.Code == string(c.code) && p.Subject == c.subject && cause.MatchString(p.Cause)
 				if found {
@@ -222,7 +237,7 @@ func (r *row) test(t *testing.T, all *shared) {
 func (s *site) awaitHealthy(when string) {
 	s.t.Helper()
 	last := time.Now()
-	s.await("no problem remains "+when, func() bool {
+	s.Await("no problem remains "+when, func() bool {
 		if len(s.problems()) > 0 {
 			last = time.Now()
 		}
@@ -252,7 +267,7 @@ func (m *member) fill() (free func()) {
 // fillDisk fills the disk of a single node, and waits until its shard rejects appends.
 func fillDisk(s *site) func() {
 	free := s.members["n1"].fill()
-	s.await("appends are rejected", func() bool {
+	s.Await("appends are rejected", func() bool {
 		return client.CodeOf(s.append(s.t.Context(), "orders", 0, eventData)) == client.CodeNoSpace
 	})
 	return free
@@ -296,9 +311,9 @@ func (c control) restart(s *site, meanwhile func()) {
 		return slices.ContainsFunc(s.problems(), func(p client.Problem) bool { return strings.HasSuffix(p.Code, "_paused") })
 	}
 	s.retry(func() error { return c.pause(s.client, s.t.Context()) })
-	s.await("the pause is reported", paused)
+	s.Await("the pause is reported", paused)
 	meanwhile()
-	s.await("the component is resumed", func() bool {
+	s.Await("the component is resumed", func() bool {
 		c.tryResume(s)
 		return !paused()
 	})
@@ -318,7 +333,7 @@ func removeSecret(c control) obstacle {
 		c.restart(s, func() { s.must(os.Rename(file, file+".removed")) })
 		return func() {
 			s.must(os.Rename(file+".removed", file))
-			s.await("the component has found its secret", func() bool {
+			s.Await("the component has found its secret", func() bool {
 				return !slices.ContainsFunc(s.problems(), func(p client.Problem) bool { return strings.Contains(p.Cause, secretCause) })
 			})
 			s.retry(func() error { return c.resume(s.client, s.t.Context()) }) // a transactional sink also stores the pause
@@ -408,9 +423,9 @@ func onFollower(o func(*site, *member) func()) obstacle {
 func failSyncs(s *site, m *member) func() {
 	repair := m.disk.syncs.refuse(syscall.EIO)
 	return func() {
+		m.Crash()
 		repair()
-		stop(m.Node)
-		s.start(m)
+		s.start(m.Name)
 	}
 }
 
@@ -422,18 +437,19 @@ func replaceNode(s *site) func() {
 		}
 		return nil
 	})
-	stop(s.members["n3"].Node)
+	s.Crash("n3")
 	return func() {
-		m := s.configure("n4")
-		m.config.Cluster.Join = s.members["n1"].config.Cluster.PeerListen
-		s.start(m)
+		n := s.Add("n4")
+		n.Config.Cluster.Join = s.Node("n1").Config.Cluster.PeerListen
+		s.configure(n)
+		s.start(n.Name)
 	}
 }
 
 // removeSQLiteNode removes the node that stores the file, and checks what the subscription's status and commands report.
 func removeSQLiteNode(s *site) func() {
 	addNode := replaceNode(s)
-	s.await("the lane is stopped with an unknown lag", func() bool {
+	s.Await("the lane is stopped with an unknown lag", func() bool {
 		lanes, err := s.client.SubscriptionLanes(s.t.Context(), "x")
 		return err == nil && len(lanes) == 1 && lanes[0].State == "stopped" && lanes[0].LagUnknown
 	})

@@ -178,5 +178,10 @@ type gatedFile struct {
 	syncs *gate
 }
 
-// SyncData does not sync, because no test cuts the power.
-func (f gatedFile) SyncData() error { return f.syncs.pass() }
+// SyncData passes the gate first.
+func (f gatedFile) SyncData() error {
+	if err := f.syncs.pass(); err != nil {
+		return err
+	}
+	return f.File.SyncData()
+}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -14,13 +13,14 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // awaitOnly waits until the cluster has exactly one problem, with the given code and a cause that contains text.
 func (s *site) awaitOnly(code health.Code, text string) {
 	s.t.Helper()
-	s.await(fmt.Sprintf("the only problem is %s with the cause %q", code, text), func() bool {
+	s.Await(fmt.Sprintf("the only problem is %s with the cause %q", code, text), func() bool {
 		all := s.problems()
 		return len(all) == 1 && all[0].Code == string(code) && strings.Contains(all[0].Cause, text)
 	})
@@ -28,13 +28,12 @@ func (s *site) awaitOnly(code health.Code, text string) {
 
 func (s *site) awaitNone() {
 	s.t.Helper()
-	s.await("no problem remains", func() bool { return len(s.problems()) == 0 })
+	s.Await("no problem remains", func() bool { return len(s.problems()) == 0 })
 }
 
 // inVirtualTime runs a test against a single node with the default threshold.
 func inVirtualTime(t *testing.T, test func(*site)) {
-	testkit.Slow(t, "waits for minutes of virtual time")
-	testkit.VirtualTime(t, func(t *testing.T) { test(newSite(t, 1, health.StallThreshold)) })
+	testcluster.Run(t, func(t *testing.T) { test(newSite(t, 1, health.StallThreshold)) })
 }
 
 func TestStallIsReportedAfterThreshold(t *testing.T) {
@@ -55,6 +54,7 @@ func TestStallIsReportedAfterThreshold(t *testing.T) {
 }
 
 func TestParkedStream(t *testing.T) {
+	testkit.Slow(t, "waits for minutes of virtual time")
 	inVirtualTime(t, func(s *site) {
 		s.apply("{kind: subscription, name: x, topic: orders, to: {consumers: {}}}")
 		s.consume("x")
@@ -69,6 +69,7 @@ func TestParkedStream(t *testing.T) {
 
 // TestFailingStream checks that one stream's stall is reported while the others advance.
 func TestFailingStream(t *testing.T) {
+	testkit.Slow(t, "waits for minutes of virtual time")
 	inVirtualTime(t, func(s *site) {
 		s.keepAppending()
 		s.apply("{kind: subscription, name: x, topic: orders, retry: {attempts: 1000, every: 2s}, to: {consumers: {}}}")
@@ -87,6 +88,7 @@ func TestFailingStream(t *testing.T) {
 }
 
 func TestFilterError(t *testing.T) {
+	testkit.Slow(t, "waits for minutes of virtual time")
 	inVirtualTime(t, func(s *site) {
 		s.apply("{kind: subscription, name: x, topic: orders, where: data.total > 1, to: {consumers: {}}}")
 		s.must(s.append(s.t.Context(), "orders", 0, eventData))
@@ -95,6 +97,7 @@ func TestFilterError(t *testing.T) {
 }
 
 func TestActionsAtFailureLimit(t *testing.T) {
+	testkit.Slow(t, "waits for minutes of virtual time")
 	inVirtualTime(t, func(s *site) {
 		const perCommand = 50
 		targets := 0
@@ -109,7 +112,7 @@ func TestActionsAtFailureLimit(t *testing.T) {
 		for range lane.MaxHolds/perCommand + 1 {
 			s.must(s.send(s.t.Context(), "sender", 0))
 		}
-		s.await("the limit is reported", func() bool {
+		s.Await("the limit is reported", func() bool {
 			return slices.ContainsFunc(s.problems(), func(p client.Problem) bool {
 				return p.Code == string(health.ActionsStalled) && p.Subject == "target" && strings.Contains(p.Cause, "which is the maximum")
 			})
@@ -120,22 +123,24 @@ func TestActionsAtFailureLimit(t *testing.T) {
 // TestUnknownSourceLag checks that a source that is not connected reports no lag, instead of a lag of 0.
 func TestUnknownSourceLag(t *testing.T) {
 	testkit.Slow(t, "starts a node")
-	s := newSite(t, 1, health.StallThreshold)
-	s.keepAppending()
-	s.apply("{kind: source, name: x, topic: derived, events: {topic: orders}}")
-	awaitLag := func(unknown bool) {
-		s.await(fmt.Sprint("the lag is unknown: ", unknown), func() bool {
-			all, err := s.client.Sources(t.Context(), "x")
-			s.must(err)
-			response, err := http.Get("http://" + s.members["n1"].HTTPAddr() + "/metrics")
-			s.must(err)
-			defer response.Body.Close()
-			metrics, err := io.ReadAll(response.Body)
-			s.must(err)
-			return all[0].LagUnknown == unknown && bytes.Contains(metrics, []byte(`gesta_source_lag_seconds{source="x"}`)) != unknown
-		})
-	}
-	awaitLag(false)
-	s.must(s.client.PauseSource(t.Context(), "x", false))
-	awaitLag(true)
+	testcluster.Run(t, func(t *testing.T) {
+		s := newSite(t, 1, health.StallThreshold)
+		s.keepAppending()
+		s.apply("{kind: source, name: x, topic: derived, events: {topic: orders}}")
+		awaitLag := func(unknown bool) {
+			s.Await(fmt.Sprint("the lag is unknown: ", unknown), func() bool {
+				all, err := s.client.Sources(t.Context(), "x")
+				s.must(err)
+				response, err := testcluster.HTTPClient(t).Get("http://" + s.members["n1"].HTTPAddr() + "/metrics")
+				s.must(err)
+				defer response.Body.Close()
+				metrics, err := io.ReadAll(response.Body)
+				s.must(err)
+				return all[0].LagUnknown == unknown && bytes.Contains(metrics, []byte(`gesta_source_lag_seconds{source="x"}`)) != unknown
+			})
+		}
+		awaitLag(false)
+		s.must(s.client.PauseSource(t.Context(), "x", false))
+		awaitLag(true)
+	})
 }

@@ -3,12 +3,9 @@ package stalls
 import (
 	"context"
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,17 +19,16 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
-
-// timeout limits each wait. It covers the longest backoff on a busy machine.
-const timeout = 4 * time.Minute
 
 // eventData is the payload of all events, and secretValue is part of all secrets. No problem may quote either.
 const eventData, secretValue = `{"note":"confidential"}`, "swordfish"
 
 // site is a cluster with all connectors, and the obstacles that can be put in its way.
 type site struct {
+	*testcluster.Cluster
 	t         *testing.T
 	threshold time.Duration
 	members   map[string]*member
@@ -50,53 +46,39 @@ type site struct {
 
 // member is a node of a site.
 type member struct {
-	*node.Node
-	config node.Config
-	disk   *disk
+	*testcluster.Node
+	disk *disk
 }
 
 // newSite starts a cluster whose nodes are named n1, n2 and so on.
 func newSite(t *testing.T, size int, threshold time.Duration) *site {
 	s := &site{t: t, threshold: threshold, members: map[string]*member{}, secrets: t.TempDir(), store: memstore.New(time.Now)}
 	s.store.Inject(func(memstore.Op, string) memstore.Fault { return memstore.Fault{Err: s.requests.pass()} })
-	var initial []string
-	for i := range size {
-		m := s.configure(fmt.Sprint("n", i+1))
-		initial = append(initial, m.config.Cluster.NodeID+"="+m.config.Cluster.PeerListen)
+	s.Cluster = testcluster.New(t, []string{"n1", "n2", "n3"}[:size]...)
+	for _, n := range s.Nodes() {
+		s.configure(n)
 	}
-	var started sync.WaitGroup
-	for _, m := range s.members {
-		m.config.Cluster.Initial = strings.Join(initial, ",")
-		started.Go(func() { s.start(m) })
-	}
-	if started.Wait(); t.Failed() {
-		t.FailNow()
-	}
+	s.start()
 	n1 := s.members["n1"]
-	c, err := client.Inside(n1.Connect(), client.Options{Addrs: []string{n1.Addr()}, Timeout: timeout})
+	c, err := client.Inside(n1.Connect(), client.Options{Addrs: []string{n1.Addr()}, Timeout: testkit.Timeout})
 	s.must(err)
 	s.client = c
 	t.Cleanup(func() { _ = c.Close() })
-	s.await("the cluster has formed", func() bool { return n1.Internals().Host.FeatureLevel() > 0 && len(n1.Internals().Host.Nodes()) == size })
 	return s
 }
 
-// configure adds a member that has not been started.
-func (s *site) configure(name string) *member {
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = s.t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
-	c.Limits.SegmentBytes, c.Limits.CommitEvents, c.Limits.IDWindow = 4<<20, 64, time.Second
-	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
-	c.Cluster.NodeID, c.Cluster.PeerListen = name, testkit.Addr(s.t)
-	s.members[name] = &member{config: c, disk: &disk{FS: vfs.OS()}}
-	return s.members[name]
-}
-
-// start starts a member, which runs until stop is called or the test ends.
-func (s *site) start(m *member) {
+// configure makes a node that has not been started a member.
+func (s *site) configure(n *testcluster.Node) {
+	m := &member{Node: n, disk: &disk{}}
+	s.members[n.Name] = m
+	n.Config.Limits.IDWindow = time.Second
+	n.WrapFS = func(inner vfs.FS) vfs.FS {
+		m.disk.FS = inner
+		return m.disk
+	}
 	secrets := redact.Store{Dir: s.secrets, Env: func(string) (string, bool) { return "", false }}
-	options := append(servecmd.Connectors(secrets, filepath.Join(m.config.Data, "sqlite")),
-		node.WithStallThreshold(s.threshold), node.WithFS(m.disk), node.WithNetwork(network{s.t}), node.WithLogger(testkit.ScannedLogger(io.Discard)),
+	n.Options = append(servecmd.Connectors(secrets, filepath.Join(n.Config.Data, "sqlite")),
+		node.WithStallThreshold(s.threshold),
 		node.WithS3(func(*resource.BackupS3) (objects.Store, error) { return s.store, nil }),
 		node.WithRetention(func(o *retention.Options) {
 			refresh := o.Refresh
@@ -108,25 +90,19 @@ func (s *site) start(m *member) {
 				return refresh(ctx)
 			}
 		}))
-	n, err := node.Start(s.t.Context(), m.config, options...)
-	if err != nil {
-		s.t.Error(err)
-		return
-	}
-	m.Node = n
-	s.t.Cleanup(func() {
-		for _, g := range []*gate{&s.requests, &s.metadata, &m.disk.syncs, &m.disk.rewrites} {
-			g.open()
-		}
-		stop(n)
-	})
 }
 
-// stop closes a node without draining it.
-func stop(n *node.Node) {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	_ = n.Close(ctx) // a node whose disk has failed returns that error
+// start is like Start, but opens all gates at the end of the test, so that the nodes can stop.
+func (s *site) start(names ...string) {
+	s.Start(names...)
+	s.t.Cleanup(func() {
+		s.requests.open()
+		s.metadata.open()
+		for _, m := range s.members {
+			m.disk.syncs.open()
+			m.disk.rewrites.open()
+		}
+	})
 }
 
 // laterClock is ahead by more than the minute for which retention keeps every event.
@@ -134,31 +110,10 @@ type laterClock struct{ clock.Clock }
 
 func (c laterClock) Now() time.Time { return c.Clock.Now().Add(2 * time.Minute) }
 
-// network is the network of a test, which is in memory in testkit.VirtualTime.
-type network struct{ t *testing.T }
-
-func (n network) Listen(addr string) (net.Listener, error) {
-	return testkit.Listen(n.t, strings.TrimSuffix(addr, "127.0.0.1:0")), nil
-}
-
-func (n network) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return testkit.Dialer(n.t)(ctx, addr)
-}
-
 func (s *site) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
-	}
-}
-
-// await waits for a condition. If it times out, it shows the cluster's problems.
-func (s *site) await(description string, condition func() bool) {
-	s.t.Helper()
-	for deadline := time.Now().Add(timeout); !condition(); <-time.After(250 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("timed out waiting until %s; the problems are %+v", description, s.problems())
-		}
 	}
 }
 
@@ -184,16 +139,15 @@ func (s *site) apply(format string, args ...any) {
 	})
 }
 
-// retry calls do until it succeeds.
+// retry calls do until it succeeds, because the effects of an obstacle outlast it.
 func (s *site) retry(do func() error) {
 	s.t.Helper()
-	deadline := time.Now().Add(timeout)
-	for err := do(); err != nil; err = do() {
-		if time.Now().After(deadline) {
-			s.t.Fatal(err)
-		}
-		<-time.After(250 * time.Millisecond)
-	}
+	var err error
+	testkit.Poll(func() bool {
+		err = do()
+		return err == nil
+	})
+	s.must(err)
 }
 
 // setSecret stores the only secret of a site, which is named key.
