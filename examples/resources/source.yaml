@@ -6,7 +6,7 @@ postgres:
   url: {secret: shop-db}
   tables: [orders, sales.customers]           # unqualified names use the public schema
   exclude_columns: [sales.customers.password]
-  wal_limit: 20GiB                            # maximum WAL retained for the source; exceeding it causes a resync
+  wal_limit: 20GiB                            # maximum WAL retained for the source; staying above it loses changes
   on_gap: resync
 ---
 # Replicates the orders table to another database.

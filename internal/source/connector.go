@@ -93,7 +93,13 @@ type TableReader interface {
 
 // RetentionReporter is implemented by a Connector that can report, even without an open feed, how many bytes the
 // upstream system last retained for the source.
-type RetentionReporter interface{ RetainedBytes() uint64 }
+type RetentionReporter interface {
+	RetainedBytes() uint64
+	// RetentionWarnings describes the limits that the retained data is approaching, and what exceeding them loses.
+	RetentionWarnings() []string
+	// MeasureRetention updates the results of the other methods. It does not modify the upstream system.
+	MeasureRetention(ctx context.Context, at Checkpoint) error
+}
 
 // Checkpoint is a source's checkpoint: a JSON object whose members are defined by the Connector. It is stored in a
 // stream of a system topic, with one event per update.

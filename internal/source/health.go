@@ -88,7 +88,8 @@ func (r *sourceRunner) problems(threshold time.Duration) (all []health.Problem) 
 		if r.def.autoPaused {
 			cause = "paused by a recovery, a restore or --paused"
 		}
-		return []health.Problem{{Code: health.SourcePaused, Cause: cause + "; until it is resumed, " + r.def.pauseEffect()}}
+		cause += "; until it is resumed, " + r.def.pauseEffect()
+		all = append(all, health.Problem{Code: health.SourcePaused, Cause: cause})
 	case s.GetState() == Stopped:
 		all = append(all, health.Problem{Code: health.SourceStopped, Cause: s.GetReason()})
 	case s.startErr != nil:

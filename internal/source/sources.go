@@ -8,6 +8,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -103,14 +105,15 @@ type source struct {
 }
 
 // sourceRunner is a source on one shard of this node, for one version of its definition and one pause state. Its fields
-// are immutable, except for monitor.
+// are immutable, except for monitor and whilePaused.
 type sourceRunner struct {
 	*supervisor.Task[worker]
 	def   source
 	shard uint32
 	log   Log
 
-	monitor monitor
+	monitor     monitor
+	whilePaused atomic.Pointer[FeedStatus] // the latest result of watchPaused, or nil
 }
 
 func (r *sourceRunner) key() sourceKey { return sourceKey{r.def.id, r.shard} }
@@ -127,6 +130,14 @@ func NewSources(o Options) *Sources { return &Sources{opts: o} }
 // Lead runs the sources of a shard on its leader until ctx is done. A source whose definition or secrets have changed
 // is replaced, and resumes from its checkpoint.
 func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watching.Go(func() {
+		defer errs.Contain(ctx)
+		m.watchPaused(ctx, shard)
+	})
 	m.all.Run(ctx, supervisor.Loop[sourceKey, source, *sourceRunner]{
 		Plan: func() supervisor.Plan[sourceKey, source] {
 			declared, change, changed, reading := m.currentResources()

@@ -112,7 +112,7 @@ func (w *worker) sample(name string) sample {
 	}
 	if w.open == nil {
 		if other, ok := w.connector.(RetentionReporter); ok {
-			s.HeldBytes = other.RetainedBytes()
+			s.setRetention(retentionStatus(other))
 		}
 		return s
 	}
@@ -166,6 +166,7 @@ func (r *sourceRunner) sample() sample {
 	switch {
 	case r.def.paused:
 		s.State, s.Reason = Paused, "resume it with `gesta sources resume "+r.def.name+"`; until then, "+r.def.pauseEffect()
+		s.setRetention(r.whilePaused.Load())
 	case errs.AsPanic(reason) != nil:
 		s.State, s.Reason, s.LastError = Stopped, panicReason(r.def.name, reason), reason.Error()
 	case reason != nil:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -51,16 +52,19 @@ type Connector struct {
 	secrets      redact.Redactor
 	publications publications
 	translate    func() translator
-	written      source.StreamLister    // nil if the log cannot be queried
-	retainedWAL  atomic.Uint64          // bytes of WAL that the slot retained at the last check
-	stopped      atomic.Int64           // when the server last reported a shutdown, in Unix nanoseconds
-	serverStart  atomic.Pointer[string] // start time of the server that was last connected
+	written      source.StreamLister       // nil if the log cannot be queried
+	usage        atomic.Pointer[slotUsage] // the result of the last check, or nil
+	ingestedAt   atomic.Pointer[time.Time] // see slotSample.ingestedAt
+	stopped      atomic.Int64              // when the server last reported a shutdown, in Unix nanoseconds
+	serverStart  atomic.Pointer[string]    // start time of the server that was last connected
 
 	failures cdc.RepeatedFailure
+	guard    slotGuard // used by one feed at a time
 
 	// These are overridden only in tests.
 	slotTimeout, watchInterval, tablesInterval, stallTimeout, resnapshotInterval time.Duration
 	maxCatalogAge                                                                uint64
+	clock                                                                        clock.Clock
 }
 
 // New returns the connector for a source.
@@ -105,15 +109,12 @@ func newConnector(set settings, translate func() translator) (*Connector, error)
 	}
 	o := &Connector{settings: set, config: config, secrets: secrets, publications: publications{name: set.name}, translate: translate,
 		slotTimeout: slotTimeout, watchInterval: watchInterval, tablesInterval: tablesInterval, stallTimeout: readTimeout, maxCatalogAge: maxCatalogAge,
-		resnapshotInterval: resnapshotInterval}
+		resnapshotInterval: resnapshotInterval, clock: clock.System()}
 	if set.publication != "" {
 		o.publications = publications{name: set.publication, userManaged: !set.managed}
 	}
 	return o, nil
 }
-
-// RetainedBytes implements source.RetentionReporter.
-func (c *Connector) RetainedBytes() uint64 { return c.retainedWAL.Load() }
 
 // slotTimeout is how long slot creation waits for open transactions.
 const slotTimeout = 30 * time.Second

@@ -45,7 +45,7 @@
 //	the old primary is still running                    rejected until the address points to the new primary
 //	a major version upgrade                             a gap, until an operator accepts the new history
 //	a transaction stays open                            it is reported; it delays slot creation; an existing slot is kept
-//	the slot retains too much WAL or catalog data       the slot is dropped, which causes a gap
+//	the slot retains too much WAL or catalog data       a warning; then a gap, if slotGuard drops the slot
 //	the source is treated as a synchronous standby      it disconnects
 //	a table has or gets no replica identity             only its inserts are published, so that updates keep working;
 //	                                                    updates and deletes cause a new snapshot

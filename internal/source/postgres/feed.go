@@ -48,6 +48,8 @@ type feed struct {
 	stream atomic.Pointer[stream]
 	state  cdc.State
 	backup backupGate
+	// firstEvents is the number of the first batch with events, or 0. Even a feed that fails writes a checkpoint.
+	firstEvents atomic.Uint64
 
 	draining atomic.Int32  // number of Drain calls; while positive, every keepalive writes the checkpoint
 	passed   atomic.Uint64 // position up to which the server has sent everything
@@ -216,10 +218,22 @@ func (l *streamListener) notice(e *pgconn.PgError) error {
 }
 
 // Next implements source.Feed.
-func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
+func (f *feed) Next(ctx context.Context) (source.Batch, error) {
+	b, err := f.queue.Take(ctx)
+	if len(b.Events) > 0 {
+		f.firstEvents.CompareAndSwap(0, b.Number)
+	}
+	return b, err
+}
 
 // Confirm implements source.Feed. It lets the server discard the WAL up to the end of the given batch.
-func (f *feed) Confirm(number uint64) { f.committed(LSN(f.queue.Confirm(number))) }
+func (f *feed) Confirm(number uint64) {
+	if first := f.firstEvents.Load(); first > 0 && number >= first {
+		now := f.connector.clock.Now()
+		f.connector.ingestedAt.Store(&now)
+	}
+	f.committed(LSN(f.queue.Confirm(number)))
+}
 
 // committed confirms a position that is in the log, either now or once a backup contains it.
 func (f *feed) committed(at LSN) {

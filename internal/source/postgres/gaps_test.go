@@ -110,7 +110,8 @@ func TestCatalogAgeLimit(t *testing.T) {
 	}
 	j.close()
 	j.connector.maxCatalogAge = 10
-	must(t, j.open())
+	j.connector.clock = &fastClock{}
+	useShortWatchIntervals(j)
 	for err == nil {
 		_, err = j.next()
 	}

@@ -109,7 +109,8 @@ func (w *watcher) protectUpdates(ctx context.Context) (warnings []string, err er
 
 // slotUsageSQL reads the fields of slotUsage for the slot named $1.
 const slotUsageSQL = `select pg_current_wal_flush_lsn(), confirmed_flush_lsn, pg_wal_lsn_diff(pg_current_wal_flush_lsn(), restart_lsn)::bigint,
-	age(catalog_xmin), (select sync_state from pg_stat_replication where pid = active_pid)
+	age(catalog_xmin), (select sync_state from pg_stat_replication where pid = active_pid),
+	greatest(pg_size_bytes(current_setting('max_slot_wal_keep_size')), 0)
 	from pg_replication_slots where slot_name = $1 and confirmed_flush_lsn is not null`
 
 // slotUsage describes the data that the database retains for a source's slot.
@@ -117,10 +118,14 @@ type slotUsage struct {
 	end, confirmed LSN
 	wal, age       uint64 // retained WAL in bytes, and the age of catalog_xmin in transactions
 	sync           string // sync_state, which shows whether commits wait for the source
+	serverLimit    uint64 // max_slot_wal_keep_size in bytes, or 0 if there is none
 }
 
 // unconfirmedBytes returns the number of WAL bytes that the source has not confirmed.
 func (u *slotUsage) unconfirmedBytes() uint64 { return uint64(max(u.end, u.confirmed) - u.confirmed) }
+
+// isCaughtUp reports whether an open transaction, rather than the source's backlog, retains most of the WAL.
+func (u *slotUsage) isCaughtUp() bool { return u.unconfirmedBytes() < u.wal/2 }
 
 // walRange is a range of WAL positions.
 type walRange struct{ from, to LSN }
@@ -135,32 +140,31 @@ func (u *slotUsage) lag(uncaptured *walRange) uint64 {
 	return uint64(max(u.end, done) - done)
 }
 
-// slotUsage returns the slot's usage, or nil if there is no slot.
-func (w *watcher) slotUsage(ctx context.Context) (*slotUsage, error) {
-	all, err := w.sql.query(ctx, slotUsageSQL, w.checkpoint.Slot)
+// measureSlot records and returns a slot's usage, which is nil if there is no slot.
+func (c *Connector) measureSlot(ctx context.Context, sql session, name string) (*slotUsage, error) {
+	all, err := sql.query(ctx, slotUsageSQL, name)
 	if err != nil {
 		return nil, err
 	}
 	if len(all) == 0 {
-		w.connector.retainedWAL.Store(0)
+		c.usage.Store(nil)
 		return nil, nil
 	}
 	row, k := all[0], &slotUsage{}
 	k.wal, _ = strconv.ParseUint(row[2], 10, 64)
 	k.age, _ = strconv.ParseUint(row[3], 10, 64)
 	k.sync = row[4]
-	w.connector.retainedWAL.Store(k.wal)
-	return k, errors.Join(k.end.UnmarshalText([]byte(row[0])), k.confirmed.UnmarshalText([]byte(row[1])))
-}
-
-// exceedsLimits reports whether the slot retains more than is safe for the database.
-func (c *Connector) exceedsLimits(k *slotUsage) bool {
-	return c.walLimit != 0 && k.wal > c.walLimit || k.age >= c.maxCatalogAge
+	k.serverLimit, _ = strconv.ParseUint(row[5], 10, 64)
+	if err := errors.Join(k.end.UnmarshalText([]byte(row[0])), k.confirmed.UnmarshalText([]byte(row[1]))); err != nil {
+		return nil, err
+	}
+	c.usage.Store(k)
+	return k, nil
 }
 
 // checkSlot monitors the data that the slot retains, and drops the slot before it endangers the database.
 func (w *watcher) checkSlot(ctx context.Context) (warnings []string, err error) {
-	k, err := w.slotUsage(ctx)
+	k, err := w.connector.measureSlot(ctx, w.sql, w.checkpoint.Slot)
 	if k == nil || err != nil {
 		return nil, err
 	}
@@ -172,14 +176,15 @@ func (w *watcher) checkSlot(ctx context.Context) (warnings []string, err error) 
 		return nil, stop("application commits are waiting for this source because synchronous_standby_names matches gesta "+
 			"(sync_state is %s); list the standbys by name instead of *, or remove gesta", k.sync)
 	}
-	if !w.connector.exceedsLimits(k) {
-		return nil, nil
+	if w.mustDropSlot(k) {
+		return nil, w.abandonSlot(ctx, k)
 	}
-	if k.unconfirmedBytes() < k.wal/2 {
-		return []string{"the database retains " + formatSize(k.wal) + " of WAL although the source is caught up, because " + w.oldestTransaction(ctx) +
-			" is still open. Commit it or roll it back"}, nil
+	warnings = w.connector.RetentionWarnings()
+	if w.connector.exceedsLimits(k) && k.isCaughtUp() {
+		warnings = append(warnings, "the database retains "+formatSize(k.wal)+" of WAL although the source is caught up, "+
+			"because "+w.oldestTransaction(ctx)+" is still open. Commit it or roll it back")
 	}
-	return nil, w.abandonSlot(ctx, k)
+	return warnings, nil
 }
 
 // protectOnce runs the watcher's safeguards once when the feed cannot open, so that the application's updates keep
@@ -190,10 +195,14 @@ func (f *feed) protectOnce(ctx context.Context) (more string) {
 	}
 	w := &watcher{feed: f, sql: f.sql}
 	_, _ = w.protectUpdates(ctx) // the next feed retries
-	k, err := w.slotUsage(ctx)
-	if k == nil || err != nil || !f.connector.exceedsLimits(k) || k.unconfirmedBytes() < k.wal/2 || dropSlot(ctx, f.sql, f.checkpoint.Slot, f.server.version) != nil {
+	k, err := f.connector.measureSlot(ctx, f.sql, f.checkpoint.Slot)
+	if k == nil || err != nil || !f.mustDropSlot(k) {
 		return ""
 	}
+	if err := dropSlot(ctx, f.sql, f.checkpoint.Slot, f.server.version); err != nil {
+		return "" // the next feed retries
+	}
+	f.connector.usage.Store(nil)
 	return ". The replication slot was dropped because it retained " + formatSize(k.wal) + " of WAL"
 }
 
@@ -209,7 +218,8 @@ func (w *watcher) oldestTransaction(ctx context.Context) string {
 // abandonSlot drops the slot. This causes a gap for the source but frees the database's disk.
 func (w *watcher) abandonSlot(ctx context.Context, k *slotUsage) error {
 	reason := gap("the replication slot was dropped to protect the database: the source was so far behind that the slot "+
-		"retained %s of WAL and catalog rows for %d transactions. Resync the source", formatSize(k.wal), k.age)
+		"retained %s of WAL and catalog rows for %d transactions", formatSize(k.wal), k.age)
+	w.connector.usage.Store(nil)
 	w.cancel(reason) // end the slot's session first, so that this is the reported cause
 	return dropSlot(context.WithoutCancel(ctx), w.sql, w.checkpoint.Slot, w.server.version)
 }

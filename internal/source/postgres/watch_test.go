@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -87,6 +88,7 @@ func TestWALLimit(t *testing.T) {
 	})
 	j.disconnect(sql)
 	j.connector.walLimit = 18 << 20
+	j.connector.clock = &fastClock{}
 	useShortWatchIntervals(j)
 	eventually(t, "the warning identifies the transaction", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "although the source is caught up, because session")
@@ -287,6 +289,8 @@ func TestFailedOpenProtectsDatabase(t *testing.T) {
 	j, sql := startItemsCapture(t, func(s *settings) { s.walLimit = 18 << 20 })
 	run(t, sql, "create table kept(id int primary key); alter publication "+quoted(j.connector.name)+" add table kept; insert into kept values (1)")
 	j.close()
+	now := clock.NewManual(time.Now().Add(time.Hour))
+	j.connector.clock = now
 	run(t, sql, "drop table items; alter table kept drop constraint kept_pkey")
 	_ = j.openError()
 	before := j.connector.RetainedBytes()
@@ -296,6 +300,12 @@ func TestFailedOpenProtectsDatabase(t *testing.T) {
 		t.Errorf("the database retains %d bytes, but the source reports %d", before+10_000_000, now)
 	}
 	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 20000) n")
+	for range slotGrace / time.Minute {
+		if err := j.openError(); strings.Contains(err.Error(), "slot was dropped") {
+			t.Fatalf("during the grace period: %v", err)
+		}
+		now.Advance(time.Minute)
+	}
 	err := j.open()
 	var stop *source.StopError
 	if !errors.As(err, &stop) || !strings.Contains(stop.Message, "table public.items not found") || !strings.Contains(stop.Message, "slot was dropped") {
