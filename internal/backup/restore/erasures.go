@@ -104,21 +104,29 @@ type erasureScan struct {
 	// streams holds the streams from which individual events are erased, by topic and key. The maps are constant.
 	streams map[string]map[string]*streamState
 
-	mu sync.Mutex // guards recorded and the values of streams
+	mu sync.Mutex // guards recorded, removed and the values of streams
 	// recorded holds the newest request time of each candidate's name in the logs.
 	recorded map[string]time.Time
+	removed  map[uint32]*removedEvents // by shard; empty unless individual events are erased
 }
 
 // streamState describes a stream at the cut.
 type streamState struct {
-	revisions map[uint64]uint64 // the newest revision of each event to erase, by index.IDHash
-	newest    uint64
-	snapshot  uint64 // revision of the newest snapshot or tombstone
-	entity    bool
+	events   map[uint64][]storedEvent // the events with each ID to erase, by index.IDHash
+	newest   uint64
+	snapshot uint64 // revision of the newest snapshot or tombstone
+	entity   bool
+}
+
+// storedEvent locates an event in the restored logs.
+type storedEvent struct {
+	shard            uint32
+	offset, revision uint64
 }
 
 func newErasureScan(candidates []repository.Erasure) *erasureScan {
 	s := &erasureScan{candidates: candidates, streams: map[string]map[string]*streamState{}, recorded: map[string]time.Time{}}
+	s.removed = map[uint32]*removedEvents{}
 	for _, e := range candidates {
 		if s.recorded[e.Name()] = (time.Time{}); e.Event == "" {
 			continue
@@ -127,9 +135,9 @@ func newErasureScan(candidates []repository.Erasure) *erasureScan {
 			s.streams[e.Topic] = map[string]*streamState{}
 		}
 		if s.streams[e.Topic][e.Key] == nil {
-			s.streams[e.Topic][e.Key] = &streamState{revisions: map[uint64]uint64{}}
+			s.streams[e.Topic][e.Key] = &streamState{events: map[uint64][]storedEvent{}}
 		}
-		s.streams[e.Topic][e.Key].revisions[eventHash(e.Topic, e.Key, e.Event)] = 0
+		s.streams[e.Topic][e.Key].events[eventHash(e.Topic, e.Key, e.Event)] = nil
 	}
 	return s
 }
@@ -158,6 +166,9 @@ func (s *erasureScan) add(entry seglog.Entry, f *shard.EntryDecoder) error {
 	if len(s.candidates) == 0 {
 		return nil
 	}
+	if f.Removal != nil && len(s.streams) > 0 {
+		s.addRemoval(f.Shard, entry.Index, f.Removal)
+	}
 	for i := range f.Events {
 		e := &f.Events[i]
 		if string(e.Topic) == event.Erasures && len(e.Key) > 0 {
@@ -165,7 +176,7 @@ func (s *erasureScan) add(entry seglog.Entry, f *shard.EntryDecoder) error {
 				return err
 			}
 		} else if stream := s.streams[string(e.Topic)][string(e.Key)]; stream != nil {
-			s.addEvent(stream, e, slices.ContainsFunc(f.Commands, func(c shard.Command) bool { return c.Produced(e.Offset) }))
+			s.addEvent(stream, f.Shard, e, slices.ContainsFunc(f.Commands, func(c shard.Command) bool { return c.Produced(e.Offset) }))
 		}
 	}
 	for _, state := range f.States {
@@ -190,13 +201,23 @@ func payloadAt(e seglog.Entry, at index.Loc) []byte {
 }
 
 // addEvent records an event of a stream. fromCommand is set if a command produced it.
-func (s *erasureScan) addEvent(stream *streamState, e *index.Event, fromCommand bool) {
+func (s *erasureScan) addEvent(stream *streamState, number uint32, e *index.Event, fromCommand bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	stream.newest, stream.entity = max(stream.newest, e.Revision), stream.entity || fromCommand
-	if revision, erased := stream.revisions[e.ID]; erased {
-		stream.revisions[e.ID] = max(revision, e.Revision)
+	if found, erased := stream.events[e.ID]; erased {
+		stream.events[e.ID] = append(found, storedEvent{number, e.Offset, e.Revision})
 	}
+}
+
+// addRemoval records the removal record at an entry of a shard.
+func (s *erasureScan) addRemoval(number uint32, entry uint64, r *event.Removal) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.removed[number] == nil {
+		s.removed[number] = newRemovedEvents()
+	}
+	s.removed[number].add(entry, r)
 }
 
 // addErasure records an event of the system topic for erasures.
@@ -229,8 +250,14 @@ func (s *erasureScan) blocked(e datadir.UndoneErasure, allEntities bool) string 
 		return ""
 	}
 	stream := s.streams[e.Topic][e.Key]
-	switch revision := stream.revisions[eventHash(e.Topic, e.Key, e.Event)]; {
-	case revision == 0: // the log does not have the event
+	var revision uint64
+	for _, stored := range stream.events[eventHash(e.Topic, e.Key, e.Event)] {
+		if !s.removed[stored.shard].has(e.Topic, stored.offset) {
+			revision = max(revision, stored.revision)
+		}
+	}
+	switch {
+	case revision == 0: // the event is absent or hidden, so nothing depends on it
 		return ""
 	case revision >= stream.newest:
 		return "it is the last event of its stream"
