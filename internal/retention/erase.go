@@ -313,8 +313,8 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 	if q.Dry {
 		return e, 0, nil
 	}
-	if w.eraseJob.full() {
-		return e, 0, errs.New(errs.Busy, "%d erasures are pending on shard %d, which is the limit; nothing was deleted, retry later", maxPending, w.Number)
+	if err := w.eraseJob.checkCapacity(); err != nil {
+		return e, 0, err
 	}
 	if commit == nil {
 		commit = event.NewErasure(newID(), &e)

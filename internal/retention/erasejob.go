@@ -340,8 +340,15 @@ func (e *eraseJob) loadCheckpoint(ctx context.Context) error {
 	return nil
 }
 
-// full reports whether the shard has too many pending erasures to accept another. It is safe for concurrent use.
-func (e *eraseJob) full() bool { return e.count.Load() >= maxPending }
+// checkCapacity returns an error if the shard has too many pending erasures to accept another request. It is safe for
+// concurrent use.
+func (e *eraseJob) checkCapacity() error {
+	if e.count.Load() < maxPending {
+		return nil
+	}
+	return errs.New(errs.Busy, "%d erasures are pending on shard %d, which is the limit; nothing was deleted, retry later",
+		maxPending, e.w.Number)
+}
 
 // saveCheckpoint records the offset up to which all erasures are complete, so that the next leader can skip them.
 func (e *eraseJob) saveCheckpoint(ctx context.Context) error {

@@ -3,6 +3,7 @@ package retention
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -228,12 +229,22 @@ func (s *Erasures) validate(ctx context.Context, requests []eraseRequest) (Topic
 	return info, s.o.RequireFeatureLevel(ctx)
 }
 
-// execute sends the requests to the leaders of their shards, and retries until each has a result.
+// execute validates and executes requests of one topic. Its error states if they may have been applied in part.
 func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eraseResult, error) {
 	info, err := s.validate(ctx, requests)
 	if err != nil {
 		return nil, err
 	}
+	all, err := s.sendToLeaders(ctx, &info, requests)
+	if err != nil && len(requests) > 1 && requests[0].Event == "" && !requests[0].Dry { // each stream has its own commit
+		err = fmt.Errorf("some of the %d streams of %s may have been erased, so repeat the request; one has failed: %w",
+			len(requests), requests[0].Topic, err)
+	}
+	return all, err
+}
+
+// sendToLeaders sends the requests to the leaders of their shards, and retries until each has a result.
+func (s *Erasures) sendToLeaders(ctx context.Context, info *TopicInfo, requests []eraseRequest) ([]eraseResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	all := make([]eraseResult, len(requests))
@@ -279,26 +290,21 @@ func (s *Erasures) topic(ctx context.Context, name string) (TopicInfo, error) {
 	return info, err
 }
 
-// handleRequests executes the requests for the shards that this node leads. Requests for individual events are
-// validated first, so that one invalid request rejects them all.
+// handleRequests executes the requests for the shards that this node leads.
 func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) (all []eraseResult, err error) {
 	info, err := s.o.Topic(ctx, requests[0].Topic)
 	if err != nil {
 		return nil, err
 	}
-	if requests[0].Event != "" && !requests[0].Dry {
-		tries := slices.Clone(requests)
-		for i := range tries {
-			tries[i].Dry = true
-		}
-		if _, err := s.executeLocal(ctx, &info, tries); err != nil {
-			return nil, err
-		}
-	}
 	if err := s.findReimports(ctx, &info, requests); err != nil {
 		return nil, err
 	}
-	if all, err = s.executeLocal(ctx, &info, requests); err != nil {
+	if len(requests) > 1 && requests[0].Event != "" && !requests[0].Dry {
+		all, err = s.eraseTogether(ctx, &info, requests)
+	} else {
+		all, err = s.executeLocal(ctx, &info, requests)
+	}
+	if err != nil {
 		return nil, err
 	}
 	newest := map[uint32]uint64{}
