@@ -299,6 +299,9 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 	if err != nil {
 		return e, 0, err
 	}
+	if before != nil && before.End == 0 { // a source's erasure, which has not been given its deadline yet
+		before.Due = w.dueAfter(e.Requested, last)
+	}
 	if before != nil && before.Removal == 0 {
 		e.Due = earlierDeadline(e.Due, before.Due)
 	}

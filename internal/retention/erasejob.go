@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -138,22 +139,45 @@ func (e *eraseJob) locateTombstones(ctx context.Context) error {
 		if one.End > 0 {
 			continue
 		}
-		found, err := e.w.readOne(ctx, event.ReadSpec{Topic: []byte(one.Topic), Key: []byte(one.Key), From: event.Point{Kind: event.AtID, ID: []byte(one.Tombstone)}})
-		if err != nil && errs.CodeOf(err) != errs.NotFound {
-			return err
-		}
-		if found == nil { // deleted with its topic
-			e.drop(name)
-			continue
-		}
-		one.End, one.Offset, one.Requested = found.Revision, found.Offset, found.RecordedTime
-		extent, err := e.w.Shard.Extent(shard.Span{Topic: []byte(one.Topic), Key: []byte(one.Key), First: one.First, End: one.End})
+		located, err := e.w.locateTombstone(ctx, *one)
 		if err != nil {
 			return err
 		}
-		one.Events, one.Since, one.Due = extent.Events, extent.First, earlierDeadline(one.Due, e.w.dueAfter(one.Requested, extent.Last))
+		e.pending[name] = &located
 	}
 	return nil
+}
+
+// locateTombstone returns a source's erasure with its range and deadline. The tombstone may have expired or been compacted
+// meanwhile, and the events before it may still be in the files.
+func (w *Worker) locateTombstone(ctx context.Context, e event.Erasure) (event.Erasure, error) {
+	topic, key := []byte(e.Topic), []byte(e.Key)
+	byID := shard.Span{Topic: topic, Key: key, First: 1, End: math.MaxUint64, ID: []byte(e.Tombstone)}
+	tombstone, err := w.Shard.StoredExtent(byID)
+	if err != nil {
+		return e, err
+	}
+	if tombstone.Events > 0 {
+		e.End = tombstone.To
+		e.Offset = tombstone.LastOffset
+		e.Requested = tombstone.Last.UTC()
+	} else {
+		// The earlier events were hidden no later than the tombstone, so all readable events follow it.
+		oldest, err := w.readOne(ctx, event.ReadSpec{Topic: topic, Key: key})
+		if err != nil {
+			return e, err
+		}
+		e.End = w.Shard.RevisionFloor(topic) + 1
+		if oldest != nil {
+			e.End = oldest.Revision
+			e.Offset = min(e.Offset, oldest.Offset-1)
+		}
+	}
+	extent, err := w.Shard.Extent(shard.Span{Topic: topic, Key: key, First: e.First, End: e.End})
+	e.Events = extent.Events
+	e.Since = extent.First
+	e.Due = earlierDeadline(e.Due, w.dueAfter(e.Requested, extent.Last))
+	return e, err
 }
 
 // due returns the erasures whose events must be hidden, and those whose files must be rewritten now.
@@ -217,6 +241,9 @@ func (e *eraseJob) applyEvent(recorded []byte) error {
 	if one.Offset == 0 { // Use the offset of the tombstone in the same commit.
 		one.Offset = r.Offset - 1
 	}
+	if one.Requested.IsZero() {
+		one.Requested = r.RecordedTime
+	}
 	if was := e.pending[one.Name()]; was != nil && one.Removal == 0 {
 		one.Due = earlierDeadline(one.Due, was.Due)
 	}
@@ -273,12 +300,16 @@ func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool)
 	if erase {
 		e.lastRewrite = e.w.Clock.Now()
 	}
+	var progress []*event.Erasure
 	for _, one := range all {
-		if one.Removed = true; erase {
-			one.Removal = max(s.LastRemoval(), 1)
+		next := *one // the pending erasure changes when this is read from the log, so a failed write is retried
+		next.Removed = true
+		if erase {
+			next.Removal = max(s.LastRemoval(), 1)
 		}
+		progress = append(progress, &next)
 	}
-	return e.recordProgress(ctx, all)
+	return e.recordProgress(ctx, progress)
 }
 
 // recordProgress appends the progress of the erasures. If a newer request has extended one of them meanwhile, that
