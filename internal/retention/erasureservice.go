@@ -75,8 +75,9 @@ type ErasureOptions struct {
 	// Replicas returns the nodes that hold a replica of each shard. Self is this node's name.
 	Replicas func() map[uint32][]string
 	Self     string
-	// ErasedUpTo returns, for each shard, the last removal applied to the local files.
-	ErasedUpTo func() map[uint32]uint64
+	// ErasedUpTo returns, for each shard, the last removal applied to the local files, and the result of
+	// shard.Shard.CheckErasures.
+	ErasedUpTo func() (removals, checked map[uint32]uint64)
 	// Files returns the sinks' files on this node that may contain erased events.
 	Files func(ctx context.Context) []Holder
 	// Views describes the files of this node's views, and ViewNodes returns the nodes that may have a view of a topic.
@@ -135,6 +136,8 @@ type eraseResult struct {
 	// Deleted is the recorded time of the tombstone, which precedes Requested if the request was repeated. It is set
 	// only in listings, and only until the tombstone expires.
 	Deleted time.Time `json:",omitzero"`
+	// Recorded is the offset of the erasure's newest event in event.Erasures. It is set only in listings.
+	Recorded uint64 `json:",omitempty"`
 	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.
 	Listed []uint32 `json:",omitzero"`
 

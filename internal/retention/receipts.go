@@ -21,6 +21,8 @@ type fileProgress struct {
 	Node string
 	// UpTo is the last removal applied to the files, by shard.
 	UpTo map[uint32]uint64
+	// Checked is the offset up to which each replica has searched its files for erased events. Earlier releases omit it.
+	Checked map[uint32]uint64 `json:",omitempty"`
 	// Sinks lists the sinks' files that may contain erased events.
 	Sinks []Holder `json:",omitempty"`
 	// Views describes the files of the node's views.
@@ -29,7 +31,8 @@ type fileProgress struct {
 
 // localProgress returns this node's report.
 func (s *Erasures) localProgress(ctx context.Context) fileProgress {
-	p := fileProgress{Node: s.o.Self, UpTo: s.o.ErasedUpTo(), Sinks: s.o.Files(ctx)}
+	p := fileProgress{Node: s.o.Self, Sinks: s.o.Files(ctx)}
+	p.UpTo, p.Checked = s.o.ErasedUpTo()
 	if s.o.Views != nil {
 		p.Views = s.o.Views()
 	}
@@ -138,12 +141,12 @@ func (w *Worker) list(ctx context.Context, q *listRequest) (all []eraseResult, e
 	for _, key := range q.Keys {
 		whole := event.Erasure{Topic: q.Topic, Key: key}
 		events = append(events, whole.EventsName())
-		e, _, err := w.erasure(ctx, whole.Name())
+		e, at, err := w.erasure(ctx, whole.Name())
 		if err != nil {
 			return nil, err
 		}
 		if e != nil && whole.Name() > q.After {
-			all = append(all, eraseResult{Erasure: *e, Shard: w.Number, Asked: true})
+			all = append(all, eraseResult{Erasure: *e, Shard: w.Number, Asked: true, Recorded: at})
 		}
 	}
 	slices.Sort(events) // pages must be contiguous in name order
@@ -170,12 +173,12 @@ func (w *Worker) listFrom(ctx context.Context, q *listRequest, prefix string, al
 		}
 		for _, one := range some {
 			after = string(one.Key)
-			e, _, err := w.erasure(ctx, after)
+			e, at, err := w.erasure(ctx, after)
 			if err != nil {
 				return nil, err
 			}
 			if e != nil {
-				all = append(all, eraseResult{Erasure: *e, Shard: w.Number, Asked: true})
+				all = append(all, eraseResult{Erasure: *e, Shard: w.Number, Asked: true, Recorded: at})
 			}
 		}
 	}
@@ -289,6 +292,7 @@ func (f *eraseResult) precedes(restart time.Time) bool {
 func (f *eraseResult) nodeCopyReason(node string, nodes map[string]fileProgress) string {
 	there, answers := nodes[node]
 	upTo, known := there.UpTo[f.Shard]
+	checked, checks := there.Checked[f.Shard]
 	switch {
 	case !answers:
 		return "unreachable; it will erase the events when it returns"
@@ -296,7 +300,7 @@ func (f *eraseResult) nodeCopyReason(node string, nodes map[string]fileProgress)
 		return "files will be rewritten once enough of their events have been deleted; use gesta erase to set a deadline"
 	case f.Removal == 0:
 		return "files will be rewritten at " + f.Due.Format("2006-01-02 15:04 MST") + " or later"
-	case !known || upTo < f.Removal:
+	case !known || upTo < f.Removal || (checks && checked < f.Recorded):
 		return "files are being rewritten"
 	}
 	return ""

@@ -22,9 +22,13 @@ const (
 // applyRemovals deletes trimmed segments and compacts removed events out of this replica's files. It logs every
 // failure, and returns one of them.
 func (k *maintainer) applyRemovals() (failure error) {
+	if _, err := k.checkErasures(); err != nil && !k.stopped() {
+		k.s.o.Logger.Error("failed to check the files for erased events; retrying", "error", err)
+		failure = err
+	}
 	l := k.s.removed.load()
 	if l.Entry > k.deletedBefore && canDeleteTrimmed(k.s.disk.Log, l, k.outOfSpace.Load()) && !k.awaitsBackup(l.Entry-1) {
-		failure = k.deleteTrimmed(l.Entry)
+		failure = cmp.Or(k.deleteTrimmed(l.Entry), failure)
 	}
 	if len(l.hidden) > 0 {
 		worthwhile := k.compactionPolicy()

@@ -43,6 +43,7 @@ type maintainer struct {
 	deletedBefore uint64       // segments before this one are deleted, with their tables
 	freedBytes    atomic.Int64 // bytes freed by removals since the shard was opened
 	removals      removalHealth
+	erasureCheck  erasureCheck
 	// firstConsidered holds, by segment, when its compaction was first delayed for a follower.
 	firstConsidered map[uint64]time.Time
 	hiddenFractions map[uint64]hiddenFraction // by segment

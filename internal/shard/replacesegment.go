@@ -23,6 +23,7 @@ func (k *maintainer) replace(first uint64, from string) error {
 	}
 	c := k.newCompactor()
 	k.s.release() // the swap waits for all readers
+	defer k.erasureCheck.reset()
 	return c.replace(first, from)
 }
 

@@ -103,7 +103,7 @@ var plan = map[string]rule{
 	"internal/backup/repository": {layer: layerEngine, imports: []string{"internal/backup/objects", "internal/seglog", "internal/event"}},
 
 	"internal/replica":      {layer: layerEngine, imports: []string{"internal/seglog"}},
-	"internal/shard":        {layer: layerEngine, imports: []string{"internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+	"internal/shard":        {layer: layerEngine, imports: []string{"internal/action", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
 	"internal/cluster/meta": {layer: layerEngine, imports: []string{"internal/action", "internal/auth/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
 	"internal/cluster":      {layer: layerEngine, imports: []string{"internal/shard", "internal/cluster/meta", "internal/replica", "internal/event"}},
 	// The router reaches the cluster and its replicas through small interfaces.

@@ -61,18 +61,24 @@ func (f *Finder) Replicas() map[uint32][]string {
 	return all
 }
 
-// ErasedUpTo returns, for each local replica, the log index up to which erasures have been applied to its files. It
-// omits shards whose progress is currently unknown.
-func (f *Finder) ErasedUpTo() map[uint32]uint64 {
-	all := map[uint32]uint64{}
+// ErasedUpTo returns, for each local replica, the log index up to which erasures have been applied to its files, and the
+// offset up to which it has checked them. It omits shards whose progress is currently unknown.
+func (f *Finder) ErasedUpTo() (removals, checked map[uint32]uint64) {
+	removals = map[uint32]uint64{}
+	checked = map[uint32]uint64{}
 	for _, s := range f.meta.Shards() {
 		replica := f.o.Host.Local(s.Number)
 		if replica == nil {
 			continue
 		}
+		offset, err := replica.CheckErasures()
+		if err != nil {
+			continue // the replica reports the problem
+		}
 		if entry, known, err := replica.ErasedUpTo(); known && err == nil {
-			all[s.Number] = entry
+			removals[s.Number] = entry
+			checked[s.Number] = offset
 		}
 	}
-	return all
+	return removals, checked
 }
