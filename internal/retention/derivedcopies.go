@@ -19,6 +19,8 @@ import (
 const (
 	// lineageTimeout limits the search for derived copies, so that an unavailable shard does not block an erasure.
 	lineageTimeout = 10 * time.Second
+	// streamSearchTimeout is the part of that time in which individual streams are searched for unknown outputs.
+	streamSearchTimeout = lineageTimeout / 2
 	// propagationTimeout is how long an immediate erasure waits for sources to propagate it. Files that receive the
 	// tombstone later are rewritten on the usual schedule.
 	propagationTimeout = 5 * time.Second
@@ -27,12 +29,26 @@ const (
 // derivedCopy identifies the streams of a derived topic that an erasure reaches.
 type derivedCopy struct {
 	output
-	keys []string
+	input string
+	keys  []string
+}
+
+// omissions holds, by key, the copies that a request has not erased as it asked. The response must name them, because the
+// erasure removes the evidence from which a later receipt could.
+type omissions map[string][]Holder
+
+// add records that the given streams of a topic were omitted.
+func (o omissions) add(topic, reason string, keys ...string) {
+	for _, key := range keys {
+		if h := (Holder{HolderTopic, topic, reason}); !slices.Contains(o[key], h) {
+			o[key] = append(o[key], h)
+		}
+	}
 }
 
 // findCopies returns the direct and indirect copies of the streams that the requests erase, each after its input. It
-// must be called before they are erased. It skips what it cannot read, which the receipt then reports.
-func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest) []derivedCopy {
+// must be called before they are erased. It adds what it cannot read to omitted.
+func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest, omitted omissions) []derivedCopy {
 	if requests[0].Event != "" {
 		return nil
 	}
@@ -44,18 +60,30 @@ func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest) []der
 	for i := range requests {
 		all[0].keys, found[stream{all[0].topic, requests[i].Key}] = append(all[0].keys, requests[i].Key), true
 	}
+	deadline := time.Now().Add(streamSearchTimeout)
 	for i := 0; i < len(all); i++ {
 		input := all[i]
-		outputs, _ := l.outputs(ctx, input.topic)
+		outputs, err := l.outputs(ctx, input.topic, input.keys, deadline)
+		if err != nil {
+			omitted.add("*", "some topics could not be checked for derived events: "+err.Error(), input.keys...)
+		}
 		for _, o := range outputs {
 			var keys []string
 			for _, key := range input.keys {
-				if s := (stream{o.topic, key}); !found[s] && l.reaches(ctx, input.topic, &o, key) {
-					keys, found[s] = append(keys, key), true
+				s := stream{o.topic, key}
+				if found[s] {
+					continue
+				}
+				reached, reason := l.reaches(ctx, input.topic, &o, key)
+				if reached {
+					keys = append(keys, key)
+					found[s] = true
+				} else if reason != "" {
+					omitted.add(o.topic, reason, key)
 				}
 			}
 			if o.paused = o.paused || input.paused && o.followed; len(keys) > 0 {
-				all = append(all, derivedCopy{o, keys})
+				all = append(all, derivedCopy{o, input.topic, keys})
 			}
 		}
 	}
@@ -63,17 +91,26 @@ func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest) []der
 }
 
 // reaches reports whether the erasure of a stream of input includes the stream with the same key in an output.
-func (l *Lineage) reaches(ctx context.Context, input string, o *output, key string) bool {
+// Otherwise, reason describes any copies that remain there.
+func (l *Lineage) reaches(ctx context.Context, input string, o *output, key string) (reached bool, reason string) {
 	if !o.sameKeys || o.followed {
-		return o.sameKeys
+		return o.sameKeys, ""
 	}
-	c, err := l.inspect(ctx, input, o, key)
-	return err == nil && (c.isCopy() || c == origins{erased: true})
+	switch c, err := l.inspect(ctx, input, o, key); {
+	case err != nil:
+		return false, "it could not be checked for derived events: " + err.Error()
+	case c.isCopy(), c == origins{erased: true}:
+		return true, ""
+	case c.copied > 0:
+		return false, fmt.Sprintf("its stream has both copies and other events, so it is not erased; run \"gesta read %s\" "+
+			"and erase the copies", usertext.ShellWord(o.topic+"/"+key))
+	}
+	return false, ""
 }
 
 // erasableCopies returns the result of findCopies without the Kafka-backed topics, which only the receipt names.
-func (s *Erasures) erasableCopies(ctx context.Context, requests []eraseRequest) []derivedCopy {
-	return slices.DeleteFunc(s.o.Lineage.findCopies(ctx, requests), func(c derivedCopy) bool {
+func (s *Erasures) erasableCopies(ctx context.Context, requests []eraseRequest, omitted omissions) []derivedCopy {
+	return slices.DeleteFunc(s.o.Lineage.findCopies(ctx, requests, omitted), func(c derivedCopy) bool {
 		_, err := s.topic(ctx, c.topic)
 		return errs.CodeOf(err) == errs.Unsupported
 	})
@@ -81,6 +118,9 @@ func (s *Erasures) erasableCopies(ctx context.Context, requests []eraseRequest) 
 
 // requests returns a request like q for each stream of c.
 func (c *derivedCopy) requests(q eraseRequest) []eraseRequest {
+	if !c.followed {
+		q.ID = copyTombstoneID(c.input, q.ID)
+	}
 	all := make([]eraseRequest, len(c.keys))
 	for i, key := range c.keys {
 		all[i] = eraseRequest{Topic: c.topic, Key: key, Erase: true, Now: q.Now, Expedite: c.followed, ID: q.ID}
@@ -108,30 +148,41 @@ func (s *Erasures) eraseWithCopies(ctx context.Context, requests []eraseRequest,
 	if err != nil && erasedCopy {
 		return nil, fmt.Errorf("the copies in former derived topics were erased, but erasing the events of %s failed: %w", q.Topic, err)
 	}
-	if err == nil && q.Now {
-		s.expediteCopies(ctx, q, copies)
-	}
 	return all, err
 }
 
-// expediteCopies passes the deadline of an immediate erasure on to the copies to which a source propagates it. After a
-// failure, their files are rewritten on the usual schedule.
-func (s *Erasures) expediteCopies(ctx context.Context, q eraseRequest, copies []derivedCopy) {
-	waiting, cancel := context.WithTimeout(ctx, propagationTimeout)
+// notExpeditedReason describes a copy to which expediteCopies could not pass the deadline.
+const notExpeditedReason = "its copy is not being erased immediately; repeat the request once its source has caught up"
+
+// expediteCopies passes the deadline of an immediate erasure on to the copies to which a source propagates it. It adds
+// those that it cannot reach to omitted. Their files are rewritten on the usual schedule.
+func (s *Erasures) expediteCopies(ctx context.Context, q eraseRequest, copies []derivedCopy, omitted omissions) {
+	deadline := time.Now().Add(propagationTimeout)
+	reading, cancel := context.WithTimeout(ctx, lineageTimeout)
 	defer cancel()
 	for _, c := range copies {
-		if !c.followed || c.paused {
+		if !c.followed {
 			continue
 		}
-		for _, key := range c.keys {
-			s.o.Lineage.awaitTombstone(waiting, c.topic, key)
+		until := deadline
+		if c.paused {
+			until = time.Time{}
 		}
-		_, _ = s.execute(ctx, c.requests(q))
+		for _, key := range c.keys {
+			arrived := s.o.Lineage.awaitTombstone(reading, c.topic, key, until)
+			if !arrived {
+				omitted.add(c.topic, notExpeditedReason, key)
+			}
+		}
+		if _, err := s.execute(ctx, c.requests(q)); err != nil && errs.CodeOf(err) != errs.NotFound {
+			omitted.add(c.topic, notExpeditedReason, c.keys...)
+		}
 	}
 }
 
-// awaitTombstone waits until a stream is empty or ends with the tombstone of an erasure, or ctx is done.
-func (l *Lineage) awaitTombstone(ctx context.Context, topic, key string) {
+// awaitTombstone reports whether a stream is empty or ends with the tombstone of an erasure. It waits for that until the
+// deadline.
+func (l *Lineage) awaitTombstone(ctx context.Context, topic, key string, deadline time.Time) bool {
 	last := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key), From: event.Point{Kind: event.End}, Backwards: true, Limit: 1}
 	for {
 		pending := false
@@ -139,8 +190,11 @@ func (l *Lineage) awaitTombstone(ctx context.Context, topic, key string) {
 			pending = !removesHistory(e)
 			return nil
 		})
-		if err != nil || !pending || retry.Sleep(ctx, leaderRetryInterval) != nil {
-			return
+		if err != nil || !pending {
+			return err == nil
+		}
+		if time.Now().After(deadline) || retry.Sleep(ctx, leaderRetryInterval) != nil {
+			return false
 		}
 	}
 }
@@ -172,7 +226,11 @@ func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseRes
 	}
 	ctx, cancel := context.WithTimeout(ctx, lineageTimeout)
 	defer cancel()
-	outputs, err := l.outputs(ctx, input)
+	keys := make([]string, len(erasures))
+	for i := range erasures {
+		keys[i] = erasures[i].Key
+	}
+	outputs, err := l.outputs(ctx, input, slices.Compact(keys), time.Now().Add(streamSearchTimeout))
 	for i := range erasures {
 		if err != nil {
 			all[i] = append(all[i], Holder{HolderTopic, "*", "some topics could not be checked for derived events: " + err.Error()})

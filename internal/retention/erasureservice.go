@@ -165,17 +165,22 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	if _, err := s.validate(ctx, requests); err != nil { // an invalid request must not erase any copy
 		return nil, err
 	}
-	copies := s.erasableCopies(ctx, requests)
+	omitted := omissions{}
+	copies := s.erasableCopies(ctx, requests, omitted)
 	all, err := s.eraseWithCopies(ctx, requests, copies)
 	if err != nil {
 		return nil, err
+	}
+	if q.GetNow() && !q.GetDryRun() {
+		s.expediteCopies(ctx, requests[0], copies, omitted)
 	}
 	if err := s.eraseExpired(ctx, all); err != nil {
 		return nil, err
 	}
 	a, renamed := &gestav1.EraseResponse{}, s.o.Lineage.renamedCopies(ctx, q.GetTopic(), all)
 	for i := range all {
-		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", append(erasedWith(copies, &all[i]), renamed[i]...)))
+		holders := slices.Concat(erasedWith(copies, &all[i]), omitted[all[i].Key], renamed[i])
+		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", holders))
 	}
 	return a, nil
 }

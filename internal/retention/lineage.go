@@ -1,11 +1,13 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
@@ -46,20 +48,25 @@ type output struct {
 // erasesOthers reports whether a propagated erasure may also remove events that were derived from other streams.
 func (o *output) erasesOthers() bool { return o.followed && !o.exclusive }
 
-// outputs returns the outputs of a topic, sorted by name. After an error, the list is incomplete.
-func (l *Lineage) outputs(ctx context.Context, input string) (all []output, err error) {
+// outputs returns the outputs of a topic, sorted by name. If necessary, it searches the streams with the given keys until
+// the deadline. After an error, the list is incomplete.
+func (l *Lineage) outputs(ctx context.Context, input string, keys []string, deadline time.Time) (all []output, err error) {
+	searching, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
 	found, written := l.configuredOutputs(input)
 	for _, topic := range l.Topics() {
 		if topic == input || found[topic] != nil {
 			continue
 		}
-		o, failed := l.sampleOutput(ctx, input, topic, written[topic])
-		if o != nil {
+		sample := topicSample{output: output{topic: topic}, lineage: l, input: input, explained: written[topic]}
+		failed := sample.addEnds(ctx)
+		if failed == nil {
+			failed = sample.addStreams(searching, keys)
+		}
+		if o := sample.result(); o != nil {
 			found[topic] = o
 		}
-		if err == nil {
-			err = failed
-		}
+		err = cmp.Or(err, failed)
 	}
 	for _, topic := range slices.Sorted(maps.Keys(found)) {
 		all = append(all, *found[topic])
@@ -100,37 +107,6 @@ func (l *Lineage) configuredOutputs(input string) (found map[string]*output, wri
 		o.exclusive, o.formerKeys = !shared[topic], o.formerKeys && !rekeying[topic]
 	}
 	return found, written
-}
-
-// sampledEvents is the number of events that sampleOutput examines at each end of a topic.
-const sampledEvents = 8
-
-// sampleOutput examines the oldest and newest events of a topic, and returns nil unless they may be derived from input.
-// If explained is set, a known source accounts for the events whose inputs no longer exist.
-func (l *Lineage) sampleOutput(ctx context.Context, input, topic string, explained bool) (*output, error) {
-	o, traced := &output{topic: topic}, false
-	for _, from := range []event.Point{{Kind: event.Start}, {Kind: event.End}} {
-		spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), From: from, Backwards: from.Kind == event.End, Limit: sampledEvents, Stale: true}
-		err := l.each(ctx, spec, func(e *eventwire.Recorded) error {
-			in, derived, err := l.inputOf(ctx, e)
-			switch traced = traced || in != nil; {
-			case !derived || err != nil || e.Type == event.Tombstone:
-			case in == nil:
-				o.sameKeys = o.sameKeys || !explained
-			case in.Topic == input:
-				o.sameKeys, o.formerKeys = o.sameKeys || in.Key == e.Key, o.formerKeys || in.Key != e.Key
-			}
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	if !o.sameKeys && !o.formerKeys {
-		return nil, nil
-	}
-	o.untraced = !traced
-	return o, nil
 }
 
 // inputOf reports whether e is a derived event, and returns its input, or nil if that no longer exists.
