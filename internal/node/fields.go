@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/limits"
@@ -90,15 +91,15 @@ func serverFields() []Field {
 	}, clusterFields(), handlerFields(), timerFields(), observabilityFields(), httpFields())
 }
 
-// limitFields returns a setting for each limit.
-func limitFields() []Field {
+// limitFields returns a setting for each limit. A starting node looks up many settings, so they are built only once.
+var limitFields = sync.OnceValue(func() []Field {
 	rows := limits.Table()
 	fields := make([]Field, len(rows))
 	for i, row := range rows {
 		fields[i] = limitField(row)
 	}
 	return fields
-}
+})
 
 func limitField(row limits.Row) Field {
 	kind, parse := Count, parseCount
