@@ -9,7 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// Network abstracts how a node listens and how it connects to other nodes.
+// Network abstracts how a node listens and how it connects to other nodes and to webhook handlers.
 type Network interface {
 	// Listen listens on HOST:PORT. Port 0 selects a free port.
 	Listen(addr string) (net.Listener, error)

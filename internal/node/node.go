@@ -202,7 +202,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.listeners.open(n.gateway)
 	n.starting.gateway.Store(n.gateway)
 	n.startBackground()
-	n.startWebhooks(hooks)
+	n.startWebhooks(hooks, o.network)
 	for _, workers := range o.workers {
 		n.engine.router.RegisterWorker(workers(n.gateway, n.components))
 	}

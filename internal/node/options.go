@@ -131,7 +131,7 @@ func WithClock(c clock.Clock) Option { return func(o *options) { o.clock = c } }
 // WithStallThreshold sets the time after which work without progress is a problem. Tests shorten it.
 func WithStallThreshold(d time.Duration) Option { return func(o *options) { o.stallThreshold = d } }
 
-// WithNetwork makes the node listen and connect to its peers through n.
+// WithNetwork makes the node listen and connect to its peers and webhook handlers through n.
 func WithNetwork(n Network) Option { return func(o *options) { o.network = n } }
 
 // WithIncarnations replaces the random source of a new data directory's replica ID, so that a test can seed it.

@@ -37,11 +37,12 @@ func (c *Config) readWebhooks() ([]webhook.Config, error) {
 }
 
 // startWebhooks keeps the configured webhook handlers attached until stopWebhooks is called.
-func (n *Node) startWebhooks(all []webhook.Config) {
+func (n *Node) startWebhooks(all []webhook.Config, network Network) {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stopWebhooks = stop
 	for _, c := range all {
 		c.Reload = n.config.readWebhooks
+		c.Dial = network.Dial
 		n.serving.Go(func() {
 			webhook.Serve(ctx, c, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 				return n.gateway.Attach(ctx, gateway.Caller{Name: "webhook", Addr: c.URL, Identity: authz.Server()}, hello, h)

@@ -3,8 +3,10 @@ package webhook
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/url"
 	"strings"
 	"time"
@@ -33,6 +35,8 @@ type Config struct {
 	RequestBytes int
 	// Reload, if not nil, reads the configuration again. It is called when the webhook refuses the credentials.
 	Reload func() ([]Config, error)
+	// Dial connects to the webhook or its proxy. It defaults to TCP.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 
 	kinds map[string]*entity.KindConfig // the validated kinds of Hello, by name
 }

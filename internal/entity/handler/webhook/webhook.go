@@ -56,10 +56,19 @@ func Serve(ctx context.Context, c Config, attach Attach, log *slog.Logger) {
 // embedding program may have replaced.
 func newClient(c *Config) *http.Client {
 	t := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext, TLSHandshakeTimeout: 10 * time.Second,
+		Proxy: http.ProxyFromEnvironment, DialContext: c.dial, TLSHandshakeTimeout: 10 * time.Second,
 		ForceAttemptHTTP2: true, IdleConnTimeout: 90 * time.Second, MaxIdleConns: c.InFlight, MaxIdleConnsPerHost: c.InFlight,
 	}
 	return &http.Client{Transport: t, Timeout: c.Timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+}
+
+func (c *Config) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	if c.Dial != nil {
+		return c.Dial(ctx, addr)
+	}
+	return new(net.Dialer).DialContext(ctx, network, addr)
 }
 
 // hook is the entity.Handler for one attachment of a webhook.
