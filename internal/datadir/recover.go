@@ -65,6 +65,8 @@ type Recovery struct {
 	AllowMissingShards bool
 	// Tokens selects whether the stored tokens remain valid. It must be set if there are any.
 	Tokens Tokens
+	// Dial probes the other nodes. It defaults to TCP.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Tokens selects what a forced recovery does with stored tokens. Keeping them makes tokens valid again that were
@@ -94,7 +96,10 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	if !how.AllowReachableNodes {
-		if err := f.checkPeersUnreachable(dialTCP); err != nil {
+		if how.Dial == nil {
+			how.Dial = dialTCP
+		}
+		if err := f.checkPeersUnreachable(how.Dial); err != nil {
 			return nil, err
 		}
 	}
