@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"syscall"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -30,10 +31,26 @@ func (n *Node) Client() *client.Client {
 	return NewClient(n.t, client.Options{Addrs: []string{n.Addr()}})
 }
 
+// PinnedClient returns a client that can reach only this node. Other clients discover the cluster and follow its leaders.
+func (n *Node) PinnedClient() *client.Client {
+	n.t.Helper()
+	own := n.Addr()
+	dial := testkit.Dialer(n.t)
+	dialOwn := func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr != own {
+			return nil, syscall.ECONNREFUSED
+		}
+		return dial(ctx, addr)
+	}
+	return NewClient(n.t, client.Options{Addrs: []string{own}, Dial: dialOwn})
+}
+
 // NewClient returns a client on the test's network. Its timeout defaults to testkit.Timeout.
 func NewClient(t testing.TB, options client.Options) *client.Client {
 	t.Helper()
-	options.Dial = testkit.Dialer(t)
+	if options.Dial == nil {
+		options.Dial = testkit.Dialer(t)
+	}
 	options.Timeout = cmp.Or(options.Timeout, testkit.Timeout)
 	db, err := client.New(options)
 	if err != nil {

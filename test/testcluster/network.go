@@ -15,13 +15,19 @@ import (
 type sockets struct {
 	t    testing.TB
 	dial func(context.Context, string) (net.Conn, error)
+	wrap func(net.Conn) net.Conn
 
 	mu     sync.Mutex
 	opened []io.Closer
 	closed bool
 }
 
-func newSockets(t testing.TB) *sockets { return &sockets{t: t, dial: testkit.Dialer(t)} }
+func newSockets(t testing.TB, wrap func(net.Conn) net.Conn) *sockets {
+	if wrap == nil {
+		wrap = func(conn net.Conn) net.Conn { return conn }
+	}
+	return &sockets{t: t, dial: testkit.Dialer(t), wrap: wrap}
+}
 
 func (s *sockets) Listen(addr string) (net.Listener, error) {
 	l, err := testkit.TryListen(s.t, addr)
@@ -36,7 +42,7 @@ func (s *sockets) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return conn, s.track(conn)
+	return s.wrap(conn), s.track(conn)
 }
 
 // track records a socket. After closeAll, it closes the socket and returns an error instead.
@@ -72,5 +78,5 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return conn, l.sockets.track(conn)
+	return l.sockets.wrap(conn), l.sockets.track(conn)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"testing"
 
@@ -23,6 +24,8 @@ type Node struct {
 	Options []node.Option
 	// WrapFS, if set, wraps the node's file system to inject faults. Unlike node.WithFS, it keeps Crash working.
 	WrapFS func(vfs.FS) vfs.FS
+	// WrapConn, if set, wraps each connection that the node dials or accepts.
+	WrapConn func(net.Conn) net.Conn
 
 	t            testing.TB
 	cluster      *Cluster // nil for a standalone node
@@ -76,7 +79,7 @@ func (n *Node) TryStart(ctx context.Context) error {
 	if n.Node != nil {
 		return fmt.Errorf("node %q is already running", n.Name)
 	}
-	n.sockets = newSockets(n.t)
+	n.sockets = newSockets(n.t, n.WrapConn)
 	n.disk = newDisk(n.t.TempDir())
 	started, err := node.Start(ctx, n.Config, n.allOptions()...)
 	if err != nil {

@@ -62,13 +62,26 @@ func Eventually(t testing.TB, description string, condition func() bool) {
 // Poll calls condition until it returns true, and reports whether it did so within Timeout. The interval grows with the
 // time that has passed, so a long wait is cheap.
 func Poll(condition func() bool) bool {
+	return poll(Timeout, condition, func(waited time.Duration) time.Duration {
+		return min(time.Millisecond+waited/16, 100*time.Millisecond)
+	})
+}
+
+// PollFor is like Poll with another timeout and longer intervals, for work that is minutes away in virtual time.
+func PollFor(timeout time.Duration, condition func() bool) bool {
+	return poll(timeout, condition, func(waited time.Duration) time.Duration {
+		return min(50*time.Millisecond+waited/4, 5*time.Second)
+	})
+}
+
+func poll(timeout time.Duration, condition func() bool, interval func(waited time.Duration) time.Duration) bool {
 	start := time.Now()
 	for !condition() {
 		waited := time.Since(start)
-		if waited >= Timeout {
+		if waited >= timeout {
 			return false
 		}
-		<-time.After(min(time.Millisecond+waited/16, 100*time.Millisecond))
+		<-time.After(interval(waited))
 	}
 	return true
 }
