@@ -1,11 +1,9 @@
 package integration
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,8 +19,8 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -79,7 +77,7 @@ func (s *noteService) decide(_ struct{}, command any, about *client.About) (clie
 }
 
 // serve attaches a handler for the given kinds to a node.
-func (s *noteService) serve(t *testing.T, n *node.Node, kinds ...string) (stop func()) {
+func (s *noteService) serve(t *testing.T, n *testcluster.Node, kinds ...string) (stop func()) {
 	service := client.Service{Name: strings.Join(kinds, "-")}
 	for _, kind := range kinds {
 		e := &client.Entity[struct{}, any, noteHandled]{
@@ -110,11 +108,11 @@ func newNoteService() *noteService { return &noteService{seen: map[string][]stri
 // eventuallyEqual waits, in virtual time, until get returns want.
 func eventuallyEqual(t *testing.T, what, want string, get func() string) {
 	t.Helper()
-	got := get()
-	for wait := 10 * time.Millisecond; got != want && wait < 5*time.Minute; wait += wait / 2 {
-		<-time.After(wait)
+	var got string
+	testkit.PollFor(15*time.Minute, func() bool {
 		got = get()
-	}
+		return got == want
+	})
 	if got != want {
 		t.Fatalf("%s: got %q, want %q", what, got, want)
 	}
@@ -167,14 +165,11 @@ func awaitActions(t *testing.T, db *client.Client, q client.ActionQuery, want st
 }
 
 // virtualRequest sends an HTTP request to a node in virtual time, and returns the status and the body without whitespace.
-func virtualRequest(t *testing.T, n *node.Node, method, path, body string) string {
+func virtualRequest(t *testing.T, n *testcluster.Node, method, path, body string) string {
 	t.Helper()
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-		return virtualNetwork{t}.Dial(ctx, addr)
-	}}
 	request, _ := http.NewRequestWithContext(t.Context(), method, "http://"+n.HTTPAddr()+path, strings.NewReader(body))
 	request.Header.Set("Content-Type", "application/json")
-	response, err := transport.RoundTrip(request)
+	response, err := testcluster.HTTPClient(t).Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,25 +198,25 @@ func noError(t *testing.T, err error) {
 // replica.
 func TestActionsAPIThroughAnyNode(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, func(t *testing.T) {
-		c, notes := unstartedCluster(t, "n1", "n2", "n3"), newNoteService()
-		c.start("n1", "n2", "n3")
-		nodes := []*client.Client{clientOf(t, c.nodes["n1"]), clientOf(t, c.nodes["n2"]), clientOf(t, c.nodes["n3"])}
+	testcluster.Run(t, func(t *testing.T) {
+		c, notes := newTestCluster(t, "n1", "n2", "n3"), newNoteService()
+		c.Start()
+		nodes := []*client.Client{c.Node("n1").PinnedClient(), c.Node("n2").PinnedClient(), c.Node("n3").PinnedClient()}
 		shard, err := nodes[0].AddShard(t.Context(), 1)
 		noError(t, err)
 		_, err = nodes[0].CreateTopic(t.Context(), "writer", client.OnShards(shard.Shard))
 		noError(t, err)
-		notes.serve(t, c.nodes["n1"], "writer", "reader")
+		notes.serve(t, c.Node("n1"), "writer", "reader")
 		for i, db := range nodes {
 			testTimerCalls(t, db, notes, fmt.Sprint("t", i))
 		}
 		// Parking takes long even in virtual time, so use only a node that has no replica of the shard.
 		name := "n1"
-		if c.host(name).Local(shard.Shard) != nil {
+		if c.Host(name).Local(shard.Shard) != nil {
 			name = "n2"
 		}
-		n := c.nodes[name]
-		testParkedActions(t, clientOf(t, n), notes, "p")
+		n := c.Node(name)
+		testParkedActions(t, n.PinnedClient(), notes, "p")
 
 		postNote(t, nodes[0], "writer/a/b", postNotes{To: "http", Notes: []string{"x"}, After: time.Hour})
 		expectContains(t, virtualRequest(t, n, "GET", "/v1/timers?kind=writer&key=a%2Fb", ""), `200 {"timers":[{"kind":"writer","key":"a/b","name":"x0","due":"`,
@@ -311,7 +306,8 @@ func testParkedActions(t *testing.T, db *client.Client, notes *noteService, key 
 // TestActionPermissions checks which callers can see and change timers and actions, and that none can reach the topics
 // that store them.
 func TestActionPermissions(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testkit.Slow(t, "parks actions")
+	testcluster.Run(t, func(t *testing.T) {
 		x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
 		notes.serve(t, x.n, "writer", "editor", "reader")
 		for _, kind := range []string{"writer", "editor"} {
@@ -341,7 +337,7 @@ func TestActionPermissions(t *testing.T) {
 }
 
 // permittedActionCalls returns a word for each thing that a subject can see or do.
-func permittedActionCalls(t *testing.T, n *node.Node, subject string) string {
+func permittedActionCalls(t *testing.T, n *testcluster.Node, subject string) string {
 	conn := n.Gateway().AdminConn(gateway.Caller{Name: subject, Addr: "192.0.2.1:1", Identity: &authz.Identity{Subject: "cert:" + subject}})
 	api, ctx := gestav1.NewActionsClient(conn), t.Context()
 	var words []string

@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -45,7 +45,7 @@ func TestTimersOfDeletedEntitiesNeverFire(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			testkit.VirtualTime(t, func(t *testing.T) {
+			testcluster.Run(t, func(t *testing.T) {
 				x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
 				notes.snapshotEvery = 1
 				stop := notes.serve(t, x.n, "writer")
@@ -69,8 +69,8 @@ func TestTimersOfDeletedEntitiesNeverFire(t *testing.T) {
 				eventuallyEqual(t, "the ID of the tombstone", "", func() string { return tombstoneID(x, "writer", "deleted") })
 
 				stop()
-				closeNode(t, x.n)
-				x.check(os.RemoveAll(filepath.Join(x.config.Data, "index")))
+				x.n.Stop()
+				x.check(os.RemoveAll(filepath.Join(x.n.Config.Data, "index")))
 				x.start()
 				notes.serve(t, x.n, "writer", "reader")
 				x.check(x.db.ResumeTimers(ctx))
@@ -104,7 +104,7 @@ func tombstoneID(x *erasureFixture, topic, key string) string {
 // shard, is deleted and recreated on a third, and that the log omits the handler's message.
 func TestActionsToDeletedTopic(t *testing.T) {
 	testkit.Slow(t, "parks an action")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
 		createReader := func() {
 			shard, err := x.db.AddShard(ctx, 1)
@@ -115,7 +115,7 @@ func TestActionsToDeletedTopic(t *testing.T) {
 		redeliver := func() {
 			_, err := x.db.RestartSubscription(ctx, "@actions.reader", client.SubscriptionRestart{From: "start"})
 			x.check(err)
-			x.settle()
+			x.n.Settle()
 			awaitActions(t, x.db, client.ActionQuery{}, "")
 		}
 		_, err := x.db.CreateTopic(ctx, "writer", client.OnShards(1))
@@ -154,8 +154,8 @@ func TestActionsToDeletedTopic(t *testing.T) {
 
 // interruptDeletions deletes a sender with a timer and the topic of a target, while timers and delivery are paused. It
 // returns the function that resumes both, and checks that the timer never fires and that each action is gone once.
-func interruptDeletions(t *testing.T, n *node.Node) (finish func(*node.Node)) {
-	db, notes, ctx := clientOf(t, n), newNoteService(), t.Context()
+func interruptDeletions(t *testing.T, n *testcluster.Node) (finish func(*testcluster.Node)) {
+	db, notes, ctx := n.Client(), newNoteService(), t.Context()
 	stop := notes.serve(t, n, "writer", "reader")
 	noError(t, db.PauseTimers(ctx))
 	noError(t, db.PauseSubscription(ctx, "@actions.reader"))
@@ -170,8 +170,8 @@ func interruptDeletions(t *testing.T, n *node.Node) (finish func(*node.Node)) {
 	_, err = db.DeleteTopicWithEvents(ctx, "reader", false)
 	noError(t, err)
 	noError(t, db.Close())
-	return func(n *node.Node) {
-		db := clientOf(t, n)
+	return func(n *testcluster.Node) {
+		db := n.Client()
 		notes.serve(t, n, "writer")
 		noError(t, db.ResumeSubscription(ctx, "@actions.reader"))
 		noError(t, db.ResumeSubscription(ctx, "@actions.writer"))
@@ -191,27 +191,27 @@ func interruptDeletions(t *testing.T, n *node.Node) (finish func(*node.Node)) {
 
 func TestDeletionsEndActionsAfterFailover(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, func(t *testing.T) {
-		c := unstartedCluster(t, "n1", "n2", "n3")
-		c.start("n1", "n2", "n3")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		c.Start()
 		c.addShards("n1", 2, 3)
-		c.pinLeader(2)
-		leader := c.pinLeader(1)
-		<-time.After(10 * time.Second)
+		c.PinLeader(2)
+		leader := c.PinLeader(1)
+		c.Settle()
 		for i, topic := range []string{"writer", "reader"} {
-			_, err := clientOf(t, c.nodes[leader]).CreateTopic(t.Context(), topic, client.OnShards(uint32(i+1)))
+			_, err := c.Client(leader).CreateTopic(t.Context(), topic, client.OnShards(uint32(i+1)))
 			noError(t, err)
 		}
-		finish := interruptDeletions(t, c.nodes[leader])
-		c.kill(c.leader(1))
-		<-time.After(15 * time.Second) // for the elections of all groups
-		finish(c.nodes[c.leader(1)])
+		finish := interruptDeletions(t, c.Node(leader))
+		c.Crash(c.Leader(1))
+		c.Settle() // for the elections of all groups
+		finish(c.Node(c.Leader(1)))
 	})
 }
 
 func TestDeletionsEndActionsAfterRestore(t *testing.T) {
 	testkit.Slow(t, "restores a node")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x := newRecoveryFixture(t)
 		finish := interruptDeletions(t, x.n)
 		x.restore(x.copyData(), time.Minute)
@@ -223,14 +223,14 @@ func TestDeletionsEndActionsAfterRestore(t *testing.T) {
 // cannot read.
 func TestPreviewCountsActionsToUnavailableShard(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, func(t *testing.T) {
-		c, ctx := unstartedCluster(t, "n1", "n2", "n3"), t.Context()
-		c.start("n1", "n2", "n3")
+	testcluster.Run(t, func(t *testing.T) {
+		c, ctx := newTestCluster(t, "n1", "n2", "n3"), t.Context()
+		c.Start()
 		c.addShards("n1", 2, 1)
-		<-time.After(10 * time.Second)
+		c.Settle()
 		lost := c.shardVoters("n1", 2)[0]
-		n := slices.DeleteFunc(c.all(), func(n *node.Node) bool { return n.ID() == lost })[0]
-		db := clientOf(t, n)
+		n := slices.DeleteFunc(c.Running(), func(n *testcluster.Node) bool { return n.ID() == lost })[0]
+		db := n.Client()
 		for i, topic := range []string{"writer", "reader"} {
 			_, err := db.CreateTopic(ctx, topic, client.OnShards(uint32(i+1)))
 			noError(t, err)
@@ -239,8 +239,8 @@ func TestPreviewCountsActionsToUnavailableShard(t *testing.T) {
 		postNote(t, db, "writer/w", postNotes{To: "r", Notes: []string{"a", "b"}})
 		postNote(t, db, "writer/w", postNotes{To: "s", Notes: []string{"c"}})
 		postNote(t, db, "writer/w", postNotes{To: "r", Notes: []string{"t"}, After: oneDay})
-		c.kill(lost)
-		<-time.After(15 * time.Second)
+		c.Crash(lost)
+		c.Settle()
 		if all, err := db.Erase(ctx, "writer", []string{"w"}, client.EraseOptions{DryRun: true}); err != nil || all[0].UndeliveredActions != 4 {
 			t.Errorf("the preview is %+v, want 4 undelivered actions: %v", all, err)
 		}
@@ -250,7 +250,7 @@ func TestPreviewCountsActionsToUnavailableShard(t *testing.T) {
 // TestUndecodableTimerBlocksNothing stores such a timer for an entity, and deletes the entity's events in each way.
 func TestUndecodableTimerBlocksNothing(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
 		notes.snapshotEvery = 1
 		notes.serve(t, x.n, "writer", "editor")
@@ -281,7 +281,7 @@ func TestUndecodableTimerBlocksNothing(t *testing.T) {
 // TestBulkCancelAndAbandon checks the filters of the bulk calls, and the count in the preview of a topic's deletion.
 func TestBulkCancelAndAbandon(t *testing.T) {
 	testkit.Slow(t, "parks actions")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
 		shard, err := x.db.AddShard(ctx, 1)
 		x.check(err)
@@ -300,7 +300,7 @@ func TestBulkCancelAndAbandon(t *testing.T) {
 		for _, q := range []client.ActionQuery{{Kind: "writer", Key: "w0"}, {Kind: "writer", Key: "w1"}, {Kind: "editor"}} {
 			awaitActions(t, x.db, q, blocked)
 		}
-		x.settle()
+		x.n.Settle()
 		if preview, err := x.db.DeleteTopicWithEvents(ctx, "writer", true); err != nil || preview.UndeliveredActions != 30*senders+8 || preview.UndeliveredActionsIncomplete {
 			t.Errorf("the preview is %+v: %v", preview, err)
 		}
@@ -355,7 +355,7 @@ func TestBulkCancelAndAbandon(t *testing.T) {
 // TestBulkAbandonKeepsEarlierActions checks that an action is not abandoned behind one that does not match, which its
 // receipt would also end.
 func TestBulkAbandonKeepsEarlierActions(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, sender := newErasureFixture(t), relay("order", nil, "payment")
 		sender.Decide = func(relayNotes, any, *client.About) (d client.Decision[relayNoted], err error) {
 			d.Events = []relayNoted{{}}
@@ -379,14 +379,14 @@ func TestBulkAbandonKeepsEarlierActions(t *testing.T) {
 // TestBulkAbandonKeepsFailureCommands abandons the actions between entities of one kind twice, as a call that is
 // continued does. Their on_failure commands are actions of the same kind, and must be delivered.
 func TestBulkAbandonKeepsFailureCommands(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, ctx := newErasureFixture(t), t.Context()
 		attachService(t, x.n, client.Service{Name: "relays", Kinds: []client.Kind{relay("order", new(atomic.Bool), "order")}})
 		_, err := sendRelayed(t, x.db, "order", "a", "", relayTo("order", "b", "first"))
 		x.check(err)
 		awaitNotes(t, x.db, "order", "b", "first")
 		x.check(x.db.PauseSubscription(ctx, "@actions.order"))
-		x.settle()
+		x.n.Settle()
 		_, err = sendRelayed(t, x.db, "order", "a", "", relayTo("order", "b", "second"))
 		x.check(err)
 		for _, want := range []uint64{1, 0} {
@@ -402,12 +402,12 @@ func TestBulkAbandonKeepsFailureCommands(t *testing.T) {
 // TestReplayRestartsChainAtHopLimit checks that a replay, and not a restart of the node, gives a loop one more chain.
 func TestReplayRestartsChainAtHopLimit(t *testing.T) {
 	testkit.Slow(t, "runs two chains of actions")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		service := client.Service{Name: "relays", Kinds: []client.Kind{relay("order", new(atomic.Bool), "order")}}
 		awaitParked := func(chains int) {
 			t.Helper()
-			x.settle()
+			x.n.Settle()
 			eventuallyEqual(t, "the parked actions", "1", func() string { return fmt.Sprint(len(parkedReasons(t, x.db, "order"))) })
 			awaitNotes(t, x.db, "order", "spinning", slices.Repeat([]string{"loop"}, chains*handling.MaxHops)...)
 		}
@@ -416,7 +416,7 @@ func TestReplayRestartsChainAtHopLimit(t *testing.T) {
 		x.check(err)
 		awaitParked(1)
 		stop()
-		closeNode(t, x.n)
+		x.n.Stop()
 		x.start()
 		attachService(t, x.n, service)
 		awaitParked(1)

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/inspect"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -17,10 +18,10 @@ import (
 // commit can end. It is recreated before the files are rewritten, and its new actions must survive.
 func TestEraseSenderOfActions(t *testing.T) {
 	testkit.Slow(t, "rewrites log files")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
-		closeNode(t, x.n)
-		x.config.Data, x.config.Limits.IDWindow = t.TempDir(), time.Minute
+		x.n.Stop()
+		x.n.Config.Data, x.n.Config.Limits.IDWindow = t.TempDir(), time.Minute
 		x.start()
 		stop := notes.serve(t, x.n, "customers", "reader")
 		const sender = "customers/c-1"
@@ -50,7 +51,7 @@ func TestEraseSenderOfActions(t *testing.T) {
 		x.check(x.db.PauseSubscription(ctx, "@actions.reader"))
 		postNote(t, x.db, sender, postNotes{To: "r", Notes: []string{"later", "last"}})
 		postNote(t, x.db, sender, postNotes{To: "r", Notes: []string{"timer"}, After: time.Hour})
-		if len(filesWith(t, x.config.Data, personalData)) == 0 {
+		if len(filesWith(t, x.n.Config.Data, personalData)) == 0 {
 			t.Fatal("the files were rewritten too early for this test")
 		}
 
@@ -64,8 +65,8 @@ func TestEraseSenderOfActions(t *testing.T) {
 		notes.await(t, "r", personalData, "new", "later", "last", "timer")
 
 		stop()
-		closeNode(t, x.n)
-		if report, err := inspect.Check(inspect.Options{FS: vfs.OS(), Dir: x.config.Data}); err != nil || len(report.Findings) > 0 {
+		x.n.Stop()
+		if report, err := inspect.Check(inspect.Options{FS: vfs.OS(), Dir: x.n.Config.Data}); err != nil || len(report.Findings) > 0 {
 			t.Errorf("the check of the data directory found %+v, %v", report.Findings, err)
 		}
 	})
@@ -74,7 +75,7 @@ func TestEraseSenderOfActions(t *testing.T) {
 // TestDeleteTopicOfSenders checks that deleting a topic removes the timers and actions of its entities, and no others.
 func TestDeleteTopicOfSenders(t *testing.T) {
 	testkit.Slow(t, "rewrites log files")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, notes, ctx := newErasureFixture(t), newNoteService(), t.Context()
 		notes.serve(t, x.n, "writer", "editor")
 		for kind, text := range map[string]string{"writer": personalData, "editor": "kept"} {
@@ -103,16 +104,16 @@ func TestDeleteTopicOfSenders(t *testing.T) {
 // decisions still store their actions.
 func TestActionsAfterRecovery(t *testing.T) {
 	testkit.Slow(t, "restores a node")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, notes, ctx := newRecoveryFixture(t), newNoteService(), t.Context()
 		restarts := map[string]func(){
 			"recovered": func() { x.restore(x.copyData(), time.Minute) },
 			"paused": func() {
-				closeNode(t, x.n)
+				x.n.Stop()
 				<-time.After(time.Minute)
-				x.config.Paused = true
+				x.n.Config.Paused = true
 				x.start()
-				x.config.Paused = false
+				x.n.Config.Paused = false
 			},
 		}
 		for _, key := range []string{"recovered", "paused"} {
@@ -124,7 +125,7 @@ func TestActionsAfterRecovery(t *testing.T) {
 
 			stop = notes.serve(t, x.n, "writer", "reader")
 			postNote(t, x.db, "writer/w", postNotes{To: key, Notes: []string{"after"}})
-			x.settle()
+			x.n.Settle()
 			notes.await(t, key)
 			awaitActions(t, x.db, client.ActionQuery{}, "before:pending after:pending")
 			if got := listedTimers(t, x.db, client.TimerQuery{DueWithin: new(time.Duration)}); got != "w:t0" {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,6 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -83,7 +83,7 @@ func relayTo(kind, key string, notes ...string) relayed {
 // sendRelayed executes a relay's command.
 func sendRelayed(t *testing.T, db *client.Client, kind, key, id string, c relayed) (client.Outcome, error) {
 	data, _ := json.Marshal(c)
-	return db.Execute(testContext(t), client.Command{Kind: kind, Key: key, Name: "Relay", ID: id, Payload: client.Payload{Data: data}})
+	return db.Execute(testcluster.Context(t), client.Command{Kind: kind, Key: key, Name: "Relay", ID: id, Payload: client.Payload{Data: data}})
 }
 
 // awaitNotes waits until a relay has recorded exactly the given notes.
@@ -91,7 +91,7 @@ func awaitNotes(t *testing.T, db *client.Client, kind, key string, want ...strin
 	t.Helper()
 	var got relayNotes
 	testkit.Eventually(t, fmt.Sprintf("%s/%s has the notes %.10q", kind, key, want), func() bool {
-		got, _, _ = relay(kind, nil).State(testContext(t), db, key)
+		got, _, _ = relay(kind, nil).State(testcluster.Context(t), db, key)
 		return len(got.Notes) >= len(want)
 	})
 	if !slices.Equal(got.Notes, want) {
@@ -101,7 +101,7 @@ func awaitNotes(t *testing.T, db *client.Client, kind, key string, want ...strin
 
 // parkedReasons returns why the parked pairs of a kind's actions are parked.
 func parkedReasons(t *testing.T, db *client.Client, kind string) (reasons []string) {
-	lanes, _ := db.SubscriptionLanes(testContext(t), "@actions."+kind)
+	lanes, _ := db.SubscriptionLanes(testcluster.Context(t), "@actions."+kind)
 	for _, l := range lanes {
 		for _, h := range l.Held {
 			if h.Parked {
@@ -113,7 +113,7 @@ func parkedReasons(t *testing.T, db *client.Client, kind string) (reasons []stri
 }
 
 // attachSender attaches a handler that never answers, for a kind with the given sends.
-func attachSender(t *testing.T, n *node.Node, caller gateway.Caller, kind string, h entity.Handler, sends ...string) error {
+func attachSender(t *testing.T, n *testcluster.Node, caller gateway.Caller, kind string, h entity.Handler, sends ...string) error {
 	hello := &gestav1.Hello{Service: "relays", Protocol: 1, Kinds: []*gestav1.EntityKind{{Name: kind, Sends: sends}}}
 	a, _, err := n.Gateway().Attach(t.Context(), caller, hello, h)
 	if err == nil {
@@ -126,37 +126,36 @@ func attachSender(t *testing.T, n *node.Node, caller gateway.Caller, kind string
 // counts and failure commands cross the network.
 func TestClusterActions(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, testClusterActions)
+	testcluster.Run(t, testClusterActions)
 }
 
 func testClusterActions(t *testing.T) {
-	c := unstartedCluster(t, "n1", "n2", "n3")
-	c.nodeOpts["n3"] = node.WithFeatureLevel(meta.FeatureMirrors)
-	c.start("n1", "n2", "n3")
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.Node("n3").Options = []node.Option{node.WithFeatureLevel(meta.FeatureMirrors)}
+	c.Start()
 	c.addShards("n1", 2, 3)
-	c.waitUntil("the older member is named", func() bool { // the others may not have reported their levels yet
-		err := attachSender(t, c.nodes["n1"], gateway.Caller{}, "order", drainRecorder{}, "payment")
-		if err == nil || c.host("n1").FeatureLevel() > meta.FeatureAutomatic {
-			t.Fatalf("with an older member, the cluster is at level %d after %v", c.host("n1").FeatureLevel(), err)
+	c.Await("the older member is named", func() bool { // the others may not have reported their levels yet
+		err := attachSender(t, c.Node("n1"), gateway.Caller{}, "order", drainRecorder{}, "payment")
+		if err == nil || c.Host("n1").FeatureLevel() > meta.FeatureAutomatic {
+			t.Fatalf("with an older member, the cluster is at level %d after %v", c.Host("n1").FeatureLevel(), err)
 		}
 		return errs.CodeOf(err) == errs.Unsupported && strings.Contains(err.Error(), "node n3")
 	})
-	closeNode(t, c.nodes["n3"])
-	delete(c.nodes, "n3")
-	delete(c.nodeOpts, "n3")
-	c.start("n3")
+	c.Stop("n3")
+	c.Node("n3").Options = nil
+	c.Start("n3")
 	for i, topic := range []string{"order", "payment"} {
 		shard, name := uint32(i+1), fmt.Sprint("n", i+1)
-		c.waitUntil(name+" leads a shard of an upgraded cluster", func() bool {
-			return c.host("n3").Meta().SupportedFeatureLevel() == meta.MaxFeatureLevel && c.host(name).TransferShard(testContext(t), shard, name) == nil && c.leader(shard) == name
+		c.Await(name+" leads a shard of an upgraded cluster", func() bool {
+			return c.Host("n3").Meta().SupportedFeatureLevel() == meta.MaxFeatureLevel && c.Host(name).TransferShard(testcluster.Context(t), shard, name) == nil && c.Leader(shard) == name
 		})
-		if _, err := c.host(name).Meta().EnsureTopic(testContext(t), topic, meta.Layout{Shards: []uint32{shard}}); err != nil {
+		if _, err := c.Host(name).Meta().EnsureTopic(testcluster.Context(t), topic, meta.Layout{Shards: []uint32{shard}}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	var broken atomic.Bool
-	attachService(t, c.nodes["n3"], client.Service{Name: "relays", Kinds: []client.Kind{relay("order", &broken, "order", "payment"), relay("payment", &broken)}})
-	db := clientOf(t, c.nodes["n1"])
+	attachService(t, c.Node("n3"), client.Service{Name: "relays", Kinds: []client.Kind{relay("order", &broken, "order", "payment"), relay("payment", &broken)}})
+	db := c.Client("n1")
 	send := func(key, id string, command relayed) client.Outcome {
 		t.Helper()
 		o, err := sendRelayed(t, db, "order", key, id, command)
@@ -178,20 +177,22 @@ func testClusterActions(t *testing.T) {
 	broken.Store(true)
 	send("b", "", relayTo("payment", "q", "1", "bug", "2"))
 	send("spinning", "", relayed{Note: "loop"})
-	<-time.After(2 * time.Minute)
+	eventuallyEqual(t, "the number of parked pairs", "2", func() string {
+		return fmt.Sprint(len(parkedReasons(t, db, "payment")) + len(parkedReasons(t, db, "order")))
+	})
 	if bug, loop := parkedReasons(t, db, "payment"), parkedReasons(t, db, "order"); !slices.Equal(bug, []string{"code internal"}) || !slices.Equal(loop, []string{"code action_hops"}) {
 		t.Fatalf("the parked pairs have the reasons %q and %q", bug, loop)
 	}
 	awaitNotes(t, db, "order", "spinning", slices.Repeat([]string{"loop"}, handling.MaxHops)...)
 	send("c", "", relayTo("payment", "q", "other"))
 	awaitNotes(t, db, "payment", "q", "1", "other")
-	for _, err := range []error{db.SkipFailing(testContext(t), "@actions.payment", 0), db.DeleteResource(testContext(t), "subscription", "@actions.payment")} {
+	for _, err := range []error{db.SkipFailing(testcluster.Context(t), "@actions.payment", 0), db.DeleteResource(testcluster.Context(t), "subscription", "@actions.payment")} {
 		if client.CodeOf(err) != client.CodeInvalid {
 			t.Errorf("dropping pending actions: %v", err)
 		}
 	}
 	broken.Store(false)
-	if err := db.ReplaySubscription(testContext(t), "@actions.payment", "", ""); err != nil {
+	if err := db.ReplaySubscription(testcluster.Context(t), "@actions.payment", "", ""); err != nil {
 		t.Fatal(err)
 	}
 	awaitNotes(t, db, "payment", "q", "1", "other", "bug", "2")
@@ -200,102 +201,105 @@ func testClusterActions(t *testing.T) {
 // TestWebhookActions exchanges actions between a webhook and a handler in the node's process.
 func TestWebhookActions(t *testing.T) {
 	testkit.Slow(t, "starts a node")
-	failures := make(chan client.ActionFailure, 16)
-	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var q struct {
-			Commands []struct {
-				Name string
-				Data client.ActionFailure
+	testcluster.Run(t, func(t *testing.T) {
+		failures := make(chan client.ActionFailure, 16)
+		hook := testcluster.ServeHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			var q struct {
+				Commands []struct {
+					Name string
+					Data client.ActionFailure
+				}
 			}
-		}
-		_ = json.NewDecoder(r.Body).Decode(&q)
-		var decisions []string
-		for _, c := range q.Commands {
-			if c.Name == "Failed" {
-				failures <- c.Data
-				decisions = append(decisions, `{}`)
-				continue
-			}
-			decisions = append(decisions, `{"events":[{"type":"Sent"}],"actions":[{"name":"unknown","cancel":true},
+			_ = json.NewDecoder(r.Body).Decode(&q)
+			var decisions []string
+			for _, c := range q.Commands {
+				if c.Name == "Failed" {
+					failures <- c.Data
+					decisions = append(decisions, `{}`)
+					continue
+				}
+				decisions = append(decisions, `{"events":[{"type":"Sent"}],"actions":[{"name":"unknown","cancel":true},
 				{"send":{"kind":"payment","key":"p","command":"Relay","data":{"Note":"1"}}},
 				{"send":{"kind":"payment","key":"p","command":"Relay","data":{"Note":"reject"},"on_failure":"Failed"}}]}`)
+			}
+			fmt.Fprintf(w, `{"decisions":[%s]}`, strings.Join(decisions, ","))
+		}))
+		c := testcluster.DefaultConfig(t)
+		c.Webhooks = filepath.Join(t.TempDir(), "webhooks.json")
+		if err := os.WriteFile(c.Webhooks, fmt.Appendf(nil, `{"handlers":[{"url":%q,"service":"hook","kinds":[{"name":"order","sends":["payment"]}]}]}`, hook.URL), 0o600); err != nil {
+			t.Fatal(err)
 		}
-		fmt.Fprintf(w, `{"decisions":[%s]}`, strings.Join(decisions, ","))
-	}))
-	t.Cleanup(hook.Close)
-	c := testConfig(t, t.TempDir())
-	c.Webhooks = filepath.Join(t.TempDir(), "webhooks.json")
-	if err := os.WriteFile(c.Webhooks, fmt.Appendf(nil, `{"handlers":[{"url":%q,"service":"hook","kinds":[{"name":"order","sends":["payment"]}]}]}`, hook.URL), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	n := start(t, c)
-	ctx, stop := context.WithCancel(context.Background())
-	served := make(chan error)
-	go func() {
-		served <- client.ServeLocal(ctx, n.Attach, client.Service{Name: "relays", Kinds: []client.Kind{relay("payment", nil, "order")}})
-	}()
-	defer func() { stop(); <-served }()
-	db := clientOf(t, n)
-	testkit.Eventually(t, "the webhook accepts a command", func() bool {
-		_, err := sendRelayed(t, db, "order", "a", "first", relayed{})
-		return err == nil
+		n := start(t, c)
+		ctx, stop := context.WithCancel(context.Background())
+		served := make(chan error)
+		go func() {
+			served <- client.ServeLocal(ctx, n.Attach, client.Service{Name: "relays", Kinds: []client.Kind{relay("payment", nil, "order")}})
+		}()
+		defer func() { stop(); <-served }()
+		db := n.Client()
+		testkit.Eventually(t, "the webhook accepts a command", func() bool {
+			_, err := sendRelayed(t, db, "order", "a", "first", relayed{})
+			return err == nil
+		})
+		select {
+		case f := <-failures:
+			if f.Outcome != handling.OutcomeRejected || f.Code != "declined" || f.Key != "p" {
+				t.Errorf("the webhook received the failure %+v", f)
+			}
+		case <-testcluster.Context(t).Done():
+			t.Fatal("the webhook received no failure")
+		}
+		if _, err := sendRelayed(t, db, "payment", "sender", "", relayTo("order", "b", "any")); err != nil {
+			t.Fatal(err)
+		}
+		awaitNotes(t, db, "payment", "p", "1", "1")
 	})
-	select {
-	case f := <-failures:
-		if f.Outcome != handling.OutcomeRejected || f.Code != "declined" || f.Key != "p" {
-			t.Errorf("the webhook received the failure %+v", f)
-		}
-	case <-testContext(t).Done():
-		t.Fatal("the webhook received no failure")
-	}
-	if _, err := sendRelayed(t, db, "payment", "sender", "", relayTo("order", "b", "any")); err != nil {
-		t.Fatal(err)
-	}
-	awaitNotes(t, db, "payment", "p", "1", "1")
 }
 
 // TestSendsRequirePermission checks the permissions of a handler with sends, when it attaches and afterwards.
 func TestSendsRequirePermission(t *testing.T) {
 	testkit.Slow(t, "starts a node")
-	n := newEnforcedNode(t)
-	group := n.Internals().Host.Meta()
-	rule := func(name, action, topic string) {
-		spec := fmt.Appendf(nil, `{"subjects":["token:c"],"actions":[%q],"topics":[%q]}`, action, topic)
-		if _, _, err := group.ApplyResources(testContext(t), resource.ChangeSet{Items: []resource.Item{{Kind: "access", Name: name, Spec: spec}}, Salt: "x"}); err != nil {
-			t.Fatal(err)
+	testcluster.Run(t, func(t *testing.T) {
+		n := newEnforcedNode(t)
+		group := n.Host().Meta()
+		rule := func(name, action, topic string) {
+			spec := fmt.Appendf(nil, `{"subjects":["token:c"],"actions":[%q],"topics":[%q]}`, action, topic)
+			if _, _, err := group.ApplyResources(testcluster.Context(t), resource.ChangeSet{Items: []resource.Item{{Kind: "access", Name: name, Spec: spec}}, Salt: "x"}); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	rule("serves", "serve", "order")
-	caller, h := gateway.Caller{Identity: authz.NewIdentity("token:c")}, drainRecorder{make(chan string, 1)}
-	testkit.Eventually(t, "the handler may send to its own kind", func() bool {
-		return attachSender(t, n.Node, caller, "order", drainRecorder{make(chan string, 1)}, "order") == nil
+		rule("serves", "serve", "order")
+		caller, h := gateway.Caller{Identity: authz.NewIdentity("token:c")}, drainRecorder{make(chan string, 1)}
+		testkit.Eventually(t, "the handler may send to its own kind", func() bool {
+			return attachSender(t, n.Node, caller, "order", drainRecorder{make(chan string, 1)}, "order") == nil
+		})
+		err := attachSender(t, n.Node, caller, "order", h, "order", "payment")
+		if _, declared := group.Resource(resource.KindSubscription, "@actions.payment"); errs.CodeOf(err) != errs.Forbidden || declared {
+			t.Fatalf("without execute on the target: %v", err)
+		}
+		rule("sends", "execute", "payment")
+		testkit.Eventually(t, "the handler may send to another kind", func() bool { return attachSender(t, n.Node, caller, "order", h, "order", "payment") == nil })
+		rule("sends", "execute", "other")
+		select {
+		case reason := <-h.reason:
+			if !strings.Contains(reason, "no longer authorized") {
+				t.Error(reason)
+			}
+		case <-testcluster.Context(t).Done():
+			t.Error("the handler remains attached without the permission")
+		}
 	})
-	err := attachSender(t, n.Node, caller, "order", h, "order", "payment")
-	if _, declared := group.Resource(resource.KindSubscription, "@actions.payment"); errs.CodeOf(err) != errs.Forbidden || declared {
-		t.Fatalf("without execute on the target: %v", err)
-	}
-	rule("sends", "execute", "payment")
-	testkit.Eventually(t, "the handler may send to another kind", func() bool { return attachSender(t, n.Node, caller, "order", h, "order", "payment") == nil })
-	rule("sends", "execute", "other")
-	select {
-	case reason := <-h.reason:
-		if !strings.Contains(reason, "no longer authorized") {
-			t.Error(reason)
-		}
-	case <-testContext(t).Done():
-		t.Error("the handler remains attached without the permission")
-	}
 }
 
 // TestRetentionKeepsPendingActions expires the events around an action whose delivery is paused. The paused subscription of
 // another kind, which has nothing to deliver, blocks nothing and survives the trim.
 func TestRetentionKeepsPendingActions(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		k := newRetentionFixture(t)
 		attachService(t, k.n, client.Service{Name: "relays", Kinds: []client.Kind{relay("order", nil, "payment"), relay("payment", nil)}})
 		pause := func(kind string, on bool) {
-			if err := k.n.Internals().Host.Meta().Pause(testContext(t), resource.KindSubscription, "@actions."+kind, on); err != nil {
+			if err := k.n.Host().Meta().Pause(testcluster.Context(t), resource.KindSubscription, "@actions."+kind, on); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -309,14 +313,15 @@ func TestRetentionKeepsPendingActions(t *testing.T) {
 		k.apply("kind: topic\nname: beats\nkeep: {age: 1h}\n---\nkind: topic\nname: order\nkeep: {age: 1h}\n", client.Immediately())
 		k.now.Advance(20 * 24 * time.Hour)
 		k.apply("kind: topic\nname: beats\nkeep: {age: 2h}\n", client.Immediately())
-		trimmed := func() bool { return k.n.Internals().Host.Local(1).TrimPoint().Offset > 1 }
+		trimmed := func() bool { return k.n.Host().Local(1).TrimPoint().Offset > 1 }
 		var holders []client.RetentionHold
-		for i := 0; i < 100 && (len(holders) == 0 || k.topic().Events == 5000); i++ {
-			<-time.After(10 * time.Second)
-			if keep := k.topic().Keep; len(keep.Shards) > 0 {
-				holders = keep.Shards[0].Holders
+		testkit.PollFor(15*time.Minute, func() bool {
+			topic := k.topic()
+			if len(topic.Keep.Shards) > 0 {
+				holders = topic.Keep.Shards[0].Holders
 			}
-		}
+			return len(holders) > 0 && topic.Events < 5000
+		})
 		if len(holders) != 1 || holders[0].Name != "@actions.payment" || !holders[0].Until.IsZero() || trimmed() || k.topic().Events == 5000 {
 			t.Fatalf("%d events remain, trimmed is %v, and the holders are %+v", k.topic().Events, trimmed(), holders)
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -11,23 +12,23 @@ import (
 func (c *testCluster) changePeerAddresses(seeds func(addrs map[string]string) (initial, join string), names ...string) {
 	addrs := map[string]string{}
 	for _, name := range names {
-		addrs[name] = testkit.FreeAddr(c.t)
+		addrs[name] = testkit.Addr(c.t)
 	}
 	initial, join := seeds(addrs)
 	for _, name := range names {
-		conf := c.conf[name]
+		conf := c.Node(name).Config
 		conf.Cluster.PeerListen, conf.Cluster.Initial, conf.Cluster.Join = addrs[name], initial, join
-		c.conf[name] = conf
+		c.Node(name).Config = conf
 	}
 }
 
 // awaitAddresses waits until every running node has the addresses of the others, and will have them after a restart.
 func (c *testCluster) awaitAddresses() {
 	c.t.Helper()
-	c.waitUntil("every node has the new addresses", func() bool {
-		for _, n := range c.nodes {
-			for _, m := range n.Internals().Host.Meta().Members() {
-				if c.nodes[m.Node] != nil && m.Peer != c.conf[m.Node].Cluster.PeerListen {
+	c.Await("every node has the new addresses", func() bool {
+		for _, n := range c.Running() {
+			for _, m := range n.Host().Meta().Members() {
+				if c.Node(m.Node).Node != nil && m.Peer != c.Node(m.Node).Config.Cluster.PeerListen {
 					return false
 				}
 			}
@@ -36,52 +37,50 @@ func (c *testCluster) awaitAddresses() {
 	})
 	// A restarted node applies only the entries that it knows to be committed. The commit index is stored with the next
 	// entry, so each node makes a change that has no effect.
-	for name := range c.nodes {
-		c.waitUntil(name+" stores the commit index", func() bool { return c.host(name).DrainNode(testContext(c.t), name, false) == nil })
+	for _, n := range c.Running() {
+		c.Await(n.Name+" stores the commit index", func() bool { return n.Host().DrainNode(testcluster.Context(c.t), n.Name, false) == nil })
 	}
 }
 
 // A node registers its new address with a leader, but none can be elected until the moved nodes have found each other.
 func TestMovedNodesFindEachOther(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
-	all := []string{"n1", "n2", "n3"}
-	c.start(all...)
-	c.appendN("n1", "a", 1)
-	revision := uint64(1)
-	serve := func(names ...string) {
-		t.Helper()
-		c.start(names...)
-		c.leader(1)
-		for name := range c.nodes {
-			c.appendN(name, "a", 1)
-			revision++
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		all := []string{"n1", "n2", "n3"}
+		c.Start(all...)
+		c.appendN("n1", "a", 1)
+		revision := uint64(1)
+		serve := func(names ...string) {
+			t.Helper()
+			c.Start(names...)
+			c.Leader(1)
+			for _, n := range c.Running() {
+				c.appendN(n.Name, "a", 1)
+				revision++
+			}
+			c.checkHeads("a", revision)
+			c.awaitAddresses()
 		}
-		c.checkHeads("a", revision)
-		c.awaitAddresses()
-	}
 
-	for _, name := range all {
-		c.kill(name)
-	}
-	c.changePeerAddresses(func(addrs map[string]string) (initial, join string) {
-		var list []string
-		for name, addr := range addrs {
-			list = append(list, name+"="+addr)
-		}
-		return strings.Join(list, ","), ""
-	}, all...)
-	serve(all...)
+		c.Crash()
+		c.changePeerAddresses(func(addrs map[string]string) (initial, join string) {
+			var list []string
+			for name, addr := range addrs {
+				list = append(list, name+"="+addr)
+			}
+			return strings.Join(list, ","), ""
+		}, all...)
+		serve(all...)
 
-	for _, name := range all {
-		c.kill(name)
-	}
-	c.changePeerAddresses(func(addrs map[string]string) (initial, join string) { return "", addrs["n2"] }, all...)
-	serve(all...)
+		c.Crash()
+		c.changePeerAddresses(func(addrs map[string]string) (initial, join string) { return "", addrs["n2"] }, all...)
+		serve(all...)
 
-	// A node that moves while another is down contacts the third at its last known address.
-	c.kill("n3")
-	c.kill("n2")
-	c.changePeerAddresses(func(map[string]string) (initial, join string) { return "", "" }, "n2")
-	serve("n2")
-	serve("n3")
+		// A node that moves while another is down contacts the third at its last known address.
+		c.Crash("n3", "n2")
+		c.changePeerAddresses(func(map[string]string) (initial, join string) { return "", "" }, "n2")
+		serve("n2")
+		serve("n3")
+	})
 }

@@ -11,13 +11,13 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -33,14 +33,16 @@ type recoveryFixture struct {
 
 func newRecoveryFixture(t *testing.T) *recoveryFixture {
 	x := &recoveryFixture{upstream: drainableUpstream{newFakeUpstream()}}
-	x.t, x.config, x.files = t, testConfig(t, t.TempDir()), &sqlite.Files{Dir: t.TempDir()}
-	x.config.Limits.IDWindow = 30 * time.Second
+	x.t = t
+	x.files = &sqlite.Files{Dir: t.TempDir()}
+	x.n = testcluster.NewNode(t, testcluster.DefaultConfig(t), x.connectors()...)
+	x.n.Config.Limits.IDWindow = 30 * time.Second
 	x.start()
 	return x
 }
 
-func (x *recoveryFixture) start() {
-	x.n = start(x.t, x.config, node.WithSinks(map[string]subscription.Factory{
+func (x *recoveryFixture) connectors() []node.Option {
+	return []node.Option{node.WithSinks(map[string]subscription.Factory{
 		"sqlite": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 			sink, err := x.files.Open(s)
 			return subscription.OpenedSink{TxSink: sink}, err
@@ -55,28 +57,32 @@ func (x *recoveryFixture) start() {
 			}
 			return x.upstream, nil
 		},
-	}))
-	x.db = clientOf(x.t, x.n)
-	x.settle()
+	})}
+}
+
+func (x *recoveryFixture) start() {
+	x.n.Start()
+	x.db = x.n.Client()
+	x.n.Settle()
 }
 
 // copyData returns a copy of the data directory.
 func (x *recoveryFixture) copyData() (dir string) {
-	closeNode(x.t, x.n)
+	x.n.Stop()
 	dir = x.t.TempDir()
-	x.check(os.CopyFS(dir, os.DirFS(x.config.Data)))
+	x.check(os.CopyFS(dir, os.DirFS(x.n.Config.Data)))
 	x.start()
 	return dir
 }
 
 // restore replaces the node with one that is recovered from a copy, after a downtime.
 func (x *recoveryFixture) restore(dir string, downtime time.Duration) {
-	closeNode(x.t, x.n)
+	x.n.Stop()
 	<-time.After(downtime)
-	x.config.Data = x.t.TempDir()
-	x.check(os.CopyFS(x.config.Data, os.DirFS(dir)))
-	x.check(os.RemoveAll(x.config.Data + "/admin.token")) // the copy has lost its file mode
-	_, err := datadir.Recover(vfs.OS(), x.config.Data, datadir.Recovery{})
+	x.n.Config.Data = x.t.TempDir()
+	x.check(os.CopyFS(x.n.Config.Data, os.DirFS(dir)))
+	x.check(os.RemoveAll(x.n.Config.Data + "/admin.token")) // the copy has lost its file mode
+	err := forceRecovery(x.t, x.n.Config.Data, datadir.Recovery{})
 	x.check(err)
 	x.start()
 }
@@ -86,21 +92,18 @@ func (x *recoveryFixture) resume(names ...string) {
 	for _, name := range names {
 		x.check(x.db.ResumeSubscription(x.t.Context(), name))
 	}
-	x.settle()
+	x.n.Settle()
 }
 
 func (x *recoveryFixture) rebuild(name string) {
 	x.t.Helper()
 	rebuild, err := x.db.RebuildSubscription(x.t.Context(), name, false)
 	x.check(err)
-	for wait := 0; client.CodeOf(err) != client.CodeNotFound; wait++ {
-		if wait == 100 {
-			x.t.Fatalf("the rebuild of %s does not end: %v", name, err)
-		}
-		<-time.After(time.Second)
-		_, err = x.db.SubscriptionLanes(x.t.Context(), rebuild.Name)
-	}
-	x.settle()
+	x.n.Await("the rebuild of "+name+" has finished", func() bool {
+		_, err := x.db.SubscriptionLanes(x.t.Context(), rebuild.Name)
+		return client.CodeOf(err) == client.CodeNotFound
+	})
+	x.n.Settle()
 }
 
 // expectLane checks the state of a subscription's only lane, and that its reason contains the given strings.
@@ -194,7 +197,7 @@ func (f drainableFeed) Drain(context.Context) (number uint64, err error) {
 // TestTablesAheadOfLog restores a node whose tables have rows of lost events, and takes each way out.
 func TestTablesAheadOfLog(t *testing.T) {
 	testkit.Slow(t, "restores a node twice")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
 		x.put("seats", "a1", "", "free")
 		x.put("quiet", "q1", "", "old")
@@ -209,7 +212,7 @@ func TestTablesAheadOfLog(t *testing.T) {
 			x.put("seats", "a1", "", "sold")
 		}
 		x.put("seats", "a2", "", "sold")
-		x.settle()
+		x.n.Settle()
 		x.restore(backup, 0)
 
 		x.expectLane("rebuilt", "paused", "recovery", "gesta subscriptions resume rebuilt")
@@ -244,7 +247,7 @@ func TestTablesAheadOfLog(t *testing.T) {
 		x.rebuild("versioned")
 		x.put("seats", "a1", "", "held")
 		x.put("quiet", "q1", "", "new")
-		x.settle()
+		x.n.Settle()
 		x.expectRows("rebuilt", "a1=held")
 		x.expectRows("versioned", "a1=held")
 		x.expectRows("kept", "a1=held a2=sold")
@@ -278,7 +281,7 @@ func TestTablesAheadOfLog(t *testing.T) {
 // TestRebuildWithoutRecovery rebuilds a table whose checkpoint lies beyond the log, in the same history.
 func TestRebuildWithoutRecovery(t *testing.T) {
 	testkit.Slow(t, "starts a copy of a node")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x := newRecoveryFixture(t)
 		x.put("seats", "a1", "", "free")
 		x.apply(sqliteTable("seats", "seats", "", copyNameSpec))
@@ -286,16 +289,16 @@ func TestRebuildWithoutRecovery(t *testing.T) {
 		for range 50 { // more than the copy's log will have
 			x.put("seats", "a2", "", "sold")
 		}
-		x.settle()
-		closeNode(t, x.n)
-		x.config.Data = backup
+		x.n.Settle()
+		x.n.Stop()
+		x.n.Config.Data = backup
 		x.check(os.RemoveAll(backup + "/admin.token")) // the copy has lost its file mode
 		x.start()
 
 		x.expectLane("seats", "stopped")
 		x.rebuild("seats")
 		x.put("seats", "a3", "", "held")
-		x.settle()
+		x.n.Settle()
 		x.expectRows("seats", "a1=free a3=held")
 	})
 }
@@ -303,7 +306,7 @@ func TestRebuildWithoutRecovery(t *testing.T) {
 // TestRebuildWithLostShard rebuilds a table that has a checkpoint for a shard that the restored cluster lacks.
 func TestRebuildWithLostShard(t *testing.T) {
 	testkit.Slow(t, "restores a node")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
 		x.put("seats-a", "a1", "", "free")
 		x.apply(sqliteTable("seats", "'seats-*'", "", copyNameSpec))
@@ -313,7 +316,7 @@ func TestRebuildWithLostShard(t *testing.T) {
 		_, err = x.db.CreateTopic(ctx, "seats-b", client.OnShards(2))
 		x.check(err)
 		x.put("seats-b", "b1", "", "sold")
-		x.settle()
+		x.n.Settle()
 		x.expectRows("seats", "a1=free b1=sold")
 		x.restore(backup, 0)
 
@@ -327,7 +330,7 @@ func TestRebuildWithLostShard(t *testing.T) {
 // IDs are still known although the copy is older than the deduplication window.
 func TestRedeliveryAfterRestore(t *testing.T) {
 	testkit.Slow(t, "restores a node")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
 		x.put("orders", "o-1", "first", "a")
 		x.apply("{kind: subscription, name: hook, topic: orders, from: start, to: {http: {url: 'http://localhost/hook'}}}")
@@ -359,7 +362,7 @@ func TestRedeliveryAfterRestore(t *testing.T) {
 // resumed. Erasure works meanwhile, but its receipts stay open while a source may import the streams again.
 func TestRetentionAndErasureAfterRestore(t *testing.T) {
 	testkit.Slow(t, "restores a node and waits for retention")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
 		customer := func(key string) source.Event {
 			return source.Event{Topic: "customers", Key: key, Type: "Joined", Data: []byte(`{}`)}
@@ -393,7 +396,7 @@ func TestRetentionAndErasureAfterRestore(t *testing.T) {
 		erase("removed")
 		erase("removed") // the source is still paused
 		x.check(x.db.ResumeSource(ctx, "shop", false))
-		x.settle()
+		x.n.Settle()
 		erase("erased")
 
 		meters, err := x.db.Topic(ctx, "meters")
@@ -403,14 +406,7 @@ func TestRetentionAndErasureAfterRestore(t *testing.T) {
 		if resumed, err := x.db.ResumeRetention(ctx, ""); err != nil || len(resumed) != 1 {
 			t.Fatalf("resumed %v: %v", resumed, err)
 		}
-		for wait := 0; meters.Events > 0; wait++ {
-			if wait == 100 {
-				t.Fatalf("after retention was resumed: %+v", meters.Keep)
-			}
-			x.settle()
-			meters, err = x.db.Topic(ctx, "meters")
-			x.check(err)
-		}
+		x.awaitExpiry("meters")
 		if got := x.warnings(); got != "" {
 			t.Errorf("after everything was resumed: %s", got)
 		}
@@ -420,7 +416,7 @@ func TestRetentionAndErasureAfterRestore(t *testing.T) {
 // TestBackupAfterRecovery checks what sources and erasure receipts learn about a backup, before and after a recovery.
 func TestBackupAfterRecovery(t *testing.T) {
 	testkit.Slow(t, "restores a node")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
 		backedUp := func() bool {
 			checkpoint, covered, err := x.environment.Load().BackedUp()
@@ -435,7 +431,7 @@ func TestBackupAfterRecovery(t *testing.T) {
 		x.apply("{kind: backup, name: local, every: 1s, to: {directory: '" + t.TempDir() + "'}}")
 		_, err := x.db.CreateRestorePoint(ctx, "local", "before")
 		x.check(err)
-		if x.settle(); !backedUp() {
+		if x.n.Settle(); !backedUp() {
 			t.Error("the source's checkpoint is not backed up")
 		}
 		x.erase()
@@ -446,7 +442,7 @@ func TestBackupAfterRecovery(t *testing.T) {
 		x.expectText(x.warnings(), "no running backup (gesta backup resume)")
 		x.expectText(reasonsFor(receipt(t, x.db), "backup", "local"), "gesta backup delete --timeline")
 		x.check(x.db.ResumeSource(ctx, "shop", false))
-		if x.settle(); backedUp() {
+		if x.n.Settle(); backedUp() {
 			t.Error("the source's checkpoint counts as backed up while the backup is paused")
 		}
 	})

@@ -25,6 +25,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/server/rpc"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -36,7 +37,7 @@ type conditionClient struct {
 
 func (c *testCluster) conditionClient() *conditionClient {
 	x := &conditionClient{ctx: c.t.Context()}
-	for _, n := range c.nodes {
+	for _, n := range c.Running() {
 		x.nodes = append(x.nodes, dial(c.t, n))
 	}
 	return x
@@ -126,12 +127,12 @@ func runWriters(t *testing.T, writers int, write func(writer int, rng *rand.Rand
 // correspond to the test suite of dcb.events.
 func TestAppendConditionsOnAnyNode(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, func(t *testing.T) {
-		c := unstartedCluster(t, "n1", "n2", "n3")
-		c.start("n1", "n2", "n3")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		c.Start()
 		c.addShards("n1", 2, 1)
 		for name, shards := range map[string][]uint32{"random": {2}, "ordered": {2}, "unrelated": {2}, "far": {1}, "partitioned": {1, 2}} {
-			if _, err := c.host("n1").Meta().EnsureTopic(testContext(t), name, meta.Layout{Shards: shards}); err != nil {
+			if _, err := c.Host("n1").Meta().EnsureTopic(testcluster.Context(t), name, meta.Layout{Shards: shards}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -262,8 +263,8 @@ func checkRefusedConditions(t *testing.T, x *conditionClient) {
 
 // Append continues a long search itself. AppendStream reports its progress, and the client continues it.
 func TestLongConditionSearch(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
-		log := dial(t, start(t, testConfig(t, t.TempDir())))
+	testcluster.Run(t, func(t *testing.T) {
+		log := dial(t, testcluster.StartNode(t))
 		request := &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "a"}}}
 		// Every event is a candidate, but none matches.
 		request.Streams[0].Events = slices.Repeat([]*gestav1.Event{{Type: "T", Tags: []string{"p", "r"}}, {Type: "T", Tags: []string{"q", "s"}}}, 32)
@@ -302,67 +303,70 @@ func TestLongConditionSearch(t *testing.T) {
 
 // A conflict reveals an event, so a condition requires the permission to read its topic.
 func TestAppendConditionRequiresRead(t *testing.T) {
-	n := newEnforcedNode(t)
-	items := []resource.Item{
-		{Kind: "access", Name: "writes", Spec: []byte(`{"subjects":["token:c"],"actions":["append"],"topics":["mine"]}`)},
-		{Kind: "access", Name: "reads", Spec: []byte(`{"subjects":["token:c"],"actions":["read"],"topics":["readable"]}`)},
-		{Kind: "topic", Name: "readable", Spec: []byte(`{}`)},
-	}
-	if _, _, err := n.Internals().Host.Meta().ApplyResources(testContext(t), resource.ChangeSet{Items: items, Salt: "x"}); err != nil {
-		t.Fatal(err)
-	}
-	appendIf := func(topic string) error {
-		commit := event.NewSystem("mine", "k", event.Expect{}, &event.Event{ID: topic, Type: "E"}, nil)
-		commit.Conditions = []event.Condition{{Topic: []byte(topic)}}
-		_, _, err := n.Gateway().Append(testContext(t), gateway.Caller{Identity: authz.NewIdentity("token:c")}, commit)
-		return err
-	}
-	testkit.Eventually(t, "a condition on a readable topic is accepted", func() bool { return appendIf("readable") == nil })
-	for _, topic := range []string{"mine", "missing"} {
-		if err := appendIf(topic); errs.CodeOf(err) != errs.Forbidden {
-			t.Errorf("a condition on %s has the error %v", topic, err)
+	testcluster.Run(t, func(t *testing.T) {
+		n := newEnforcedNode(t)
+		items := []resource.Item{
+			{Kind: "access", Name: "writes", Spec: []byte(`{"subjects":["token:c"],"actions":["append"],"topics":["mine"]}`)},
+			{Kind: "access", Name: "reads", Spec: []byte(`{"subjects":["token:c"],"actions":["read"],"topics":["readable"]}`)},
+			{Kind: "topic", Name: "readable", Spec: []byte(`{}`)},
 		}
-	}
+		if _, _, err := n.Host().Meta().ApplyResources(testcluster.Context(t), resource.ChangeSet{Items: items, Salt: "x"}); err != nil {
+			t.Fatal(err)
+		}
+		appendIf := func(topic string) error {
+			commit := event.NewSystem("mine", "k", event.Expect{}, &event.Event{ID: topic, Type: "E"}, nil)
+			commit.Conditions = []event.Condition{{Topic: []byte(topic)}}
+			_, _, err := n.Gateway().Append(testcluster.Context(t), gateway.Caller{Identity: authz.NewIdentity("token:c")}, commit)
+			return err
+		}
+		testkit.Eventually(t, "a condition on a readable topic is accepted", func() bool { return appendIf("readable") == nil })
+		for _, topic := range []string{"mine", "missing"} {
+			if err := appendIf(topic); errs.CodeOf(err) != errs.Forbidden {
+				t.Errorf("a condition on %s has the error %v", topic, err)
+			}
+		}
+	})
 }
 
 // The head of a page protects a decision exactly if the page has all events that match.
 func TestAppendConditionsOverHTTP(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()))
-	defer http.DefaultClient.CloseIdleConnections()
-	post := func(key, body string) int {
-		t.Helper()
-		request, _ := http.NewRequest(http.MethodPost, "http://"+n.HTTPAddr()+"/v1/streams/school/"+key+"/events", strings.NewReader(body))
-		request.Header = http.Header{"Content-Type": {"application/json"}, "If-None-Match": {"*"}}
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			t.Fatal(err)
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		post := func(key, body string) int {
+			t.Helper()
+			request, _ := http.NewRequest(http.MethodPost, "http://"+n.HTTPAddr()+"/v1/streams/school/"+key+"/events", strings.NewReader(body))
+			request.Header = http.Header{"Content-Type": {"application/json"}, "If-None-Match": {"*"}}
+			response, err := testcluster.HTTPClient(t).Do(request)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer response.Body.Close()
+			return response.StatusCode
 		}
-		defer response.Body.Close()
-		return response.StatusCode
-	}
-	post("first", `{"events":[{"type":"A","tags":["x"]},{"type":"B","tags":["x"]},{"type":"A","tags":["y"]},{"type":"C"}]}`)
-	const some, none = `{"items":[{"types":["A"],"tags":["x"]},{"tags":["y"]}]}`, `{"items":[{"tags":["z"]}]}`
-	for i, c := range []struct {
-		query, parameters string
-		events, status    int
-	}{
-		{some, "", 2, http.StatusCreated},
-		{some, "&limit=1", 1, http.StatusConflict},
-		{some, "&limit=1&direction=backwards", 1, http.StatusCreated},
-		{none, "", 0, http.StatusCreated},
-		{none, "&direction=backwards", 0, http.StatusCreated},
-	} {
-		var page struct {
-			Events []json.RawMessage
-			Head   string
+		post("first", `{"events":[{"type":"A","tags":["x"]},{"type":"B","tags":["x"]},{"type":"A","tags":["y"]},{"type":"C"}]}`)
+		const some, none = `{"items":[{"types":["A"],"tags":["x"]},{"tags":["y"]}]}`, `{"items":[{"tags":["z"]}]}`
+		for i, c := range []struct {
+			query, parameters string
+			events, status    int
+		}{
+			{some, "", 2, http.StatusCreated},
+			{some, "&limit=1", 1, http.StatusConflict},
+			{some, "&limit=1&direction=backwards", 1, http.StatusCreated},
+			{none, "", 0, http.StatusCreated},
+			{none, "&direction=backwards", 0, http.StatusCreated},
+		} {
+			var page struct {
+				Events []json.RawMessage
+				Head   string
+			}
+			_, body := get(t, n, "/v1/topics/school/events?query="+url.QueryEscape(c.query)+c.parameters)
+			if err := json.Unmarshal([]byte(body), &page); err != nil || len(page.Events) != c.events || page.Head == "" {
+				t.Fatalf("%+v: %s", c, body)
+			}
+			conditions := fmt.Sprintf(`[{"topic":"school","fail_if_events_match":%s,"after":%q}]`, c.query, page.Head)
+			if status := post(fmt.Sprint(i), `{"conditions":`+conditions+`,"events":[{"type":"D"}]}`); status != c.status {
+				t.Errorf("%+v: status %d", c, status)
+			}
 		}
-		_, body := get(t, n, "/v1/topics/school/events?query="+url.QueryEscape(c.query)+c.parameters)
-		if err := json.Unmarshal([]byte(body), &page); err != nil || len(page.Events) != c.events || page.Head == "" {
-			t.Fatalf("%+v: %s", c, body)
-		}
-		conditions := fmt.Sprintf(`[{"topic":"school","fail_if_events_match":%s,"after":%q}]`, c.query, page.Head)
-		if status := post(fmt.Sprint(i), `{"conditions":`+conditions+`,"events":[{"type":"D"}]}`); status != c.status {
-			t.Errorf("%+v: status %d", c, status)
-		}
-	}
+	})
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/backed"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // fakeKafka is an in-memory upstream for a Kafka-backed topic. It has a log of records and the epoch of the current
@@ -181,85 +182,89 @@ func singleEvent(id string) []client.Event { return []client.Event{{ID: id, Type
 // TestBackedTopic checks that appends to a Kafka-backed topic are validated locally and written upstream, in a single
 // order with the records of other producers.
 func TestBackedTopic(t *testing.T) {
-	conf, exists := testConfig(t, t.TempDir()), newFakeKafka()
-	exists.produceExternal("7", "before")
-	n := start(t, conf, exists.option())
-	if err := applyText(t, n, backedTopic); err != nil {
-		t.Fatal(err)
-	}
-	c := clientOf(t, n)
-	to := func(id string, e client.Expect) (client.Result, error) {
-		return c.Append(testContext(t), client.Append{Topic: "orders", Key: "7", Events: singleEvent(id), Expect: e})
-	}
-	if _, err := to("a", client.None()); client.CodeOf(err) != client.CodeConflict {
-		t.Errorf("another producer's event did not cause a conflict: %v", err)
-	}
-	first, err := to("a", client.Revision(1))
-	if err != nil || first.Streams[0].FirstRevision != 2 || first.Repeated || first.Overtaken {
-		t.Fatalf("%+v, %v", first, err)
-	}
-	if again, err := to("a", client.Revision(1)); err != nil || !again.Repeated || again.Position != first.Position {
-		t.Errorf("%+v, %v", again, err)
-	}
-	exists.beforeWrite = func() { exists.produceExternal("7", "meanwhile") }
-	if r, err := to("b", client.Revision(2)); err != nil || r.Streams[0].FirstRevision != 4 || !r.Overtaken {
-		t.Errorf("%+v, %v", r, err)
-	}
-	exists.loseResponse = true
-	if r, err := to("c", client.Revision(4)); err != nil || r.Streams[0].FirstRevision != 5 || r.Overtaken {
-		t.Errorf("%+v, %v", r, err)
-	}
-	if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: "7", Events: append(singleEvent("x"), singleEvent("y")...)}); client.CodeOf(err) != client.CodeInvalid {
-		t.Errorf("two events: %v", err)
-	}
-	closeNode(t, n)
-	n = start(t, conf, exists.option())
-	c = clientOf(t, n)
-	if r, err := to("d", client.Revision(5)); err != nil || r.Streams[0].FirstRevision != 6 {
-		t.Errorf("%+v, %v", r, err)
-	}
-	checkMatchesUpstream(t, c, exists, 6)
+	testcluster.Run(t, func(t *testing.T) {
+		conf, exists := testcluster.DefaultConfig(t), newFakeKafka()
+		exists.produceExternal("7", "before")
+		n := start(t, conf, exists.option())
+		if err := applyText(t, n, backedTopic); err != nil {
+			t.Fatal(err)
+		}
+		c := n.Client()
+		to := func(id string, e client.Expect) (client.Result, error) {
+			return c.Append(testcluster.Context(t), client.Append{Topic: "orders", Key: "7", Events: singleEvent(id), Expect: e})
+		}
+		if _, err := to("a", client.None()); client.CodeOf(err) != client.CodeConflict {
+			t.Errorf("another producer's event did not cause a conflict: %v", err)
+		}
+		first, err := to("a", client.Revision(1))
+		if err != nil || first.Streams[0].FirstRevision != 2 || first.Repeated || first.Overtaken {
+			t.Fatalf("%+v, %v", first, err)
+		}
+		if again, err := to("a", client.Revision(1)); err != nil || !again.Repeated || again.Position != first.Position {
+			t.Errorf("%+v, %v", again, err)
+		}
+		exists.beforeWrite = func() { exists.produceExternal("7", "meanwhile") }
+		if r, err := to("b", client.Revision(2)); err != nil || r.Streams[0].FirstRevision != 4 || !r.Overtaken {
+			t.Errorf("%+v, %v", r, err)
+		}
+		exists.loseResponse = true
+		if r, err := to("c", client.Revision(4)); err != nil || r.Streams[0].FirstRevision != 5 || r.Overtaken {
+			t.Errorf("%+v, %v", r, err)
+		}
+		if _, err := c.Append(testcluster.Context(t), client.Append{Topic: "orders", Key: "7", Events: append(singleEvent("x"), singleEvent("y")...)}); client.CodeOf(err) != client.CodeInvalid {
+			t.Errorf("two events: %v", err)
+		}
+		n.Crash()
+		n.Start()
+		c = n.Client()
+		if r, err := to("d", client.Revision(5)); err != nil || r.Streams[0].FirstRevision != 6 {
+			t.Errorf("%+v, %v", r, err)
+		}
+		checkMatchesUpstream(t, c, exists, 6)
+	})
 }
 
 // A topic that already has events cannot become Kafka-backed, and a source cannot write to a Kafka-backed topic.
 func TestBackedTopicRestrictions(t *testing.T) {
-	upstream := newFakeUpstream()
-	n := start(t, testConfig(t, t.TempDir()), newFakeKafka().option(), upstream.sources())
-	put(t, dial(t, n), "orders", "7")
-	for name, declared := range map[string]string{
-		"already has events":      backedTopic,
-		"requires a single shard": strings.ReplaceAll(backedTopic, "name: orders", "name: other\npartitions: 2"),
-		"is Kafka-backed,":        strings.ReplaceAll(backedTopic, "orders", "backed") + "---" + strings.ReplaceAll(shop, "shop.{table}", "backed"),
-	} {
-		if err := applyText(t, n, declared); err == nil || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s: %v", name, err)
+	testcluster.Run(t, func(t *testing.T) {
+		upstream := newFakeUpstream()
+		n := testcluster.StartNode(t, newFakeKafka().option(), upstream.sources())
+		put(t, dial(t, n), "orders", "7")
+		for name, declared := range map[string]string{
+			"already has events":      backedTopic,
+			"requires a single shard": strings.ReplaceAll(backedTopic, "name: orders", "name: other\npartitions: 2"),
+			"is Kafka-backed,":        strings.ReplaceAll(backedTopic, "orders", "backed") + "---" + strings.ReplaceAll(shop, "shop.{table}", "backed"),
+		} {
+			if err := applyText(t, n, declared); err == nil || !strings.Contains(err.Error(), name) {
+				t.Errorf("%s: %v", name, err)
+			}
 		}
-	}
+	})
 }
 
 // A node that starts paused, such as a restored copy, neither reads from nor writes to Kafka until the topic is
 // resumed.
-func TestBackedTopicsCanBePaused(t *testing.T) { testkit.VirtualTime(t, testBackedTopicsCanBePaused) }
+func TestBackedTopicsCanBePaused(t *testing.T) { testcluster.Run(t, testBackedTopicsCanBePaused) }
 
 func testBackedTopicsCanBePaused(t *testing.T) {
-	conf, exists := testConfig(t, t.TempDir()), newFakeKafka()
+	conf, exists := testcluster.DefaultConfig(t), newFakeKafka()
 	n := start(t, conf, exists.option())
 	mustApply(t, n, backedTopic)
-	closeNode(t, n)
+	n.Stop()
 	taken := exists.currentEpoch
 	conf.Paused = true
 	n = start(t, conf, exists.option())
-	c := clientOf(t, n)
+	c := n.Client()
 	shortCtx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	_, err := c.Append(shortCtx, client.Append{Topic: "orders", Key: "7", Events: singleEvent("a")})
 	if err == nil || !strings.Contains(err.Error(), "is paused") || exists.currentEpoch != taken || len(exists.ids()) != 0 {
 		t.Fatalf("%v; the writer epoch advanced %d times", err, exists.currentEpoch-taken)
 	}
-	if err := c.ResumeSource(testContext(t), "orders", false); err != nil {
+	if err := c.ResumeSource(testcluster.Context(t), "orders", false); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: "7", Events: singleEvent("a")}); err != nil {
+	if _, err := c.Append(testcluster.Context(t), client.Append{Topic: "orders", Key: "7", Events: singleEvent("a")}); err != nil {
 		t.Error(err)
 	}
 	checkMatchesUpstream(t, c, exists, 1)
@@ -281,87 +286,90 @@ func checkMatchesUpstream(t *testing.T, c *client.Client, upstream *fakeKafka, w
 // Writers race through all nodes while the leader changes. Of those that expect the same revision, exactly one must
 // succeed, and the others' events must not reach the upstream.
 func TestBackedTopicSurvivesFailover(t *testing.T) {
-	c, exists := newTestCluster(t, "n1", "n2", "n3"), newFakeKafka()
-	for name := range c.conf {
-		c.nodeOpts[name] = exists.option()
-	}
-	c.start("n1", "n2", "n3")
-	if err := applyText(t, c.nodes["n1"], backedTopic); err != nil {
-		t.Fatal(err)
-	}
-	const rounds = 30
-	won := 0
-	for round := range rounds {
-		if round == rounds/2 {
-			c.kill(c.leader(1))
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c, exists := newTestCluster(t, "n1", "n2", "n3"), newFakeKafka()
+		c.Options = []node.Option{exists.option()}
+		c.Start()
+		if err := applyText(t, c.Node("n1"), backedTopic); err != nil {
+			t.Fatal(err)
 		}
-		results := make(chan error)
-		i := 0
-		for _, n := range c.nodes {
-			id, from := fmt.Sprintf("%d-%d", round, i), clientOf(t, n)
-			go func() {
-				r, err := from.Append(testContext(t), client.Append{Topic: "orders", Key: "7", Events: singleEvent(id), Expect: client.Revision(uint64(round))})
-				if err == nil && (r.Overtaken || r.Streams[0].FirstRevision != uint64(round)+1) {
-					err = fmt.Errorf("%+v", r)
+		const rounds = 30
+		won := 0
+		for round := range rounds {
+			if round == rounds/2 {
+				c.Crash(c.Leader(1))
+			}
+			results := make(chan error)
+			i := 0
+			for _, n := range c.Running() {
+				id, from := fmt.Sprintf("%d-%d", round, i), n.Client()
+				go func() {
+					r, err := from.Append(testcluster.Context(t), client.Append{Topic: "orders", Key: "7", Events: singleEvent(id), Expect: client.Revision(uint64(round))})
+					if err == nil && (r.Overtaken || r.Streams[0].FirstRevision != uint64(round)+1) {
+						err = fmt.Errorf("%+v", r)
+					}
+					results <- err
+				}()
+				i++
+			}
+			for range i {
+				if err := <-results; err == nil {
+					won++
+				} else if client.CodeOf(err) != client.CodeConflict {
+					t.Errorf("round %d: %v", round, err)
 				}
-				results <- err
-			}()
-			i++
-		}
-		for range i {
-			if err := <-results; err == nil {
-				won++
-			} else if client.CodeOf(err) != client.CodeConflict {
-				t.Errorf("round %d: %v", round, err)
 			}
 		}
-	}
-	for _, n := range c.nodes {
-		checkMatchesUpstream(t, clientOf(t, n), exists, rounds)
-		break
-	}
-	if won != rounds {
-		t.Errorf("%d appends succeeded in %d rounds", won, rounds)
-	}
+		for _, n := range c.Running() {
+			checkMatchesUpstream(t, n.Client(), exists, rounds)
+			break
+		}
+		if won != rounds {
+			t.Errorf("%d appends succeeded in %d rounds", won, rounds)
+		}
+	})
 }
 
 // TestBackedEntities checks that a duplicate command gets its original reply, even after a restart, and that a decision
 // followed by an interleaved write stores no snapshot.
 func TestBackedEntities(t *testing.T) {
-	conf, exists := testConfig(t, t.TempDir()), newFakeKafka()
-	exists.topic = "account"
-	n := start(t, conf, exists.option())
-	if err := applyText(t, n, strings.ReplaceAll(backedTopic, "orders", "account")); err != nil {
-		t.Fatal(err)
-	}
-	handler(t, n)
-	c := clientOf(t, n)
-	send := func(amount int, id string) (client.Outcome, error) {
-		return account().Send(testContext(t), c, "ann", deposit{amount}, id)
-	}
-	for i := range 5 {
-		if i == 3 {
-			exists.beforeWrite = func() { exists.produceExternal("ann", "meanwhile") }
+	testcluster.Run(t, func(t *testing.T) {
+		conf, exists := testcluster.DefaultConfig(t), newFakeKafka()
+		exists.topic = "account"
+		n := start(t, conf, exists.option())
+		if err := applyText(t, n, strings.ReplaceAll(backedTopic, "orders", "account")); err != nil {
+			t.Fatal(err)
 		}
-		o, err := send(1, fmt.Sprint("c", i))
-		if want := uint64(i + 1 + i/3); err != nil || o.Revision != want || o.Overtaken != (i == 3) || o.Repeated {
-			t.Fatalf("%d: %+v, %v", i, o, err)
+		handler(t, n)
+		c := n.Client()
+		send := func(amount int, id string) (client.Outcome, error) {
+			return account().Send(testcluster.Context(t), c, "ann", deposit{amount}, id)
 		}
-	}
-	closeNode(t, n)
-	n = start(t, conf, exists.option())
-	handler(t, n)
-	c = clientOf(t, n)
-	for i := range 5 {
-		o, err := send(1, fmt.Sprint("c", i))
-		if err != nil || !o.Repeated || o.Revision != uint64(i+1+i/3) || string(o.Reply.Data) == "" {
-			t.Errorf("%d: %+v, %v", i, o, err)
+		for i := range 5 {
+			if i == 3 {
+				exists.beforeWrite = func() { exists.produceExternal("ann", "meanwhile") }
+			}
+			o, err := send(1, fmt.Sprint("c", i))
+			if want := uint64(i + 1 + i/3); err != nil || o.Revision != want || o.Overtaken != (i == 3) || o.Repeated {
+				t.Fatalf("%d: %+v, %v", i, o, err)
+			}
 		}
-	}
-	if _, err := send(2, "c1"); client.CodeOf(err) != client.CodeInvalid {
-		t.Errorf("a different command with the same ID: %v", err)
-	}
-	if all := exists.ids(); len(all) != 6 {
-		t.Errorf("there are %v", all)
-	}
+		n.Crash()
+		n.Start()
+		handler(t, n)
+		c = n.Client()
+		for i := range 5 {
+			o, err := send(1, fmt.Sprint("c", i))
+			if err != nil || !o.Repeated || o.Revision != uint64(i+1+i/3) || string(o.Reply.Data) == "" {
+				t.Errorf("%d: %+v, %v", i, o, err)
+			}
+		}
+		if _, err := send(2, "c1"); client.CodeOf(err) != client.CodeInvalid {
+			t.Errorf("a different command with the same ID: %v", err)
+		}
+		if all := exists.ids(); len(all) != 6 {
+			t.Errorf("there are %v", all)
+		}
+	})
 }

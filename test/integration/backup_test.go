@@ -2,11 +2,9 @@ package integration
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"regexp"
@@ -28,6 +26,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -50,26 +49,18 @@ type backupFixture struct {
 // Now is the clock of the nodes and the store.
 func (s *backupFixture) Now() time.Time { return time.Now().Add(time.Duration(s.clockOffset.Load())) }
 
-func allOptions[T any, F ~func(T)](all ...F) F {
-	return func(o T) {
-		for _, set := range all {
-			set(o)
-		}
-	}
-}
-
 // testBackup runs a test with a started cluster of the named nodes.
 func testBackup(t *testing.T, names []string, test func(*testing.T, *backupFixture)) {
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, func(t *testing.T) {
-		s := &backupFixture{testCluster: unstartedCluster(t, names...)}
+	testcluster.Run(t, func(t *testing.T) {
+		s := &backupFixture{testCluster: newTestCluster(t, names...)}
 		if len(names) == 1 { // A test can skip days, but the clock must not pass the deadlines of requests.
 			s.clockOffset.Store(int64(-100 * time.Hour))
 		}
 		s.store, s.private = memstore.New(s.Now), memstore.New(s.Now)
 		s.store.Inject(s.observe)
 		for _, name := range names {
-			s.nodeOpts[name] = allOptions(node.WithClock(s), node.WithShards(func(o *shard.Options) { o.Limits.SegmentBytes = 512 << 10 }), node.WithSecrets(func(secret string) (string, error) {
+			s.Node(name).Options = []node.Option{node.WithClock(s), node.WithShards(func(o *shard.Options) { o.Limits.SegmentBytes = 512 << 10 }), node.WithSecrets(func(secret string) (string, error) {
 				for _, key := range []string{name + "/" + secret, secret} {
 					if value, ok := s.secrets.Load(key); ok {
 						return value.(string), nil
@@ -81,10 +72,10 @@ func testBackup(t *testing.T, names []string, test func(*testing.T, *backupFixtu
 					return s.private, nil
 				}
 				return s.store, nil
-			}))
+			})}
 		}
-		s.start(names...)
-		s.client = clientOf(t, s.all()...)
+		s.Start(names...)
+		s.client = s.Client()
 		test(t, s)
 	})
 }
@@ -152,7 +143,7 @@ func (s *backupFixture) apply(fields string, modes ...applyMode) (string, error)
 }
 
 func (s *backupFixture) applyAs(caller gateway.Caller, text string, modes ...applyMode) (string, error) {
-	response, err := gestav1.NewResourcesClient(s.nodes["n1"].Gateway().AdminConn(caller)).ApplyResources(testContext(s.t), &gestav1.ApplyResourcesRequest{
+	response, err := gestav1.NewResourcesClient(s.Node("n1").Gateway().AdminConn(caller)).ApplyResources(testcluster.Context(s.t), &gestav1.ApplyResourcesRequest{
 		Files: []*gestav1.ResourceFile{{Text: []byte(text)}}, DryRun: slices.Contains(modes, dryApply), Force: slices.Contains(modes, forcedApply),
 	})
 	if err != nil {
@@ -174,15 +165,16 @@ func (s *backupFixture) backUp() client.BackupStatus {
 // await waits until the status satisfies a condition.
 func (s *backupFixture) await(what string, ok func(client.BackupStatus) bool) client.BackupStatus {
 	s.t.Helper()
-	for deadline := time.Now().Add(10 * time.Minute); ; <-time.After(250 * time.Millisecond) {
-		all, err := s.client.Backups(s.t.Context(), "offsite")
-		if err == nil && ok(all[0]) {
-			return all[0]
-		}
-		if time.Now().After(deadline) {
-			s.t.Fatalf("timed out waiting until %s: %+v, %v", what, all, err)
-		}
+	var all []client.BackupStatus
+	var err error
+	satisfied := func() bool {
+		all, err = s.client.Backups(s.t.Context(), "offsite")
+		return err == nil && ok(all[0])
 	}
+	if !testkit.PollFor(10*time.Minute, satisfied) {
+		s.t.Fatalf("timed out waiting until %s: %+v, %v", what, all, err)
+	}
+	return all[0]
 }
 
 func (s *backupFixture) awaitState(state string) client.BackupStatus {
@@ -206,7 +198,7 @@ func (s *backupFixture) fill(topic, key string) {
 	s.t.Helper()
 	data := fmt.Appendf(nil, "%q", bytes.Repeat([]byte("x"), 60<<10))
 	for range 20 {
-		_, err := s.client.Append(testContext(s.t), client.Append{Topic: topic, Key: key, Events: []client.Event{{Type: "Filled", Data: data}}})
+		_, err := s.client.Append(testcluster.Context(s.t), client.Append{Topic: topic, Key: key, Events: []client.Event{{Type: "Filled", Data: data}}})
 		s.must(err)
 	}
 }
@@ -224,13 +216,10 @@ func (s *backupFixture) catalog(timeline, key string) *repository.Catalog {
 // http sends a request to a node and returns the status and the body.
 func (s *backupFixture) http(name, method, path, body string) (int, string) {
 	s.t.Helper()
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-		return testkit.Dialer(s.t)(ctx, addr)
-	}}
-	request, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.nodes[name].HTTPAddr()+path, strings.NewReader(body))
+	request, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.Node(name).HTTPAddr()+path, strings.NewReader(body))
 	s.must(err)
 	request.Header.Set("Content-Type", "application/json")
-	response, err := transport.RoundTrip(request)
+	response, err := testcluster.HTTPClient(s.t).Do(request)
 	s.must(err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
@@ -251,14 +240,14 @@ func (s *backupFixture) metric(name, metric string) float64 {
 	return value
 }
 
-// restart stops the only node without draining it, calls meanwhile, and starts the node again.
+// restart crashes the only node, calls meanwhile, and starts the node again.
 func (s *backupFixture) restart(meanwhile func()) {
 	s.t.Helper()
 	s.must(s.client.Close())
-	s.kill("n1")
+	s.Crash("n1")
 	meanwhile()
-	s.launch("n1")
-	s.client = clientOf(s.t, s.nodes["n1"])
+	s.Launch("n1")
+	s.client = s.Client("n1")
 }
 
 var (
@@ -271,39 +260,39 @@ var (
 func TestBackupAcrossFailover(t *testing.T) {
 	testBackup(t, newBackupCluster, func(t *testing.T, s *backupFixture) {
 		s.addShards("n1", 2, 3)
-		s.pinLeader(1)
-		s.pinLeader(2)
-		_, err := s.client.CreateTopic(testContext(t), "second", client.OnShards(2))
+		s.PinLeader(1)
+		s.PinLeader(2)
+		_, err := s.client.CreateTopic(testcluster.Context(t), "second", client.OnShards(2))
 		s.must(err)
 		s.fill("first", "a")
 		timeline := s.backUp().Timeline
 		s.fill("second", "a")
 		last := appendTo(t, s.client, "second", "a", 0)
-		_, err = s.client.SetCursor(testContext(t), "reader", last.Position)
+		_, err = s.client.SetCursor(testcluster.Context(t), "reader", last.Position)
 		s.must(err)
 		acknowledged := s.Now()
-		point, err := s.client.CreateRestorePoint(testContext(t), "", "before")
+		point, err := s.client.CreateRestorePoint(testcluster.Context(t), "", "before")
 		s.must(err)
 		plan, err := s.catalog(timeline, "").Plan(repository.Target{Point: "before"})
 		s.must(err)
 		if point.Time.Before(acknowledged) || len(plan.Shards) != 2 || plan.Cursors == nil || plan.Cursors.Time.Before(acknowledged) ||
-			plan.Shards[1].End.Offset != s.host("n1").Local(2).Status().LastOffset {
+			plan.Shards[1].End.Offset != s.Host("n1").Local(2).Status().LastOffset {
 			t.Fatalf("the point at %v lacks writes that were acknowledged at %v: %+v", point.Time, acknowledged, plan)
 		}
-		if _, err := s.client.CreateRestorePoint(testContext(t), "", "before"); client.CodeOf(err) != client.CodeExists {
+		if _, err := s.client.CreateRestorePoint(testcluster.Context(t), "", "before"); client.CodeOf(err) != client.CodeExists {
 			t.Errorf("creating a point twice: %v", err)
 		}
 		s.awaitCurrent()
 
 		s.requests()
-		s.kill(s.leader(1))
-		coordinator := s.pinLeader(1)
-		s.pinLeader(2)
+		s.Crash(s.Leader(1))
+		coordinator := s.PinLeader(1)
+		s.PinLeader(2)
 		s.awaitCurrent()
 		if puts, _ := s.requests(); len(keysContaining(puts, "/segments/")) > 0 {
 			t.Errorf("the new leaders uploaded segments again: %v", puts)
 		}
-		other := slices.DeleteFunc(s.all(), func(n *node.Node) bool { return n.ID() == coordinator })[0].ID()
+		other := slices.DeleteFunc(s.Running(), func(n *testcluster.Node) bool { return n.ID() == coordinator })[0].ID()
 		for _, call := range [][4]string{
 			{"GET", "/v1/backups", "", `200 .*"state": ?"running"`},
 			{"GET", "/v1/backups/offsite/timelines", "", `200 .*"name": ?"before"`},
@@ -326,7 +315,7 @@ func TestBackupAcrossFailover(t *testing.T) {
 
 		s.awaitCurrent()
 		<-time.After(15 * time.Second) // every node has fetched the status
-		s.kill(coordinator)
+		s.Crash(coordinator)
 		age := s.metric(other, "recovery_point_age_seconds")
 		<-time.After(time.Minute)
 		if later := s.metric(other, "recovery_point_age_seconds"); age > 60 || later < age+59 {
@@ -343,13 +332,13 @@ func TestBackupAcrossFailover(t *testing.T) {
 func TestBackupAfterShardLoss(t *testing.T) {
 	testBackup(t, newBackupCluster, func(t *testing.T, s *backupFixture) {
 		s.addShards("n1", 2, 1)
-		_, err := s.client.CreateTopic(testContext(t), "second", client.OnShards(2))
+		_, err := s.client.CreateTopic(testcluster.Context(t), "second", client.OnShards(2))
 		s.must(err)
 		s.fill("second", "a")
 		s.backUp()
 		before := s.awaitCurrent()
 		lost := s.shardVoters("n1", 2)[0]
-		s.kill(lost)
+		s.Crash(lost)
 		appendTo(t, s.client, "ticks", "tick", 1)
 		stalled := s.await("shard 1 has advanced alone", func(b client.BackupStatus) bool {
 			return strings.HasPrefix(b.Reason, "shard 2") && len(b.Shards) == 2 && b.Shards[0].Offset > before.Shards[0].Offset
@@ -357,7 +346,7 @@ func TestBackupAfterShardLoss(t *testing.T) {
 		if stalled.RecoveryPoint.After(stalled.Shards[1].Watermark) || stalled.State != "retrying" {
 			t.Errorf("status with a lost shard: %+v", stalled)
 		}
-		s.remove(s.leader(1), lost, true)
+		s.remove(s.Leader(1), lost, true)
 		s.awaitState("running")
 		s.awaitCurrent()
 		catalog := s.catalog(before.Timeline, "")
@@ -439,7 +428,7 @@ func TestStalledBackupBlocksNothing(t *testing.T) {
 		before := s.awaitCurrent()
 		s.fail(memstore.Fault{Delay: 24 * time.Hour})
 		<-time.After(10 * time.Second)
-		_, err := s.client.Append(testContext(t), client.Append{Topic: "customers", Key: "c-1", Events: []client.Event{{Type: "Named", Data: fmt.Appendf(nil, "%q", personalData)}}})
+		_, err := s.client.Append(testcluster.Context(t), client.Append{Topic: "customers", Key: "c-1", Events: []client.Event{{Type: "Named", Data: fmt.Appendf(nil, "%q", personalData)}}})
 		s.must(err)
 		keys := []string{"c-1"}
 		for range 10 { // more erasures than fit in one report
@@ -448,17 +437,14 @@ func TestStalledBackupBlocksNothing(t *testing.T) {
 				keys = append(keys, fmt.Sprint("c-", len(keys)+1))
 				request.Streams = append(request.Streams, &gestav1.StreamAppend{Topic: "customers", Key: keys[len(keys)-1], Events: []*gestav1.Event{{Type: "Named"}}})
 			}
-			_, err := dial(t, s.nodes["n1"]).Append(testContext(t), &request)
+			_, err := dial(t, s.Node("n1")).Append(testcluster.Context(t), &request)
 			s.must(err)
 		}
 		s.fill("orders", "a")
 		<-time.After(time.Second)
-		_, err = s.client.Erase(testContext(t), "customers", keys, client.EraseOptions{Now: true})
+		_, err = s.client.Erase(testcluster.Context(t), "customers", keys, client.EraseOptions{Now: true})
 		s.must(err)
-		testkit.Eventually(t, "the erasure is in the files", func() bool {
-			<-time.After(time.Second)
-			return len(filesWith(t, s.conf["n1"].Data, personalData)) == 0
-		})
+		awaitPersonalData(t, s.Node("n1"), false)
 		if b := s.awaitState("retrying"); b.RecoveryPoint.After(before.RecoveryPoint.Add(10 * time.Second)) {
 			t.Errorf("the recovery point advanced during the outage: %+v", b)
 		}
@@ -479,14 +465,14 @@ func TestBackupBeforeTopicDeletion(t *testing.T) {
 		s.awaitCurrent()
 		appendTo(t, s.client, "orders", "o-1", 0)
 		before := s.Now()
-		_, err := s.client.DeleteTopicWithEvents(testContext(t), "orders", false)
+		_, err := s.client.DeleteTopicWithEvents(testcluster.Context(t), "orders", false)
 		s.must(err)
 		if b := s.awaitState("running"); b.RecoveryPoint.Before(before) {
 			t.Errorf("the topic was deleted at %v, before the backup had its last event: %+v", before, b)
 		}
 		appendTo(t, s.client, "invoices", "i-1", 0)
 		s.fail(memstore.Fault{Delay: 24 * time.Hour})
-		_, err = s.client.DeleteTopicWithEvents(testContext(t), "invoices", false)
+		_, err = s.client.DeleteTopicWithEvents(testcluster.Context(t), "invoices", false)
 		s.must(err)
 		s.heal()
 	})
@@ -525,11 +511,11 @@ func TestBackupAfterClockJump(t *testing.T) {
 			s.clockOffset.Add(int64(-48 * time.Hour))
 			appendTo(t, s.client, "orders", "present", 0)
 			name := fmt.Sprint("after-", write)
-			point, err := s.client.CreateRestorePoint(testContext(t), "", name)
+			point, err := s.client.CreateRestorePoint(testcluster.Context(t), "", name)
 			s.must(err)
 			plan, err := s.catalog(timeline, "").Plan(repository.Target{Point: name})
 			s.must(err)
-			if point.Time.After(s.Now()) || plan.Shards[0].MaxIndex != s.host("n1").Local(1).Status().Applied {
+			if point.Time.After(s.Now()) || plan.Shards[0].MaxIndex != s.Host("n1").Local(1).Status().Applied {
 				t.Errorf("the point at %v has the cut %+v", point.Time, plan.Shards[0].Cut)
 			}
 			<-time.After(15 * time.Second)
@@ -568,7 +554,7 @@ func TestBackupMaintenance(t *testing.T) {
 		chunks := s.catalog(first.Timeline, "").Chains[0].Chunks
 		s.store.Corrupt(segments[1])
 		s.store.Corrupt(chunks[len(chunks)-1].Key)
-		v, err := s.client.VerifyBackup(testContext(t), "", nil)
+		v, err := s.client.VerifyBackup(testcluster.Context(t), "", nil)
 		if err != nil || v.State != "damaged" || len(v.Damaged) != 2 {
 			t.Fatalf("verification of two corrupt objects: %+v, %v", v, err)
 		}
@@ -595,7 +581,7 @@ func TestBackupMaintenance(t *testing.T) {
 func TestBackupOfOldCopyDiverges(t *testing.T) {
 	testBackup(t, newBackupNode, func(t *testing.T, s *backupFixture) {
 		s.backUp()
-		data, copied := s.conf["n1"].Data, t.TempDir()+"/copy"
+		data, copied := s.Node("n1").Config.Data, t.TempDir()+"/copy"
 		s.restart(func() { s.must(os.CopyFS(copied, os.DirFS(data))) })
 		for i := range 5 {
 			appendTo(t, s.client, "orders", "original", i)
@@ -610,20 +596,20 @@ func TestBackupOfOldCopyDiverges(t *testing.T) {
 		s.fill("orders", "copy")
 		s.restart(func() {})
 		s.awaitState("diverged")
-		if err := s.client.ResumeBackup(testContext(t), "", false); err == nil || !strings.Contains(err.Error(), "--new-timeline") {
+		if err := s.client.ResumeBackup(testcluster.Context(t), "", false); err == nil || !strings.Contains(err.Error(), "--new-timeline") {
 			t.Errorf("resuming a diverged backup: %v", err)
 		}
 		if now := s.catalog(original.Timeline, "").Sequence; now != sequence {
 			t.Errorf("the copy advanced the timeline from checkpoint %d to %d", sequence, now)
 		}
 
-		s.must(s.client.ResumeBackup(testContext(t), "", true))
+		s.must(s.client.ResumeBackup(testcluster.Context(t), "", true))
 		current := s.awaitCurrent().Timeline
-		all, err := s.client.BackupTimelines(testContext(t), "")
+		all, err := s.client.BackupTimelines(testcluster.Context(t), "")
 		if err != nil || len(all) != 2 || all[0].ID != original.Timeline || len(all[0].Ranges) != 1 || all[1].ID != current || !all[1].Current {
 			t.Fatalf("timelines: %+v, %v", all, err)
 		}
-		s.must(s.client.DeleteBackupTimeline(testContext(t), "", original.Timeline))
+		s.must(s.client.DeleteBackupTimeline(testcluster.Context(t), "", original.Timeline))
 		if left := keysContaining(s.store.Keys(), original.Timeline+"/"); len(left) > 0 {
 			t.Errorf("the deleted timeline left %v", left)
 		}

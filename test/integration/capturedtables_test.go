@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 	mysqlsource "github.com/gesta-db/gesta/internal/source/mysql"
 	postgressource "github.com/gesta-db/gesta/internal/source/postgres"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -41,8 +42,8 @@ func TestCapturedTables(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			n := start(t, testConfig(t, t.TempDir()), databaseSources())
-			server := clientOf(t, n)
+			n := testcluster.StartNode(t, databaseSources())
+			server := n.Client()
 			exclude := func(table string) error {
 				const text = "kind: source\nname: shop\ntopic: \"shop.{table}\"\n%s: {url: %q, tables: [\"*\"], exclude_tables: [%s]}"
 				_, _, err := server.Apply(t.Context(), []client.Declarations{{Name: "shop.yaml", Text: fmt.Appendf(nil, text, d.sinkName(), d.url, table)}})

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testkit"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 type balance struct{ Sum int }
@@ -35,55 +35,33 @@ func account() *client.Entity[balance, deposit, deposited] {
 	}
 }
 
-func clientOf(t *testing.T, nodes ...*node.Node) *client.Client {
-	t.Helper()
-	var addrs []string
-	for _, n := range nodes {
-		addrs = append(addrs, n.Addr())
-	}
-	c, err := client.New(client.Options{Addrs: addrs, Timeout: testTimeout, Dial: testkit.Dialer(t)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Close() })
-	return c
-}
-
 // handler attaches the account handler to a node until the test ends or stop is called.
-func handler(t *testing.T, n *node.Node) (stop func()) {
+func handler(t *testing.T, n *testcluster.Node) (stop func()) {
 	t.Helper()
 	return attachService(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{account()}})
 }
 
 // attachService attaches a service to a node until the test ends or stop is called. It returns once that node has
-// accepted the service. A client that is rejected temporarily moves on to other nodes, in which case attachService
-// retries with a new client.
-func attachService(t *testing.T, n *node.Node, s client.Service) (stop func()) {
+// accepted the service.
+func attachService(t *testing.T, n *testcluster.Node, s client.Service) (stop func()) {
 	t.Helper()
-	for {
-		taken := make(chan string, 64)
-		s.OnAttach = func(node string) { taken <- node }
-		ctx, cancel := context.WithCancel(context.Background())
-		c := clientOf(t, n)
-		var served sync.WaitGroup
-		served.Go(func() {
-			if err := c.Serve(ctx, s); err != nil {
-				t.Errorf("serve: %v", err)
-			}
-		})
-		var once sync.Once
-		stop = func() { once.Do(func() { cancel(); served.Wait() }) }
-		t.Cleanup(stop)
-		select {
-		case node := <-taken:
-			if node == n.ID() {
-				return stop
-			}
-			stop()
-		case <-time.After(testTimeout):
-			t.Fatal("no node accepted the handler")
+	var attached atomic.Bool
+	s.OnAttach = func(string) { attached.Store(true) }
+	ctx, cancel := context.WithCancel(context.Background())
+	db := n.PinnedClient()
+	var served sync.WaitGroup
+	served.Go(func() {
+		if err := db.Serve(ctx, s); err != nil {
+			t.Errorf("serve %s: %v", s.Name, err)
 		}
+	})
+	stop = func() {
+		cancel()
+		served.Wait()
 	}
+	t.Cleanup(stop)
+	n.Await("the service "+s.Name+" is attached", attached.Load)
+	return stop
 }
 
 // deposits sends one deposit to each of the given number of entities, and checks the resulting revisions.
@@ -93,7 +71,7 @@ func deposits(t *testing.T, c *client.Client, round, entities int) {
 	var all sync.WaitGroup
 	for i := range entities {
 		all.Go(func() {
-			o, err := a.Send(testContext(t), c, fmt.Sprintf("a%d", i), deposit{1}, fmt.Sprintf("round-%d", round))
+			o, err := a.Send(testcluster.Context(t), c, fmt.Sprintf("a%d", i), deposit{1}, fmt.Sprintf("round-%d", round))
 			if err != nil {
 				t.Errorf("round %d, a%d: %v", round, i, err)
 			} else if o.Revision != uint64(round) {
@@ -107,45 +85,47 @@ func deposits(t *testing.T, c *client.Client, round, entities int) {
 // A handler on one node serves the whole cluster. Entities are spread over a second handler, and move back when its
 // node is lost.
 func TestClusterEntities(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
-	c.start("n1", "n2", "n3")
-	c.leader(1)
-	handler(t, c.nodes["n1"])
-	const entities = 20
-	serving := func(node string, count int) func() bool {
-		return func() bool {
-			here := 0
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		c.Start()
+		handler(t, c.Node("n1"))
+		const entities = 20
+		serving := func(node string, count int) func() bool {
+			return func() bool {
+				here := 0
+				for i := range entities {
+					if _, id := c.Host(node).EntityOwner("account", fmt.Sprintf("a%d", i)); id != 0 {
+						here++
+					}
+				}
+				return here == count
+			}
+		}
+		c.Await("all nodes see the handler", func() bool { return serving("n2", entities)() && serving("n3", entities)() })
+		deposits(t, c.Client("n2"), 1, entities)
+		deposits(t, c.Client("n3"), 2, entities)
+
+		stop := handler(t, c.Node("n3"))
+		c.Await("n3 has a share", func() bool {
 			for i := range entities {
-				if _, id := c.host(node).EntityOwner("account", fmt.Sprintf("a%d", i)); id != 0 {
-					here++
+				if local, _ := c.Host("n3").EntityOwner("account", fmt.Sprintf("a%d", i)); local {
+					return true
 				}
 			}
-			return here == count
+			return false
+		})
+		for round := 3; round < 6; round++ {
+			deposits(t, c.Client("n2"), round, entities)
 		}
-	}
-	c.waitUntil("all nodes see the handler", func() bool { return serving("n2", entities)() && serving("n3", entities)() })
-	deposits(t, clientOf(t, c.nodes["n2"]), 1, entities)
-	deposits(t, clientOf(t, c.nodes["n3"]), 2, entities)
+		state, err := c.Client("n2").State(testcluster.Context(t), "account", "a7")
+		if err != nil || state.Revision != 5 {
+			t.Errorf("state of a7: %+v %v", state, err)
+		}
 
-	stop := handler(t, c.nodes["n3"])
-	c.waitUntil("n3 has a share", func() bool {
-		for i := range entities {
-			if local, _ := c.host("n3").EntityOwner("account", fmt.Sprintf("a%d", i)); local {
-				return true
-			}
-		}
-		return false
+		stop() // it could not reconnect to n3
+		c.Crash("n3")
+		deposits(t, c.Client("n2"), 6, entities)
+		deposits(t, c.Client("n1"), 6, entities) // duplicates have no effect
 	})
-	for round := 3; round < 6; round++ {
-		deposits(t, clientOf(t, c.nodes["n2"]), round, entities)
-	}
-	state, err := clientOf(t, c.nodes["n2"]).State(testContext(t), "account", "a7")
-	if err != nil || state.Revision != 5 {
-		t.Errorf("state of a7: %+v %v", state, err)
-	}
-
-	stop() // it could not reconnect to n3
-	c.kill("n3")
-	deposits(t, clientOf(t, c.nodes["n2"]), 6, entities)
-	deposits(t, clientOf(t, c.nodes["n1"]), 6, entities) // duplicates have no effect
 }

@@ -11,19 +11,16 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// fetchJSON decodes the response to a GET request. It retries while the node is temporarily unavailable.
-func fetchJSON[T any](t *testing.T, n *node.Node, path string) (v T) {
+// fetchJSON decodes the response to a GET request.
+func fetchJSON[T any](t *testing.T, n *testcluster.Node, path string) (v T) {
 	t.Helper()
-	var status int
-	var body string
-	testkit.Eventually(t, "the node serves "+path, func() bool {
-		status, body = get(t, n, path)
-		return status != http.StatusServiceUnavailable && status != http.StatusTooManyRequests
-	})
+	status, body := get(t, n, path)
 	if err := json.Unmarshal([]byte(body), &v); status != http.StatusOK || err != nil {
 		t.Fatalf("GET %s: %d %s: %v", path, status, body, err)
 	}
@@ -32,36 +29,48 @@ func fetchJSON[T any](t *testing.T, n *node.Node, path string) (v T) {
 
 // TestConsoleAPI covers the calls of the web console that depend on real shards, handlers and resources.
 func TestConsoleAPI(t *testing.T) {
-	config := testConfig(t, t.TempDir())
-	config.Cluster.Name, config.Web.CORSOrigins = "staging", "*"
-	n := start(t, config)
-	c := clientOf(t, n)
-	t.Run("states", func(t *testing.T) { checkStateRanges(t, n, c) })
-	t.Run("search", func(t *testing.T) { checkPartitionedSearch(t, n, c) })
-	t.Run("resources", func(t *testing.T) { checkFlowsAndDeletionPlans(t, n, c) })
-	t.Run("status", func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		config := testcluster.DefaultConfig(t)
+		config.Cluster.Name, config.Web.CORSOrigins = "staging", "*"
+		n := start(t, config)
+		c := n.Client()
+		checkStateRanges(t, n, c)
+		checkPartitionedSearch(t, n, c)
+		checkFlowsAndDeletionPlans(t, n, c)
+
 		status := fetchJSON[map[string]any](t, n, "/v1/status")
 		if status["cluster_name"] != "staging" || status["cors_any_origin"] != true {
 			t.Errorf("status: %v", status)
 		}
-		log := dial(t, n)
-		testkit.Eventually(t, "the node reports its append latency and disk size", func() bool {
-			put(t, log, "load", "k")
-			self := fetchJSON[map[string]any](t, n, "/v1/cluster/nodes/"+n.ID())
-			return self["append_latency_seconds"] != nil && self["disk_total_bytes"] != nil
-		})
 		if status, _ := get(t, n, "/console/"); status != http.StatusNotFound {
 			t.Errorf("a node without the console's files returned %d", status)
 		}
 	})
 }
 
-func checkStateRanges(t *testing.T, n *node.Node, c *client.Client) {
+// In virtual time, only replication gives an append a latency, so this needs a cluster.
+func TestNodeReportsLatencyAndDiskSize(t *testing.T) {
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		c.Options = []node.Option{node.WithFS(vfs.OS())} // no other file system reports its size
+		c.Start()
+		n := c.Node(c.Leader(1))
+		log := dial(t, n)
+		c.Await("the node reports its append latency and disk size", func() bool {
+			put(t, log, "load", "k")
+			self := fetchJSON[map[string]any](t, n, "/v1/cluster/nodes/"+n.Name)
+			return self["append_latency_seconds"] != nil && self["disk_total_bytes"] != nil
+		})
+	})
+}
+
+func checkStateRanges(t *testing.T, n *testcluster.Node, c *client.Client) {
 	stop := handler(t, n)
 	for round := 1; round <= 9; round++ {
 		deposits(t, c, round, 1)
 	}
-	if _, err := c.DeleteEntity(testContext(t), client.Deletion{Kind: "account", Key: "a0"}); err != nil {
+	if _, err := c.DeleteEntity(testcluster.Context(t), client.Deletion{Kind: "account", Key: "a0"}); err != nil {
 		t.Fatal(err)
 	}
 	// A slow handler makes the node fall back to snapshots, so wait for the result instead of expecting it at once.
@@ -92,7 +101,7 @@ func checkStateRanges(t *testing.T, n *node.Node, c *client.Client) {
 
 	// The revisions before the first event of an imported stream are unavailable. They are not a sign of corruption.
 	imported := client.Append{Topic: "account", Key: "imported", FirstRevision: 4, Events: []client.Event{{Type: "Imported"}}}
-	if _, err := c.Append(testContext(t), imported); err != nil {
+	if _, err := c.Append(testcluster.Context(t), imported); err != nil {
 		t.Fatal(err)
 	}
 	page := fetchJSON[struct{ States []struct{ Origin string } }](t, n, "/v1/entities/account/imported/states")
@@ -116,17 +125,17 @@ type searchPage struct {
 	Scan struct{ Examined int }
 }
 
-func checkPartitionedSearch(t *testing.T, n *node.Node, c *client.Client) {
-	if _, err := c.AddShard(testContext(t), 1); err != nil {
+func checkPartitionedSearch(t *testing.T, n *testcluster.Node, c *client.Client) {
+	if _, err := c.AddShard(testcluster.Context(t), 1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.CreateTopic(testContext(t), "orders", client.Partitioned(2)); err != nil {
+	if _, err := c.CreateTopic(testcluster.Context(t), "orders", client.Partitioned(2)); err != nil {
 		t.Fatal(err)
 	}
 	const events = 20
 	for i := range events {
 		e := client.Event{Type: "Placed", Data: fmt.Appendf(nil, `{"even":%v}`, i%2 == 0)}
-		if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: fmt.Sprint(i), Events: []client.Event{e}}); err != nil {
+		if _, err := c.Append(testcluster.Context(t), client.Append{Topic: "orders", Key: fmt.Sprint(i), Events: []client.Event{e}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -176,8 +185,8 @@ const flowResources = `
 {kind: subscription, name: workers, topics: [shop.us, "later.*"]}
 `
 
-func checkFlowsAndDeletionPlans(t *testing.T, n *node.Node, c *client.Client) {
-	if _, _, err := c.Apply(testContext(t), []client.Declarations{{Text: []byte(flowResources)}}); err != nil {
+func checkFlowsAndDeletionPlans(t *testing.T, n *testcluster.Node, c *client.Client) {
+	if _, _, err := c.Apply(testcluster.Context(t), []client.Declarations{{Text: []byte(flowResources)}}); err != nil {
 		t.Fatal(err)
 	}
 	type flow struct {
@@ -199,7 +208,7 @@ func checkFlowsAndDeletionPlans(t *testing.T, n *node.Node, c *client.Client) {
 		}
 		// The resource still exists, and applying its YAML changes nothing.
 		text := fetchJSON[struct{ Versions []struct{ YAML string } }](t, n, "/v1/resources/"+name+"/versions?yaml=true").Versions[0].YAML
-		effects, _, err := c.Apply(testContext(t), []client.Declarations{{Text: []byte(text)}})
+		effects, _, err := c.Apply(testcluster.Context(t), []client.Declarations{{Text: []byte(text)}})
 		if err != nil || !strings.HasPrefix(text, "kind: ") || effects[0].Action != "unchanged" {
 			t.Errorf("%s: applying %q: %+v, %v", name, text, effects, err)
 		}

@@ -13,6 +13,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -52,97 +53,101 @@ func subscribe(t *testing.T, c *client.Client, name string, o client.SubscribeOp
 
 // TestConsumersShareEvents checks that two consumers together process each event once, in order within each stream.
 func TestConsumersShareEvents(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()))
-	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
-	log, all := dial(t, n), &deliveryLog{}
-	for range 2 {
-		subscribe(t, clientOf(t, n), "mails", client.SubscribeOptions{Concurrency: 4}, func(_ context.Context, d *client.Delivery) error {
-			all.record(d)
-			return nil
-		})
-	}
-	for i := range 200 {
-		put(t, log, "orders", fmt.Sprint("k", i%5))
-	}
-	testkit.Eventually(t, "all events are processed", func() bool { return all.has(200) })
-	for k := range 5 {
-		for r := range 40 {
-			one, next := fmt.Sprintf("k%d/%d", k, r+1), fmt.Sprintf("k%d/%d", k, r+2)
-			if i, j := slices.Index(all.done, one), slices.Index(all.done, next); i < 0 || j >= 0 && j < i {
-				t.Fatalf("%s was delivered at index %d, %s at index %d", one, i, next, j)
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
+		log, all := dial(t, n), &deliveryLog{}
+		for range 2 {
+			subscribe(t, n.Client(), "mails", client.SubscribeOptions{Concurrency: 4}, func(_ context.Context, d *client.Delivery) error {
+				all.record(d)
+				return nil
+			})
+		}
+		for i := range 200 {
+			put(t, log, "orders", fmt.Sprint("k", i%5))
+		}
+		testkit.Eventually(t, "all events are processed", func() bool { return all.has(200) })
+		for k := range 5 {
+			for r := range 40 {
+				one, next := fmt.Sprintf("k%d/%d", k, r+1), fmt.Sprintf("k%d/%d", k, r+2)
+				if i, j := slices.Index(all.done, one), slices.Index(all.done, next); i < 0 || j >= 0 && j < i {
+					t.Fatalf("%s was delivered at index %d, %s at index %d", one, i, next, j)
+				}
 			}
 		}
-	}
-	if len(all.done) != 200 {
-		t.Errorf("%d events were processed, want 200", len(all.done))
-	}
+		if len(all.done) != 200 {
+			t.Errorf("%d events were processed, want 200", len(all.done))
+		}
+	})
 }
 
 // TestVerdicts covers a consumer that parks an event, one that fails once, and one that disconnects with an event in
 // flight.
 func TestVerdicts(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()))
-	applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
-	log, c, all, failed := dial(t, n), clientOf(t, n), &deliveryLog{}, false
-	put(t, log, "orders", "lost")
-	taken := make(chan struct{})
-	leave := subscribe(t, c, "mails", client.SubscribeOptions{}, func(ctx context.Context, d *client.Delivery) error {
-		close(taken)
-		<-ctx.Done()
-		return ctx.Err()
-	})
-	<-taken
-	leave()
-	put(t, log, "orders", "bad")
-	put(t, log, "orders", "bad")
-	put(t, log, "orders", "late")
-	subscribe(t, c, "mails", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
-		switch {
-		case d.Key == "bad":
-			return client.Park("no such customer")
-		case d.Key == "late" && !failed:
-			failed = true
-			return client.RetryAfter(50*time.Millisecond, "not yet")
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		applySubscription(t, n, "mails", `{"topic":"orders","from":"start"}`)
+		log, c, all, failed := dial(t, n), n.Client(), &deliveryLog{}, false
+		put(t, log, "orders", "lost")
+		taken := make(chan struct{})
+		leave := subscribe(t, c, "mails", client.SubscribeOptions{}, func(ctx context.Context, d *client.Delivery) error {
+			close(taken)
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		<-taken
+		leave()
+		put(t, log, "orders", "bad")
+		put(t, log, "orders", "bad")
+		put(t, log, "orders", "late")
+		subscribe(t, c, "mails", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
+			switch {
+			case d.Key == "bad":
+				return client.Park("no such customer")
+			case d.Key == "late" && !failed:
+				failed = true
+				return client.RetryAfter(50*time.Millisecond, "not yet")
+			}
+			all.record(d)
+			return nil
+		})
+		testkit.Eventually(t, "both streams are processed", func() bool { return all.has(2) })
+		if slices.Sort(all.done); !slices.Equal(all.done, []string{"late/1", "lost/1"}) {
+			t.Error(all.done)
 		}
-		all.record(d)
-		return nil
-	})
-	testkit.Eventually(t, "both streams are processed", func() bool { return all.has(2) })
-	if slices.Sort(all.done); !slices.Equal(all.done, []string{"late/1", "lost/1"}) {
-		t.Error(all.done)
-	}
-	var held []client.HeldStream
-	testkit.Eventually(t, "one stream is parked", func() bool {
-		lanes, err := c.SubscriptionLanes(testContext(t), "mails")
-		if err == nil && len(lanes) == 1 {
-			held = lanes[0].Held
+		var held []client.HeldStream
+		testkit.Eventually(t, "one stream is parked", func() bool {
+			lanes, err := c.SubscriptionLanes(testcluster.Context(t), "mails")
+			if err == nil && len(lanes) == 1 {
+				held = lanes[0].Held
+			}
+			return len(held) == 1
+		})
+		if h := held[0]; h.Key != "bad" || h.Revision != 1 || !h.Parked || h.Reason != "no such customer" {
+			t.Errorf("%+v", h)
 		}
-		return len(held) == 1
+		if _, err := c.DeleteStream(testcluster.Context(t), "orders", "bad", false); err != nil {
+			t.Fatal(err)
+		}
+		lanes, err := c.SubscriptionLanes(testcluster.Context(t), "mails")
+		if err != nil || len(lanes[0].Held) != 1 || !strings.HasPrefix(lanes[0].Held[0].Reason, "the event has been deleted, so a replay starts at revision 3") {
+			t.Errorf("a stream that was deleted while parked: %+v %v", lanes, err)
+		}
 	})
-	if h := held[0]; h.Key != "bad" || h.Revision != 1 || !h.Parked || h.Reason != "no such customer" {
-		t.Errorf("%+v", h)
-	}
-	if _, err := c.DeleteStream(testContext(t), "orders", "bad", false); err != nil {
-		t.Fatal(err)
-	}
-	lanes, err := c.SubscriptionLanes(testContext(t), "mails")
-	if err != nil || len(lanes[0].Held) != 1 || !strings.HasPrefix(lanes[0].Held[0].Reason, "the event has been deleted, so a replay starts at revision 3") {
-		t.Errorf("a stream that was deleted while parked: %+v %v", lanes, err)
-	}
 }
 
 // TestPull pulls events with unary calls, and acknowledges one in time and one too late.
-func TestPull(t *testing.T) { testkit.VirtualTime(t, testPull) }
+func TestPull(t *testing.T) { testcluster.Run(t, testPull) }
 
 func testPull(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()))
+	n := testcluster.StartNode(t)
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start","to":{"consumers":{"ack_timeout":"300ms"}}}`)
 	log, all := dial(t, n), gestav1.NewSubscriptionsClient(n.Connect())
 	put(t, log, "orders", "a")
 	put(t, log, "orders", "a")
 	pull := func() string {
 		t.Helper()
-		r, err := all.Pull(testContext(t), &gestav1.PullRequest{Name: "mails", Max: 5, Wait: durationpb.New(10 * time.Second)})
+		r, err := all.Pull(testcluster.Context(t), &gestav1.PullRequest{Name: "mails", Max: 5, Wait: durationpb.New(10 * time.Second)})
 		if err != nil || len(r.GetDeliveries()) != 1 {
 			t.Fatalf("%v %v", r, err)
 		}
@@ -150,7 +155,7 @@ func testPull(t *testing.T) {
 	}
 	settle := func(attempt string) int {
 		t.Helper()
-		r, err := all.Settle(testContext(t), &gestav1.SettleRequest{Name: "mails", Verdicts: []*gestav1.Verdict{{Attempt: attempt}}})
+		r, err := all.Settle(testcluster.Context(t), &gestav1.SettleRequest{Name: "mails", Verdicts: []*gestav1.Verdict{{Attempt: attempt}}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -58,14 +59,14 @@ func (e *enrollment) run(ctx context.Context, db *client.Client, afterRead func(
 func TestDecideThroughFailovers(t *testing.T) {
 	const rounds, writers = 4, 64
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, func(t *testing.T) {
-		c := unstartedCluster(t, "n1", "n2", "n3")
-		c.start("n1", "n2", "n3")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		c.Start()
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		var all []*enrollment
 		for round := range rounds {
-			db, leader := clientOf(t, c.nodes["n1"], c.nodes["n2"], c.nodes["n3"]), c.leader(1)
+			db, leader := c.Client(), c.Leader(1)
 			var read sync.WaitGroup
 			read.Add(writers)
 			done := make(chan struct{}, writers)
@@ -85,16 +86,16 @@ func TestDecideThroughFailovers(t *testing.T) {
 			for range finishFirst {
 				<-done
 			}
-			c.kill(leader)
+			c.Crash(leader)
 			for range writers - finishFirst {
 				<-done
 			}
 			_ = db.Close()
-			c.start(leader)
+			c.Start(leader)
 		}
-		c.leader(1)
+		c.Leader(1)
 		var log []client.Recorded
-		_, err := clientOf(t, c.nodes["n1"], c.nodes["n2"], c.nodes["n3"]).Decide(ctx, "school", client.EventQuery{}, func(past []client.Recorded) ([]client.Append, error) {
+		_, err := c.Client().Decide(ctx, "school", client.EventQuery{}, func(past []client.Recorded) ([]client.Append, error) {
 			log = past
 			return nil, nil
 		})

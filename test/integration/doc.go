@@ -1,6 +1,6 @@
-// Package integration tests whole nodes and clusters in one process, with real disks, sockets and clocks. Most tests use
-// the public API; some observe or disturb a component through node.Internals.
+// Package integration tests whole nodes and clusters in one process, on the fixture of package testcluster. Most tests
+// use the public API; some observe or disturb a component through node.Internals.
 //
-// Start with fixture_test.go (one node) and cluster_test.go (several nodes). Tests that need a cluster, a database or
-// Kafka are skipped under -short. Tests of the binary as a separate process are in test/chaos.
+// A test runs in virtual time unless it needs a real socket or process. The helpers that many tests share are in
+// fixture_test.go (one node) and cluster_test.go (several nodes). Tests of the binary are in test/chaos.
 package integration

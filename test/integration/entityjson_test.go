@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -18,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // protobufHello declares a note kind whose commands, events and state are Protobuf messages. It borrows an arbitrary
@@ -51,9 +50,9 @@ func protobufHello(t *testing.T) *gestav1.Hello {
 }
 
 // serveNotes runs a handler that supports only Protobuf. The state is the latest note, and the reply is its name.
-func serveNotes(t *testing.T, ctx context.Context, client gestav1.RuntimeClient, hello *gestav1.Hello) {
+func serveNotes(t *testing.T, ctx context.Context, runtime gestav1.RuntimeClient, hello *gestav1.Hello) {
 	t.Helper()
-	stream, err := client.Attach(ctx)
+	stream, err := runtime.Attach(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +110,7 @@ func decideNotes(task *gestav1.Task) *gestav1.Result {
 }
 
 // httpJSON sends an HTTP request and returns the status and the decoded JSON response.
-func httpJSON(t *testing.T, n *node.Node, method, path, id, body string) (int, map[string]any) {
+func httpJSON(t *testing.T, n *testcluster.Node, method, path, id, body string) (int, map[string]any) {
 	t.Helper()
 	q, err := http.NewRequestWithContext(t.Context(), method, "http://"+n.HTTPAddr()+path, strings.NewReader(body))
 	if err != nil {
@@ -121,7 +120,7 @@ func httpJSON(t *testing.T, n *node.Node, method, path, id, body string) (int, m
 	if id != "" {
 		q.Header.Set("Idempotency-Key", id)
 	}
-	a, err := http.DefaultClient.Do(q)
+	a, err := testcluster.HTTPClient(t).Do(q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,64 +145,70 @@ func data(t *testing.T, message map[string]any, what string) any {
 
 // TestProtobufEntitiesAcceptJSON checks that clients can use JSON with a handler that supports only Protobuf.
 func TestProtobufEntitiesAcceptJSON(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()))
-	conn := connect(t, n)
-	serveNotes(t, t.Context(), gestav1.NewRuntimeClient(conn), protobufHello(t))
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		conn := connect(t, n)
+		serveNotes(t, t.Context(), gestav1.NewRuntimeClient(conn), protobufHello(t))
 
-	write := "/v1/entities/note/n-1/commands/write?return_state=true"
-	for _, repeated := range []bool{false, true} {
-		code, message := httpJSON(t, n, "POST", write, "w-1", `{"name": "milk", "cancel": true}`)
-		if code != 200 || data(t, message, "reply") != "milk" || message["repeated"] != repeated {
-			t.Fatalf("%d: %v", code, message)
+		write := "/v1/entities/note/n-1/commands/write?return_state=true"
+		for _, repeated := range []bool{false, true} {
+			code, message := httpJSON(t, n, "POST", write, "w-1", `{"name": "milk", "cancel": true}`)
+			if code != 200 || data(t, message, "reply") != "milk" || message["repeated"] != repeated {
+				t.Fatalf("%d: %v", code, message)
+			}
+			if state, _ := data(t, message, "state").(map[string]any); state["name"] != "milk" || state["cancel"] != true {
+				t.Errorf("the state is %v", message["state"])
+			}
 		}
-		if state, _ := data(t, message, "state").(map[string]any); state["name"] != "milk" || state["cancel"] != true {
-			t.Errorf("the state is %v", message["state"])
+		if code, message := httpJSON(t, n, "GET", "/v1/entities/note/n-1/state?revision=1", "", ""); code != 200 || data(t, message, "state").(map[string]any)["name"] != "milk" {
+			t.Errorf("%d: %v", code, message)
 		}
-	}
-	if code, message := httpJSON(t, n, "GET", "/v1/entities/note/n-1/state?revision=1", "", ""); code != 200 || data(t, message, "state").(map[string]any)["name"] != "milk" {
-		t.Errorf("%d: %v", code, message)
-	}
-	if code, message := httpJSON(t, n, "POST", write, "", `{"nmae": "milk"}`); code != 400 || message["field"] != "data.nmae" || !strings.Contains(message["detail"].(string), "gesta.v1.Action") {
-		t.Errorf("%d: %v", code, message)
-	}
+		if code, message := httpJSON(t, n, "POST", write, "", `{"nmae": "milk"}`); code != 400 || message["field"] != "data.nmae" || !strings.Contains(message["detail"].(string), "gesta.v1.Action") {
+			t.Errorf("%d: %v", code, message)
+		}
 
-	entities := gestav1.NewEntitiesClient(conn)
-	ask := &gestav1.ExecuteRequest{Kind: "note", Key: "n-1", Command: "write", Payload: &gestav1.Payload{Data: []byte(`{"name":"eggs"}`)}, ReturnState: true}
-	r, err := entities.Execute(t.Context(), ask)
-	if err != nil || r.Reply.GetContentType() != "application/protobuf" || r.State.GetContentType() != "application/protobuf" {
-		t.Errorf("got JSON without requesting it: %v, %v", r, err)
-	}
-	ask.AsJson = true
-	if r, err = entities.Execute(t.Context(), ask); err != nil || string(r.Reply.GetData()) != `"eggs"` || !json.Valid(r.State.GetData()) {
-		t.Errorf("%v, %v", r, err)
-	}
-	s, err := entities.State(t.Context(), &gestav1.StateRequest{Kind: "note", Key: "n-1", AsJson: true})
-	if err != nil || s.State.GetContentType() != "application/json" || !strings.Contains(string(s.State.GetData()), `"name":"eggs"`) {
-		t.Errorf("%v, %v", s, err)
-	}
+		entities := gestav1.NewEntitiesClient(conn)
+		ask := &gestav1.ExecuteRequest{Kind: "note", Key: "n-1", Command: "write", Payload: &gestav1.Payload{Data: []byte(`{"name":"eggs"}`)}, ReturnState: true}
+		r, err := entities.Execute(t.Context(), ask)
+		if err != nil || r.Reply.GetContentType() != "application/protobuf" || r.State.GetContentType() != "application/protobuf" {
+			t.Errorf("got JSON without requesting it: %v, %v", r, err)
+		}
+		ask.AsJson = true
+		if r, err = entities.Execute(t.Context(), ask); err != nil || string(r.Reply.GetData()) != `"eggs"` || !json.Valid(r.State.GetData()) {
+			t.Errorf("%v, %v", r, err)
+		}
+		s, err := entities.State(t.Context(), &gestav1.StateRequest{Kind: "note", Key: "n-1", AsJson: true})
+		if err != nil || s.State.GetContentType() != "application/json" || !strings.Contains(string(s.State.GetData()), `"name":"eggs"`) {
+			t.Errorf("%v, %v", s, err)
+		}
+	})
 }
 
 func TestInvalidDescriptorsAreRejected(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()))
-	hello := counterHello()
-	hello.Descriptors = []byte("no descriptor")
-	_, err := tryAttach(t.Context(), connect(t, n), hello)
-	if code, details := codeOf(t, err); code != "invalid" || details["field"] != "hello.descriptors" {
-		t.Errorf("%v", err)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		hello := counterHello()
+		hello.Descriptors = []byte("no descriptor")
+		_, err := tryAttach(t.Context(), connect(t, n), hello)
+		if code, details := codeOf(t, err); code != "invalid" || details["field"] != "hello.descriptors" {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 // The event descriptors that a handler provides are available for drafting schemas.
 func TestHandlerEventDescriptors(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()))
-	serveNotes(t, testContext(t), gestav1.NewRuntimeClient(connect(t, n)), protobufHello(t))
-	described, err := clientOf(t, n).DescribedEvents(testContext(t), "note")
-	if err != nil || len(described) != 1 || described[0].Type != "written" || described[0].Message != "gesta.v1.Action" || len(described[0].Versions) != 1 {
-		t.Fatalf("%+v, %v", described, err)
-	}
-	applyAt(t, n, "kind: schema\nname: written\ntopic: note\ntype: written\nversions:\n  0: {message: gesta.v1.Action, descriptors: "+
-		base64.StdEncoding.EncodeToString(described[0].Descriptors)+"}\n")
-	if status, body := get(t, n, "/v1/messages/note"); status != http.StatusOK || !strings.Contains(body, "gesta.v1.Action") {
-		t.Errorf("by HTTP: %d %.200s", status, body)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		serveNotes(t, testcluster.Context(t), gestav1.NewRuntimeClient(connect(t, n)), protobufHello(t))
+		described, err := n.Client().DescribedEvents(testcluster.Context(t), "note")
+		if err != nil || len(described) != 1 || described[0].Type != "written" || described[0].Message != "gesta.v1.Action" || len(described[0].Versions) != 1 {
+			t.Fatalf("%+v, %v", described, err)
+		}
+		applyAt(t, n, "kind: schema\nname: written\ntopic: note\ntype: written\nversions:\n  0: {message: gesta.v1.Action, descriptors: "+
+			base64.StdEncoding.EncodeToString(described[0].Descriptors)+"}\n")
+		if status, body := get(t, n, "/v1/messages/note"); status != http.StatusOK || !strings.Contains(body, "gesta.v1.Action") {
+			t.Errorf("by HTTP: %d %.200s", status, body)
+		}
+	})
 }

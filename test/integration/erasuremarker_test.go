@@ -1,12 +1,9 @@
 package integration
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,39 +15,35 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// erasureFixture is a node whose SQLite files and log output are in its data directory. It runs in virtual time.
+// erasureFixture is a node whose SQLite files are in its data directory. It runs in virtual time.
 type erasureFixture struct {
-	t      *testing.T
-	config node.Config
-	files  *sqlite.Files
-	n      *node.Node
-	db     *client.Client
+	t     *testing.T
+	files *sqlite.Files
+	n     *testcluster.Node
+	db    *client.Client
 }
 
 func newErasureFixture(t *testing.T) *erasureFixture {
-	x := &erasureFixture{t: t, config: testConfig(t, t.TempDir())}
-	x.config.Limits.IDWindow = time.Second
-	x.files = &sqlite.Files{Dir: filepath.Join(x.config.Data, "sqlite")}
+	x := &erasureFixture{t: t, n: testcluster.NewNode(t, testcluster.DefaultConfig(t))}
+	x.n.Config.Limits.IDWindow = time.Second
+	x.files = &sqlite.Files{Dir: filepath.Join(x.n.Config.Data, "sqlite")}
+	x.n.Options = []node.Option{sqliteSinks(x.files), node.WithSinkResidue(x.files.Residue)}
+	t.Cleanup(func() {
+		if strings.Contains(x.n.Log(), personalData) {
+			t.Errorf("the log contains the marker:\n%s", x.n.Log())
+		}
+	})
 	x.start()
 	return x
 }
 
 func (x *erasureFixture) start() {
-	output, err := os.Create(filepath.Join(x.t.TempDir(), "log"))
-	x.check(err)
-	x.t.Cleanup(func() {
-		_ = output.Close()
-		if text, _ := os.ReadFile(output.Name()); bytes.Contains(text, []byte(personalData)) {
-			x.t.Errorf("the node has logged the marker:\n%s", text)
-		}
-	})
-	x.n = start(x.t, x.config, sqliteSinks(x.files),
-		node.WithSinkResidue(x.files.Residue),
-		node.WithLogger(slog.New(slog.NewTextHandler(output, &slog.HandlerOptions{Level: slog.LevelDebug}))))
-	x.db = clientOf(x.t, x.n)
+	x.n.Start()
+	x.db = x.n.Client()
 }
 
 func (x *erasureFixture) check(err error) {
@@ -60,9 +53,6 @@ func (x *erasureFixture) check(err error) {
 	}
 }
 
-// settle lets all background work finish.
-func (x *erasureFixture) settle() { <-time.After(3 * time.Second) }
-
 // apply applies each resource in turn, and lets it process the existing events.
 func (x *erasureFixture) apply(resources ...string) {
 	x.t.Helper()
@@ -70,7 +60,7 @@ func (x *erasureFixture) apply(resources ...string) {
 		q := &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}, Now: true}
 		_, err := gestav1.NewResourcesClient(x.n.Gateway().AdminConn(serverCaller)).ApplyResources(x.t.Context(), q)
 		x.check(err)
-		x.settle()
+		x.n.Settle()
 	}
 }
 
@@ -92,20 +82,23 @@ func (x *erasureFixture) erase() {
 	x.t.Helper()
 	_, err := x.db.Erase(x.t.Context(), "customers", []string{"c-1"}, client.EraseOptions{Now: true})
 	x.check(err)
-	x.settle()
+	x.n.Settle()
 }
 
 // awaitNoFile waits until no file contains the marker.
 func (x *erasureFixture) awaitNoFile() {
 	x.t.Helper()
-	var found []string
-	for range 12 {
-		if found = filesWith(x.t, x.config.Data, personalData); len(found) == 0 {
-			return
-		}
-		<-time.After(10 * time.Second)
-	}
-	x.t.Errorf("the marker is in %v", found)
+	awaitPersonalData(x.t, x.n, false)
+}
+
+// awaitExpiry waits until retention has deleted all events of a topic.
+func (x *erasureFixture) awaitExpiry(name string) {
+	x.t.Helper()
+	eventuallyEqual(x.t, "the number of events in "+name, "0", func() string {
+		topic, err := x.db.Topic(x.t.Context(), name)
+		x.check(err)
+		return fmt.Sprint(topic.Events)
+	})
 }
 
 // statuses returns the text of everything that the permission to observe gives access to.
@@ -197,7 +190,7 @@ var copyingFeatures = []copyingFeature{
 		leave := subscribe(x.t, x.db, "mails", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
 			return client.Park("cannot handle " + string(d.Data))
 		})
-		x.settle()
+		x.n.Settle()
 		leave()
 	}},
 	{"derived chain", false, func(x *erasureFixture) {
@@ -227,7 +220,7 @@ func TestErasedMarker(t *testing.T) {
 	for _, f := range copyingFeatures {
 		if f.quotes && !testing.Short() {
 			t.Run(f.name, func(t *testing.T) {
-				testkit.VirtualTime(t, func(t *testing.T) { testErasedMarker(t, []copyingFeature{f}, false) })
+				testcluster.Run(t, func(t *testing.T) { testErasedMarker(t, []copyingFeature{f}, false) })
 			})
 		}
 	}
@@ -238,7 +231,7 @@ func TestErasedMarker(t *testing.T) {
 			features = features[:3+rng.IntN(4)]
 		}
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			testkit.VirtualTime(t, func(t *testing.T) { testErasedMarker(t, features, seed%2 == 0) })
+			testcluster.Run(t, func(t *testing.T) { testErasedMarker(t, features, seed%2 == 0) })
 		})
 	}
 }
@@ -251,7 +244,7 @@ func testErasedMarker(t *testing.T, features []copyingFeature, restart bool) {
 		t.Log(f.name)
 		f.use(x)
 	}
-	x.settle()
+	x.n.Settle()
 	if text := x.observed("others"); strings.Contains(text, personalData) {
 		t.Errorf("a caller who may not read the topic sees the marker:\n%s", text)
 	}
@@ -261,32 +254,32 @@ func testErasedMarker(t *testing.T, features []copyingFeature, restart bool) {
 		}
 	}
 	if restart {
-		closeNode(t, x.n)
+		x.n.Stop()
 		x.start()
-		x.settle()
+		x.n.Settle()
 	}
 	x.erase()
 	if text := x.statuses(serverCaller) + fmt.Sprint(receipt(t, x.db)); strings.Contains(text, personalData) {
 		t.Errorf("the erased marker is shown:\n%s", text)
 	}
 	x.awaitNoFile()
-	if len(filesWith(t, x.config.Data, "2001-02-03T04:05:06Z")) == 0 {
+	if len(filesWith(t, x.n.Config.Data, "2001-02-03T04:05:06Z")) == 0 {
 		t.Error("another stream was erased too")
 	}
 }
 
 // TestConsumerReasonSurvivesRestart checks that the reason for parking an event is stored, although not as plain text.
 func TestConsumerReasonSurvivesRestart(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		x.put("customers", "c-1", "", "Ann")
 		x.apply("{kind: subscription, name: mails, topic: customers, from: start}")
 		leave := subscribe(t, x.db, "mails", client.SubscribeOptions{}, func(context.Context, *client.Delivery) error { return client.Park(personalData) })
-		x.settle()
+		x.n.Settle()
 		leave()
-		closeNode(t, x.n)
+		x.n.Stop()
 		x.start()
-		x.settle()
+		x.n.Settle()
 		if lanes, err := x.db.SubscriptionLanes(t.Context(), ""); err != nil || len(lanes[0].Held) != 1 || lanes[0].Held[0].Reason != personalData {
 			t.Errorf("%+v, %v", lanes, err)
 		}
@@ -297,7 +290,8 @@ func TestConsumerReasonSurvivesRestart(t *testing.T) {
 // TestReceiptNamesOtherCopies checks that the receipt names the copies that an erasure does not reach, and that the
 // erasure spares a derived stream that also has other events.
 func TestReceiptNamesOtherCopies(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testkit.Slow(t, "rewrites log files")
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		x.put("customers", "c-1", "", personalData)
 		x.put("suppliers", "c-1", "", "Acme")
@@ -334,7 +328,8 @@ func TestReceiptNamesOtherCopies(t *testing.T) {
 // TestFormerCopiesAreErasedBeforeTheirInputs checks the order on which a retry relies to recognize the remaining
 // copies, and that an invalid request erases none.
 func TestFormerCopiesAreErasedBeforeTheirInputs(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testkit.Slow(t, "rewrites log files")
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		x.put("customers", "c-1", "", personalData)
 		x.apply(derivedTopic("first", "first", "customers", ""), derivedTopic("second", "second", "first", ""))
@@ -362,7 +357,8 @@ func TestFormerCopiesAreErasedBeforeTheirInputs(t *testing.T) {
 
 // TestFormerTopicWithTwoInputs erases two streams whose copies have reached one topic by different paths.
 func TestFormerTopicWithTwoInputs(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testkit.Slow(t, "rewrites log files")
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		x.put("customers", "c-1", "", personalData)
 		x.put("customers", "c-2", "", personalData)
@@ -380,7 +376,8 @@ func TestFormerTopicWithTwoInputs(t *testing.T) {
 
 // TestEraseEventWithoutKey erases one event of a plain log.
 func TestEraseEventWithoutKey(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testkit.Slow(t, "rewrites log files")
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		x.put("journal", "", "e1", personalData)
 		x.put("journal", "", "e2", "restock")
@@ -390,7 +387,7 @@ func TestEraseEventWithoutKey(t *testing.T) {
 		_, err := x.db.Erase(t.Context(), "journal", nil, client.EraseOptions{Events: []string{"e1"}, Now: true})
 		x.check(err)
 		x.awaitNoFile()
-		if len(filesWith(t, x.config.Data, "restock")) == 0 {
+		if len(filesWith(t, x.n.Config.Data, "restock")) == 0 {
 			t.Error("the other event was erased too")
 		}
 	})
@@ -400,7 +397,7 @@ func TestEraseEventWithoutKey(t *testing.T) {
 // is confirmed.
 func TestProjectionsOutliveExpiredEvents(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		_, err := gestav1.NewClusterClient(x.n.Gateway().AdminConn(serverCaller)).AddShard(t.Context(), &gestav1.AddShardRequest{})
 		x.check(err)
@@ -409,20 +406,12 @@ func TestProjectionsOutliveExpiredEvents(t *testing.T) {
 			derivedTopic("history", "history", "customers", ""))
 		x.put("customers", "c-1", "", personalData)
 		x.put("customers", "c-2", "", "Ben")
-		for i := 0; ; i++ {
-			<-time.After(time.Minute)
-			topic, err := x.db.Topic(t.Context(), "customers")
-			if x.check(err); topic.Events == 0 {
-				break
-			} else if i == 10 {
-				t.Fatal("the events have not expired")
-			}
-		}
+		x.awaitExpiry("customers")
 		x.erase()
 		x.awaitNoFile()
 
 		rows := func() (n int) {
-			x.settle()
+			x.n.Settle()
 			db, err := x.files.Reader("latest.db")
 			x.check(err)
 			defer db.Close()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -23,14 +24,14 @@ func reasonsFor(e client.Erasure, kind, name string) (reasons string) {
 // until its table is rebuilt.
 func TestReceiptAfterSkippedErasure(t *testing.T) {
 	testkit.Slow(t, "restarts a node and rebuilds a table")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		x.put("customers", "c-1", "", personalData)
 		x.apply(sqliteTable("latest", "customers", "", copyNameSpec), sqliteTable("earlier", "customers", "", copyNameSpec))
 		restart := func(name string) {
 			_, err := x.db.RestartSubscription(t.Context(), name, client.SubscriptionRestart{From: "end"})
 			x.check(err)
-			x.settle()
+			x.n.Settle()
 		}
 		expectNamed := func(when string) {
 			t.Helper()
@@ -42,15 +43,15 @@ func TestReceiptAfterSkippedErasure(t *testing.T) {
 		x.check(x.db.PauseSubscription(t.Context(), "latest"))
 		_, err := x.db.Erase(t.Context(), "customers", []string{"c-1"}, client.EraseOptions{})
 		x.check(err)
-		x.settle()
+		x.n.Settle()
 		restart("latest")
 		expectNamed("while paused")
 		x.check(x.db.ResumeSubscription(t.Context(), "latest"))
 		x.erase()
 		expectNamed("after a second request")
-		closeNode(t, x.n)
+		x.n.Stop()
 		x.start()
-		x.settle()
+		x.n.Settle()
 		expectNamed("after a restart of the node")
 
 		_, err = x.db.RebuildSubscription(t.Context(), "latest", false)
@@ -68,7 +69,8 @@ func TestReceiptAfterSkippedErasure(t *testing.T) {
 // TestErasureInMergedTopic checks that the preview and the receipt say that an erasure also removes the events that a
 // topic derived from its other inputs.
 func TestErasureInMergedTopic(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testkit.Slow(t, "rewrites log files")
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		x.put("customers", "c-1", "", personalData)
 		x.put("suppliers", "c-1", "", "Acme")
@@ -86,14 +88,15 @@ func TestErasureInMergedTopic(t *testing.T) {
 
 // TestReceiptAdviceForUnknownInputs checks that the advice to delete data is conditional if its origin is unknown.
 func TestReceiptAdviceForUnknownInputs(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testkit.Slow(t, "rewrites log files")
+	testcluster.Run(t, func(t *testing.T) {
 		x := newErasureFixture(t)
 		x.put("customers", "c-1", "", personalData)
 		x.put("suppliers", "c-1", "", "Acme")
 		x.apply(derivedTopic("copy", "copy", "suppliers", ""), sqliteTable("table", "suppliers", "", copyNameSpec))
 		x.remove("source", "copy")
 		x.remove("subscription", "table")
-		x.settle()
+		x.n.Settle()
 		_, err := x.db.DeleteStream(t.Context(), "suppliers", "c-1", false)
 		x.check(err)
 		x.erase()

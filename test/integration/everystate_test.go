@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,6 +26,7 @@ import (
 	httpsink "github.com/gesta-db/gesta/internal/subscription/sink/http"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -93,8 +93,8 @@ func (s *states) all() map[string]string {
 type stateSink struct {
 	option node.Option
 	to     string
-	repair func(n *node.Node)
-	run    func(ctx context.Context, n *node.Node)
+	repair func(n *testcluster.Node)
+	run    func(ctx context.Context, n *testcluster.Node)
 	all    func() map[string]string
 }
 
@@ -102,48 +102,52 @@ type stateSink struct {
 // each event and no state after a deletion, also when a parked stream is replayed. This must hold whether the states
 // come from snapshots or from the handler.
 func TestStatesAfterEachEvent(t *testing.T) {
-	for name, open := range map[string]func(t *testing.T) stateSink{
-		"http": httpStateSink, "consumers": consumerStateSink, "sqlite": sqliteStateSink, "postgres": postgresStateSink,
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := open(t)
-			n := start(t, testConfig(t, t.TempDir()), f.option)
-			applySubscription(t, n, "stocks", f.to)
-			attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("carried", 1), stocks("folded", 0)}})
-			c, want := clientOf(t, n), map[string]string{}
-			for _, kind := range []string{"carried", "folded"} {
-				for _, key := range []string{"bad", "good", "live"} {
-					moveAll(t, c, kind, key, want)
-				}
-			}
-			ctx, stop := context.WithCancel(testContext(t))
-			var running sync.WaitGroup
-			if f.run != nil {
-				running.Go(func() { f.run(ctx, n) })
-			}
-			defer running.Wait()
-			defer stop()
-			testkit.Eventually(t, "two streams are parked", func() bool {
-				if len(parked(t, n)) == 2 {
-					return true
-				}
-				moveAll(t, c, "carried", fmt.Sprint("other", len(want)), want) // an ambiguous failure counts only while others succeed
-				return false
-			})
-			f.repair(n)
-			all := gestav1.NewSubscriptionsClient(n.Connect())
-			testkit.Eventually(t, "no stream is parked", func() bool {
-				if len(parked(t, n)) > 0 { // a worker with the old definition may have parked it again
-					_, _ = all.ReplaySubscription(testContext(t), &gestav1.ReplaySubscriptionRequest{Name: "stocks"})
-					return false
-				}
-				_, err := all.WaitForSubscription(testContext(t), &gestav1.WaitForSubscriptionRequest{Name: "stocks"})
-				return err == nil
-			})
-			if got := f.all(); !maps.Equal(got, want) {
-				t.Errorf("got  %v\nwant %v", got, want)
-			}
-		})
+	t.Run("consumers", func(t *testing.T) {
+		testcluster.Run(t, func(t *testing.T) { testStatesAfterEachEvent(t, consumerStateSink(t)) })
+	})
+	t.Run("sqlite", func(t *testing.T) {
+		testcluster.Run(t, func(t *testing.T) { testStatesAfterEachEvent(t, sqliteStateSink(t)) })
+	})
+	t.Run("http", func(t *testing.T) { testStatesAfterEachEvent(t, httpStateSink(t)) })
+	t.Run("postgres", func(t *testing.T) { testStatesAfterEachEvent(t, postgresStateSink(t)) })
+}
+
+func testStatesAfterEachEvent(t *testing.T, f stateSink) {
+	n := testcluster.StartNode(t, f.option)
+	applySubscription(t, n, "stocks", f.to)
+	attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("carried", 1), stocks("folded", 0)}})
+	c, want := n.Client(), map[string]string{}
+	for _, kind := range []string{"carried", "folded"} {
+		for _, key := range []string{"bad", "good", "live"} {
+			moveAll(t, c, kind, key, want)
+		}
+	}
+	ctx, stop := context.WithCancel(testcluster.Context(t))
+	var running sync.WaitGroup
+	if f.run != nil {
+		running.Go(func() { f.run(ctx, n) })
+	}
+	defer running.Wait()
+	defer stop()
+	testkit.Eventually(t, "two streams are parked", func() bool {
+		if len(parked(t, n)) == 2 {
+			return true
+		}
+		moveAll(t, c, "carried", fmt.Sprint("other", len(want)), want) // an ambiguous failure counts only while others succeed
+		return false
+	})
+	f.repair(n)
+	all := gestav1.NewSubscriptionsClient(n.Connect())
+	testkit.Eventually(t, "no stream is parked", func() bool {
+		if len(parked(t, n)) > 0 { // a worker with the old definition may have parked it again
+			_, _ = all.ReplaySubscription(testcluster.Context(t), &gestav1.ReplaySubscriptionRequest{Name: "stocks"})
+			return false
+		}
+		_, err := all.WaitForSubscription(testcluster.Context(t), &gestav1.WaitForSubscriptionRequest{Name: "stocks"})
+		return err == nil
+	})
+	if got := f.all(); !maps.Equal(got, want) {
+		t.Errorf("got  %v\nwant %v", got, want)
 	}
 }
 
@@ -152,7 +156,7 @@ func moveAll(t *testing.T, c *client.Client, kind, key string, want map[string]s
 	t.Helper()
 	revision, sum := 0, 0
 	for _, m := range []moves{{By: []int{1, 2, 3}}, {By: []int{4}}, {By: []int{5, 6}, End: key != "live"}} {
-		if _, err := stocks(kind, 0).Send(testContext(t), c, key, m, ""); err != nil {
+		if _, err := stocks(kind, 0).Send(testcluster.Context(t), c, key, m, ""); err != nil {
 			t.Fatal(err)
 		}
 		for _, by := range m.By {
@@ -165,7 +169,7 @@ func moveAll(t *testing.T, c *client.Client, kind, key string, want map[string]s
 	}
 }
 
-func parked(t *testing.T, n *node.Node) (held []lane.Held) {
+func parked(t *testing.T, n *testcluster.Node) (held []lane.Held) {
 	t.Helper()
 	lanes, err := n.Internals().Subscriptions.Lanes(t.Context(), "stocks")
 	if err != nil {
@@ -184,7 +188,7 @@ const stateSubscriptionSpec = `{"topics":["carried","folded"],"from":"start","wi
 func httpStateSink(t *testing.T) stateSink {
 	var s states
 	var repaired atomic.Bool
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := testcluster.ServeHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var m struct {
 			Event struct {
 				Subject       string
@@ -206,7 +210,6 @@ func httpStateSink(t *testing.T) stateSink {
 		}
 		s.add(m.Event.GestaTopic, m.Event.Subject, m.Event.GestaRevision, state)
 	}))
-	t.Cleanup(server.Close)
 	open := func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		o, err := httpsink.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
 		return subscription.OpenedSink{Sink: o}, err
@@ -214,7 +217,7 @@ func httpStateSink(t *testing.T) stateSink {
 	return stateSink{
 		option: node.WithSinks(map[string]subscription.Factory{"http": open}),
 		to:     fmt.Sprintf(stateSubscriptionSpec, fmt.Sprintf(`{"http":{"url":%q}}`, server.URL)),
-		repair: func(*node.Node) { repaired.Store(true) }, all: s.all,
+		repair: func(*testcluster.Node) { repaired.Store(true) }, all: s.all,
 	}
 }
 
@@ -230,9 +233,9 @@ func consumerStateSink(t *testing.T) stateSink {
 	}
 	return stateSink{
 		option: node.WithSinks(nil), to: fmt.Sprintf(stateSubscriptionSpec, `{"consumers":{}}`),
-		repair: func(*node.Node) { repaired.Store(true) }, all: s.all,
-		run: func(ctx context.Context, n *node.Node) {
-			if err := clientOf(t, n).Subscribe(ctx, "stocks", take, client.SubscribeOptions{Concurrency: 4}); err != nil {
+		repair: func(*testcluster.Node) { repaired.Store(true) }, all: s.all,
+		run: func(ctx context.Context, n *testcluster.Node) {
+			if err := n.Client().Subscribe(ctx, "stocks", take, client.SubscribeOptions{Concurrency: 4}); err != nil {
 				t.Error(err)
 			}
 		},
@@ -253,7 +256,7 @@ func tableStateSink(t *testing.T, kind, target string, opts node.Option, read fu
 			t.Fatal(err)
 		}
 		defer db.Close()
-		rows, err := db.QueryContext(testContext(t), "select id, state from states")
+		rows, err := db.QueryContext(testcluster.Context(t), "select id, state from states")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -271,7 +274,7 @@ func tableStateSink(t *testing.T, kind, target string, opts node.Option, read fu
 		}
 		return got
 	}
-	repair := func(n *node.Node) {
+	repair := func(n *testcluster.Node) {
 		applySubscription(t, n, "stocks", declare(`state == null ? "none" : string(int(state.Sum))`))
 	}
 	return stateSink{option: opts, to: declare(`string(int(key))`), repair: repair, all: all}
@@ -295,59 +298,66 @@ func postgresStateSink(t *testing.T) stateSink {
 // has detached. The log stores these states only after the first resource is applied, because until then an older
 // release that cannot read them could take over.
 func TestLogHasEveryState(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()))
-	stop := attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
-	c := clientOf(t, n)
-	moveThree := func(key string) {
-		t.Helper()
-		if _, err := stocks("stock", 1).Send(testContext(t), c, key, moves{By: []int{1, 2, 3}}, ""); err != nil {
-			t.Fatal(err)
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		stop := attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
+		c := n.Client()
+		moveThree := func(key string) {
+			t.Helper()
+			if _, err := stocks("stock", 1).Send(testcluster.Context(t), c, key, moves{By: []int{1, 2, 3}}, ""); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	moveThree("before")
-	applySubscription(t, n, "stocks", `{"topic":"stock","where":"key == \"after\"","with_state":true}`)
-	moveThree("after")
-	if got := [][]uint64{statesAt(t, n, "before", 3), statesAt(t, n, "after", 3)}; fmt.Sprint(got) != "[[0 0 3] [1 2 3]]" {
-		t.Errorf("before and after the apply, the log has states at %v", got)
-	}
-	stop()
-	ctx, enough := context.WithCancel(testContext(t))
-	var sums []string
-	err := c.Subscribe(ctx, "stocks", func(_ context.Context, d *client.Delivery) error {
-		if sums = append(sums, string(d.State.Data)); len(sums) == 3 {
-			enough()
+		moveThree("before")
+		applySubscription(t, n, "stocks", `{"topic":"stock","where":"key == \"after\"","with_state":true}`)
+		moveThree("after")
+		if got := [][]uint64{statesAt(t, n, "before", 3), statesAt(t, n, "after", 3)}; fmt.Sprint(got) != "[[0 0 3] [1 2 3]]" {
+			t.Errorf("before and after the apply, the log has states at %v", got)
 		}
-		return nil
-	}, client.SubscribeOptions{})
-	if want := []string{`{"Sum":1}`, `{"Sum":3}`, `{"Sum":6}`}; err != nil || !slices.Equal(sums, want) {
-		t.Errorf("%s %v", sums, err)
-	}
+		stop()
+		ctx, enough := context.WithCancel(testcluster.Context(t))
+		var sums []string
+		err := c.Subscribe(ctx, "stocks", func(_ context.Context, d *client.Delivery) error {
+			if sums = append(sums, string(d.State.Data)); len(sums) == 3 {
+				enough()
+			}
+			return nil
+		}, client.SubscribeOptions{})
+		if want := []string{`{"Sum":1}`, `{"Sum":3}`, `{"Sum":6}`}; err != nil || !slices.Equal(sums, want) {
+			t.Errorf("%s %v", sums, err)
+		}
+	})
 }
 
 // TestStatesUseNewestVersion starts a subscription from the beginning after a handler with a newer state version has
 // attached. The states of older commits must be delivered in the new version too.
 func TestStatesUseNewestVersion(t *testing.T) {
 	t.Run("alone", func(t *testing.T) {
-		n := start(t, testConfig(t, t.TempDir()))
-		testStatesUseNewestVersion(t, n, n)
+		testcluster.Run(t, func(t *testing.T) {
+			n := testcluster.StartNode(t)
+			testStatesUseNewestVersion(t, n, n)
+		})
 	})
 	t.Run("of a cluster", func(t *testing.T) {
-		c := newTestCluster(t, "n1", "n2", "n3")
-		c.start("n1", "n2", "n3")
-		handlersAt := "n1" // must not be the leader
-		if c.pinLeader(1) == handlersAt {
-			handlersAt = "n2"
-		}
-		testStatesUseNewestVersion(t, c.nodes[handlersAt], c.all()...)
+		testkit.Slow(t, "starts a cluster")
+		testcluster.Run(t, func(t *testing.T) {
+			c := newTestCluster(t, "n1", "n2", "n3")
+			c.Start()
+			handlersAt := "n1" // must not be the leader
+			if c.PinLeader(1) == handlersAt {
+				handlersAt = "n2"
+			}
+			testStatesUseNewestVersion(t, c.Node(handlersAt), c.Running()...)
+		})
 	})
 }
 
-func testStatesUseNewestVersion(t *testing.T, n *node.Node, all ...*node.Node) {
+func testStatesUseNewestVersion(t *testing.T, n *testcluster.Node, all ...*testcluster.Node) {
 	stop := attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})
-	c := clientOf(t, n)
+	c := n.Client()
 	move := func(by int) {
 		t.Helper()
-		if _, err := stocks("stock", 1).Send(testContext(t), c, "a", moves{By: []int{by}}, ""); err != nil {
+		if _, err := stocks("stock", 1).Send(testcluster.Context(t), c, "a", moves{By: []int{by}}, ""); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -372,7 +382,7 @@ func testStatesUseNewestVersion(t *testing.T, n *node.Node, all ...*node.Node) {
 	move(3)
 	old := &event.State{Payload: event.Payload{Type: "stock"}}
 	testkit.Eventually(t, "all nodes see the newer version", func() bool {
-		return !slices.ContainsFunc(all, func(n *node.Node) bool { return !n.Internals().IsStateOutdated("stock", old) })
+		return !slices.ContainsFunc(all, func(n *testcluster.Node) bool { return !n.Internals().IsStateOutdated("stock", old) })
 	})
 	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
 	received := make(chan string, 3)
@@ -390,33 +400,35 @@ func testStatesUseNewestVersion(t *testing.T, n *node.Node, all ...*node.Node) {
 // TestProtobufSnapshots checks that Protobuf snapshots are delivered as JSON after the handler that described them has
 // detached.
 func TestProtobufSnapshots(t *testing.T) {
-	n := start(t, testConfig(t, t.TempDir()))
-	names := &client.Entity[*apipb.Method, moves, moved]{
-		Kind: "name", SnapshotEvery: 1,
-		Decide: func(*apipb.Method, moves, *client.About) (client.Decision[moved], error) {
-			return client.Decision[moved]{Events: []moved{{1}, {2}}}, nil
-		},
-		Fold: func(s *apipb.Method, e moved) *apipb.Method {
-			return &apipb.Method{Name: fmt.Sprint(s.GetName(), e.By)}
-		},
-		Commands: client.Commands[moves]{"Move": {}}, Events: client.Events[moved]{"Moved": {0: {}}},
-	}
-	applySubscription(t, n, "names", `{"topic":"name","from":"start","with_state":true}`)
-	stop := attachService(t, n, client.Service{Name: "names", Kinds: []client.Kind{names}})
-	c := clientOf(t, n)
-	if _, err := names.Send(testContext(t), c, "a", moves{}, ""); err != nil {
-		t.Fatal(err)
-	}
-	stop()
-	received := make(chan string, 2)
-	subscribe(t, c, "names", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
-		s, err := names.ReadState(*d.State)
-		received <- fmt.Sprint(d.State.ContentType, " ", s.GetName(), " ", err)
-		return nil
-	})
-	for _, want := range []string{"application/json 1 <nil>", "application/json 12 <nil>"} {
-		if got := <-received; got != want {
-			t.Errorf("got %s, want %s", got, want)
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		names := &client.Entity[*apipb.Method, moves, moved]{
+			Kind: "name", SnapshotEvery: 1,
+			Decide: func(*apipb.Method, moves, *client.About) (client.Decision[moved], error) {
+				return client.Decision[moved]{Events: []moved{{1}, {2}}}, nil
+			},
+			Fold: func(s *apipb.Method, e moved) *apipb.Method {
+				return &apipb.Method{Name: fmt.Sprint(s.GetName(), e.By)}
+			},
+			Commands: client.Commands[moves]{"Move": {}}, Events: client.Events[moved]{"Moved": {0: {}}},
 		}
-	}
+		applySubscription(t, n, "names", `{"topic":"name","from":"start","with_state":true}`)
+		stop := attachService(t, n, client.Service{Name: "names", Kinds: []client.Kind{names}})
+		c := n.Client()
+		if _, err := names.Send(testcluster.Context(t), c, "a", moves{}, ""); err != nil {
+			t.Fatal(err)
+		}
+		stop()
+		received := make(chan string, 2)
+		subscribe(t, c, "names", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
+			s, err := names.ReadState(*d.State)
+			received <- fmt.Sprint(d.State.ContentType, " ", s.GetName(), " ", err)
+			return nil
+		})
+		for _, want := range []string{"application/json 1 <nil>", "application/json 12 <nil>"} {
+			if got := <-received; got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
+	})
 }

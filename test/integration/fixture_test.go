@@ -3,125 +3,78 @@ package integration
 import (
 	"context"
 	"io"
-	"net"
-	"net/http"
 	"os"
-	"slices"
+	"runtime/debug"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testkit"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
-// testTimeout limits how long a test waits for an expected event. It is generous, to allow for a busy machine; a
-// passing test never waits this long.
-const testTimeout = 2 * time.Minute
-
-// drainTimeout is how long a closing node waits for in-flight requests.
-const drainTimeout = 20 * time.Second
-
-func testConfig(t *testing.T, dir string) node.Config {
+// start starts a node with the given settings.
+func start(t *testing.T, c node.Config, opts ...node.Option) *testcluster.Node {
 	t.Helper()
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP, c.DrainTimeout = dir, "127.0.0.1:0", "127.0.0.1:0", drainTimeout
-	// Small segments are zero-filled quickly.
-	c.Limits.SegmentBytes, c.Limits.CommitEvents = 4<<20, 64
-	c.Limits.CommitBytes, c.Limits.EventBytes, c.Limits.StateBytes, c.Limits.EntryBytes = 128<<10, 64<<10, 64<<10, 128<<10
-	return c
-}
-
-func testContext(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	t.Cleanup(cancel)
-	return ctx
-}
-
-func start(t *testing.T, c node.Config, opts ...node.Option) *node.Node {
-	t.Helper()
-	n, err := node.Start(testContext(t), c, slices.Concat(networkOf(t), []node.Option{scannedLog()}, opts)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { closeNode(t, n) })
+	n := testcluster.NewNode(t, c, opts...)
+	n.Start()
 	return n
 }
 
-// networkOf returns the options that attach a node to the in-memory network of a test in testkit.VirtualTime.
-func networkOf(t *testing.T) []node.Option {
-	if !testkit.IsVirtual(t) {
-		return nil
-	}
-	return []node.Option{node.WithNetwork(virtualNetwork{t})}
+// startInBackground starts a node that is expected to wait, and returns a channel for the result.
+func startInBackground(ctx context.Context, n *testcluster.Node) <-chan error {
+	result := make(chan error, 1)
+	go func() { result <- n.TryStart(ctx) }()
+	return result
 }
 
-// virtualNetwork is the node.Network of a test in testkit.VirtualTime.
-type virtualNetwork struct{ t *testing.T }
-
-func (v virtualNetwork) Listen(addr string) (net.Listener, error) {
-	if strings.HasSuffix(addr, ":0") {
-		addr = ""
-	}
-	return testkit.Listen(v.t, addr), nil
-}
-
-func (v virtualNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return testkit.Dialer(v.t)(ctx, addr)
-}
-
-func closeNode(t *testing.T, n *node.Node) {
+// awaitLog waits until a node, which may still be starting, has logged a text.
+func awaitLog(t *testing.T, n *testcluster.Node, text string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-	defer cancel()
-	if err := n.Close(ctx); err != nil {
-		t.Errorf("close: %v", err)
-	}
+	testkit.Eventually(t, "the log has "+text, func() bool { return strings.Contains(n.Log(), text) })
 }
 
-func dial(t *testing.T, n *node.Node) gestav1.LogClient {
+// forceRecovery marks a data directory for a forced recovery. It probes the other nodes on the test's network.
+func forceRecovery(t *testing.T, dir string, r datadir.Recovery) error {
+	r.Dial = testkit.Dialer(t)
+	_, err := datadir.Recover(vfs.OS(), dir, r)
+	return err
+}
+
+func connect(t *testing.T, n *testcluster.Node) *grpc.ClientConn {
 	t.Helper()
-	conn, err := grpc.NewClient(n.Addr(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(testkit.Dialer(t)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = conn.Close() })
-	return gestav1.NewLogClient(conn)
+	return testcluster.DialGRPC(t, n.Addr())
+}
+
+func dial(t *testing.T, n *testcluster.Node) gestav1.LogClient {
+	t.Helper()
+	return gestav1.NewLogClient(connect(t, n))
 }
 
 func put(t *testing.T, log gestav1.LogClient, topic, key string) *gestav1.AppendResponse {
 	t.Helper()
-	r, err := log.Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: topic, Key: key, Events: []*gestav1.Event{{Type: "Happened"}}}}})
+	r, err := log.Append(testcluster.Context(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: topic, Key: key, Events: []*gestav1.Event{{Type: "Happened"}}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
 }
 
-// throttle slows a load generator down once it has made many requests. Otherwise, a slow restart would leave a backlog
-// that cannot be processed within testTimeout.
-func throttle(requests int) {
-	if requests >= 1000 {
-		<-time.After(50 * time.Millisecond)
-	}
-}
-
-func get(t *testing.T, n *node.Node, path string) (status int, body string) {
+func get(t *testing.T, n *testcluster.Node, path string) (status int, body string) {
 	t.Helper()
-	resp, err := http.Get("http://" + n.HTTPAddr() + path)
+	resp, err := testcluster.HTTPClient(t).Get("http://" + n.Config.HTTP + path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	defer http.DefaultClient.CloseIdleConnections()
 	b, err := io.ReadAll(resp.Body)
 	if err != nil {
 		t.Fatal(err)
@@ -132,8 +85,8 @@ func get(t *testing.T, n *node.Node, path string) (status int, body string) {
 // serverCaller is a caller that access control never denies.
 var serverCaller = gateway.Caller{Identity: authz.Server()}
 
-// scannedLog returns the default logger for test nodes. It scans debug-level logs for secrets and discards them.
-func scannedLog() node.Option { return node.WithLogger(testkit.ScannedLogger(io.Discard)) }
-
 // TestMain fails the run if any test's node has logged a secret.
-func TestMain(m *testing.M) { os.Exit(testkit.RunAndCheckLogs(m)) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the live heap is small, so the default collects very often
+	os.Exit(testkit.RunAndCheckLogs(m))
+}

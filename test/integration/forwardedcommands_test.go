@@ -11,6 +11,8 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // padded is a state that becomes large after a large deposit.
@@ -39,51 +41,53 @@ func blockingKind(hung <-chan struct{}) *client.Entity[padded, deposit, deposite
 // Forwarded commands do not block each other, keep their order per entity, and are answered even if the combined
 // responses are large.
 func TestForwardedCommands(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
-	for name, conf := range c.conf { // use the production limits
-		usual := node.DefaultConfig().Limits
-		conf.Limits.StateBytes, conf.Limits.EntryBytes, conf.Limits.CommitBytes, conf.Limits.SegmentBytes = usual.StateBytes, usual.EntryBytes, 2<<20, 16<<20
-		c.conf[name] = conf
-	}
-	c.start("n1", "n2", "n3")
-	c.pinLeader(1)
-	hung := make(chan struct{})
-	attachService(t, c.nodes["n1"], client.Service{Name: "vaults", Kinds: []client.Kind{blockingKind(hung)}})
-	c.awaitServed("vault", 1)
-	stream, err := gestav1.NewEntitiesClient(connect(t, c.nodes["n2"])).ExecuteStream(testContext(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := &commandStream{t: t, stream: stream}
-
-	f.send(false, f.call("hangs", 0), f.call("goes on", 1))
-	if got := f.responses(1); got["goes on"] == nil {
-		t.Errorf("the blocked command was answered first: %v", got)
-	}
-	close(hung)
-	f.responses(1)
-
-	const many = 300
-	for i := range many {
-		f.send(false, f.call("order", i+1))
-	}
-	f.responses(many)
-	for i, revision := range f.revisions["order"] {
-		if revision != uint64(i+1) {
-			t.Fatalf("command %d of an entity produced revision %d", i+1, revision)
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		for _, n := range c.Nodes() { // use the production limits
+			usual := node.DefaultConfig().Limits
+			n.Config.Limits.StateBytes, n.Config.Limits.EntryBytes, n.Config.Limits.CommitBytes, n.Config.Limits.SegmentBytes = usual.StateBytes, usual.EntryBytes, 2<<20, 16<<20
 		}
-	}
-
-	var large []*gestav1.ExecuteCall
-	for i := range 16 {
-		large = append(large, f.call(fmt.Sprint("large", i), 700<<10))
-	}
-	f.send(true, large...)
-	for key, r := range f.responses(len(large)) {
-		if n := len(r.GetState().GetData()); n < 700<<10 {
-			t.Errorf("%s: a state of %d bytes", key, n)
+		c.Start()
+		c.PinLeader(1)
+		hung := make(chan struct{})
+		attachService(t, c.Node("n1"), client.Service{Name: "vaults", Kinds: []client.Kind{blockingKind(hung)}})
+		c.awaitServed("vault", 1)
+		stream, err := gestav1.NewEntitiesClient(connect(t, c.Node("n2"))).ExecuteStream(testcluster.Context(t))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		f := &commandStream{t: t, stream: stream}
+
+		f.send(false, f.call("hangs", 0), f.call("goes on", 1))
+		if got := f.responses(1); got["goes on"] == nil {
+			t.Errorf("the blocked command was answered first: %v", got)
+		}
+		close(hung)
+		f.responses(1)
+
+		const many = 300
+		for i := range many {
+			f.send(false, f.call("order", i+1))
+		}
+		f.responses(many)
+		for i, revision := range f.revisions["order"] {
+			if revision != uint64(i+1) {
+				t.Fatalf("command %d of an entity produced revision %d", i+1, revision)
+			}
+		}
+
+		var large []*gestav1.ExecuteCall
+		for i := range 16 {
+			large = append(large, f.call(fmt.Sprint("large", i), 700<<10))
+		}
+		f.send(true, large...)
+		for key, r := range f.responses(len(large)) {
+			if n := len(r.GetState().GetData()); n < 700<<10 {
+				t.Errorf("%s: a state of %d bytes", key, n)
+			}
+		}
+	})
 }
 
 // commandStream is a stream of commands under test.
@@ -101,7 +105,7 @@ func (f *commandStream) call(key string, n int) *gestav1.ExecuteCall {
 	}
 	f.keys, f.indexes = append(f.keys, key), append(f.indexes, len(f.revisions[key]))
 	f.revisions[key] = append(f.revisions[key], 0)
-	return &gestav1.ExecuteCall{CallId: uint64(len(f.keys) - 1), Timeout: durationpb.New(testTimeout), Request: &gestav1.ExecuteRequest{
+	return &gestav1.ExecuteCall{CallId: uint64(len(f.keys) - 1), Timeout: durationpb.New(testkit.Timeout), Request: &gestav1.ExecuteRequest{
 		Kind: "vault", Key: key, Command: "Deposit", Payload: &gestav1.Payload{Data: fmt.Appendf(nil, `{"N":%d}`, n)},
 	}}
 }

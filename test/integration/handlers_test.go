@@ -5,10 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"log"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,13 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"google.golang.org/grpc"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // registerState is the state of the entity kind used to test every handler transport. Its commands select the failure to
@@ -155,7 +151,7 @@ func (d *registerHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // handlerTransports returns, for each handler transport, a function that starts a node with the handler attached.
-func handlerTransports(d *registerHandler) map[string]func(t *testing.T) *node.Node {
+func handlerTransports(d *registerHandler) map[string]func(t *testing.T) *testcluster.Node {
 	serve := func(t *testing.T, run func(ctx context.Context, s client.Service) error) {
 		ctx, stop := context.WithCancel(context.Background())
 		attached, served := make(chan struct{}, 1), make(chan error, 1)
@@ -174,15 +170,15 @@ func handlerTransports(d *registerHandler) map[string]func(t *testing.T) *node.N
 			t.Fatal(err)
 		}
 	}
-	return map[string]func(t *testing.T) *node.Node{
-		"attached": func(t *testing.T) *node.Node {
-			n := start(t, testConfig(t, t.TempDir()))
-			c := clientOf(t, n)
+	return map[string]func(t *testing.T) *testcluster.Node{
+		"attached": func(t *testing.T) *testcluster.Node {
+			n := testcluster.StartNode(t)
+			c := n.Client()
 			serve(t, c.Serve)
 			return n
 		},
-		"in process": func(t *testing.T) *node.Node {
-			n := start(t, testConfig(t, t.TempDir()))
+		"in process": func(t *testing.T) *testcluster.Node {
+			n := testcluster.StartNode(t)
 			serve(t, func(ctx context.Context, s client.Service) error {
 				return client.ServeLocal(ctx, func(ctx context.Context, hello *gestav1.Hello) (handling.Link, *gestav1.Welcome, error) {
 					return n.Attach(ctx, hello)
@@ -190,17 +186,14 @@ func handlerTransports(d *registerHandler) map[string]func(t *testing.T) *node.N
 			})
 			return n
 		},
-		"webhook": func(t *testing.T) *node.Node {
-			hook := httptest.NewUnstartedServer(d)
-			hook.Config.ErrorLog = log.New(io.Discard, "", 0) // silence the logged panics
-			hook.Start()
-			t.Cleanup(hook.Close)
+		"webhook": func(t *testing.T) *testcluster.Node {
+			hook := testcluster.ServeHTTP(t, d)
 			file := filepath.Join(t.TempDir(), "webhooks.json")
 			text := fmt.Sprintf(`{"handlers":[{"url":%q,"service":"tills","timeout":"8s","kinds":[{"name":"till","timeout":"4s","commands":[{"name":"Sell"}],"events":[{"name":"Sold"}],"state":{"name":"till"},"snapshots":{"every":2}}]}]}`, hook.URL)
 			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			c := testConfig(t, t.TempDir())
+			c := testcluster.DefaultConfig(t)
 			c.Webhooks = file
 			return start(t, c)
 		},
@@ -211,17 +204,18 @@ func handlerTransports(d *registerHandler) map[string]func(t *testing.T) *node.N
 func TestEveryHandlerTransport(t *testing.T) {
 	for _, name := range []string{"attached", "in process", "webhook"} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel() // the test waits for a handler timeout
-			d := &registerHandler{hang: make(chan struct{}), late: map[string]bool{}}
-			n := handlerTransports(d)[name](t)
-			release := sync.OnceFunc(func() { close(d.hang) })
-			t.Cleanup(release)
-			w := &transportTest{T: t, client: clientOf(t, n), conn: connect(t, n)}
-			w.testDecisions()
-			w.testRejections()
-			w.testFaultIsolation()
-			w.testHang(release)
-			w.testDeletion()
+			testcluster.Run(t, func(t *testing.T) {
+				d := &registerHandler{hang: make(chan struct{}), late: map[string]bool{}}
+				n := handlerTransports(d)[name](t)
+				release := sync.OnceFunc(func() { close(d.hang) })
+				t.Cleanup(release)
+				w := &transportTest{T: t, client: n.Client(), conn: connect(t, n)}
+				w.testDecisions()
+				w.testRejections()
+				w.testFaultIsolation()
+				w.testHang(release)
+				w.testDeletion()
+			})
 		})
 	}
 }

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"github.com/golang-jwt/jwt/v5"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -23,6 +21,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // openProvider starts an OpenID Connect provider with one key. It returns the issuer URL and a function that signs
@@ -37,11 +37,10 @@ func openProvider(t *testing.T) (name string, sign func(claims jwt.MapClaims) st
 	text := base64.RawURLEncoding.EncodeToString
 	key := map[string]string{"kty": "EC", "crv": "P-256", "kid": "k1", "x": text(point[1:33]), "y": text(point[33:])}
 	var server *httptest.Server
-	server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server = testcluster.ServeHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		doc := map[string]any{"issuer": server.URL, "jwks_uri": server.URL + "/keys", "keys": []any{key}}
 		_ = json.NewEncoder(w).Encode(doc)
 	}))
-	t.Cleanup(server.Close)
 	return server.URL, func(claims jwt.MapClaims) string {
 		claims["iss"], claims["aud"], claims["exp"] = server.URL, "gesta", time.Now().Add(time.Hour).Unix()
 		token := jwt.NewWithClaims(jwt.SigningMethodES256, claims)
@@ -55,24 +54,24 @@ func openProvider(t *testing.T) (name string, sign func(claims jwt.MapClaims) st
 }
 
 // mustApply applies resources as the embedding program.
-func mustApply(t *testing.T, n *node.Node, text string) {
+func mustApply(t *testing.T, n *testcluster.Node, text string) {
 	t.Helper()
 	if err := tryApply(t, n, text); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func tryApply(t *testing.T, n *node.Node, text string) error {
+func tryApply(t *testing.T, n *testcluster.Node, text string) error {
 	t.Helper()
 	resources := gestav1.NewResourcesClient(n.Gateway().AdminConn(gateway.Caller{Local: true, Identity: authz.Server()}))
-	_, err := resources.ApplyResources(testContext(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}})
+	_, err := resources.ApplyResources(testcluster.Context(t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}})
 	return err
 }
 
 // enforceAccess enables access control, overriding the safety checks.
-func enforceAccess(t *testing.T, n *node.Node) {
+func enforceAccess(t *testing.T, n *testcluster.Node) {
 	t.Helper()
-	asAdmin := admin.WithCaller(testContext(t), gateway.Caller{Local: true, Identity: authz.Server()})
+	asAdmin := admin.WithCaller(testcluster.Context(t), gateway.Caller{Local: true, Identity: authz.Server()})
 	if _, err := n.Internals().Authn.CloseAccess(asAdmin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
 		t.Fatal(err)
 	}
@@ -81,8 +80,10 @@ func enforceAccess(t *testing.T, n *node.Node) {
 // TestOIDCTokens creates an issuer and a rule for one of its groups, enables access control, and tries tokens of
 // members and non-members.
 func TestOIDCTokens(t *testing.T) {
+	testkit.Slow(t, "runs in real time")
+	t.Parallel()
 	name, sign := openProvider(t)
-	n := start(t, testConfig(t, t.TempDir()))
+	n := testcluster.StartNode(t)
 	issuer := fmt.Sprintf("kind: issuer\nname: corp\nissuer: %s\naudiences: [gesta]\n", name)
 	mustApply(t, n, issuer+"groups: claims.groups\n---\nkind: access\nname: sales\nsubjects: [group:corp/sales]\nactions: [read, append]\ntopics: [orders]\n")
 	wrong := strings.Replace(issuer, name, name+"/", 1)
@@ -92,15 +93,11 @@ func TestOIDCTokens(t *testing.T) {
 	enforceAccess(t, n)
 	as := func(claims jwt.MapClaims) *client.Client {
 		t.Helper()
-		c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout, Token: sign(claims)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = c.Close() })
+		c := testcluster.NewClient(t, client.Options{Addrs: []string{n.Addr()}, Token: sign(claims)})
 		return c
 	}
 	write := func(c *client.Client) error {
-		_, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: "o-1", Events: []client.Event{{Type: "OrderPlaced"}}})
+		_, err := c.Append(testcluster.Context(t), client.Append{Topic: "orders", Key: "o-1", Events: []client.Event{{Type: "OrderPlaced"}}})
 		return err
 	}
 	ann, bob := as(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}), as(jwt.MapClaims{"sub": "bob", "groups": []string{"legal"}})
@@ -112,7 +109,7 @@ func TestOIDCTokens(t *testing.T) {
 	}
 
 	// Changing an issuer ends the open calls that it authenticated.
-	caller, err := n.Internals().Authn.Identify(testContext(t), authz.Credential{Bearer: authz.Token(sign(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}))})
+	caller, err := n.Internals().Authn.Identify(testcluster.Context(t), authz.Credential{Bearer: authz.Token(sign(jwt.MapClaims{"sub": "ann", "groups": []string{"sales"}}))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +121,7 @@ func TestOIDCTokens(t *testing.T) {
 	mustApply(t, n, issuer)
 	select {
 	case <-grant.Revoked():
-	case <-testContext(t).Done():
+	case <-testcluster.Context(t).Done():
 		t.Fatal("the open call did not end")
 	}
 	if errs.CodeOf(grant.Err()) != errs.Unavailable { // so that clients retry

@@ -20,6 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/kafka"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 const roundTripResources = `
@@ -46,15 +47,12 @@ func TestKafkaRoundTrip(t *testing.T) {
 	servers.Require(t, err)
 	defer broker.Stop()
 	plain := func(t resource.Text) (string, error) { return t.Value, nil }
-	n := start(t, testConfig(t, t.TempDir()),
+	n := testcluster.StartNode(t,
 		node.WithSink("kafka", func(s *resource.Subscription) (subscription.OpenedSink, error) { return sink.Open(s, plain) }),
 		node.WithSources(map[string]source.Factory{"kafka": func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			return kafkasource.New(at, s, plain)
 		}}))
-	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := n.Client()
 	defer c.Close()
 	k, err := kgo.NewClient(kgo.SeedBrokers(broker.Addr))
 	if err != nil {
@@ -67,16 +65,16 @@ func TestKafkaRoundTrip(t *testing.T) {
 		{ID: "2", Type: "Signed", ContentType: "application/octet-stream", Data: []byte{0, 0xff}, Time: time.Date(2024, 1, 2, 3, 4, 5, 6000, time.UTC)},
 	}
 	for _, key := range []string{"a", "ö/c"} {
-		if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: key, Events: ours}); err != nil {
+		if _, err := c.Append(testcluster.Context(t), client.Append{Topic: "orders", Key: key, Events: ours}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, _, err := c.Apply(testContext(t), []client.Declarations{{Text: fmt.Appendf(nil, roundTripResources, broker.Addr)}}, client.Force()); err != nil {
+	if _, _, err := c.Apply(testcluster.Context(t), []client.Declarations{{Text: fmt.Appendf(nil, roundTripResources, broker.Addr)}}, client.Force()); err != nil {
 		t.Fatal(err)
 	}
 	copies := awaitEvents(t, c, "copies", 4)
 	foreign := &kgo.Record{Topic: "shop", Key: []byte("a"), Value: []byte(`{"from": "somebody"}`)}
-	if err := k.ProduceSync(testContext(t), foreign).FirstErr(); err != nil {
+	if err := k.ProduceSync(testcluster.Context(t), foreign).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	orders := awaitEvents(t, c, "orders", 5)
@@ -100,7 +98,7 @@ func TestKafkaRoundTrip(t *testing.T) {
 	// second time.
 	awaitEvents(t, c, "copies", 6)
 	last := &kgo.Record{Topic: "shop", Key: []byte("last")}
-	if err := k.ProduceSync(testContext(t), last).FirstErr(); err != nil {
+	if err := k.ProduceSync(testcluster.Context(t), last).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	if all := awaitEvents(t, c, "orders", 6); all[5].Key != "last" {
@@ -111,7 +109,7 @@ func TestKafkaRoundTrip(t *testing.T) {
 // awaitEvents waits until a topic has n events, and returns them.
 func awaitEvents(t *testing.T, c *client.Client, topic string, n int) (all []*client.Recorded) {
 	t.Helper()
-	for e, err := range c.Read(testContext(t), client.TopicScope(topic), client.ReadOptions{Follow: true}).All() {
+	for e, err := range c.Read(testcluster.Context(t), client.TopicScope(topic), client.ReadOptions{Follow: true}).All() {
 		if err != nil {
 			t.Fatalf("%s has %d events of %d: %v", topic, len(all), n, err)
 		}

@@ -16,10 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/kafka"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // BenchmarkKafkaSource alternates between ingesting a Kafka topic and reading it with the bare client library. The
@@ -115,17 +117,13 @@ func readIntoLog(b *testing.B, addr, topic string) (took, used time.Duration) {
 	c := node.DefaultConfig()
 	c.Data, c.GRPC, c.HTTP = b.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
 	c.TuneMemory()
-	n, err := node.Start(b.Context(), c, node.WithSources(map[string]source.Factory{"kafka": func(at source.Environment, s *resource.Source) (source.Connector, error) {
+	// The fixture's disk never syncs, which would distort the result.
+	n := testcluster.NewNode(b, c, node.WithFS(vfs.OS()), node.WithSources(map[string]source.Factory{"kafka": func(at source.Environment, s *resource.Source) (source.Connector, error) {
 		return kafka.New(at, s, nil)
 	}}))
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer n.Close(b.Context())
-	cl, err := client.New(client.Options{Addrs: []string{n.Addr()}})
-	if err != nil {
-		b.Fatal(err)
-	}
+	n.Start()
+	defer n.Stop()
+	cl := n.Client()
 	defer cl.Close()
 	began, had := time.Now(), cpuTime()
 	text := fmt.Sprintf("{kind: source, name: clicks, topic: clicks, kafka: {brokers: [%q], topic: %s}}", addr, topic)

@@ -10,9 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -37,7 +36,7 @@ func TestTableOfAKilledNode(t *testing.T) {
 			for round := range 4 {
 				killWhileAppending(t, db, dir, round%2 == 1)
 			}
-			compareTable(t, start(t, testConfig(t, dir), databaseSinks()), db)
+			compareTable(t, startWithTables(t, dir), db)
 		})
 	}
 }
@@ -45,7 +44,7 @@ func TestTableOfAKilledNode(t *testing.T) {
 // killWhileAppending runs a node that appends briefly, and kills it. If both is true, it kills the database first.
 func killWhileAppending(t *testing.T, db *killableDatabase, dir string, both bool) {
 	child := exec.Command(os.Args[0], "-test.run=^TestTableOfAKilledNode$", "-test.timeout=10m")
-	child.Env = append(os.Environ(), killedDir+"="+dir, killedSink+"="+db.sinkName(), killedTable+"="+db.url)
+	child.Env = append(os.Environ(), "GOTMPDIR="+t.TempDir(), killedDir+"="+dir, killedSink+"="+db.sinkName(), killedTable+"="+db.url)
 	out, err := child.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -70,10 +69,17 @@ func killWhileAppending(t *testing.T, db *killableDatabase, dir string, both boo
 	}
 }
 
+// startWithTables starts a node with the database sinks in a given data directory.
+func startWithTables(t *testing.T, dir string) *testcluster.Node {
+	config := testcluster.DefaultConfig(t)
+	config.Data = dir
+	return start(t, config, databaseSinks())
+}
+
 const appendingMarker = "appending"
 
 func appendUntilKilled(t *testing.T, dir, receiver, url string) {
-	n := start(t, testConfig(t, dir), databaseSinks())
+	n := startWithTables(t, dir)
 	applySubscription(t, n, "order-table", fmt.Sprintf(`{"topic":"orders","from":"start","to":{%q:{"url":%q,"table":"orders"}}}`, receiver, url))
 	log := dial(t, n)
 	put(t, log, "orders", "first")
@@ -84,9 +90,9 @@ func appendUntilKilled(t *testing.T, dir, receiver, url string) {
 }
 
 // compareTable checks the table against the log.
-func compareTable(t *testing.T, n *node.Node, in *killableDatabase) {
+func compareTable(t *testing.T, n *testcluster.Node, in *killableDatabase) {
 	t.Helper()
-	stream, err := dial(t, n).Read(testContext(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}})
+	stream, err := dial(t, n).Read(testcluster.Context(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +109,7 @@ func compareTable(t *testing.T, n *node.Node, in *killableDatabase) {
 			events = append(events, fmt.Sprint(e.GetEvent().GetId(), " ", e.GetKey(), " ", e.GetRevision()))
 		}
 	}
-	if err := clientOf(t, n).WaitForSubscription(testContext(t), "order-table", ""); err != nil {
+	if err := n.Client().WaitForSubscription(testcluster.Context(t), "order-table", ""); err != nil {
 		t.Fatal(err)
 	}
 	compare(t, "the table", rowsOf(t, in.open(t), "select o.id, o.key, revision from orders o"), events)

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 const toKafka = `
@@ -39,18 +40,15 @@ func TestKafkaSinkSurvivesNodeKills(t *testing.T) {
 	servers.Require(t, err)
 	t.Cleanup(broker.Stop)
 	nodes := members(t, "n1", "n2", "n3")
-	c, err := client.New(client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}, Timeout: testTimeout})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := testcluster.NewClient(t, client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}})
 	defer c.Close()
-	if _, err := c.AddShard(testContext(t), 3); err != nil {
+	if _, err := c.AddShard(testcluster.Context(t), 3); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.CreateTopic(testContext(t), "orders", client.Partitioned(2)); err != nil {
+	if _, err := c.CreateTopic(testcluster.Context(t), "orders", client.Partitioned(2)); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := c.Apply(testContext(t), []client.Declarations{{Text: fmt.Appendf(nil, toKafka, broker.Addr)}}, client.Force()); err != nil {
+	if _, _, err := c.Apply(testcluster.Context(t), []client.Declarations{{Text: fmt.Appendf(nil, toKafka, broker.Addr)}}, client.Force()); err != nil {
 		t.Fatal(err)
 	}
 	stop := appendOrders(t, c)
@@ -68,8 +66,8 @@ func TestKafkaSinkSurvivesNodeKills(t *testing.T) {
 	}
 	stop()
 	for _, name := range []string{"orders", "plain"} {
-		if err := c.WaitForSubscription(testContext(t), name, ""); err != nil {
-			lanes, _ := c.SubscriptionLanes(testContext(t), "")
+		if err := c.WaitForSubscription(testcluster.Context(t), name, ""); err != nil {
+			lanes, _ := c.SubscriptionLanes(testcluster.Context(t), "")
 			t.Fatalf("%v\n%+v", err, lanes)
 		}
 	}
@@ -96,7 +94,7 @@ func recordsOf(t *testing.T, address, topic string) (all *orderCheckingSink, aga
 	for p := range int32(3) {
 		from[p], marked = kafka.Start, append(marked, kafka.Partition{Topic: topic, Number: p})
 	}
-	p, mark, err := k.Acquire(testContext(t), "test-"+topic, marked)
+	p, mark, err := k.Acquire(testcluster.Context(t), "test-"+topic, marked)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +105,7 @@ func recordsOf(t *testing.T, address, topic string) (all *orderCheckingSink, aga
 	}
 	defer r.Close()
 	all = &orderCheckingSink{}
-	for ctx := testContext(t); len(from) > 0; {
+	for ctx := testcluster.Context(t); len(from) > 0; {
 		records, err := r.Next(ctx)
 		if err != nil {
 			t.Fatalf("%v; remaining partitions: %v", err, from)

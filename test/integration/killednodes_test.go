@@ -10,7 +10,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,13 +27,15 @@ import (
 	hook "github.com/gesta-db/gesta/internal/subscription/sink/http"
 	"github.com/gesta-db/gesta/internal/subscription/sink/kafka"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // killedNode is the environment variable that makes the test binary run as a cluster node.
 const killedNode = "GESTA_TEST_NODE"
 
-// member is a node that runs in its own process, so that it can be killed.
+// member is a node that runs in its own process, so that it can be killed. Unlike testcluster.Node.Crash, a kill also
+// interrupts the transactions of its sinks.
 type member struct {
 	Dir, Name, GRPC, Peer, Initial string
 
@@ -99,22 +100,18 @@ func TestTableSinksSurviveNodeKills(t *testing.T) {
 	}
 	databases := []*killableDatabase{startDatabase(t, "postgres"), startDatabase(t, "mysql")}
 	nodes := members(t, "n1", "n2", "n3")
-	c, err := client.New(client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}, Timeout: testTimeout})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := testcluster.NewClient(t, client.Options{Addrs: []string{nodes[0].GRPC, nodes[1].GRPC, nodes[2].GRPC}})
 	defer c.Close()
-	if _, err := c.AddShard(testContext(t), 3); err != nil {
+	if _, err := c.AddShard(testcluster.Context(t), 3); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.CreateTopic(testContext(t), "orders", client.Partitioned(2)); err != nil {
+	if _, err := c.CreateTopic(testcluster.Context(t), "orders", client.Partitioned(2)); err != nil {
 		t.Fatal(err)
 	}
 	hook, consumers := &orderCheckingSink{}, &orderCheckingSink{}
-	at := httptest.NewServer(hook)
-	defer at.Close()
+	at := testcluster.ServeHTTP(t, hook)
 	declared := []client.Declarations{{Text: fmt.Appendf(nil, tables, databases[0].url, at.URL, databases[1].url)}}
-	if _, _, err := c.Apply(testContext(t), declared); err != nil {
+	if _, _, err := c.Apply(testcluster.Context(t), declared); err != nil {
 		t.Fatal(err)
 	}
 	defer consumers.subscribe(t, c)()
@@ -144,8 +141,8 @@ func TestTableSinksSurviveNodeKills(t *testing.T) {
 	}
 	stop()
 	for _, name := range []string{"orders", "history", "mysql-orders", "mysql-history", "file", "hook", "consumers"} {
-		if err := c.WaitForSubscription(testContext(t), name, ""); err != nil {
-			lanes, _ := c.SubscriptionLanes(testContext(t), "")
+		if err := c.WaitForSubscription(testcluster.Context(t), name, ""); err != nil {
+			lanes, _ := c.SubscriptionLanes(testcluster.Context(t), "")
 			t.Fatalf("%v\n%+v", err, lanes)
 		}
 	}
@@ -170,7 +167,7 @@ func TestTableSinksSurviveNodeKills(t *testing.T) {
 func members(t *testing.T, names ...string) (all []*member) {
 	var initial []string
 	for _, name := range names {
-		m := &member{Dir: t.TempDir(), Name: name, GRPC: testkit.FreeAddr(t), Peer: testkit.FreeAddr(t)}
+		m := &member{Dir: t.TempDir(), Name: name, GRPC: testkit.Addr(t), Peer: testkit.Addr(t)}
 		initial, all = append(initial, name+"="+m.Peer), append(all, m)
 	}
 	for _, m := range all {
@@ -193,7 +190,7 @@ func (m *member) start(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.process = exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=15m")
-	m.process.Env = append(os.Environ(), killedNode+"="+string(config))
+	m.process.Env = append(os.Environ(), "GOTMPDIR="+t.TempDir(), killedNode+"="+string(config))
 	if m.keepAlive, err = m.process.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
@@ -228,7 +225,8 @@ func runUntilKilled(t *testing.T, config string) {
 	if err := json.Unmarshal([]byte(config), &m); err != nil {
 		t.Fatal(err)
 	}
-	conf := testConfig(t, filepath.Join(m.Dir, "data"))
+	conf := testcluster.DefaultConfig(t)
+	conf.Data = filepath.Join(m.Dir, "data")
 	conf.GRPC, conf.Cluster.NodeID, conf.Cluster.PeerListen, conf.Cluster.Initial = m.GRPC, m.Name, m.Peer, m.Initial
 	sinks := databaseFactories()
 	files := &sqlite.Files{Dir: m.files()}
@@ -244,7 +242,7 @@ func runUntilKilled(t *testing.T, config string) {
 		return subscription.OpenedSink{TxSink: l}, err
 	}
 	n := start(t, conf, node.WithSinks(sinks))
-	testkit.Eventually(t, "the cluster has formed", func() bool { return isBootstrapped(n) })
+	testkit.Eventually(t, "the cluster has formed", func() bool { return n.Host().FeatureLevel() > 0 })
 	fmt.Print(servingMarker)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
@@ -257,7 +255,9 @@ func appendOrders(t *testing.T, c *client.Client) (stop func()) {
 	for w := range 4 {
 		writers.Go(func() {
 			for i := 0; ctx.Err() == nil; i++ {
-				throttle(i)
+				if i >= 1000 { // or a slow restart would leave a backlog that takes minutes
+					<-time.After(50 * time.Millisecond)
+				}
 				e := client.Event{Type: "Changed", Data: fmt.Appendf(nil, `{"n":%d}`, i)}
 				switch i % 10 {
 				case 3, 4:
@@ -340,7 +340,7 @@ func (o *orderCheckingSink) subscribe(t *testing.T, c *client.Client) (stop func
 func foldOrders(t *testing.T, c *client.Client) (rows, history []string) {
 	type row struct{ N, Note any }
 	now := map[string]*row{}
-	for e, err := range c.Read(testContext(t), client.TopicScope("orders"), client.ReadOptions{}).All() {
+	for e, err := range c.Read(testcluster.Context(t), client.TopicScope("orders"), client.ReadOptions{}).All() {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -367,7 +367,7 @@ func foldOrders(t *testing.T, c *client.Client) (rows, history []string) {
 // rowsOf returns the rows of a three-column query, in the format of foldOrders.
 func rowsOf(t *testing.T, db *sql.DB, query string) (all []string) {
 	t.Helper()
-	rows, err := db.QueryContext(testContext(t), query)
+	rows, err := db.QueryContext(testcluster.Context(t), query)
 	if err != nil {
 		t.Fatal(err)
 	}

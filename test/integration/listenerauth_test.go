@@ -12,68 +12,71 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // An admin-only request is sent to every listener, anonymously, as an ordinary subject and as an admin, in both
 // permissive and enforced mode. The test fails if a listener is added without being covered here.
 func TestEveryListenerEnforcesAccessControl(t *testing.T) {
-	c := testConfig(t, t.TempDir())
-	c.Admin = "127.0.0.1:0"
-	n := start(t, c)
-	g := &enforcedNode{Node: n, t: t, admin: asServer(t)}
-	known := g.issue("a")
-	asks := map[string]func(token string) int{
-		"grpc": func(token string) int {
-			ctx := testContext(t)
-			if token != "" {
-				ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+token)
-			}
-			_, err := gestav1.NewAccessClient(connect(t, n)).ListTokens(ctx, &gestav1.ListTokensRequest{})
-			return map[codes.Code]int{codes.OK: 200, codes.Unauthenticated: 401, codes.PermissionDenied: 403}[status.Code(err)]
-		},
-		"http": func(token string) int { return statusWithToken(t, "http://"+n.HTTPAddr()+"/v1/tokens", token) },
-		"admin": func(token string) int {
-			return statusWithToken(t, "http://"+n.AdminAddr()+"/debug/pprof/cmdline", token)
-		},
-		"peer": nil, // accepts only peer certificates; tested in internal/cluster/transport
-	}
-	for _, closed := range []bool{false, true} {
-		if closed {
-			if err := enforce(t, n); err != nil {
-				t.Fatal(err)
-			}
-		}
-		for _, name := range n.Internals().Listeners {
-			ask, exists := asks[name]
-			if !exists {
-				t.Errorf("listener %s is not covered; add it to this test", name)
-			}
-			if ask == nil {
-				continue
-			}
-			for token, want := range map[string]int{"": 401, "gesta_unknown": 401, known: 403, n.Internals().AdminToken: 200} {
-				if !closed {
-					want = 200
+	testcluster.Run(t, func(t *testing.T) {
+		c := testcluster.DefaultConfig(t)
+		c.Admin = "127.0.0.1:0"
+		n := start(t, c)
+		g := &enforcedNode{Node: n, t: t, admin: asServer(t)}
+		known := g.issue("a")
+		asks := map[string]func(token string) int{
+			"grpc": func(token string) int {
+				ctx := testcluster.Context(t)
+				if token != "" {
+					ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+token)
 				}
-				if got := ask(token); got != want {
-					t.Errorf("%s, enforced %v, %.9q: got %d, want %d", name, closed, token, got, want)
+				_, err := gestav1.NewAccessClient(connect(t, n)).ListTokens(ctx, &gestav1.ListTokensRequest{})
+				return map[codes.Code]int{codes.OK: 200, codes.Unauthenticated: 401, codes.PermissionDenied: 403}[status.Code(err)]
+			},
+			"http": func(token string) int { return statusWithToken(t, "http://"+n.HTTPAddr()+"/v1/tokens", token) },
+			"admin": func(token string) int {
+				return statusWithToken(t, "http://"+n.AdminAddr()+"/debug/pprof/cmdline", token)
+			},
+			"peer": nil, // accepts only peer certificates; tested in internal/cluster/transport
+		}
+		for _, closed := range []bool{false, true} {
+			if closed {
+				if err := enforce(t, n); err != nil {
+					t.Fatal(err)
 				}
 			}
+			for _, name := range n.Internals().Listeners {
+				ask, exists := asks[name]
+				if !exists {
+					t.Errorf("listener %s is not covered; add it to this test", name)
+				}
+				if ask == nil {
+					continue
+				}
+				for token, want := range map[string]int{"": 401, "gesta_unknown": 401, known: 403, n.Internals().AdminToken: 200} {
+					if !closed {
+						want = 200
+					}
+					if got := ask(token); got != want {
+						t.Errorf("%s, enforced %v, %.9q: got %d, want %d", name, closed, token, got, want)
+					}
+				}
+			}
 		}
-	}
+	})
 }
 
 // statusWithToken returns the HTTP status of a GET request with a bearer token, or without one if token is empty.
 func statusWithToken(t *testing.T, url, token string) int {
 	t.Helper()
-	q, err := http.NewRequestWithContext(testContext(t), http.MethodGet, url, http.NoBody)
+	q, err := http.NewRequestWithContext(testcluster.Context(t), http.MethodGet, url, http.NoBody)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if token != "" {
 		q.Header.Set("Authorization", "Bearer "+token)
 	}
-	a, err := http.DefaultClient.Do(q)
+	a, err := testcluster.HTTPClient(t).Do(q)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -14,15 +15,15 @@ import (
 // while topics are created one by one.
 func TestTopicCostDoesNotGrow(t *testing.T) {
 	testkit.Slow(t, "creates thousands of topics")
-	testkit.VirtualTime(t, func(t *testing.T) {
-		n, next := start(t, testConfig(t, t.TempDir())), 0
+	testcluster.Run(t, func(t *testing.T) {
+		n, next := testcluster.StartNode(t), 0
 		applySubscription(t, n, "all", `{"topic":"tenant-*"}`)
 		create := func(count int) {
 			a := resource.ChangeSet{Salt: "x"}
 			for ; len(a.Items) < count; next++ {
 				a.Items = append(a.Items, resource.Item{Kind: resource.KindTopic, Name: fmt.Sprint("tenant-", next), Spec: []byte(`{"keep":{"age":"30d"}}`)})
 			}
-			if _, _, err := n.Internals().Host.Meta().ApplyResources(testContext(t), a); err != nil {
+			if _, _, err := n.Host().Meta().ApplyResources(testcluster.Context(t), a); err != nil {
 				t.Fatal(err)
 			}
 			synctest.Wait()

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // flipBit flips one bit in a file, at offset at or, if at is negative, near the end of its data.
@@ -31,36 +31,37 @@ func flipBit(t *testing.T, name string, at int) {
 // A node with a corrupt meta log recovers automatically, finding its peers through the intact part of the log or
 // through its settings. A standalone node explains the remedy instead.
 func TestCorruptMetaGroupRecovers(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
-	c.start("n1", "n2", "n3")
-	c.appendN("n1", "a", 3)
-	log := filepath.Join(c.conf["n3"].Data, "meta", "00000000000000000001.seg")
-	seeds := c.conf["n3"].Cluster.Initial
-	revision := uint64(3)
-	for _, corruption := range []struct {
-		at    int
-		seeds string
-	}{{-1, ""}, {20, seeds}} {
-		c.kill("n3")
-		flipBit(t, log, corruption.at)
-		conf := c.conf["n3"]
-		conf.Cluster.Initial = corruption.seeds
-		c.conf["n3"] = conf
-		c.start("n3")
-		c.waitUntil("n3 has recovered the membership", func() bool { return c.host("n3").Meta().MemberCount() == 3 })
-		c.waitUntil("n3 is ready", func() bool { ready, _ := c.nodes["n3"].Gateway().Ready(); return ready })
-		c.leader(1)
-		c.appendN("n3", "a", 1)
-		revision++
-		c.checkHeads("a", revision)
-	}
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		c.Start()
+		c.appendN("n1", "a", 3)
+		log := filepath.Join(c.Node("n3").Config.Data, "meta", "00000000000000000001.seg")
+		seeds := c.Node("n3").Config.Cluster.Initial
+		revision := uint64(3)
+		for _, corruption := range []struct {
+			at    int
+			seeds string
+		}{{-1, ""}, {20, seeds}} {
+			c.Crash("n3")
+			flipBit(t, log, corruption.at)
+			c.Node("n3").Config.Cluster.Initial = corruption.seeds
+			c.Start("n3")
+			c.Await("n3 has recovered the membership", func() bool { return c.Host("n3").Meta().MemberCount() == 3 })
+			c.Await("n3 is ready", func() bool { ready, _ := c.Node("n3").Gateway().Ready(); return ready })
+			c.Leader(1)
+			c.appendN("n3", "a", 1)
+			revision++
+			c.checkHeads("a", revision)
+		}
 
-	alone := newSecondaryCluster(t, "n1")
-	alone.start("n1")
-	alone.appendN("n1", "a", 1)
-	alone.kill("n1")
-	flipBit(t, filepath.Join(alone.conf["n1"].Data, "meta", "00000000000000000001.seg"), 20)
-	if _, err := node.Start(testContext(t), alone.conf["n1"]); errs.CodeOf(err) != errs.Corrupt {
-		t.Fatalf("a corrupt meta group on a standalone node: %v", err)
-	}
+		alone := newTestCluster(t, "n1")
+		alone.Start("n1")
+		alone.appendN("n1", "a", 1)
+		alone.Crash("n1")
+		flipBit(t, filepath.Join(alone.Node("n1").Config.Data, "meta", "00000000000000000001.seg"), 20)
+		if err := alone.Node("n1").TryStart(testcluster.Context(t)); errs.CodeOf(err) != errs.Corrupt {
+			t.Fatalf("a corrupt meta group on a standalone node: %v", err)
+		}
+	})
 }

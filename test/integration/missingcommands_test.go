@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -37,11 +38,12 @@ func warningLog(t *testing.T, pattern string) (*slog.Logger, func(want string)) 
 // A build is warned about the commands that it lacks, but only while a timer or an action that uses them is pending.
 // Timers and targets are on different shards. The problem is reported only while no attached build has the command.
 func TestMissingCommandWarnings(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testkit.Slow(t, "waits for a periodic search")
+	testcluster.Run(t, func(t *testing.T) {
 		serverLog, serverWarned := warningLog(t, `lacks commands.* kind=(\w+) commands=(\w+) service=writer-reader build=new`)
 		processLog, processWarned := warningLog(t, `entity kind (\w+) lacks commands .* use: (\w+);`)
-		n, notes := start(t, testConfig(t, t.TempDir()), node.WithLogger(serverLog)), newNoteService()
-		db := clientOf(t, n)
+		n, notes := testcluster.StartNode(t, node.WithLogger(serverLog)), newNoteService()
+		db := n.Client()
 		shard, err := db.AddShard(t.Context(), 1)
 		noError(t, err)
 		for topic, number := range map[string]uint32{"reader": 1, "writer": shard.Shard} {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/hex"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -25,6 +24,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -130,32 +130,27 @@ func clearOTelEnv(t *testing.T) {
 
 // One trace spans the caller, the commit and the reader of the event.
 func TestOneTraceFromCallerToReader(t *testing.T) {
+	testkit.Slow(t, "runs in real time")
 	clearOTelEnv(t)
 	at := openCollector(t)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+at.addr)
 	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "authorization=Bearer%20hush")
 	t.Setenv("OTEL_SERVICE_NAME", "ledger")
-	c := testConfig(t, t.TempDir())
+	c := testcluster.DefaultConfig(t)
 	c.TraceEvery = 1
-	n, err := node.Start(testContext(t), c, node.WithVersion("v1"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := start(t, c, node.WithVersion("v1"))
 	put(t, dial(t, n), "orders", "untraced")
 	appendHTTP(t, n, "/v1/streams/orders/http/events")
-	cl, err := client.New(client.Options{Addrs: []string{n.Addr()}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	cl := n.Client()
 	defer cl.Close()
-	ctx := client.WithTraceparent(testContext(t), testTraceparent)
+	ctx := client.WithTraceparent(testcluster.Context(t), testTraceparent)
 	if _, err := cl.Append(ctx, client.Append{Topic: "orders", Key: "client", Events: []client.Event{{Type: "Placed"}}}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := cl.Head(ctx, "orders", "client"); err != nil {
 		t.Fatal(err)
 	}
-	for e, err := range cl.Read(testContext(t), client.TopicScope("orders"), client.ReadOptions{From: "start"}).All() {
+	for e, err := range cl.Read(testcluster.Context(t), client.TopicScope("orders"), client.ReadOptions{From: "start"}).All() {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -172,7 +167,7 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 	if len(scraped) == 0 {
 		t.Fatal("/metrics has no metrics")
 	}
-	closeNode(t, n) // flushes the exporters
+	n.Stop() // flushes the exporters
 
 	for name, parent := range map[string]string{
 		"POST /v1/streams/{topic}/{key}/events": "00f067aa0ba902b7",
@@ -204,20 +199,19 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 	}
 }
 
-func appendHTTP(t *testing.T, n *node.Node, path string) {
+func appendHTTP(t *testing.T, n *testcluster.Node, path string) {
 	t.Helper()
-	q, err := http.NewRequestWithContext(testContext(t), http.MethodPost, "http://"+n.HTTPAddr()+path, strings.NewReader(`{"events":[{"type":"Placed"}]}`))
+	q, err := http.NewRequestWithContext(testcluster.Context(t), http.MethodPost, "http://"+n.HTTPAddr()+path, strings.NewReader(`{"events":[{"type":"Placed"}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	q.Header.Set("Content-Type", "application/json")
 	q.Header.Set("Traceparent", testTraceparent)
-	resp, err := http.DefaultClient.Do(q)
+	resp, err := testcluster.HTTPClient(t).Do(q)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	defer http.DefaultClient.CloseIdleConnections()
 	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusCreated {
 		t.Fatalf("%s: %s", resp.Status, body)
 	}
@@ -226,10 +220,12 @@ func appendHTTP(t *testing.T, n *node.Node, path string) {
 // Tracing is disabled unless the OTEL_ variables are set.
 func TestTracingIsDisabledByDefault(t *testing.T) {
 	clearOTelEnv(t)
-	n := start(t, testConfig(t, t.TempDir()))
-	if n.Gateway().TracingEnabled() {
-		t.Error("calls are traced")
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		if n.Gateway().TracingEnabled() {
+			t.Error("calls are traced")
+		}
+	})
 }
 
 // An unsupported OTLP protocol is logged, and the node still serves.
@@ -237,31 +233,26 @@ func TestUnsupportedOTLPProtocol(t *testing.T) {
 	clearOTelEnv(t)
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318")
 	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf")
-	var out bytes.Buffer
-	n, err := node.Start(testContext(t), testConfig(t, t.TempDir()), node.WithLogger(slog.New(slog.NewTextHandler(&out, nil))))
-	if err != nil {
-		t.Fatal(err)
-	}
-	put(t, dial(t, n), "orders", "1")
-	closeNode(t, n)
-	if !strings.Contains(out.String(), "OTEL_EXPORTER_OTLP_PROTOCOL") {
-		t.Error(out.String())
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		put(t, dial(t, n), "orders", "1")
+		n.Stop()
+		if !strings.Contains(n.Log(), "OTEL_EXPORTER_OTLP_PROTOCOL") {
+			t.Error(n.Log())
+		}
+	})
 }
 
 // An unreachable collector is logged and does not affect requests.
 func TestUnreachableCollector(t *testing.T) {
+	testkit.Slow(t, "runs in real time")
 	clearOTelEnv(t)
-	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+testkit.FreeAddr(t))
+	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+testkit.Addr(t))
 	t.Setenv("OTEL_EXPORTER_OTLP_TIMEOUT", "200")
-	var out bytes.Buffer
-	n, err := node.Start(testContext(t), testConfig(t, t.TempDir()), node.WithLogger(slog.New(slog.NewTextHandler(&out, nil))))
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := testcluster.StartNode(t)
 	put(t, dial(t, n), "orders", "1")
-	closeNode(t, n)
-	if !strings.Contains(out.String(), "failed to export the final") {
-		t.Error(out.String())
+	n.Stop()
+	if !strings.Contains(n.Log(), "failed to export the final") {
+		t.Error(n.Log())
 	}
 }

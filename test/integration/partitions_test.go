@@ -9,34 +9,34 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"github.com/gesta-db/gesta/api/partition"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // addShards adds shards until there are n, and waits until every node knows them and each has a leader.
 func (c *testCluster) addShards(name string, n, factor int) {
 	c.t.Helper()
-	c.waitUntil("enough nodes have joined", func() bool {
-		return c.host(name).Meta().MemberCount() >= factor && len(c.host(name).Meta().Shards()) > 0
+	c.Await("enough nodes have joined", func() bool {
+		return c.Host(name).Meta().MemberCount() >= factor && len(c.Host(name).Meta().Shards()) > 0
 	})
-	for len(c.host(name).Meta().Shards()) < n {
-		if _, err := c.host(name).AddShard(testContext(c.t), factor); err != nil {
+	for len(c.Host(name).Meta().Shards()) < n {
+		if _, err := c.Host(name).AddShard(testcluster.Context(c.t), factor); err != nil {
 			c.t.Fatal(err)
 		}
 	}
-	for other, member := range c.nodes {
-		c.waitUntil(other+" has the new shards", func() bool { return hasShards(member, n) })
+	for _, member := range c.Running() {
+		c.Await(member.Name+" has the new shards", func() bool { return member.HasShards(n) })
 	}
 	for number := range n {
-		c.leader(uint32(number) + 1)
+		c.Leader(uint32(number) + 1)
 	}
 }
 
 func appendTo(t *testing.T, c *client.Client, topic, key string, i int) client.Result {
 	t.Helper()
-	r, err := c.Append(testContext(t), client.Append{Topic: topic, Key: key, Events: []client.Event{{Type: "happened", Data: fmt.Appendf(nil, "%d", i)}}})
+	r, err := c.Append(testcluster.Context(t), client.Append{Topic: topic, Key: key, Events: []client.Event{{Type: "happened", Data: fmt.Appendf(nil, "%d", i)}}})
 	if err != nil {
 		t.Fatalf("append to %s/%s: %v", topic, key, err)
 	}
@@ -47,7 +47,7 @@ func appendTo(t *testing.T, c *client.Client, topic, key string, i int) client.R
 func readAll(t *testing.T, c *client.Client, topic string, every int, o client.ReadOptions) (events []*client.Recorded, shards []uint32) {
 	t.Helper()
 	for {
-		r := c.Read(testContext(t), client.TopicScope(topic), o)
+		r := c.Read(testcluster.Context(t), client.TopicScope(topic), o)
 		n := 0
 		for {
 			e, err := r.Next()
@@ -71,39 +71,42 @@ func readAll(t *testing.T, c *client.Client, topic string, every int, o client.R
 // TestPartitions checks that a four-shard topic is read completely, in order within each shard and without duplicates,
 // however often the reader resumes from its position.
 func TestPartitions(t *testing.T) {
-	c := newTestCluster(t)
-	c.config("n1")
-	c.start("n1")
-	c.addShards("n1", 4, 1)
-	log := newClient(t, c.nodes["n1"])
-	made, err := log.CreateTopic(testContext(t), "orders", client.Partitioned(4))
-	if err != nil || !slices.Equal(made.Partitions, []uint32{1, 2, 3, 4}) || made.Shard != 1 {
-		t.Fatalf("%+v %v", made, err)
-	}
-	const keys, each = 12, 5
-	for i := range keys * each {
-		appendTo(t, log, "orders", fmt.Sprintf("k%d", i%keys), i)
-	}
-	for _, o := range []client.ReadOptions{{}, {Backwards: true}, {ByTime: true}, {Backwards: true, ByTime: true}, {Where: "true"}} {
-		for _, every := range []int{1000, 1, 3} {
-			checkFullRead(t, log, every, o, keys, each)
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t)
+		c.Add("n1")
+		c.Start("n1")
+		c.addShards("n1", 4, 1)
+		log := c.Client("n1")
+		made, err := log.CreateTopic(testcluster.Context(t), "orders", client.Partitioned(4))
+		if err != nil || !slices.Equal(made.Partitions, []uint32{1, 2, 3, 4}) || made.Shard != 1 {
+			t.Fatalf("%+v %v", made, err)
 		}
-	}
-	if info, err := log.Topic(testContext(t), "orders"); err != nil || info.Events != keys*each {
-		t.Errorf("%+v %v", info, err)
-	}
-	var list []string
-	for s, err := range log.Streams(testContext(t), "orders", "") {
-		if err != nil || s.Revision != each {
-			t.Fatalf("%+v %v", s, err)
+		const keys, each = 12, 5
+		for i := range keys * each {
+			appendTo(t, log, "orders", fmt.Sprintf("k%d", i%keys), i)
 		}
-		list = append(list, s.Key)
-	}
-	if len(list) != keys || !slices.IsSorted(list) {
-		t.Errorf("streams %v", list)
-	}
-	checkRejections(t, log)
-	checkFollow(t, log, keys*each)
+		for _, o := range []client.ReadOptions{{}, {Backwards: true}, {ByTime: true}, {Backwards: true, ByTime: true}, {Where: "true"}} {
+			for _, every := range []int{1000, 1, 3} {
+				checkFullRead(t, log, every, o, keys, each)
+			}
+		}
+		if info, err := log.Topic(testcluster.Context(t), "orders"); err != nil || info.Events != keys*each {
+			t.Errorf("%+v %v", info, err)
+		}
+		var list []string
+		for s, err := range log.Streams(testcluster.Context(t), "orders", "") {
+			if err != nil || s.Revision != each {
+				t.Fatalf("%+v %v", s, err)
+			}
+			list = append(list, s.Key)
+		}
+		if len(list) != keys || !slices.IsSorted(list) {
+			t.Errorf("streams %v", list)
+		}
+		checkRejections(t, log)
+		checkFollow(t, log, keys*each)
+	})
 }
 
 func checkFullRead(t *testing.T, log *client.Client, every int, o client.ReadOptions, keys, each int) {
@@ -131,7 +134,7 @@ func checkFullRead(t *testing.T, log *client.Client, every int, o client.ReadOpt
 
 func checkRejections(t *testing.T, log *client.Client) {
 	t.Helper()
-	ctx := testContext(t)
+	ctx := testcluster.Context(t)
 	a, b := "k0", ""
 	for i := 1; b == ""; i++ {
 		if k := fmt.Sprintf("k%d", i); partition.Of([]byte(k), 4) != partition.Of([]byte(a), 4) {
@@ -165,7 +168,7 @@ func checkRejections(t *testing.T, log *client.Client) {
 // checkFollow checks that a following read returns existing and new events, and reports once that it has caught up.
 func checkFollow(t *testing.T, log *client.Client, stored int) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(testContext(t))
+	ctx, cancel := context.WithCancel(testcluster.Context(t))
 	defer cancel()
 	lives := 0
 	r := log.Read(ctx, client.TopicScope("orders"), client.ReadOptions{Follow: true, OnLive: func() {
@@ -187,61 +190,56 @@ func checkFollow(t *testing.T, log *client.Client, stored int) {
 
 // The leaders of four shards are spread over three nodes, and no event is lost when a node fails.
 func TestShardsOnThreeNodes(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
-	c.start("n1", "n2", "n3")
-	c.addShards("n1", 4, 3)
-	log := newClient(t, c.nodes["n1"])
-	if _, err := log.CreateTopic(testContext(t), "orders", client.Partitioned(4)); err != nil {
-		t.Fatal(err)
-	}
-	c.waitUntil("leaders on all nodes", func() bool {
-		leads := map[string]bool{}
-		for number := range uint32(4) {
-			leads[c.leader(number+1)] = true
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		c.Start()
+		c.addShards("n1", 4, 3)
+		log := c.Client("n1")
+		if _, err := log.CreateTopic(testcluster.Context(t), "orders", client.Partitioned(4)); err != nil {
+			t.Fatal(err)
 		}
-		return len(leads) == 3
-	})
-	for i := range 24 {
-		appendTo(t, log, "orders", fmt.Sprintf("k%d", i), i)
-	}
-	lost := c.leader(2)
-	c.kill(lost)
-	for name := range c.nodes {
-		other := newClient(t, c.nodes[name])
+		c.Await("leaders on all nodes", func() bool {
+			leads := map[string]bool{}
+			for number := range uint32(4) {
+				leads[c.Leader(number+1)] = true
+			}
+			return len(leads) == 3
+		})
 		for i := range 24 {
-			appendTo(t, other, "orders", fmt.Sprintf("k%d", i), i)
+			appendTo(t, log, "orders", fmt.Sprintf("k%d", i), i)
 		}
-	}
-	for name := range c.nodes {
-		events, _ := readAll(t, newClient(t, c.nodes[name]), "orders", 7, client.ReadOptions{})
-		if len(events) != 72 {
-			t.Errorf("%s reads %d events, want 72", name, len(events))
+		lost := c.Leader(2)
+		c.Crash(lost)
+		for _, n := range c.Running() {
+			other := n.Client()
+			for i := range 24 {
+				appendTo(t, other, "orders", fmt.Sprintf("k%d", i), i)
+			}
 		}
-	}
+		for _, n := range c.Running() {
+			events, _ := readAll(t, n.Client(), "orders", 7, client.ReadOptions{})
+			if len(events) != 72 {
+				t.Errorf("%s reads %d events, want 72", n.Name, len(events))
+			}
+		}
+	})
 }
 
 // TestFilterOnRemoteShard reads with a filter expression through a node that has no replica of the shard.
 func TestFilterOnRemoteShard(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3", "n4")
-	c.start("n1", "n2", "n3", "n4")
-	c.leader(1)
-	var bare []string
-	c.waitUntil("three replicas", func() bool { bare = c.nodesWithout(1); return len(bare) == 1 })
-	log := newClient(t, c.nodes[bare[0]])
-	for i := range 5 {
-		appendTo(t, log, "orders", "a", i)
-	}
-	if events, _ := readAll(t, log, "orders", 10, client.ReadOptions{Where: "revision > 3"}); len(events) != 2 || events[0].Revision != 4 {
-		t.Errorf("%+v", events)
-	}
-}
-
-func newClient(t *testing.T, n *node.Node) *client.Client {
-	t.Helper()
-	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Close() })
-	return c
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3", "n4")
+		c.Start()
+		var bare []string
+		c.Await("three replicas", func() bool { bare = c.nodesWithout(1); return len(bare) == 1 })
+		log := c.Node(bare[0]).PinnedClient()
+		for i := range 5 {
+			appendTo(t, log, "orders", "a", i)
+		}
+		if events, _ := readAll(t, log, "orders", 10, client.ReadOptions{Where: "revision > 3"}); len(events) != 2 || events[0].Revision != 4 {
+			t.Errorf("%+v", events)
+		}
+	})
 }

@@ -4,15 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // poison is the deposit that crashes a handler process.
@@ -20,9 +19,9 @@ const poison = -99
 
 // attachCrashingHandler attaches a handler that disconnects abruptly when it receives the poison command. If the client
 // attaches to another node, as it does after a temporary rejection, it is replaced.
-func attachCrashingHandler(t *testing.T, n *node.Node, ended *atomic.Int32) {
+func attachCrashingHandler(t *testing.T, n *testcluster.Node, ended *atomic.Int32) {
 	t.Helper()
-	c := clientOf(t, n)
+	c := n.Client()
 	a := account()
 	decide := a.Decide
 	over := make(chan struct{})
@@ -48,7 +47,7 @@ func attachCrashingHandler(t *testing.T, n *node.Node, ended *atomic.Int32) {
 			<-served
 			attachCrashingHandler(t, n, ended)
 		}
-	case <-testContext(t).Done():
+	case <-testcluster.Context(t).Done():
 		t.Fatal("the handler does not attach")
 	}
 }
@@ -57,53 +56,56 @@ func attachCrashingHandler(t *testing.T, n *node.Node, ended *atomic.Int32) {
 // two crashes, and the other handlers must keep serving. A third may crash if the second crash moves the entity to a node
 // that has not seen the command, which depends on the nodes' random IDs.
 func TestPoisonAcrossNodes(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
-	c.start("n1", "n2", "n3")
-	c.leader(1)
-	var ended atomic.Int32
-	for _, name := range []string{"n1", "n2", "n3"} {
-		attachCrashingHandler(t, c.nodes[name], &ended)
-	}
-	attachCrashingHandler(t, c.nodes["n3"], &ended)
-	c.awaitServed("account", 3)
-	a := account()
-	for i := range 9 {
-		from := clientOf(t, c.nodes[fmt.Sprint("n", i%3+1)])
-		_, err := a.Send(testContext(t), from, "ann", deposit{poison}, "the-same-id")
-		if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
-			t.Errorf("%+v", e)
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		c.Start()
+		var ended atomic.Int32
+		for _, name := range []string{"n1", "n2", "n3"} {
+			attachCrashingHandler(t, c.Node(name), &ended)
 		}
-		if n := ended.Load(); n < 2 || n > 3 || n == 3 && i == 0 {
-			t.Fatalf("%d handlers crashed in %d calls", n, i+1)
+		attachCrashingHandler(t, c.Node("n3"), &ended)
+		c.awaitServed("account", 3)
+		a := account()
+		for i := range 9 {
+			from := c.Client(fmt.Sprint("n", i%3+1))
+			_, err := a.Send(testcluster.Context(t), from, "ann", deposit{poison}, "the-same-id")
+			if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
+				t.Errorf("%+v", e)
+			}
+			if n := ended.Load(); n < 2 || n > 3 || n == 3 && i == 0 {
+				t.Fatalf("%d handlers crashed in %d calls", n, i+1)
+			}
+			if _, err := a.Send(testcluster.Context(t), from, fmt.Sprint("bob", i), deposit{1}, ""); err != nil {
+				t.Errorf("others are not served: %v", err)
+			}
 		}
-		if _, err := a.Send(testContext(t), from, fmt.Sprint("bob", i), deposit{1}, ""); err != nil {
-			t.Errorf("others are not served: %v", err)
-		}
-	}
+	})
 }
 
 // TestPoisonedWebhook checks that a webhook that aborts the connection is retried only once, like a crashing handler.
 func TestPoisonedWebhook(t *testing.T) {
-	var asked atomic.Int32
-	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-		asked.Add(1)
-		panic(http.ErrAbortHandler)
-	}))
-	defer s.Close()
-	file := filepath.Join(t.TempDir(), "webhooks.json")
-	if err := os.WriteFile(file, fmt.Appendf(nil, `{"handlers":[{"url":%q,"service":"s","kinds":[{"name":"account"}]}]}`, s.URL), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	config := testConfig(t, t.TempDir())
-	config.Webhooks = file
-	c := clientOf(t, start(t, config))
-	for range 5 {
-		_, err := c.Execute(testContext(t), client.Command{Kind: "account", Key: "ann", Name: "Deposit"})
-		if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
-			t.Errorf("%+v", e)
+	testcluster.Run(t, func(t *testing.T) {
+		var asked atomic.Int32
+		s := testcluster.ServeHTTP(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+			asked.Add(1)
+			panic(http.ErrAbortHandler)
+		}))
+		file := filepath.Join(t.TempDir(), "webhooks.json")
+		if err := os.WriteFile(file, fmt.Appendf(nil, `{"handlers":[{"url":%q,"service":"s","kinds":[{"name":"account"}]}]}`, s.URL), 0o600); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if n := asked.Load(); n != 2 {
-		t.Errorf("the webhook was called %d times", n)
-	}
+		config := testcluster.DefaultConfig(t)
+		config.Webhooks = file
+		c := start(t, config).Client()
+		for range 5 {
+			_, err := c.Execute(testcluster.Context(t), client.Command{Kind: "account", Key: "ann", Name: "Deposit"})
+			if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
+				t.Errorf("%+v", e)
+			}
+		}
+		if n := asked.Load(); n != 2 {
+			t.Errorf("the webhook was called %d times", n)
+		}
+	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -24,27 +25,26 @@ import (
 // commands, with commits and on their own.
 func TestCommandsAreDecidedOnce(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
-	testkit.VirtualTime(t, testCommandsAreDecidedOnce)
+	testcluster.Run(t, testCommandsAreDecidedOnce)
 }
 
 func testCommandsAreDecidedOnce(t *testing.T) {
-	c := unstartedCluster(t, "n1", "n2", "n3")
-	for name, conf := range c.conf {
-		conf.Limits.IDWindow = time.Second
-		c.conf[name] = conf
+	c := newTestCluster(t, "n1", "n2", "n3")
+	for _, n := range c.Nodes() {
+		n.Config.Limits.IDWindow = time.Second
 	}
-	c.start("n1", "n2", "n3")
+	c.Start()
 	c.addShards("n1", 2, 3)
 	lead := func(shard uint32, name string) {
-		c.waitUntil(fmt.Sprintf("%s leads shard %d", name, shard), func() bool {
-			return c.host(name).TransferShard(testContext(t), shard, name) == nil && c.leader(shard) == name
+		c.Await(fmt.Sprintf("%s leads shard %d", name, shard), func() bool {
+			return c.Host(name).TransferShard(testcluster.Context(t), shard, name) == nil && c.Leader(shard) == name
 		})
 	}
 	lead(1, "n1")
 	lead(2, "n2")
-	group, conn := c.host("n1").Meta(), clientOf(t, c.nodes["n1"])
+	group, conn := c.Host("n1").Meta(), c.Client("n1")
 	for i, topic := range []string{"payments", "account"} {
-		if _, err := group.EnsureTopic(testContext(t), topic, meta.Layout{Shards: []uint32{uint32(i + 1)}}); err != nil {
+		if _, err := group.EnsureTopic(testcluster.Context(t), topic, meta.Layout{Shards: []uint32{uint32(i + 1)}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -61,11 +61,11 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 		}
 		return decide(s, d, about)
 	}
-	attachService(t, c.nodes["n3"], client.Service{Name: "accounts", Kinds: []client.Kind{kind}})
+	attachService(t, c.Node("n3"), client.Service{Name: "accounts", Kinds: []client.Kind{kind}})
 	pay := func(key string, amounts ...int) {
 		for _, n := range amounts {
 			e := client.Event{Type: "Paid", Data: fmt.Appendf(nil, `{"N":%d}`, n)}
-			if _, err := conn.Append(testContext(t), client.Append{Topic: "payments", Key: key, Events: []client.Event{e}}); err != nil {
+			if _, err := conn.Append(testcluster.Context(t), client.Append{Topic: "payments", Key: key, Events: []client.Event{e}}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -74,7 +74,7 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 	expect := func(when string, sum int, want ...int) {
 		t.Helper()
 		<-time.After(6 * time.Second)
-		s, _, err := kind.State(testContext(t), conn, "account-ann")
+		s, _, err := kind.State(testcluster.Context(t), conn, "account-ann")
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil || s.Sum != sum || !slices.Equal(decided, want) {
@@ -84,16 +84,16 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 	}
 
 	c.appendN("n1", "before", 1)
-	source := shardOf(c.nodes["n1"], 1)
-	_, begin, err := source.Head(testContext(t), []byte("payments"), nil)
+	source := shardOf(c.Node("n1"), 1)
+	_, begin, err := source.Head(testcluster.Context(t), []byte("payments"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	applySubscription(t, c.nodes["n1"], "pay", `{"topic":"payments","from":"start","concurrency":1,"on_error":"park_event",
+	applySubscription(t, c.Node("n1"), "pay", `{"topic":"payments","from":"start","concurrency":1,"on_error":"park_event",
 		"retry":{"attempts":1,"every":"1s"},"to":{"entity":{"kind":"account","key":"\"account-ann\"","command":"Deposit"}}}`)
 	pay("payment-a", -50, 100)
 	expect("first delivery", 100, -50, 100)
-	if err := c.nodes["n1"].Internals().Subscriptions.Replay(testContext(t), "pay", subscription.HoldKey{}); err != nil {
+	if err := c.Node("n1").Internals().Subscriptions.Replay(testcluster.Context(t), "pay", subscription.HoldKey{}); err != nil {
 		t.Fatal(err)
 	}
 	expect("replay of the parked event", 50, -50)
@@ -101,7 +101,7 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 	expect("acceptance without events", 50, 0)
 
 	pause := func(on bool) {
-		if err := group.Pause(testContext(t), resource.KindSubscription, "pay", on); err != nil {
+		if err := group.Pause(testcluster.Context(t), resource.KindSubscription, "pay", on); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -109,7 +109,7 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 	expect("pause", 50)
 	r, _ := group.Resource(resource.KindSubscription, "pay")
 	old := &event.Event{ID: "old", Type: "cursor.moved", Data: (&subscription.Checkpoint{Position: begin}).Encode()}
-	if _, err := source.Append(testContext(t), event.NewSystem(event.Cursors, r.ID+"/0", event.Expect{Kind: event.Exists}, old, nil)); err != nil {
+	if _, err := source.Append(testcluster.Context(t), event.NewSystem(event.Cursors, r.ID+"/0", event.Expect{Kind: event.Exists}, old, nil)); err != nil {
 		t.Fatal(err)
 	}
 	lead(1, "n2")
@@ -118,18 +118,18 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 	expect("redelivery by a new leader", 51, 1)
 
 	from := runner.RestartOptions{From: event.Point{Kind: event.Start}}
-	if _, err := c.nodes["n2"].Internals().Subscriptions.Restart(testContext(t), "pay", nil, from); err != nil {
+	if _, err := c.Node("n2").Internals().Subscriptions.Restart(testcluster.Context(t), "pay", nil, from); err != nil {
 		t.Fatal(err)
 	}
 	expect("restart", 102, -50, 100, 0, 1)
 
-	receipts, err := shardOf(c.nodes["n2"], 2).Read(testContext(t), event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Inbox)})
+	receipts, err := shardOf(c.Node("n2"), 2).Read(testcluster.Context(t), event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Inbox)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer receipts.Close()
 	var stored []byte
-	for b, err := receipts.Next(testContext(t)); !errors.Is(err, io.EOF); b, err = receipts.Next(testContext(t)) {
+	for b, err := receipts.Next(testcluster.Context(t)); !errors.Is(err, io.EOF); b, err = receipts.Next(testcluster.Context(t)) {
 		if err != nil {
 			t.Fatal(err)
 		}

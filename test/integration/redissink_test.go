@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/redis"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -49,12 +50,12 @@ func TestRedisSinkRecovers(t *testing.T) {
 		must(err)
 		return reply
 	}
-	n := start(t, testConfig(t, t.TempDir()), redisSinks())
-	db := clientOf(t, n)
+	n := testcluster.StartNode(t, redisSinks())
+	db := n.Client()
 	expect := func(want ...string) {
 		t.Helper()
 		testkit.Eventually(t, fmt.Sprint("the keys are ", want), func() bool {
-			if db.WaitForSubscription(testContext(t), "cache", "") != nil { // also verifies the checkpoints
+			if db.WaitForSubscription(testcluster.Context(t), "cache", "") != nil { // also verifies the checkpoints
 				return false
 			}
 			keys, _ := redigo.Strings(do("KEYS", "order:*"), nil)
@@ -71,7 +72,7 @@ func TestRedisSinkRecovers(t *testing.T) {
 	expect("order:a", "order:b")
 
 	do("SAVE")
-	_, err = db.Erase(testContext(t), "orders", []string{"a"}, client.EraseOptions{})
+	_, err = db.Erase(testcluster.Context(t), "orders", []string{"a"}, client.EraseOptions{})
 	must(err)
 	appendTo(t, db, "orders", "c", 3)
 	expect("order:b", "order:c")
@@ -81,7 +82,7 @@ func TestRedisSinkRecovers(t *testing.T) {
 	expect("order:b", "order:c")
 
 	do("HSET", "order:stray", "n", 0)
-	_, err = db.RebuildSubscription(testContext(t), "cache", false)
+	_, err = db.RebuildSubscription(testcluster.Context(t), "cache", false)
 	must(err)
 	expect("order:b", "order:c")
 
@@ -90,10 +91,10 @@ func TestRedisSinkRecovers(t *testing.T) {
 			"to": {"redis": {"url": "redis://%s/%d", "prefix": "order:item:", "columns": {"n": "data"}}}}`, server.Addr, database))
 		testkit.Eventually(t, fmt.Sprint("the rebuild is refused: ", shared), func() bool {
 			appendTo(t, db, "items", "a", 1)
-			if db.WaitForSubscription(testContext(t), "items", "") != nil {
+			if db.WaitForSubscription(testcluster.Context(t), "items", "") != nil {
 				return false
 			}
-			_, err := db.RebuildSubscription(testContext(t), "cache", false)
+			_, err := db.RebuildSubscription(testcluster.Context(t), "cache", false)
 			return !shared && err == nil || shared && strings.Contains(fmt.Sprint(err), `overlaps the prefix "order:item:"`)
 		})
 	}
@@ -105,25 +106,25 @@ func TestRedisRefillAfterRetention(t *testing.T) {
 	servers.Require(t, err)
 	t.Cleanup(server.Stop)
 	k := newRetentionFixture(t)
-	closeNode(t, k.n)
-	k.opts[0] = redisSinks()
+	k.n.Stop()
+	k.n.Options[0] = redisSinks()
 	k.start().write(0, 50)
 	k.subscribeTo(fmt.Sprintf("{redis: {url: 'redis://%s', prefix: 'beat:', columns: {id: id}}}", server.Addr))
 	k.write(50, 12_000)
-	caughtUp := func() bool { return k.db.WaitForSubscription(testContext(t), "table", "") == nil }
+	caughtUp := func() bool { return k.db.WaitForSubscription(testcluster.Context(t), "table", "") == nil }
 	testkit.Eventually(t, "the sink has all events", caughtUp)
 	k.now.Advance(2 * time.Minute)
 	k.apply(countLimitedTopic, client.Immediately())
 	testkit.Eventually(t, "delivered events are deleted", func() bool { return k.topic().Events < 9000 })
 	k.apply("kind: topic\nname: beats\n") // otherwise, retention could delete another segment during the refill
 
-	closeNode(t, k.n)
+	k.n.Stop()
 	if err := server.Restart(false); err != nil {
 		t.Fatal(err)
 	}
 	k.start()
 	testkit.Eventually(t, "the subscription stops", func() bool {
-		all, _ := k.db.SubscriptionLanes(testContext(t), "table")
+		all, _ := k.db.SubscriptionLanes(testcluster.Context(t), "table")
 		return len(all) == 1 && all[0].State == "stopped" && strings.Contains(all[0].Reason, "refill would be incomplete")
 	})
 	k.resume()

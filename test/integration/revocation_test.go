@@ -14,6 +14,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -35,32 +36,34 @@ func TestOpenCallsEndWhenPermissionIsLost(t *testing.T) {
 		}, client.CodeForbidden, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			at := clock.NewManual(time.Now())
-			g := newEnforcedNode(t, node.WithClock(at))
-			applySubscription(t, g.Node, "quiet", `{"topic":"quiet","from":"start"}`)
-			g.applyRule("services", "subjects: [token:a]\nactions: [read, append, execute, serve, consume]\ntopics: ['*']\nsubscriptions: ['*']\n")
-			token := g.issueFor("a", time.Hour)
-			s := g.service(client.Options{Token: token})
-			s.checkCalls(t, 1)
-			ends := g.startHTTPCalls(token)
+			testcluster.Run(t, func(t *testing.T) {
+				at := clock.NewManual(time.Now())
+				g := newEnforcedNode(t, node.WithClock(at))
+				applySubscription(t, g.Node, "quiet", `{"topic":"quiet","from":"start"}`)
+				g.applyRule("services", "subjects: [token:a]\nactions: [read, append, execute, serve, consume]\ntopics: ['*']\nsubscriptions: ['*']\n")
+				token := g.issueFor("a", time.Hour)
+				s := g.service(client.Options{Token: token})
+				s.checkCalls(t, 1)
+				ends := g.startHTTPCalls(token)
 
-			cause.take(g, at)
-			_, read := s.reader.Next()
-			_, appended := s.Append(testContext(t), client.Append{Topic: "orders", Events: []client.Event{{Type: "Happened"}}})
-			_, sent := account().Send(testContext(t), s.Client, "x", deposit{1}, "late")
-			for what, err := range map[string]error{"read": read, "append": appended, "command": sent, "handler": <-s.served, "consumer": <-s.consumed} {
-				if client.CodeOf(err) != cause.code {
-					t.Errorf("%s: %v", what, err)
+				cause.take(g, at)
+				_, read := s.reader.Next()
+				_, appended := s.Append(testcluster.Context(t), client.Append{Topic: "orders", Events: []client.Event{{Type: "Happened"}}})
+				_, sent := account().Send(testcluster.Context(t), s.Client, "x", deposit{1}, "late")
+				for what, err := range map[string]error{"read": read, "append": appended, "command": sent, "handler": <-s.served, "consumer": <-s.consumed} {
+					if client.CodeOf(err) != cause.code {
+						t.Errorf("%s: %v", what, err)
+					}
 				}
-			}
-			for what, end := range ends {
-				text := strings.ReplaceAll(<-end, " ", "")
-				reasoned := cause.reason == "" || strings.Contains(text, `"reason":"`+cause.reason) ||
-					what == "pull" // the request may arrive after the token is already unknown
-				if !reasoned || !strings.Contains(text, `"code":"`+string(cause.code)+`"`) {
-					t.Errorf("%s by HTTP: %s", what, text)
+				for what, end := range ends {
+					text := strings.ReplaceAll(<-end, " ", "")
+					reasoned := cause.reason == "" || strings.Contains(text, `"reason":"`+cause.reason) ||
+						what == "pull" // the request may arrive after the token is already unknown
+					if !reasoned || !strings.Contains(text, `"code":"`+string(cause.code)+`"`) {
+						t.Errorf("%s by HTTP: %s", what, text)
+					}
 				}
-			}
+			})
 		})
 	}
 }
@@ -77,14 +80,14 @@ func (g *enforcedNode) startHTTPCalls(token string) map[string]<-chan string {
 
 func (g *enforcedNode) startLongCall(token, method, path, accept, body string) <-chan string {
 	g.t.Helper()
-	q, err := http.NewRequestWithContext(testContext(g.t), method, "http://"+g.HTTPAddr()+path, strings.NewReader(body))
+	q, err := http.NewRequestWithContext(testcluster.Context(g.t), method, "http://"+g.HTTPAddr()+path, strings.NewReader(body))
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	q.Header = http.Header{"Authorization": {"Bearer " + token}, "Accept": {accept}, "Content-Type": {"application/json"}}
 	begun, ended := make(chan struct{}), make(chan string, 1)
 	go func() {
-		a, err := http.DefaultClient.Do(q)
+		a, err := testcluster.HTTPClient(g.t).Do(q)
 		if err != nil {
 			close(begun)
 			ended <- err.Error()
@@ -122,14 +125,14 @@ func (g *enforcedNode) block(subject string) {
 func (g *enforcedNode) applyRule(name, spec string) {
 	g.t.Helper()
 	file := &gestav1.ResourceFile{Text: []byte("kind: access\nname: " + name + "\n" + spec)}
-	if _, err := g.resources().ApplyResources(testContext(g.t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{file}}); err != nil {
+	if _, err := g.resources().ApplyResources(testcluster.Context(g.t), &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{file}}); err != nil {
 		g.t.Fatal(err)
 	}
 }
 
 func (g *enforcedNode) deleteRule(name string) {
 	g.t.Helper()
-	if _, err := g.resources().DeleteResource(testContext(g.t), &gestav1.DeleteResourceRequest{Kind: "access", Name: name}); err != nil {
+	if _, err := g.resources().DeleteResource(testcluster.Context(g.t), &gestav1.DeleteResourceRequest{Kind: "access", Name: name}); err != nil {
 		g.t.Fatal(err)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -49,12 +50,9 @@ func TestSecretsDoNotLeak(t *testing.T) {
 	clearOTelEnv(t)
 	at, out := openCollector(t), &output{}
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+at.addr)
-	c := testConfig(t, t.TempDir())
+	c := testcluster.DefaultConfig(t)
 	c.TraceEvery, c.Admin = 1, "127.0.0.1:0"
-	n, err := node.Start(testContext(t), c, node.WithLogger(slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug}))))
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := start(t, c, node.WithLogger(slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelDebug}))))
 	asAdmin := admin.WithCaller(t.Context(), gateway.Caller{Local: true, Identity: authz.Server()})
 	made, err := n.Internals().Authn.CreateToken(asAdmin, &gestav1.CreateTokenRequest{Name: "billing"})
 	if err != nil {
@@ -75,7 +73,7 @@ func TestSecretsDoNotLeak(t *testing.T) {
 	for _, page := range []string{"cmdline", "goroutine?debug=2", "heap?debug=1", "allocs?debug=1"} {
 		fetch(t, "http://"+n.AdminAddr()+"/debug/pprof/"+page, "Bearer "+n.Internals().AdminToken, out)
 	}
-	closeNode(t, n) // flushes the exporters
+	n.Stop() // flushes the exporters
 	at.mu.Lock()
 	for _, s := range at.spans {
 		_, _ = io.WriteString(out, prototext.Format(s))
@@ -97,12 +95,12 @@ func TestSecretsDoNotLeak(t *testing.T) {
 }
 
 // callAll makes gRPC and HTTP requests with an Authorization header, and collects the responses.
-func callAll(t *testing.T, n *node.Node, header string, out *output) {
+func callAll(t *testing.T, n *testcluster.Node, header string, out *output) {
 	t.Helper()
 	for _, path := range []string{"/v1/topics/orders/events", "/v1/topics", "/v1/status", "/v1/resources", "/metrics", "/ready", "/v1/nothing"} {
 		fetch(t, "http://"+n.HTTPAddr()+path, header, out)
 	}
-	ctx := metadata.AppendToOutgoingContext(testContext(t), "authorization", header)
+	ctx := metadata.AppendToOutgoingContext(testcluster.Context(t), "authorization", header)
 	_, err := dial(t, n).Append(ctx, &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Events: []*gestav1.Event{{Type: "Happened"}}}}})
 	if err != nil {
 		_, _ = io.WriteString(out, err.Error())
@@ -121,11 +119,10 @@ func fetch(t *testing.T, address, header string, out *output) {
 		t.Fatal(err)
 	}
 	q.Header.Set("Authorization", header)
-	a, err := http.DefaultClient.Do(q)
+	a, err := testcluster.HTTPClient(t).Do(q)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer http.DefaultClient.CloseIdleConnections()
 	defer a.Body.Close()
 	_ = a.Header.Write(out)
 	if _, err := io.Copy(out, a.Body); err != nil {

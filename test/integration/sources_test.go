@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -110,14 +111,11 @@ func (f *upstreamFeed) Status() source.FeedStatus { return source.FeedStatus{Pha
 
 func (f *upstreamFeed) Close() {}
 
-func applyText(t *testing.T, n *node.Node, text string) error {
+func applyText(t *testing.T, n *testcluster.Node, text string) error {
 	t.Helper()
-	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := n.Client()
 	defer c.Close()
-	_, _, err = c.Apply(t.Context(), []client.Declarations{{Name: "shop.yaml", Text: []byte(text)}})
+	_, _, err := c.Apply(t.Context(), []client.Declarations{{Name: "shop.yaml", Text: []byte(text)}})
 	return err
 }
 
@@ -130,150 +128,153 @@ postgres: {url: "postgres://x/y", tables: [public.orders]}
 
 // TestIngestion ingests transactions across a restart. Each must become one commit, exactly once and in order.
 func TestIngestion(t *testing.T) {
-	c, upstream := testConfig(t, t.TempDir()), newFakeUpstream()
-	n := start(t, c, upstream.sources())
-	if err := applyText(t, n, shop); err != nil {
-		t.Fatal(err)
-	}
-	tx := func(i int) []source.Event {
-		one := source.Event{Topic: "shop.orders", Key: fmt.Sprint(i % 7), Type: "RowInserted", Data: fmt.Appendf(nil, `{"n":%d}`, i)}
-		other := one
-		other.Topic, other.Key = "shop.lines", "x"
-		return []source.Event{one, other}
-	}
-	const each = 300
-	for i := range each {
-		upstream.commit(tx(i)...)
-	}
-	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == each })
-	closeNode(t, n)
-	n = start(t, c, upstream.sources())
-	for i := range each {
-		upstream.commit(tx(each + i)...)
-	}
-	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
-	reader, err := client.New(client.Options{Addrs: []string{n.Addr()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer reader.Close()
-	events, _ := readAll(t, reader, "shop.lines", 1, client.ReadOptions{})
-	for i, e := range events {
-		if want := fmt.Sprintf(`{"n":%d}`, i); string(e.Data) != want || e.Source != "shop" {
-			t.Fatalf("event %d of %s is %s, want %s", i, e.Source, e.Data, want)
+	testcluster.Run(t, func(t *testing.T) {
+		c, upstream := testcluster.DefaultConfig(t), newFakeUpstream()
+		n := start(t, c, upstream.sources())
+		if err := applyText(t, n, shop); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if len(events) != 2*each {
-		t.Errorf("there are %d events", len(events))
-	}
+		tx := func(i int) []source.Event {
+			one := source.Event{Topic: "shop.orders", Key: fmt.Sprint(i % 7), Type: "RowInserted", Data: fmt.Appendf(nil, `{"n":%d}`, i)}
+			other := one
+			other.Topic, other.Key = "shop.lines", "x"
+			return []source.Event{one, other}
+		}
+		const each = 300
+		for i := range each {
+			upstream.commit(tx(i)...)
+		}
+		testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == each })
+		n.Crash()
+		n.Start()
+		for i := range each {
+			upstream.commit(tx(each + i)...)
+		}
+		testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
+		reader := n.Client()
+		defer reader.Close()
+		events, _ := readAll(t, reader, "shop.lines", 1, client.ReadOptions{})
+		for i, e := range events {
+			if want := fmt.Sprintf(`{"n":%d}`, i); string(e.Data) != want || e.Source != "shop" {
+				t.Fatalf("event %d of %s is %s, want %s", i, e.Source, e.Data, want)
+			}
+		}
+		if len(events) != 2*each {
+			t.Errorf("there are %d events", len(events))
+		}
+	})
 }
 
 // A change that cannot be stored becomes a gesta.refused event, and the source continues.
 func TestUnstorableChangesAreRecorded(t *testing.T) {
-	upstream := newFakeUpstream()
-	n := start(t, testConfig(t, t.TempDir()), upstream.sources())
-	if err := applyText(t, n, shop); err != nil {
-		t.Fatal(err)
-	}
-	large := source.Event{Topic: "shop.orders", Key: "1", Type: "RowInserted", Data: make([]byte, n.Internals().Config.Limits.EventBytes+1)}
-	small := source.Event{Topic: "shop.orders", Key: strings.Repeat("k", 5000), Type: "RowInserted", Data: []byte(`{}`)}
-	fine := source.Event{Topic: "shop.orders", Key: "2", Type: "RowInserted", Data: []byte(`{}`), ID: "a"}
-	again := fine
-	again.Data = []byte(`{"another":1}`)
-	upstream.commit(large, small, fine)
-	upstream.commit(again)
-	testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == 2 })
-	reader, err := client.New(client.Options{Addrs: []string{n.Addr()}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer reader.Close()
-	events, _ := readAll(t, reader, "shop.orders", 1, client.ReadOptions{})
-	var types []string
-	for _, e := range events {
-		types = append(types, e.Type)
-	}
-	if got := strings.Join(types, " "); got != "gesta.refused gesta.refused RowInserted RowInserted" || !strings.Contains(string(events[0].Data), "event_bytes") {
-		t.Errorf("%s: %s", got, events[0].Data)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		upstream := newFakeUpstream()
+		n := testcluster.StartNode(t, upstream.sources())
+		if err := applyText(t, n, shop); err != nil {
+			t.Fatal(err)
+		}
+		large := source.Event{Topic: "shop.orders", Key: "1", Type: "RowInserted", Data: make([]byte, n.Internals().Config.Limits.EventBytes+1)}
+		small := source.Event{Topic: "shop.orders", Key: strings.Repeat("k", 5000), Type: "RowInserted", Data: []byte(`{}`)}
+		fine := source.Event{Topic: "shop.orders", Key: "2", Type: "RowInserted", Data: []byte(`{}`), ID: "a"}
+		again := fine
+		again.Data = []byte(`{"another":1}`)
+		upstream.commit(large, small, fine)
+		upstream.commit(again)
+		testkit.Eventually(t, "all transactions are confirmed", func() bool { return upstream.confirmed() == 2 })
+		reader := n.Client()
+		defer reader.Close()
+		events, _ := readAll(t, reader, "shop.orders", 1, client.ReadOptions{})
+		var types []string
+		for _, e := range events {
+			types = append(types, e.Type)
+		}
+		if got := strings.Join(types, " "); got != "gesta.refused gesta.refused RowInserted RowInserted" || !strings.Contains(string(events[0].Data), "event_bytes") {
+			t.Errorf("%s: %s", got, events[0].Data)
+		}
+	})
 }
 
 // A node that starts paused, such as a restored copy, must not take over the original's source.
 func TestPausedNodePausesSources(t *testing.T) {
-	c, upstream := testConfig(t, t.TempDir()), newFakeUpstream()
-	n := start(t, c, upstream.sources())
-	if err := applyText(t, n, shop); err != nil {
-		t.Fatal(err)
-	}
-	closeNode(t, n)
-	c.Paused = true
-	n = start(t, c, upstream.sources())
-	if r, _ := n.Internals().Host.Meta().Resource(resource.KindSource, "shop"); !r.Paused {
-		t.Error("the source is not paused")
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		c, upstream := testcluster.DefaultConfig(t), newFakeUpstream()
+		n := start(t, c, upstream.sources())
+		if err := applyText(t, n, shop); err != nil {
+			t.Fatal(err)
+		}
+		n.Stop()
+		c.Paused = true
+		n = start(t, c, upstream.sources())
+		if r, _ := n.Host().Meta().Resource(resource.KindSource, "shop"); !r.Paused {
+			t.Error("the source is not paused")
+		}
+	})
 }
 
 // The preflight check rejects an invalid source, and leaves no topic behind.
 func TestSourcePreflight(t *testing.T) {
-	upstream := newFakeUpstream()
-	n := start(t, testConfig(t, t.TempDir()), upstream.sources())
-	err := applyText(t, n, strings.ReplaceAll(shop, "public.orders", "a.orders, b.orders"))
-	if err == nil || !strings.Contains(err.Error(), "{schema}") {
-		t.Error(err)
-	}
-	err = applyText(t, n, "{kind: source, name: a, topic: b, events: {topic: c, where: 1 +}}")
-	if err == nil || !strings.Contains(err.Error(), "events.where") {
-		t.Error(err)
-	}
-	if _, made := n.Internals().Host.Meta().Topic("b"); made {
-		t.Error("a rejected source left a topic behind")
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		upstream := newFakeUpstream()
+		n := testcluster.StartNode(t, upstream.sources())
+		err := applyText(t, n, strings.ReplaceAll(shop, "public.orders", "a.orders, b.orders"))
+		if err == nil || !strings.Contains(err.Error(), "{schema}") {
+			t.Error(err)
+		}
+		err = applyText(t, n, "{kind: source, name: a, topic: b, events: {topic: c, where: 1 +}}")
+		if err == nil || !strings.Contains(err.Error(), "events.where") {
+			t.Error(err)
+		}
+		if _, made := n.Host().Meta().Topic("b"); made {
+			t.Error("a rejected source left a topic behind")
+		}
+	})
 }
 
 // A source continues on the next leader after a failover, and any node can pause and resume it.
 func TestSourceSurvivesFailover(t *testing.T) {
-	c, upstream := newTestCluster(t, "n1", "n2", "n3"), newFakeUpstream()
-	for name := range c.conf {
-		c.nodeOpts[name] = upstream.sources()
-	}
-	c.start("n1", "n2", "n3")
-	if err := applyText(t, c.nodes["n1"], shop); err != nil {
-		t.Fatal(err)
-	}
-	happen := func(n int) {
-		for range n {
-			upstream.commit(source.Event{Topic: "shop.orders", Key: "1", Type: "RowUpdated", Data: fmt.Appendf(nil, `{"n":%d}`, len(upstream.txs))})
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c, upstream := newTestCluster(t, "n1", "n2", "n3"), newFakeUpstream()
+		c.Options = []node.Option{upstream.sources()}
+		c.Start()
+		if err := applyText(t, c.Node("n1"), shop); err != nil {
+			t.Fatal(err)
 		}
-	}
-	const each = 200
-	happen(each)
-	c.waitUntil("some transactions are ingested", func() bool { return upstream.confirmed() > each/4 })
-	c.kill(c.leader(1))
-	happen(each)
-	c.waitUntil("all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
-	var reader *client.Client
-	for _, n := range c.nodes {
-		reader = clientOf(t, n) // one of them is not the leader
-		c.waitUntil("the source is running", func() bool {
-			all, err := reader.Sources(t.Context(), "shop")
-			return err == nil && len(all) == 1 && all[0].State == source.Running
-		})
-		if err := reader.PauseSource(t.Context(), "shop", false); err != nil {
-			t.Error(err)
+		happen := func(n int) {
+			for range n {
+				upstream.commit(source.Event{Topic: "shop.orders", Key: "1", Type: "RowUpdated", Data: fmt.Appendf(nil, `{"n":%d}`, len(upstream.txs))})
+			}
 		}
-		happen(1)
-		if err := reader.ResumeSource(t.Context(), "shop", false); err != nil {
-			t.Error(err)
+		const each = 200
+		happen(each)
+		c.Await("some transactions are ingested", func() bool { return upstream.confirmed() > each/4 })
+		c.Crash(c.Leader(1))
+		happen(each)
+		c.Await("all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
+		var reader *client.Client
+		for _, n := range c.Running() {
+			reader = n.Client() // one of them is not the leader
+			c.Await("the source is running", func() bool {
+				all, err := reader.Sources(t.Context(), "shop")
+				return err == nil && len(all) == 1 && all[0].State == source.Running
+			})
+			if err := reader.PauseSource(t.Context(), "shop", false); err != nil {
+				t.Error(err)
+			}
+			happen(1)
+			if err := reader.ResumeSource(t.Context(), "shop", false); err != nil {
+				t.Error(err)
+			}
 		}
-	}
-	c.waitUntil("the transactions from the pauses are confirmed", func() bool { return upstream.confirmed() == 2*each+len(c.nodes) })
-	events, _ := readAll(t, reader, "shop.orders", 1, client.ReadOptions{})
-	for i, e := range events {
-		if want := fmt.Sprintf(`{"n":%d}`, i); string(e.Data) != want {
-			t.Fatalf("event %d is %s, want %s", i, e.Data, want)
+		c.Await("the transactions from the pauses are confirmed", func() bool { return upstream.confirmed() == 2*each+len(c.Running()) })
+		events, _ := readAll(t, reader, "shop.orders", 1, client.ReadOptions{})
+		for i, e := range events {
+			if want := fmt.Sprintf(`{"n":%d}`, i); string(e.Data) != want {
+				t.Fatalf("event %d is %s, want %s", i, e.Data, want)
+			}
 		}
-	}
-	if len(events) != 2*each+len(c.nodes) {
-		t.Errorf("there are %d events", len(events))
-	}
+		if len(events) != 2*each+len(c.Running()) {
+			t.Errorf("there are %d events", len(events))
+		}
+	})
 }

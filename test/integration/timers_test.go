@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -50,16 +50,16 @@ type alarms struct {
 }
 
 // serveAlarms attaches the handler of alarm clocks to a node.
-func serveAlarms(t *testing.T, n *node.Node) (a alarms, stop func()) {
+func serveAlarms(t *testing.T, n *testcluster.Node) (a alarms, stop func()) {
 	stop = attachService(t, n, client.Service{Name: "alarms", Kinds: []client.Kind{alarmClock}})
-	return alarms{t, clientOf(t, n)}, stop
+	return alarms{t, n.Client()}, stop
 }
 
 // do sends a command. Its ID makes retries safe, so a test must not send the same command to an entity twice.
 func (a alarms) do(key string, c alarmCommand) {
 	a.t.Helper()
 	testkit.Eventually(a.t, "the command is accepted", func() bool {
-		_, err := alarmClock.Send(testContext(a.t), a.db, key, c, c.Op+"/"+c.Name+"/"+c.After.String())
+		_, err := alarmClock.Send(testcluster.Context(a.t), a.db, key, c, c.Op+"/"+c.Name+"/"+c.After.String())
 		return err == nil
 	})
 }
@@ -68,7 +68,7 @@ func (a alarms) do(key string, c alarmCommand) {
 func (a alarms) events(key, op string) (events []alarmEvent) {
 	a.t.Helper()
 	testkit.Eventually(a.t, "the state is available", func() bool {
-		s, _, err := alarmClock.State(testContext(a.t), a.db, key)
+		s, _, err := alarmClock.State(testcluster.Context(a.t), a.db, key)
 		events = slices.DeleteFunc(s.Events, func(e alarmEvent) bool { return e.Op != op })
 		return err == nil || client.CodeOf(err) == client.CodeNotFound
 	})
@@ -95,52 +95,53 @@ const oneDay = 24 * time.Hour
 // A timer outlives the segment in which it was set, a restart and a pause. A clock jump pauses it.
 func TestTimersSurviveRetentionAndRestarts(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
-	t.Parallel()
-	k := newRetentionFixture(t)
-	a, stop := serveAlarms(t, k.n)
-	a.do("a", alarmCommand{Op: "set", Name: "distant", After: 5 * oneDay})
-	a.do("a", alarmCommand{Op: "set", Name: "cancelled", After: 4 * oneDay})
-	a.do("a", alarmCommand{Op: "cancel", Name: "cancelled"})
-	a.do("a", alarmCommand{Op: "set", Name: "last", After: 10 * oneDay})
-	a.do("deleted", alarmCommand{Op: "set", Name: "never", After: 100 * oneDay})
-	k.write(0, 6000)
-	k.now.Advance(2 * oneDay)
-	k.apply("kind: topic\nname: beats\nkeep: {age: 1h}\n---\nkind: topic\nname: alarms\nkeep: {age: 1h}\n", client.Immediately())
-	testkit.Eventually(t, "the first segment is trimmed", func() bool { return k.n.Internals().Host.Local(1).TrimPoint().Offset > 1000 })
-	testkit.Eventually(t, "deleting an entity whose events have expired removes its timer", func() bool {
-		_, err := k.db.DeleteStream(testContext(t), "alarms", "deleted", false)
-		return err == nil && listedTimers(t, k.db, client.TimerQuery{Kind: "alarms", Key: "deleted"}) == ""
-	})
-	stop()
-	closeNode(t, k.n)
+	testcluster.Run(t, func(t *testing.T) {
+		k := newRetentionFixture(t)
+		a, stop := serveAlarms(t, k.n)
+		a.do("a", alarmCommand{Op: "set", Name: "distant", After: 5 * oneDay})
+		a.do("a", alarmCommand{Op: "set", Name: "cancelled", After: 4 * oneDay})
+		a.do("a", alarmCommand{Op: "cancel", Name: "cancelled"})
+		a.do("a", alarmCommand{Op: "set", Name: "last", After: 10 * oneDay})
+		a.do("deleted", alarmCommand{Op: "set", Name: "never", After: 100 * oneDay})
+		k.write(0, 6000)
+		k.now.Advance(2 * oneDay)
+		k.apply("kind: topic\nname: beats\nkeep: {age: 1h}\n---\nkind: topic\nname: alarms\nkeep: {age: 1h}\n", client.Immediately())
+		testkit.Eventually(t, "the first segment is trimmed", func() bool { return k.n.Host().Local(1).TrimPoint().Offset > 1000 })
+		testkit.Eventually(t, "deleting an entity whose events have expired removes its timer", func() bool {
+			_, err := k.db.DeleteStream(testcluster.Context(t), "alarms", "deleted", false)
+			return err == nil && listedTimers(t, k.db, client.TimerQuery{Kind: "alarms", Key: "deleted"}) == ""
+		})
+		stop()
+		k.n.Stop()
 
-	k.c.Paused = true
-	k.now.Advance(4 * oneDay)
-	a, _ = serveAlarms(t, k.start().n)
-	isPaused := func(reason string) bool {
-		_, body := get(t, k.n, "/ready")
-		return strings.Contains(body, "timers are paused: "+reason) && hasMetrics(t, k.n, "gesta_timers_paused 1")
-	}
-	resume := func() {
-		if err := k.n.Internals().Host.Meta().ResumeTimers(testContext(t), k.now.Now()); err != nil {
+		k.n.Config.Paused = true
+		k.now.Advance(4 * oneDay)
+		a, _ = serveAlarms(t, k.start().n)
+		isPaused := func(reason string) bool {
+			_, body := get(t, k.n, "/ready")
+			return strings.Contains(body, "timers are paused: "+reason) && hasMetrics(t, k.n, "gesta_timers_paused 1")
+		}
+		resume := func() {
+			if err := k.n.Host().Meta().ResumeTimers(testcluster.Context(t), k.now.Now()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		testkit.Eventually(t, "the timer is overdue", func() bool { return hasMetrics(t, k.n, "gesta_timers_overdue_seconds 86400\n") })
+		if !isPaused("the cluster was recovered") || a.fired("a") != "" {
+			t.Fatalf("timers are not paused; rung: %q", a.fired("a"))
+		}
+		resume()
+		if err := k.db.ResumeSubscription(testcluster.Context(t), "@actions.alarms"); err != nil {
 			t.Fatal(err)
 		}
-	}
-	testkit.Eventually(t, "the timer is overdue", func() bool { return hasMetrics(t, k.n, "gesta_timers_overdue_seconds 86400\n") })
-	if !isPaused("the cluster was recovered") || a.fired("a") != "" {
-		t.Fatalf("timers are not paused; rung: %q", a.fired("a"))
-	}
-	resume()
-	if err := k.db.ResumeSubscription(testContext(t), "@actions.alarms"); err != nil {
-		t.Fatal(err)
-	}
-	a.await("a", "distant")
+		a.await("a", "distant")
 
-	k.now.Advance(9 * oneDay)
-	testkit.Eventually(t, "the jump pauses timers", func() bool { return isPaused("the clock is 9 days past the last checkpoint") })
-	if rung := a.fired("a"); rung != "distant" {
-		t.Fatalf("rung after the jump: %q", rung)
-	}
-	resume()
-	a.await("a", "distant last")
+		k.now.Advance(9 * oneDay)
+		testkit.Eventually(t, "the jump pauses timers", func() bool { return isPaused("the clock is 9 days past the last checkpoint") })
+		if rung := a.fired("a"); rung != "distant" {
+			t.Fatalf("rung after the jump: %q", rung)
+		}
+		resume()
+		a.await("a", "distant last")
+	})
 }

@@ -21,24 +21,24 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/server/admin"
-	"github.com/gesta-db/gesta/test/testkit"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // enforcedNode is a node in enforced mode, on which tokens a and b have all non-admin permissions that a service needs.
 type enforcedNode struct {
-	*node.Node
+	*testcluster.Node
 	t     *testing.T
 	admin context.Context
 }
 
 func newEnforcedNode(t *testing.T, opts ...node.Option) *enforcedNode {
 	t.Helper()
-	g := &enforcedNode{Node: start(t, testConfig(t, t.TempDir()), opts...), t: t}
+	g := &enforcedNode{Node: testcluster.StartNode(t, opts...), t: t}
 	g.admin = admin.WithCaller(t.Context(), gateway.Caller{Local: true, Identity: authz.Server()})
 	applySubscription(t, g.Node, "mails", `{"topic":"orders","from":"start"}`)
 	rule := resource.Item{Kind: "access", Name: "services", Spec: json.RawMessage(
 		`{"subjects":["token:a","token:b"],"actions":["read","append","execute","serve","consume"],"topics":["*"],"subscriptions":["mails"]}`)}
-	if _, _, err := g.Internals().Host.Meta().ApplyResources(testContext(t), resource.ChangeSet{Items: []resource.Item{rule}, Salt: "x"}); err != nil {
+	if _, _, err := g.Host().Meta().ApplyResources(testcluster.Context(t), resource.ChangeSet{Items: []resource.Item{rule}, Salt: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := g.Internals().Authn.CloseAccess(g.admin, &gestav1.CloseAccessRequest{Force: true}); err != nil {
@@ -84,12 +84,8 @@ type service struct {
 
 func (g *enforcedNode) service(o client.Options) *service {
 	g.t.Helper()
-	o.Addrs, o.Timeout = []string{g.Addr()}, testTimeout
-	c, err := client.New(o)
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	g.t.Cleanup(func() { _ = c.Close() })
+	o.Addrs = []string{g.Addr()}
+	c := testcluster.NewClient(g.t, o)
 	s := &service{Client: c, served: make(chan error, 1), consumed: make(chan error, 1), attached: make(chan string, 64), deliveries: make(chan string, 64)}
 	s.reader = c.Read(g.t.Context(), client.TopicScope("orders"), client.ReadOptions{Follow: true})
 	go func() {
@@ -108,7 +104,7 @@ func (g *enforcedNode) service(o client.Options) *service {
 func (s *service) checkCalls(t *testing.T, round int) {
 	t.Helper()
 	key := fmt.Sprint("k", round)
-	if _, err := s.Append(testContext(t), client.Append{Topic: "orders", Key: key, Events: []client.Event{{Type: "Happened"}}}); err != nil {
+	if _, err := s.Append(testcluster.Context(t), client.Append{Topic: "orders", Key: key, Events: []client.Event{{Type: "Happened"}}}); err != nil {
 		t.Fatal(round, err)
 	}
 	if e, err := s.reader.Next(); err != nil || e.Key != key {
@@ -123,42 +119,44 @@ func (s *service) checkCalls(t *testing.T, round int) {
 			}
 		case err := <-s.consumed:
 			t.Fatal(round, "the consumer exited:", err)
-		case <-testContext(t).Done():
+		case <-testcluster.Context(t).Done():
 			t.Fatal(round, "the consumer received nothing")
 		}
 	}
-	if _, err := account().Send(testContext(t), s.Client, "x", deposit{1}, key); err != nil {
+	if _, err := account().Send(testcluster.Context(t), s.Client, "x", deposit{1}, key); err != nil {
 		t.Fatal(round, err)
 	}
 }
 
 // After a token is revoked or rotated, every type of call continues with the token that is now in the token file.
 func TestServicesSurviveTokenRotation(t *testing.T) {
-	g, file := newEnforcedNode(t), filepath.Join(t.TempDir(), "token")
-	write := func(token string) {
-		t.Helper()
-		if err := errors.Join(os.WriteFile(file+".new", []byte(token), 0o600), os.Rename(file+".new", file)); err != nil {
-			t.Fatal(err)
+	testcluster.Run(t, func(t *testing.T) {
+		g, file := newEnforcedNode(t), filepath.Join(t.TempDir(), "token")
+		write := func(token string) {
+			t.Helper()
+			if err := errors.Join(os.WriteFile(file+".new", []byte(token), 0o600), os.Rename(file+".new", file)); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	write(g.issue("a"))
-	s := g.service(client.Options{TokenSource: client.TokenFile(file)})
-	s.checkCalls(t, 1)
-	write(g.issue("b"))
-	g.revoke("a")
-	s.checkCalls(t, 2)
-	write(g.issue("a"))
-	g.revoke("b")
-	s.checkCalls(t, 3)
-	g.rotate("a", time.Hour) // the response is lost, and the service keeps the previous secret
-	s.checkCalls(t, 4)
-	write(g.rotate("a", 0))
-	s.checkCalls(t, 5)
+		write(g.issue("a"))
+		s := g.service(client.Options{TokenSource: client.TokenFile(file)})
+		s.checkCalls(t, 1)
+		write(g.issue("b"))
+		g.revoke("a")
+		s.checkCalls(t, 2)
+		write(g.issue("a"))
+		g.revoke("b")
+		s.checkCalls(t, 3)
+		g.rotate("a", time.Hour) // the response is lost, and the service keeps the previous secret
+		s.checkCalls(t, 4)
+		write(g.rotate("a", 0))
+		s.checkCalls(t, 5)
+	})
 }
 
 // A handler that attached before a rotation is asked to reattach before the overlap ends.
 func TestHandlersReattachBeforeOverlapEnds(t *testing.T) {
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		g, h := newEnforcedNode(t), drainRecorder{make(chan string, 2)}
 		identity, err := g.Internals().Authn.Identify(t.Context(), authz.Credential{Bearer: authz.Token(g.issue("a"))})
 		if err != nil {
@@ -176,7 +174,7 @@ func TestHandlersReattachBeforeOverlapEnds(t *testing.T) {
 			if !strings.Contains(reason, "attach again") {
 				t.Error(reason)
 			}
-		case <-testContext(t).Done():
+		case <-testcluster.Context(t).Done():
 			t.Error("the handler was not asked to reattach")
 		}
 	})
@@ -195,11 +193,11 @@ func (d drainRecorder) End(error) {}
 
 // A handler is asked to reattach before its credentials expire, so that no command has to wait for it.
 func TestHandlersReattachBeforeExpiry(t *testing.T) {
-	testkit.VirtualTime(t, testHandlersReattachBeforeExpiry)
+	testcluster.Run(t, testHandlersReattachBeforeExpiry)
 }
 
 func testHandlersReattachBeforeExpiry(t *testing.T) {
-	n, h := start(t, testConfig(t, t.TempDir())), drainRecorder{make(chan string, 1)}
+	n, h := testcluster.StartNode(t), drainRecorder{make(chan string, 1)}
 	caller := gateway.Caller{Identity: &authz.Identity{Subject: "token:a", Expires: time.Now().Add(time.Second)}}
 	hello := &gestav1.Hello{Service: "s", Protocol: 1, Credit: 1, Kinds: []*gestav1.EntityKind{{Name: "k", State: &gestav1.StateType{Name: "k", Version: 1}}}}
 	a, _, err := n.Gateway().Attach(t.Context(), caller, hello, h)
@@ -212,7 +210,7 @@ func testHandlersReattachBeforeExpiry(t *testing.T) {
 		if !strings.Contains(reason, "attach again") {
 			t.Error(reason)
 		}
-	case <-testContext(t).Done():
+	case <-testcluster.Context(t).Done():
 		t.Error("the handler was not asked to reattach")
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/inspect"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -68,7 +69,7 @@ type transactor struct {
 // succeeds asserts the results of a transaction, each given as "REVISION+EVENTS REPLY".
 func (x transactor) succeeds(id string, commands []client.Command, want ...string) client.TransactionResult {
 	x.Helper()
-	result, err := x.db.Transact(testContext(x.T), client.Transaction{ID: id, Commands: commands})
+	result, err := x.db.Transact(testcluster.Context(x.T), client.Transaction{ID: id, Commands: commands})
 	var got []string
 	for _, r := range result.Results {
 		got = append(got, strings.TrimSpace(fmt.Sprintf("%d+%d %s", r.Revision, r.Events, strings.Trim(string(r.Reply.Data), `"`))))
@@ -84,13 +85,13 @@ func (x transactor) fails(id string, code client.Code, index int, commands ...cl
 	x.Helper()
 	revisions := func() (all []uint64) {
 		for _, c := range commands {
-			head, _ := x.db.Head(testContext(x.T), c.Kind, c.Key) // zero for an invalid name
+			head, _ := x.db.Head(testcluster.Context(x.T), c.Kind, c.Key) // zero for an invalid name
 			all = append(all, head.Revision)
 		}
 		return all
 	}
 	before := revisions()
-	_, err := x.db.Transact(testContext(x.T), client.Transaction{ID: id, Commands: commands})
+	_, err := x.db.Transact(testcluster.Context(x.T), client.Transaction{ID: id, Commands: commands})
 	e := wantCode(x.T, err, code)
 	if got, ok := client.FailedCommand(err); ok != (index >= 0) || ok && got != index || !slices.Equal(before, revisions()) {
 		x.Fatalf("%v has the details %v, want command %d; the revisions went from %v to %v", err, e.Details, index, before, revisions())
@@ -103,39 +104,41 @@ func (x transactor) fails(id string, code client.Code, index int, commands ...cl
 func TestTransactions(t *testing.T) {
 	ledgers, diaries := client.Service{Name: "ledgers", Kinds: []client.Kind{notebooks("ledger", 1)}}, client.Service{Name: "diaries", Kinds: []client.Kind{notebooks("diary", 3)}}
 	t.Run("single", func(t *testing.T) {
-		testkit.VirtualTime(t, func(t *testing.T) {
-			n := start(t, testConfig(t, t.TempDir()))
+		testcluster.Run(t, func(t *testing.T) {
+			n := testcluster.StartNode(t)
 			attachService(t, n, ledgers)
 			attachService(t, n, diaries)
-			checkTransactions(transactor{t, clientOf(t, n)})
+			checkTransactions(transactor{t, n.Client()})
 		})
 	})
 	t.Run("cluster", func(t *testing.T) {
 		testkit.Slow(t, "starts a cluster")
-		testkit.VirtualTime(t, func(t *testing.T) {
-			c := unstartedCluster(t, "n1", "n2", "n3")
-			c.start("n1", "n2", "n3")
+		testcluster.Run(t, func(t *testing.T) {
+			c := newTestCluster(t, "n1", "n2", "n3")
+			c.Start()
 			c.addShards("n1", 2, 3)
-			c.waitUntil("n3 leads the first shard", func() bool { return c.host("n1").TransferShard(testContext(t), 1, "n3") == nil && c.leader(1) == "n3" })
-			attachService(t, c.nodes["n2"], ledgers)
-			attachService(t, c.nodes["n3"], diaries)
-			x := transactor{t, clientOf(t, c.nodes["n1"])}
+			c.Await("n3 leads the first shard", func() bool {
+				return c.Host("n1").TransferShard(testcluster.Context(t), 1, "n3") == nil && c.Leader(1) == "n3"
+			})
+			attachService(t, c.Node("n2"), ledgers)
+			attachService(t, c.Node("n3"), diaries)
+			x := transactor{t, c.Client("n1")}
 			checkTransactions(x)
 
-			if _, err := c.host("n1").Meta().EnsureTopic(testContext(t), "far", meta.Layout{Shards: []uint32{2}}); err != nil {
+			if _, err := c.Host("n1").Meta().EnsureTopic(testcluster.Context(t), "far", meta.Layout{Shards: []uint32{2}}); err != nil {
 				t.Fatal(err)
 			}
 			if e := x.fails("far", client.CodeInvalid, -1, noteOn("diary/a", memo{Copies: 1}), noteOn("far/a", memo{})); e.Details["shards"] != "1,2" || !strings.Contains(e.Message, "saga") {
 				t.Errorf("got %v with %v", e, e.Details)
 			}
-			_, err := x.db.Append(testContext(t), client.Append{Topic: "plain", Events: []client.Event{{Type: "E"}}}, client.Guard("far", "a", client.None()))
+			_, err := x.db.Append(testcluster.Context(t), client.Append{Topic: "plain", Events: []client.Event{{Type: "E"}}}, client.Guard("far", "a", client.None()))
 			wantCode(t, err, client.CodeInvalid)
 		})
 	})
 }
 
 func checkTransactions(x transactor) {
-	ctx, one := testContext(x.T), memo{Text: "x", Copies: 1}
+	ctx, one := testcluster.Context(x.T), memo{Text: "x", Copies: 1}
 	first := []client.Command{noteOn("ledger/a", memo{Text: "first", Copies: 2}), noteOn("diary/a", one), noteOn("ledger/a", one), noteOn("diary/guard", memo{Text: "first"})}
 	results := []string{"2+2 first0", "1+1 x0", "3+1 x2", "0+0 first0"}
 	original := x.succeeds("t-1", first, results...)
@@ -210,7 +213,7 @@ func checkWriteSkew(x transactor) {
 		var racing sync.WaitGroup
 		for i := range codes {
 			racing.Go(func() {
-				_, err := x.db.Transact(testContext(x.T), client.Transaction{Commands: []client.Command{noteOn(names[i], memo{Text: "first"}), noteOn(names[1-i], memo{Copies: 1})}})
+				_, err := x.db.Transact(testcluster.Context(x.T), client.Transaction{Commands: []client.Command{noteOn(names[i], memo{Text: "first"}), noteOn(names[1-i], memo{Copies: 1})}})
 				codes[i] = client.CodeOf(err)
 			})
 		}
@@ -224,7 +227,7 @@ func checkWriteSkew(x transactor) {
 // checkGuards checks the guards of plain appends. diary/a is at revision 3, and ledger/a is deleted.
 func checkGuards(x transactor) {
 	write := func(id string, guards ...client.AppendOption) (client.Result, error) {
-		return x.db.Append(testContext(x.T), client.Append{Topic: "plain", Key: "k", Events: []client.Event{{ID: id, Type: "E"}}}, guards...)
+		return x.db.Append(testcluster.Context(x.T), client.Append{Topic: "plain", Key: "k", Events: []client.Event{{ID: id, Type: "E"}}}, guards...)
 	}
 	for code, guards := range map[client.Code][]client.AppendOption{
 		client.CodeConflict: {client.Guard("diary", "a", client.Revision(2)), client.Guard("diary", "a", client.None()), client.Guard("missing", "a", client.Exists())},
@@ -240,7 +243,7 @@ func checkGuards(x transactor) {
 	if r, err := write("e", guards...); err != nil || len(r.Streams) != 1 || r.Streams[0].LastRevision != 1 {
 		x.Fatalf("got %+v, %v", r, err)
 	}
-	_, err := x.db.Topic(testContext(x.T), "missing")
+	_, err := x.db.Topic(testcluster.Context(x.T), "missing")
 	wantCode(x.T, err, client.CodeNotFound)
 	x.succeeds("", []client.Command{noteOn("diary/a", memo{Copies: 1})}, "4+1 3")
 	if r, err := write("e", guards...); err != nil || !r.Repeated {
@@ -252,10 +255,10 @@ func checkGuards(x transactor) {
 // replies. Before and after the files are rewritten, and after a restart, a retry must succeed without executing anything.
 func TestTransactionAfterErasure(t *testing.T) {
 	testkit.Slow(t, "rewrites log files")
-	testkit.VirtualTime(t, func(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
 		f, ctx := newErasureFixture(t), t.Context()
-		closeNode(t, f.n)
-		f.config.Data, f.config.Limits.IDWindow = t.TempDir(), time.Hour
+		f.n.Stop()
+		f.n.Config.Data, f.n.Config.Limits.IDWindow = t.TempDir(), time.Hour
 		f.start()
 		service := client.Service{Name: "notes", Kinds: []client.Kind{notebooks("customers", 1), notebooks("diary", 100)}}
 		stop, x := attachService(t, f.n, service), transactor{t, f.db}
@@ -278,8 +281,8 @@ func TestTransactionAfterErasure(t *testing.T) {
 		stop()
 		_, err = f.db.Erase(ctx, "diary", []string{"a"}, client.EraseOptions{Events: []string{"t/1/0"}})
 		wantCode(t, err, client.CodeConflict) // a transaction's event is an entity's
-		closeNode(t, f.n)
-		if report, err := inspect.Check(inspect.Options{FS: vfs.OS(), Dir: f.config.Data}); err != nil || len(report.Findings) > 0 {
+		f.n.Stop()
+		if report, err := inspect.Check(inspect.Options{FS: vfs.OS(), Dir: f.n.Config.Data}); err != nil || len(report.Findings) > 0 {
 			t.Errorf("the check of the data directory found %+v, %v", report.Findings, err)
 		}
 		f.start()
@@ -300,29 +303,31 @@ func TestTransactionAfterErasure(t *testing.T) {
 // TestTransactionPermissions checks that every command needs execute, and that a guard needs only read.
 func TestTransactionPermissions(t *testing.T) {
 	testkit.Slow(t, "starts a node")
-	n := newEnforcedNode(t)
-	items := []resource.Item{
-		{Kind: "access", Name: "writes", Spec: []byte(`{"subjects":["token:c"],"actions":["append","execute"],"topics":["mine"]}`)},
-		{Kind: "access", Name: "reads", Spec: []byte(`{"subjects":["token:c"],"actions":["read"],"topics":["reserved"]}`)},
-		{Kind: "topic", Name: "reserved", Spec: []byte(`{"writers":"handler"}`)},
-	}
-	if _, _, err := n.Internals().Host.Meta().ApplyResources(testContext(t), resource.ChangeSet{Items: items, Salt: "x"}); err != nil {
-		t.Fatal(err)
-	}
-	caller := gateway.Caller{Identity: authz.NewIdentity("token:c")}
-	guarded := func(topic string) error {
-		commit := event.NewSystem("mine", "k", event.Expect{}, &event.Event{ID: client.NewID(), Type: "E"}, nil)
-		commit.Guards = []event.Append{{Topic: []byte(topic), Key: []byte("g"), Expect: event.Expect{Kind: event.None}}}
-		_, _, err := n.Gateway().Append(testContext(t), caller, commit)
-		return err
-	}
-	testkit.Eventually(t, "a guard on a readable topic is accepted", func() bool { return guarded("reserved") == nil })
-	if err := guarded("mine"); errs.CodeOf(err) != errs.Forbidden {
-		t.Errorf("a guard without read has the error %v", err)
-	}
-	commands := []*entity.Call{{Kind: "mine", Key: "k", Command: "Do"}, {Kind: "reserved", Key: "k", Command: "Do"}}
-	err := n.Gateway().Transact(testContext(t), caller, &gateway.Transaction{Transaction: entity.Transaction{Commands: commands}})
-	if errs.CodeOf(err) != errs.Forbidden || errs.As(err).Details["command_index"] != "1" {
-		t.Errorf("a command without execute has the error %v", err)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		n := newEnforcedNode(t)
+		items := []resource.Item{
+			{Kind: "access", Name: "writes", Spec: []byte(`{"subjects":["token:c"],"actions":["append","execute"],"topics":["mine"]}`)},
+			{Kind: "access", Name: "reads", Spec: []byte(`{"subjects":["token:c"],"actions":["read"],"topics":["reserved"]}`)},
+			{Kind: "topic", Name: "reserved", Spec: []byte(`{"writers":"handler"}`)},
+		}
+		if _, _, err := n.Host().Meta().ApplyResources(testcluster.Context(t), resource.ChangeSet{Items: items, Salt: "x"}); err != nil {
+			t.Fatal(err)
+		}
+		caller := gateway.Caller{Identity: authz.NewIdentity("token:c")}
+		guarded := func(topic string) error {
+			commit := event.NewSystem("mine", "k", event.Expect{}, &event.Event{ID: client.NewID(), Type: "E"}, nil)
+			commit.Guards = []event.Append{{Topic: []byte(topic), Key: []byte("g"), Expect: event.Expect{Kind: event.None}}}
+			_, _, err := n.Gateway().Append(testcluster.Context(t), caller, commit)
+			return err
+		}
+		testkit.Eventually(t, "a guard on a readable topic is accepted", func() bool { return guarded("reserved") == nil })
+		if err := guarded("mine"); errs.CodeOf(err) != errs.Forbidden {
+			t.Errorf("a guard without read has the error %v", err)
+		}
+		commands := []*entity.Call{{Kind: "mine", Key: "k", Command: "Do"}, {Kind: "reserved", Key: "k", Command: "Do"}}
+		err := n.Gateway().Transact(testcluster.Context(t), caller, &gateway.Transaction{Transaction: entity.Transaction{Commands: commands}})
+		if errs.CodeOf(err) != errs.Forbidden || errs.As(err).Details["command_index"] != "1" {
+			t.Errorf("a command without execute has the error %v", err)
+		}
+	})
 }

@@ -7,8 +7,8 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // sumTable returns a subscription that fills a table from a field. more holds additional fields of the subscription.
@@ -77,7 +77,7 @@ func olderAccount() *client.Entity[balance, deposit, paid] {
 func appendPayment(t *testing.T, c *client.Client, key, typ string, version uint32, data string) {
 	t.Helper()
 	e := client.Event{Type: typ, SchemaVersion: version, Data: []byte(data), ContentType: "application/json"}
-	if _, err := c.Append(testContext(t), client.Append{Topic: "account", Key: key, Events: []client.Event{e}}); err != nil {
+	if _, err := c.Append(testcluster.Context(t), client.Append{Topic: "account", Key: key, Events: []client.Event{e}}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -85,7 +85,7 @@ func appendPayment(t *testing.T, c *client.Client, key, typ string, version uint
 // waitFor waits until a subscription has caught up.
 func waitFor(t *testing.T, c *client.Client, name string) {
 	t.Helper()
-	if err := c.WaitForSubscription(testContext(t), name, ""); err != nil {
+	if err := c.WaitForSubscription(testcluster.Context(t), name, ""); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -107,156 +107,150 @@ func sumsOf(t *testing.T, files *sqlite.Files, table string) (rows string) {
 
 // After an event type and its field are renamed, every reader sees both old and new events under the new names.
 func TestRenamedEventsAreUpcast(t *testing.T) {
-	files := &sqlite.Files{Dir: t.TempDir()}
-	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
-	c := clientOf(t, n)
-	older := olderAccount()
-	stop := attachService(t, n, client.Service{Name: "accounts", Build: "older", Kinds: []client.Kind{older}})
-	if _, err := older.Send(testContext(t), c, "ann", deposit{N: 5}, ""); err != nil {
-		t.Fatal(err)
-	}
-	stop()
-	applyAt(t, n, paidIn+sumTable("sums", "data.sum", "types: [PaidIn]"))
-	waitFor(t, c, "sums")
-	if got := sumsOf(t, files, "sums"); got != "ann PaidIn 5" {
-		t.Fatalf("before the rename, the table has %q", got)
-	}
-
-	// A dry run evaluates events in their migrated form.
-	next := fmt.Sprintf(renamed, "data.sum") + sumTable("sums", "data.N", "types: [Deposited]") + copied
-	dry, err := gestav1.NewResourcesClient(n.Gateway().AdminConn(serverCaller)).ApplyResources(testContext(t),
-		&gestav1.ApplyResourcesRequest{DryRun: true, Files: []*gestav1.ResourceFile{{Text: []byte(next)}}})
-	if got := applyNotes(dry); err != nil || !strings.Contains(got, "of the latest 1 events in its topics, 1 match") ||
-		!strings.Contains(got, `such as copy/ann Deposited {"copied":5}`) || strings.Contains(got, "missing from all of them") {
-		t.Errorf("dry run: %v, %s", err, got)
-	}
-	applyAt(t, n, next+"---\n"+sumTable("large", "data.N", "where: data.N > 4")+
-		sumTable("old", "data.sum", "schema: stored\ntypes: [Deposited]"))
-	waitFor(t, c, "large") // by now the other subscriptions use their new definitions too
-	appendPayment(t, c, "bob", "PaidIn", 0, `{"sum":6}`)
-	appendPayment(t, c, "cid", "Deposited", 1, `{"N":7}`)
-	for table, want := range map[string]string{
-		"sums":  "ann PaidIn 5, bob Deposited 6, cid Deposited 7", // existing rows are not rewritten
-		"large": "ann Deposited 5, bob Deposited 6, cid Deposited 7",
-		"old":   "ann PaidIn 5, bob PaidIn 6",
-	} {
-		waitFor(t, c, table)
-		if got := sumsOf(t, files, table); got != want {
-			t.Errorf("table %s has %q; want %q", table, got, want)
-		}
-	}
-	made := c.Read(testContext(t), client.TopicScope("copy"), client.ReadOptions{Follow: true})
-	defer made.Close()
-	for _, want := range []string{`Deposited 0 {"copied":5}`, `Deposited 0 {"copied":6}`, `Deposited 0 {"copied":7}`} {
-		e, err := made.Next()
-		if err != nil {
+	testcluster.Run(t, func(t *testing.T) {
+		files := &sqlite.Files{Dir: t.TempDir()}
+		n := testcluster.StartNode(t, sqliteSinks(files))
+		c := n.Client()
+		older := olderAccount()
+		stop := attachService(t, n, client.Service{Name: "accounts", Build: "older", Kinds: []client.Kind{older}})
+		if _, err := older.Send(testcluster.Context(t), c, "ann", deposit{N: 5}, ""); err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprintf("%s %d %s", e.Type, e.SchemaVersion, e.Data); got != want {
-			t.Errorf("derived: %s; want %s", got, want)
+		stop()
+		applyAt(t, n, paidIn+sumTable("sums", "data.sum", "types: [PaidIn]"))
+		waitFor(t, c, "sums")
+		if got := sumsOf(t, files, "sums"); got != "ann PaidIn 5" {
+			t.Fatalf("before the rename, the table has %q", got)
 		}
-	}
-	var typed []string
-	byType := client.ReadOptions{Types: []string{"Deposited"}}
-	for e, err := range c.Read(testContext(t), client.TopicScope("account"), byType).All() {
-		if err != nil {
-			t.Fatal(err)
-		}
-		typed = append(typed, e.Type)
-	}
-	if got := strings.Join(typed, " "); got != "PaidIn PaidIn Deposited" {
-		t.Errorf("filtered by type, got %s", got)
-	}
 
-	var latest []string
-	newest := client.ReadOptions{Latest: true, Where: "data.N > 0"}
-	for e, err := range c.Read(testContext(t), client.TopicScope("account"), newest).All() {
-		if err != nil {
-			t.Fatal(err)
+		// A dry run evaluates events in their migrated form.
+		next := fmt.Sprintf(renamed, "data.sum") + sumTable("sums", "data.N", "types: [Deposited]") + copied
+		dry, err := gestav1.NewResourcesClient(n.Gateway().AdminConn(serverCaller)).ApplyResources(testcluster.Context(t),
+			&gestav1.ApplyResourcesRequest{DryRun: true, Files: []*gestav1.ResourceFile{{Text: []byte(next)}}})
+		if got := applyNotes(dry); err != nil || !strings.Contains(got, "of the latest 1 events in its topics, 1 match") ||
+			!strings.Contains(got, `such as copy/ann Deposited {"copied":5}`) || strings.Contains(got, "missing from all of them") {
+			t.Errorf("dry run: %v, %s", err, got)
 		}
-		latest = append(latest, fmt.Sprintf("%s %s %d %s", e.Key, e.Type, e.SchemaVersion, e.Data))
-	}
-	if got := strings.Join(latest, ", "); got != `ann Deposited 1 {"N":5}, bob Deposited 1 {"N":6}, cid Deposited 1 {"N":7}` {
-		t.Errorf("over gRPC, got %s", got)
-	}
-	status, body := get(t, n, "/v1/streams/account/ann/events?schema=latest")
-	if status != 200 || !strings.Contains(body, `"type":"Deposited","schema_version":1,`) || !strings.Contains(body, `"data":{"N":5}`) {
-		t.Errorf("by HTTP: %d %s", status, body)
-	}
+		applyAt(t, n, next+"---\n"+sumTable("large", "data.N", "where: data.N > 4")+
+			sumTable("old", "data.sum", "schema: stored\ntypes: [Deposited]"))
+		waitFor(t, c, "large") // by now the other subscriptions use their new definitions too
+		appendPayment(t, c, "bob", "PaidIn", 0, `{"sum":6}`)
+		appendPayment(t, c, "cid", "Deposited", 1, `{"N":7}`)
+		for table, want := range map[string]string{
+			"sums":  "ann PaidIn 5, bob Deposited 6, cid Deposited 7", // existing rows are not rewritten
+			"large": "ann Deposited 5, bob Deposited 6, cid Deposited 7",
+			"old":   "ann PaidIn 5, bob PaidIn 6",
+		} {
+			waitFor(t, c, table)
+			if got := sumsOf(t, files, table); got != want {
+				t.Errorf("table %s has %q; want %q", table, got, want)
+			}
+		}
+		made := c.Read(testcluster.Context(t), client.TopicScope("copy"), client.ReadOptions{Follow: true})
+		defer made.Close()
+		for _, want := range []string{`Deposited 0 {"copied":5}`, `Deposited 0 {"copied":6}`, `Deposited 0 {"copied":7}`} {
+			e, err := made.Next()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := fmt.Sprintf("%s %d %s", e.Type, e.SchemaVersion, e.Data); got != want {
+				t.Errorf("derived: %s; want %s", got, want)
+			}
+		}
+		var typed []string
+		byType := client.ReadOptions{Types: []string{"Deposited"}}
+		for e, err := range c.Read(testcluster.Context(t), client.TopicScope("account"), byType).All() {
+			if err != nil {
+				t.Fatal(err)
+			}
+			typed = append(typed, e.Type)
+		}
+		if got := strings.Join(typed, " "); got != "PaidIn PaidIn Deposited" {
+			t.Errorf("filtered by type, got %s", got)
+		}
 
-	a := account() // accepted although it knows neither the old type nor the old field
-	a.Events = client.Events[deposited]{"Deposited": {1: deposited{}}}
-	attachService(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{a}})
-	o, err := a.Send(testContext(t), c, "ann", deposit{N: 10}, "")
-	var sum int
-	if err == nil {
-		err = o.Reply.Into(&sum)
-	}
-	if err != nil || sum != 15 {
-		t.Errorf("the handler has %d, %v; want 15", sum, err)
-	}
+		var latest []string
+		newest := client.ReadOptions{Latest: true, Where: "data.N > 0"}
+		for e, err := range c.Read(testcluster.Context(t), client.TopicScope("account"), newest).All() {
+			if err != nil {
+				t.Fatal(err)
+			}
+			latest = append(latest, fmt.Sprintf("%s %s %d %s", e.Key, e.Type, e.SchemaVersion, e.Data))
+		}
+		if got := strings.Join(latest, ", "); got != `ann Deposited 1 {"N":5}, bob Deposited 1 {"N":6}, cid Deposited 1 {"N":7}` {
+			t.Errorf("over gRPC, got %s", got)
+		}
+		status, body := get(t, n, "/v1/streams/account/ann/events?schema=latest")
+		if status != 200 || !strings.Contains(body, `"type":"Deposited","schema_version":1,`) || !strings.Contains(body, `"data":{"N":5}`) {
+			t.Errorf("by HTTP: %d %s", status, body)
+		}
+
+		a := account() // accepted although it knows neither the old type nor the old field
+		a.Events = client.Events[deposited]{"Deposited": {1: deposited{}}}
+		attachService(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{a}})
+		o, err := a.Send(testcluster.Context(t), c, "ann", deposit{N: 10}, "")
+		var sum int
+		if err == nil {
+			err = o.Reply.Into(&sum)
+		}
+		if err != nil || sum != 15 {
+			t.Errorf("the handler has %d, %v; want 15", sum, err)
+		}
+	})
 }
 
 // An event that cannot be migrated blocks only its own stream. Once the migration is fixed, the next attempt migrates
 // it again.
 func TestFixedMigrationIsRetried(t *testing.T) {
-	files := &sqlite.Files{Dir: t.TempDir()}
-	n := start(t, testConfig(t, t.TempDir()), sqliteSinks(files))
-	c := clientOf(t, n)
-	appendPayment(t, c, "ann", "PaidIn", 0, `{"sum":"five"}`)
-	appendPayment(t, c, "bob", "PaidIn", 0, `{"sum":"6"}`)
-	applyAt(t, n, fmt.Sprintf(renamed, "int(data.sum)")+sumTable("sums", "data.N", ""))
-	eventually := func(want string) {
-		t.Helper()
-		ctx := testContext(t)
-		for got := sumsOf(t, files, "sums"); got != want; got = sumsOf(t, files, "sums") {
-			if ctx.Err() != nil {
-				t.Fatalf("the table has %q; want %q", got, want)
+	testcluster.Run(t, func(t *testing.T) {
+		files := &sqlite.Files{Dir: t.TempDir()}
+		n := testcluster.StartNode(t, sqliteSinks(files))
+		c := n.Client()
+		appendPayment(t, c, "ann", "PaidIn", 0, `{"sum":"five"}`)
+		appendPayment(t, c, "bob", "PaidIn", 0, `{"sum":"6"}`)
+		applyAt(t, n, fmt.Sprintf(renamed, "int(data.sum)")+sumTable("sums", "data.N", ""))
+		rows := func() string { return sumsOf(t, files, "sums") }
+		subscriptions, ctx := gestav1.NewSubscriptionsClient(n.Gateway().AdminConn(serverCaller)), testcluster.Context(t)
+		n.Await("the stream is parked", func() (parked bool) {
+			list, err := subscriptions.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: "sums"})
+			if err != nil {
+				t.Fatal(err)
 			}
-		}
-	}
-	subscriptions, ctx := gestav1.NewSubscriptionsClient(n.Gateway().AdminConn(serverCaller)), testContext(t)
-	for parked := false; !parked; {
-		list, err := subscriptions.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: "sums"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, lane := range list.GetLanes() {
-			for _, held := range lane.GetHeld() {
-				parked = held.GetParked() && held.GetKey() == "ann"
-				if parked && (!strings.Contains(held.GetReason(), "schema deposited") || strings.Contains(held.GetReason(), "five")) {
-					t.Errorf("unexpected parking reason: %s", held.GetReason())
+			for _, lane := range list.GetLanes() {
+				for _, held := range lane.GetHeld() {
+					parked = held.GetParked() && held.GetKey() == "ann"
+					if parked && (!strings.Contains(held.GetReason(), "schema deposited") || strings.Contains(held.GetReason(), "five")) {
+						t.Errorf("unexpected parking reason: %s", held.GetReason())
+					}
 				}
 			}
+			return parked
+		})
+		eventuallyEqual(t, "the table", "bob Deposited 6", rows)
+		a := account()
+		a.Events = client.Events[deposited]{"Deposited": {1: deposited{}}}
+		attachService(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{a}})
+		status, body := get(t, n, "/v1/entities/account/ann/state")
+		if status != 503 || !strings.Contains(body, "fix the migration") || strings.Contains(body, "five") {
+			t.Errorf("an entity that cannot be migrated: %d %s", status, body)
 		}
-	}
-	eventually("bob Deposited 6")
-	a := account()
-	a.Events = client.Events[deposited]{"Deposited": {1: deposited{}}}
-	attachService(t, n, client.Service{Name: "accounts", Kinds: []client.Kind{a}})
-	status, body := get(t, n, "/v1/entities/account/ann/state")
-	if status != 503 || !strings.Contains(body, "fix the migration") || strings.Contains(body, "five") {
-		t.Errorf("an entity that cannot be migrated: %d %s", status, body)
-	}
 
-	done := applyAt(t, n, fmt.Sprintf(renamed, `'data.sum == "five" ? 5 : int(data.sum)'`))
-	if got := applyNotes(done); !strings.Contains(got, "`gesta subscriptions rebuild sums`") ||
-		!strings.Contains(got, "rebuilds its snapshots") {
-		t.Errorf("notes for a changed migration: %s", got)
-	}
-	for ctx, again := testContext(t), true; again; {
+		done := applyAt(t, n, fmt.Sprintf(renamed, `'data.sum == "five" ? 5 : int(data.sum)'`))
+		if got := applyNotes(done); !strings.Contains(got, "`gesta subscriptions rebuild sums`") ||
+			!strings.Contains(got, "rebuilds its snapshots") {
+			t.Errorf("notes for a changed migration: %s", got)
+		}
+		n.Settle()
 		_, err := subscriptions.ReplaySubscription(ctx, &gestav1.ReplaySubscriptionRequest{Name: "sums"})
-		if again = errs.CodeOf(err) == errs.Unavailable; !again && err != nil {
-			t.Fatal(err)
+		noError(t, err)
+		eventuallyEqual(t, "the table", "ann Deposited 5, bob Deposited 6", rows)
+		if o, err := a.Send(testcluster.Context(t), c, "ann", deposit{N: 10}, ""); err != nil || string(o.Reply.Data) != "15" {
+			t.Errorf("the entity answers %s, %v", o.Reply.Data, err)
 		}
-	}
-	eventually("ann Deposited 5, bob Deposited 6")
-	if o, err := a.Send(testContext(t), c, "ann", deposit{N: 10}, ""); err != nil || string(o.Reply.Data) != "15" {
-		t.Errorf("the entity answers %s, %v", o.Reply.Data, err)
-	}
 
-	done = applyAt(t, n, strings.TrimSuffix(fmt.Sprintf(renamed, "data.sum"), "---\n")+"  2: {json: {}}\n")
-	if got := applyNotes(done); !strings.Contains(got, "these readers receive both version 1 and version 2: subscription sums") {
-		t.Errorf("notes for a version without a migration: %s", got)
-	}
+		done = applyAt(t, n, strings.TrimSuffix(fmt.Sprintf(renamed, "data.sum"), "---\n")+"  2: {json: {}}\n")
+		if got := applyNotes(done); !strings.Contains(got, "these readers receive both version 1 and version 2: subscription sums") {
+			t.Errorf("notes for a version without a migration: %s", got)
+		}
+	})
 }

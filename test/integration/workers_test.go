@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -17,6 +16,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // workerRun records the lifetime of one worker on a shard's leader.
@@ -35,7 +36,7 @@ type workerTracker struct {
 }
 
 func (w *workerTracker) register(c *testCluster, name string) {
-	c.nodes[name].Internals().Router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
+	c.Node(name).Internals().Router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
 		l := &workerRun{LeaderHandle: lead, node: name}
 		w.mu.Lock()
 		w.runs = append(w.runs, l)
@@ -50,7 +51,7 @@ func (w *workerTracker) register(c *testCluster, name string) {
 
 // write appends an event through a worker's leadership handle.
 func write(l router.LeaderHandle, node string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
 	_, err := l.Append(ctx, leaderCommit(node))
 	return err
@@ -78,7 +79,7 @@ func leaderCommit(node string) *event.Commit {
 func (w *workerTracker) awaitStarted(c *testCluster, nodes ...string) (l *workerRun) {
 	w.t.Helper()
 	var failed *workerRun // must end before another worker is tried
-	c.waitUntil(fmt.Sprintf("a worker at one of %v writes", nodes), func() bool {
+	c.Await(fmt.Sprintf("a worker at one of %v writes", nodes), func() bool {
 		w.mu.Lock()
 		i := slices.IndexFunc(w.runs, func(l *workerRun) bool { return slices.Contains(nodes, l.node) && !l.ended })
 		found := i >= 0 && (failed == nil || failed.ended)
@@ -103,7 +104,7 @@ func (w *workerTracker) awaitStarted(c *testCluster, nodes ...string) (l *worker
 // write must have succeeded.
 func (w *workerTracker) awaitEnded(c *testCluster, l *workerRun, planned bool) {
 	w.t.Helper()
-	c.waitUntil(fmt.Sprintf("the worker of term %d stops", l.Term), func() bool {
+	c.Await(fmt.Sprintf("the worker of term %d stops", l.Term), func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return l.ended
@@ -131,52 +132,55 @@ func (w *workerTracker) checkOnePerTerm() {
 }
 
 func TestWorkersFollowLeadership(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
-	c.start("n1", "n2", "n3")
-	c.appendN("n1", "a", 1)
-	killed := c.pinLeader(1)
-	w := &workerTracker{t: t}
-	for name := range c.nodes {
-		w.register(c, name)
-	}
-	l := w.awaitStarted(c, killed)
-	c.kill(killed)
-	w.awaitEnded(c, l, false)
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t, "n1", "n2", "n3")
+		c.Start()
+		c.appendN("n1", "a", 1)
+		killed := c.PinLeader(1)
+		w := &workerTracker{t: t}
+		for _, n := range c.Running() {
+			w.register(c, n.Name)
+		}
+		l := w.awaitStarted(c, killed)
+		c.Crash(killed)
+		w.awaitEnded(c, l, false)
 
-	others := slices.Collect(maps.Keys(c.nodes))
-	l = w.awaitStarted(c, others...)
-	moved := l.node
-	c.start(killed)
-	w.register(c, killed)
-	c.waitUntil("leadership is transferred to the restarted node", func() bool {
-		return c.host(moved).TransferShard(testContext(t), 1, killed) == nil
+		others := c.runningNames()
+		l = w.awaitStarted(c, others...)
+		moved := l.node
+		c.Start(killed)
+		w.register(c, killed)
+		c.Await("leadership is transferred to the restarted node", func() bool {
+			return c.Host(moved).TransferShard(testcluster.Context(t), 1, killed) == nil
+		})
+		w.awaitEnded(c, l, true)
+		l = w.awaitStarted(c, killed)
+
+		if err := c.Host(moved).DrainNode(testcluster.Context(t), killed, true); err != nil {
+			t.Fatal(err)
+		}
+		w.awaitEnded(c, l, true)
+		l = w.awaitStarted(c, others...)
+		c.Stop(l.node)
+		w.awaitEnded(c, l, true)
+		w.checkOnePerTerm()
 	})
-	w.awaitEnded(c, l, true)
-	l = w.awaitStarted(c, killed)
-
-	if err := c.host(moved).DrainNode(testContext(t), killed, true); err != nil {
-		t.Fatal(err)
-	}
-	w.awaitEnded(c, l, true)
-	l = w.awaitStarted(c, others...)
-	closeNode(t, c.nodes[l.node])
-	delete(c.nodes, l.node)
-	w.awaitEnded(c, l, true)
-	w.checkOnePerTerm()
 }
 
 func TestWorkersOnSingleNode(t *testing.T) {
-	c := newTestCluster(t)
-	c.config("n1")
-	conf := c.conf["n1"]
-	conf.Cluster.PeerListen = ""
-	c.conf["n1"] = conf
-	c.start("n1")
-	c.appendN("n1", "a", 1)
-	w := &workerTracker{t: t}
-	w.register(c, "n1")
-	l := w.awaitStarted(c, "n1")
-	closeNode(t, c.nodes["n1"])
-	w.awaitEnded(c, l, true)
-	w.checkOnePerTerm()
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		c := newTestCluster(t)
+		c.Add("n1")
+		c.Node("n1").Config.Cluster.PeerListen = ""
+		c.Start("n1")
+		c.appendN("n1", "a", 1)
+		w := &workerTracker{t: t}
+		w.register(c, "n1")
+		l := w.awaitStarted(c, "n1")
+		c.Stop("n1")
+		w.awaitEnded(c, l, true)
+		w.checkOnePerTerm()
+	})
 }
