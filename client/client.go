@@ -82,7 +82,7 @@ type Client struct {
 	affinity      *clusterAffinity
 	tokens        *tokenCache
 	background    sync.WaitGroup
-	refreshMu     sync.Mutex // serializes refreshCluster
+	refreshing    chan struct{} // serializes refreshCluster; a mutex would stop the clock of a synctest bubble
 	ctx           context.Context
 	stop          context.CancelFunc
 	health        *healthChecker
@@ -145,7 +145,7 @@ func (o Options) GoString() string { return o.String() }
 
 // newWithConns returns a client that uses conns[i] for o.Addrs[i], and starts its background goroutines.
 func newWithConns(o Options, affinity *clusterAffinity, tokens *tokenCache, conns []Conn) *Client {
-	c := &Client{opts: o, affinity: affinity, tokens: tokens}
+	c := &Client{opts: o, affinity: affinity, tokens: tokens, refreshing: make(chan struct{}, 1)}
 	// This context lasts until Close, because the shared streams outlive any one caller's context.
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	for i, conn := range conns {

@@ -61,8 +61,8 @@ func (c *Client) busy() bool {
 // refreshCluster fetches the cluster's status and updates the nodes and routes. It returns true if it should be retried
 // soon, because a leader is unknown or not yet reachable.
 func (c *Client) refreshCluster() (again bool) {
-	c.refreshMu.Lock()
-	defer c.refreshMu.Unlock()
+	c.refreshing <- struct{}{}
+	defer func() { <-c.refreshing }()
 	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, internalCall{}, true), discoveryTimeout)
 	defer cancel()
 	n := c.nodes.current()
