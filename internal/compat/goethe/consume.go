@@ -241,6 +241,10 @@ func (t *session) startPoint(ctx context.Context, id string) (from event.Point, 
 func (t *session) resolve(ctx context.Context, p parsedID) (from event.Point, err error) {
 	if !p.time.IsZero() {
 		if wait := time.Until(p.time); wait > 0 {
+			// Nothing is read yet, but a caller without permission must not be told that the topic has ended.
+			if _, err := t.head(ctx); err != nil && errs.CodeOf(err) != errs.NotFound {
+				return from, err
+			}
 			return from, endAfter(ctx, min(wait, minWait))
 		}
 		return event.Point{Kind: event.AtTime, Time: p.time}, nil
@@ -248,12 +252,7 @@ func (t *session) resolve(ctx context.Context, p parsedID) (from event.Point, er
 	if p.offset <= 1 {
 		return from, nil
 	}
-	var at position.Position
-	topic, key := streamOf(t.topic)
-	err = withRetry(ctx, func() error {
-		_, at, err = t.Gateway().Head(ctx, t.caller, []byte(topic), []byte(key))
-		return err
-	})
+	at, err := t.head(ctx)
 	if err != nil {
 		return from, err
 	}
@@ -262,6 +261,16 @@ func (t *session) resolve(ctx context.Context, p parsedID) (from event.Point, er
 	}
 	at.Offset = p.offset - 1
 	return after(at), nil
+}
+
+// head returns the end of the log that has the topic, if the caller may read the topic.
+func (t *session) head(ctx context.Context) (at position.Position, err error) {
+	topic, key := streamOf(t.topic)
+	err = withRetry(ctx, func() error {
+		_, at, err = t.Gateway().Head(ctx, t.caller, []byte(topic), []byte(key))
+		return err
+	})
+	return at, err
 }
 
 // withRetry calls do, retrying transient errors for up to leaderTimeout.
