@@ -2,10 +2,8 @@ package goethe
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -14,6 +12,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/compat/goethe/goethepb"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -37,7 +36,7 @@ func reconnects(t *testing.T, err error) {
 // join opens streams until one receives an event.
 func (c *client) join(t *testing.T, topic string) *instance {
 	t.Helper()
-	ctx, crash := context.WithCancel(testContext(t))
+	ctx, crash := context.WithCancel(testcluster.Context(t))
 	for i := (&instance{crash: crash}); ; {
 		var err error
 		if i.Goethe_ConsumeClient, err = c.open(ctx, sharedConsumer, topic, ""); err == nil {
@@ -66,7 +65,7 @@ func (i *instance) finish(t *testing.T) (payloads []string) {
 
 // cursorID returns the ID of the event at the shared consumer's cursor.
 func (c *client) cursorID(t *testing.T, topic string) string {
-	r, _ := gestav1.NewCursorsClient(c.node.Gateway().AdminConn(internalCaller())).GetCursor(testContext(t), &gestav1.GetCursorRequest{Name: cursorOf(sharedConsumer, topic)})
+	r, _ := gestav1.NewCursorsClient(c.node.Gateway().AdminConn(internalCaller())).GetCursor(testcluster.Context(t), &gestav1.GetCursorRequest{Name: cursorOf(sharedConsumer, topic)})
 	at, _ := position.Parse(r.GetCursor().GetPosition())
 	return idOf(at.Offset)
 }
@@ -74,82 +73,63 @@ func (c *client) cursorID(t *testing.T, topic string) string {
 // TestSharedConsumer checks that instances hold different events at the same time, that each event is acknowledged once
 // although an instance crashes, and that the cursor does not pass an unacknowledged event.
 func TestSharedConsumer(t *testing.T) {
-	t.Parallel()
-	c := start(t, smallSegmentConfig(t))
-	for _, topic := range []string{"jobs", `Jobs "{x}" \ 日本`} {
-		c.expectPayloads(t, sharedConsumer, topic, "", "")
-		c.produce(t, "Another topic", "x")
-		ids := map[string]string{}
-		for _, payload := range strings.Fields("0 a b c d e f") {
-			ids[payload] = c.produce(t, topic, payload)
+	testcluster.Run(t, func(t *testing.T) {
+		c := start(t, testcluster.DefaultConfig(t))
+		for _, topic := range []string{"jobs", `Jobs "{x}" \ 日本`} {
+			c.expectPayloads(t, sharedConsumer, topic, "", "")
+			c.produce(t, "Another topic", "x")
+			ids := map[string]string{}
+			for _, payload := range strings.Fields("0 a b c d e f") {
+				ids[payload] = c.produce(t, topic, payload)
+			}
+			// The first stream selects the start. It may end before the group offers an event, and acknowledges none.
+			if _, err := c.consume(testcluster.Context(t), sharedConsumer, topic, ids["a"], 1); err != nil {
+				reconnects(t, err)
+			}
+			// A group does not offer an event again while the first attempt of an earlier one is in flight.
+			crashing, slow := c.join(t, topic), c.join(t, topic)
+			crashing.crash()
+			var got []string
+			for len(got) < 5 {
+				got = append(got, c.join(t, topic).finish(t)...)
+			}
+			if at := c.cursorID(t, topic); at >= ids[slow.payload()] {
+				t.Errorf("the cursor is at %s, but %s is not acknowledged", at, ids[slow.payload()])
+			}
+			got = append(got, slow.finish(t)...)
+			if slices.Sort(got); strings.Join(got, " ") != "a b c d e f" {
+				t.Errorf("%s: the instances acknowledged %q", topic, got)
+			}
+			c.expectPayloads(t, sharedConsumer, topic, ids["f"], "") // a client reconnects with the ID of its last event
+			c.expectPayloads(t, "other", topic, "", "0 a b c d e f")
+			testkit.Eventually(t, "the cursor follows the group", func() bool {
+				c.produce(t, topic, "z")
+				c.join(t, topic).finish(t)
+				return c.cursorID(t, topic) >= ids["f"]
+			})
 		}
-		// The first stream selects the start. It may end before the group offers an event, and acknowledges none.
-		if _, err := c.consume(testContext(t), sharedConsumer, topic, ids["a"], 1); err != nil {
-			reconnects(t, err)
-		}
-		// A group does not offer an event again while the first attempt of an earlier one is in flight.
-		crashing, slow := c.join(t, topic), c.join(t, topic)
-		crashing.crash()
-		var got []string
-		for len(got) < 5 {
-			got = append(got, c.join(t, topic).finish(t)...)
-		}
-		if at := c.cursorID(t, topic); at >= ids[slow.payload()] {
-			t.Errorf("the cursor is at %s, but %s is not acknowledged", at, ids[slow.payload()])
-		}
-		got = append(got, slow.finish(t)...)
-		if slices.Sort(got); strings.Join(got, " ") != "a b c d e f" {
-			t.Errorf("%s: the instances acknowledged %q", topic, got)
-		}
-		c.expectPayloads(t, sharedConsumer, topic, ids["f"], "") // a client reconnects with the ID of its last event
-		c.expectPayloads(t, "other", topic, "", "0 a b c d e f")
-		testkit.Eventually(t, "the cursor follows the group", func() bool {
-			c.produce(t, topic, "z")
-			c.join(t, topic).finish(t)
-			return c.cursorID(t, topic) >= ids["f"]
-		})
-	}
+	})
 }
 
 // TestSharedConsumerAcrossNodes connects one instance to each node of a cluster.
 func TestSharedConsumerAcrossNodes(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
-	var nodes [3]*client
-	var addrs, members []string
-	for i := range nodes {
-		addrs = append(addrs, testkit.FreeAddr(t))
-		members = append(members, fmt.Sprintf("n%d=%s", i, addrs[i]))
-	}
-	var starting sync.WaitGroup
-	for i := range nodes {
-		config, ctx := smallSegmentConfig(t), testContext(t)
-		config.Cluster.NodeID, config.Cluster.PeerListen, config.Cluster.Initial = fmt.Sprint("n", i), addrs[i], strings.Join(members, ",")
-		starting.Go(func() {
-			var err error
-			if nodes[i], err = run(ctx, config); err != nil {
-				t.Error(err)
-				return
-			}
-			t.Cleanup(func() { nodes[i].stop(t) })
-		})
-	}
-	if starting.Wait(); t.Failed() {
-		return
-	}
-	for _, c := range nodes {
-		testkit.Eventually(t, "an event is produced", func() bool {
-			_, err := c.Produce(testContext(t), &goethepb.Event{Topic: &goethepb.Topic{Id: "jobs"}, Payload: []byte("x")})
-			return err == nil
-		})
-	}
-	// A change of leader offers the unacknowledged events again, so a round may see one twice.
-	testkit.Eventually(t, "the instances hold different events", func() bool {
+	testcluster.Run(t, func(t *testing.T) {
+		cluster := testcluster.New(t, "n1", "n2", "n3")
+		var nodes []*client
+		for _, n := range cluster.Nodes() {
+			nodes = append(nodes, addServers(t, n))
+		}
+		cluster.Start()
+		for _, c := range nodes {
+			c.produce(t, "jobs", "x")
+		}
 		held := map[string]bool{}
 		for _, c := range nodes {
-			i := c.join(t, "jobs")
-			defer i.crash()
-			held[i.cursor.GetCurrentEvent().GetId()] = true
+			held[c.join(t, "jobs").cursor.GetCurrentEvent().GetId()] = true
 		}
-		return len(held) == len(nodes)
+		if len(held) != len(nodes) {
+			t.Errorf("the instances hold the events %v, want one each", held)
+		}
 	})
 }
