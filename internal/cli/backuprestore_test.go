@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/backupcmd"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -55,25 +55,22 @@ func (r restoreTest) want(code int, text string, args ...string) string {
 }
 
 // serve starts a node, and returns it with a function that runs a command against it.
-func (r restoreTest) serve(data, peer string) (*node.Node, func(text string, args ...string) string) {
+func (r restoreTest) serve(data, peer string) (*testcluster.Node, func(text string, args ...string) string) {
 	r.Helper()
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP, c.Cluster.PeerListen = r.path(data), "127.0.0.1:0", "127.0.0.1:0", peer
-	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
+	n := newTestNode(r.T)
+	n.Config.Data = r.path(data)
+	n.Config.Cluster.PeerListen = peer
 	secrets := redact.Store{Dir: r.dir, Env: func(string) (string, bool) { return "", false }}
-	n, err := node.Start(r.Context(), c, node.WithSecrets(secrets.Get), backupcmd.S3Option(secrets))
-	if err != nil {
-		r.Fatal(err)
-	}
-	r.Cleanup(func() { _ = n.Close(context.Background()) })
+	n.Options = []node.Option{node.WithSecrets(secrets.Get), backupcmd.S3Option(secrets)}
+	n.Start()
 	return n, func(text string, args ...string) string {
 		r.Helper()
-		return r.want(0, text, append(args, "--addr", n.Addr(), "--token-file", filepath.Join(c.Data, "admin.token"), "--timeout", "2m")...)
+		return r.want(0, text, append(args, "--addr", n.Addr(), "--token-file", filepath.Join(n.Config.Data, "admin.token"), "--timeout", "2m")...)
 	}
 }
 
 // backUp starts a node with a backup to a location, and creates the restore points "one" and "two" after one event each.
-func (r restoreTest) backUp(to, peer string) (*node.Node, func(text string, args ...string) string) {
+func (r restoreTest) backUp(to, peer string) (*testcluster.Node, func(text string, args ...string) string) {
 	r.Helper()
 	n, online := r.serve("original", peer)
 	r.write("backup.yaml", "kind: backup\nname: offsite\nevery: 1s\nencryption: {key: {secret: key}}\nto: "+to+"\n")
@@ -108,9 +105,7 @@ func TestRestoreFromDirectory(t *testing.T) {
 	one := []string{"--at", "one", "--data", r.path("restored")}
 	offline(5, "--keep-tokens", "restore", append(one, "--yes")...)
 	offline(5, "--allow-reachable-nodes", "restore", append(one, "--drop-tokens", "--yes")...)
-	if err := n.Close(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	n.Crash()
 
 	var plan restore.Plan
 	if err := json.Unmarshal([]byte(offline(2, "add --yes", "restore", append(one, "--drop-tokens", "-o", "json")...)), &plan); err != nil {

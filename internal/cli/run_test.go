@@ -14,21 +14,13 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
-	"github.com/gesta-db/gesta/internal/node"
 )
 
 // testServer starts a server for one test and returns its address.
 func testServer(t *testing.T) string {
 	t.Helper()
-	n, err := testNode(filepath.Join(t.TempDir(), "gesta-data"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := n.Close(context.Background()); err != nil {
-			t.Error(err)
-		}
-	})
+	n := newTestNode(t)
+	n.Start()
 	return n.Addr()
 }
 
@@ -295,14 +287,9 @@ func TestServerStopsOnSignalDuringStartup(t *testing.T) {
 }
 
 func TestImportIsIdempotentBeyondDeduplicationWindow(t *testing.T) {
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "127.0.0.1:0"
-	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes, c.Limits.IDWindowEvents = 2<<20, 256, 16<<20, 1000
-	n, err := node.Start(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close(context.Background())
+	n := newTestNode(t)
+	n.Config.Limits.IDWindowEvents = 1000
+	n.Start()
 	load := func(topic string, lines io.Reader) string {
 		return runCommand(t, false, lines, "import", "-", "--topic", topic, "--addr", n.Addr()).err
 	}

@@ -14,15 +14,16 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/examples/bank/account"
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/ports"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/view/viewnode"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -46,7 +47,7 @@ func TestScripts(t *testing.T) {
 			}
 			env.Setenv("COLUMNS", "80")
 			env.Setenv("GESTA_ADDR", "127.0.0.1:1") // unreachable; each script starts its own server
-			env.Values[serverKey{}] = &runningServer{}
+			env.Values[serverKey{}] = newTestNode(env.T().(testing.TB))
 			env.Values[terminalKey{}] = &terminal{}
 			history, err := filepath.Abs("demo/history.ndjson.gz")
 			env.Setenv("DEMO_HISTORY", history)
@@ -95,13 +96,13 @@ func scriptExits(ts *testscript.TestScript, _ bool, args []string) {
 func scriptUntil(ts *testscript.TestScript, neg bool, args []string) {
 	pattern, err := regexp.Compile("(?m)" + args[0])
 	ts.Check(err)
-	for deadline := time.Now().Add(testkit.Timeout); time.Now().Before(deadline); <-time.After(50 * time.Millisecond) {
+	matched := testkit.Poll(func() bool {
 		scriptExits(ts, false, args[1:])
-		if pattern.MatchString(ts.ReadFile("stdout")+ts.ReadFile("stderr")) != neg {
-			return
-		}
+		return pattern.MatchString(ts.ReadFile("stdout")+ts.ReadFile("stderr")) != neg
+	})
+	if !matched {
+		ts.Fatalf("timed out waiting for the expected output")
 	}
-	ts.Fatalf("timed out waiting for the expected output")
 }
 
 // scriptBytes implements "bytes CODE COMMAND…". It is like exits, but replaces each % with an invalid UTF-8 byte.
@@ -112,34 +113,32 @@ func scriptBytes(ts *testscript.TestScript, neg bool, args []string) {
 	scriptExits(ts, neg, args)
 }
 
-// testNode starts a node like gesta serve does, but on free ports and with small segments that are quick to zero-fill.
-func testNode(dir string) (*node.Node, error) {
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = dir, "127.0.0.1:0", "127.0.0.1:0"
-	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
-	return node.Start(context.Background(), c, node.WithVersion("v0.0.0-test"), node.WithViews(viewnode.Start))
+// newTestNode configures a node like gesta serve does, but with small segments that are quick to zero-fill.
+func newTestNode(t testing.TB) *testcluster.Node {
+	c := testcluster.DefaultConfig(t)
+	c.Limits = limits.Default()
+	c.Limits.CommitBytes = 2 << 20
+	c.Limits.CommitEvents = 256
+	c.Limits.SegmentBytes = 16 << 20
+	return testcluster.NewNode(t, c, node.WithVersion("v0.0.0-test"), node.WithViews(viewnode.Start))
 }
 
 // scriptServer implements "server", which starts a node in gesta-data and sets GESTA_ADDR and HTTP_ADDR. "! server"
 // stops it.
 func scriptServer(ts *testscript.TestScript, stop bool, _ []string) {
-	running := ts.Value(serverKey{}).(*runningServer)
+	n := ts.Value(serverKey{}).(*testcluster.Node)
 	if stop {
-		running.stop()
+		n.Stop()
 		return
 	}
-	n, err := testNode(ts.MkAbs("gesta-data"))
-	ts.Check(err)
-	running.stop = func() { ts.Check(n.Close(context.Background())) }
-	ts.Defer(running.stop)
+	n.Config.Data = ts.MkAbs("gesta-data")
+	ts.Check(n.TryStart(context.Background()))
+	ts.Defer(n.Stop)
 	ts.Setenv("GESTA_ADDR", n.Addr())
 	ts.Setenv("HTTP_ADDR", n.HTTPAddr())
 }
 
-type (
-	serverKey     struct{}
-	runningServer struct{ stop func() }
-)
+type serverKey struct{}
 
 // scriptPost implements "post PATH JSON", which writes the response body to standard output regardless of the status.
 func scriptPost(ts *testscript.TestScript, _ bool, args []string) {
@@ -184,14 +183,8 @@ func scriptFreePort(ts *testscript.TestScript, _ bool, names []string) {
 func scriptReady(ts *testscript.TestScript, _ bool, args []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), testkit.Timeout)
 	defer cancel()
-	tick := time.NewTicker(5 * time.Millisecond) // poll, because the server is another process
-	defer tick.Stop()
-	for !isReady(ctx, args[0]) {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			ts.Fatalf("%s is not ready", args[0])
-		}
+	if !testkit.Poll(func() bool { return isReady(ctx, args[0]) }) {
+		ts.Fatalf("%s is not ready", args[0])
 	}
 }
 

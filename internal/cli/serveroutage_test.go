@@ -1,49 +1,15 @@
 package cli
 
 import (
-	"context"
 	"io"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/cli/command"
-	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
-
-// restartableServer is a server that can be stopped and restarted at the same address.
-type restartableServer struct {
-	config node.Config
-	node   *node.Node
-}
-
-func newRestartableServer(t *testing.T) *restartableServer {
-	t.Helper()
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = filepath.Join(t.TempDir(), "data"), testkit.FreeAddr(t), "127.0.0.1:0"
-	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
-	m := &restartableServer{config: c}
-	m.start(t)
-	t.Cleanup(func() { m.stop(t) })
-	return m
-}
-
-func (m *restartableServer) start(t *testing.T) {
-	t.Helper()
-	var err error
-	if m.node, err = node.Start(context.Background(), m.config); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func (m *restartableServer) stop(t *testing.T) {
-	t.Helper()
-	if err := m.node.Close(context.Background()); err != nil {
-		t.Error(err)
-	}
-}
 
 // backgroundCommand is a command that runs in the background.
 type backgroundCommand struct {
@@ -68,22 +34,22 @@ func run(t *testing.T, in io.Reader, awaited string, args ...string) *background
 }
 
 func TestImportSurvivesServerRestart(t *testing.T) {
-	server := newRestartableServer(t)
+	server := testcluster.StartNode(t)
 	in, feeder := io.Pipe()
-	r := run(t, in, "created topic", "import", "-", "--topic", "t", "--addr", server.config.GRPC)
+	r := run(t, in, "created topic", "import", "-", "--topic", "t", "--addr", server.Config.GRPC)
 	if _, err := io.Copy(feeder, numbered(3)); err != nil {
 		t.Fatal(err)
 	}
 	<-r.err.seen
 	waits := &signalingWriter{text: "gesta: ", seen: make(chan struct{})}
 	r.err.forward(waits)
-	server.stop(t)
+	server.Crash()
 	line := `{"specversion":"1.0","source":"s","type":"Late","subject":"k"}` + "\n"
 	if _, err := io.Copy(feeder, strings.NewReader(strings.Repeat(line, 3))); err != nil {
 		t.Fatal(err)
 	}
 	<-waits.seen
-	server.start(t)
+	server.Start()
 	if err := feeder.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -97,8 +63,8 @@ func TestImportSurvivesServerRestart(t *testing.T) {
 
 func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 	testkit.Slow(t, "waits for a timeout")
-	server := newRestartableServer(t)
-	addr := server.config.GRPC
+	server := testcluster.StartNode(t)
+	addr := server.Config.GRPC
 	r := run(t, nil, "lost its connection", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)
 	for seen := false; !seen; { // repeat, because the follower may have started after the first event
 		if runCommand(t, false, nil, "append", "t/k", "First", "{}", "--addr", addr).code != 0 {
@@ -112,12 +78,12 @@ func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 	}
 	limited := run(t, nil, "lost its connection", "read", "t", "--follow", "--timeout", "2s", "-o", "json", "--addr", addr)
 	<-limited.out.seen
-	server.stop(t)
+	server.Crash()
 	<-r.err.seen
 	if code := <-limited.ended; code != 4 || !strings.Contains(limited.err.String(), "timed out after 2s (--timeout)") {
 		t.Errorf("the follower with --timeout exited with %d: %s", code, limited.err)
 	}
-	server.start(t)
+	server.Start()
 	second := &signalingWriter{text: "Second", seen: make(chan struct{})}
 	r.out.forward(second)
 	mustRun(t, false, nil, "append", "t/k", "Second", "{}", "--addr", addr)
