@@ -1,11 +1,9 @@
 package writer_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -17,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/connector/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/node"
@@ -26,10 +25,9 @@ import (
 	"github.com/gesta-db/gesta/internal/source/backed/writer"
 	kafkasource "github.com/gesta-db/gesta/internal/source/kafka"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
-
-// testTimeout is how long a test waits for an expected result, allowing for a busy machine.
-const testTimeout = 2 * time.Minute
 
 // shared is the broker for all tests that do not stop their broker.
 var shared struct {
@@ -81,12 +79,6 @@ func must(t testing.TB, err error) {
 	}
 }
 
-func testContext(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-	t.Cleanup(cancel)
-	return ctx
-}
-
 // createTopic creates the topic. Settings have the form cleanup.policy=compact.
 func (k *kafkaFixture) createTopic(partitions int32, settings ...string) {
 	k.t.Helper()
@@ -95,17 +87,13 @@ func (k *kafkaFixture) createTopic(partitions int32, settings ...string) {
 
 func (k *kafkaFixture) write(key, value string) {
 	k.t.Helper()
-	must(k.t, k.ProduceSync(testContext(k.t), &kgo.Record{Topic: k.topic, Key: []byte(key), Value: []byte(value)}).FirstErr())
+	must(k.t, k.ProduceSync(testcluster.Context(k.t), &kgo.Record{Topic: k.topic, Key: []byte(key), Value: []byte(value)}).FirstErr())
 }
 
 // options returns the node options that the binary uses.
 func options() []node.Option {
 	text := func(t resource.Text) (string, error) { return t.Value, nil }
-	log := node.WithLogger(slog.New(slog.DiscardHandler))
-	if testing.Verbose() {
-		log = node.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, nil)))
-	}
-	return []node.Option{log, node.WithBackedTopics(
+	return []node.Option{node.WithBackedTopics(
 		func(at backed.Target, t *resource.KafkaTopic) (backed.Backend, error) { return writer.New(at, t, text) },
 		func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			o, err := kafkasource.New(at, s, text)
@@ -117,24 +105,19 @@ func options() []node.Option {
 	)}
 }
 
-func start(t testing.TB, dir string) (*node.Node, *client.Client) {
+func start(t testing.TB, more ...node.Option) (*testcluster.Node, *client.Client) {
 	t.Helper()
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = dir, "127.0.0.1:0", "127.0.0.1:0"
-	c.Limits.SegmentBytes = 64 << 20
-	n, err := node.Start(testContext(t), c, options()...)
-	must(t, err)
-	t.Cleanup(func() { _ = n.Close(testContext(t)) })
-	to, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout})
-	must(t, err)
-	t.Cleanup(func() { _ = to.Close() })
-	return n, to
+	n := testcluster.NewNode(t, testcluster.DefaultConfig(t), append(options(), more...)...)
+	n.Config.Limits = limits.Default()
+	n.Config.Limits.SegmentBytes = 64 << 20
+	n.Start()
+	return n, n.Client()
 }
 
 // applyTopic applies a Kafka-backed topic and returns the notes.
 func (k *kafkaFixture) applyTopic(c *client.Client, more string) ([]string, error) {
 	text := fmt.Sprintf("kind: topic\nname: %s\nkafka: {brokers: [%q], topic: %s%s}\n", k.topic, k.addr, k.topic, more)
-	effects, _, err := c.Apply(testContext(k.t), []client.Declarations{{Name: "topic.yaml", Text: []byte(text)}})
+	effects, _, err := c.Apply(testcluster.Context(k.t), []client.Declarations{{Name: "topic.yaml", Text: []byte(text)}})
 	var notes []string
 	for _, e := range effects {
 		notes = append(notes, e.Notes...)
@@ -144,13 +127,13 @@ func (k *kafkaFixture) applyTopic(c *client.Client, more string) ([]string, erro
 
 func (k *kafkaFixture) append(c *client.Client, key, id string, e client.Expect) (client.Result, error) {
 	event := client.Event{ID: id, Type: "Paid", Data: []byte(`{"id":"` + id + `"}`), Metadata: map[string]string{"actor": "ann"}, Tags: []string{"x"}}
-	return c.Append(testContext(k.t), client.Append{Topic: k.topic, Key: key, Events: []client.Event{event}, Expect: e})
+	return c.Append(testcluster.Context(k.t), client.Append{Topic: k.topic, Key: key, Events: []client.Event{event}, Expect: e})
 }
 
 // read returns the events of the Gesta topic in order, each as its key followed by its value.
 func (k *kafkaFixture) read(c *client.Client, o client.ReadOptions) (all []string) {
 	k.t.Helper()
-	r := c.Read(testContext(k.t), client.TopicScope(k.topic), o)
+	r := c.Read(testcluster.Context(k.t), client.TopicScope(k.topic), o)
 	defer r.Close()
 	for {
 		e, err := r.Next()
@@ -166,7 +149,7 @@ func (k *kafkaFixture) read(c *client.Client, o client.ReadOptions) (all []strin
 func (k *kafkaFixture) kafkaRecords() (all []string) {
 	k.t.Helper()
 	// The last stable offset would not do: it moves only when the markers are written, after a commit is acknowledged.
-	ends, err := k.admin.ListEndOffsets(testContext(k.t), k.topic)
+	ends, err := k.admin.ListEndOffsets(testcluster.Context(k.t), k.topic)
 	must(k.t, err)
 	must(k.t, ends.Error())
 	byPart, left, from := map[int32][]string{}, map[int32]int64{}, map[int32]kgo.Offset{}
@@ -176,7 +159,7 @@ func (k *kafkaFixture) kafkaRecords() (all []string) {
 		}
 	})
 	c := k.client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{k.topic: from}), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
-	for ctx := testContext(k.t); len(left) > 0; {
+	for ctx := testcluster.Context(k.t); len(left) > 0; {
 		fetches := c.PollFetches(ctx)
 		must(k.t, ctx.Err())
 		for _, r := range fetches.Records() {
@@ -216,13 +199,11 @@ func (k *kafkaFixture) expectSame(c *client.Client) {
 		return keys
 	}
 	there := k.kafkaRecords()
-	here := k.read(c, client.ReadOptions{})
-	for ctx := testContext(k.t); len(here) < len(there) && ctx.Err() == nil; here = k.read(c, client.ReadOptions{}) {
-		select { // wait for the source to ingest them
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-		}
-	}
+	var here []string
+	testkit.Poll(func() bool {
+		here = k.read(c, client.ReadOptions{})
+		return len(here) >= len(there)
+	})
 	if len(here) != len(there) {
 		k.t.Errorf("%d events in the log, %d records in Kafka", len(here), len(there))
 	}
@@ -238,8 +219,7 @@ func (k *kafkaFixture) expectSame(c *client.Client) {
 // restart.
 func TestAppendsAreRecords(t *testing.T) {
 	k := newKafkaFixture(t)
-	dir := t.TempDir()
-	n, c := start(t, dir)
+	n, c := start(t)
 	notes, err := k.applyTopic(c, ", partitions: 3")
 	must(t, err)
 	if !slices.ContainsFunc(notes, func(s string) bool { return strings.Contains(s, "will be created in Kafka") }) {
@@ -269,8 +249,9 @@ func TestAppendsAreRecords(t *testing.T) {
 		}
 		break
 	}
-	must(t, n.Close(testContext(t)))
-	_, c = start(t, dir)
+	n.Crash()
+	n.Start()
+	c = n.Client()
 	if again, err := k.append(c, "7", "c", client.Revision(2)); err != nil || !again.Repeated {
 		t.Errorf("%+v, %v", again, err)
 	}
@@ -292,19 +273,19 @@ func TestAppendsAreRecords(t *testing.T) {
 // TestCustomHeaders verifies that headers listed in an event's metadata cannot change its identity.
 func TestCustomHeaders(t *testing.T) {
 	k := newKafkaFixture(t)
-	_, c := start(t, t.TempDir())
+	_, c := start(t)
 	_, err := k.applyTopic(c, "")
 	must(t, err)
 	add := func(name, value string) error {
 		e := client.Event{ID: "mine", Type: "Paid", Metadata: map[string]string{name: value}}
-		_, err := c.Append(testContext(t), client.Append{Topic: k.topic, Key: name, Events: []client.Event{e}})
+		_, err := c.Append(testcluster.Context(t), client.Append{Topic: k.topic, Key: name, Events: []client.Event{e}})
 		return err
 	}
 	if err := add(kafka.ExpectedRevisionName, "5"); client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "is reserved") {
 		t.Errorf("%v", err)
 	}
 	must(t, add(kafka.HeadersName, `[["ce_id","other"],["Content-Type","text/plain"],["order","3"]]`))
-	r := k.client(kgo.ConsumeTopics(k.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted())).PollRecords(testContext(t), 1).Records()[0]
+	r := k.client(kgo.ConsumeTopics(k.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted())).PollRecords(testcluster.Context(t), 1).Records()[0]
 	var extra []string
 	for _, h := range r.Headers {
 		if h.Key == "ce_id" || !kafka.IsAttribute(&h) {

@@ -11,6 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // callers is the number of concurrent appenders, each with one append in flight.
@@ -31,7 +34,7 @@ func benchPayload() []byte {
 func BenchmarkAppend(b *testing.B) {
 	k := newKafkaFixture(b)
 	k.topic += fmt.Sprint(b.N)
-	_, c := start(b, b.TempDir())
+	_, c := start(b, node.WithFS(vfs.OS()))
 	if _, err := k.applyTopic(c, ", partitions: 3"); err != nil {
 		b.Fatal(err)
 	}
@@ -59,7 +62,7 @@ func benchmarkFranz(b *testing.B, size int) {
 	k.topic += fmt.Sprint(b.N)
 	k.createTopic(3)
 	c := k.client(kgo.TransactionalID(k.topic), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.Lz4Compression()))
-	ctx := testContext(b)
+	ctx := testcluster.Context(b)
 	transact := func(n, from int) {
 		must(b, c.BeginTransaction())
 		records := make([]*kgo.Record, n)
@@ -96,7 +99,7 @@ func runConcurrently(n int, do func(i int) error, b *testing.B) {
 // TestLatency measures the latency of a single caller.
 func TestLatency(t *testing.T) {
 	k := newKafkaFixture(t)
-	_, c := start(t, t.TempDir())
+	_, c := start(t)
 	_, err := k.applyTopic(c, "")
 	must(t, err)
 	for i := range 20 {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -21,7 +22,7 @@ func TestTwoClustersWriteSameStream(t *testing.T) {
 	k := newKafkaFixture(t)
 	var clusters []*client.Client
 	for range 2 {
-		_, c := start(t, t.TempDir())
+		_, c := start(t)
 		_, err := k.applyTopic(c, ", partitions: 2, transactional_id: both")
 		must(t, err)
 		clusters = append(clusters, c)
@@ -34,7 +35,7 @@ func TestTwoClustersWriteSameStream(t *testing.T) {
 				r, err := k.append(c, "counter", fmt.Sprint(n, "-", i), client.Revision(at))
 				switch client.CodeOf(err) {
 				case client.CodeConflict:
-					head, err := c.Head(testContext(t), k.topic, "counter")
+					head, err := c.Head(testcluster.Context(t), k.topic, "counter")
 					if err != nil {
 						t.Error(err)
 						return
@@ -68,22 +69,22 @@ func TestTwoClustersWriteSameStream(t *testing.T) {
 func TestEventReportsKafkaPosition(t *testing.T) {
 	k := newKafkaFixture(t)
 	k.createTopic(1, "retention.ms=-1")
-	_, c := start(t, t.TempDir())
+	_, c := start(t)
 	_, err := k.applyTopic(c, "")
 	must(t, err)
 	k.write("other", "x")
 	for range 2 {
 		e := client.Event{ID: "a", Type: "Paid", Metadata: map[string]string{"kafka_offset": "", "kafka_headers": `[["order","3"]]`}}
-		_, err = c.Append(testContext(t), client.Append{Topic: k.topic, Key: "7", Events: []client.Event{e}})
+		_, err = c.Append(testcluster.Context(t), client.Append{Topic: k.topic, Key: "7", Events: []client.Event{e}})
 		must(t, err)
 	}
-	r := c.Read(testContext(t), client.StreamScope(k.topic, "7"), client.ReadOptions{})
+	r := c.Read(testcluster.Context(t), client.StreamScope(k.topic, "7"), client.ReadOptions{})
 	defer r.Close()
 	got, err := r.Next()
 	must(t, err)
 	consumer := k.client(kgo.ConsumeTopics(k.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	for {
-		for _, record := range consumer.PollFetches(testContext(t)).Records() {
+		for _, record := range consumer.PollFetches(testcluster.Context(t)).Records() {
 			if string(record.Key) != "7" {
 				continue
 			}
@@ -104,7 +105,7 @@ func TestKeysInSeveralPartitions(t *testing.T) {
 	const partitions, keys, records = 4, 3, 24
 	k := newKafkaFixture(t)
 	k.createTopic(partitions, "retention.ms=-1")
-	_, live := start(t, t.TempDir())
+	_, live := start(t)
 	_, err := k.applyTopic(live, "")
 	must(t, err)
 	_, err = k.append(live, "first", "first", client.None())
@@ -114,10 +115,10 @@ func TestKeysInSeveralPartitions(t *testing.T) {
 	for i := range records {
 		r := &kgo.Record{Topic: k.topic, Partition: random.Int32N(partitions), Key: fmt.Append(nil, i%keys), Value: fmt.Append(nil, i)}
 		r.Timestamp = written.Add(time.Duration(i+1) * time.Millisecond)
-		must(t, producer.ProduceSync(testContext(t), r).FirstErr())
+		must(t, producer.ProduceSync(testcluster.Context(t), r).FirstErr())
 		testkit.Eventually(t, "the record is ingested", func() bool { return len(k.read(live, client.ReadOptions{})) == i+2 })
 	}
-	_, late := start(t, t.TempDir())
+	_, late := start(t)
 	_, err = k.applyTopic(late, "")
 	must(t, err)
 	testkit.Eventually(t, "the late cluster has caught up", func() bool { return len(k.read(late, client.ReadOptions{})) == 1+records })

@@ -21,24 +21,14 @@ import (
 	"github.com/gesta-db/gesta/internal/source/backed"
 	"github.com/gesta-db/gesta/internal/source/backed/writer"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
-
-// waitFor waits for a condition that is expected shortly.
-func waitFor(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	for ctx := testContext(t); !is(); {
-		select {
-		case <-ctx.Done():
-			t.Fatal("timed out waiting until " + what)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-}
 
 // setting returns one of the Kafka topic's settings.
 func (k *kafkaFixture) setting(name string) string {
 	k.t.Helper()
-	all, err := k.admin.DescribeTopicConfigs(testContext(k.t), k.topic)
+	all, err := k.admin.DescribeTopicConfigs(testcluster.Context(k.t), k.topic)
 	must(k.t, err)
 	for _, of := range all {
 		for _, one := range of.Configs {
@@ -55,12 +45,12 @@ func (k *kafkaFixture) setting(name string) string {
 // producers' partitions.
 func TestExistingTopics(t *testing.T) {
 	k := newKafkaFixture(t)
-	_, c := start(t, t.TempDir())
+	_, c := start(t)
 	k.createTopic(5, "retention.ms=604800000")
 	for i := range 50 {
 		k.write(fmt.Sprint("key", i), "1")
 	}
-	must(t, k.ProduceSync(testContext(t), &kgo.Record{Topic: k.topic, Key: []byte("key0")}).FirstErr())
+	must(t, k.ProduceSync(testcluster.Context(t), &kgo.Record{Topic: k.topic, Key: []byte("key0")}).FirstErr())
 	notes, err := k.applyTopic(c, "")
 	if must(t, err); !strings.Contains(strings.Join(notes, "\n"), "both will be set to -1") {
 		t.Errorf("notes: %q", notes)
@@ -84,7 +74,7 @@ func TestExistingTopics(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	k.topic = old
-	if topic, err := c.Topic(testContext(t), k.topic); err != nil || topic.Kafka != k.topic {
+	if topic, err := c.Topic(testcluster.Context(t), k.topic); err != nil || topic.Kafka != k.topic {
 		t.Errorf("%+v, %v", topic, err)
 	}
 }
@@ -93,7 +83,7 @@ func TestExistingTopics(t *testing.T) {
 // count.
 func TestAddedPartitions(t *testing.T) {
 	k := newKafkaFixture(t)
-	_, c := start(t, t.TempDir())
+	_, c := start(t)
 	_, err := k.applyTopic(c, ", partitions: 1")
 	must(t, err)
 	const keys = 12
@@ -101,12 +91,12 @@ func TestAddedPartitions(t *testing.T) {
 		_, err := k.append(c, fmt.Sprint(i), "a", client.None())
 		must(t, err)
 	}
-	known, err := k.admin.UpdatePartitions(testContext(t), 4, k.topic)
+	known, err := k.admin.UpdatePartitions(testcluster.Context(t), 4, k.topic)
 	must(t, err)
 	must(t, known.Error())
 	var elsewhere atomic.Int32
-	waitFor(t, "a record is in a new partition", func() bool {
-		ends, err := k.admin.ListEndOffsets(testContext(t), k.topic)
+	testkit.Eventually(t, "a record is in a new partition", func() bool {
+		ends, err := k.admin.ListEndOffsets(testcluster.Context(t), k.topic)
 		must(t, err)
 		for n := int32(1); n < 4; n++ {
 			if o, _ := ends.Lookup(k.topic, n); o.Offset > 1 {
@@ -131,16 +121,16 @@ func TestAddedPartitions(t *testing.T) {
 // outcome at its deadline, a retry gets the actual outcome, and the status identifies the blocking producer.
 func TestOpenTransaction(t *testing.T) {
 	k := newKafkaFixture(t)
-	_, c := start(t, t.TempDir())
+	_, c := start(t)
 	_, err := k.applyTopic(c, ", partitions: 1")
 	must(t, err)
 	_, err = k.append(c, "1", "a", client.None())
 	must(t, err)
 	other := k.client(kgo.TransactionalID(k.topic + "-other"))
 	must(t, other.BeginTransaction())
-	must(t, other.ProduceSync(testContext(t), &kgo.Record{Topic: k.topic, Key: []byte("2"), Value: []byte("1")}).FirstErr())
+	must(t, other.ProduceSync(testcluster.Context(t), &kgo.Record{Topic: k.topic, Key: []byte("2"), Value: []byte("1")}).FirstErr())
 	event := client.Event{ID: "b", Type: "Paid", Data: []byte(`{"id":"b"}`), Metadata: map[string]string{"actor": "ann"}, Tags: []string{"x"}}
-	waitFor(t, "the append is sent to Kafka before its deadline", func() bool {
+	testkit.Eventually(t, "the append is sent to Kafka before its deadline", func() bool {
 		soon, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		_, err = c.Append(soon, client.Append{Topic: k.topic, Key: "1", Events: []client.Event{event}, Expect: client.Revision(1)})
@@ -149,12 +139,12 @@ func TestOpenTransaction(t *testing.T) {
 	if client.CodeOf(err) != client.CodeUnknownOutcome {
 		t.Errorf("%v", err)
 	}
-	waitFor(t, "the status identifies the blocking producer", func() bool {
-		all, err := c.Sources(testContext(t), k.topic)
+	testkit.Eventually(t, "the status identifies the blocking producer", func() bool {
+		all, err := c.Sources(testcluster.Context(t), k.topic)
 		must(t, err)
 		return len(all) == 1 && strings.Contains(strings.Join(all[0].Warnings, "\n"), "an open transaction")
 	})
-	must(t, other.EndTransaction(testContext(t), kgo.TryAbort))
+	must(t, other.EndTransaction(testcluster.Context(t), kgo.TryAbort))
 	if r, err := k.append(c, "1", "b", client.Revision(1)); err != nil || r.Streams[0].FirstRevision != 2 {
 		t.Errorf("%+v, %v", r, err)
 	}
@@ -165,13 +155,13 @@ func TestOpenTransaction(t *testing.T) {
 // readable.
 func TestDeletedKafkaTopic(t *testing.T) {
 	k := newKafkaFixture(t)
-	_, c := start(t, t.TempDir())
+	_, c := start(t)
 	_, err := k.applyTopic(c, "")
 	must(t, err)
 	_, err = k.append(c, "1", "a", client.None())
 	must(t, err)
 	kafkatest.DeleteTopic(t, k.admin, k.topic)
-	waitFor(t, "appends are rejected immediately", func() bool {
+	testkit.Eventually(t, "appends are rejected immediately", func() bool {
 		soon, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := c.Append(soon, client.Append{Topic: k.topic, Key: "1", Events: []client.Event{{Type: "T"}}})
@@ -188,7 +178,7 @@ func TestDeletedKafkaTopic(t *testing.T) {
 // TestTooLargeForKafka verifies that an event that is too large for Kafka fails without affecting other appends.
 func TestTooLargeForKafka(t *testing.T) {
 	k := newKafkaFixture(t)
-	_, c := start(t, t.TempDir())
+	_, c := start(t)
 	k.createTopic(1, "max.message.bytes=20000", "compression.type=uncompressed")
 	_, err := k.applyTopic(c, "")
 	must(t, err)
@@ -203,7 +193,7 @@ func TestTooLargeForKafka(t *testing.T) {
 			if i%5 == 0 {
 				e.Data, want = bytes.Clone(large), client.CodeTooLarge
 			}
-			_, err := c.Append(testContext(t), client.Append{Topic: k.topic, Key: fmt.Sprint(i), Events: []client.Event{e}})
+			_, err := c.Append(testcluster.Context(t), client.Append{Topic: k.topic, Key: fmt.Sprint(i), Events: []client.Event{e}})
 			if client.CodeOf(err) != want {
 				t.Errorf("%d: %v", i, err)
 			}
@@ -220,7 +210,7 @@ func TestLargeTransaction(t *testing.T) {
 	of := &resource.KafkaTopic{KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}}, Topic: k.topic}
 	there, err := writer.New(backed.Target{ID: k.topic, Topic: k.topic}, of, nil)
 	must(t, err)
-	w, _, err := there.Acquire(testContext(t))
+	w, _, err := there.Acquire(testcluster.Context(t))
 	must(t, err)
 	defer w.Close()
 	all := make([]*event.Commit, 40)
@@ -249,8 +239,7 @@ func TestBrokerIsKilled(t *testing.T) {
 	k.addr = broker.Addr
 	k.Client = k.client()
 	k.admin = adminOf(k.Client)
-	dir := t.TempDir()
-	n, c := start(t, dir)
+	n, c := start(t)
 	_, err = k.applyTopic(c, ", partitions: 2")
 	must(t, err)
 	var done atomic.Int64
@@ -276,16 +265,17 @@ func TestBrokerIsKilled(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "some appends have completed", func() bool { return done.Load() > 40 })
+	testkit.Eventually(t, "some appends have completed", func() bool { return done.Load() > 40 })
 	broker.Kill()
 	must(t, broker.Start())
 	was := done.Load()
-	waitFor(t, "appends have resumed", func() bool { return done.Load() > was+40 })
+	testkit.Eventually(t, "appends have resumed", func() bool { return done.Load() > was+40 })
 	stop()
 	writers.Wait()
 	k.expectSame(c)
-	must(t, n.Close(testContext(t)))
-	_, c = start(t, dir)
+	n.Crash()
+	n.Start()
+	c = n.Client()
 	k.expectSame(c)
 	if here := k.read(c, client.ReadOptions{}); int64(len(here)) != done.Load() {
 		t.Errorf("%d appends were acknowledged, but %d are stored", done.Load(), len(here))
