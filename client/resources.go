@@ -220,6 +220,25 @@ func (c *Client) DeleteResource(ctx context.Context, kind, name string, opts ...
 	return err
 }
 
+// DeletionPlan describes what [Client.DeleteResource] would do.
+type DeletionPlan struct {
+	// Notes lists the consequences, including the affected readers.
+	Notes []string `json:"notes,omitempty"`
+	// Obstacles lists the reasons why a deletion without [Force] would fail.
+	Obstacles []string `json:"obstacles,omitempty"`
+	// Change is the number of the latest change, for [ExpectChange].
+	Change uint64 `json:"change"`
+}
+
+// PlanResourceDeletion reports the consequences of deleting a resource, and changes nothing. Errors: CodeNotFound.
+func (c *Client) PlanResourceDeletion(ctx context.Context, kind, name string) (DeletionPlan, error) {
+	req := &gestav1.PlanResourceDeletionRequest{Kind: kind, Name: name}
+	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.PlanResourceDeletionResponse, error) {
+		return gestav1.NewResourcesClient(conn).PlanResourceDeletion(ctx, req)
+	})
+	return DeletionPlan{Notes: m.GetNotes(), Obstacles: m.GetObstacles(), Change: m.GetChange()}, err
+}
+
 // ResourceSchema returns the JSON Schema for resources of a kind, or of all kinds if kind is empty.
 func (c *Client) ResourceSchema(ctx context.Context, kind string) ([]byte, error) {
 	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.GetResourceSchemaResponse, error) {

@@ -137,19 +137,20 @@ func (s *Server) applyOnce(
 	if err := s.checkAll(ctx, all, effects, resp, opts); err != nil {
 		return nil, 0, err
 	}
-	if err := s.checkSchemaEdits(ctx, all, effects, resp, opts); err != nil {
+	readers := s.readersAfter(effects)
+	if err := s.checkSchemaEdits(ctx, all, effects, resp, readers, opts); err != nil {
 		return nil, 0, err
 	}
 	if err := s.validateStoredEvents(ctx, all, effects, resp); err != nil {
 		return nil, 0, err
 	}
-	if err := s.noteMigrations(ctx, all, effects, resp); err != nil {
+	if err := s.noteMigrations(ctx, all, effects, resp, readers); err != nil {
 		return nil, 0, err
 	}
 	if err := s.checkKeyCompaction(ctx, all, effects); err != nil {
 		return nil, 0, err
 	}
-	if err := s.noteRemovals(ctx, all, effects, resp, opts.dryRun); err != nil {
+	if err := s.noteRemovals(ctx, all, effects, resp, readers, opts.dryRun); err != nil {
 		return nil, 0, err
 	}
 	if err := s.trials(ctx, all, effects, resp, opts.dryRun); err != nil {
@@ -170,6 +171,7 @@ func (s *Server) applyOnce(
 	if err != nil {
 		return nil, 0, err
 	}
+	s.expiry.observeApplied(readers)
 	s.awaitEnforcement(ctx, all, effects, resp, change)
 	if s.WaitApplied != nil && slices.ContainsFunc(effects, changesRunningWorkers) {
 		s.WaitApplied(ctx)

@@ -3,10 +3,12 @@ package apply
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
 // deletionNotes describes the consequences of deleting a resource of each kind.
@@ -34,7 +36,10 @@ func (s *Server) PlanResourceDeletion(ctx context.Context, q *gestav1.PlanResour
 	if err != nil {
 		return nil, err
 	}
-	plan := &gestav1.PlanResourceDeletionResponse{Notes: deletionNotes[r.Kind]}
+	plan := &gestav1.PlanResourceDeletionResponse{Notes: slices.Clone(deletionNotes[r.Kind])}
+	for _, loss := range s.deletionLosses(ctx, &r) {
+		plan.Notes = append(plan.Notes, resource.DeletionWarning+loss+".")
+	}
 	_, plan.Change, _ = s.store.Resources(r.Kind)
 	switch r.Kind {
 	case resource.KindTopic:
@@ -57,4 +62,34 @@ func (s *Server) PlanResourceDeletion(ctx context.Context, q *gestav1.PlanResour
 		return plan, nil
 	}
 	return nil, err
+}
+
+// deletionLosses describes what the deletion of a resource does to the readers of its topics.
+func (s *Server) deletionLosses(ctx context.Context, r *resource.Resource) (losses []string) {
+	list := s.readersAfter(nil)
+	add := func(loss string, readers []topicReader) {
+		if len(readers) > 0 {
+			losses = append(losses, loss+": "+joinReaders(readers))
+		}
+	}
+	body, _ := resource.Parse(r.Kind, r.Version().Spec) // nil if a newer version wrote it
+	switch body := body.(type) {
+	case *resource.Topic:
+		add("these readers depend on the topic", list.of(ctx, r.Name))
+	case *resource.EventSchema:
+		if c, _ := registry.Compile(r.Name, body); c.Transforms() {
+			add("these readers get events as stored, without the schema's conversions", list.ofSchema(ctx, body, false))
+		}
+	case *resource.Source:
+		if body.IsOutbox() {
+			losses = append(losses, "outbox events that the source has not ingested are lost if their rows were deleted, "+
+				"because an outbox cannot be resynced")
+		}
+		for topic := range s.log.Topics {
+			if body.MayWrite(topic) {
+				add("these readers of topic "+topic+" get no more events from the source", list.resourcesOf(topic))
+			}
+		}
+	}
+	return losses
 }

@@ -14,8 +14,9 @@
 //   - The resource version (change) numbers the changes to all resources.
 //   - An effect is what an apply does to one resource: it creates it, changes it or leaves it unchanged. A problem
 //     fails the apply, while a note is a message for the operator that does not.
-//   - A reader is a resource that reads the log: a subscription or the source of a derived topic. A scope is a group of
-//     its topics that share a starting position.
+//   - The readers of a topic are its views, subscriptions, derived topics, entities and timers (readers.go). The checks
+//     of retention, compaction, migrations and deletion all use that list.
+//   - A scope is a group of topics that share a starting position in a subscription or derived topic.
 //   - To try a resource is to check on each node that its sink or upstream system is usable (connectivity.go). A trial
 //     tests a subscription's expressions on recent events (trial.go).
 //   - A schema view (event.SchemaView) defines how stored events are migrated to their newest version on read.

@@ -20,7 +20,7 @@ func (s *Server) schemaViewAfter(effects []resource.Effect) registry.SchemaView 
 // noteMigrations adds notes for the operator if existing events will be migrated differently, or will reach readers in
 // several versions.
 func (s *Server) noteMigrations(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
-	resp []*gestav1.ResourceEffect) error {
+	resp []*gestav1.ResourceEffect, readers *readerList) error {
 	for i, d := range all {
 		spec, is := d.Body.(*resource.EventSchema)
 		if !is || effects[i].Action == resource.Unchanged {
@@ -32,18 +32,18 @@ func (s *Server) noteMigrations(ctx context.Context, all []*resource.Declaration
 				was = before
 			}
 		}
-		notes, err := s.migrationNotes(ctx, d.Name, was, spec, all)
+		notes, err := s.migrationNotes(ctx, d.Name, was, spec, readers)
 		if err != nil {
 			return err
 		}
-		resp[i].Notes = append(append(resp[i].Notes, notes...), s.noteRemovedFields(d.Name, was, spec, all)...)
+		resp[i].Notes = slices.Concat(resp[i].Notes, notes, changedFieldNotes(ctx, d.Name, was, spec, readers))
 	}
 	return nil
 }
 
 // migrationNotes describes the changed and missing migrations that affect existing events.
 func (s *Server) migrationNotes(
-	ctx context.Context, name string, was, now *resource.EventSchema, all []*resource.Declaration,
+	ctx context.Context, name string, was, now *resource.EventSchema, readers *readerList,
 ) (notes []string, err error) {
 	c, _ := registry.Compile(name, now) // already validated
 	numbers, noted := now.VersionNumbers(), false
@@ -61,9 +61,10 @@ func (s *Server) migrationNotes(
 			return nil, err
 		case !old:
 		case missing:
-			notes = append(notes, s.mixedVersionNotes(now, numbers[i], number, all)...)
+			notes = append(notes, mixedVersionNotes(numbers[i], number, readers.ofSchema(ctx, now, false))...)
 		default:
-			notes, noted = append(notes, s.staleDataNotes(now, number, all)...), true
+			notes = append(notes, staleDataNotes(now, number, readers.ofSchema(ctx, now, false))...)
+			noted = true
 		}
 	}
 	return notes, nil
@@ -75,75 +76,82 @@ func sameEvents(was, now *resource.EventSchema) bool {
 }
 
 // mixedVersionNotes names the readers that receive two versions because there is no migration between them.
-func (s *Server) mixedVersionNotes(of *resource.EventSchema, older, newer uint32, all []*resource.Declaration) []string {
-	var readers []string
-	for _, d := range s.readers(of, all, false) {
-		readers = append(readers, d.Kind+" "+d.Name)
-	}
-	if readers == nil {
+func mixedVersionNotes(older, newer uint32, readers []topicReader) []string {
+	if len(readers) == 0 {
 		return nil
 	}
 	return []string{fmt.Sprintf("version %d defines no migration (migrate), so these readers receive both version %d and version %d: %s",
-		newer, older, newer, strings.Join(readers, ", "))}
+		newer, older, newer, joinReaders(readers))}
 }
 
 // staleDataNotes explains how to rebuild the data that was derived with an earlier migration.
-func (s *Server) staleDataNotes(of *resource.EventSchema, version uint32, all []*resource.Declaration) []string {
+func staleDataNotes(of *resource.EventSchema, version uint32, readers []topicReader) []string {
 	notes := []string{fmt.Sprintf("the migration to version %d changed; it applies to future reads, "+
 		"and existing derived data is not updated", version)}
-	for _, d := range s.readers(of, all, false) {
-		switch b := d.Body.(type) {
+	for _, r := range readers {
+		switch b := r.body().(type) {
 		case *resource.Subscription:
 			if b.To.TableMapping() != nil {
-				notes = append(notes, "  `gesta subscriptions rebuild "+d.Name+"` rebuilds its table")
+				notes = append(notes, "  `gesta subscriptions rebuild "+r.name+"` rebuilds its table")
 			}
 		case *resource.Source:
-			notes = append(notes, "  `gesta sources resync "+d.Name+"` derives all events again in topic "+b.Topic)
+			notes = append(notes, "  `gesta sources resync "+r.name+"` derives all events again in topic "+b.Topic)
+		case *resource.View:
+			notes = append(notes, "  view "+r.name+" is rebuilt automatically")
 		}
 	}
 	return append(notes, "  a handler for "+of.Topic+" rebuilds its snapshots when you increase their version")
 }
 
-// readers returns the resources that will read a schema's events with migration. If stored is set, it includes those
-// that read them as stored.
-func (s *Server) readers(
-	of *resource.EventSchema, all []*resource.Declaration, stored bool,
-) (readers []*resource.Declaration) {
-	for _, d := range s.withExisting(all) {
-		from, form, types := readerOf(d.Body), "", []string(nil)
-		switch b := d.Body.(type) {
+// ofSchema returns the readers that receive a schema's events with migration. If stored is set, it includes those that
+// read them as stored.
+func (l *readerList) ofSchema(ctx context.Context, of *resource.EventSchema, stored bool) (readers []topicReader) {
+	receives := func(form string, types []string) bool {
+		return (stored || form != resource.SchemaStored) && (len(types) == 0 || slices.ContainsFunc(types, of.HasType))
+	}
+	for _, r := range l.of(ctx, of.Topic) {
+		affected := r.evidence.certain
+		switch b := r.body().(type) {
 		case *resource.Subscription:
-			form, types = b.Schema, b.Types
+			affected = receives(b.Schema, b.Types)
 		case *resource.Source:
-			if b.Events != nil {
-				form, types = b.Events.Schema, b.Events.Types
-			}
+			affected = receives(b.Events.Schema, b.Events.Types)
+		case *resource.View:
+			affected = !b.WithState && receives("", b.Types)
 		}
-		if from == nil || !from.Reads(of.Topic) || form == resource.SchemaStored && !stored {
-			continue
-		}
-		if len(types) == 0 || slices.ContainsFunc(types, of.HasType) {
-			readers = append(readers, d)
+		if affected {
+			readers = append(readers, r)
 		}
 	}
 	return readers
 }
 
-// noteRemovedFields names the expressions that refer to fields that events will no longer have.
-func (s *Server) noteRemovedFields(name string, was, now *resource.EventSchema, all []*resource.Declaration) (notes []string) {
+// changedFieldNotes names the readers of the fields that events will no longer have, or that a new migration sets.
+func changedFieldNotes(ctx context.Context, name string, was, now *resource.EventSchema, list *readerList) (notes []string) {
 	before, _ := registry.Compile(name, was)
 	after, _ := registry.Compile(name, now) // both already validated
-	note := func(field string, readers []string) {
-		if len(readers) > 0 {
+	removedEarlier := before.RemovedFields(before)
+	noteRemoved := func(field string, readers []topicReader) {
+		if users := fieldUsers(readers, field); len(users) > 0 {
 			notes = append(notes, fmt.Sprintf("the latest schema version no longer has %s, which is used by: %s; "+
-				"update these resources", field, strings.Join(readers, ", ")))
+				"update these resources", field, strings.Join(users, ", ")))
+		}
+		if users := payloadUsers(readers); len(users) > 0 && !slices.Contains(removedEarlier, field) {
+			notes = append(notes, fmt.Sprintf("check that the code behind these readers does not need %s "+
+				"in the latest schema version: %s", field, joinReaders(users)))
 		}
 	}
 	for _, field := range after.RemovedFields(before) {
-		note(field, fieldUsers(s.readers(now, all, false), field))
+		noteRemoved(field, list.ofSchema(ctx, now, false))
 	}
 	for _, field := range before.Renamed(after) {
-		note(field, s.readersOf(now, field, all))
+		noteRemoved(field, list.ofSchema(ctx, now, true))
+	}
+	for _, field := range after.NewlySetFields(before) {
+		if users := fieldUsers(list.ofSchema(ctx, now, false), field); len(users) > 0 {
+			notes = append(notes, fmt.Sprintf("a migration now sets %s in older events, which is read by: %s",
+				field, strings.Join(users, ", ")))
+		}
 	}
 	return notes
 }

@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,13 +22,24 @@ type Removal struct {
 	MinRetention time.Duration
 }
 
-// noteRemovals adds notes on which events changed retention policies will delete, and when.
-func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect, dry bool) error {
+// noteRemovals adds notes on which events changed retention policies will delete, when, and what their readers lose. An
+// unchanged policy only repeats the warning about entities, if that is a current problem.
+func (s *Server) noteRemovals(
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
+	readers *readerList, dry bool,
+) error {
 	for i, d := range all {
 		t, is := d.Body.(*resource.Topic)
-		if !is || t.Keep == nil || effects[i].Action == resource.Unchanged || s.EstimateRemoval == nil {
+		if !is || t.Keep == nil || s.EstimateRemoval == nil {
 			continue
 		}
+		if effects[i].Action == resource.Unchanged {
+			if t.Keep.EndangersEntities() {
+				resp[i].Notes = append(resp[i].Notes, s.lossNotes(certainEntities(readers.of(ctx, d.Name)), t.Keep)...)
+			}
+			continue
+		}
+		losses := s.lossNotes(readers.of(ctx, d.Name), t.Keep)
 		r, err := s.EstimateRemoval(ctx, d.Name, t.Keep)
 		if err != nil {
 			return errs.New(errs.CodeOf(err), "cannot determine which events topic %s would delete: %w", d.Name, err)
@@ -36,8 +48,14 @@ func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, 
 			resp[i].Notes = append(resp[i].Notes, note)
 		}
 		resp[i].Notes = append(resp[i].Notes, r.notes(t.Keep, effects[i].New.Retention, dry)...)
+		resp[i].Notes = append(resp[i].Notes, losses...)
 	}
 	return nil
+}
+
+// certainEntities returns the entities among a topic's readers, if it is certain that they exist.
+func certainEntities(readers []topicReader) []topicReader {
+	return slices.DeleteFunc(slices.Clone(readers), func(r topicReader) bool { return !r.evidence.certain })
 }
 
 // notes describes for the operator what policy k deletes, and when.

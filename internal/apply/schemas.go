@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -146,7 +145,8 @@ func versionsOf(all []*resource.Declaration) map[string]map[string]resource.Sche
 
 // checkSchemaEdits rejects edits that would make valid events invalid or leave them without a schema.
 func (s *Server) checkSchemaEdits(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect, opts applyOptions,
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
+	readers *readerList, opts applyOptions,
 ) error {
 	for i, d := range all {
 		spec, is := d.Body.(*resource.EventSchema)
@@ -160,7 +160,7 @@ func (s *Server) checkSchemaEdits(
 		err = s.checkTypeNames(ctx, d.Name, before, spec, effects)
 		if err == nil && sameEvents(before, spec) {
 			edit := registry.Edit{SourceVersions: opts.written[d.Name],
-				Readers: func(field string) []string { return s.readersOf(spec, field, all) }}
+				Readers: func(field string) []string { return fieldUsers(readers.ofSchema(ctx, spec, true), field) }}
 			edit.Old, _ = registry.Compile(d.Name, before)
 			edit.New, _ = registry.Compile(d.Name, spec)
 			err = edit.CheckCompatibility(ctx, s.log)
@@ -173,42 +173,4 @@ func (s *Server) checkSchemaEdits(
 		}
 	}
 	return nil
-}
-
-// withExisting returns the given resources followed by all stored ones that they do not replace.
-func (s *Server) withExisting(all []*resource.Declaration) []*resource.Declaration {
-	declared, _, _ := s.store.Resources("")
-	for i := range declared {
-		r := &declared[i]
-		replaced := slices.ContainsFunc(all, func(d *resource.Declaration) bool {
-			return d.Kind == r.Kind &&
-				(d.Name == r.Name || d.PreviousName == r.Name)
-		})
-		if d, err := resource.FromSpec(r.Kind, r.Name, r.Version().Spec); err == nil && !replaced {
-			all = append(slices.Clip(all), d)
-		}
-	}
-	return all
-}
-
-// readersOf names the expressions that will read a field of a schema's events.
-func (s *Server) readersOf(of *resource.EventSchema, field string, all []*resource.Declaration) []string {
-	return fieldUsers(s.readers(of, all, true), field)
-}
-
-// fieldUsers names the expressions in the given resources that read a field.
-func fieldUsers(of []*resource.Declaration, field string) (readers []string) {
-	reads := regexp.MustCompile(`(^|[^\w.])` + regexp.QuoteMeta(field) + `($|\W)`)
-	for _, d := range of {
-		var places []string
-		d.Expressions(func(path string, x resource.Expression) {
-			if reads.MatchString(string(x)) {
-				places = append(places, path)
-			}
-		})
-		if len(places) > 0 {
-			readers = append(readers, fmt.Sprintf("%s %s (%s)", d.Kind, d.Name, strings.Join(places, ", ")))
-		}
-	}
-	return readers
 }

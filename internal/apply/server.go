@@ -78,6 +78,8 @@ type Options struct {
 	// AllowExtendedSchema returns an error unless all nodes can compile every JSON Schema that this one can. It may be
 	// nil.
 	AllowExtendedSchema func(ctx context.Context) error
+	// RefreshHandlers updates what HandlerService and SnapshotType report. It may be nil.
+	RefreshHandlers func()
 	// HandlerService returns the service that has a handler for an entity kind, or "" if there is none. It may be nil.
 	HandlerService func(kind string) string
 	// SnapshotType returns the snapshot type and version that a kind's newest handler writes, or "" if they are
@@ -101,12 +103,17 @@ type Options struct {
 type Server struct {
 	gestav1.UnimplementedResourcesServer
 	Options
-	store Store
-	log   Log
+	store  Store
+	log    Log
+	expiry expiryMonitor
 }
 
 // New returns a Server.
-func New(o Options) *Server { return &Server{Options: o, store: o.Store, log: o.Log} }
+func New(o Options) *Server {
+	s := &Server{Options: o, store: o.Store, log: o.Log}
+	s.expiry.server = s
+	return s
+}
 
 // ListResources returns the resources of one kind, or of all kinds.
 func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequest) (*gestav1.ListResourcesResponse, error) {

@@ -22,6 +22,7 @@ type Environment struct {
 func ProcessEnvironment(version string) Environment {
 	return Environment{Env: command.Env{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
+		InTerminal:  term.IsTerminal(int(os.Stdin.Fd())),
 		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 		ErrTerminal: term.IsTerminal(int(os.Stderr.Fd())),
 		Width:       terminalWidth(),

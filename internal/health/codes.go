@@ -68,6 +68,7 @@ const (
 	RetentionStalled         Code = "retention_stalled"
 	RetentionPaused          Code = "retention_paused"
 	RetentionHoldExpiring    Code = "retention_hold_expiring"
+	EntitiesExpiring         Code = "entities_expiring"
 	ErasureStalled           Code = "erasure_stalled"
 )
 
@@ -89,14 +90,17 @@ const (
 	ViewWarning Code = "view_warning"
 )
 
+const freeSpaceRemedy = "enlarge the volume or free space on it; never delete files in the data directory; " +
+	"preview a retention policy with gesta apply --dry-run, and use keep.state for entities, which limits would reset"
+
 var catalog = map[Code]Definition{
 	NodeDown:            {"node", Error, "start the node or restore its network; if it is permanently lost, run gesta cluster remove SUBJECT"},
 	NodeNotReady:        {"node", Error, "see the node's /ready and its log"},
 	NodeUnchecked:       {"node", Warning, "see the node's log, and finish the upgrade if one is in progress"},
 	PeerRejected:        {"node", Warning, "correct the rejected node's certificate, cluster or address, or stop it"},
 	ClockSkew:           {"node", Warning, "synchronize the clocks with NTP"},
-	DiskLow:             {"node", Warning, "enlarge the volume or free space on it"},
-	DiskFull:            {"node", Error, "enlarge the volume or free space on it; never delete files in the data directory"},
+	DiskLow:             {"node", Warning, freeSpaceRemedy},
+	DiskFull:            {"node", Error, freeSpaceRemedy},
 	CertificateExpiring: {"certificate", Warning, "replace the certificate's files; the node reloads them"},
 	TokenExpiring:       {"token", Warning, "replace the token with gesta tokens rotate, or revoke it if it is unused"},
 	NoLeader:            {"shard", Error, "bring a majority of the shard's voters back; see gesta cluster status"},
@@ -112,7 +116,7 @@ var catalog = map[Code]Definition{
 	SubscriptionBehind:       {"subscription", Warning, "speed up the sink or its consumers"},
 	SubscriptionParked:       {"subscription", Warning, "correct the cause, then run gesta subscriptions replay SUBJECT"},
 	SubscriptionPaused:       {"subscription", Warning, "run gesta subscriptions resume SUBJECT"},
-	SubscriptionFilterFailed: {"subscription", Warning, "correct the filter, then restart the subscription from before the skipped events"},
+	SubscriptionFilterFailed: {"subscription", Warning, "correct the filter, then restart the subscription from before the skipped events, which delivers all later events again"},
 	SourceStopped:            {"source", Error, "correct the cause, then run gesta sources resume SUBJECT"},
 	SourceStalled:            {"source", Error, "correct the cause; ingestion resumes automatically"},
 	SourceBehind:             {"source", Warning, "check the load on the upstream and on the shard's leader"},
@@ -125,11 +129,12 @@ var catalog = map[Code]Definition{
 	TimersStalled:            {"shard", Error, "correct the cause; overdue timers then fire"},
 	TimersPaused:             {"cluster", Warning, "run gesta timers resume"},
 	HandlerFailing:           {"entity", Error, "see the handler's log, and correct it or roll it back"},
-	CommandsMissing:          {"entity", Warning, "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon"},
+	CommandsMissing:          {"entity", Warning, "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"},
 	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
 	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
-	RetentionPaused:          {"cluster", Warning, "check the policies, then run gesta topics resume-retention --all"},
+	RetentionPaused:          {"cluster", Warning, "check the policies, then run gesta topics resume-retention --all, which deletes the expired events"},
 	RetentionHoldExpiring:    {"topic", Warning, "let the reader catch up, or extend its hold"},
+	EntitiesExpiring:         {"topic", Warning, "replace the limits with keep.state, or accept the loss with keep.expire_entities: true"},
 	ErasureStalled:           {"shard", Error, "correct the cause; the erasure resumes automatically"},
 
 	BackupStopped:       {"backup", Error, "see gesta backup status"},

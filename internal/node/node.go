@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/action/actionadmin"
 	"github.com/gesta-db/gesta/internal/action/outbox"
 	"github.com/gesta-db/gesta/internal/action/timers"
+	declaration "github.com/gesta-db/gesta/internal/apply"
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/backup"
@@ -59,6 +60,7 @@ type Node struct {
 	disk         *diskMonitor
 	load         loadTracker
 	breakers     openBreakers
+	resources    *declaration.Server
 	problems     *healthadmin.Server
 	starting     *readiness
 	push         *otlp.Pusher // nil until started
@@ -358,6 +360,7 @@ func (n *Node) startBackground() {
 	})
 	n.serving.Go(func() { n.authn.Run(ctx) })
 	n.serving.Go(func() { n.problems.Run(ctx) })
+	n.serving.Go(func() { n.resources.Run(ctx) })
 	n.serving.Go(func() {
 		<-ctx.Done()
 		n.verifier.Close()

@@ -55,14 +55,20 @@ func (n *Node) serveResources(o *options) {
 			r.Events, r.Bytes, r.UnavailableShards, err = n.retention.Forecast(ctx, topic, k)
 			return r, err
 		},
-		SnapshotType:   n.engine.host.WrittenState,
-		HandlerService: func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
-		RemoveSource:   func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },
+		RefreshHandlers: n.refreshHandlers,
+		SnapshotType:    n.engine.host.WrittenState,
+		HandlerService:  func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
+		RemoveSource:    func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },
 	})
 	gestav1.RegisterResourcesServer(n.gateway.Admin(), server)
 	gestav1.RegisterFlowsServer(n.gateway.Admin(), declaration.NewFlows(n.engine.host.Meta(), n.engine.host.Meta().TopicNames))
 	server.ServePeers(&n.engine.mux)
+	n.resources = server
+	n.health.Register(server.Problems)
 }
+
+// refreshHandlers updates the host's record of this node's handlers, because a standalone node sends no health reports.
+func (n *Node) refreshHandlers() { n.engine.host.Health(n.localHealth()) }
 
 // resourceNodes provides access to the other nodes by their node IDs.
 type resourceNodes struct{ otherNodes }

@@ -40,7 +40,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 	server := retention.NewServer(here, n.engine.callOthers)
 	server.ServePeers(&n.engine.mux)
 	readableStates := func(kind string) *event.SnapshotSelector {
-		host.Health(n.localHealth()) // refresh; a standalone node sends no health reports
+		n.refreshHandlers()
 		return host.ReadableStates(kind)
 	}
 	topics := &retention.Topics{
@@ -60,7 +60,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		return nil
 	}
 	n.erasures = retention.NewErasures(here, retention.ErasureOptions{
-		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: dropTopic, UsersOf: group.UsersOf, Removed: group.RemovedNodes,
+		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: dropTopic, UsersOf: n.resources.UsersOf, Removed: group.RemovedNodes,
 		Replicas: find.Replicas, ErasedUpTo: find.ErasedUpTo, Readers: find.ErasureReaders, Lineage: find.Lineage(), Files: find.SinkFiles, Backups: find.BackupCopies,
 		Views: n.erasedInViews, ViewNodes: n.viewNodes,
 		Reimports: n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,

@@ -20,6 +20,9 @@ type RetentionPolicy struct {
 	// exceeded, the oldest events are deleted, but at least this many are retained. Events expire one segment at a time,
 	// so a topic can exceed the limit by 25%, or by about 1,000 events if that is more. Default: no limit.
 	Events int `json:"events,omitempty" min:"1"`
+	// ExpireEntities acknowledges that age, bytes or events deletes the state of the topic's entities. It does not change
+	// what is deleted. Without it, such a policy causes a warning and the problem `entities_expiring`.
+	ExpireEntities bool `json:"expire_entities,omitempty"`
 	// Newest enables compaction by key: only the newest event of each key is retained.
 	Newest bool `json:"newest,omitempty"`
 	// State enables compaction by snapshot. The value is a state type and version, such as order/3. When an entity has
@@ -69,6 +72,11 @@ func (k RetentionPolicy) MarshalJSON() ([]byte, error) {
 // Limited reports whether the policy has an age, size or count limit.
 func (k *RetentionPolicy) Limited() bool { return k.Age > 0 || k.Bytes > 0 || k.Events > 0 }
 
+// EndangersEntities reports whether the policy has limits whose effect on entities is not acknowledged. k may be nil.
+func (k *RetentionPolicy) EndangersEntities() bool {
+	return k != nil && k.Limited() && !k.ExpireEntities
+}
+
 // CompactionDelay returns After, or its default.
 func (k *RetentionPolicy) CompactionDelay() time.Duration {
 	if k.After == nil {
@@ -106,6 +114,8 @@ func (k *RetentionPolicy) check(report reportFunc) {
 		report("keep.bytes", "is %s; it must be at least %s, for example 10GiB", k.Bytes, minBytes)
 	case k.State != "" && (name == "" || !strings.HasSuffix(k.State, "/"+strconv.Itoa(int(version)))):
 		report("keep.state", "is %.60q; it must be a snapshot type and version, for example order/3", k.State)
+	case k.ExpireEntities && !k.Limited():
+		report("keep.expire_entities", "requires age, bytes or events; without them, no entity expires, so remove it")
 	case k.Newest && k.State != "":
 		report("keep.newest", "cannot be combined with state; remove newest")
 	case k.States > 0 && k.State == "":
@@ -160,12 +170,16 @@ func (s *RetentionState) next(was, policy *RetentionPolicy, at time.Time, immedi
 	return next
 }
 
-// retentionPolicyOf returns the retention policy in a topic's spec, or nil if there is none.
+// retentionPolicyOf returns the retention policy in a topic's spec, or nil if there is none. It omits ExpireEntities,
+// so that members which do not know the field derive the same RetentionState, and it needs no feature level.
 func retentionPolicyOf(spec []byte) *RetentionPolicy {
 	var t struct {
 		Keep *RetentionPolicy `json:"keep"`
 	}
 	_ = json.Unmarshal(spec, &t) // already validated
+	if t.Keep != nil {
+		t.Keep.ExpireEntities = false
+	}
 	return t.Keep
 }
 

@@ -41,7 +41,7 @@ func TestRetentionPolicy(t *testing.T) {
 		"{age: 1d, states: 5}":             "keep.states requires state",
 		"{state: /3}":                      "for example order/3",
 		"{state: order/3, newest: true}":   "remove newest",
-		"forever":                          `is "forever"; it must be newest, or a mapping with age, bytes, events, newest, state, states, after`,
+		"forever":                          `is "forever"; it must be newest, or a mapping with age, bytes, events, expire_entities, newest, state, states, after`,
 		"30d":                              `is "30d"; it must be newest, or a mapping with age`,
 		"{days: 30}":                       "keep.days is not a known field",
 	} {
@@ -114,5 +114,17 @@ func TestGracePeriod(t *testing.T) {
 	}
 	if g := declare(170, "", false); g != nil {
 		t.Errorf("without a rule: %+v", g)
+	}
+}
+
+// A member that does not know expire_entities must derive the same state.
+func TestExpireEntitiesIsNotPartOfRetentionState(t *testing.T) {
+	topic := func(spec string) *Resource {
+		return &Resource{Kind: KindTopic, Versions: []Version{{Spec: []byte(spec)}}}
+	}
+	r := topic(`{"keep":{"events":5}}`)
+	r.UpdateRetention(topic(`{"keep":{"events":9,"expire_entities":true}}`), time.Unix(1, 0), false)
+	if got := *r.Retention.Before; got != (RetentionPolicy{Events: 9}) {
+		t.Errorf("the previous policy is %+v", got)
 	}
 }

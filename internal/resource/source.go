@@ -52,8 +52,9 @@ type PostgresSource struct {
 	// Slot is the name of the replication slot that Gesta creates. Changing it requires a resync. Default: a generated
 	// name.
 	Slot string `json:"slot,omitempty"`
-	// WALLimit is the maximum amount of write-ahead log (WAL) that the database may retain for this source. If the
-	// limit is exceeded, the source drops its replication slot and then needs a resync. Default: no limit.
+	// WALLimit is the most write-ahead log (WAL) that the database may retain. The source warns at half of the
+	// limit. Above it, a source that has not been catching up for five minutes drops its replication slot, which loses
+	// the changes that it has not read. Default: no limit.
 	WALLimit Size `json:"wal_limit,omitempty"`
 	// Confirm selects when the source lets the database discard changes. `committed` confirms them once they are in the
 	// log. `backed_up` waits until they are in a backup, so that the source continues without a gap after a restore to

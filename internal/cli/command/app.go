@@ -31,6 +31,7 @@ type Env struct {
 	Out io.Writer // for data
 	Err io.Writer // for all other messages
 
+	InTerminal  bool // In is a terminal
 	OutTerminal bool // Out is a terminal
 	ErrTerminal bool // Err is a terminal
 	Width       int  // terminal width in columns; 80 if unknown

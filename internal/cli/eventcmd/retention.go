@@ -31,6 +31,9 @@ func retentionText(k *client.TopicRetention) string {
 	add("age", rule.Age, rule.Age > 0)
 	add("bytes", rule.Bytes, rule.Bytes > 0)
 	add("events", rule.Events, rule.Events > 0)
+	if rule.ExpireEntities {
+		parts = append(parts, "expire_entities")
+	}
 	if rule.Newest {
 		parts = append(parts, resource.KeepNewest)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // TopicsCmd is "gesta topics".
@@ -80,6 +81,7 @@ type topicsDeleteCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
 	WithEvents         bool   `name:"with-events" help:"Delete a non-empty topic together with its events."`
+	DryRun             bool   `name:"dry-run" help:"Report what would be deleted and which readers are affected, without deleting anything."`
 	Yes                bool   `name:"yes" help:"Confirm the deletion. Without this flag, --with-events only reports what would be deleted."`
 	Topic              string `arg:"" name:"topic" help:"Topic name."`
 }
@@ -92,18 +94,34 @@ not recreate the topic; use "gesta topics create". In a recreated topic, revisio
 The pending timers and undelivered actions of the topic's entities are discarded. Actions to them get the outcome gone.`
 }
 
+// topicUserText describes what the deletion of a topic does to one of its users, which is given as KIND NAME.
+func topicUserText(user string) string {
+	switch kind, name, _ := strings.Cut(user, " "); kind {
+	case resource.ReaderEntity:
+		return "all entities of kind " + name + " lose their state"
+	case resource.ReaderTimers:
+		return "any pending timers and undelivered actions of kind " + name + " are discarded"
+	case resource.KindView:
+		return user + " loses all its rows"
+	}
+	return user + " references the topic; that resource and the data it has written are not deleted"
+}
+
 // withEvents deletes the topic and its events or, without --yes, reports what would be deleted.
 func (c *topicsDeleteCmd) withEvents(a *command.App, server *client.Client) error {
-	t, err := server.DeleteTopicWithEvents(a.Ctx, c.Topic, !c.Yes)
+	t, err := server.DeleteTopicWithEvents(a.Ctx, c.Topic, c.DryRun || !c.Yes)
 	if err != nil {
 		return a.TopicHint(server, c.Topic, err)
 	}
 	for _, user := range t.UsedBy {
-		a.Note("%s references the topic; that resource and the data it has written are not deleted", display.EscapeForTerminal(user))
+		a.Note("%s", topicUserText(user))
 	}
 	noteDiscardedCount(a, t.UndeliveredActions)
 	if t.UndeliveredActionsIncomplete {
 		a.Note("not all pending timers and undelivered actions could be counted in time; more may be discarded")
+	}
+	if c.DryRun {
+		return c.printDryRun(a, t)
 	}
 	if !c.Yes {
 		return errs.New(errs.Invalid, "topic %s and %s would be permanently deleted; add --yes to confirm", c.Topic, display.Count(t.Events, "event"))
@@ -115,6 +133,19 @@ func (c *topicsDeleteCmd) withEvents(a *command.App, server *client.Client) erro
 	if !t.Done {
 		a.Note("some shards have no leader; the topic name becomes available once they have deleted their events")
 	}
+	return nil
+}
+
+// printDryRun reports the outcome of --dry-run.
+func (c *topicsDeleteCmd) printDryRun(a *command.App, t client.DeletedTopic) error {
+	events := display.Count(t.Events, "event")
+	if t.Events > 0 && !c.WithEvents {
+		return errs.New(errs.Invalid, "topic %s has %s, so deleting it requires --with-events", c.Topic, events)
+	}
+	if c.JSON() {
+		return a.PrintJSON(t)
+	}
+	a.Note("dry run: topic %s and %s would be permanently deleted", c.Topic, events)
 	return nil
 }
 
@@ -196,7 +227,7 @@ func (c *topicsDeleteCmd) Run(a *command.App) error {
 		return err
 	}
 	defer server.Close()
-	if c.WithEvents {
+	if c.WithEvents || c.DryRun {
 		return c.withEvents(a, server)
 	}
 	if err := server.DeleteTopic(a.Ctx, c.Topic); err != nil {

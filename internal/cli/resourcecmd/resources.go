@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
@@ -18,10 +19,11 @@ import (
 type ApplyCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
-	DryRun             bool     `name:"dry-run" help:"Preview the changes without applying them, and test expressions against the latest events."`
-	Expect             *uint64  `name:"expect" placeholder:"N" help:"Apply only if no resource has changed since resource version N (optimistic concurrency control). Every apply or dry run prints the latest version, which is one counter for all resources."`
-	Force              bool     `name:"force" help:"Apply even if a preflight check fails, for example because a secret is missing or an external system is unreachable."`
-	Now                bool     `name:"now" help:"Enforce the retention policies in these files without the one-hour grace period of a new or stricter policy, and without the delay after a jump of the system clock. Every event is still retained for at least one minute."`
+	DryRun             bool    `name:"dry-run" help:"Preview the changes without applying them, and test expressions against the latest events."`
+	Expect             *uint64 `name:"expect" placeholder:"N" help:"Apply only if no resource has changed since resource version N (optimistic concurrency control). Every apply or dry run prints the latest version, which is one counter for all resources."`
+	Force              bool    `name:"force" help:"Apply even if a preflight check fails, for example because a secret is missing or an external system is unreachable."`
+	Now                bool    `name:"now" help:"Enforce the retention policies in these files without the one-hour grace period of a new or stricter policy, and without the delay after a jump of the system clock. Every event is still retained for at least one minute."`
+	confirmFlag        `embed:""`
 	Files              []string `arg:"" name:"file" help:"Resource files, directories of .yaml, .yml and .json files, or - for standard input."`
 }
 
@@ -33,6 +35,8 @@ schemas (including migrations for upcasting), access rules (RBAC) and OIDC issue
 All files are applied atomically. Each resource is replaced as a whole, so omitted fields return to their defaults. Resources that do
 not appear in the files are unchanged. If a schema refers to a file as @PATH, that file is uploaded too, along with any
 files that it references.
+
+The output names the entities, views, subscriptions, derived topics and timers that a retention policy or a migration affects.
 
 Examples:
 
@@ -52,7 +56,8 @@ type HistoryCmd struct {
 type RollbackCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
-	DryRun             bool    `name:"dry-run" help:"Preview the changes without applying them."`
+	DryRun             bool `name:"dry-run" help:"Preview the changes without applying them."`
+	confirmFlag        `embed:""`
 	Expect             *uint64 `name:"expect" placeholder:"N" help:"Roll back only if no resource has changed since resource version N, as printed by the last apply or dry run."`
 	Kind               string  `arg:"" name:"kind" help:"Resource kind: topic, view, subscription, source, schema, access, issuer or backup."`
 	Name               string  `arg:"" name:"name" help:"Resource name."`
@@ -62,6 +67,7 @@ type RollbackCmd struct {
 // DeleteCmd is "gesta delete".
 type DeleteCmd struct {
 	command.Remote `embed:""`
+	DryRun         bool    `name:"dry-run" help:"Report the consequences and the affected readers, without deleting anything."`
 	Expect         *uint64 `name:"expect" placeholder:"N" help:"Delete only if no resource has changed since resource version N, as printed by the last apply or dry run."`
 	Force          bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot in the upstream database. For a schema, delete it even if its migrations, aliases or Protobuf messages apply to stored events; readers then get events as they were written, without conversion."`
 	Kind           string  `arg:"" name:"kind" help:"Resource kind: topic, view, subscription, source, schema, access, issuer or backup."`
@@ -74,7 +80,7 @@ func (DeleteCmd) Help() string {
 
 - topic: deletes the topic itself, and fails if the topic has events. To delete the events too, use "gesta topics delete --with-events".
 
-- source: stops ingestion, and drops the replication slot and publication that Gesta created in PostgreSQL. The ingested events remain.
+- source: stops ingestion, and drops the replication slot and publication that Gesta created in PostgreSQL. The ingested events remain. Outbox events that it has not ingested are lost if their rows were deleted.
 
 - subscription: stops delivery. Data that was already delivered remains in the sink.
 
@@ -113,6 +119,15 @@ func (c *ApplyCmd) Run(a *command.App) error {
 	opts := append(applyOptions(c.DryRun, c.Force, c.Expect), client.Attachments(attached.files...))
 	if c.Now {
 		opts = append(opts, client.Immediately())
+	}
+	if !c.DryRun && c.mayAsk(a, c.OutputFlag) && mayExpireEntities(texts) {
+		preview, _, err := server.Apply(a.Ctx, texts, append(opts, client.DryRun())...)
+		if err != nil {
+			return splitProblems(err)
+		}
+		if err := confirmEntityExpiry(a, preview...); err != nil {
+			return err
+		}
 	}
 	effects, change, err := server.Apply(a.Ctx, texts, opts...)
 	if err != nil {
@@ -208,9 +223,7 @@ func printEffects(a *command.App, o command.OutputFlag, dry bool, effects []clie
 		return err
 	}
 	for _, e := range effects {
-		for _, note := range e.Notes {
-			a.Note("%s %s: %s", e.Kind, e.Name, note)
-		}
+		printNotes(a, e.Kind, e.Name, e.Notes)
 	}
 	if dry {
 		a.Note("dry run: nothing was changed; the latest resource version is %d", change)
@@ -218,6 +231,13 @@ func printEffects(a *command.App, o command.OutputFlag, dry bool, effects []clie
 		a.Note("the latest resource version is %d", change)
 	}
 	return nil
+}
+
+// printNotes prints notes about a resource.
+func printNotes(a *command.App, kind, name string, notes []string) {
+	for _, note := range notes {
+		a.Note("%s %s: %s", kind, name, note)
+	}
 }
 
 func effectText(e client.ResourceEffect) string {
@@ -273,6 +293,15 @@ func (c *RollbackCmd) Run(a *command.App) error {
 		return err
 	}
 	defer server.Close()
+	if !c.DryRun && c.mayAsk(a, c.OutputFlag) && c.Kind == resource.KindTopic {
+		preview, _, err := server.RollbackResource(a.Ctx, c.Kind, c.Name, c.Change, applyOptions(true, false, c.Expect)...)
+		if err != nil {
+			return err
+		}
+		if err := confirmEntityExpiry(a, preview); err != nil {
+			return err
+		}
+	}
 	effect, change, err := server.RollbackResource(a.Ctx, c.Kind, c.Name, c.Change, applyOptions(c.DryRun, false, c.Expect)...)
 	if err != nil {
 		return err
@@ -292,15 +321,41 @@ func (c *DeleteCmd) Run(a *command.App) error {
 		rules, _, _ := server.Resources(a.Ctx, c.Kind) // a failure only suppresses the notes
 		lost = lostPermissions(rules, c.Name)
 	}
+	plan, err := server.PlanResourceDeletion(a.Ctx, c.Kind, c.Name)
+	if c.DryRun {
+		if err != nil {
+			return err
+		}
+		printNotes(a, c.Kind, c.Name, append(plan.Notes, lost...))
+		return c.finishDryRun(a, plan)
+	}
+	if client.CodeOf(err) == client.CodeUnavailable && !c.Force {
+		return err // the deletion would wait for the timeout again
+	}
+	// An older server has no plans, so any other failure only suppresses the warnings.
+	isRoutine := func(note string) bool { return !strings.HasPrefix(note, resource.DeletionWarning) }
+	printNotes(a, c.Kind, c.Name, slices.DeleteFunc(plan.Notes, isRoutine))
 	if err := server.DeleteResource(a.Ctx, c.Kind, c.Name, applyOptions(false, c.Force, c.Expect)...); err != nil {
 		return err
 	}
 	a.Note("deleted %s %s", c.Kind, c.Name)
-	for _, note := range lost {
-		a.Note("%s %s: %s", c.Kind, c.Name, note)
-	}
+	printNotes(a, c.Kind, c.Name, lost)
 	if c.Kind == "source" && !c.Force {
 		a.Note("the source's events are kept; anything that it created upstream was dropped")
 	}
+	return nil
+}
+
+// finishDryRun returns an error if the planned deletion would fail.
+func (c *DeleteCmd) finishDryRun(a *command.App, plan client.DeletionPlan) error {
+	if c.Expect != nil && *c.Expect != plan.Change {
+		return errs.New(errs.Conflict, "resources were modified (version %d, expected %d); review them and retry",
+			plan.Change, *c.Expect)
+	}
+	forced := c.Force && c.Kind != resource.KindTopic
+	if len(plan.Obstacles) > 0 && !forced {
+		return errs.New(errs.Invalid, "the deletion would fail: %s", strings.Join(plan.Obstacles, "; "))
+	}
+	a.Note("dry run: nothing was deleted; the latest resource version is %d", plan.Change)
 	return nil
 }

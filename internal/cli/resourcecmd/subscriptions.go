@@ -69,7 +69,7 @@ type subscriptionsRestartCmd struct {
 	Shard             *uint32 `name:"shard" placeholder:"N" help:"Move the checkpoint only for this shard (default: all shards that the subscription reads)."`
 	laneFlag          `embed:""`
 	Emptied           bool `name:"emptied" help:"Confirm that you have paused the subscription and then emptied the tables that it writes. Required to rewind a subscription that runs custom SQL (statements), which would otherwise apply events twice."`
-	Yes               bool `name:"yes" help:"Confirm the restart. Without this flag, the command only reports how many events would be redelivered."`
+	Yes               bool `name:"yes" help:"Confirm the restart. Without this flag, the command only reports how many events would be redelivered. A subscription to entities executes their commands again. Undelivered and parked events before the new position are skipped."`
 	namedSubscription `embed:""`
 }
 

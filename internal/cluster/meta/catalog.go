@@ -125,25 +125,6 @@ func (c *catalog) KafkaBackedTopics() map[string]uint32 { return c.state.Load().
 // The caller must not modify the map.
 func (c *catalog) DroppedTopics() map[string][]uint32 { return c.state.Load().summary.deleting }
 
-// UsersOf returns the kind and name of every other resource that refers to a topic.
-func (c *catalog) UsersOf(topic string) (users []string) {
-	for _, r := range c.state.Load().Resources.All() {
-		uses := false
-		switch r.Kind {
-		case resource.KindSubscription:
-			body, err := r.Subscription()
-			uses = err == nil && slices.Contains(body.Patterns(), topic)
-		case resource.KindSource:
-			body, err := r.Source()
-			uses = err == nil && (body.MayWrite(topic) || body.Events != nil && body.Events.Reads(topic))
-		}
-		if uses {
-			users = append(users, r.Kind+" "+r.Name)
-		}
-	}
-	return users
-}
-
 // Cursor returns a cursor by name.
 func (c *catalog) Cursor(name string) (Cursor, bool) {
 	return c.state.Load().Cursors.Get(name)

@@ -20,6 +20,25 @@ func (c *Schema) RemovedFields(was *Schema) []string {
 	return slices.Sorted(maps.Keys(removed))
 }
 
+// NewlySetFields returns, as expressions, the fields that are set by the migrations which the previous schema lacks.
+func (c *Schema) NewlySetFields(was *Schema) []string {
+	fields := map[string]bool{}
+	for _, number := range c.Versions() {
+		v, _ := c.Spec.Version(number)
+		before, _ := was.Spec.Version(number)
+		if v.Migrate == nil || before.Migrate != nil {
+			continue
+		}
+		if v.Migrate.Data != "" {
+			fields[string(pathTo(nil))] = true
+		}
+		for location := range v.Migrate.Set {
+			fields[fieldExpression(location)] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(fields))
+}
+
 // migratedFields returns the fields that the migrations remove from older events, and those that they add.
 func (c *Schema) migratedFields() (removed, given map[string]bool) {
 	removed, given = map[string]bool{}, map[string]bool{}

@@ -1,0 +1,94 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/base/lazy"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// memberPattern matches the selection of a member in any of its forms: .a, .?a, ["a"] and [?'a'].
+const memberPattern = `\s*(?:\.\??\s*(\w+)(\s*\()?|\[\??\s*["']([^"']*)["']\s*\])`
+
+var (
+	dataRoot   = lazy.Regexp(`(?:^|[^\w."'])data\b`)
+	nextMember = lazy.Regexp(`^` + memberPattern)
+)
+
+// dataPaths returns the member names along each path into the event's data that an expression reads. A path ends at a
+// method call or a computed index, which may read anything below it.
+func dataPaths(expression string) (paths [][]string) {
+	for _, at := range dataRoot().FindAllStringIndex(expression, -1) {
+		var path []string
+		rest := expression[at[1]:]
+		for {
+			m := nextMember().FindStringSubmatch(rest)
+			if m == nil || m[2] != "" {
+				break
+			}
+			path = append(path, m[1]+m[3])
+			rest = rest[len(m[0]):]
+		}
+		paths = append(paths, path)
+	}
+	return paths
+}
+
+// readsField reports whether an expression reads a field, a part of it, or a value that contains it. The field is an
+// expression too, such as data.customer.name.
+func readsField(x resource.Expression, field string) bool {
+	for _, wanted := range dataPaths(field) {
+		for _, path := range dataPaths(string(x)) {
+			n := min(len(path), len(wanted))
+			if slices.Equal(path[:n], wanted[:n]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// fieldUsers names the readers whose expressions read a field, each with the locations of those expressions.
+func fieldUsers(readers []topicReader, field string) (users []string) {
+	for _, r := range readers {
+		if r.declaration == nil {
+			continue
+		}
+		var places []string
+		r.declaration.Expressions(func(path string, x resource.Expression) {
+			if readsField(x, field) {
+				places = append(places, path)
+			}
+		})
+		if len(places) > 0 {
+			slices.Sort(places)
+			users = append(users, fmt.Sprintf("%s (%s)", r, strings.Join(slices.Compact(places), ", ")))
+		}
+	}
+	return users
+}
+
+// payloadUsers returns the readers that pass an event's data to code or tables whose use of it is unknown.
+func payloadUsers(readers []topicReader) (users []topicReader) {
+	for _, r := range readers {
+		passes := r.kind == resource.ReaderEntity
+		switch body := r.body().(type) {
+		case *resource.Source:
+			passes = body.Events.Data == "" && body.Events.Split == ""
+		case *resource.Subscription:
+			passes = !mapsColumns(r.declaration, body)
+		}
+		if passes {
+			users = append(users, r)
+		}
+	}
+	return users
+}
+
+// mapsColumns reports whether expressions define what a subscription writes to a table.
+func mapsColumns(d *resource.Declaration, s *resource.Subscription) (found bool) {
+	d.Expressions(func(path string, _ resource.Expression) { found = found || strings.HasPrefix(path, "to.") })
+	return found && s.To.TableMapping() != nil
+}
