@@ -78,8 +78,10 @@ def test_mistakes_in_fold_fail_the_task(fold, message):
 
 
 @pytest.mark.parametrize("task", [{}, {"state_at": 1}])
-def test_state_that_a_snapshot_would_change_fails_the_task(task):
-    entity = counter(state=dict, decide=lambda *_: Decision([Added(1)]), fold=lambda *_: {1: "loaded as a string"})
+def test_state_that_a_snapshot_would_change_fails_a_strict_task(task):
+    entity = counter(
+        strict=True, state=dict, decide=lambda *_: Decision([Added(1)]), fold=lambda *_: {1: "loaded as a string"}
+    )
     assert "changes when it is stored and loaded" in process(entity, 1, **task).failure.message
 
 

@@ -10,8 +10,11 @@ from zoneinfo import ZoneInfo
 
 import pydantic
 from gestadb import GestaError, _codec
+from gestadb._findings import Rules
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
+
+EXACT = Rules(strict=True, reveal_hidden=True)
 
 fixed = settings(
     max_examples=100,
@@ -113,7 +116,7 @@ def plain(value):
 
 
 def check(value):
-    content_type, data = _codec.encode(value)
+    content_type, data = _codec.encode(value, None, EXACT)
     assert plain(_codec.decode(content_type, data, type(value))) == plain(value)
     adapter = pydantic.TypeAdapter(type(value))
     try:
@@ -135,9 +138,34 @@ def test_precisely_annotated_values_arrive_unchanged(value):
 @given(objects(ambiguous=True))
 def test_other_values_arrive_unchanged_or_are_refused(value):
     try:
-        _codec.encode(value)
+        _codec.encode(value, None, EXACT)
     except GestaError as error:
         assert error.code == "invalid"
         assert error.details["field"].startswith("data.")
     else:
         check(value)
+
+
+def check_exclusions(value, stored):
+    """Check that JSON has no key for an excluded field."""
+    if isinstance(value, pydantic.BaseModel):
+        for name, field in type(value).model_fields.items():
+            key = field.serialization_alias or name
+            if key in stored:
+                assert not field.exclude
+                check_exclusions(getattr(value, name), stored[key])
+    elif dataclasses.is_dataclass(value):
+        for name in vars(value).keys() & stored.keys():
+            check_exclusions(getattr(value, name), stored[name])
+    elif isinstance(value, dict):
+        check_exclusions([*value.values()], [*stored.values()])
+    elif isinstance(value, (list, tuple)):
+        for item, stored_item in zip(value, stored, strict=True):
+            check_exclusions(item, stored_item)
+
+
+@fixed
+@given(objects(ambiguous=False))
+def test_excluded_fields_are_omitted_without_an_error(value):
+    for _, data in (_codec.encode(value), _codec.encode_reply(value, Rules(strict=True))):
+        check_exclusions(value, _codec.decode(_codec.JSON, data, None))

@@ -1,4 +1,4 @@
-"""A value arrives unchanged, or the call is refused with the field's path."""
+"""With `strict`, a value arrives unchanged, or the call is refused with the field's path."""
 
 import asyncio
 import enum
@@ -18,6 +18,7 @@ from zoneinfo import ZoneInfo
 import pydantic
 import pytest
 from gestadb import Command, Decision, Entity, Event, GestaError, Timer, _codec
+from gestadb._findings import Rules
 from gestadb._pb import event_pb2
 from gestadb.testing import World, given
 from pydantic import AfterValidator, AliasPath, BaseModel, ConfigDict, Field, PlainSerializer, SecretBytes, SecretStr
@@ -93,15 +94,6 @@ class Aliased(BaseModel):
     both: int = Field(0, alias="Both")
 
 
-class Hidden(BaseModel):
-    required: int = Field(exclude=True)
-    optional: str = Field("", exclude=True)
-
-    @pydantic.computed_field
-    def double(self) -> int:
-        return 2 * self.required
-
-
 class Unbounded(BaseModel, ser_json_inf_nan="strings"):
     x: float
     pin: SecretStr
@@ -167,8 +159,12 @@ def holder(kind, annotation, value):
     return make_dataclass("Holder", [("x", annotation)])(value)
 
 
+def encode(value, declared=None):
+    return _codec.encode(value, declared, Rules(strict=True))
+
+
 def transfer(value):
-    return _codec.decode(*_codec.encode(value), type(value))
+    return _codec.decode(*encode(value), type(value))
 
 
 kinds = pytest.mark.parametrize("kind", ["dataclass", "model"])
@@ -188,7 +184,6 @@ kinds = pytest.mark.parametrize("kind", ["dataclass", "model"])
         (Page[Cat | Dog], Page[Cat | Dog](items=[Dog(name="a")])),
         (Tree, Tree(pet=Cat(name="a"), children=[Tree(pet=Puppy(name="b", toy="ball"))])),
         (Aliased, Aliased(written=1, Read=2, a=[3], Both=4)),
-        (Hidden, Hidden(required=1, optional="a")),
         (SecretStr | None, SecretStr("4711")),
         (list[SecretBytes], [SecretBytes(b"a"), SecretBytes(b"\xff")]),
         (pydantic.Secret[date], pydantic.Secret[date](date(2024, 1, 1))),
@@ -241,7 +236,7 @@ def test_value_arrives_unchanged(kind, annotation, value):
 )
 def test_value_that_would_change_is_refused(kind, annotation, value, path):
     with pytest.raises(GestaError) as refused:
-        _codec.encode(holder(kind, annotation, value))
+        encode(holder(kind, annotation, value))
     assert refused.value.code == "invalid"
     assert refused.value.details["field"].startswith(path)
     assert "4711" not in refused.value.message
@@ -283,7 +278,7 @@ def test_value_is_converted_to_its_annotation(kind, annotation, value, read):
     ],
 )
 def test_stored_format(value, stored):
-    assert _codec.encode(value)[1].decode() == stored
+    assert encode(value)[1].decode() == stored
 
 
 @pytest.mark.parametrize(
@@ -297,7 +292,7 @@ def test_stored_format(value, stored):
 )
 def test_untyped_value_that_would_lose_data_is_refused(value, path):
     with pytest.raises(GestaError) as refused:
-        _codec.encode(value)
+        encode(value)
     assert refused.value.details["field"] == path
 
 
@@ -321,7 +316,7 @@ def test_model_may_allow_infinity():
     ],
 )
 def test_named_command_is_encoded_for_its_registered_type(declared, value, read):
-    assert _codec.decode(*_codec.encode(value, declared), declared) == read
+    assert _codec.decode(*encode(value, declared), declared) == read
 
 
 def test_value_that_contains_itself_is_refused():
@@ -329,7 +324,7 @@ def test_value_that_contains_itself_is_refused():
     items.append(items)
     for value in (items, Box(items)):
         with pytest.raises(GestaError, match="contains itself"):
-            _codec.encode(value)
+            encode(value)
 
 
 def test_the_classes_of_the_application_are_not_changed():
@@ -357,9 +352,11 @@ def test_serialization_alias_does_not_change_the_member_of_a_stored_union():
         (Annotated[Credit | Debit, "a line"], Debit(1)),
     ],
 )
-def test_reader_does_not_guess_the_member_of_a_union(cls, value):
+def test_reader_does_not_guess_the_member_of_a_union_silently(cls, value, caplog):
     with pytest.raises(GestaError, match="several members"):
-        _codec.decode(*_codec.encode(value), cls)
+        _codec.decode(*encode(value), cls, strict=True)
+    assert _codec.decode(*encode(value), cls) == pydantic.TypeAdapter(cls).validate_json(encode(value)[1])
+    assert "several members" in caplog.text
 
 
 def test_reader_finds_the_member_of_a_union():
@@ -370,7 +367,7 @@ def test_reader_finds_the_member_of_a_union():
         (list[Posted | Cat], [Posted(Credit(1))]),
         (Pair, Pair(Credit(1))),
     ]:
-        assert _codec.decode(*_codec.encode(value), cls) == value
+        assert _codec.decode(*encode(value), cls) == value
     event = event_pb2.RecordedEvent(event={"type": "Debit", "data": b'{"cents":1}'})
     assert event.data_as(Credit | Debit) == Debit(1)
 
@@ -392,31 +389,31 @@ def test_typed_dict_keeps_its_members_if_the_writer_knows_it():
 )
 def test_composite_key_is_refused_with_a_remedy(value):
     with pytest.raises(GestaError, match="cannot be a key in JSON; use string keys") as refused:
-        _codec.encode(value)
+        encode(value)
     assert refused.value.details["field"] == "data.x"
 
 
 def test_reader_chooses_the_parameter_of_a_generic_class():
     for cls, value in [(Box[UUID], Box(ID)), (list[Box[Debit]], [Box(Debit(1))])]:
-        assert repr(_codec.decode(*_codec.encode(value), cls)) == repr(value)
-    assert _codec.encode(Page(items=[Dog(name="a")]))[1] == b'{"items":[{"name":"a"}]}'
+        assert repr(_codec.decode(*encode(value), cls)) == repr(value)
+    assert encode(Page(items=[Dog(name="a")]))[1] == b'{"items":[{"name":"a"}]}'
 
 
 def test_traceback_does_not_quote_a_secret():
-    data = _codec.encode({"toy": SecretStr("4711")})
+    data = encode({"toy": SecretStr("4711")})
     with pytest.raises(GestaError) as refused:
         _codec.decode(*data, Puppy)
     assert "4711" not in "".join(traceback.format_exception(refused.value))
 
 
 def test_iterator_is_not_stored_empty():
-    assert _codec.encode({"ids": map(str, [1, 2])})[1] == b'{"ids":["1","2"]}'
+    assert encode({"ids": map(str, [1, 2])})[1] == b'{"ids":["1","2"]}'
     for value in (
         {"x": iter([1]), "pin": SecretStr("1")},
         holder("dataclass", tuple[Any, datetime], (iter([1]), NINE)),
     ):
         with pytest.raises(GestaError, match=r"data\.x.*only once"):
-            _codec.encode(value)
+            encode(value)
 
 
 def test_stored_name_selects_only_a_subclass():
@@ -465,7 +462,16 @@ def ledger(kind):
         return Decision([event], actions=[again] if command.step == "first" else [], reply=[command])
 
     types = {"state": Entry, "commands": {"Post": Entry}, "events": {"Posted": Entry}}
-    return Entity(kind, **types, sends=[kind], snapshot_every=1, decide=decide, fold=lambda state, event: event)
+    return Entity(
+        kind,
+        **types,
+        strict=True,
+        reveal_hidden=True,
+        sends=[kind],
+        snapshot_every=1,
+        decide=decide,
+        fold=lambda state, event: event,
+    )
 
 
 def check(*values, expected=ENTRY):
@@ -516,7 +522,7 @@ def test_every_path_through_a_server_passes_values_unchanged(node, name, tmp_pat
         async with node.async_client(TIMEOUT) as db:
             handler = asyncio.create_task(db.serve(entity, service=name, stop=stop))
             try:
-                with node.client(TIMEOUT) as sync:
+                with node.client(TIMEOUT, reveal_hidden=True) as sync:
                     await asyncio.to_thread(use, sync)
                 check((await db.execute(entity, "d", ENTRY, return_state=True)).state)
             finally:

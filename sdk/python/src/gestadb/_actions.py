@@ -7,6 +7,7 @@ from typing import Any, Literal, TypeAlias
 
 from gestadb import _codec
 from gestadb._errors import invalid
+from gestadb._findings import Rules
 from gestadb._pb import runtime_pb2 as pb
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
@@ -78,7 +79,7 @@ class ActionFailure:
     details: dict[str, str] = field(default_factory=dict)
 
 
-def write_action(action: object, kind: str, key: str, commands: Mapping[str, type[Any]]) -> pb.Action:
+def write_action(action: object, kind: str, key: str, commands: Mapping[str, type[Any]], rules: Rules) -> pb.Action:
     """Encode an action of the entity with this kind, key and commands."""
     name, at, sender = "", 0, kind
     match action:
@@ -101,7 +102,7 @@ def write_action(action: object, kind: str, key: str, commands: Mapping[str, typ
     )
     if action.data is not None:
         declared = commands.get(action.command) if kind == sender else None
-        send.payload.content_type, send.payload.data = _codec.encode(action.data, declared)
+        send.payload.content_type, send.payload.data = _codec.encode(action.data, declared, rules, action.command)
     return pb.Action(name=name, send=send)
 
 

@@ -492,7 +492,9 @@ class AsyncClient(BaseClient[AsyncReader]):
         `into`, a dataclass or a pydantic model. The query sees every earlier write, unless it asks only for the
         position `after`, or for whatever the node has with `stale`.
         """
-        return await self._call(self._query(_query.Query(sql, params, into, after, stale), timeout), _joined)
+        return await self._call(
+            self._query(_query.Query(sql, params, into, after, stale, self._rules), timeout), _joined
+        )
 
     @overload
     def watch(
@@ -517,7 +519,7 @@ class AsyncClient(BaseClient[AsyncReader]):
 
         The call reconnects without limit, and yields the current result each time. Leaving the loop cancels it.
         """
-        return self._watch(_query.Query(sql, params, into, after, stale, follow=True))
+        return self._watch(_query.Query(sql, params, into, after, stale, self._rules, follow=True))
 
     async def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:
         """Return a stored position. It fails with `not_found` if the cursor does not exist."""
@@ -803,7 +805,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         The call reconnects without limit. When `stop` is set or the call is canceled, it first finishes the commands
         in progress.
         """
-        await self._serve(_handler.Service(entities, service, build, process, cache_size), stop)
+        await self._serve(_handler.Service(entities, service, build, process, cache_size, self._rules), stop)
 
     @contextlib.asynccontextmanager
     async def serving(
@@ -821,7 +823,8 @@ class AsyncClient(BaseClient[AsyncReader]):
         `unavailable` after `timeout` seconds, so that a faulty build fails its startup. Later failures are logged and
         retried. Leaving the block finishes the commands in progress.
         """
-        served, limit = _handler.Service(entities, service, build, process, cache_size), self._limit(timeout)
+        served = _handler.Service(entities, service, build, process, cache_size, self._rules)
+        limit = self._limit(timeout)
         stop = asyncio.Event()
 
         async def run() -> None:

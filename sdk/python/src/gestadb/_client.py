@@ -12,6 +12,7 @@ from gestadb._cluster import Cluster, Driver
 from gestadb._conditions import Conditions, EventQuery, add_conditions, encode_query
 from gestadb._credentials import TLS, Token
 from gestadb._errors import check_seconds, invalid, unsigned, utf8
+from gestadb._findings import Rules
 from gestadb._handler import AnyEntity
 from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
 from gestadb._query import METHOD as QUERY_METHOD
@@ -35,6 +36,7 @@ from gestadb._transactions import (
     TransactionResult,
     add_commands,
     expected_revision,
+    rules_for,
     set_command,
     transaction_result,
 )
@@ -70,6 +72,8 @@ class BaseClient(ABC, Generic[R]):
         token: Token | None = None,
         tls: TLS | bool | None = None,
         timeout: float = 10.0,
+        strict: bool = False,
+        reveal_hidden: bool = False,
     ) -> None:
         """Create a client, which connects on first use.
 
@@ -79,7 +83,10 @@ class BaseClient(ABC, Generic[R]):
                 GESTA_TOKEN, or the file in GESTA_TOKEN_FILE.
             tls: Whether to use TLS, or its files. By default, TLS is used if GESTA_TLS_CA is set.
             timeout: The default limit of a call in seconds, including its retries.
+            strict: Refuse a value that a reader would not get back, instead of logging a warning.
+            reveal_hidden: Store and return excluded fields, and return secrets and subclasses' fields in replies.
         """
+        self._rules = Rules(strict, reveal_hidden)
         driver = self._new_driver()
         self._cluster = driver.cluster = Cluster(driver, addrs, token, tls)
         self._timeout = self._limit(timeout)
@@ -183,7 +190,7 @@ class BaseClient(ABC, Generic[R]):
         request = log_pb2.AppendRequest(command_id=utf8("id", id), no_create=no_create, new_life=new_life)
         add_guards(request, guards)
         add_conditions(request, condition)
-        ids = add_stream(request, topic, key, events, expect)
+        ids = add_stream(request, topic, key, events, expect, self._rules)
 
         def parse(response: bytes) -> AppendResult:
             return written_to(_appended(response), [(topic, key)])
@@ -204,7 +211,11 @@ class BaseClient(ABC, Generic[R]):
         add_guards(request, guards)
         add_conditions(request, condition)
         appends = list(appends)
-        ids = [event_id for a in appends for event_id in add_stream(request, a.topic, a.key, a.events, a.expect)]
+        ids = [
+            event_id
+            for a in appends
+            for event_id in add_stream(request, a.topic, a.key, a.events, a.expect, self._rules)
+        ]
 
         def parse(response: bytes) -> CommitResult:
             return written_to(_committed(response), ((a.topic, a.key) for a in appends))
@@ -259,10 +270,11 @@ class BaseClient(ABC, Generic[R]):
     ) -> Call[Outcome[Any]]:
         id = utf8("id", id) or new_id()
         request = entities_pb2.ExecuteRequest(id=id, return_state=return_state, as_json=True)
-        set_command(request, entity, key, command, name, expect, metadata)
+        rules = rules_for(entity, self._rules)
+        set_command(request, entity, key, command, name, expect, metadata, rules)
 
         def parse(response: bytes) -> "Outcome[Any]":  # quoted, because it would be evaluated for each command
-            outcome = Outcome(entities_pb2.ExecuteResponse.FromString(response), _state_decoder(entity))
+            outcome = Outcome(entities_pb2.ExecuteResponse.FromString(response), _state_decoder(entity), rules.strict)
             return written_to(outcome, [(_kind(entity), key)])
 
         data, limit = request.SerializeToString(), self._limit(timeout)
@@ -273,10 +285,10 @@ class BaseClient(ABC, Generic[R]):
         self, commands: Iterable[Command[Any]], id: str | None, timeout: float | None
     ) -> Call[TransactionResult]:
         request = entities_pb2.TransactRequest(id=utf8("id", id) or new_id(), as_json=True)
-        add_commands(request, commands)
+        rules = add_commands(request, commands, self._rules)
 
         def parse(response: bytes) -> TransactionResult:
-            result = transaction_result(response)
+            result = transaction_result(response, rules)
             wrote = [c for c, r in zip(request.commands, result.results, strict=False) if r.events]
             return written_to(result, ((c.kind, c.key) for c in wrote or request.commands))
 

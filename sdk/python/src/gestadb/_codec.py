@@ -1,23 +1,46 @@
 """The one encoding of events, commands, replies and states: bytes as they are, and everything else as JSON.
 
 A value is encoded by pydantic, decoded again, and compared with the original. Only if it has changed is it encoded with
-the additions in _schema, so the JSON of every other value is pydantic's. A value that still changes is refused.
+the additions in _writer, so the JSON of every other value is pydantic's. What still changes is reported.
 """
 
 import contextlib
 import functools
 import json
 import math
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
-from enum import Enum
 from typing import Any, Generic, TypeVar, cast
 
 import pydantic
 import pydantic_core
 from gestadb import _numbers, _schema
-from gestadb._compare import SECRETS, SEQUENCES, Difference, classes_in, difference, fields_of
+from gestadb._compare import (
+    SECRETS,
+    SEQUENCES,
+    Path,
+    classes_in,
+    differences,
+    distinct_parts,
+    fields_of,
+    parts_of,
+    walk,
+)
 from gestadb._errors import GestaError, invalid
+from gestadb._findings import DEFAULT, REVEAL, Effect, Finding, Rules, dotted
+from gestadb._round_trip import (
+    ITERATOR,
+    MASKED_SECRET,
+    STORED_SECRET,
+    Attempt,
+    Encoded,
+    RoundTrip,
+    changed,
+    composite_key,
+    not_finite,
+)
+from gestadb._writer import Mode, Writer, write_bytes
 
 T = TypeVar("T")
 
@@ -26,13 +49,6 @@ BYTES = "application/octet-stream"
 
 _JSON_TYPES = (dict, list, str, int, bool)  # without float, which pydantic may encode as Infinity
 _ADDED_KEY = f'"{_schema.PREFIX}'.encode()
-
-
-class Changed(GestaError):
-    """A valid value that a reader would not get back."""
-
-    written: type[Any] | None = None
-    """The class of the part that a reader would get with another value."""
 
 
 def is_json(content_type: str) -> bool:
@@ -79,35 +95,52 @@ class Codec(Generic[T]):
             codecs.append(codec)
         return codecs
 
-    def encode_undeclared(self, value: T) -> bytes:
-        """Encode a value whose reader chooses the type, and with it the parameter of a generic class."""
+    @property
+    def omits_fields(self) -> bool:
+        """Whether the type declares excluded fields or private attributes."""
         try:
-            return self.encode(value)
-        except Changed as e:
-            generic: Any = self._cls
-            if e.written and len(getattr(generic, "__parameters__", ())) == 1:
-                with contextlib.suppress(GestaError):
-                    return codec_for(generic[e.written]).round_trip(value)[0]
-            raise
+            return self._schema.has_exclusions or self._schema.has_private
+        except pydantic.PydanticUserError:  # an undefined name, which the first value reports
+            return False
 
-    def encode(self, value: T) -> bytes:
+    def encode_undeclared(self, value: T, mode: Mode) -> Encoded:
+        """Encode a value whose reader chooses the type, and with it the parameter of a generic class."""
+        encoded = self.encode(value, mode)
+        generic: Any = self._cls
+        if encoded.findings and encoded.findings[0].cls and len(getattr(generic, "__parameters__", ())) == 1:
+            with contextlib.suppress(GestaError):
+                specific = codec_for(generic[encoded.findings[0].cls]).round_trip(value, mode)
+                if not _changes(specific):
+                    return specific
+        return encoded
+
+    def encode(self, value: T, mode: Mode) -> Encoded:
         """Encode a value of exactly this type. A dataclass or a model is validated."""
         if self._annotated or self._binary:
-            return self.round_trip(value)[0]
+            try:
+                return self.round_trip(value, mode)
+            except GestaError as e:
+                if _is_class(self._cls):
+                    raise
+                return self._encode_invalid_tuple(value, mode, e)
         try:
             data = self._dump(self._adapter.serializer, value)
             if type(value) in _JSON_TYPES and pydantic_core.from_json(data) == value:
-                return data
+                return Encoded(data)
         except (ValueError, TypeError) as e:
             self._check_circular(e)
-            return self._dump_untyped(value, None)
-        return self._dump_untyped(value, data)
+            return self._dump_untyped(value, None, mode)
+        return self._dump_untyped(value, data, mode)
 
-    def encode_and_read(self, value: T) -> tuple[bytes, T]:
-        """Return the result of `encode`, and what it decodes to."""
+    def encode_and_read(self, value: T, mode: Mode) -> Encoded:
+        """Return the result of `encode`, with what it decodes to."""
         if self._annotated or self._binary:
-            return self.round_trip(value)
-        return (data := self.encode(value)), self.decode(JSON, data)
+            return self.round_trip(value, mode)
+        encoded = self.encode(value, mode)
+        read = self.decode(JSON, encoded.data)
+        reported = {finding.path for finding in encoded.findings}
+        changes = [] if read == value else [changed(d) for d in differences(value, read) if d.path not in reported]
+        return Encoded(encoded.data, read, [*encoded.findings, *changes])
 
     def decode(self, content_type: str, data: bytes) -> T:
         """Decode and validate a value. Missing data counts as an empty object."""
@@ -130,7 +163,7 @@ class Codec(Generic[T]):
             return self._keep_members(value, lambda: self._plain.validate_json(data or b"{}", strict=self._strict))
         return value
 
-    def decode_undeclared(self, content_type: str, data: bytes, event_type: str) -> T:
+    def decode_undeclared(self, content_type: str, data: bytes, event_type: str, strict: bool) -> T:
         """Decode a value whose writer did not know this type, and so has not marked the members of its unions."""
         value = self.decode(content_type, data)
         if not self._reordered:
@@ -146,7 +179,11 @@ class Codec(Generic[T]):
         if len(matches) == 1:
             return matches[0]
         remedy = "read it as one class, give each class a Literal field, or put the union in a dataclass or a model"
-        raise invalid("data", f"cannot decode {self._cls}: the data matches several members of the union; {remedy}")
+        problem = f"the data matches several members of the union; {remedy}"
+        if strict:
+            raise invalid("data", f"cannot decode {self._cls}: {problem}")
+        DEFAULT.report([Finding(Effect.CHANGED, (), problem)], self._cls, str(self._cls))
+        return value
 
     def decode_row(self, row: dict[str, Any], json_columns: Mapping[str, str], field: str) -> T:
         """Validate a row of a query, whose `json_columns` are not parsed yet."""
@@ -170,109 +207,97 @@ class Codec(Generic[T]):
             return value
         return value if classes_in(own) == classes_in(value) else own
 
-    def round_trip(self, value: T) -> tuple[bytes, T]:
+    def round_trip(self, value: T, mode: Mode = Mode.STORE) -> Encoded:
         """Return the encoded value, and the value that a reader will get from it."""
         if self._binary:
-            return (data := bytes(cast(bytes, value))), cast(T, data)
+            data = bytes(cast(bytes, value))
+            return Encoded(data, data)
         try:
             data = self._dump(self._adapter.serializer, value)
             read = self.decode(JSON, data)
         except Exception as e:  # the writer may succeed, and reports the error otherwise
             self._check_circular(e)
-            return self._write(value, set())
-        if not difference(value, read):
-            return data, read
-        value = self._converted(value)
-        return self._write(value, _suspects(found)) if (found := difference(value, read)) else (data, read)
+            plain = Attempt(error=e)
+        else:
+            if not differences(value, read) and not _WRITER.is_required(self._schema, value, mode):
+                return Encoded(data, read)
+            plain = Attempt(data=data, read=read)
+        with self._explaining(value):
+            return self._search(value, mode).encode(plain)
 
-    def _write(self, value: T, tagged: set[type[Any]]) -> tuple[bytes, T]:
-        """Encode a value that pydantic changes. Store the names of further classes until a reader gets it back."""
-        _check_iterators(value, "data")
-        token = _schema.tagged.set(tagged)
+    def encode_invalid(self, value: T, mode: Mode) -> Encoded:
+        """Encode a value that does not match its annotations."""
+        with self._explaining(value):
+            return self._search(value, mode).encode_invalid()
+
+    def _encode_invalid_tuple(self, value: T, mode: Mode, error: GestaError) -> Encoded:
+        """Encode a NamedTuple that does not match its annotations. A reader can still use it as a list."""
+        if _iterators(value):
+            raise error
+        encoded = self.encode_invalid(value, mode)
+        path = tuple(error.details.get("field", "").split(".")[1:])
+        finding = Finding(Effect.CHANGED, path, "this value does not match its annotation; convert it first")
+        return Encoded(encoded.data, findings=[finding, *encoded.findings])
+
+    def _search(self, value: T, mode: Mode) -> RoundTrip:
+        return RoundTrip(_WRITER, self._schema, functools.partial(self.decode, JSON), value, mode)
+
+    @contextlib.contextmanager
+    def _explaining(self, value: object) -> Iterator[None]:
+        """Replace an error with one that names the part of the value that has no JSON."""
         try:
-            data = self._dump(self._schema.writer, value)
-            read = self.decode(JSON, data)
-        except Exception as e:  # possibly from the validation of a look-alike class
-            suspects = set(classes_in(value)) - {type(value)}
-            if not suspects <= tagged:
-                with contextlib.suppress(Exception):
-                    return self._write(value, tagged | suspects)
-            if isinstance(e, (ValueError, TypeError, AttributeError)):
-                raise self._unencodable(value, e) from e
-            if isinstance(e, GestaError) and e.code == "invalid":
-                _check_scalars(value, "data")
+            yield
+        except (ValueError, TypeError, AttributeError) as e:
+            raise self._unencodable(value, e) from e
+        except GestaError as e:
+            if e.code == "invalid":
+                _check_scalars(value)
             raise
-        finally:
-            _schema.tagged.reset(token)
-        if not (found := difference(value, read) and difference(self._converted(value), read)):
-            return data, read
-        if (suspects := _suspects(found)) <= tagged:
-            raise self._changed(found)
-        return self._write(value, tagged | suspects)
 
     def _check_circular(self, error: Exception) -> None:
         if "Circular reference detected" in str(error):
             raise invalid("data", f"cannot encode {self._name}: it contains itself or is nested too deeply") from error
 
-    def _converted(self, value: T) -> T:
-        """Return what validation makes of a value, unless it would change it again at each transfer."""
-        with contextlib.suppress(Exception):  # validators need not accept their own results
-            converted: T = self._schema.convert(value)
-            if not difference(converted, self._schema.convert(converted)):
-                return converted
-        return value
-
     @staticmethod
     def _dump(serializer: pydantic_core.SchemaSerializer, value: object) -> bytes:
         return serializer.to_json(value, by_alias=True, round_trip=True, warnings=False)
 
-    def _dump_untyped(self, value: object, dumped: bytes | None) -> bytes:
-        complete = untyped(value, "data")
+    def _dump_untyped(self, value: object, dumped: bytes | None, mode: Mode) -> Encoded:
+        untyped = _Untyped(mode)
+        complete = untyped.replace(value, ())
         if complete is value and dumped is not None:
-            return dumped
-        _check_iterators(value, "data")
+            return Encoded(dumped, findings=untyped.findings)
+        consumed = _iterators(value)
+        if consumed and (dumped is None or _WRITER.needs_schema(value)):
+            raise invalid(dotted(consumed[0]), f"{dotted(consumed[0])}: {ITERATOR}")
+        if consumed and dumped:
+            problem = f"{ITERATOR}, or else the secrets, subclasses and time zones beside it are not kept"
+            return Encoded(dumped, findings=[Finding(Effect.CHANGED, consumed[0], problem)])
         try:
-            return self._dump(self._adapter.serializer if complete is value else _ANY.serializer, complete)
+            data = self._dump(self._adapter.serializer if complete is value else _ANY.serializer, complete)
+            return Encoded(data, findings=untyped.findings)
         except (ValueError, TypeError, AttributeError) as e:
             raise self._unencodable(value, e) from e
 
     def _invalid(self, error: pydantic.ValidationError, root: str) -> GestaError:
         problem = error.errors(include_url=False, include_input=False)[0]
         field = ".".join([root, *(step for step in map(str, problem["loc"]) if not _is_internal(step))])
-        return invalid(field, f"invalid {self._name}: {field}: {problem['msg']}")
+        message = f"invalid {self._name}: {field}: {problem['msg']}"
+        if problem["type"].startswith("missing") and self._schema.has_exclusions:
+            message += f"; if it is excluded, give it a default, or {REVEAL} that writes it"
+        return invalid(field, message)
 
     def _cause(self, error: pydantic.ValidationError) -> Exception | None:
         return None if self._schema.has_secrets else error  # a traceback would quote its input
 
     def _unencodable(self, value: object, error: Exception) -> GestaError:
-        _check_scalars(value, "data", skip=() if "invalid utf-8" in str(error) else (bytes, bytearray))
+        _check_scalars(value, skip=() if "invalid utf-8" in str(error) else (bytes, bytearray))
         return invalid("data", f"cannot encode {self._name}: {error}")
-
-    def _changed(self, found: Difference) -> GestaError:
-        field = ".".join(["data", *map(str, found.path)])
-        _check_keys(found.written, field)
-        written, read = type(found.written).__name__, type(found.read).__name__
-        if isinstance(found.written, float) and not math.isfinite(found.written):
-            problem = _not_finite(found.written)
-        elif isinstance(found.written, Mapping) and isinstance(found.read, Mapping):
-            problem = "its keys would change; annotate their type, such as dict[int, Decimal] instead of dict"
-        elif written != read:
-            problem = (
-                f"this {written} would be read back as {read}; annotate the field as {written}, "
-                "without Any or another type that has the same JSON, or convert the value first"
-            )
-        else:
-            problem = (
-                f"this {written} would be read back with another value; annotate it precisely, and check that its "
-                "serializers, validators and aliases reverse each other, and that it does not have init=False"
-            )
-        error = Changed("invalid", f"cannot store {self._name}: {field}: {problem}", {"field": field})
-        error.written = type(found.written)
-        return error
 
 
 codec_for = cast(Callable[[type[Any]], Codec[Any]], functools.lru_cache(maxsize=1024)(Codec))
 
+_WRITER = Writer(lambda cls: codec_for(cls)._schema)
 _ANY = pydantic.TypeAdapter[Any](Any)
 
 
@@ -282,7 +307,10 @@ def _is_class(cls: Any) -> bool:
 
 def _is_encoded_as(value: object, data: bytes) -> bool:
     with contextlib.suppress(GestaError):
-        return bool(decode(*encode(value), None) == decode(JSON, data or b"{}", None))
+        for mode in Mode:
+            encoded = codec_for(type(value)).encode_undeclared(value, mode)
+            if decode(JSON, encoded.data, None) == decode(JSON, data or b"{}", None):
+                return True
     return False
 
 
@@ -290,128 +318,189 @@ def _is_internal(step: str) -> bool:
     return step.startswith((_schema.PREFIX, "tagged-union["))
 
 
-def _suspects(found: Difference) -> set[type[Any]]:
-    """Return the classes whose names may remove a difference."""
-    cls: type = type(found.written)
-    return {cls} if fields_of(cls) is not None else set(classes_in(found.written))
+def _changes(encoded: Encoded) -> list[Finding]:
+    return [finding for finding in encoded.findings if finding.effect is Effect.CHANGED]
 
 
-def _not_finite(value: float) -> str:
-    return f'cannot encode {value} as JSON; use None, or a pydantic model with ser_json_inf_nan="strings"'
+def _iterators(value: Any) -> list[Path]:
+    """Return the parts of a value that its first encoding has consumed."""
+    if not any(isinstance(part, Iterator) for part in distinct_parts(value)):
+        return []
+    return [path for path, part in walk(value) if isinstance(part, Iterator)]
 
 
-def _parts(value: Any) -> Iterable[tuple[Any, Any]] | None:
-    """Return the fields or items of a value with their keys, or None for a scalar."""
-    if (fields := fields_of(value.__class__)) is not None:
-        return [(name, getattr(value, name, None)) for name in fields]
-    if isinstance(value, Mapping):
-        return value.items()
-    return enumerate(value) if isinstance(value, (AbstractSet, *SEQUENCES)) else None
-
-
-def _check_iterators(value: Any, field: str) -> None:
-    """Refuse to encode a value a second time if the first time has consumed a part of it."""
-    if isinstance(value, Iterator):
-        raise Changed("invalid", f"{field}: an iterator can be read only once; pass a list", {"field": field})
-    for step, item in _parts(value) or ():
-        _check_iterators(item, f"{field}.{step}")
-
-
-def _check_scalars(value: Any, field: str, skip: tuple[type, ...] = (object,)) -> None:
+def _check_scalars(value: Any, skip: tuple[type, ...] = (object,)) -> None:
     """Raise an error for the first part of a value that has no JSON, if there is one. Floats are never skipped."""
-    if (items := _parts(value)) is None:
-        if isinstance(value, float) and not math.isfinite(value):
-            raise invalid(field, f"{field}: {_not_finite(value)}")
-        if not isinstance(value, skip):
+    for path, part in walk(value):
+        field = dotted(path)
+        problem = not_finite(part) if isinstance(part, float) and not math.isfinite(part) else composite_key(part)
+        if problem:
+            raise invalid(field, f"{field}: {problem}")
+        if parts_of(part) is None and not isinstance(part, skip):
             try:
-                pydantic_core.to_json(value)
+                pydantic_core.to_json(part)
             except ValueError as e:
                 remedy = "annotate its type, convert it, or keep it in a private attribute"
-                raise invalid(field, f"{field}: cannot encode this {type(value).__name__}; {remedy}: {e}") from e
-        return
-    _check_keys(value, field)
-    for step, item in items:
-        _check_scalars(item, f"{field}.{step}", skip)
+                raise invalid(field, f"{field}: cannot encode this {type(part).__name__}; {remedy}: {e}") from e
 
 
-def _check_keys(value: Any, field: str) -> None:
-    """Refuse a dict with a key that consists of several values."""
-    for key in value if isinstance(value, Mapping) else ():
-        if type(key) is not str and _parts(key) is not None and not isinstance(key, Enum):
-            remedy = "use string keys, or a list of (key, value) pairs"
-            raise invalid(field, f"{field}: a {type(key).__name__} cannot be a key in JSON; {remedy}")
+class _Untyped:
+    """Prepares a value without annotations, such as a dict, for pydantic. The objects in it have their own codecs."""
+
+    def __init__(self, mode: Mode, root: str = "data") -> None:
+        self._mode = mode
+        self._root = root
+        self.findings: list[Finding] = []
+
+    def replace(self, value: Any, path: Path, finite: bool = True) -> Any:
+        """Return a value, or a replacement if its JSON would be wrong. `finite` makes NaN and infinity an error."""
+        if isinstance(value, SECRETS):
+            if self._mode is Mode.REPLY:
+                self.findings.append(Finding(Effect.HIDDEN, path, MASKED_SECRET))
+                return str(value)
+            if self._mode is Mode.STORE:
+                self.findings.append(Finding(Effect.EXPOSED, path, STORED_SECRET))
+            return self.replace(value.get_secret_value(), path)
+        if isinstance(value, (bytes, bytearray)):
+            written = write_bytes(value)
+            return written if isinstance(written, dict) else value
+        if fields_of(value.__class__) is not None:
+            return self._replace_object(value, path)
+        if isinstance(value, Mapping):
+            items = {key: self.replace(item, (*path, key), finite) for key, item in value.items()}
+            if any(type(key) is not str for key in value):
+                self._check_keys(value, path)
+            return value if all(items[key] is item for key, item in value.items()) else items
+        if isinstance(value, (AbstractSet, *SEQUENCES)):
+            finite = finite and not isinstance(value, deque)  # where a release has accepted them
+            members = [self.replace(item, (*path, i), finite) for i, item in enumerate(value)]
+            return value if all(a is b for a, b in zip(members, value, strict=True)) else members
+        if isinstance(value, float) and not math.isfinite(value):
+            field = dotted(path, self._root)
+            if finite:
+                raise invalid(field, f"{field}: {not_finite(value)}")
+            self.findings.append(Finding(Effect.CHANGED, path, "this float is not finite, so it is stored as null"))
+        return value
+
+    def _check_keys(self, value: Mapping[Any, Any], path: Path) -> None:
+        problem = composite_key(value)
+        with contextlib.suppress(ValueError, TypeError):  # encoding reports a key that has no JSON
+            keys = pydantic_core.to_jsonable_python(dict.fromkeys(value))
+            if len(keys) < len(value) or any(isinstance(key, SECRETS) for key in value):
+                problem = problem or "its keys would change in JSON; use distinct strings"
+        if problem:
+            self.findings.append(Finding(Effect.CHANGED, path, problem))
+
+    def _replace_object(self, value: Any, path: Path) -> Any:
+        try:
+            encoded = codec_for(type(value)).encode_undeclared(value, self._mode)
+        except Exception:  # without annotations, the value need not be valid
+            hides = _WRITER.hides(type(value)) or (self._mode is Mode.REPLY and isinstance(value, pydantic.BaseModel))
+            if not hides or self._mode is Mode.REVEAL:
+                fields = dict(parts_of(value) or ())
+                complete = self.replace(fields, path)
+                return value if complete is fields else complete
+            encoded = codec_for(type(value)).encode_invalid(value, self._mode)
+        self.findings += [finding._replace(path=(*path, *finding.path)) for finding in encoded.findings]
+        # pydantic infers the fields of a dataclass in a collection, and so ignores what its annotations hide.
+        declared = self._mode is Mode.REPLY and bool(encoded.findings)
+        inferred = self._mode is not Mode.REVEAL and (declared or _WRITER.needs_schema(value))
+        serializer = _ANY.serializer if inferred else codec_for(type(value))._adapter.serializer
+        with contextlib.suppress(ValueError, TypeError):
+            if encoded.data == Codec._dump(serializer, value):
+                return value
+        return pydantic_core.from_json(encoded.data)
 
 
-def untyped(value: Any, field: str) -> Any:
-    """Return a value without annotations, or a replacement if its JSON would lose something that a reader needs."""
-    if isinstance(value, SECRETS):
-        return untyped(value.get_secret_value(), field)
-    if isinstance(value, (bytes, bytearray)):
-        return written if isinstance(written := _schema.write_bytes(value), dict) else value
-    if fields_of(value.__class__) is not None:
-        return _untyped_object(value, field)
-    if isinstance(value, Mapping):
-        items = {key: untyped(item, f"{field}.{key}") for key, item in value.items()}
-        if any(type(key) is not str for key in value):
-            _check_keys(value, field)
-            with contextlib.suppress(ValueError, TypeError):  # encoding reports a key that has no JSON
-                keys = pydantic_core.to_jsonable_python(dict.fromkeys(value))
-                if len(keys) < len(value) or any(isinstance(key, SECRETS) for key in value):
-                    raise invalid(field, f"{field}: its keys would change in JSON; use distinct strings")
-        return value if all(items[key] is item for key, item in value.items()) else items
-    if isinstance(value, (AbstractSet, *SEQUENCES)):
-        members = [untyped(item, f"{field}.{i}") for i, item in enumerate(value)]
-        return value if all(a is b for a, b in zip(members, value, strict=True)) else members
-    if isinstance(value, float):
-        _check_scalars(value, field)
-    return value
+def mode_of(rules: Rules, default: Mode = Mode.STORE) -> Mode:
+    return Mode.REVEAL if rules.reveal_hidden else default
 
 
-def _untyped_object(value: Any, field: str) -> Any:
-    try:
-        codec = codec_for(type(value))
-        data = codec.encode_undeclared(value)
-    except Changed as e:
-        path = field + e.details["field"].removeprefix("data")
-        raise invalid(path, e.message.replace(e.details["field"], path, 1)) from e
-    except (GestaError, pydantic.PydanticUserError):  # without annotations, the value need not be valid
-        return _unvalidated_object(value, field)
-    with contextlib.suppress(ValueError, TypeError):
-        if data == codec._dump(codec._adapter.serializer, value):
-            return value
-    return pydantic_core.from_json(data)
+def parameter(value: object, field: str, rules: Rules) -> Any:
+    """Return a parameter of a query as dicts, lists and scalars, in the form in which an event would store it."""
+    untyped = _Untyped(mode_of(rules), field)
+    complete = untyped.replace(value, ())
+    lost = [finding for finding in untyped.findings if finding.effect is not Effect.EXPOSED]
+    rules.report(lost, type(value), "the parameter of a query", field)
+    return pydantic_core.to_jsonable_python(complete)
 
 
-def _unvalidated_object(value: Any, field: str) -> Any:
-    fields = {name: getattr(value, name, None) for name in fields_of(value.__class__) or ()}
-    return value if (complete := untyped(fields, field)) is fields else complete
+def encode(
+    value: object, declared: type[Any] | None = None, rules: Rules = DEFAULT, name: str | None = None
+) -> tuple[str, bytes]:
+    """Return the content type and encoding of a command or an event. A dataclass or a model is validated.
 
-
-def encode(value: object, declared: type[Any] | None = None) -> tuple[str, bytes]:
-    """Return the content type and encoding of any value. A dataclass or a model is validated, and None has no data.
-
-    `declared` is the type that the reader will decode, if it is known.
+    None has no data. `declared` is the type that the reader will decode, if it is known. `name` appears in warnings.
     """
     if value is None:
         return "", b""
     cls: type = type(value)
     codec = codec_for(cls)
+    mode = mode_of(rules)
+    encoded = None
     if declared and declared is not cls and codec.content_type == codec_for(declared).content_type == JSON:
-        if _is_class(declared) and isinstance(value, declared):
-            return JSON, codec_for(declared).encode(value)
-        try:
-            return JSON, codec_for(declared).round_trip(value)[0]
-        except GestaError as e:  # the reader validates a value of another type, and converts it to its own
-            if isinstance(e, Changed) and not _is_class(declared) and e.details["field"] != "data":
-                raise
-            _check_iterators(value, "data")
-    return codec.content_type, codec.encode(value) if declared is cls else codec.encode_undeclared(value)
+        encoded = _encode_as(declared, value, mode)
+    if encoded is None:
+        encoded = codec.encode(value, mode) if declared is cls else codec.encode_undeclared(value, mode)
+    if encoded.unreadable and _changes(encoded):
+        raise encoded.unreadable
+    if encoded.findings:
+        rules.report(encoded.findings, cls, "" if _is_class(cls) else name or "")
+    return codec.content_type, encoded.data
 
 
-def decode(content_type: str, data: bytes, cls: type[T] | None, event_type: str = "") -> T | Any:
+def _encode_as(declared: type[Any], value: object, mode: Mode) -> Encoded | None:
+    """Encode a value as another type than its own, or return None if the reader has to convert it."""
+    try:
+        encoded = codec_for(declared).round_trip(value, mode)
+    except GestaError:
+        if _iterators(value):
+            raise
+        return None
+    changes = _changes(encoded)
+    if _is_class(declared):
+        foreign = not isinstance(value, declared)
+        converts = foreign and (bool(changes) or _WRITER.needs_schema(value))
+    else:
+        converts = any(not finding.path for finding in changes)
+    return None if converts and not _iterators(value) else encoded
+
+
+def encode_reply(value: object, rules: Rules = DEFAULT, kind: str = "an entity") -> tuple[str, bytes]:
+    """Return the content type and encoding of a reply: its declared types, with secrets masked."""
+    if value is None:
+        return "", b""
+    cls: type = type(value)
+    codec = codec_for(cls)
+    encoded = codec.encode_undeclared(value, mode_of(rules, Mode.REPLY))
+    if encoded.findings:
+        rules.report(encoded.findings, cls, f"the reply {cls.__name__} of {kind}")
+    return codec.content_type, encoded.data
+
+
+def redact(detail: object, name: str, rules: Rules) -> str | None:
+    """Return the text for a detail of a rejection if str() would show what its type hides, or else None."""
+    cls: type = type(detail)
+    has_own_text = cast(object, cls.__str__) not in (object.__str__, pydantic.BaseModel.__str__)
+    if rules.reveal_hidden or has_own_text or not any(map(_WRITER.hides, classes_in(detail))):
+        return None
+    try:
+        encoded = codec_for(cls).encode_undeclared(detail, Mode.REPLY)
+    except GestaError:
+        return cls.__name__  # the rejection matters more than its detail
+    paths = {finding.path for finding in encoded.findings}
+    hidden = [part for path, part in walk(detail) if path in paths and not isinstance(part, SECRETS)]
+    text = str(detail)
+    if not any(repr(part) in text or str(part) in text for part in hidden):
+        return None
+    DEFAULT.report(encoded.findings, cls, "a rejection", f"details.{name}")
+    return encoded.data.decode()
+
+
+def decode(content_type: str, data: bytes, cls: type[T] | None, event_type: str = "", strict: bool = False) -> T | Any:
     """Decode data into cls. Without a class, return parsed JSON, the bytes of other content, or None for no data."""
     if cls is not None:
-        return codec_for(cls).decode_undeclared(content_type, data, event_type)
+        return codec_for(cls).decode_undeclared(content_type, data, event_type, strict)
     if not data:
         return None
     if content_type != JSON and not is_json(content_type):

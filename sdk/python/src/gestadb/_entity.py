@@ -1,5 +1,6 @@
 """Entity definitions: the user's types and functions, and their stored names."""
 
+import copy
 import inspect
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
@@ -7,11 +8,13 @@ from datetime import datetime
 from typing import Any, Generic, TypeVar
 
 from gestadb._actions import Action, write_action
-from gestadb._codec import Changed, Codec, codec_for
+from gestadb._codec import Codec, codec_for, encode_reply, mode_of, redact
 from gestadb._compare import difference
 from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, invalid
+from gestadb._findings import REVEAL, Changed, Effect, Finding, Rules
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
 from gestadb._results import RecordedEvent, Snapshot
+from gestadb._round_trip import Encoded
 from gestadb._writes import set_attributes
 
 S = TypeVar("S")
@@ -20,6 +23,8 @@ E = TypeVar("E")
 E_co = TypeVar("E_co", covariant=True)
 
 TOMBSTONE = "gesta.deleted"
+INCOMPLETE = ":incomplete"
+"""Ends the type of a state that has lost a value. The server returns a state of another type, but never keeps it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,6 +85,9 @@ class Entity(Generic[S, C, E]):
 
     `commands` and `events` map stored names to classes. An event with schema versions maps to {version: class}.
     `sends` lists the kinds that its actions may address, including its own for timers.
+
+    `strict` refuses a value that a reader would not get back, instead of logging a warning. `reveal_hidden` stores and
+    returns excluded fields, and returns secrets and subclasses' fields in replies. A client can also set them.
     """
 
     def __init__(
@@ -106,8 +114,11 @@ class Entity(Generic[S, C, E]):
         concurrency: int | None = None,
         queue: int | None = None,
         entity_queue: int | None = None,
+        strict: bool = False,
+        reveal_hidden: bool = False,
     ) -> None:
         self.kind = kind
+        self._rules = Rules(strict, reveal_hidden)
         if isinstance(sends, str):
             raise self._invalid("sends", "sends must be a list of kinds, not a string")
         self.decide = decide
@@ -158,7 +169,7 @@ class Entity(Generic[S, C, E]):
     def decode_state(self, snapshot: Snapshot) -> S:
         """Return an encoded state, of the current version or one in `old_states`, as the state class."""
         own = self._kind.state
-        if snapshot.type != own.name:
+        if snapshot.type not in (own.name, own.name + INCOMPLETE):
             raise invalid("state", f"cannot decode a state of type {snapshot.type!r} as {own.name!r}")
         if snapshot.version == own.version:
             state: S = self._state.decode(snapshot.content_type, snapshot.raw)
@@ -166,6 +177,15 @@ class Entity(Generic[S, C, E]):
         if snapshot.version not in self._old_states:
             raise invalid("state", f"state version {snapshot.version} of {self.kind} is not in old_states")
         return self._old_states[snapshot.version](snapshot)
+
+    def _served_with(self, rules: Rules) -> "Entity[S, C, E]":
+        """Return this kind as a client with these rules serves it."""
+        self._kind.state.incomplete = self._state.omits_fields  # only now, because the class may have been undefined
+        if self._rules | rules == self._rules:
+            return self
+        served = copy.copy(self)
+        served._rules |= rules
+        return served
 
     def _invalid(self, field: str, message: str) -> GestaError:
         return invalid(field, f"invalid entity {self.kind!r}: {message}")
@@ -213,14 +233,37 @@ class Entity(Generic[S, C, E]):
         into.type, into.schema_version = self._emitted[type(event)]
         codec: Codec[E] = codec_for(type(event))
         into.content_type = codec.content_type
-        into.data, read = codec.encode_and_read(event)
+        encoded = codec.encode_and_read(event, mode_of(self._rules))
+        if encoded.unreadable:
+            raise self._unreadable(into.type, encoded)
+        if encoded.findings:
+            self._rules.report(encoded.findings, type(event), f"the event {into.type} of {self.kind}")
+        into.data = encoded.data
+        read: E = encoded.read
         if self._envelope and context:
             set_attributes(into, self._envelope(event, context))
         return read
 
+    def _unreadable(self, name: str, encoded: Encoded) -> GestaError:
+        field = getattr(encoded.unreadable, "details", {}).get("field", "data")
+        problem = "a replay could not decode it without what its type excludes or its serializers change"
+        remedy = f"give the field a default, make the serializer's result valid, or, to store excluded fields, {REVEAL}"
+        return invalid(field, f"cannot store the event {name} of {self.kind}: {field}: {problem}; {remedy}")
+
+    def _write_reply(self, reply: object) -> tuple[str, bytes]:
+        return encode_reply(reply, self._rules, self.kind)
+
+    def _redact(self, rejection: Rejected) -> Rejected:
+        """Remove from the details of a rejection what their types hide."""
+        for name, detail in rejection._objects.items():
+            text = redact(detail, name, self._rules)
+            if text is not None:
+                rejection.details[name] = text
+        return rejection
+
     def _write_actions(self, actions: Sequence[Action], key: str) -> list[runtime_pb2.Action]:
         """Encode actions and check the kind's own command names, since a typo would otherwise fail only on delivery."""
-        written = [write_action(action, self.kind, key, self._command_classes) for action in actions]
+        written = [write_action(action, self.kind, key, self._command_classes, self._rules) for action in actions]
         for action in written:
             send = action.send
             if send.kind == self.kind and send.command not in self._commands:
@@ -229,18 +272,38 @@ class Entity(Generic[S, C, E]):
                 raise invalid("actions", f"{self.kind} has no failure command {send.on_failure!r}; add it to commands")
         return written
 
-    def _write_state(self, state: S, revision: int) -> entities_pb2.EntityState:
-        changes = f"the state of {self.kind} changes when it is stored and loaded"
-        try:
-            data, loaded = self._state.round_trip(state)  # an unreadable snapshot would make the entity unavailable
-        except Changed as e:
-            raise invalid("state", f"{changes}: {e.message}") from e
-        if not same(state, loaded):
-            raise invalid("state", f"{changes}; give each field a value of exactly its annotated type")
+    def _encode_state(self, state: S) -> tuple[Encoded, list[Finding]]:
+        """Encode a state, and return what it loses. Only a state that loses nothing may become a snapshot."""
+        encoded = self._state.round_trip(state, mode_of(self._rules))
+        exposed = [finding for finding in encoded.findings if finding.effect is Effect.EXPOSED]
+        lost = [finding for finding in encoded.findings if finding.effect is not Effect.EXPOSED]
+        if not lost and (encoded.unreadable or not same(state, encoded.read)):
+            found = difference(state, encoded.read)
+            problem = "it would be converted; give each field a value of exactly its annotated type"
+            lost = [Finding(Effect.CHANGED, found.path if found else (), problem)]
+        if lost:
+            subject = f"the state of {self.kind}" + ("" if self._kind.snapshots.never else " (no snapshot is taken)")
+            try:
+                self._rules.report(lost, type(state), subject)
+            except Changed as e:
+                message = f"the state of {self.kind} changes when it is stored and loaded"
+                raise Changed("invalid", message + e.message.partition(subject)[2], {"field": "state"}) from None
+        if exposed:
+            self._rules.report(exposed, type(state), f"the state of {self.kind}")
+        return encoded, lost
+
+    def _write_state(self, state: S, revision: int) -> tuple[entities_pb2.EntityState, bool]:
+        """Encode a state, and report whether the entity can be loaded from the result."""
+        encoded, lost = self._encode_state(state)
         own = self._kind.state
-        return entities_pb2.EntityState(
-            type=own.name, version=own.version, content_type=self._state.content_type, data=data, revision=revision
+        written = entities_pb2.EntityState(
+            type=own.name,
+            version=own.version,
+            content_type=self._state.content_type,
+            data=encoded.data,
+            revision=revision,
         )
+        return written, not lost
 
     def _decide(self, state: S, command: C, context: Context) -> Decision[E]:
         decision: object = self.decide(state, command, context)
@@ -262,7 +325,6 @@ class Entity(Generic[S, C, E]):
 
     def _is_state(self, value: object) -> bool:
         try:
-            self._state.round_trip(value)
+            return not self._state.round_trip(value).findings
         except GestaError:
             return False
-        return True

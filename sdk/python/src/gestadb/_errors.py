@@ -67,6 +67,11 @@ class Rejected(GestaError):
         super().__init__("rejected", message, {name: str(value) for name, value in details.items()})
         self.details["rejection_code"] = self.rejection_code = code
         self.args = (code, message)  # pickle passes them to __init__
+        # The handler replaces the text of a detail whose type hides something.
+        self._objects = {name: value for name, value in details.items() if not isinstance(value, (str, int, float))}
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), self.args, vars(self) | {"_objects": {}}
 
     def __str__(self) -> str:
         return f"{self.rejection_code}: {self.message}" if self.message else self.rejection_code

@@ -1,6 +1,5 @@
 """Given/when/then tests of one entity."""
 
-import copy
 import dataclasses
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -9,8 +8,10 @@ from typing import Any, Generic, Self, TypeVar
 
 from gestadb import _codec
 from gestadb._actions import Action, Cancel, Send, Timer, write_action
+from gestadb._backup import clone
 from gestadb._entity import Context, Decision, Entity, same
 from gestadb._errors import GestaError, Rejected, RetryAfter
+from gestadb._findings import Changed, Effect, dotted
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._pb.entities_pb2 import Payload
 from gestadb._results import time_of
@@ -77,7 +78,7 @@ class Given(Generic[S, C, E]):
         revision = self.deleted_at + len(self.events)
         context = Context(entity.kind, key, name, id, revision, dict(metadata), now)
         states = self._states()
-        state, before = states["on the same state"], copy.deepcopy(states["on the same state"])
+        state, before = states["on the same state"], clone(states["on the same state"])
         result, description = self._decide(state, command, context)
         require(same(state, before), f"decide modified the state from {before!r} to {state!r}")
         for how, other in states.items():
@@ -104,29 +105,33 @@ class Given(Generic[S, C, E]):
     def _states(self) -> dict[str, S]:
         """Return the state as each kind of load produces it, and check that they are equal."""
         entity = self.entity
-        first = copy.deepcopy(self._replay())
+        first = clone(self._replay())
         replayed = self._replay()
         require(same(first, replayed), f"fold is not deterministic: it returned {first!r} and then {replayed!r}")
+        states = {"on the same state": first, "after a replay": replayed}
         try:
-            _, restored = entity._state.round_trip(first)
-        except _codec.Changed as e:
+            encoded, lost = entity._encode_state(first)
+        except Changed as e:
             raise AssertionError(f"a snapshot changes the state: {e.message}") from e
-        require(same(first, restored), f"a snapshot changes the state from {first!r} to {restored!r}")
-        return {"on the same state": first, "after a replay": replayed, "after a snapshot": restored}
+        for finding in lost:
+            harmless = (
+                finding.effect is not Effect.CHANGED or first == encoded.read or repr(first) == repr(encoded.read)
+            )
+            require(harmless, f"a snapshot changes the state: {dotted(finding.path)}: {finding.problem}")
+        return states if lost else states | {"after a snapshot": encoded.read}
 
     def _decide(self, state: S, command: C | Payload, context: Context) -> tuple[Decision[E] | Exception, str]:
         entity = self.entity
         try:
             try:
-                data = entity._commands[context.command].decode(
-                    *_encode(command, entity._command_classes[context.command])
-                )
+                data = entity._commands[context.command].decode(*_encode(entity, context.command, command))
             except Rejected:
                 raise
             except GestaError as e:
                 raise Rejected("invalid", e.message, **e.details) from e
             decision = entity._decide(state, data, context)
         except Rejected as e:
+            entity._redact(e)
             return e, f"rejected the command with {e} {e.details}"
         except RetryAfter as e:
             return e, f"asked for a retry after {e.delay:g} s"
@@ -141,7 +146,7 @@ class Given(Generic[S, C, E]):
                 f", returned the actions {[*map(_describe, entity._write_actions(decision.actions, context.key))]}"
             )
         if decision.reply is not None:
-            description += f", replied {_codec.encode(decision.reply)[1].decode(errors='replace')}"
+            description += f", replied {entity._write_reply(decision.reply)[1].decode(errors='replace')}"
         return decision, description + (" and deleted the entity" if decision.delete else "")
 
 
@@ -169,12 +174,13 @@ class When(Generic[S, C, E]):
     def replies(self, reply: object) -> Self:
         """Assert that the command was accepted with this reply, given as a value or as its parsed JSON."""
         result = self._result
-        matches = isinstance(result, Decision) and _as_read(result.reply) == _as_read(reply)
+        matches = isinstance(result, Decision) and _same_reply(self._after.entity, result.reply, reply)
         return self._expect(matches, f"the reply {reply!r}")
 
     def rejects(self, code: str, /, **details: object) -> Self:
         """Assert that the command was rejected with this code and at least these details."""
-        result, wanted = self._result, Rejected(code, "", **details).details
+        result = self._result
+        wanted = self._after.entity._redact(Rejected(code, "", **details)).details
         matches = isinstance(result, Rejected) and wanted.items() <= result.details.items()
         return self._expect(matches, f"the rejection {code} {details or ''}".rstrip())
 
@@ -219,19 +225,22 @@ class When(Generic[S, C, E]):
         return self._expect(wanted in map(compared, self._actions), f"the action {wanted}")
 
     def _write(self, action: Action) -> pb.Action:
-        return write_action(action, self._context.kind, self._context.key, self._after.entity._command_classes)
+        entity = self._after.entity
+        return write_action(action, self._context.kind, self._context.key, entity._command_classes, entity._rules)
 
     def _expect(self, matches: bool, wanted: str) -> Self:
         require(matches, f"expected {wanted}, but decide {self._description}")
         return self
 
 
-def _encode(command: object, declared: type[Any]) -> tuple[str, bytes]:
-    return (command.content_type, command.data) if isinstance(command, Payload) else _codec.encode(command, declared)
+def _encode(entity: Entity[Any, Any, Any], name: str, command: object) -> tuple[str, bytes]:
+    if isinstance(command, Payload):
+        return command.content_type, command.data
+    return _codec.encode(command, entity._command_classes[name], entity._rules, name)
 
 
-def _as_read(value: object) -> Any:
-    return _codec.decode(*_codec.encode(value), None)
+def _same_reply(entity: Entity[Any, Any, Any], a: object, b: object) -> bool:
+    return bool(_codec.decode(*entity._write_reply(a), None) == _codec.decode(*entity._write_reply(b), None))
 
 
 def _describe(action: pb.Action) -> dict[str, object]:

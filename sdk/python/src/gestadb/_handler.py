@@ -7,9 +7,10 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeAlias, cast
 
-from gestadb import _codec
-from gestadb._entity import TOMBSTONE, Context, Entity
+from gestadb._backup import Backup, clone
+from gestadb._entity import INCOMPLETE, TOMBSTONE, Context, Entity
 from gestadb._errors import USER_ERRORS, GestaError, Rejected, RetryAfter, describe, invalid, truncate, utf8
+from gestadb._findings import DEFAULT, Rules
 from gestadb._pb import entities_pb2, event_pb2
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._results import snapshot_of, time_of
@@ -33,8 +34,16 @@ RESULT_TARGET_BYTES = 256 << 10  # results are sent at this size, even if their 
 class Service:
     """The entity kinds that a process serves."""
 
-    def __init__(self, entities: Sequence[AnyEntity], name: str, build: str, process: str, cache_size: int) -> None:
-        self.entities = {entity.kind: entity for entity in entities}
+    def __init__(
+        self,
+        entities: Sequence[AnyEntity],
+        name: str,
+        build: str,
+        process: str,
+        cache_size: int,
+        rules: Rules = DEFAULT,
+    ) -> None:
+        self.entities = {entity.kind: entity._served_with(rules) for entity in entities}
         if not entities or len(self.entities) < len(entities):
             raise invalid("entities", "serve needs at least one entity, and their kinds must be distinct")
         self.name, self.cache_size = name, cache_size
@@ -71,19 +80,44 @@ class _Session:
     revision: int
     state: Any
     checked: bool = False  # a state of this session has been encoded and read back
+    next_snapshot: int = 0  # after a state that lost a value, the revision at which to try again
+    backup: Backup | None = None
 
-    def snapshot(self) -> entities_pb2.EntityState:
+    def encode(self) -> tuple[entities_pb2.EntityState, bool]:
+        """Encode the state, and report whether it may become a snapshot."""
         self.checked = True
         return self.entity._write_state(self.state, self.revision)
+
+    def snapshot(self) -> entities_pb2.EntityState | None:
+        """Return the state for the server to store, unless it would lose a value."""
+        if self.revision < self.next_snapshot:
+            return None
+        state, complete = self.encode()
+        if not complete:
+            self.next_snapshot = self.revision + self.entity._kind.snapshots.every
+        return state if complete else None
+
+    def for_caller(self, kept: bool) -> entities_pb2.EntityState:
+        """Return the state for a caller. `kept` is whether the server would also load the entity from it."""
+        state, complete = self.encode()
+        if kept and not complete:
+            state.type += INCOMPLETE
+        return state
+
+    def back_up(self) -> Backup:
+        if self.backup is None or self.backup.outdated:
+            self.backup = Backup(self.state)
+        return self.backup
 
     def replay(self, events: Iterable[event_pb2.RecordedEvent]) -> None:
         entity = self.entity
         for recorded in events or ():  # iterating over an empty repeated field is slow
             if recorded.revision <= self.revision:
                 continue
+            self.backup = None
             event = recorded.event
             if event.type == TOMBSTONE:
-                self.state = entity.initial()
+                self.state = clone(entity.initial())
             elif not entity._ignores(event):
                 self.state = entity._fold(self.state, entity._read_event(event))
             self.revision = recorded.revision
@@ -137,6 +171,8 @@ class Handler:
         if reply.results:
             self._send(reply.SerializeToString())
         for fault in frame.faults:
+            if f'{INCOMPLETE}"' in fault.message:
+                continue  # the server confirms that it has not stored the state
             log.error("server rejected a result for %s/%s: %s: %s", fault.kind, fault.key, fault.code, fault.message)
         for warning in cast("Iterable[pb.Warning]", frame.warnings):  # the stub means the built-in class
             log.warning("%s", warning.message)
@@ -205,14 +241,15 @@ class Handler:
             return cached if cached and cached.id == task.session and cached.revision <= task.revision else None
         if task.HasField("carried"):
             return _Session(entity, task.session, task.carried.revision, entity.decode_state(snapshot_of(task.carried)))
-        return _Session(entity, task.session, 0, entity.initial())
+        return _Session(entity, task.session, 0, clone(entity.initial()))  # it may return a shared object
 
     def _finish(self, task: pb.Task, last: pb.Task, session: _Session) -> pb.Result:
         if session.revision != task.revision:
             raise ValueError(f"the task is for revision {task.revision}, but its events end at {session.revision}")
         result = pb.Result(task_id=task.id)
         if task.want_state or last.want_state:
-            result.state.CopyFrom(session.snapshot())
+            cached = not task.session and not session.entity._kind.state.incomplete  # for reads of later revisions
+            result.state.CopyFrom(session.for_caller(cached))
         states = _WantedStates(task.state_at or last.state_at, task.every_state or last.every_state)
         deleted = False
         for command in last.commands:
@@ -220,8 +257,15 @@ class Handler:
                 result.decisions.append(_retry(0, "the previous command deleted the entity"))
                 continue
             decision = result.decisions.add()
-            decided = _decide(session, task.key, command, acceptance := decision.acceptance)
+            acceptance = decision.acceptance
+            backup = session.back_up()
+            decided = _decide(session, task.key, command, acceptance)
+            # If it discards events, the server also discards the session. Otherwise it assumes an unchanged state.
+            if not isinstance(decided, list) or not decided:
+                session.state = backup.restore(session.state, session.entity._fold)
             if isinstance(decided, list):
+                for event in decided:
+                    backup.add(event)
                 _apply(session, decided, acceptance, command.return_state, states)
                 deleted = acceptance.delete
             else:
@@ -241,10 +285,11 @@ class _WantedStates:
     at_revision: int
     every_event: bool
     budget: int = MAX_STATE_BYTES
+    reached: bool = False  # an earlier decision has reached at_revision
 
 
 def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptance) -> list[Any] | pb.Decision:
-    """Decide a command without changing the session.
+    """Decide a command.
 
     If it is accepted, fill `into` and return the events as they will be read back. Otherwise return the decision.
     """
@@ -269,10 +314,10 @@ def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptanc
         if decided.actions:
             into.actions.extend(entity._write_actions(decided.actions, key))
         if decided.reply is not None:
-            into.reply.content_type, into.reply.data = _codec.encode(decided.reply)
+            into.reply.content_type, into.reply.data = entity._write_reply(decided.reply)
         return events
     except Rejected as e:
-        details = {name: value for name, value in e.details.items() if name != "rejection_code"}
+        details = {name: value for name, value in entity._redact(e).details.items() if name != "rejection_code"}
         return _rejection(e.rejection_code, e.message, details)
     except RetryAfter as e:
         return _retry(e.delay, e.reason)
@@ -288,19 +333,25 @@ def _apply(session: _Session, events: list[Any], into: pb.Acceptance, return_sta
         session.state = entity._fold(session.state, event)
         session.revision += 1
         if want.every_event and want.budget > 0 and i < len(events):
-            into.earlier_states.append(session.snapshot())
-            want.budget -= len(into.earlier_states[-1].data)
+            earlier = session.snapshot()
+            if earlier is not None:
+                into.earlier_states.append(earlier)
+                want.budget -= len(earlier.data)
     if len(events) > 1 and len(into.earlier_states) + 1 < len(events):
         del into.earlier_states[:]  # the server computes them from the events
     session.revision += into.delete
     due = 0 < want.at_revision <= session.revision
-    if return_state or due or (want.every_event and want.budget > 0 and events):
-        into.state.CopyFrom(session.snapshot())
-        want.budget -= len(into.state.data)
+    state = None
+    if return_state:
+        state = session.for_caller(kept=due and bool(events))
+    elif (due and not want.reached) or (want.every_event and want.budget > 0 and events):
+        state = session.snapshot()
+    if state is not None:
+        into.state.CopyFrom(state)
+        want.budget -= len(state.data)
     if events and not session.checked:
-        session.snapshot()  # reveals a state that cannot be stored at the first command, not at the first snapshot
-    if due:
-        want.at_revision = 0
+        session.encode()  # reveals a state that cannot be stored at the first command, not at the first snapshot
+    want.reached = due
 
 
 def _rejection(code: str, message: str, details: dict[str, str]) -> pb.Decision:

@@ -10,6 +10,7 @@ from typing import Any, TypeAlias, TypeVar
 import pydantic_core
 from gestadb import _codec
 from gestadb._errors import AttemptFailed, GestaError, invalid, utf8
+from gestadb._findings import Rules
 from gestadb._pb import queries_pb2
 from gestadb._writes import aware, string
 
@@ -46,7 +47,14 @@ class Query:
     """A statement with its parameters, and the part of its next result that has arrived."""
 
     def __init__(
-        self, sql: str, params: Params, into: type[Any] | None, after: str | None, stale: bool, follow: bool = False
+        self,
+        sql: str,
+        params: Params,
+        into: type[Any] | None,
+        after: str | None,
+        stale: bool,
+        rules: Rules,
+        follow: bool = False,
     ) -> None:
         if isinstance(params, (str, bytes)) or not isinstance(params, (Sequence, Mapping)):
             raise invalid("params", f"params must be a list or a dict, not {type(params).__name__}")
@@ -55,7 +63,7 @@ class Query:
         )
         for name, value in params.items() if isinstance(params, Mapping) else enumerate(params):
             parameter = self._request.params.add(name=string("params", name) if isinstance(params, Mapping) else "")
-            _encode(parameter.value, value, f"params.{name}")
+            _encode(parameter.value, value, f"params.{name}", rules)
         self._codec = _codec_for(into) if into else None
         self._partial = queries_pb2.QueryResponse()
 
@@ -115,7 +123,7 @@ def _columns(columns: Iterable[queries_pb2.Column]) -> Iterable[Column]:
         yield Column(name, column.type)
 
 
-def _encode(out: queries_pb2.Value, value: object, field: str) -> None:
+def _encode(out: queries_pb2.Value, value: object, field: str, rules: Rules) -> None:
     match value:
         case None:
             out.SetInParent()
@@ -139,13 +147,13 @@ def _encode(out: queries_pb2.Value, value: object, field: str) -> None:
             out.decimal = format(value, "f")
         case _:
             try:
-                plain = pydantic_core.to_jsonable_python(_codec.untyped(value, field))
+                plain = _codec.parameter(value, field, rules)
             except ValueError as e:
                 raise invalid(field, f"cannot encode {field}: {e}") from e
             if isinstance(plain, (list, dict)):
                 out.json = pydantic_core.to_json(plain).decode()
             else:
-                _encode(out, plain, field)  # such as a date, a UUID or an enum
+                _encode(out, plain, field, rules)  # such as a date, a UUID or an enum
 
 
 def _decode(value: queries_pb2.Value) -> Any:

@@ -52,10 +52,13 @@ class RecordedEvent(ABC):
         event = self.event
         return _codec.decode(event.content_type, event.data, None)
 
-    def data_as(self, cls: builtins.type[T]) -> T:
-        """Return the data as a validated dataclass or pydantic model."""
+    def data_as(self, cls: builtins.type[T], *, strict: bool = False) -> T:
+        """Return the data as a validated dataclass or pydantic model.
+
+        If it matches several members of a union, `strict` raises `invalid` instead of logging a warning.
+        """
         event = self.event
-        return _codec.decode(event.content_type, event.data, cls, event.type)
+        return _codec.decode(event.content_type, event.data, cls, event.type, strict)
 
     @property
     def time(self) -> datetime | None:
@@ -228,10 +231,14 @@ class StateResult(Generic[S]):
 class Outcome(Written, Generic[S]):
     """The durable result of a command. If `repeated` is true, it was a duplicate, and this is the first result."""
 
-    __slots__ = ("_decode_state", "_pb", "events", "overtaken", "position", "repeated", "revision")
+    __slots__ = ("_decode_state", "_pb", "_strict", "events", "overtaken", "position", "repeated", "revision")
 
-    def __init__(self, response: entities_pb2.ExecuteResponse, decode_state: Callable[[Snapshot], S]) -> None:
-        self._pb, self._decode_state = response, decode_state
+    def __init__(
+        self, response: entities_pb2.ExecuteResponse, decode_state: Callable[[Snapshot], S], strict: bool = False
+    ) -> None:
+        self._pb = response
+        self._decode_state = decode_state
+        self._strict = strict
         self.revision: int = response.revision
         self.position: str = response.position
         self.repeated: bool = response.repeated
@@ -245,7 +252,7 @@ class Outcome(Written, Generic[S]):
 
     def reply_as(self, cls: type[T]) -> T:
         """Return the reply as a validated dataclass or pydantic model."""
-        return _codec.decode(self._pb.reply.content_type, self._pb.reply.data, cls)
+        return _codec.decode(self._pb.reply.content_type, self._pb.reply.data, cls, strict=self._strict)
 
     @property
     def state(self) -> S | None:

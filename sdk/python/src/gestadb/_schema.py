@@ -1,7 +1,7 @@
 """Variants of a type's pydantic schema, for the values that pydantic's own JSON would change.
 
-The writer adds what pydantic omits: the values of secrets, excluded fields, and the three keys below. The reader
-understands these keys, and JSON numbers that have more digits than a float. Neither changes the application's classes.
+The reader understands the three keys below, which _writer adds, and JSON numbers that have more digits than a float.
+No variant changes the application's classes.
 """
 
 import base64
@@ -10,8 +10,6 @@ import dataclasses
 import math
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from collections.abc import Set as AbstractSet
-from contextvars import ContextVar
 from datetime import date, datetime, time
 from decimal import Decimal
 from pathlib import PurePath
@@ -20,7 +18,7 @@ from uuid import UUID
 from zoneinfo import ZoneInfo
 
 from gestadb import _numbers
-from gestadb._compare import SECRETS, SEQUENCES, fields_of, origin_of, zone_of
+from gestadb._compare import SEQUENCES, fields_of
 from pydantic_core import SchemaSerializer, SchemaValidator, core_schema, to_json, to_jsonable_python
 
 T = TypeVar("T")
@@ -34,10 +32,8 @@ Node: TypeAlias = Any
 """A pydantic core schema, or one of its fields."""
 Visit: TypeAlias = Callable[[Node, Mapping[str, Any]], Node]
 
-tagged: ContextVar[AbstractSet[type[Any]]] = ContextVar("tagged", default=frozenset())
-"""The classes whose name the writer stores."""
 
-_CLASSES = ("model", "dataclass")
+CLASSES = ("model", "dataclass")
 _CHILDREN = (
     *("schema", "items_schema", "values_schema"),
     *("choices", "definitions", "fields", "steps", "serialization", "arguments_schema", "extras_schema"),
@@ -56,13 +52,15 @@ class Schema:
         self._config: Any = {}
         self._classes: set[type[Any]] = set()
         self.has_decimals = self.has_secrets = self.has_unions = False
+        self.has_exclusions = self.has_serializers = self.has_private = self.has_typed_dicts = self._has_as_any = False
         self.has_unread_keys = False
         """Whether pydantic writes a field or a dict's item under a key that it does not read."""
         _rewrite(schema, self._inspect, {})
-
-    @property
-    def writer(self) -> SchemaSerializer:
-        return self._variant("writer", SchemaSerializer, lambda node, config, _: self._write(node, config))
+        has_dataclasses = any(map(dataclasses.is_dataclass, self._classes))
+        self.may_infer_dataclasses = has_dataclasses and (
+            self._has_as_any or self.has_exclusions or self.has_serializers
+        )
+        """Whether pydantic may write a declared dataclass without regard to its annotations."""
 
     @property
     def reader(self) -> SchemaValidator:
@@ -83,6 +81,18 @@ class Schema:
         _, size = _rotate(self._schema, 0)
         return [Schema(_rotate(self._schema, n)[0], self._schema_of, self._strict) for n in range(1, size)]
 
+    def serializer(self, name: str, visit: Visit) -> SchemaSerializer:
+        """Return the serializer of a variant in which `visit` has replaced each node."""
+        return self._variant(name, SchemaSerializer, lambda node, config, _: visit(node, config))
+
+    def class_node(self) -> Node:
+        """Return the node of the dataclass or model that this type is, or an empty one."""
+        node = self._schema
+        definitions = {definition["ref"]: definition for definition in node.get("definitions", ())}
+        while node and node["type"] not in CLASSES:
+            node = definitions.get(node.get("schema_ref")) or node.get("schema", {})
+        return node
+
     def read(self, data: bytes) -> Any:
         return self.reader.validate_json(data, strict=self._strict)
 
@@ -92,10 +102,15 @@ class Schema:
         return converter.validate_python(value, strict=False)
 
     def _inspect(self, node: Node, config: Mapping[str, Any]) -> Node:
-        if node["type"] in _CLASSES:
+        if node["type"] in CLASSES:
             self._classes.add(node["cls"])
+            self.has_private |= bool(getattr(node["cls"], "__private_attributes__", None))
+        self.has_exclusions |= may_exclude(node)
+        self.has_serializers |= is_custom(node.get("serialization", {}))
+        self._has_as_any |= is_as_any(node.get("serialization", {}))
+        self.has_typed_dicts |= node["type"] == "typed-dict"
         self.has_unions |= node["type"] == "union"
-        self.has_secrets |= _is_secret(node) or bool(node.get("serialization_exclude"))
+        self.has_secrets |= is_secret(node) or may_exclude(node)
         self.has_decimals |= node["type"] == "decimal"
         self.has_unread_keys |= self._read_keys(node, config) is not node
         if "ser_json_inf_nan" in config:
@@ -112,46 +127,6 @@ class Schema:
                 self._compiled[name] = compile(core_schema.definitions_schema(root, definitions), self._config)
         compiled: T = self._compiled[name]
         return compiled
-
-    def _write(self, node: Node, config: Mapping[str, Any]) -> Node:
-        node.pop("serialization_exclude", None)
-        node.pop("serialization_exclude_if", None)
-        serializer = node.get("serialization", {})
-        function = serializer.get("function")
-        if serializer.get("type") == "any" or getattr(function, "__qualname__", "").startswith("SerializeAsAny."):
-            del node["serialization"]  # SerializeAsAny would bypass the writer
-        if _is_secret(node):
-
-            def reveal(value: Any, *args: Any) -> Any:
-                return write_bytes(value.get_secret_value()) if isinstance(value, SECRETS) else function(value, *args)
-
-            node["serialization"] = {**serializer, "function": reveal, "return_schema": core_schema.any_schema()}
-        elif node["type"] == "bytes" and not serializer and config.get("ser_json_bytes", "utf8") == "utf8":
-            node["serialization"] = core_schema.wrap_serializer_function_ser_schema(
-                lambda value, write: write_bytes(value) if isinstance(value, (bytes, bytearray)) else write(value)
-            )
-        elif node["type"] in _CLASSES:
-            cls = node["cls"]
-
-            def write_object(value: Any, write: Callable[[Any], Any]) -> Any:
-                own = type(value)
-                if own is not cls and isinstance(value, cls) and own in tagged.get():
-                    return self._schema_of(own).to_plain(value)
-                data = write(value)
-                if isinstance(value, origin_of(cls)) and isinstance(data, dict):
-                    if own in tagged.get():
-                        data[TYPE] = cls.__name__
-                    if zones := _zones(value):
-                        data[ZONES] = zones
-                return data
-
-            wrapper = core_schema.wrap_serializer_function_ser_schema(write_object, schema=node)
-            return core_schema.any_schema(serialization=wrapper)
-        return node
-
-    def to_plain(self, value: Any) -> Any:
-        """Return the writer's encoding as dicts, lists and scalars."""
-        return self.writer.to_python(value, mode="json", by_alias=True, round_trip=True, warnings=False)
 
     def _read_keys(self, node: Node, config: Mapping[str, Any]) -> Node:
         keys = node.get("keys_schema", {})
@@ -170,7 +145,7 @@ class Schema:
         if node["type"] == "bytes":
             decoded = core_schema.no_info_before_validator_function(lambda d: base64.b64decode(str(d[BASE64])), node)
             return _either(lambda data: type(data) is dict and BASE64 in data, decoded, node)
-        if node["type"] not in _CLASSES:
+        if node["type"] not in CLASSES:
             return self._read_keys(node, config)
         cls = node["cls"]
 
@@ -200,7 +175,7 @@ class Schema:
             if config.get("ser_json_inf_nan") != "null":
                 return number
             return core_schema.no_info_after_validator_function(lambda x: x if math.isfinite(x) else None, number)
-        if node["type"] not in _CLASSES:
+        if node["type"] not in CLASSES:
             return node
         cls = node["cls"]
         node["config"] = {**config, "validate_by_alias": True}
@@ -246,7 +221,7 @@ def _rotate(schema: Node, n: int) -> tuple[Node, int]:
     def rotate(node: Any) -> Any:
         if isinstance(node, (list, tuple)):
             return type(node)(map(rotate, node))
-        if not isinstance(node, dict) or node.get("type") in _CLASSES:
+        if not isinstance(node, dict) or node.get("type") in CLASSES:
             return node
         if not isinstance(node.get("type"), str):
             return {name: rotate(item) for name, item in node.items()}
@@ -281,10 +256,25 @@ def _without_prebuilt(classes: set[type[Any]]) -> Iterator[None]:
                 cls.__pydantic_complete__ = True
 
 
-def _is_secret(node: Node) -> bool:
+def is_secret(node: Node) -> bool:
     serializer = node.get("serialization", {})
     module = getattr(serializer.get("function"), "__module__", "")
     return bool(serializer.get("type") == "function-plain" and module == "pydantic.types")
+
+
+def is_custom(serializer: Node) -> bool:
+    """Report whether a serializer is the application's."""
+    module = getattr(serializer.get("function"), "__module__", None) or ""
+    return "function" in serializer and not module.startswith("pydantic.")
+
+
+def is_as_any(serializer: Node) -> bool:
+    name = getattr(serializer.get("function"), "__qualname__", "")
+    return bool(serializer.get("type") == "any" or name.startswith("SerializeAsAny."))
+
+
+def may_exclude(field: Node) -> bool:
+    return bool(field.get("serialization_exclude") or field.get("serialization_exclude_if"))
 
 
 def _either(condition: Callable[[Any], object], then: Node, otherwise: Node) -> Node:
@@ -330,15 +320,6 @@ def _subclass(cls: type[Any], name: object) -> type[Any]:
     return found.popitem()[1]
 
 
-def write_bytes(value: Any) -> Any:
-    if not isinstance(value, (bytes, bytearray)):
-        return value
-    try:
-        return value.decode()
-    except UnicodeDecodeError:
-        return {BASE64: base64.b64encode(value).decode()}
-
-
 def _to_str(value: Any) -> Any:
     # Bytes are an inexact match for str, so a union still prefers the value's own type.
     return to_jsonable_python(value).encode() if isinstance(value, (UUID, Decimal, date, time, PurePath)) else value
@@ -350,7 +331,7 @@ def _to_float(value: Any) -> Any:
     return value
 
 
-def _map_times(value: Any, path: str, replace: Callable[[str, datetime], datetime]) -> Any:
+def map_times(value: Any, path: str, replace: Callable[[str, datetime], datetime]) -> Any:
     """Replace the datetimes in a field. Nested classes store their own zones."""
     if isinstance(value, datetime):
         return replace(path, value)
@@ -359,24 +340,11 @@ def _map_times(value: Any, path: str, replace: Callable[[str, datetime], datetim
     container: Any = value
     for step, item in value.items() if isinstance(value, Mapping) else enumerate(list(value)):
         if isinstance(item, (datetime, Mapping, *SEQUENCES)):
-            replaced = _map_times(item, f"{path}.{to_jsonable_python(step)}", replace)
+            replaced = map_times(item, f"{path}.{to_jsonable_python(step)}", replace)
             if replaced is not item:
                 container = list(container) if isinstance(container, tuple) else container
                 container[step] = replaced
     return value if container is value else getattr(value, "_make", tuple)(container)
-
-
-def _zones(value: Any) -> dict[str, str]:
-    zones = {}
-
-    def record(path: str, at: datetime) -> datetime:
-        if zone := zone_of(at):
-            zones[path] = zone
-        return at
-
-    for name in fields_of(value.__class__) or ():
-        _map_times(getattr(value, name, None), name, record)
-    return zones
 
 
 def _set_zones(value: Any, zones: Mapping[str, Any]) -> None:
@@ -394,5 +362,5 @@ def _set_zones(value: Any, zones: Mapping[str, Any]) -> None:
 
     for name in fields_of(value.__class__) or ():
         field = getattr(value, name, None)
-        if (restored := _map_times(field, name, restore)) is not field:
+        if (restored := map_times(field, name, restore)) is not field:
             object.__setattr__(value, name, restored)

@@ -486,7 +486,7 @@ class Client(BaseClient[Reader]):
         `into`, a dataclass or a pydantic model. The query sees every earlier write, unless it asks only for the
         position `after`, or for whatever the node has with `stale`.
         """
-        return self._call(self._query(_query.Query(sql, params, into, after, stale), timeout), _joined)
+        return self._call(self._query(_query.Query(sql, params, into, after, stale, self._rules), timeout), _joined)
 
     @overload
     def watch(
@@ -511,7 +511,7 @@ class Client(BaseClient[Reader]):
 
         The call reconnects without limit, and yields the current result each time. Leaving the loop cancels it.
         """
-        return self._watch(_query.Query(sql, params, into, after, stale, follow=True))
+        return self._watch(_query.Query(sql, params, into, after, stale, self._rules, follow=True))
 
     def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:
         """Return a stored position. It fails with `not_found` if the cursor does not exist."""
@@ -787,7 +787,7 @@ class Client(BaseClient[Reader]):
         The call reconnects without limit. When `stop` is set or, without one, when the main thread receives SIGINT or
         SIGTERM, it finishes the commands in progress and returns.
         """
-        served = _handler.Service(entities, service, build, process, cache_size)
+        served = _handler.Service(entities, service, build, process, cache_size, self._rules)
         with _stop_condition(stop) as stopping:
             self._serve(served, stopping)
 
@@ -807,7 +807,8 @@ class Client(BaseClient[Reader]):
         `unavailable` after `timeout` seconds, so that a faulty build fails its startup. Later failures are logged and
         retried. Leaving the block finishes the commands in progress.
         """
-        served, limit = _handler.Service(entities, service, build, process, cache_size), self._limit(timeout)
+        served = _handler.Service(entities, service, build, process, cache_size, self._rules)
+        limit = self._limit(timeout)
         stop = threading.Event()
 
         def run() -> None:

@@ -7,6 +7,7 @@ from typing import Any, Generic, Literal, TypeVar
 from gestadb import _codec
 from gestadb._entity import Entity
 from gestadb._errors import GestaError, invalid, unsigned, utf8
+from gestadb._findings import DEFAULT, Rules
 from gestadb._pb import entities_pb2
 from gestadb._results import Written
 from gestadb._writes import is_revision, string, string_map
@@ -34,9 +35,10 @@ class Command(Generic[C]):
 class CommandResult:
     """The result of a command in a transaction: the entity's revision after it, and the number of its events."""
 
-    __slots__ = ("_reply", "events", "revision")
+    __slots__ = ("_reply", "_strict", "events", "revision")
 
-    def __init__(self, result: entities_pb2.CommandResult) -> None:
+    def __init__(self, result: entities_pb2.CommandResult, strict: bool = False) -> None:
+        self._strict = strict
         self._reply = result.reply
         self.revision: int = result.revision
         self.events: int = result.events
@@ -58,7 +60,7 @@ class CommandResult:
                 "the handler returned none, or this is a retry and the command is a guard, "
                 "or events of the transaction have been deleted since",
             )
-        return _codec.decode(self._reply.content_type, self._reply.data, cls)
+        return _codec.decode(self._reply.content_type, self._reply.data, cls, strict=self._strict)
 
     def __repr__(self) -> str:
         return f"<CommandResult revision={self.revision} events={self.events}>"
@@ -85,6 +87,10 @@ def expected_revision(expect: int | str) -> int | None:
     return 0 if expect == "none" else None
 
 
+def rules_for(entity: Entity[Any, Any, Any] | str, client: Rules) -> Rules:
+    return client | entity._rules if isinstance(entity, Entity) else client
+
+
 def set_command(
     into: entities_pb2.ExecuteRequest | entities_pb2.TransactionCommand,
     entity: Entity[Any, Any, Any] | str,
@@ -93,10 +99,11 @@ def set_command(
     name: str | None,
     expect: int | str,
     metadata: Mapping[str, str] | None,
+    rules: Rules,
 ) -> None:
     declared = entity._command_classes.get(name) if name and isinstance(entity, Entity) else None
     payload = into.payload
-    payload.content_type, payload.data = _codec.encode(command, declared)
+    payload.content_type, payload.data = _codec.encode(command, declared, rules, name)
     if isinstance(entity, Entity):
         name = name or entity._command_name(command)
     elif not name:
@@ -109,13 +116,20 @@ def set_command(
         into.metadata.update(string_map("metadata", metadata))
 
 
-def add_commands(request: entities_pb2.TransactRequest, commands: Iterable[Command[Any]]) -> None:
+def add_commands(
+    request: entities_pb2.TransactRequest, commands: Iterable[Command[Any]], client: Rules = DEFAULT
+) -> list[Rules]:
+    """Add the commands of a transaction, and return the rules that apply to each."""
+    rules = []
     for c in commands:
         if not isinstance(c, Command):
             raise invalid("commands", f"commands must be gestadb.Command(entity, key, command), not {c!r}")
-        set_command(request.commands.add(), c.entity, c.key, c.command, c.name, c.expect, c.metadata)
+        rules.append(rules_for(c.entity, client))
+        set_command(request.commands.add(), c.entity, c.key, c.command, c.name, c.expect, c.metadata, rules[-1])
+    return rules
 
 
-def transaction_result(data: bytes) -> TransactionResult:
+def transaction_result(data: bytes, rules: list[Rules]) -> TransactionResult:
     response = entities_pb2.TransactResponse.FromString(data)
-    return TransactionResult(tuple(map(CommandResult, response.results)), response.position, response.repeated)
+    results = map(CommandResult, response.results, (own.strict for own in rules))
+    return TransactionResult(tuple(results), response.position, response.repeated)

@@ -296,12 +296,12 @@ class Kind(Generic[S, C, E]):
             raise GestaError("unavailable", f"entity {c.kind}/{c.key} asked for a retry")
         events = len(decision.events) + decision.delete
         result = entities_pb2.CommandResult(revision=revision + events, events=events)
-        result.reply.content_type, result.reply.data = _codec.encode(decision.reply)
+        result.reply.content_type, result.reply.data = self._entity._write_reply(decision.reply)
         own.events += events
         own.size += len(result.reply.data) + sum(len(self._entity._write_event(e).data) for e in decision.events)
         own.deleted = decision.delete
         commit.add_actions(c.kind, c.key, decided._actions)
-        return CommandResult(result)
+        return CommandResult(result, self._entity._rules.strict)
 
     def _decide(
         self,

@@ -8,6 +8,7 @@ from typing import Literal, Protocol, TypeAlias
 
 from gestadb import _codec
 from gestadb._errors import invalid, unsigned, utf8
+from gestadb._findings import Rules
 from gestadb._pb import event_pb2, log_pb2
 
 Expect: TypeAlias = int | Literal["any", "none", "exists"]
@@ -129,7 +130,7 @@ def add_guards(request: log_pb2.AppendRequest, guards: Iterable[Guard]) -> None:
 
 
 def add_stream(
-    request: log_pb2.AppendRequest, topic: str, key: str, events: Event | Iterable[Event], expect: Expect
+    request: log_pb2.AppendRequest, topic: str, key: str, events: Event | Iterable[Event], expect: Expect, rules: Rules
 ) -> list[str]:
     """Add one stream to a commit, and return the IDs of its events."""
     stream = request.streams.add(topic=string("topic", topic), key=string("key", key))
@@ -138,7 +139,7 @@ def add_stream(
     for event in (events,) if isinstance(events, (Event, dict)) else events:
         if not isinstance(event, Event):
             raise invalid("events", f"events must be gestadb.Event(type, data), not {type(event).__name__}")
-        content_type, data = _codec.encode(event.data)
+        content_type, data = _codec.encode(event.data, None, rules, event.type)
         # With a command ID, the server derives the missing IDs, so that a repeated commit is a duplicate.
         event_id = event.id or ("" if request.command_id else new_id())
         added = stream.events.add(

@@ -35,13 +35,13 @@ class Server:
     data: Path
     """The data directory."""
 
-    def client(self, timeout: float = 30.0) -> Client:
+    def client(self, timeout: float = 30.0, *, strict: bool = False, reveal_hidden: bool = False) -> Client:
         """Return a client without the credentials of the environment."""
-        return Client(self.addr, token="", tls=False, timeout=timeout)
+        return Client(self.addr, token="", tls=False, timeout=timeout, strict=strict, reveal_hidden=reveal_hidden)
 
-    def async_client(self, timeout: float = 30.0) -> AsyncClient:
+    def async_client(self, timeout: float = 30.0, *, strict: bool = False, reveal_hidden: bool = False) -> AsyncClient:
         """Return an async client without the credentials of the environment."""
-        return AsyncClient(self.addr, token="", tls=False, timeout=timeout)
+        return AsyncClient(self.addr, token="", tls=False, timeout=timeout, strict=strict, reveal_hidden=reveal_hidden)
 
     def advance(self, duration: float | timedelta) -> datetime:
         """Move the timers' clock forward, wait until all due actions have been delivered, and return the new time."""

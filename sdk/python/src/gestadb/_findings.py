@@ -1,0 +1,83 @@
+"""What an encoding does to a value, and the options that make this a warning or an error."""
+
+import enum
+import logging
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from gestadb._compare import Attribute, Path
+from gestadb._errors import GestaError
+
+log = logging.getLogger("gestadb")
+
+REVEAL = "set reveal_hidden=True on the client or the entity"
+MAX_WARNINGS_PER_FIELD = 10  # the keys of a dict can be data, and so unlimited
+MAX_WARNED_FIELDS = 10_000  # for programs that define classes or event types at run time
+
+_warned: dict[object, set[object]] = {}
+
+
+class Changed(GestaError):
+    """A valid value that a reader would not get back."""
+
+
+class Effect(enum.Enum):
+    EXPOSED = enum.auto()  # stored, although pydantic would hide it
+    HIDDEN = enum.auto()  # omitted or masked, as its type declares
+    UNZONED = enum.auto()  # stored without the name of its time zone
+    CHANGED = enum.auto()
+
+
+class Finding(NamedTuple):
+    """The effect of an encoding on one part of a value. `problem` never quotes the value."""
+
+    effect: Effect
+    path: Path
+    problem: str
+    cls: type | None = None
+    """The class of a changed part."""
+
+
+class Rules(NamedTuple):
+    """The options of a client or an entity that concern values."""
+
+    strict: bool = False
+    reveal_hidden: bool = False
+
+    def __or__(self, other: "Rules") -> "Rules":
+        return Rules(self.strict or other.strict, self.reveal_hidden or other.reveal_hidden)
+
+    def report(self, findings: Iterable[Finding], cls: object, subject: str = "", root: str = "data") -> None:
+        """Raise the first finding that is an error, or else warn of each. `subject` describes the value."""
+        subject = subject or getattr(cls, "__name__", str(cls))
+        findings = list(findings)
+        for finding in findings if self.strict else ():
+            if finding.effect in (Effect.CHANGED, Effect.UNZONED):
+                field = dotted(finding.path, root)
+                raise Changed("invalid", f"cannot store {subject}: {field}: {finding.problem}", {"field": field})
+        for finding in findings:
+            _warn_once(finding, cls, subject, root)
+
+
+DEFAULT = Rules()
+
+
+def dotted(path: Path, root: str = "data") -> str:
+    return ".".join([root, *map(str, path)])
+
+
+def _warn_once(finding: Finding, cls: object, subject: str, root: str) -> None:
+    """Log a finding, unless one was logged for the same field. The items of a collection count as one field."""
+    path = tuple(step if _is_name(step) else "*" for step in finding.path)
+    attributes = tuple(step for step in path if isinstance(step, Attribute))
+    if len(_warned) >= MAX_WARNED_FIELDS:
+        _warned.clear()
+    keys = _warned.setdefault((cls, subject, attributes, finding.problem), set())
+    if path[-1:] not in keys and len(keys) < MAX_WARNINGS_PER_FIELD:
+        keys.add(path[-1:])
+        log.warning("%s: %s: %s", subject, dotted(path, root), finding.problem)
+
+
+def _is_name(step: object) -> bool:
+    """Report whether a step names a field. Other keys, such as IDs and addresses, are data and are not logged."""
+    return isinstance(step, Attribute) or (isinstance(step, str) and step.replace("_", "").isalpha())
