@@ -19,7 +19,7 @@ from emails import Claim, email_key, emails
 from members import MAX_LOANS, Borrow, Join, Leave, Return, members
 
 HERE = Path(__file__).parent
-db = AsyncClient()
+db = AsyncClient(strict=True)
 
 
 @asynccontextmanager

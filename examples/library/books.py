@@ -91,4 +91,5 @@ books = Entity(
     decide=decide,
     fold=fold,
     snapshot_every=1,
+    strict=True,
 )

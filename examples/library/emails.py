@@ -31,4 +31,6 @@ def fold(claim: Claim, event: Claim) -> Claim:
     return event
 
 
-emails = Entity("email", state=Claim, commands={"Claim": Claim}, events={"Claim": Claim}, decide=decide, fold=fold)
+emails = Entity(
+    "email", state=Claim, commands={"Claim": Claim}, events={"Claim": Claim}, decide=decide, fold=fold, strict=True
+)

@@ -154,4 +154,5 @@ members = Entity(
     fold=fold,
     sends=["member"],
     snapshot_every=1,
+    strict=True,
 )

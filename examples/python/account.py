@@ -202,4 +202,6 @@ EVENTS: dict[str, type | dict[int, type]] = {
     "Closed": Closed,
 }
 
-accounts = Entity("account", state=Account, state_version=1, commands=COMMANDS, events=EVENTS, decide=decide, fold=fold)
+accounts = Entity(
+    "account", state=Account, state_version=1, commands=COMMANDS, events=EVENTS, decide=decide, fold=fold, strict=True
+)

@@ -8,5 +8,5 @@ from account import accounts
 
 if __name__ == "__main__":
     logging.basicConfig(level=logging.INFO, format="%(message)s")
-    with Client() as db:
+    with Client(strict=True) as db:
         db.serve(accounts, service="bank", build="python")

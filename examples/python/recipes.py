@@ -41,6 +41,7 @@ wallets = Entity(
     sends=["order"],
     decide=decide_wallet,
     fold=lambda wallet, event: Wallet(wallet.balance + event.amount),
+    strict=True,
 )
 
 
@@ -116,6 +117,7 @@ orders = Entity(
     sends=["wallet", "order"],
     decide=decide_order,
     fold=fold_order,
+    strict=True,
 )
 
 
@@ -139,6 +141,7 @@ addresses = Entity(
     events={"Claimed": Claim},
     decide=decide_address,
     fold=lambda address, event: event,
+    strict=True,
 )
 
 
@@ -176,6 +179,7 @@ members = Entity(
     decide=decide_member,
     events={"EmailSet": {0: EmailSetV0, 1: EmailSet}},
     fold=lambda member, event: Member(event.address if isinstance(event, EmailSetV0) else event.email),
+    strict=True,
 )
 
 SECRET = b"example"  # an application reads it from its configuration
