@@ -76,7 +76,7 @@ func TestStatuses(t *testing.T) {
 		{502, `<html>`, 0, true},
 		{504, ``, 0, true},
 	} {
-		r := parseResponse(task, &http.Response{StatusCode: c.status, Header: http.Header{}}, []byte(c.text))
+		r := parseResponse(task, &http.Response{StatusCode: c.status, Header: http.Header{}}, []byte(c.text), ignoreUnknown)
 		if unavailable := c.status == 502 || c.status == 504; r.Away != unavailable || strings.Contains(r.Failure, "oops") {
 			t.Errorf("%d %s: %+v", c.status, c.text, r)
 		}
@@ -84,7 +84,7 @@ func TestStatuses(t *testing.T) {
 			t.Errorf("%d %s: %+v", c.status, c.text, r)
 		}
 	}
-	if r := parseResponse(&entity.Task{WantState: true}, &http.Response{StatusCode: 503, Header: http.Header{}}, nil); !r.Failed || !r.Away {
+	if r := parseResponse(&entity.Task{WantState: true}, &http.Response{StatusCode: 503, Header: http.Header{}}, nil, ignoreUnknown); !r.Failed || !r.Away {
 		t.Errorf("%+v", r)
 	}
 }

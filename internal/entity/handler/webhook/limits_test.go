@@ -19,14 +19,14 @@ func TestResponsesWithTooManyElementsAreNotDecoded(t *testing.T) {
 	} {
 		var r *entity.Result
 		allocations := testing.AllocsPerRun(1, func() {
-			r = parseResponse(&entity.Task{}, &http.Response{StatusCode: http.StatusOK}, []byte(text))
+			r = parseResponse(&entity.Task{}, &http.Response{StatusCode: http.StatusOK}, []byte(text), ignoreUnknown)
 		})
 		if !r.Failed || r.Decisions != nil || allocations > 30 {
 			t.Errorf("%s: failed = %v, %d decisions, %v allocations", name, r.Failed, len(r.Decisions), allocations)
 		}
 	}
 	payload := `{"decisions": [{"state": {"data": ` + list("{}") + `}}]}`
-	if r := parseResponse(&entity.Task{}, &http.Response{StatusCode: http.StatusOK}, []byte(payload)); r.Failed {
+	if r := parseResponse(&entity.Task{}, &http.Response{StatusCode: http.StatusOK}, []byte(payload), ignoreUnknown); r.Failed {
 		t.Errorf("the elements of a payload were counted: %s", r.Failure)
 	}
 }
@@ -34,7 +34,7 @@ func TestResponsesWithTooManyElementsAreNotDecoded(t *testing.T) {
 func FuzzResponse(f *testing.F) {
 	f.Add([]byte(`{"decisions": [{"events": [{"type": "A", "data": {}}], "earlier_states": [null]}, {"retry": {}}]}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if parseResponse(&entity.Task{}, &http.Response{StatusCode: http.StatusOK}, text) == nil {
+		if parseResponse(&entity.Task{}, &http.Response{StatusCode: http.StatusOK}, text, ignoreUnknown) == nil {
 			t.Fatal("no result")
 		}
 	})

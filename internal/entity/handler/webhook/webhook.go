@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -82,6 +83,7 @@ type hook struct {
 	ended      chan error    // receives the reason when the dispatcher ends the attachment
 	running    sync.WaitGroup
 	rotated    atomic.Pointer[credentials] // replaces those of config, if not nil
+	unknown    unknownMembers
 
 	mu      sync.Mutex
 	closed  bool                    // no more work may be started
@@ -268,7 +270,7 @@ func (h *hook) post(t *entity.Task, q *request) *entity.Result {
 	case len(text) > maxResponseBytes:
 		return failedResult(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes, which is a fixed limit; make the webhook return less data", int(maxResponseBytes)))
 	}
-	r := parseResponse(t, response, text)
+	r := parseResponse(t, response, text, func(path string) { h.unknown.warn(h.log, t.Kind, path) })
 	if r.Failed { // the body is an internal service's output, and may quote events
 		h.log.Warn("the webhook failed", "kind", t.Kind, "status", fmt.Sprint(response.StatusCode, " ", http.StatusText(response.StatusCode)))
 		if r.Err == nil && len(text) > 0 {
@@ -280,18 +282,20 @@ func (h *hook) post(t *entity.Task, q *request) *entity.Result {
 
 // parseResponse converts a response to a result. 200 carries decisions, 422 rejects every command, and 429 and 503
 // delay every command. 502 and 504 mean that a proxy could not reach the webhook. Any other status is a failure.
-func parseResponse(t *entity.Task, response *http.Response, text []byte) *entity.Result {
+// unknown receives the paths of the members that are ignored.
+func parseResponse(t *entity.Task, response *http.Response, text []byte, unknown func(path string)) *entity.Result {
 	var a responseBody
 	message := fmt.Sprintf("the webhook returned %d %s", response.StatusCode, http.StatusText(response.StatusCode))
 	switch response.StatusCode {
 	case http.StatusOK:
-		if err := decode(text, &a); err != nil {
+		if err := decode(text, &a, responseShape, unknown); err != nil {
 			return unparsableResult(t.ID, err)
 		}
 		return a.result(t.ID)
 	case http.StatusUnprocessableEntity:
 		rejected := &rejection{}
-		if err := decode(text, rejected); errs.CodeOf(err) == errs.TooLarge {
+		err := decode(text, rejected, rejectionShape, unknown)
+		if _, misspelled := errors.AsType[*misspellingError](err); misspelled || errs.CodeOf(err) == errs.TooLarge {
 			return unparsableResult(t.ID, err)
 		} else if err != nil || rejected.Code == "" {
 			return failedResult(t.ID, errors.New("the webhook returned 422 without a rejection code in its JSON body"))
@@ -308,12 +312,24 @@ func parseResponse(t *entity.Task, response *http.Response, text []byte) *entity
 	return failedResult(t.ID, errors.New(message))
 }
 
-// decode unmarshals a response, unless it has so many elements that decoding it would exhaust memory.
-func decode(text []byte, into any) error {
+// decode unmarshals a response, unless it has so many elements that decoding it would exhaust memory. It checks
+// the members against s, which is the shape of into.
+func decode[T any](text []byte, into *T, s shape, unknown func(path string)) error {
 	if err := cost.CheckJSON(text, cost.MaxMessage, "data"); err != nil {
 		return err
 	}
-	return json.Unmarshal(text, into)
+	// Most responses have only known members, and need one pass.
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	err := d.Decode(into)
+	if err == nil && len(bytes.Trim(text[d.InputOffset():], " \t\r\n")) == 0 {
+		return nil
+	}
+	*into = *new(T)
+	if err := json.Unmarshal(text, into); err != nil {
+		return err
+	}
+	return s.check(text, "", unknown)
 }
 
 // unparsableResult returns the failed result for task id whose response could not be decoded.
