@@ -131,6 +131,8 @@ func (cb *commitBuilder) snapshotFor(b *binding, e *entity, d *Decision, revisio
 		cb.reportStateMismatch(b, e, d.State)
 		e.snapshotAt = revision // wait a full snapshot interval before trying again
 		return nil
+	case isIncomplete(d.State):
+		return nil
 	case len(d.State.Data) > room:
 		return nil // it may fit in the next commit
 	}
