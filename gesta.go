@@ -49,11 +49,14 @@ type Options struct {
 	// "limits.entity_cache_bytes": "64MiB". They override the fields above. Environment variables and configuration
 	// files are not read.
 	Settings map[string]string
-	// Logger receives the node's log. By default, nothing is logged.
+	// Logger receives the node's log. By default, only the warnings of package client about values and builds are
+	// logged, to [slog.Default].
 	Logger *slog.Logger
 	// Views enables views and SQL queries. Set it to views.Engine(), from package github.com/gesta-db/gesta/views. By
 	// default, the node has neither, and the program does not link SQLite.
 	Views ViewEngine
+	// Strict sets [client.Options.Strict] for the node's client, and [client.Service.Strict] for its handlers.
+	Strict bool
 }
 
 // ViewEngine maintains the views of a node and runs its queries. Package views provides the only implementation.
@@ -88,9 +91,10 @@ func (o *Options) config() (node.Config, error) {
 
 // Node is a running node. It is safe for concurrent use.
 type Node struct {
-	node   *node.Node
-	client *client.Client
-	log    *slog.Logger
+	node    *node.Node
+	client  *client.Client
+	log     *slog.Logger
+	options Options // as passed to Open
 
 	handlerCtx context.Context // lifetime of the handlers
 	stop       context.CancelFunc
@@ -112,6 +116,7 @@ type Node struct {
 // Errors are of type [*client.Error]: CodeInvalid for invalid options, CodeUnavailable if an address or the directory
 // is in use, CodeCorrupt for corruption that cannot be repaired.
 func Open(ctx context.Context, o Options) (*Node, error) {
+	given := o
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -123,10 +128,10 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if err != nil {
 		return nil, clientError(err)
 	}
-	n := &Node{node: running, log: o.Logger, failed: make(chan error, 1), done: make(chan struct{})}
+	n := &Node{node: running, log: o.Logger, options: given, failed: make(chan error, 1), done: make(chan struct{})}
 	n.drain, n.cancelDrain = context.WithCancel(context.Background())
 	n.handlerCtx, n.stop = context.WithCancel(context.Background())
-	if n.client, err = newClient(&c, running); err != nil {
+	if n.client, err = newClient(&c, running, &given); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
 	}
 	n.serving.Go(func() {
@@ -155,12 +160,14 @@ func version() string {
 }
 
 // newClient returns a client that calls n within the process, and dials the other nodes of its cluster.
-func newClient(c *node.Config, n *node.Node) (*client.Client, error) {
+func newClient(c *node.Config, n *node.Node, o *Options) (*client.Client, error) {
 	security, err := c.ClientTLS()
 	if err != nil {
 		return nil, clientError(err)
 	}
-	return client.Inside(n.Connect(), client.Options{Addrs: []string{n.Addr()}, TLS: security, UserAgent: "gesta-embedded"})
+	return client.Inside(n.Connect(), client.Options{
+		Addrs: []string{n.Addr()}, TLS: security, UserAgent: "gesta-embedded", Logger: o.Logger, Strict: o.Strict,
+	})
 }
 
 // Client returns a client for this node and its cluster. Its calls to this node bypass the network. [Node.Close] closes
@@ -201,7 +208,8 @@ func (n *Node) Handle(ctx context.Context, s client.Service) error {
 		}
 		once.Do(func() { close(attached) })
 	}
-	if s.Logger == nil {
+	s.Strict = s.Strict || n.options.Strict
+	if s.Logger == nil && n.options.Logger != nil {
 		s.Logger = n.log.With("service", s.Name)
 	}
 	lifetimeCtx, stop := context.WithCancel(n.handlerCtx)

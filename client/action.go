@@ -95,7 +95,7 @@ var (
 )
 
 // writeActions encodes the actions of a decision of the entity with this key.
-func (m *model[S, C, E]) writeActions(key string, actions []Action) ([]handling.Action, error) {
+func (m *model[S, C, E]) writeActions(key string, actions []Action, policy valuePolicy) ([]handling.Action, error) {
 	if len(actions) == 0 {
 		return nil, nil
 	}
@@ -109,7 +109,7 @@ func (m *model[S, C, E]) writeActions(key string, actions []Action) ([]handling.
 			continue
 		}
 		var err error
-		if written[i].Send, err = m.writeSend(key, a); err != nil {
+		if written[i].Send, err = m.writeSend(key, a, policy); err != nil {
 			return nil, fmt.Errorf("invalid action %d (command %.80q): %w", i, a.command, err)
 		}
 	}
@@ -118,7 +118,7 @@ func (m *model[S, C, E]) writeActions(key string, actions []Action) ([]handling.
 
 // writeSend encodes the command of an action. It checks the names of the kind's own commands, because a misspelled
 // name would otherwise fail only on delivery, which may be days later.
-func (m *model[S, C, E]) writeSend(key string, a *Action) (*handling.SendCommand, error) {
+func (m *model[S, C, E]) writeSend(key string, a *Action, policy valuePolicy) (*handling.SendCommand, error) {
 	s := &handling.SendCommand{Kind: a.kind, Key: a.key, Command: a.command, Metadata: a.metadata, OnFailure: a.onFailure}
 	if s.Kind == "" && s.Key == "" {
 		s.Kind, s.Key = m.Kind, key
@@ -133,11 +133,13 @@ func (m *model[S, C, E]) writeSend(key string, a *Action) (*handling.SendCommand
 	case a.timer:
 		s.At = a.at.UnixNano()
 	}
-	encode := PayloadOf
+	var p Payload
+	var err error
 	if own := m.commands[s.Command]; s.Kind == m.Kind && own.typ == reflect.TypeOf(a.data) {
-		encode = func(v any) (Payload, error) { return own.payload(v, true) }
+		p, _, err = own.payload(a.data, "data", true, policy)
+	} else {
+		p, err = payloadOf(a.data, "data", policy)
 	}
-	p, err := encode(a.data)
 	s.Payload = handling.Payload{ContentType: p.ContentType, Type: p.Type, Data: p.Data}
 	return s, err
 }
@@ -149,7 +151,7 @@ func (d *Entity[S, C, E]) WriteActions(key string, actions []Action) ([]handling
 	if err != nil {
 		return nil, err
 	}
-	written, err := m.writeActions(key, actions)
+	written, err := m.writeActions(key, actions, m.policy(valuePolicy{}))
 	if err != nil {
 		return nil, &Error{Code: CodeInvalid, Message: err.Error(), cause: err}
 	}

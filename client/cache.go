@@ -88,6 +88,8 @@ type entityCopy[S any] struct {
 	foldedBytes int64 // size of the events folded since then
 	// nextSnapshot is the revision at which to try again after a skipped snapshot. The server asks with every task.
 	nextSnapshot uint64
+	// shadow is nil if Decide cannot modify the state, or if the copy only serves a read.
+	shadow *shadow[S]
 }
 
 // copyOverhead is the approximate size of an entityCopy, excluding its key and state.
@@ -95,7 +97,8 @@ const copyOverhead = 256
 
 // weigh returns the estimated memory usage of the copy in bytes.
 func (c *entityCopy[S]) weigh() int64 {
-	return copyOverhead + int64(len(c.key)) + c.stateBytes + c.foldedBytes
+	state := c.stateBytes + c.foldedBytes
+	return copyOverhead + int64(len(c.key)) + state + c.shadow.weigh(state)
 }
 
 // acquire returns the copy that a task operates on and marks it busy. It returns nil if no usable copy is cached.

@@ -68,8 +68,11 @@ type Options struct {
 	// UserAgent identifies the program in the server's logs.
 	UserAgent string
 	// Logger receives a message when readers with Follow, appends or commands start waiting for an unavailable server.
-	// By default, nothing is logged.
+	// It also receives warnings about values. By default, only those are logged, to [slog.Default].
 	Logger *slog.Logger
+	// Strict refuses a value that would not be read back identically, instead of warning once. It applies to the
+	// commands of an [Entity], to [Client.PayloadOf], and to the entities that the client serves.
+	Strict bool
 }
 
 // Client is a connection to a Gesta cluster.
@@ -132,7 +135,7 @@ func (o Options) withDefaults() Options {
 		o.Timeout = DefaultTimeout
 	}
 	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
+		o.Logger = unsetLogger
 	}
 	return o
 }

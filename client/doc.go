@@ -1,7 +1,7 @@
 // Package client is the Go client for Gesta. It appends and reads events, sends commands to entities, and manages
 // topics and other resources. With [Entity] and [Client.Serve], a program can also act as the handler for entities.
 //
-//	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7070"}})
+//	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7070"}, Strict: true})
 //	…
 //	res, err := c.Append(ctx, client.Append{
 //		Topic: "orders", Key: "42", Expect: client.Revision(3),
@@ -55,12 +55,14 @@
 //
 // # Values
 //
-// A value arrives unchanged, or is refused with the path of the field and a remedy. A call fails with [CodeInvalid] and
-// the detail "field", and a decision fails with [CodeInternal] before anything is stored.
+// If a value will not be read back identically, the package warns once with the path of the field, and without the
+// value. With [Options.Strict] or [Entity.Strict], which new programs should set, it refuses the value instead: a call
+// fails with [CodeInvalid] and the detail "field", and a decision fails with [CodeInternal] before anything is stored.
+// A value without a JSON encoding, such as NaN, and an event that could not be decoded again are always refused.
 //
 // An entity's events, commands and states are encoded, decoded and compared, unless their type cannot change. Fold
 // receives an event as a replay will read it. The receiver's type of a reply, of a command to another kind, and of
-// [PayloadOf] is unknown, so these are refused only if the JSON itself lacks something: invalid UTF-8, NaN, infinity,
+// [PayloadOf] is unknown, so these count as changed only if the JSON itself lacks something: invalid UTF-8,
 // fields with the same name, a struct with only unexported fields, or a struct that loses fields because it inherits the
 // marshaler of an embedded type, such as time.Time.
 //
@@ -71,13 +73,14 @@
 //   - An empty slice or map equals a nil one.
 //   - A type with both a marshaler and an unmarshaler defines its own precision. It must still keep its strings and its
 //     exported fields.
-//   - Unexported fields and fields tagged json:"-" are not sent. The handler warns of one in an event or in the state,
+//   - Unexported fields and fields tagged json:"-" are not sent, which Strict allows.
+//     The handler warns of one in an event or in the state,
 //     unless an unmarshaler restores the field, or it or an enclosing field is tagged gesta:"transient", as a cache
 //     would be. Mutexes and the internals of Protobuf messages do not count. Fold receives the zero value of such a field
 //     of an event; only Envelope sees its value. A state with such a field is not stored in snapshots.
 //
-// A snapshot that would change the state is skipped until the next one is due. Warnings go to [Service.Logger], or else
-// to the default logger.
+// A snapshot that would change the state is skipped until the next one is due. Warnings go to [Service.Logger] or
+// [Options.Logger], or else to the default logger.
 //
 // # Read models
 //

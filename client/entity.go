@@ -12,10 +12,11 @@ import (
 // be called again with the same arguments, on any machine. Decide must not modify the state. Fold may modify its
 // argument and return it. Calls for one entity are sequential, and calls for different entities may be concurrent. If
 // either function panics, the panic is logged and the command fails with [CodeInternal]; earlier decisions are
-// unaffected.
+// unaffected. If Decide does modify the state and then returns an error or panics, the change is undone.
 //
 // Protobuf messages are encoded as Protobuf, byte slices are stored as is, and all other values are encoded as JSON.
-// A value that JSON would change is refused; see "Values" in the package documentation.
+// A value that JSON would change causes a warning, or with Strict an error; see "Values" in the package
+// documentation.
 //
 // Use an Entity through a pointer, and do not modify it after its first use.
 type Entity[S, C, E any] struct {
@@ -83,6 +84,10 @@ type Entity[S, C, E any] struct {
 	// Concurrency limits the entities in progress, Queue the waiting commands, and EntityQueue the waiting commands for
 	// one entity. The limits apply per node. 0 selects the server's defaults of 1,024, 65,536 and 4,096.
 	Concurrency, Queue, EntityQueue uint32
+
+	// Strict refuses a value that would not be read back identically, instead of warning once. [Options.Strict] and
+	// [Service.Strict] have the same effect.
+	Strict bool
 
 	lazy lazyModel[S, C, E]
 }

@@ -27,8 +27,8 @@ type model[S, C, E any] struct {
 	emitted      map[reflect.Type]emitted
 	state        valueCodec
 	initialState func() S
-	// inexactEvents reports whether an event can be read back as another Go value, for example without an omitted field.
-	inexactEvents bool
+	// mutableState reports whether Decide can modify the state through its argument.
+	mutableState bool
 	// omittedEventField names a field of an event that JSON omits and that is not transient, if there is one.
 	omittedEventField string
 }
@@ -62,6 +62,7 @@ func newModel[S, C, E any](d *Entity[S, C, E]) (*model[S, C, E], error) {
 	if m.initialState == nil {
 		m.initialState = newState[S]
 	}
+	m.mutableState = sharesMemory(reflect.TypeFor[S]())
 	var err error
 	if m.state, err = codecOf(reflect.TypeOf(m.initialState())); err != nil {
 		return nil, m.invalid("unsupported state type: %w", err)
@@ -114,7 +115,6 @@ func (m *model[S, C, E]) addEvents() error {
 				return m.invalid("event %s: %w", name, err)
 			}
 			m.events[name][version] = &f
-			m.inexactEvents = m.inexactEvents || f.traits.inexact || f.traits.times
 			m.omittedEventField = cmp.Or(m.omittedEventField, f.traits.omitted)
 			if other, taken := m.emitted[f.typ]; taken && other.name != name {
 				return m.invalid("type %v is registered for both events %s and %s; use a separate type for each", f.typ, other.name, name)
@@ -156,19 +156,32 @@ func (m *model[S, C, E]) ignores(typ string, version uint32) bool {
 }
 
 // writeEvent appends the encoding of e to data, and sets the type, version and data of into. It also returns the event
-// as a replay will read it.
-func (m *model[S, C, E]) writeEvent(e E, into *Event, data []byte) ([]byte, E, error) {
+// as a replay will read it. No policy admits an event that a replay could not decode.
+func (m *model[S, C, E]) writeEvent(e E, into *Event, data []byte, policy valuePolicy) ([]byte, E, error) {
 	t := reflect.TypeOf(e)
 	x, ok := m.emitted[t]
 	if !ok {
 		return data, e, fmt.Errorf("%v is not a registered event type of %s", t, m.Kind)
 	}
-	data, received, err := x.codec.append(data, e, "data", true)
+	written, err := x.codec.append(data, e, "data", true)
+	// An event that shares memory with the state or the command could change while it is folded.
+	if err == nil && written.received == nil && (x.codec.shares || written.change != nil) {
+		written.received, err = x.codec.read(x.codec.content, written.data)
+		if err != nil {
+			err = cmp.Or(written.change, undecodable(err).under("data"))
+		}
+	}
+	if err == nil {
+		err = policy.admit(x.codec, written.change)
+	}
 	if err != nil {
 		return data, e, fmt.Errorf("cannot encode event %s: %w", x.name, err)
 	}
-	into.Type, into.SchemaVersion, into.ContentType, into.Data = x.name, x.version, x.codec.content, data
-	return data, received.(E), nil
+	into.Type, into.SchemaVersion, into.ContentType, into.Data = x.name, x.version, x.codec.content, written.data
+	if written.received != nil {
+		e = written.received.(E)
+	}
+	return written.data, e, nil
 }
 
 // takesSnapshots reports whether states are stored. A state with an omitted field is not, because Decide and Fold would
@@ -178,9 +191,8 @@ func (m *model[S, C, E]) takesSnapshots() bool {
 }
 
 // appendState appends the encoding of s to data. A kind that disables snapshots may have a state that it cannot decode.
-func (m *model[S, C, E]) appendState(data []byte, s S) ([]byte, error) {
-	data, _, err := m.state.append(data, s, "state", m.SnapshotEvery >= 0)
-	return data, err
+func (m *model[S, C, E]) appendState(data []byte, s S) (encodedValue, error) {
+	return m.state.append(data, s, "state", m.SnapshotEvery >= 0)
 }
 
 // restoreEmptyMaps recreates the maps of a decoded state that New creates and omitempty has dropped, since Fold would
@@ -216,6 +228,14 @@ func (m *model[S, C, E]) readCommand(c *handling.Command) (name string, v C, err
 		return "", v, Reject(string(CodeInvalid), "cannot decode data of command %s: %v", c.Name, err).With("field", invalidField(err))
 	}
 	return c.Name, read.(C), nil
+}
+
+// startingState returns the state of a snapshot, or the initial state if it is nil.
+func (m *model[S, C, E]) startingState(snapshot *handling.State) (S, error) {
+	if snapshot == nil {
+		return m.initialState(), nil
+	}
+	return m.readState(snapshot.Type, snapshot.Version, snapshot.ContentType, snapshot.Data)
 }
 
 // readState decodes a snapshot of the current state version, or of a version in OldStates.

@@ -20,8 +20,14 @@ type Payload struct {
 }
 
 // PayloadOf encodes a value: a Protobuf message as Protobuf, a byte slice as is, and anything else as JSON. It returns
-// an empty Payload for nil, and refuses a value that its JSON would not fully contain. Errors have [CodeInvalid].
-func PayloadOf(v any) (Payload, error) {
+// an empty Payload for nil, and warns once of a field that the JSON does not fully contain. Errors have [CodeInvalid].
+func PayloadOf(v any) (Payload, error) { return payloadOf(v, "data", valuePolicy{}) }
+
+// PayloadOf is like the function [PayloadOf], but applies the client's options Strict and Logger.
+func (c *Client) PayloadOf(v any) (Payload, error) { return payloadOf(v, "data", c.valuePolicy()) }
+
+// payloadOf encodes a value whose receiver's type is unknown. name is the start of its fields' paths.
+func payloadOf(v any, name string, policy valuePolicy) (Payload, error) {
 	if v == nil {
 		return Payload{}, nil
 	}
@@ -29,7 +35,8 @@ func PayloadOf(v any) (Payload, error) {
 	if err != nil {
 		return Payload{}, encodingError(err)
 	}
-	return f.payload(v, false)
+	p, _, err := f.payload(v, name, false, policy)
+	return p, err
 }
 
 func encodingError(err error) *Error {
@@ -79,6 +86,10 @@ func stateOf(m *gestav1.EntityState) EntityState {
 // Command encodes a value of a registered command type, for use with [Client.Execute]. The caller can set further
 // fields on the result. Errors have [CodeInvalid].
 func (d *Entity[S, C, E]) Command(key string, command C) (Command, error) {
+	return d.command(key, command, valuePolicy{})
+}
+
+func (d *Entity[S, C, E]) command(key string, command C, policy valuePolicy) (Command, error) {
 	m, err := d.modelOf()
 	if err != nil {
 		return Command{}, err
@@ -88,8 +99,12 @@ func (d *Entity[S, C, E]) Command(key string, command C) (Command, error) {
 	if name == "" {
 		return Command{}, &Error{Code: CodeInvalid, Message: fmt.Sprintf("%v is not registered as exactly one command of %s", t, m.Kind)}
 	}
-	p, err := m.commands[name].payload(command, true)
-	return Command{Kind: m.Kind, Key: key, Name: name, Payload: p}, err
+	p, change, err := m.commands[name].payload(command, "data", true, m.policy(policy))
+	c := Command{Kind: m.Kind, Key: key, Name: name, Payload: p}
+	if change != nil {
+		c.changed = &changedPayload{data: p.Data, change: change}
+	}
+	return c, err
 }
 
 // ReadCommand decodes a command as the handler does. If the name is not registered or the data is malformed, the error
@@ -106,7 +121,7 @@ func (d *Entity[S, C, E]) ReadCommand(name string, p Payload) (command C, err er
 // Send encodes and executes a command. id is its idempotency key; if it is empty, only the client's own retries are
 // deduplicated. It returns the same errors as [Client.Execute].
 func (d *Entity[S, C, E]) Send(ctx context.Context, c *Client, key string, command C, id string) (Outcome, error) {
-	call, err := d.Command(key, command)
+	call, err := d.command(key, command, c.valuePolicy())
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -142,11 +157,14 @@ func (d *Entity[S, C, E]) WriteState(s S) (EntityState, error) {
 	if err != nil {
 		return EntityState{}, err
 	}
-	data, err := m.appendState(nil, s)
+	e, err := m.appendState(nil, s)
+	if err == nil {
+		err = m.policy(valuePolicy{}).admit(&m.state, e.change)
+	}
 	if err != nil {
 		return EntityState{}, encodingError(err)
 	}
-	return EntityState{Type: m.stateType(), Version: m.StateVersion, ContentType: m.state.content, Data: data}, nil
+	return EntityState{Type: m.stateType(), Version: m.StateVersion, ContentType: m.state.content, Data: e.data}, nil
 }
 
 // ReadEvent decodes an event of the entity's stream, for example in a read model that follows the topic. It fails for a
@@ -168,10 +186,15 @@ func (d *Entity[S, C, E]) WriteEvent(e E) (into Event, err error) {
 	if err != nil {
 		return into, err
 	}
-	if _, _, err = m.writeEvent(e, &into, nil); err != nil {
+	if _, _, err = m.writeEvent(e, &into, nil, m.policy(valuePolicy{})); err != nil {
 		return into, encodingError(err)
 	}
 	return into, nil
+}
+
+// WriteReply encodes a reply as the handler does. It is intended for test kits. Errors have [CodeInvalid].
+func (d *Entity[S, C, E]) WriteReply(reply any) (Payload, error) {
+	return payloadOf(reply, "reply", valuePolicy{strict: d.Strict})
 }
 
 // NewState returns the state of an entity without events.

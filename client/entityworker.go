@@ -56,8 +56,13 @@ type scratch struct {
 	data     []byte
 	report   func(panicError)
 	logger   *slog.Logger
-	copy     any // the entity copy of the current task
+	strict   bool
+	decided  []shadowEvent // the events of the current decision, if the copy has a shadow
+	copy     any           // the entity copy of the current task
 }
+
+// valuePolicy returns the policy of the service.
+func (w *scratch) valuePolicy() valuePolicy { return valuePolicy{strict: w.strict, logger: w.logger} }
 
 // reset drops the references to the last task's data, and releases an oversized buffer.
 func (w *scratch) reset() {
@@ -65,6 +70,7 @@ func (w *scratch) reset() {
 		w.data = nil
 	}
 	w.recorded, w.event, w.about = Recorded{}, Event{}, About{}
+	clear(w.decided)
 }
 
 // panicError describes a panic in user code.
@@ -127,16 +133,16 @@ func (ew *entityWorker[S, C, E]) warnNoSnapshot(w *scratch, reason error) {
 // if it has one.
 func (ew *entityWorker[S, C, E]) restore(w *scratch, h *entityCopy[S], t *handling.Task) (err error) {
 	defer ew.recoverPanic(w, h, "state decoding", &err)
-	s := t.Carried
-	if s == nil {
-		h.state = ew.initialState()
-		return nil
+	if ew.mutableState && (t.Session != 0 || !t.WantState) {
+		h.shadow = &shadow[S]{}
+		h.shadow.reset(t.Carried)
 	}
-	if h.state, err = ew.readState(s.Type, s.Version, s.ContentType, s.Data); err != nil {
-		return err
+	if t.Carried != nil {
+		h.revision = t.CarriedAt
+		h.stateBytes = int64(len(t.Carried.Data))
 	}
-	h.revision, h.stateBytes = t.CarriedAt, int64(len(s.Data))
-	return nil
+	h.state, err = ew.startingState(t.Carried)
+	return err
 }
 
 // abandon implements kindWorker.
@@ -167,6 +173,7 @@ func (ew *entityWorker[S, C, E]) fold(w *scratch, copy any, events [][]byte) (er
 func (ew *entityWorker[S, C, E]) foldRecorded(h *entityCopy[S], r *Recorded) error {
 	if r.Type == tombstone {
 		h.state, h.stateBytes, h.foldedBytes = ew.initialState(), 0, 0
+		h.shadow.reset(nil)
 		return nil
 	}
 	if ew.ignores(r.Type, r.SchemaVersion) {
@@ -177,7 +184,10 @@ func (ew *entityWorker[S, C, E]) foldRecorded(h *entityCopy[S], r *Recorded) err
 		return err
 	}
 	h.state = ew.Fold(h.state, e)
-	return nil
+	if h.shadow == nil {
+		return nil
+	}
+	return ew.record(h.shadow, newShadowEvent(ew.events[r.Type][r.SchemaVersion], r.ContentType, r.Data))
 }
 
 // finish implements kindWorker.
@@ -189,7 +199,7 @@ func (ew *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, 
 	}
 	if t.WantState {
 		var err error
-		if a.State, err = ew.writeState(w, h, a); err != nil {
+		if a.State, err = ew.writeState(w, h, a, true); err != nil {
 			ew.release(h, false)
 			return a.failed(err)
 		}
@@ -200,7 +210,8 @@ func (ew *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, 
 		a.Revision = h.revision
 	}
 	ew.measure(w, h)
-	ew.release(h, a.Kept)
+	// An exhausted copy counts as evicted. Without Kept, the server would treat the handler as stateless.
+	ew.release(h, a.Kept && !h.shadow.exhausted())
 	w.reset()
 	return &a.Result
 }
@@ -213,7 +224,7 @@ func (ew *entityWorker[S, C, E]) measure(w *scratch, h *entityCopy[S]) {
 	if h.foldedBytes < remeasureBytes+2*h.stateBytes {
 		return
 	}
-	if err := ew.stateData(w, h); err != nil {
+	if _, err := ew.stateData(w, h); err != nil {
 		h.stateBytes, h.foldedBytes = h.stateBytes+h.foldedBytes, 0 // fall back to an estimate
 	}
 }
@@ -227,7 +238,7 @@ func (ew *entityWorker[S, C, E]) decideAll(w *scratch, h *entityCopy[S], t *hand
 	for _, c := range t.Commands {
 		a.Decisions = append(a.Decisions, handling.Decision{})
 		d := &a.Decisions[len(a.Decisions)-1]
-		if !valid {
+		if !valid || h.shadow.exhausted() {
 			*d = retryDecision(minRetryDelay, "the previous command deleted the entity or invalidated its state")
 			continue
 		}
@@ -244,18 +255,23 @@ func (ew *entityWorker[S, C, E]) decide(
 	d, err := ew.callDecide(w, h, c)
 	if err != nil {
 		*into = errorDecision(err)
-		return true
+		return ew.undoDecide(w, h) == nil
 	}
 	if err := ew.encodeDecision(w, h, &d, a, into); err != nil {
 		*into = failedDecision(err)
-		return true
+		return ew.undoDecide(w, h) == nil
 	}
 	err = ew.apply(w, h, &d, want, a, into)
+	if err == nil && len(d.Events) == 0 && inTransaction(c) {
+		// If the transaction is aborted, the server discards only the copies that have events in it.
+		err = ew.undoDecide(w, h)
+	}
 	if err == nil && (c.ReturnState || h.revision >= h.nextSnapshot && want.wantsFinalState(len(d.Events), h.revision)) {
 		into.StateRevision = h.revision
-		into.State, err = ew.writeState(w, h, a)
+		into.State, err = ew.writeState(w, h, a, c.ReturnState)
 		if problem, ok := errors.AsType[*valueError](err); ok && !c.ReturnState {
-			ew.warnNoSnapshot(w, problem) // the events are intact, so the command does not have to fail
+			// The events are intact, so the command does not have to fail.
+			ew.warnNoSnapshot(w, errors.New(problem.pattern()+": "+problem.problem))
 			into.EarlierStates, want.budget, err = nil, 0, nil
 			h.nextSnapshot = h.revision + uint64(cmp.Or(max(ew.SnapshotEvery, 0), defaultSnapshotInterval))
 		} else {
@@ -303,6 +319,11 @@ func (ew *entityWorker[S, C, E]) apply(
 	defer ew.recoverPanic(w, h, "Fold", &err)
 	for i, e := range d.Events {
 		h.state = ew.Fold(h.state, e)
+		if h.shadow != nil {
+			if err := ew.record(h.shadow, w.decided[i]); err != nil {
+				return err
+			}
+		}
 		if want.everyEvent && want.budget > 0 && i+1 < len(d.Events) {
 			ew.addIntermediateState(w, h, want, a, into)
 		}
@@ -323,23 +344,25 @@ func (ew *entityWorker[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d 
 	defer ew.recoverPanic(w, h, "Envelope", &err)
 	into.Verdict = handling.Accepted
 	from := len(buf.blobs)
+	policy := ew.policy(w.valuePolicy())
 	decided := d.Events
+	d.Events = make([]E, len(decided)) // the slice belongs to Decide
+	w.decided = w.decided[:0]
 	for i := range decided {
-		received, err := ew.envelope(w, decided[i])
+		received, err := ew.envelope(w, decided[i], policy)
 		if err != nil {
 			return err
 		}
-		if ew.inexactEvents {
-			if i == 0 {
-				d.Events = make([]E, len(decided)) // the slice belongs to Decide
-			}
-			d.Events[i] = received
+		d.Events[i] = received
+		if h.shadow != nil {
+			codec := ew.emitted[reflect.TypeOf(received)].codec
+			w.decided = append(w.decided, newShadowEvent(codec, codec.content, w.data))
 		}
 		buf.blobs = append(buf.blobs, buf.claim(eventwire.AppendEvent(buf.reserve(eventwire.SizeEvent(&w.event)), &w.event)))
 		h.foldedBytes += int64(len(w.data))
 	}
 	into.Events = buf.blobs[from:len(buf.blobs):len(buf.blobs)]
-	if into.ActionList, err = ew.writeActions(h.key, d.Actions); err != nil {
+	if into.ActionList, err = ew.writeActions(h.key, d.Actions, policy); err != nil {
 		return err
 	}
 	if d.Reply == nil {
@@ -349,17 +372,19 @@ func (ew *entityWorker[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d 
 	if err != nil {
 		return err
 	}
-	if w.data, _, err = codec.append(w.data[:0], d.Reply, "reply", false); err != nil {
+	reply, err := codec.write(w.data[:0], d.Reply, "reply", false, policy)
+	if err != nil {
 		return fmt.Errorf("cannot encode reply: %w", err)
 	}
+	w.data = reply.data
 	into.Reply = buf.addPayload(handling.Payload{ContentType: codec.content, Type: codec.name(), Data: buf.copyBytes(w.data)})
 	return nil
 }
 
 // envelope encodes e into w.event and calls the user's Envelope function. It returns e as a replay will read it.
-func (ew *entityWorker[S, C, E]) envelope(w *scratch, e E) (received E, err error) {
+func (ew *entityWorker[S, C, E]) envelope(w *scratch, e E, policy valuePolicy) (received E, err error) {
 	w.event = Event{}
-	if w.data, received, err = ew.writeEvent(e, &w.event, w.data[:0]); err != nil {
+	if w.data, received, err = ew.writeEvent(e, &w.event, w.data[:0], policy); err != nil {
 		return received, err
 	}
 	if ew.Envelope != nil {
@@ -371,7 +396,7 @@ func (ew *entityWorker[S, C, E]) envelope(w *scratch, e E) (received E, err erro
 // addIntermediateState attaches the state after an event other than the decision's last. A state that cannot be encoded
 // or does not fit is omitted; the server then computes it from the events.
 func (ew *entityWorker[S, C, E]) addIntermediateState(w *scratch, h *entityCopy[S], want *wantedStates, a *resultBuffer, into *handling.Decision) {
-	s, err := ew.writeState(w, h, a)
+	s, err := ew.writeState(w, h, a, false)
 	if err != nil {
 		want.budget = 0
 		return
@@ -380,22 +405,37 @@ func (ew *entityWorker[S, C, E]) addIntermediateState(w *scratch, h *entityCopy[
 	want.budget -= len(s.Data)
 }
 
-// writeState encodes the state into the result buffer.
-func (ew *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *resultBuffer) (*handling.State, error) {
-	if err := ew.stateData(w, h); err != nil {
+// writeState encodes the state into the result buffer. A state that would not be read back identically is an error,
+// unless a caller has requested it and the policy admits it. It is then marked, so that it does not become a snapshot.
+func (ew *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *resultBuffer, requested bool) (*handling.State, error) {
+	change, err := ew.stateData(w, h)
+	if err != nil {
 		return nil, err
 	}
-	return &handling.State{Version: ew.StateVersion, Payload: handling.Payload{Type: ew.stateType(), ContentType: ew.state.content, Data: a.copyBytes(w.data)}}, nil
+	policy := ew.policy(w.valuePolicy())
+	policy.strict = policy.strict || !requested
+	if err := policy.admit(&ew.state, change); err != nil {
+		return nil, fmt.Errorf("cannot encode state: %w", err)
+	}
+	s := &handling.State{Version: ew.StateVersion, Payload: handling.Payload{Type: ew.stateType(), ContentType: ew.state.content, Data: a.copyBytes(w.data)}}
+	if change != nil {
+		s.ContentType += incompleteState
+	} else if ew.takesSnapshots() {
+		h.shadow.reset(s)
+	}
+	return s, nil
 }
 
-// stateData encodes the state into w.data and updates its size estimate.
-func (ew *entityWorker[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (err error) {
+// stateData encodes the state into w.data, updates its size estimate, and returns the parts that the encoding changes.
+func (ew *entityWorker[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (change *valueError, err error) {
 	defer ew.recoverPanic(w, h, "state encoding", &err)
-	if w.data, err = ew.appendState(w.data[:0], h.state); err != nil {
-		return fmt.Errorf("cannot encode state: %w", err)
+	e, err := ew.appendState(w.data[:0], h.state)
+	if err != nil {
+		return nil, fmt.Errorf("cannot encode state: %w", err)
 	}
+	w.data = e.data
 	h.stateBytes, h.foldedBytes = int64(len(w.data)), 0
-	return nil
+	return e.change, nil
 }
 
 // codecCache caches the codecs of reply and payload types.

@@ -14,7 +14,7 @@ import (
 )
 
 func open() *client.Client {
-	c, err := client.New(client.Options{Addrs: []string{client.DefaultAddr}})
+	c, err := client.New(client.Options{Addrs: []string{client.DefaultAddr}, Strict: true})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func open() *client.Client {
 
 func Example() {
 	ctx := context.Background()
-	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7070"}})
+	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7070"}, Strict: true})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -31,6 +31,8 @@ type Command struct {
 	AsJSON bool
 	// Metadata is passed to the handler and stored with the events.
 	Metadata map[string]string
+
+	changed *changedPayload
 }
 
 // Outcome is the result of a command. Everything that it describes is on stable storage.
@@ -66,6 +68,9 @@ type Outcome struct {
 //   - CodeUnknownOutcome if no response arrived before ctx was done.
 //   - CodeBusy, CodeNoLeader or CodeUnavailable (no handler is attached) if retries did not succeed in time.
 func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) {
+	if err := c.checkStrict(&command); err != nil {
+		return Outcome{}, err
+	}
 	k := c.calls.get()
 	if err := k.encodeCommand(ctx, &command); err != nil {
 		return Outcome{}, err

@@ -4,68 +4,26 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"math"
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 )
 
-// valueError reports a part of a value that would not arrive unchanged. Its text does not quote the value.
-type valueError struct {
-	reversed []string // the path, from the innermost name
-	problem  string   // the cause and the remedy
-	cause    error
-}
-
-const (
-	maxValueDepth = 10_000 // the limit of encoding/json
-	maxPathNames  = 32
-)
-
-func refuse(format string, values ...any) *valueError {
-	return &valueError{problem: fmt.Sprintf(format, values...)}
-}
-
-func tooDeep() *valueError {
-	return refuse(`is circular or nested too deeply; tag references to a parent json:"-"`)
-}
-
-func nameCollision(t reflect.Type) *valueError {
-	return refuse("is not stored, because several fields of %v have this name; give them distinct json tags", t)
-}
-
-// under prefixes the path with a name. e may be nil.
-func (e *valueError) under(name string) *valueError {
-	if e != nil {
-		e.reversed = append(e.reversed, name)
-	}
-	return e
-}
-
-func (e *valueError) field() string {
-	path := slices.Clone(e.reversed[max(0, len(e.reversed)-maxPathNames):])
-	slices.Reverse(path)
-	return strings.ToValidUTF8(strings.Join(path, "."), "?")
-}
-
-func (e *valueError) Error() string { return e.field() + ": " + e.problem }
-func (e *valueError) Unwrap() error { return e.cause }
-
-// marshal encodes v as JSON, or reports the part of it that would be lost. If the receiver decodes the same Go type, set
-// typed: marshal then also decodes the JSON, and compares the result with v. It returns that result, or else v.
+// marshal encodes v as JSON, and reports the parts of it that are lost. data is nil if v has no encoding. If the receiver
+// decodes the same Go type, set typed: unless the type cannot change, marshal then also decodes the JSON, compares the
+// result with v, and returns it as received.
 func (c *valueCodec) marshal(v any, typed bool) (data []byte, received any, problem *valueError) {
 	data, err := json.Marshal(v)
 	value := reflect.ValueOf(v)
 	if err == nil && !c.traits.inexact && !hasReplacement(data) && (!c.traits.times || onlyUTC(value)) {
-		return data, v, nil
+		return data, nil, nil
 	}
 	if err != nil {
 		if problem = dropped(value, 0); problem == nil {
-			problem = refuse("%v", err)
+			problem = refuse("has no JSON encoding")
 		}
 		problem.cause = err
 		return nil, nil, problem
@@ -75,11 +33,16 @@ func (c *valueCodec) marshal(v any, typed bool) (data []byte, received any, prob
 	}
 	// Marshalers with a pointer receiver, such as that of big.Int, are called only for an addressable value.
 	pointer := pointerTo(value)
-	if data, err = json.Marshal(pointer.Interface()); err != nil {
-		return nil, nil, problem
+	other, err := json.Marshal(pointer.Interface())
+	if err != nil {
+		return data, received, problem
 	}
-	received, problem = c.check(pointer.Elem(), data, typed)
-	return data, received, problem
+	otherReceived, otherProblem := c.check(pointer.Elem(), other, typed)
+	noBetter := otherProblem.count() > problem.count() || (otherProblem.count() == problem.count() && problem.sameField(otherProblem))
+	if noBetter || (otherReceived == nil && received != nil) {
+		return data, received, problem
+	}
+	return other, otherReceived, otherProblem
 }
 
 // hasReplacement reports whether JSON has the character that encoding/json writes for invalid UTF-8.
@@ -121,19 +84,25 @@ func onlyUTC(v reflect.Value) bool {
 
 // check verifies that data, which is the encoding of v, contains all of v.
 func (c *valueCodec) check(v reflect.Value, data []byte, typed bool) (received any, problem *valueError) {
-	if problem = dropped(v, 0); problem != nil || !typed || v.Kind() == reflect.Pointer && v.IsNil() {
-		return v.Interface(), problem
+	problem = dropped(v, 0)
+	if !typed || problem.isEndless() || (v.Kind() == reflect.Pointer && v.IsNil()) {
+		return nil, problem
 	}
 	received, err := c.read(typeJSON, data)
-	if err == nil {
-		return received, changed(v, reflect.ValueOf(received), 0)
+	if err != nil {
+		return nil, problem.and(undecodable(err))
 	}
-	problem = refuse("cannot be decoded again (%v); use a concrete type, or implement both MarshalJSON and UnmarshalJSON", err)
+	return received, problem.and(changed(v, reflect.ValueOf(received), 0))
+}
+
+// undecodable reports a value whose own encoding could not be decoded.
+func undecodable(err error) *valueError {
+	problem := refuse("cannot be decoded again; use a concrete type, or implement both MarshalJSON and UnmarshalJSON")
 	problem.cause = err
 	if wrong := new(json.UnmarshalTypeError); errors.As(err, &wrong) && wrong.Field != "" {
 		problem.under(wrong.Field)
 	}
-	return nil, problem
+	return problem
 }
 
 // pointerTo returns a pointer to v, or to a copy of it.
@@ -146,8 +115,8 @@ func pointerTo(v reflect.Value) reflect.Value {
 	return p
 }
 
-// dropped returns the first part of v that its JSON would lack, whichever type the receiver decodes.
-func dropped(v reflect.Value, depth int) *valueError {
+// dropped returns the parts of v that its JSON would lack, whichever type the receiver decodes.
+func dropped(v reflect.Value, depth int) (all *valueError) {
 	if depth > maxValueDepth {
 		return tooDeep()
 	}
@@ -181,9 +150,9 @@ func dropped(v reflect.Value, depth int) *valueError {
 	case reflect.Pointer, reflect.Interface:
 		return dropped(v.Elem(), depth+1)
 	case reflect.Slice, reflect.Array:
-		for i := 0; i < v.Len() && !isBytes(v); i++ {
+		for i := 0; i < v.Len() && !isBytes(v) && !all.isEndless(); i++ {
 			if problem := dropped(v.Index(i), depth+1); problem != nil {
-				return problem.under(strconv.Itoa(i))
+				all = all.and(problem.at(strconv.Itoa(i)))
 			}
 		}
 	case reflect.Map:
@@ -193,13 +162,16 @@ func dropped(v reflect.Value, depth int) *valueError {
 				problem = dropped(value, depth+1)
 			}
 			if problem != nil {
-				return problem.under(keyText(key))
+				all = all.and(problem.at(keyText(key)))
+			}
+			if all.isEndless() {
+				break
 			}
 		}
 	case reflect.Struct:
 		return droppedField(v, j.fields, depth)
 	}
-	return nil
+	return all
 }
 
 // displacedField returns a non-zero field of a struct that is lost because the struct inherits the marshaler of an
@@ -243,7 +215,7 @@ func isBytes(v reflect.Value) bool {
 
 // droppedField is dropped for a struct. An omitted field counts only if the omission cannot be deliberate: if it is
 // unexported, and has a JSON name or is all that the struct has.
-func droppedField(v reflect.Value, fields []jsonField, depth int) *valueError {
+func droppedField(v reflect.Value, fields []jsonField, depth int) (all *valueError) {
 	opaque := !slices.ContainsFunc(fields, func(f jsonField) bool { return f.IsExported() })
 	for i := range fields {
 		f := &fields[i]
@@ -257,11 +229,12 @@ func droppedField(v reflect.Value, fields []jsonField, depth int) *valueError {
 		case f.role == fieldOmitted && f.Tag.Get("json") != "-" && (f.tagged || opaque):
 			problem = refuse(`is not stored, because it is unexported; export it, implement MarshalJSON for %v, or tag it json:"-"`, v.Type())
 		}
-		if problem != nil {
-			return problem.under(f.key)
+		all = all.and(problem.under(f.key))
+		if all.isEndless() {
+			break
 		}
 	}
-	return nil
+	return all
 }
 
 // keyText returns the JSON name of a map key.
@@ -282,7 +255,7 @@ func encoded(v reflect.Value) []byte {
 	return data
 }
 
-// changed returns the first difference between a value and its decoded copy, which has the same type. It ignores omitted
+// changed returns the differences between a value and its decoded copy, which has the same type. It ignores omitted
 // fields, the name of a time's location, and the difference between an empty and a nil slice or map.
 func changed(sent, got reflect.Value, depth int) *valueError {
 	t := sent.Type()
@@ -340,7 +313,7 @@ func changedByMarshaler(sent, got reflect.Value, j *jsonType) *valueError {
 }
 
 // changedParts is changed for the underlying type.
-func changedParts(sent, got reflect.Value, j *jsonType, depth int) *valueError {
+func changedParts(sent, got reflect.Value, j *jsonType, depth int) (all *valueError) {
 	switch sent.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		switch {
@@ -358,14 +331,15 @@ func changedParts(sent, got reflect.Value, j *jsonType, depth int) *valueError {
 		for i := range j.fields {
 			f := &j.fields[i]
 			if a, b := f.of(sent), f.of(got); f.role == fieldStored {
-				if problem := changed(a, b, depth+1); problem != nil {
-					return problem.under(f.key)
-				}
+				all = all.and(changed(a, b, depth+1).under(f.key))
 			} else if f.role != fieldOmitted && !a.IsZero() && b.IsZero() {
-				return nameCollision(sent.Type()).under(f.key)
+				all = all.and(nameCollision(sent.Type()).under(f.key))
+			}
+			if all.isEndless() {
+				break
 			}
 		}
-		return nil
+		return all
 	case reflect.Func:
 		return differsUnless(sent.IsNil() == got.IsNil())
 	}
@@ -373,19 +347,19 @@ func changedParts(sent, got reflect.Value, j *jsonType, depth int) *valueError {
 }
 
 // changedElements compares the elements of two slices, arrays or maps.
-func changedElements(sent, got reflect.Value, depth int, compare func(sent, got reflect.Value, depth int) *valueError) *valueError {
+func changedElements(sent, got reflect.Value, depth int, compare func(sent, got reflect.Value, depth int) *valueError) (all *valueError) {
 	switch {
 	case sent.Len() != got.Len():
 		return differsUnless(false)
 	case isBytes(sent) && isBytes(got):
 		return differsUnless(bytes.Equal(sent.Bytes(), got.Bytes()))
 	case sent.Kind() != reflect.Map:
-		for i := range sent.Len() {
+		for i := 0; i < sent.Len() && !all.isEndless(); i++ {
 			if problem := compare(sent.Index(i), got.Index(i), depth+1); problem != nil {
-				return problem.under(strconv.Itoa(i))
+				all = all.and(problem.at(strconv.Itoa(i)))
 			}
 		}
-		return nil
+		return all
 	}
 	values := make(map[string]reflect.Value, got.Len())
 	for key, value := range got.Seq2() {
@@ -394,13 +368,15 @@ func changedElements(sent, got reflect.Value, depth int, compare func(sent, got 
 	for key, value := range sent.Seq2() {
 		name := keyText(key)
 		if !values[name].IsValid() {
-			return differsUnless(false).under(name)
+			all = all.and(differsUnless(false).at(name))
+			continue
 		}
-		if problem := compare(value, values[name], depth+1); problem != nil {
-			return problem.under(name)
+		all = all.and(compare(value, values[name], depth+1).at(name))
+		if all.isEndless() {
+			break
 		}
 	}
-	return nil
+	return all
 }
 
 // changedType is changed for a value in an interface, which is decoded as another type. JSON's own values, which are

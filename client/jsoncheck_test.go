@@ -24,7 +24,7 @@ import (
 // sendTyped encodes v as an event, and returns what a replay reads.
 func sendTyped(v any) (data []byte, read any, err error) {
 	kind := &Entity[int, any, any]{
-		Kind: "k", Events: Events[any]{"E": {0: v}},
+		Kind: "k", Strict: true, Events: Events[any]{"E": {0: v}},
 		Decide: func(int, any, *About) (d Decision[any], err error) { return d, nil }, Fold: func(s int, _ any) int { return s },
 	}
 	e, err := kind.WriteEvent(v)
@@ -143,7 +143,7 @@ func TestChangedValuesAreRefused(t *testing.T) {
 		if _, _, err := sendTyped(c.value); refusedField(err) != c.field {
 			t.Errorf("%d: got %v, want a refusal of %s", i, err, c.field)
 		}
-		if _, err := PayloadOf(c.value); (refusedField(err) == c.field) != c.untyped {
+		if _, err := payloadOf(c.value, "data", valuePolicy{strict: true}); (refusedField(err) == c.field) != c.untyped {
 			t.Errorf("%d: PayloadOf returned %v", i, err)
 		}
 	}
@@ -184,7 +184,7 @@ func TestCommonValuesAreAccepted(t *testing.T) {
 func TestEmbeddedTimeIsAcceptedIfNothingIsLost(t *testing.T) {
 	at := time.Unix(0, 0).UTC()
 	for _, v := range []any{stamped{Time: at}, nullTime{at, true}, zonedTime{at, time.UTC}} {
-		if p, err := PayloadOf(v); err != nil || string(p.Data) != `"1970-01-01T00:00:00Z"` {
+		if p, err := payloadOf(v, "data", valuePolicy{strict: true}); err != nil || string(p.Data) != `"1970-01-01T00:00:00Z"` {
 			t.Errorf("%T: got %s, %v", v, p.Data, err)
 		}
 	}
@@ -348,6 +348,7 @@ func TestServeStoresOnlyWhatItCanLoad(t *testing.T) {
 			return boxed[any]{e.N + e.Bonus}
 		})
 		kind.SnapshotEvery = 2
+		kind.Strict = true
 		log := play(t, Service{Kinds: []Kind{kind}}, `
 > {"tasks":[{"id":1,"kind":"counter","key":"k","session":1,"base":"TASK_BASE_COLD","state_at":1,"commands":[{"name":"Add"},{"name":"Add","payload":{"data":{"N":2}}},{"name":"Add","payload":{"data":{"N":1}}},{"name":"Add","return_state":true}]}]}
 < {"task_id":1,"decisions":[{"acceptance":{"events":["*"],"state":false}},{"acceptance":{"state":false}},{"acceptance":{"state":{"data":{"X":1}}}},{"failure":{"message":"*state.X*"}}]}
@@ -381,7 +382,7 @@ func BenchmarkWriteEvent(b *testing.B) {
 		})
 		b.Run(name+"/checked", func(b *testing.B) {
 			for b.Loop() {
-				buffer, _, _ = codec.append(buffer[:0], v, "data", true)
+				_, _ = codec.append(buffer[:0], v, "data", true)
 			}
 		})
 	}

@@ -27,6 +27,8 @@ type valueCodec struct {
 	content  string
 	message  protoreflect.MessageDescriptor // set for Protobuf messages
 	traits   jsonTraits                     // set for JSON
+	shares   bool                           // see sharesMemory
+	warnings *warnings
 }
 
 // valueEncoding is the format in which the values of a Go type are stored.
@@ -48,7 +50,8 @@ func codecOf(t reflect.Type) (valueCodec, error) {
 	if t == nil || t.Kind() == reflect.Interface {
 		return valueCodec{}, fmt.Errorf("type is nil or an interface; pass a value of a concrete type")
 	}
-	f := valueCodec{typ: t, elem: t, content: typeJSON}
+	f := valueCodec{typ: t, elem: t, content: typeJSON, shares: sharesMemory(t)}
+	f.warnings = &warnings{logged: map[string]bool{}}
 	if t.Kind() == reflect.Pointer {
 		f.elem = t.Elem()
 	}
@@ -76,32 +79,65 @@ func (c *valueCodec) name() string {
 	return string(c.message.FullName())
 }
 
-// append appends the encoding of v to dst, or returns a valueError whose path starts with name. For typed and received,
-// see marshal.
-func (c *valueCodec) append(dst []byte, v any, name string, typed bool) (_ []byte, received any, err error) {
-	switch t := reflect.TypeOf(v); {
-	case t != c.typ && (typed || c.encoding != asJSON):
-		return dst, nil, refuse("has the type %v, but would be decoded as %v; use one concrete type", t, c.typ).under(name)
-	case c.encoding == asProtobuf:
-		dst, err = proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, v.(proto.Message))
-		return dst, v, err
-	case c.encoding == asBytes:
-		return append(dst, reflect.ValueOf(v).Bytes()...), v, nil
-	}
-	data, received, problem := c.marshal(v, typed)
-	if problem != nil {
-		return dst, nil, problem.under(name)
-	}
-	return append(dst, data...), received, nil
+// encodedValue is the result of encoding a value.
+type encodedValue struct {
+	data     []byte
+	received any         // the value that is decoded from data, if the check needed it
+	change   *valueError // the parts that will not be read back identically
 }
 
-// payload encodes the data of a command.
-func (c *valueCodec) payload(v any, typed bool) (Payload, error) {
-	data, _, err := c.append(nil, v, "data", typed)
-	if err != nil {
-		return Payload{}, encodingError(err)
+// append appends the encoding of v to dst. The paths of its changes and errors start with name. For typed, see marshal.
+func (c *valueCodec) append(dst []byte, v any, name string, typed bool) (e encodedValue, err error) {
+	switch t := reflect.TypeOf(v); {
+	case t != c.typ && (typed || c.encoding != asJSON):
+		e.change = refuse("has the type %v, but would be decoded as %v; use one concrete type", t, c.typ).under(name)
+		e.data, err = c.appendUnchecked(dst, v)
+		if err != nil {
+			return e, e.change
+		}
+		return e, nil
+	case c.encoding != asJSON:
+		e.data, err = c.appendUnchecked(dst, v)
+		return e, err
 	}
-	return Payload{ContentType: c.content, Type: c.name(), Data: data}, nil
+	data, received, problem := c.marshal(v, typed)
+	if data == nil {
+		return e, problem.under(name)
+	}
+	return encodedValue{data: append(dst, data...), received: received, change: problem.under(name)}, nil
+}
+
+// appendUnchecked appends v to dst in the codec's format.
+func (c *valueCodec) appendUnchecked(dst []byte, v any) ([]byte, error) {
+	message, isMessage := v.(proto.Message)
+	switch value := reflect.ValueOf(v); {
+	case c.encoding == asJSON:
+		data, err := json.Marshal(v)
+		return append(dst, data...), err
+	case c.encoding == asProtobuf && isMessage:
+		return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, message)
+	case c.encoding == asBytes && value.Kind() == reflect.Slice && value.Type().Elem().Kind() == reflect.Uint8:
+		return append(dst, value.Bytes()...), nil
+	}
+	return dst, fmt.Errorf("%T cannot be encoded as %s", v, c.content)
+}
+
+// write is like append, and also applies a policy to the changes.
+func (c *valueCodec) write(dst []byte, v any, name string, typed bool, p valuePolicy) (encodedValue, error) {
+	e, err := c.append(dst, v, name, typed)
+	if err != nil {
+		return e, err
+	}
+	return e, p.admit(c, e.change)
+}
+
+// payload encodes the data of a command or a reply, and also returns the changes that the policy has admitted.
+func (c *valueCodec) payload(v any, name string, typed bool, p valuePolicy) (Payload, *valueError, error) {
+	e, err := c.write(nil, v, name, typed, p)
+	if err != nil {
+		return Payload{}, nil, encodingError(err)
+	}
+	return Payload{ContentType: c.content, Type: c.name(), Data: e.data}, e.change, nil
 }
 
 // read decodes a value that shares no memory with data. Empty data decodes to the zero value, or a pointer to it.

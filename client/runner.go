@@ -53,6 +53,7 @@ func (o *outbox) drop() {
 func (a *attachment) startRunner(j *job) {
 	r := &runner{a: a, scratch: scratch{buffer: newResultBuffer(a.conn.retainsResults())}}
 	r.scratch.report, r.scratch.logger = a.report, a.service.Logger
+	r.scratch.strict = a.service.Strict
 	r.current.Store(j)
 	a.mu.Lock()
 	a.runners[r] = struct{}{}

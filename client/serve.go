@@ -35,10 +35,13 @@ type Service struct {
 	// its entities move to other processes. The default is 10 seconds.
 	DrainTimeout time.Duration
 	// Logger receives panics, faults, warnings about this build and reconnects. By default, only those warnings are
-	// logged, to [slog.Default]: that snapshots are not stored, or that a command of pending timers or actions is missing.
+	// logged, to [slog.Default]: that a value changes, that snapshots are not stored, or that a command of pending
+	// timers or actions is missing.
 	Logger *slog.Logger
 	// OnAttach is called with the node's ID each time a server accepts the handler.
 	OnAttach func(node string)
+	// Strict has the effect of [Entity.Strict] on all kinds.
+	Strict bool
 }
 
 // Defaults of a Service.
@@ -67,13 +70,13 @@ func (s Service) withDefaults() Service {
 	return s
 }
 
-// unsetLogger is the Logger of a Service that has none.
+// unsetLogger is the Logger of a Service or Client that has none.
 var unsetLogger = slog.New(slog.DiscardHandler)
 
 // warningLogger returns the logger for warnings about a build, given the Logger of its Service. They are never discarded
 // by default, because the problems have no other symptom until much later.
 func warningLogger(l *slog.Logger) *slog.Logger {
-	if l == unsetLogger {
+	if l == nil || l == unsetLogger {
 		return slog.Default()
 	}
 	return l
@@ -108,6 +111,7 @@ func (s *Service) hello() (*gestav1.Hello, error) {
 //     does not support the protocol version.
 func (c *Client) Serve(ctx context.Context, s Service) error {
 	s = s.withDefaults()
+	s.Strict = s.Strict || c.opts.Strict
 	h, err := s.hello()
 	if err != nil {
 		return err

@@ -57,6 +57,10 @@ func (c *Client) Transact(ctx context.Context, t Transaction) (TransactionResult
 	}
 	r, traceparent := wire.TransactRequest{ID: out.ID, Commands: make([]wire.ExecuteRequest, len(t.Commands)), AsJSON: t.AsJSON}, traceparentOf(ctx)
 	for i := range t.Commands {
+		if err := c.checkStrict(&t.Commands[i]); err != nil {
+			err.Details[commandIndex] = strconv.Itoa(i)
+			return TransactionResult{}, err
+		}
 		switch command := &t.Commands[i]; {
 		case command.ID != "" || command.ReturnState || command.AsJSON:
 			return TransactionResult{}, &Error{

@@ -8,8 +8,9 @@
 //
 // Each command is decided five times: twice on the same state, on a state folded from encoded and decoded events, on a
 // state restored from a snapshot, and after the command has been encoded and decoded. A test fails if Decide modifies the
-// state, if Decide or Fold is not deterministic, or if encoding changes a value or omits data that Decide needs. It
-// cannot detect a dependency on the clock or the network that returns the same result each time.
+// state, if Decide or Fold is not deterministic, or if encoding changes or omits data that Decide needs. For a
+// Strict entity, it also fails if encoding changes any other value.
+// It cannot detect a dependency on the clock or the network that returns the same result each time.
 //
 // A test also fails if the server would refuse a decision's actions. [Answer.Sends], [Answer.SetsTimer] and
 // [Answer.Cancels] check individual actions, and a [World] runs several kinds together and delivers their actions.
@@ -239,7 +240,7 @@ func (c Case[S, C, E]) describe(d client.Decision[E], err error) string {
 	for _, action := range c.writeActions(d.Actions) {
 		fmt.Fprintln(&b, describeAction(action))
 	}
-	reply, err := client.PayloadOf(d.Reply)
+	reply, err := c.entity.WriteReply(d.Reply)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -346,10 +347,12 @@ func (a *Answer[S, C, E]) Written() []client.Event {
 	return a.Case.encodeEvents(a.decision.Events)
 }
 
-// State asserts that the entity's state after the command equals want.
+// State asserts that the entity's state after the command equals want. If encoding changes an event, want may be the
+// state that a handler folds from the decoded events.
 func (a *Answer[S, C, E]) State(want S) *Answer[S, C, E] {
 	a.Case.t.Helper()
-	if got := a.Case.State(); !same(want, got) {
+	got := a.Case.State()
+	if !same(want, got) && !same(want, a.Case.fold(a.Case.roundTripEvents(a.Case.events))) {
 		a.Case.t.Fatalf("got state:\n%s\nwant:\n%s", a.Case.formatState(got), a.Case.formatState(want))
 	}
 	return a

@@ -126,7 +126,7 @@ func (k *Kind[S, C, E]) execute(c *client.Command, about client.About, pending c
 	}
 	r.Revision = a.Case.before + uint64(len(a.Case.events))
 	r.Events = int(r.Revision - revision)
-	r.Reply, err = client.PayloadOf(a.decision.Reply)
+	r.Reply, err = k.entity.WriteReply(a.decision.Reply)
 	own.events, own.bytes, own.deleted = own.events+r.Events, own.bytes+len(r.Reply.Data), a.decision.Delete
 	for _, e := range a.Written() {
 		own.bytes += len(e.Data)
