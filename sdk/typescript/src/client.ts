@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 import { create, type DescMessage, type DescMethod, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
 
 import { MAX_BATCH_BYTES } from "./batch.js";
+import { untyped } from "./changes.js";
 import { Cluster } from "./cluster.js";
 import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber } from "./codec.js";
 import { type AppendCondition, encodeConditions, type EventQuery } from "./conditions.js";
@@ -30,7 +31,7 @@ import { interruption, unary, type Write } from "./retry.js";
 import { DRAIN_TIMEOUT_MS, serve, type ServeOptions, type Serving, startServing, type StartServingOptions } from "./serve.js";
 import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
 import { dateOf, linked, within } from "./time.js";
-import { encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "./transactions.js";
+import { encodeCommand, encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "./transactions.js";
 import { waitForState, waitForWrite, writtenTo } from "./waits.js";
 import type { Expect, WriteResult } from "./writes.js";
 
@@ -229,7 +230,8 @@ export class Client {
         events: checkArray(events, `${prefix(s)}events`).map((event, i) => {
           const field = `${prefix(s)}events.${i}`;
           checkMembers(event, eventMembers, field);
-          const message = encodeEvent(event, `${field}.`);
+          const report = untyped.reporter(this.#cluster.settings, `event ${event.type}`);
+          const message = encodeEvent(event, `${field}.`, encode(event.data, `${field}.data`, report));
           // With a command ID, the server derives the event IDs, so that a repeated call is the same commit.
           if (!commandId) ids.push((message.id ||= randomUUID()));
           return message;
@@ -317,7 +319,7 @@ export class Client {
     checkMembers(options, executeOptions, "options");
     checkMembers(command, ["type", "data"], "command");
     const name = checkString(command.type, "command.type");
-    const payload = typeof entity === "string" ? encode(command.data, "data") : modelOf(entity).writeCommand(name, command.data);
+    const payload = encodeCommand(entity, command, "data", this.#cluster.settings);
     // Adding members after a spread is very slow in Node.js 20.
     const request = Object.assign(entityWrite(entity, key, options), { command: name, payload, returnState: Boolean(options.returnState), asJson: typeof entity === "string" });
     // On a stream, the server cannot withdraw a canceled command, and one that waits for its state can block the others.
@@ -342,7 +344,7 @@ export class Client {
   async transact(commands: readonly TransactionCommand[], options: TransactOptions = {}): Promise<TransactionResult> {
     checkMembers(options, [...callOptions, "id"], "options");
     const id = checkString(options.id ?? "", "id") || randomUUID();
-    const request = { id, commands: encodeCommands(commands), asJson: commands.some(({ entity }) => typeof entity === "string") };
+    const request = { id, commands: encodeCommands(commands, this.#cluster.settings), asJson: commands.some(({ entity }) => typeof entity === "string") };
     const { results, position, repeated } = await this.#call(Entities.method.transact, request, options, { ids: [id] });
     const streams = request.commands.map(({ kind, key }) => ({ topic: kind, key }));
     const written = streams.filter((_, i) => results[i]?.events);

@@ -4,10 +4,12 @@ import { types } from "node:util";
 
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
-import { className, difference, droppedKey, hasToJson, isObject, isPlain, type Members, ownValue } from "./compare.js";
+import { type Change, refuse, type Report } from "./changes.js";
+import { className, difference, differences, droppedKey, hasToJson, isObject, isPlain, type Members, ownValue, type Path } from "./compare.js";
 import { GestaError, invalid, messageOf } from "./errors.js";
 import { hasLongNumber, isLargeInteger, isRounded, parseQuoting } from "./numbers.js";
 import { revive } from "./revive.js";
+import { hideKeys } from "./shapes.js";
 import { resolveUnions, stripped } from "./unions.js";
 
 /** Any Standard Schema, such as a zod, valibot or arktype schema. */
@@ -56,25 +58,33 @@ interface Scan {
   replaces: boolean;
   /** Whether the value may differ from its parsed JSON, as a Date does. */
   converts: boolean;
+  /** Receives the parts whose JSON lacks their data. */
+  report: Report;
+  /** The schema and the whole value, if the schema is known. */
+  root?: { schema: Schema; value: unknown };
 }
 
-const newScan = (field: string, typed: boolean): Scan => ({ field, path: [], typed, replaces: false, converts: false });
+function newScan(field: string, typed: boolean, report: Report): Scan {
+  return { field, path: [], typed, replaces: false, converts: false, report };
+}
 
 /** Encodes a value. `field` is its path, for error messages. Dates and bigints become strings. */
-export function encode(value: unknown, field: string): Payload {
-  return stringify(value, newScan(field, false));
+export function encode(value: unknown, field: string, report: Report = refuse): Payload {
+  return stringify(value, newScan(field, false, report));
 }
 
 /** Encodes a value that a schema will read, without checking the result. */
-export function encodeTyped(value: unknown, field: string): Payload {
-  return stringify(value, newScan(field, true));
+export function encodeTyped(value: unknown, field: string, report: Report = refuse): Payload {
+  return stringify(value, newScan(field, true, report));
 }
 
 function stringify(value: unknown, scan: Scan): Payload {
   if (value === undefined) return NO_PAYLOAD;
   if (value instanceof Uint8Array) return { contentType: "application/octet-stream", data: value };
   checkJson(value, scan);
-  return { contentType: JSON_TYPE, data: Buffer.from(scan.replaces ? JSON.stringify(value, replace) : JSON.stringify(value)) };
+  const text = (scan.replaces ? JSON.stringify(value, replace) : JSON.stringify(value)) as string | undefined;
+  if (text === undefined) throw unencodable(scan, "the value", "its toJSON method must return a value");
+  return { contentType: JSON_TYPE, data: Buffer.from(text) };
 }
 
 /** Returns the JSON form of the values that revive.ts restores. */
@@ -90,7 +100,17 @@ function unencodable({ field, path }: Scan, what: string, remedy: string): Gesta
   return invalid([field, ...path].join("."), `cannot encode ${what} as JSON; ${remedy}`);
 }
 
-/** Throws for a value that JSON.stringify would silently alter or drop. */
+function reportLost({ field, path, report, root }: Scan, value: object, remedy: string): void {
+  const problem = `the JSON of a value of type ${className(value)} lacks its data; ${remedy}`;
+  report(changeAt(root?.schema, root?.value, field, path.map(String), problem));
+}
+
+/** Describes a change at a path within a value, which is itself at `field`. */
+export function changeAt(schema: unknown, value: unknown, field: string, path: Path, problem: string): Change {
+  return { field: [field, ...path].join("."), pattern: [field, ...hideKeys(schema, value, path)].join("."), problem };
+}
+
+/** Throws for a value that has no JSON form, and reports one whose JSON lacks its data. */
 function checkJson(value: unknown, scan: Scan): void {
   switch (typeof value) {
     case "bigint":
@@ -126,13 +146,33 @@ function checkObject(value: object, scan: Scan): void {
   if (hasToJson(value) && !ArrayBuffer.isView(value)) {
     if (types.isDate(value) && Number.isNaN(value.getTime())) throw unencodable(scan, "an invalid Date", "use a valid Date or null");
     const replacement = value.toJSON();
-    if (replacement === undefined) throw unencodable(scan, `a value of type ${className(value)}`, "its toJSON method must return a value");
     scan.converts = true;
+    if (replacement === undefined) return reportLost(scan, value, "its toJSON method must return a value");
     if (replacement !== value) return checkJson(replacement, scan);
+    return checkOwnJson(value, scan);
   } else if (!plain) {
-    if (isOpaque(value)) throw unencodable(scan, `a value of type ${className(value)}`, "convert it to a plain object, or give it a toJSON method");
+    const remedy = "convert it to a plain object, or give it a toJSON method";
+    const hasInternalSlots = Object.prototype.toString.call(value) !== "[object Object]";
+    if (hasInternalSlots) throw unencodable(scan, `a value of type ${className(value)}`, remedy);
+    if (isOpaque(value)) reportLost(scan, value, remedy);
     scan.converts = true;
   }
+  checkJsonMembers(value, scan);
+}
+
+/** Checks an object whose toJSON returns the object itself. It has chosen its JSON, so a loss is only reported. */
+function checkOwnJson(value: object, scan: Scan): void {
+  const depth = scan.path.length;
+  try {
+    checkJsonMembers(value, scan);
+  } catch (error) {
+    if (!(error instanceof GestaError) || scan.path.length > MAX_DEPTH) throw error;
+    reportLost(scan, value, "make its toJSON method convert this member");
+    scan.path.length = depth;
+  }
+}
+
+function checkJsonMembers(value: object, scan: Scan): void {
   for (const name of Array.isArray(value) ? value.keys() : Object.keys(value)) {
     if (typeof name === "string") checkJson(name, scan);
     scan.path.push(name);
@@ -145,9 +185,8 @@ function isCollection(value: object): value is Map<unknown, unknown> | Set<unkno
   return types.isMap(value) || types.isSet(value) || types.isUint8Array(value);
 }
 
-/** Reports whether an instance has its data in internal slots, or only in private fields behind getters. */
+/** Reports whether an instance has its data only in private fields behind getters. */
 function isOpaque(value: object): boolean {
-  if (Object.prototype.toString.call(value) !== "[object Object]") return true;
   return Object.keys(value).length === 0 && Object.values(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(value))).some((member) => "get" in member);
 }
 
@@ -199,35 +238,64 @@ function normalize(schema: Schema, value: unknown, field: string): unknown {
   return value === undefined && run(schema, undefined, field).issues ? {} : value;
 }
 
-/**
- * Encodes the input of a schema and decodes it again. Throws `invalid` unless that gives what the schema returns for the
- * value itself.
- */
-export function encodeAs(schema: Schema, value: unknown, field: string): { payload: Payload; decoded: unknown } {
-  const input = normalize(schema, value, field);
-  const scan = newScan(field, true);
-  const payload = stringify(input, scan);
-  // An input that only its JSON makes valid, such as a Date for a string, has no other meaning to preserve.
-  const direct = scan.converts ? run(schema, input, field) : undefined;
-  const valid = direct && !direct.issues;
-  let decoded: unknown;
-  try {
-    decoded = decodeReceived(schema, payload, field);
-  } catch (cause) {
-    if (!valid || !(cause instanceof GestaError) || cause.code !== "invalid") throw cause;
-    throw new GestaError("invalid", `${cause.message}; ${REMEDY}`, { details: cause.details, cause });
-  }
-  const changed = valid && difference(resolveUnions(schema, input, direct.value), decoded, field, input);
-  if (changed) throw invalid(changed, `would be read back as another value; ${REMEDY}`);
-  return { payload, decoded };
+/** The input of a schema, its encoding, and what a reader decodes from that. */
+export interface Encoding {
+  input: unknown;
+  payload: Payload;
+  decoded: unknown;
 }
 
-/** Is like `decodeAs`, for data that can still be refused. Schemas silently drop keys that could pollute a prototype. */
-export function decodeReceived(schema: Schema, payload: Payload, field: string): unknown {
+/**
+ * Encodes the input of a schema and decodes it again, or throws `invalid`. Reports where the result differs from what
+ * the schema returns for the value itself.
+ */
+export function encodeAs(schema: Schema, value: unknown, field: string, report: Report = refuse): Encoding {
+  const input = normalize(schema, value, field);
+  const scan = newScan(field, true, report);
+  scan.root = { schema, value: input };
+  const payload = stringify(input, scan);
+  const direct = scan.converts ? parseDirectly(schema, input, field) : undefined;
+  let decoded: unknown;
+  try {
+    decoded = decodeReceived(schema, payload, field, report);
+  } catch (cause) {
+    if (!direct || !(cause instanceof GestaError) || cause.code !== "invalid") throw cause;
+    throw new GestaError("invalid", `${cause.message}; ${REMEDY}`, { details: cause.details, cause });
+  }
+  for (const path of direct ? differences(direct.value, decoded, input) : []) {
+    report(changeAt(schema, input, field, path, `would be read back as another value; ${REMEDY}`));
+  }
+  return { input, payload, decoded };
+}
+
+/**
+ * Returns the schema's output for an input that has not been encoded. An input that only its JSON makes valid, such as
+ * a Date for a string, has none, and so has no other meaning to preserve.
+ */
+function parseDirectly(schema: Schema, input: unknown, field: string): { value: unknown } | undefined {
+  try {
+    const result = run(schema, input, field);
+    return result.issues ? undefined : { value: resolveUnions(schema, input, result.value) };
+  } catch {
+    return undefined; // a transformation expects the JSON form
+  }
+}
+
+/** Returns the keys that a schema silently drops, because they could pollute a prototype. */
+export function unsafeKeys(schema: Schema): string[] {
+  return schema["~standard"].vendor === "valibot" ? ["__proto__", "constructor", "prototype"] : ["__proto__"];
+}
+
+/** Is like `decodeAs`, for data that can still be refused. It reports an unsafe key that the schema drops. */
+export function decodeReceived(schema: Schema, payload: Payload, field: string, report: Report): unknown {
   const { text, value } = read(schema, payload, field);
-  const names = schema["~standard"].vendor === "valibot" ? ["__proto__", "constructor", "prototype"] : ["__proto__"];
-  const lost = names.some((name) => text.includes(name)) && droppedKey(JSON.parse(text), value, field, names);
-  if (lost) throw invalid(lost, "is a key that the schema drops; rename it, or use a Map");
+  const names = unsafeKeys(schema);
+  const lost = names.some((name) => text.includes(name)) && droppedKey(JSON.parse(text), value, [], names);
+  if (lost) {
+    const holder = hideKeys(schema, value, lost.slice(0, -1));
+    const problem = "is a key that the schema drops; rename it, or use a Map";
+    report({ field: [field, ...lost].join("."), pattern: [field, ...holder, lost.at(-1)].join("."), problem });
+  }
   return value;
 }
 
@@ -336,6 +404,12 @@ export function checkString(value: unknown, field: string): string {
   if (typeof value !== "string") throw invalid(field, `must be a string, got ${value === null ? "null" : typeof value}`);
   if (!value.isWellFormed()) throw invalid(field, "contains an unpaired surrogate");
   return value;
+}
+
+/** Checks an optional boolean, whose default is false. */
+export function checkFlag(value: unknown, field: string): boolean {
+  if (value !== undefined && typeof value !== "boolean") throw invalid(field, `must be true or false, got ${typeof value}`);
+  return value === true;
 }
 
 /** Checks that an argument is an array, and returns it. */

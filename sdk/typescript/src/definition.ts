@@ -77,6 +77,8 @@ export interface EntityDefinition<S extends Schema, C extends CommandSchemas, E 
   initial: () => NoInfer<Output<S>>;
   commands: C;
   events: E;
+  /** Refuses a value that would not be read back as it is, instead of warning once. So does a strict client. */
+  strict?: boolean;
   /** The kinds that its actions may address. A kind that sets timers for itself must list its own name. */
   sends?: readonly string[];
   /** Decides a command. It must be synchronous and pure, and must not modify the state. */

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 
 import type { Action } from "./actions.js";
-import { checkMembers, checkMetadata, checkString, encode, type Payload } from "./codec.js";
+import { checkMembers, checkMetadata, checkString, type Payload } from "./codec.js";
 import { invalid } from "./errors.js";
 import { type Action as StoredAction, ActionSchema } from "./gen/gesta/v1/runtime_pb.js";
 
@@ -14,8 +14,8 @@ const MAX_TIMER_MS = 9_223_372_036_854;
 interface Sender {
   kind: string;
   key: string;
-  /** Encodes the data of a command of the sender's own kind. */
-  encode: (type: string, data: unknown, field: string) => Payload;
+  /** Encodes the data of a command for any kind. */
+  encode: (kind: string, type: string, data: unknown, field: string) => Payload;
 }
 
 /** Encodes an action of the given entity. `field` is its path, for error messages. */
@@ -34,7 +34,7 @@ export function encodeAction(action: Action, sender: Sender, field: string): Sto
     kind: checkString(target.kind, `${field}.kind`),
     key: checkString(target.key, `${field}.key`),
     command: checkString(command.type, `${field}.command.type`),
-    ...(command.data !== undefined && { payload: target.kind === sender.kind ? sender.encode(command.type, command.data, path) : encode(command.data, path) }),
+    ...(command.data !== undefined && { payload: sender.encode(target.kind, command.type, command.data, path) }),
     atUnixNanos: action.action === "timer" ? unixNanos(action.at, `${field}.at`) : 0n,
     metadata: checkMetadata(options.metadata, `${field}.options.metadata`),
     onFailure: checkString(options.onFailure ?? "", `${field}.options.onFailure`),

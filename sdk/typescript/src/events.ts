@@ -1,6 +1,6 @@
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 
-import { checkDate, checkInteger, checkMetadata, checkString, checkStrings, decode, encode, type Payload, toNumber } from "./codec.js";
+import { checkDate, checkInteger, checkMetadata, checkString, checkStrings, decode, type Payload, toNumber } from "./codec.js";
 import type { Event } from "./gen/gesta/v1/event_pb.js";
 import type { FieldReader } from "./protobuf.js";
 
@@ -55,7 +55,7 @@ export const MAX_UINT32 = 2 ** 32 - 1;
  * Validates and encodes an event. `prefix` is its path, for error messages.
  * @internal
  */
-export function encodeEvent(event: NewEvent, prefix: string, payload: Payload = encode(event.data, `${prefix}data`)): Event {
+export function encodeEvent(event: NewEvent, prefix: string, payload: Payload): Event {
   const message: Event = {
     $typeName: "gesta.v1.Event",
     id: checkString(event.id ?? "", `${prefix}id`),

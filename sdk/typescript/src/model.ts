@@ -2,7 +2,8 @@ import { create } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
 import type { Action } from "./actions.js";
-import { checkArray, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, decodeReceived, encode, encodeAgain, encodeAs, encodeTyped, type Payload, type Schema, synchronous } from "./codec.js";
+import { type Change, ignore, type Policy, type Report, Warnings } from "./changes.js";
+import { checkArray, checkFlag, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, decodeReceived, encode, encodeAgain, encodeAs, encodeTyped, type Payload, type Schema, synchronous } from "./codec.js";
 import { difference } from "./compare.js";
 import type { CommandSchemas, Context, EntityDefinition, EventSchemas } from "./definition.js";
 import { encodeAction, type StoredAction } from "./encode-action.js";
@@ -11,15 +12,21 @@ import { encodeEvent, MAX_UINT32, type NewEvent, type RecordedEvent } from "./ev
 import { type EntityState, EntityStateSchema } from "./gen/gesta/v1/entities_pb.js";
 import type { Event } from "./gen/gesta/v1/event_pb.js";
 import { type EntityKind, EntityKindSchema } from "./gen/gesta/v1/runtime_pb.js";
+import { normalizeEvent, reportStripped } from "./normalize.js";
+import { defaults } from "./options.js";
 
 /** The type of the event that deletes an entity. */
 export const TOMBSTONE = "gesta.deleted";
 
 const definitionMembers = [
   ...["kind", "state", "initial", "commands", "events", "sends", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],
-  ...["snapshotEvery", "idleMs", "timeoutMs", "newLife", "checkReplay", "concurrency", "queue", "entityQueue"],
+  ...["snapshotEvery", "idleMs", "timeoutMs", "newLife", "checkReplay", "concurrency", "queue", "entityQueue", "strict"],
 ];
 const eventMembers = ["type", "data", "version", "id", "time", "source", "metadata", "tags"];
+
+/** The members of a stored event and of a snapshot that decoding needs. */
+export type StoredEvent = Payload & Pick<Event, "type" | "schemaVersion">;
+export type Snapshot = Payload & Pick<EntityState, "type" | "version">;
 
 /** An event as `fold` receives it. */
 export interface DecodedEvent {
@@ -30,7 +37,8 @@ export interface DecodedEvent {
 
 /** An accepted command. Its events have been encoded and read back, but not folded. */
 export interface Accepted {
-  events: { stored: Event; decoded: DecodedEvent }[];
+  /** `emitted` is the data as `decide` returned it, without the defaults, which may be random. */
+  events: { stored: Event; emitted: Payload; decoded: DecodedEvent }[];
   actions: StoredAction[];
   reply: Payload | undefined;
   delete: boolean;
@@ -47,6 +55,8 @@ export class Model {
   readonly #ignored: Map<string, readonly number[]>;
   readonly #stateType: string;
   readonly #stateVersion: number;
+  readonly #strict: boolean;
+  readonly #warnings = new Warnings();
 
   constructor(readonly definition: EntityDefinition<Schema, CommandSchemas, EventSchemas, unknown>) {
     const d = definition;
@@ -63,6 +73,7 @@ export class Model {
     this.#ignored = new Map(entries(d.ignored ?? {}, "ignored"));
     this.#stateType = checkString(d.stateType ?? d.kind, "stateType");
     this.#stateVersion = uint32(d.stateVersion, "stateVersion");
+    this.#strict = checkFlag(d.strict, "strict");
     this.description = this.#describe();
     this.writeState(this.initial(), 0);
   }
@@ -109,37 +120,58 @@ export class Model {
     return schema;
   }
 
+  /** Returns the function that handles the changes of one of the kind's values, given the options of the client. */
+  reporter({ strict, logger }: Policy, subject: string): Report {
+    return this.#warnings.reporter({ strict: strict || this.#strict, logger }, `${subject} of ${this.kind}`);
+  }
+
   /** Encodes a command's data, and checks that the handler will accept it. Throws `invalid`. */
-  writeCommand(type: string, data: unknown, field = "data"): Payload {
-    return encodeAs(this.#commandSchema(type), data, field).payload;
+  writeCommand(type: string, data: unknown, field = "data", policy: Policy = defaults): Payload {
+    return this.#writeCommand(type, data, field, this.reporter(policy, `command ${type}`));
+  }
+
+  #writeCommand(type: string, data: unknown, field: string, report: Report): Payload {
+    const schema = this.#commandSchema(type);
+    const encoding = encodeAs(schema, data, field, report);
+    reportStripped(schema, encoding, field, report);
+    return encoding.payload;
   }
 
   /** Is like `writeCommand`, but leaves it to `decide` to reject an unknown or malformed command. */
-  encodeCommand(type: string, data: unknown, field = "data"): Payload {
+  encodeCommand(type: string, data: unknown, field = "data", policy: Policy = defaults): Payload {
     if (data === undefined) return encode(data, field);
+    const report = this.reporter(policy, `command ${type}`);
+    const changes: Change[] = [];
+    let payload: Payload;
     try {
-      return this.writeCommand(type, data, field);
-    } catch (error) {
-      const payload = encodeTyped(data, field);
+      payload = this.#writeCommand(type, data, field, (change) => changes.push(change));
+    } catch {
+      payload = encodeTyped(data, field, report);
       try {
-        decodeReceived(this.#commandSchema(type), payload, field);
+        decodeAs(this.#commandSchema(type), payload, field);
       } catch {
         return payload;
       }
-      throw error; // decide would accept another value than this one
+      changes.push({ field, problem: "would be read back as another value; pass a value that the schema accepts" });
     }
+    for (const change of changes) report(change);
+    return payload;
   }
 
   /** Encodes an action of the entity with this key. */
-  encodeAction(action: Action, key: string, field: string): StoredAction {
-    return encodeAction(action, { kind: this.kind, key, encode: (type, data, path) => this.encodeCommand(type, data, path) }, field);
+  encodeAction(action: Action, key: string, field: string, policy: Policy = defaults): StoredAction {
+    const encodeData = (kind: string, type: string, data: unknown, path: string): Payload => {
+      if (kind === this.kind) return this.encodeCommand(type, data, path, policy);
+      return encode(data, path, this.reporter(policy, `command ${type} for ${kind} in an action`));
+    };
+    return encodeAction(action, { kind: this.kind, key, encode: encodeData }, field);
   }
 
   /** Decides a command. Throws if `decide` does, or if it returns something that cannot be stored and read back. */
-  decide(state: unknown, type: string, payload: Payload, context: Context): Accepted | Rejection | Retry {
+  decide(state: unknown, type: string, payload: Payload, context: Context, policy: Policy = defaults): Accepted | Rejection | Retry {
     let data: unknown;
     try {
-      data = decodeReceived(this.#commandSchema(type), payload, "data");
+      data = decodeReceived(this.#commandSchema(type), payload, "data", this.reporter(policy, `command ${type}`));
     } catch (error) {
       if (!(error instanceof GestaError) || error.code !== "invalid") throw error;
       return this.#commands.has(type) ? reject("invalid", error.message, error.details) : reject("unknown_command", error.message);
@@ -151,26 +183,26 @@ export class Model {
       if (!(error instanceof Rejection || error instanceof Retry)) throw error;
       result = error;
     }
-    return result instanceof Rejection || result instanceof Retry ? result : this.#accept(result, context.key);
+    return result instanceof Rejection || result instanceof Retry ? result : this.#accept(result, type, context.key, policy);
   }
 
-  #accept(decision: unknown, key: string): Accepted {
+  #accept(decision: unknown, command: string, key: string, policy: Policy): Accepted {
     if (typeof decision !== "object" || decision === null || Array.isArray(decision)) {
       throw invalid("decision", "decide must return an object such as { events: [...] }, or the result of reject()");
     }
     checkMembers(decision, ["events", "actions", "reply", "delete"], "decision");
     const { events = [], actions = [], reply, delete: deletes } = decision as { events?: NewEvent[]; actions?: Action[]; reply?: unknown; delete?: boolean };
     return {
-      events: checkArray(events, "events").map((event, i) => this.writeEvent(event, `events.${i}`)),
-      actions: checkArray(actions, "actions").map((action, i) => this.#writeAction(action, key, `actions.${i}`)),
-      reply: reply === undefined ? undefined : encode(reply, "reply"),
+      events: checkArray(events, "events").map((event, i) => this.writeEvent(event, `events.${i}`, policy)),
+      actions: checkArray(actions, "actions").map((action, i) => this.#writeAction(action, key, `actions.${i}`, policy)),
+      reply: reply === undefined ? undefined : encode(reply, "reply", this.reporter(policy, `reply to ${command}`)),
       delete: Boolean(deletes),
     };
   }
 
   /** Encodes an action and checks the kind's own command names, since a typo would otherwise fail only on delivery. */
-  #writeAction(action: Action, key: string, field: string): StoredAction {
-    const stored = this.encodeAction(action, key, field);
+  #writeAction(action: Action, key: string, field: string, policy: Policy): StoredAction {
+    const stored = this.encodeAction(action, key, field, policy);
     if (stored.what.case !== "send") return stored;
     const { kind, command, onFailure } = stored.what.value;
     const unknown = (name: string) => `${this.kind} has no command ${JSON.stringify(name.slice(0, 80))}; add it to commands`;
@@ -180,13 +212,16 @@ export class Model {
   }
 
   /** Encodes an event and reads it back, so that an event that cannot be replayed is never stored. */
-  writeEvent(event: NewEvent, field: string): Accepted["events"][number] {
+  writeEvent(event: NewEvent, field: string, policy: Policy = defaults): Accepted["events"][number] {
     checkMembers(event, eventMembers, field);
     const version = event.version ?? Math.max(0, ...(this.#events.get(event.type)?.keys() ?? []));
-    const { payload, decoded } = encodeAs(this.#eventSchema(event.type, version, `${field}.`), event.data, `${field}.data`);
+    const schema = this.#eventSchema(event.type, version, `${field}.`);
+    const report = this.reporter(policy, `event ${event.type}`);
+    const emitted = encodeAs(schema, event.data, `${field}.data`, report);
+    const { payload, decoded } = normalizeEvent(schema, emitted, `${field}.data`, report);
     const stored = encodeEvent(event, `${field}.`, payload);
     stored.schemaVersion = version;
-    return { stored, decoded: { type: event.type, version, data: decoded } };
+    return { stored, emitted: emitted.payload, decoded: { type: event.type, version, data: decoded } };
   }
 
   #eventSchema(type: string, version: number, prefix: string): Schema {
@@ -200,7 +235,7 @@ export class Model {
   }
 
   /** Decodes and validates a stored event. */
-  readEvent(event: Event): DecodedEvent {
+  readEvent(event: StoredEvent): DecodedEvent {
     return this.#decodeEvent(event.type, event.schemaVersion, event);
   }
 
@@ -222,15 +257,15 @@ export class Model {
   }
 
   /** Returns the state after a stored event. A tombstone resets the state. */
-  replay(state: unknown, event: Event): unknown {
+  replay(state: unknown, event: StoredEvent): unknown {
     if (event.type === TOMBSTONE) return this.initial();
     if (this.#skips(event.type, event.schemaVersion)) return state;
     return this.fold(state, this.readEvent(event));
   }
 
-  /** Encodes a state as a snapshot. Throws if the snapshot would be loaded as a different state. */
-  writeState(state: unknown, revision: number): EntityState {
-    const payload = encodeTyped(state, "state");
+  /** Encodes a state as a snapshot. Throws if the snapshot would be loaded as a different state, and reports hidden data. */
+  writeState(state: unknown, revision: number, report: Report = this.reporter(defaults, "state")): EntityState {
+    const payload = encodeTyped(state, "state", report);
     const advice = "the state must survive JSON and its schema unchanged, so the schema must declare each property and its exact type";
     let loaded: unknown;
     try {
@@ -242,11 +277,11 @@ export class Model {
     const field = difference(state, loaded, "state");
     if (field) throw invalid(field, `changes when it is stored and loaded; ${advice}`);
     // A schema may reorder members. Encoding its output gives the same bytes after a replay, which checkReplay requires.
-    return create(EntityStateSchema, { type: this.#stateType, version: this.#stateVersion, ...encodeTyped(loaded, "state"), revision: BigInt(revision) });
+    return create(EntityStateSchema, { type: this.#stateType, version: this.#stateVersion, ...encodeTyped(loaded, "state", ignore), revision: BigInt(revision) });
   }
 
   /** Decodes a snapshot of the current version, or of one in `oldStates`. */
-  readState(snapshot: EntityState): unknown {
+  readState(snapshot: Snapshot): unknown {
     const { type, version } = snapshot;
     if (type !== this.#stateType) throw invalid("state", `has the type ${JSON.stringify(type)}, expected ${JSON.stringify(this.#stateType)}`);
     if (version === this.#stateVersion) return decodeAs(this.definition.state, snapshot, "state");

@@ -1,9 +1,9 @@
 import { BlockList, isIP } from "node:net";
 
-import { checkMembers, checkString, checkStrings } from "./codec.js";
+import { checkFlag, checkMembers, checkString, checkStrings } from "./codec.js";
 import { invalid, messageOf } from "./errors.js";
 
-/** Receives reconnects and failures of user code. `console` and most logging libraries fit. */
+/** Receives reconnects, warnings about values, and failures of user code. `console` and most logging libraries fit. */
 export interface Logger {
   warn(message: string): void;
   error(message: string): void;
@@ -35,6 +35,8 @@ export interface ClientOptions {
   timeoutMs?: number | undefined;
   /** The default writes to standard error. */
   logger?: Logger | undefined;
+  /** Refuses a value that would not be read back as it is, instead of warning once. It applies to served entities too. */
+  strict?: boolean | undefined;
 }
 
 /** Options that every call accepts. */
@@ -53,9 +55,11 @@ export interface Settings {
   tls: TlsOptions | undefined;
   timeoutMs: number;
   logger: Logger;
+  strict: boolean;
 }
 
-export const defaults: Pick<Settings, "timeoutMs" | "logger"> = {
+export const defaults: Pick<Settings, "timeoutMs" | "logger" | "strict"> = {
+  strict: false,
   timeoutMs: 10_000,
   logger: {
     warn: (message) => console.warn(`gestadb: ${message}`),
@@ -64,7 +68,7 @@ export const defaults: Pick<Settings, "timeoutMs" | "logger"> = {
 };
 
 export function resolveOptions(options: ClientOptions): Settings {
-  checkMembers(options, ["address", "token", "tokenFile", "tls", "timeoutMs", "logger"], "options");
+  checkMembers(options, ["address", "token", "tokenFile", "tls", "timeoutMs", "logger", "strict"], "options");
   let { token, tokenFile } = options;
   if (token !== undefined && tokenFile !== undefined) throw invalid("token", "cannot be combined with tokenFile");
   if (token === undefined && tokenFile === undefined) {
@@ -86,6 +90,7 @@ export function resolveOptions(options: ClientOptions): Settings {
     tls,
     timeoutMs: checkTimeout(options.timeoutMs ?? defaults.timeoutMs),
     logger: options.logger ? guarded(options.logger) : defaults.logger,
+    strict: checkFlag(options.strict, "strict"),
   };
 }
 

@@ -79,14 +79,14 @@ export async function serve(cluster: Cluster, entities: readonly AnyEntity[], op
     },
   });
   const cacheBytes = checkInteger(options.cacheBytes ?? 64 << 20, "cacheBytes");
-  const { logger } = cluster.settings;
+  const { logger, strict } = cluster.settings;
   const reconnector = new Reconnector(cluster, `the handler of ${options.service}`, stop);
   while (!stop.aborted) {
     let attachment: Attachment | undefined;
     let failure: Failure | undefined;
     try {
       const stream = await reconnector.open(Runtime.method.attach, hello, cluster.closed);
-      attachment = new Attachment(stream, new Worker(models, cacheBytes, logger), logger);
+      attachment = new Attachment(stream, new Worker(models, cacheBytes, logger, strict), logger);
       await attachment.run(stop, (nodeId) => {
         reconnector.responded();
         options.onAttach?.(nodeId);

@@ -1,4 +1,5 @@
-import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, encode } from "./codec.js";
+import { type Policy, untyped } from "./changes.js";
+import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, encode, type Payload } from "./codec.js";
 import type { CommandInput } from "./definition.js";
 import { type AnyEntity, modelOf } from "./entity.js";
 import type { Expect, WriteResult } from "./writes.js";
@@ -44,7 +45,7 @@ export interface TransactionResult<T extends readonly (AnyEntity | string)[] = r
  * Validates the commands of a transaction, and returns them in the form of the protocol.
  * @internal
  */
-export function encodeCommands(commands: readonly TransactionCommand[]) {
+export function encodeCommands(commands: readonly TransactionCommand[], policy: Policy) {
   return checkArray(commands, "commands").map((one, i) => {
     const field = `commands.${i}`;
     checkMembers(one, ["entity", "key", "command", "expect", "metadata"], field);
@@ -55,9 +56,18 @@ export function encodeCommands(commands: readonly TransactionCommand[]) {
       kind: typeof entity === "string" ? entity : modelOf(entity).kind,
       key: checkString(key, `${field}.key`),
       command: name,
-      payload: typeof entity === "string" ? encode(command.data, `${field}.command.data`) : modelOf(entity).writeCommand(name, command.data),
+      payload: encodeCommand(entity, command, `${field}.command.data`, policy),
       metadata: checkMetadata(metadata, `${field}.metadata`),
       ...(expect !== "any" && { expectedRevision: BigInt(expect === "none" ? 0 : checkInteger(expect, `${field}.expect`)) }),
     };
   });
+}
+
+/**
+ * Encodes the data of a command. `field` is its path for a kind that is given by name.
+ * @internal
+ */
+export function encodeCommand(entity: AnyEntity | string, { type, data }: AnyCommand, field: string, policy: Policy): Payload {
+  if (typeof entity !== "string") return modelOf(entity).writeCommand(type, data, "data", policy);
+  return encode(data, field, untyped.reporter(policy, `command ${type} of ${entity}`));
 }

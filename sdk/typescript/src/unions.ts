@@ -3,10 +3,9 @@
 
 import { types } from "node:util";
 
-import type { StandardSchemaV1 } from "@standard-schema/spec";
-
 import { className, difference, isObject, isPlain, listed, type Members, ownValue } from "./compare.js";
 import { revive } from "./revive.js";
+import { type Inspectable, isSchema, shapeOf, transforms } from "./shapes.js";
 
 /** Returns the number of properties of a schema's input, at any depth, that its output lacks. */
 export function stripped(input: unknown, output: unknown): number {
@@ -50,22 +49,6 @@ function remember(memo: Memo, key: unknown, input: object, compute: (input: unkn
   memo.set(input, results);
   if (!results.has(key)) results.set(key, compute(input));
   return results.get(key);
-}
-
-type Inspectable = StandardSchemaV1 & Members;
-
-function isSchema(value: unknown): value is Inspectable {
-  return isObject(value) && ["zod", "valibot"].includes((value as Partial<StandardSchemaV1>)["~standard"]?.vendor ?? "");
-}
-
-function transforms({ pipe }: Inspectable): boolean {
-  return Array.isArray(pipe) && pipe.some((step: Members) => step.kind === "transformation");
-}
-
-/** Returns the properties that an object schema declares, or undefined for any other schema. */
-function shapeOf(schema: Inspectable): Members | undefined {
-  const shape = schema.shape ?? schema.entries;
-  return isObject(shape) && !transforms(schema) ? shape : undefined;
 }
 
 /** Returns the members of a union, with those of the unions among them. */

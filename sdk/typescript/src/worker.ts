@@ -3,12 +3,14 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
+import { type Change, ignore, type Policy } from "./changes.js";
 import { encodeTyped, NO_PAYLOAD, toNumber } from "./codec.js";
 import { messageOf, Rejection, Retry, stackOf, truncate } from "./errors.js";
 import type { EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type Command, type DecisionSchema, type Evict, type ResultSchema, type Task, TaskBase } from "./gen/gesta/v1/runtime_pb.js";
 import type { Accepted, Model } from "./model.js";
 import type { Logger } from "./options.js";
+import { Shadow } from "./shadow.js";
 
 export type Result = MessageInitShape<typeof ResultSchema>;
 type Decision = MessageInitShape<typeof DecisionSchema>;
@@ -18,6 +20,8 @@ const MAX_TEXT_BYTES = 4 << 10;
 const MAX_OPTIONAL_STATE_BYTES = 4 << 20;
 /** The approximate size of a session without its state. */
 const SESSION_OVERHEAD = 256;
+/** Ends the content type of a state that the server must not use as a snapshot. */
+const INCOMPLETE_STATE = "; incomplete=true";
 
 /** The handler's copy of an entity. */
 interface Session {
@@ -26,6 +30,11 @@ interface Session {
   id: bigint;
   revision: number;
   state: unknown;
+  /** Restores the state after a command that has no effect. A session that only serves a read has none. */
+  shadow: Shadow | undefined;
+  policy: Policy;
+  /** Whether the JSON of the state lacked data when it was last encoded. */
+  incomplete: boolean;
   /** Whether a state of this session has been encoded and read back. */
   checked: boolean;
   /** The size of the state when it was last encoded or decoded. */
@@ -68,7 +77,8 @@ class SessionCache {
   put(session: Session): void {
     const { model, key } = session;
     this.take(model.kind, key);
-    const bytes = SESSION_OVERHEAD + key.length + session.stateBytes + session.foldedBytes;
+    const stateBytes = session.stateBytes + session.foldedBytes;
+    const bytes = SESSION_OVERHEAD + key.length + stateBytes + (session.shadow?.size(stateBytes) ?? 0);
     this.#entries.set(`${model.kind}/${key}`, { session, bytes });
     this.#bytes += bytes;
     if (this.#bytes <= this.maxBytes) return;
@@ -83,12 +93,15 @@ class SessionCache {
 export class Worker {
   readonly #cache: SessionCache;
   readonly #open = new Map<bigint, OpenTask>();
+  readonly #policy: Policy;
 
   constructor(
     private readonly models: ReadonlyMap<string, Model>,
     cacheBytes: number,
     private readonly logger: Logger,
+    strict = false,
   ) {
+    this.#policy = { strict, logger };
     this.#cache = new SessionCache(cacheBytes);
   }
 
@@ -119,7 +132,7 @@ export class Worker {
     return task.failure === undefined ? { taskId: part.id, missing: true } : { taskId: part.id, failure: { message: task.failure } };
   }
 
-  #begin({ kind, key, session: id, base, revision, carried }: Task): Session | undefined {
+  #begin({ kind, key, session: id, base, revision, carried, wantState }: Task): Session | undefined {
     const model = this.models.get(kind);
     if (!model) throw new Error(`this handler does not serve the entity kind ${kind}`);
     if (base !== TaskBase.COLD) {
@@ -128,7 +141,19 @@ export class Worker {
     }
     if (id !== 0n) this.#cache.take(kind, key);
     const state = carried ? model.readState(carried) : model.initial();
-    return { model, key, id, state, revision: toNumber(carried?.revision ?? 0, "revision"), checked: false, stateBytes: carried?.data.length ?? 0, foldedBytes: 0 };
+    return {
+      model,
+      key,
+      id,
+      state,
+      shadow: id === 0n && wantState ? undefined : new Shadow(model, carried),
+      policy: this.#policy,
+      revision: toNumber(carried?.revision ?? 0, "revision"),
+      incomplete: false,
+      checked: false,
+      stateBytes: carried?.data.length ?? 0,
+      foldedBytes: 0,
+    };
   }
 
   #finish(session: Session, first: Task, last: Task): Result {
@@ -146,7 +171,8 @@ export class Worker {
       decisions.push(decision);
     }
     const kept = session.id !== 0n && !deleted;
-    if (kept) {
+    // An exhausted session counts as evicted. Without `kept`, the server would treat the handler as stateless.
+    if (kept && !session.shadow?.exhausted) {
       measure(session);
       this.#cache.put(session);
     }
@@ -154,21 +180,37 @@ export class Worker {
   }
 
   #decide(session: Session, command: Command, wanted: WantedStates): Decision {
+    if (session.shadow?.exhausted) return retry(new Retry(1, "the previous command modified the state in decide"));
     const { model, key, revision } = session;
     const context = { kind: model.kind, key, id: command.id, revision, metadata: command.metadata, now: new Date(Number(command.receivedUnixNanos / 1_000_000n)) };
     let outcome;
     try {
-      outcome = model.decide(session.state, command.name, command.payload ?? NO_PAYLOAD, context);
+      outcome = model.decide(session.state, command.name, command.payload ?? NO_PAYLOAD, context, this.#policy);
     } catch (error) {
+      restore(session);
       this.logger.error(`failed to decide ${command.name} for ${model.kind}/${key}: ${stackOf(error)}`);
       return { outcome: { case: "failure", value: { message: truncate(messageOf(error), MAX_TEXT_BYTES) } } };
     }
+    if (outcome instanceof Retry || outcome instanceof Rejection || isGuard(command, outcome)) restore(session);
     if (outcome instanceof Retry) return retry(outcome);
     if (outcome instanceof Rejection) {
       return { outcome: { case: "rejection", value: { code: outcome.code, message: truncate(outcome.message, MAX_TEXT_BYTES), details: outcome.details } } };
     }
     return apply(session, outcome, command.returnState, wanted);
   }
+}
+
+/** Undoes the changes that `decide` has made to the state. */
+function restore(session: Session): void {
+  if (session.shadow) session.state = session.shadow.restore(session.state);
+}
+
+/**
+ * Reports whether a command has no events and may be part of a transaction, whose command IDs end in their index. If the
+ * transaction is aborted, the server discards only the sessions that have events in it.
+ */
+function isGuard({ id }: Command, { events }: Accepted): boolean {
+  return events.length === 0 && /\/\d+$/.test(id);
 }
 
 function retry({ delayMs, message }: Retry): Decision {
@@ -181,6 +223,7 @@ function replay(session: Session, { events }: Task): void {
     if (!event || revision <= session.revision) continue; // already included in the snapshot
     try {
       session.state = session.model.replay(session.state, event);
+      session.shadow?.record(event);
     } catch (cause) {
       throw new Error(`cannot fold ${event.type} at revision ${revision}: ${messageOf(cause)}`, { cause });
     }
@@ -195,10 +238,12 @@ function apply(session: Session, accepted: Accepted, returnState: boolean, wante
   const states: EntityState[] = [];
   for (const { stored, decoded } of events) {
     session.state = session.model.fold(session.state, decoded);
+    session.shadow?.record(stored);
     session.revision++;
     session.foldedBytes += stored.data.length;
     if (wanted.every && wanted.budget > 0) {
-      states.push(snapshot(session));
+      const state = snapshot(session);
+      if (!session.incomplete) states.push(state);
       wanted.budget -= session.stateBytes;
     }
   }
@@ -215,13 +260,19 @@ function apply(session: Session, accepted: Accepted, returnState: boolean, wante
     delete: accepted.delete,
     earlierStates: complete ? states.slice(0, -1) : [],
     ...(reply && { reply }),
-    ...(state && { state }),
+    ...(state && (returnState || !session.incomplete) && { state }),
   };
   return { outcome: { case: "acceptance", value } };
 }
 
 function snapshot(session: Session): EntityState {
-  const state = session.model.writeState(session.state, session.revision);
+  const { model } = session;
+  const changes: Change[] = [];
+  const state = model.writeState(session.state, session.revision, (change) => changes.push(change));
+  for (const change of changes) model.reporter(session.policy, "state")(change);
+  session.incomplete = changes.length > 0;
+  if (session.incomplete) state.contentType += INCOMPLETE_STATE;
+  if (!session.incomplete && model.definition.snapshotEvery !== "never") session.shadow &&= new Shadow(model, state);
   session.checked = true;
   session.stateBytes = state.data.length;
   session.foldedBytes = 0;
@@ -231,6 +282,6 @@ function snapshot(session: Session): EntityState {
 /** Updates the size estimate of a state if many events have been folded since it was last encoded. */
 function measure(session: Session): void {
   if (session.foldedBytes < (16 << 10) + 2 * session.stateBytes) return;
-  session.stateBytes = encodeTyped(session.state, "state").data.length;
+  session.stateBytes = encodeTyped(session.state, "state", ignore).data.length;
   session.foldedBytes = 0;
 }

@@ -1,4 +1,4 @@
-// A value arrives unchanged, or is refused with its path.
+// With strict, a value arrives unchanged, or is refused with its path.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,6 +18,7 @@ const check = (arbitrary, predicate, numRuns = 300) => fc.assert(fc.property(arb
 function box(data) {
   return entity({
     kind: "box",
+    strict: true,
     state: z.unknown(),
     initial: () => null,
     commands: { Put: data, Later: data },

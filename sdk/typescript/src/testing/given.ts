@@ -2,6 +2,7 @@ import assert from "node:assert";
 import { inspect } from "node:util";
 
 import { type Action, type ActionCommand, cancel, send, timer } from "../actions.js";
+import { ignore } from "../changes.js";
 import { checkMembers, decode, encode, type Payload } from "../codec.js";
 import { difference } from "../compare.js";
 import type { CommandInput, Context, EventInput } from "../definition.js";
@@ -130,14 +131,21 @@ export class Step {
   }
 
   emits(...events: NewEvent[]): this {
-    const actual = this.#accepted().events.map(({ stored }, i) => describeEvent(stored, events[i] ?? {}));
-    const expected = events.map((event, i) => describeEvent(this.model.writeEvent(event, `events.${i}`).stored, event));
+    const decided = this.#accepted().events;
+    const actual = decided.map(({ stored }, i) => describeEvent(stored, events[i] ?? {}));
+    const expected = events.map((event, i) => {
+      const { stored, emitted } = this.model.writeEvent(event, `events.${i}`);
+      const other = decided[i];
+      // The same data may have received another random default.
+      const same = other && difference(decode(emitted), decode(other.emitted), "$") === undefined;
+      return describeEvent(same ? { ...stored, data: other.stored.data } : stored, event);
+    });
     assertSame(actual, expected, "unexpected events");
     return this;
   }
 
   replies(reply: unknown): this {
-    assertSame(decodeOptional(this.#accepted().reply), decode(encode(reply, "reply")), "unexpected reply");
+    assertSame(decodeOptional(this.#accepted().reply), decode(encode(reply, "reply", ignore)), "unexpected reply");
     return this;
   }
 
@@ -206,7 +214,8 @@ function describe(decided: Decided): object {
   if (decided instanceof Rejection) return { rejection: decided.code, message: decided.message, details: decided.details };
   if (decided instanceof Retry) return { retryAfterMs: decided.delayMs, message: decided.message };
   const actions = decided.actions.length > 0 && { actions: decided.actions.map((action) => describeAction(action)) };
-  return { events: decided.events.map(({ stored }) => describeEvent(stored)), ...actions, reply: decodeOptional(decided.reply), delete: decided.delete };
+  const events = decided.events.map(({ stored, emitted }) => describeEvent({ ...stored, ...emitted }));
+  return { events, ...actions, reply: decodeOptional(decided.reply), delete: decided.delete };
 }
 
 /** Describes an event as it is stored. With `only`, it omits the envelope members that `only` lacks. */

@@ -6,6 +6,7 @@ import type { CommandInput, Context, EntityEvent } from "../definition.js";
 import { type AnyEntity, type Entity, modelOf } from "../entity.js";
 import { GestaError, invalid, messageOf, reject, Rejection, Retry } from "../errors.js";
 import type { Accepted, Model } from "../model.js";
+import { defaults } from "../options.js";
 import { type CommandResult, encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "../transactions.js";
 import { millisecondsOf } from "./actions.js";
 import { checkLimit, Commit } from "./commit.js";
@@ -169,7 +170,7 @@ class Simulation implements World {
 
   transact<const T extends readonly (AnyEntity | string)[]>(commands: TransactionCommands<T>): TransactionResult<T>;
   transact(commands: readonly TransactionCommand[]): TransactionResult {
-    const encoded = encodeCommands(commands);
+    const encoded = encodeCommands(commands, defaults);
     if (encoded.length === 0) throw invalid("commands", "must contain at least one command");
     checkLimit("transaction_commands", encoded.length);
     const before = [new Map(this.#entities), [...this.#outbox], [...this.#timers], new Map(this.#cancelled)] as const;
