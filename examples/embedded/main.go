@@ -23,7 +23,8 @@ type (
 )
 
 var poll = &client.Entity[Count, Vote, Voted]{
-	Kind: "poll",
+	Kind:   "poll",
+	Strict: true,
 	Decide: func(c Count, v Vote, _ *client.About) (client.Decision[Voted], error) {
 		if v.By == "" {
 			return client.Decision[Voted]{}, client.Reject("nobody", "a voter name is required")
@@ -48,7 +49,7 @@ func main() {
 }
 
 func run(ctx context.Context, data string, votes []string, out io.Writer) (err error) {
-	n, err := gesta.Open(ctx, gesta.Options{Data: data})
+	n, err := gesta.Open(ctx, gesta.Options{Data: data, Strict: true})
 	if err != nil {
 		return err
 	}

@@ -50,6 +50,7 @@ type Wallet struct {
 // Wallets keeps each balance at or above zero.
 var Wallets = &client.Entity[Wallet, any, any]{
 	Kind:     "wallet",
+	Strict:   true,
 	Sends:    []string{"order"},
 	Commands: client.Commands[any]{"Add": Add{}, "Charge": Charge{}},
 	Events:   client.Events[any]{"Added": {0: Add{}}},
@@ -102,6 +103,7 @@ type Order struct {
 // Orders is a saga that charges a wallet, gives up after 15 minutes, and refunds a late charge.
 var Orders = &client.Entity[Order, any, any]{
 	Kind:     "order",
+	Strict:   true,
 	Sends:    []string{"wallet", "order"},
 	Commands: client.Commands[any]{"Place": Place{}, "Charged": Charged{}, "ChargeFailed": ChargeFailed{}, "Expire": Expire{}},
 	Events:   client.Events[any]{"Placed": {0: Place{}}, "Ended": {0: Ended{}}},
@@ -159,6 +161,7 @@ type Member struct {
 // Addresses allows each e-mail address one owner at a time.
 var Addresses = &client.Entity[Claim, Claim, any]{
 	Kind:     "address",
+	Strict:   true,
 	Commands: client.Commands[Claim]{"Claim": Claim{}},
 	Events:   client.Events[any]{"Claimed": {0: Claim{}}},
 	Decide: func(state, c Claim, _ *client.About) (decision, error) {
@@ -173,6 +176,7 @@ var Addresses = &client.Entity[Claim, Claim, any]{
 // Members checks the old address, so that a member cannot release that of another.
 var Members = &client.Entity[Member, SetEmail, any]{
 	Kind:     "member",
+	Strict:   true,
 	Commands: client.Commands[SetEmail]{"SetEmail": SetEmail{}},
 	Decide: func(m Member, c SetEmail, _ *client.About) (decision, error) {
 		if c.Old != m.Email {

@@ -35,7 +35,7 @@ func run(ctx context.Context, args []string) error {
 	if a := os.Getenv("GESTA_ADDR"); a != "" {
 		addrs = strings.Split(a, ",")
 	}
-	c, err := client.New(client.Options{Addrs: addrs})
+	c, err := client.New(client.Options{Addrs: addrs, Strict: true})
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ func TestConformance(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.Close()
-	c, err := client.New(client.Options{Addrs: []string{server.Addr()}})
+	c, err := client.New(client.Options{Addrs: []string{server.Addr()}, Strict: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,7 @@ import { Client } from "gestadb";
 import { app } from "./app.js";
 import { shows } from "./shows.js";
 
-const db = new Client();
+const db = new Client({ strict: true });
 await db.startServing(shows, { service: "tickets" }); // a build that the server refuses never listens
 const port = Number(process.env.PORT ?? 8080);
 const http = app(db).listen(port, "127.0.0.1", () => console.log(`listening on http://127.0.0.1:${port}`));

@@ -35,6 +35,7 @@ type (
 // Addresses defines the kind "address".
 var Addresses = &client.Entity[Address, any, any]{
 	Kind:     "address",
+	Strict:   true,
 	Sends:    []string{"account"},
 	Decide:   Address.decide,
 	Fold:     Address.fold,

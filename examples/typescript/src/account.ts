@@ -40,6 +40,7 @@ const events = {
 
 export const accounts = entity({
   kind: "account",
+  strict: true,
   state,
   stateVersion: 1,
   initial: () => ({ owner: "", limit: 0, balance: 0, holds: {} }),
