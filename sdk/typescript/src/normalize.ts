@@ -5,7 +5,7 @@
 import { types } from "node:util";
 
 import type { Report } from "./changes.js";
-import { changeAt, decodeAs, encodeTyped, type Encoding, type Schema, unsafeKeys } from "./codec.js";
+import { changeAt, decodeAs, encodeTyped, type Encoding, type Payload, type Schema, unsafeKeys } from "./codec.js";
 import { difference, identical, isObject, isPlain, listed, type Members, ownValue, type Path } from "./compare.js";
 import { GestaError } from "./errors.js";
 import { definitionOf, generalize, innerOf, isElement, isSchema, memberOf, parsedDefaultOf, shapeOf, sourceOf, unwrap } from "./shapes.js";
@@ -24,6 +24,8 @@ export function normalizeEvent(schema: Schema, encoding: Encoding, field: string
   const prepared = normalizeSources(schema, json);
   const reread = prepared === json ? undefined : attempt(schema, prepared);
   const draft = reread?.ok ? new Draft(schema, prepared, reread.output) : new Draft(schema, json, encoding.decoded);
+  const whole = draft.encodeOutput();
+  if (whole) return whole;
   const problems = draft.normalize();
   for (const path of draft.stripped()) report(changeAt(schema, json, field, path, STRIPPED));
   for (const { path, problem } of problems) report(changeAt(schema, json, field, path, problem));
@@ -45,9 +47,10 @@ function jsonOf({ payload }: Pick<Encoding, "payload">): unknown {
 }
 
 /** Encodes a value and reads it back. A transformation may throw anything when it receives its own output. */
-function attempt(schema: Schema, value: unknown): { ok: true; output: unknown } | { ok: false; field: string } {
+function attempt(schema: Schema, value: unknown): { ok: true; payload: Payload; output: unknown } | { ok: false; field: string } {
   try {
-    return { ok: true, output: decodeAs(schema, encodeTyped(value, "$"), "$") };
+    const payload = encodeTyped(value, "$");
+    return { ok: true, payload, output: decodeAs(schema, payload, "$") };
   } catch (error) {
     return { ok: false, field: (error instanceof GestaError && error.details.field) || "$" };
   }
@@ -153,6 +156,15 @@ class Draft {
       if (Object.hasOwn(members, name)) this.#compare(memberOf(schema, name), member);
       else if (!unsafeKeys(this.schema).includes(name)) this.#missing.push(member); // encodeAs reports those
     }
+  }
+
+  /** Returns the encoding of the whole output in the usual case: nothing is stripped, and it is read back unchanged. */
+  encodeOutput(): Encoding | undefined {
+    if (this.#missing.length > 0 || !this.#changed.every((part) => part.direct)) return undefined;
+    write(this.#changed, "output");
+    const read = attempt(this.schema, this.json);
+    if (!read.ok || !identical(this.output, read.output, false)) return undefined;
+    return { input: this.json, payload: read.payload, decoded: read.output };
   }
 
   /** Writes as much of the output into the JSON as is read back unchanged, and returns the remaining problems. */
