@@ -25,7 +25,7 @@ import (
 )
 
 // lastRelease is the default base revision.
-const lastRelease = "10b97c4e"
+const lastRelease = "32ad92ea"
 
 type options struct {
 	base, candidate string
