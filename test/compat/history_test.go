@@ -48,25 +48,20 @@ func (r release) requireCommit(t *testing.T) {
 	t.Skip(reason)
 }
 
-// binary returns the path of the release's gesta.
-func (r release) binary(t *testing.T) string {
-	t.Helper()
-	return r.build(t, "cmd/gesta")
-}
-
 // buildMu prevents parallel tests from building the same program twice.
 var buildMu sync.Mutex
 
-// build returns the path of a program that is built from the release's source. It is cached in bin/released.
-func (r release) build(t *testing.T, pkg string) string {
+// binary returns the path of the release's gesta, which is cached in bin/released. It is built with the caller's
+// GOFLAGS and -trimpath, so packages that have not changed since the release come from the build cache.
+func (r release) binary(t *testing.T) string {
 	t.Helper()
 	testkit.Slow(t, "runs a released binary")
 	if r.name != releases[0].name && !*olderBinaries && *record == "" {
-		t.Skip("in the release tier (make test-upgrades): compiles an older release")
+		t.Skip("requires -older-binaries (make test-long): compiles an older release")
 	}
 	buildMu.Lock()
 	defer buildMu.Unlock()
-	path, err := filepath.Abs(filepath.Join("../../bin/released", filepath.Base(pkg)+"-"+r.name))
+	path, err := filepath.Abs(filepath.Join("../../bin/released", "gesta-"+r.name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +72,8 @@ func (r release) build(t *testing.T, pkg string) string {
 		t.Fatal(err)
 	}
 	building := fmt.Sprint(path, ".", os.Getpid())
-	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-ldflags", "-s -w -X main.version="+r.name, "-o", building, "./"+pkg)
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-pgo=off",
+		"-ldflags", "-s -w -X main.version="+r.name, "-o", building, "./cmd/gesta")
 	build.Dir, build.Env = r.source(t), append(os.Environ(), "CGO_ENABLED=0")
 	if output, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", r.name, err, output)

@@ -18,20 +18,20 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
+	"github.com/gesta-db/gesta/test/testbin"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // These tests run a "gesta as" mode from the release's binary, and then from the current code with the same variables
 // and data. The clients and handlers of Chief of State and Goethe implement protocols that do not change, so
-// they are built once, from the first release that had these modes.
-
-var firstWithModes = release{name: "a99c56c"}
+// they are built once, from the working tree.
 
 func TestChiefOfStateUpgrade(t *testing.T) {
+	testkit.Slow(t, "runs a released binary")
 	t.Parallel()
 	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
 		t.Parallel()
-		bank, dir := firstWithModes.build(t, "internal/compat/chiefofstate/cosbank"), t.TempDir()
+		bank, dir := testbin.Build(t, "test/apps/cosbank"), t.TempDir()
 		statement := filepath.Join(dir, "statement")
 		writeSide, readSide := startHandler(t, bank, "writeside"), startHandler(t, bank, "readside", statement)
 		var addr, probes string
@@ -73,10 +73,11 @@ func TestChiefOfStateUpgrade(t *testing.T) {
 }
 
 func TestGoetheUpgrade(t *testing.T) {
+	testkit.Slow(t, "runs a released binary")
 	t.Parallel()
 	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
 		t.Parallel()
-		goethecall, data := firstWithModes.build(t, "internal/compat/goethe/goethecall"), t.TempDir()
+		goethecall, data := testbin.Build(t, "test/apps/goethecall"), t.TempDir()
 		var addr, metrics string
 		startMode := func(program string) *process {
 			addr, metrics = testkit.FreeAddr(t), testkit.FreeAddr(t)
