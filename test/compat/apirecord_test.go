@@ -43,9 +43,9 @@ func recordAPI(t *testing.T, source, into string) {
 
 const module = "github.com/gesta-db/gesta"
 
-// publicPackages returns the packages that other programs can import: the root, client, api and gestatest.
+// publicPackages returns the packages that other programs can import: the root, client, api, gestatest and views.
 func publicPackages(t *testing.T, source string) (public []*types.Package) {
-	list := exec.CommandContext(t.Context(), "go", "list", "-trimpath", "-export", "-deps", "-json=ImportPath,Export", ".", "./client/...", "./api/...", "./gestatest/...")
+	list := exec.CommandContext(t.Context(), "go", "list", "-trimpath", "-export", "-deps", "-json=ImportPath,Export", ".", "./client/...", "./api/...", "./gestatest/...", "./views/...")
 	list.Dir, list.Stderr = source, os.Stderr
 	out, err := list.Output()
 	if err != nil {

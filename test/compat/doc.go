@@ -10,6 +10,7 @@
 //	session.json    commands and requests to one node, with exit codes, statuses and JSON members; the routes
 //	resources.json  the same for resources (with every YAML field), schemas, access control and deletion
 //	operations.json the same for timers, actions, backups, CSV imports and the YAML fields of feature level 6
+//	level8.json     the same for views, SQL, transactions, append conditions and the YAML fields of feature level 8
 //	metrics.json    all metrics, with their labels
 //	members.json    the JSON member names of the structs that reach disk, another node or another program
 //	literals.json   names of peer calls, error reasons, and the variables and protocols of the "gesta as" modes
@@ -20,6 +21,10 @@
 //	pending.json    what the release returned while it completed that work
 //	backup.tar.gz   an encrypted backup of that directory, with restore points and an erasure
 //	restored-*.json what the release returned after restoring it
+//	views*.tar.gz   a data directory with views, transactions, tags, and tag and posting tables; its backup
+//	views*.json     when they were recorded, and what the release returned after reopening and restoring them
+//	queries.json    the column names, column types and value types of SQL queries on that directory
+//	differences/    the release's own SDK tests that "tools/sdk releases" expects to fail, and the reasons
 //	sdk/            the public APIs of the Python and TypeScript SDKs, which "tools/sdk api" checks
 //	corrected.json  differences that correct a fault: a regular expression for the test's message, and the reason
 //
@@ -33,7 +38,7 @@
 // mirrors on PostgreSQL, MySQL, MariaDB and Kafka, and the "gesta as" modes. The binary is built from the git history
 // and cached in bin/released. Without the history these tests are skipped, or fail in CI. They are also skipped with
 // -short, which compiles nothing and checks only the newest release. Each binary takes minutes to compile, so those of
-// older releases run only with -older-binaries, in the release tier. Their recorded files are checked regardless.
+// older releases run only with -older-binaries, in "make test-long". Their recorded files are checked regardless.
 //
 // To record a release, add it to releases, extend the scripts with its new features, and run this with PostgreSQL
 // installed:

@@ -23,6 +23,7 @@ type pipelines struct {
 	dir string
 
 	backupDir string // empty if the release has neither backups nor actions
+	hasViews  bool
 
 	mu       sync.Mutex
 	consumed map[string]bool // by stream and id
@@ -47,9 +48,15 @@ const backupAndPlanner = `
 {kind: topic, name: planner, shards: [%d]}
 `
 
+const loadViews = `
+{kind: view, name: loaded, topic: load, per_event: true, columns: {event: id}, search: [event]}
+---
+{kind: view, name: tallies, topic: tally, with_state: true, columns: {amount: state.Sum}}
+`
+
 // startPipelines applies the resources and consumes until the test ends. dir contains the nodes' data directories.
 func startPipelines(t *testing.T, ctx context.Context, r release, w *workload, f *localcluster.Fleet, dir string) *pipelines {
-	p := &pipelines{w: w, f: f, dir: dir, consumed: map[string]bool{}}
+	p := &pipelines{w: w, f: f, dir: dir, hasViews: r.hasViews(), consumed: map[string]bool{}}
 	shard, err := w.c.AddShard(ctx, 0)
 	must(t, err)
 	gesta(t, f.Addrs()[0], fmt.Sprintf(pipelineResources, shard.Shard), "apply", "-")
@@ -58,6 +65,9 @@ func startPipelines(t *testing.T, ctx context.Context, r release, w *workload, f
 		must(t, os.Mkdir(p.backupDir, 0o755))
 		gesta(t, f.Addrs()[0], fmt.Sprintf(backupAndPlanner, p.backupDir, shard.Shard), "apply", "-")
 		serveTally(t, w.c, planner)
+	}
+	if p.hasViews {
+		gesta(t, f.Addrs()[0], loadViews, "apply", "-")
 	}
 	ctx, stop := context.WithCancel(ctx)
 	var consumer sync.WaitGroup
@@ -108,6 +118,11 @@ func (p *pipelines) moveLeadership(t *testing.T, ctx context.Context, leader, ot
 	if p.backupDir != "" {
 		p.useActionsAndBackup(t, ctx, other, name)
 	}
+	if p.hasViews {
+		tryTransaction(t, ctx, c, name, true)
+		expectCount(t, ctx, c, fmt.Sprintf("select sum(amount) from tallies where key glob '%s-[ab]'", name), 2)
+		gesta(t, other.GRPC, "", "views", "describe", "loaded")
+	}
 	until(t, ctx, other.ID+" has the health reports of all nodes", func() bool {
 		status, err := c.Cluster(ctx)
 		return err == nil && !slices.ContainsFunc(status.Nodes, func(n client.ClusterNode) bool {
@@ -136,6 +151,16 @@ func (p *pipelines) useActionsAndBackup(t *testing.T, ctx context.Context, throu
 		state, _, err := tally.State(ctx, p.w.c, name)
 		return err == nil && state.Sum == 3
 	})
+}
+
+// expectCount checks the result of a query that returns one integer.
+func expectCount(t *testing.T, ctx context.Context, c *client.Client, query string, want int) {
+	t.Helper()
+	result, err := c.Query(ctx, client.Query{SQL: query})
+	must(t, err)
+	if got := result.Rows[0][0]; got != int64(want) {
+		t.Errorf("%s: got %v, want %d", query, got, want)
+	}
 }
 
 // awaitDelivery waits until a subscription on a released server has caught up. Such a server may report not_found while
@@ -175,6 +200,12 @@ func (p *pipelines) check(t *testing.T, ctx context.Context) {
 	must(t, err)
 	defer db.Close()
 	expectRows(t, db, "select count(*) || ' ' || count(distinct key || '/' || id) from load", fmt.Sprint(len(want), len(want)))
+
+	if p.hasViews {
+		for _, n := range p.f.Nodes() {
+			expectCount(t, ctx, dialOnly(t, n), "select count(*) from loaded", len(want))
+		}
+	}
 
 	if p.backupDir != "" { // both versions have written to one timeline
 		gesta(t, p.f.Addrs()[0], "", "backup", "create", "upgraded")

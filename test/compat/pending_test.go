@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestPendingWork opens a data directory in which the release left timers, actions, commands of a subscription and the
 // changes for a mirror pending. The current code must complete each of them exactly once.
 func TestPendingWork(t *testing.T) {
+	testkit.Slow(t, "waits for deliveries")
 	t.Parallel()
 	forEachReleaseThat(t, release.hasActions, func(t *testing.T, r release) {
 		t.Parallel()
@@ -22,6 +25,9 @@ func TestPendingWork(t *testing.T) {
 		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
 		expectRows(t, db, "select concat_ws(' ', id, title, price, stock, old) from items order by id", "1 pen 1.25 5 7", "3 nib 0.5", "4 last 3 1")
 		expectRows(t, db, "select note from notes order by note", "a", "a", "b")
+		if r.hasViews() {
+			expectRows(t, db, "select shelf from items", "9", "9", "9")
+		}
 		s.stopAndCheck(t)
 	})
 }
@@ -29,6 +35,7 @@ func TestPendingWork(t *testing.T) {
 // TestBackupRepository verifies the release's encrypted backup of that directory, and restores it to the latest state
 // and to a point before an erasure. The restored node must return what it did when the release restored it.
 func TestBackupRepository(t *testing.T) {
+	testkit.Slow(t, "restores a backup")
 	t.Parallel()
 	forEachReleaseThat(t, release.hasActions, func(t *testing.T, r release) {
 		t.Parallel()
@@ -36,7 +43,7 @@ func TestBackupRepository(t *testing.T) {
 			t.Run(at, func(t *testing.T) {
 				t.Parallel()
 				was := r.read(t, "restored-"+at+".json")
-				s := openRestored(t, r, current(t), inProcess, at)
+				s := openRestored(t, r.path("backup.tar.gz"), current(t), inProcess, at)
 				r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
 				s.stopAndCheck(t)
 			})
@@ -57,9 +64,9 @@ func openPending(t *testing.T, r release, server, program string) *session {
 	return s
 }
 
-func openRestored(t *testing.T, r release, server, program, at string) *session {
+func openRestored(t *testing.T, archive, server, program, at string) *session {
 	dir := t.TempDir()
-	unpackArchive(t, r.path("backup.tar.gz"), filepath.Join(dir, "backup"))
+	unpackArchive(t, archive, filepath.Join(dir, "backup"))
 	writeSecret(t, dir)
 	if restored := execute(t, program, nil, "", "backup", "restore", "--from", dir+"/backup", "--key-file", dir+"/key", "--at", at,
 		"--data", dir+"/data", "--keep-tokens", "--yes"); restored.exit != 0 {
@@ -117,8 +124,8 @@ func storeBackup(repository string) []exchange {
 
 // storedState reads all stored events, resources, timers and actions.
 var storedState = []exchange{
-	httpRequest("GET /v1/shards/1/events?limit=1000&max_data_bytes=200").ignoring("position"),
-	httpRequest("GET /v1/shards/2/events").ignoring("position"),
+	httpRequest("GET /v1/shards/1/events?limit=1000&max_data_bytes=200").ignoring("position", "head"),
+	httpRequest("GET /v1/shards/2/events").ignoring("position", "head"),
 	jsonCommand("get subscription"), jsonCommand("get topic"), jsonCommand("streams list expiring"),
 	jsonCommand("timers list planner/ann"), jsonCommand("actions list").ignoring("state"),
 }

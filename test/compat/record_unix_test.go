@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/test/servers"
@@ -36,6 +37,8 @@ func TestRecord(t *testing.T) {
 		"session":    session("session.json", sessionScript, newSession),
 		"resources":  session("resources.json", resourceScript, newSession),
 		"operations": session("operations.json", operationScript, newOperationSession),
+		"level8":     session("level8.json", level8Script, newOperationSession),
+		"views":      func(t *testing.T) { recordViews(t, r) },
 		"pending":    func(t *testing.T) { recordPending(t, r) },
 		"metrics":    func(t *testing.T) { saveJSON(t, r.path("metrics.json"), describedMetrics(t, r.source(t))) },
 		"folders":    func(t *testing.T) { recordDataDirs(t, r.binary(t), r.path("folders")) },
@@ -58,6 +61,7 @@ func recordPending(t *testing.T, r release) {
 		s := openSession(t, old, old, dir, pendingFlags...)
 		s.mustPlay(storePendingTopics)
 		s.serveTallies(planner)
+		s.mustPlay(storeRotatedToken) // raises the feature level, so that the source stores the defaults of new columns
 		storeMirror(t, s)
 		s.mustPlay(storePendingActions)
 		s.mustPlay(storeSharedSegments())
@@ -81,7 +85,9 @@ func recordPending(t *testing.T, r release) {
 	}
 	replay("pending", continueScript, func(t *testing.T) *session { return openPending(t, r, old, old) })
 	for _, at := range restoreTargets {
-		replay("restored-"+at, restoredScript, func(t *testing.T) *session { return openRestored(t, r, old, old, at) })
+		replay("restored-"+at, restoredScript, func(t *testing.T) *session {
+			return openRestored(t, r.path("backup.tar.gz"), old, old, at)
+		})
 	}
 }
 
@@ -97,7 +103,8 @@ func storeMirror(t *testing.T, s *session) {
 	execSQL(t, db, "create table items (id int primary key, name text not null, price numeric(8,2), old int)",
 		"create table notes (note text)", "alter table notes replica identity full",
 		"insert into items values (1, 'pen', 1.25, 7), (2, 'ink', 20, 8)", "insert into notes values ('a'), ('a')")
-	s.mustPlay([]exchange{apply(fmt.Sprintf(`{kind: source, name: shop, topic: "shop.{table}", postgres: {url: %q, tables: ["public.*"]}}`, server.URL), "")})
+	url := strings.Replace(server.URL, "127.0.0.1", "localhost", 1) // its address may begin with unreachableAddr
+	s.mustPlay([]exchange{apply(fmt.Sprintf(`{kind: source, name: shop, topic: "shop.{table}", postgres: {url: %q, tables: ["public.*"]}}`, url), "")})
 	awaitEvents(t, s.p.grpc, "shop.items", 2)
 	awaitEvents(t, s.p.grpc, "shop.notes", 2)
 	execSQL(t, db, "alter table items drop column old", "insert into items values (3, 'nib', 0.5)")
@@ -107,6 +114,7 @@ func storeMirror(t *testing.T, s *session) {
 		command("subscriptions wait copy"), command("subscriptions pause copy"), jsonCommand("subscriptions describe copy").until(`"paused"`),
 	})
 	execSQL(t, db, "insert into notes values ('b')", "delete from items where id = 2", "alter table items rename name to title",
-		"alter table items add column stock int", "update items set stock = 5 where id = 1", "insert into items values (4, 'last', 3, 1)")
+		"alter table items add column stock int", "update items set stock = 5 where id = 1",
+		"alter table items add column shelf int default 9", "insert into items values (4, 'last', 3, 1)")
 	s.mustPlay([]exchange{jsonCommand("read shop.items").until(`"last"`), command("delete source shop")})
 }

@@ -21,6 +21,7 @@ type release struct {
 
 // releases lists the recorded releases, newest first.
 var releases = []release{
+	{"32ad92ea", meta.FeatureViews},
 	{"10b97c4e", meta.FeatureActions},
 	{"a99c56c", meta.FeatureRemovals},
 	{"956b377", meta.FeatureLayouts},
@@ -33,6 +34,9 @@ func (r release) hasResources() bool { return r.level >= meta.FeatureRemovals }
 
 // hasActions reports whether the release has actions and timers, mirrors and backups.
 func (r release) hasActions() bool { return r.level >= meta.FeatureActions }
+
+// hasViews reports whether the release has views, SQL, transactions and append conditions.
+func (r release) hasViews() bool { return r.level >= meta.FeatureViews }
 
 func forEachRelease(t *testing.T, check func(*testing.T, release)) {
 	forEachReleaseThat(t, func(release) bool { return true }, check)

@@ -40,7 +40,7 @@ func (x exchange) ignoring(members ...string) exchange {
 // checkpoints to the same log.
 func withCheckpoints(script []exchange) []exchange {
 	for i := range script {
-		script[i] = script[i].ignoring("offset", "gestaoffset", "position")
+		script[i] = script[i].ignoring("offset", "gestaoffset", "position", "head")
 	}
 	return script
 }

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -125,6 +126,9 @@ func (s *session) runScript(script []exchange) []exchange {
 // mustPlay runs a script in which every exchange must succeed.
 func (s *session) mustPlay(script []exchange) {
 	for _, x := range script {
+		if x.Run != nil {
+			x.Run = slices.Concat(x.Run, []string{"--timeout", testTimeout.String()})
+		}
 		if x = s.runExchange(x); x.Exit != 0 || x.Status >= 300 {
 			s.t.Fatalf("failed: %.1000s", jsonText(x))
 		}

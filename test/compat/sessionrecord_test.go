@@ -125,5 +125,5 @@ func isVolatile(name string) bool {
 var volatileMembers = []string{
 	"title", "detail", "version", "go", "os", "arch", "processors", "term", "segments", "unsealed_segments", "leader",
 	"preferred_leader", "created", "settled", "tolerates", "role", "program", "notes", "warnings", "obstacles", "refusals",
-	"holders",
+	"holders", "problems",
 }

@@ -10,12 +10,15 @@ import (
 	"testing"
 
 	_ "modernc.org/sqlite"
+
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestStoredResources opens a data directory in which the release stored resources, tokens, checkpoints and segments
 // that were rewritten by retention, compaction and erasure. The current code must return what the release returned
 // after a restart, and continue each source and subscription exactly once.
 func TestStoredResources(t *testing.T) {
+	testkit.Slow(t, "waits for deliveries")
 	t.Parallel()
 	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
 		t.Parallel()

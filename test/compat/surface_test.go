@@ -8,10 +8,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestCommands checks that every released command is accepted, with its arguments and flags.
 func TestCommands(t *testing.T) {
+	testkit.Slow(t, "parses the help of every command")
 	t.Parallel()
 	checkRecorded(t, "commands.json", func(t *testing.T, was map[string]any) any {
 		all := map[string]any{}
@@ -37,6 +40,7 @@ func TestSettings(t *testing.T) {
 
 // TestSession checks that commands and requests return the recorded exit codes, statuses and JSON members.
 func TestSession(t *testing.T) {
+	testkit.Slow(t, "runs hundreds of commands")
 	t.Parallel()
 	forEachRelease(t, replay("session.json", newSession))
 }

@@ -7,14 +7,13 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // TestTransactionsDuringUpgrade upgrades three nodes one after another. Through every node, a transaction is
 // unsupported until the last one is upgraded, and an unmet guard never lets its commit pass.
 func TestTransactionsDuringUpgrade(t *testing.T) {
 	t.Parallel()
-	forEachReleaseThat(t, func(r release) bool { return r.hasActions() && r.level < meta.FeatureViews }, func(t *testing.T, r release) {
+	forEachReleaseThat(t, func(r release) bool { return r.hasActions() && !r.hasViews() }, func(t *testing.T, r release) {
 		program := newProgram(t, fastRetentionName, r.binary(t))
 		ctx, cancel := context.WithTimeout(t.Context(), 6*testTimeout)
 		defer cancel()

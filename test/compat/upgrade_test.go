@@ -16,7 +16,7 @@ import (
 
 // TestRollingUpgrade upgrades three nodes one after another under load, and checks that no acknowledged write is lost.
 // If the release has resources, a source and subscriptions run meanwhile, and old and new nodes take turns as leader.
-// If it has actions, so do timers, actions and a backup.
+// If it has actions, so do timers, actions and a backup. If it has views, so do views and transactions.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
