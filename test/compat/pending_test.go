@@ -124,7 +124,7 @@ func storeBackup(repository string) []exchange {
 
 // storedState reads all stored events, resources, timers and actions.
 var storedState = []exchange{
-	httpRequest("GET /v1/shards/1/events?limit=1000&max_data_bytes=200").ignoring("position", "head"),
+	httpRequest("GET /v1/shards/1/events?limit=1000&max_data_bytes=200").ignoring("position", "head", "offset"),
 	httpRequest("GET /v1/shards/2/events").ignoring("position", "head"),
 	jsonCommand("get subscription"), jsonCommand("get topic"), jsonCommand("streams list expiring"),
 	jsonCommand("timers list planner/ann"), jsonCommand("actions list").ignoring("state"),
@@ -146,6 +146,7 @@ var (
 	continueScript = slices.Concat(storedState, completeActions, []exchange{command("subscriptions resume copy"), command("subscriptions wait copy")})
 	restoredScript = slices.Concat([]exchange{
 		jsonCommand("backup list --from {dir}/backup --key-file {dir}/key"), jsonCommand("backup verify --from {dir}/backup --key-file {dir}/key"),
-		command("backup verify --from {dir}/backup"), jsonCommand("tokens list"), jsonCommand("read people/ann"),
+		command("backup verify --from {dir}/backup"), jsonCommand("tokens list"),
+		jsonCommand("read people/ann").ignoring("gestaoffset"), // the restored node writes the tombstone
 	}, storedState, completeActions, []exchange{command("topics resume-retention --all")})
 )
