@@ -23,6 +23,8 @@ var (
 	// A handler can choose its own event IDs, and any producer can set a causation ID.
 	causedEvents     = evidence{reason: "its events have causation IDs, as those of a handler do"}
 	unreadableEvents = evidence{reason: "its events cannot be checked now"}
+	// The topic may have a new purpose.
+	replacedDefinition = evidence{reason: "its previous definition has keep.state or writers: handler"}
 )
 
 // String describes the evidence as the predicate of a sentence about the topic.

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -107,7 +108,21 @@ func (l *readerList) findEntities(ctx context.Context, topic string) evidence {
 	if !found.certain && l.declared.isDerived[topic] { // derived events have causation IDs too
 		return evidence{}
 	}
-	return found
+	return cmp.Or(found, l.replacedEvidence(topic))
+}
+
+// replacedEvidence returns the evidence in the definition of a topic that the pending changes replace. An apply resets
+// omitted fields, so a file that only sets limits removes that evidence.
+func (l *readerList) replacedEvidence(topic string) evidence {
+	r, exists := l.server.store.Resource(resource.KindTopic, topic)
+	if !exists {
+		return evidence{}
+	}
+	spec, err := r.Topic()
+	if err != nil || !l.declared.evidenceFor(topic, spec).certain {
+		return evidence{}
+	}
+	return replacedDefinition
 }
 
 // declaredEvidence returns the evidence of entities in the topic's own resource, or in those that refer to it.
