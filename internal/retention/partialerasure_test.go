@@ -179,6 +179,12 @@ func TestErasureBySourceCompletes(t *testing.T) {
 		"tombstone hidden":  {func(x *fixture) { hide(x, false) }, []uint64{3}},
 		"tombstone dropped": {func(x *fixture) { hide(x, true) }, []uint64{3}},
 		"stream deleted":    {func(x *fixture) { x.remove(eraseRequest{Topic: "beats", Key: "b"}) }, []uint64{2}},
+		"topic deleted": {func(x *fixture) {
+			if err := x.s.CloseTopic(x.t.Context(), []byte("beats"), maxSelected); err != nil {
+				x.t.Fatal(err)
+			}
+			x.awaitMarkerErased()
+		}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := newFixture(t)
