@@ -167,6 +167,7 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 	if len(scraped) == 0 {
 		t.Fatal("/metrics has no metrics")
 	}
+	id := n.ID()
 	n.Stop() // flushes the exporters
 
 	for name, parent := range map[string]string{
@@ -183,7 +184,7 @@ func TestOneTraceFromCallerToReader(t *testing.T) {
 	if post, commit := at.of("POST /v1/streams/{topic}/{key}/events", testTraceID), at.of("commit", testTraceID); len(post)*len(commit) != 1 || !bytes.Equal(post[0].GetSpanId(), commit[0].GetParentSpanId()) {
 		t.Error("the commit span is not a child of the request span")
 	}
-	if attribute(at.resource, "service.name") != "ledger" || attribute(at.resource, "service.version") != "v1" || attribute(at.resource, "service.instance.id") != n.ID() {
+	if attribute(at.resource, "service.name") != "ledger" || attribute(at.resource, "service.version") != "v1" || attribute(at.resource, "service.instance.id") != id {
 		t.Errorf("%v", at.resource)
 	}
 	if len(at.tokens) == 0 || at.tokens[0] != "Bearer hush" {
