@@ -31,6 +31,7 @@ func databaseSources() node.Option {
 
 // TestCapturedTables checks what a node reports and refuses for a source that captures a real database by a pattern.
 func TestCapturedTables(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"postgres", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			d := startDatabase(t, kind)

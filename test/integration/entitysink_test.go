@@ -20,6 +20,7 @@ import (
 // TestEntityStateProjection projects entity states into a table. The rows must match the handler's states, and a deleted entity
 // must have no row. The commits include ones with snapshots, with several events, and from direct appends.
 func TestEntityStateProjection(t *testing.T) {
+	t.Parallel()
 	server, err := servers.StartPostgres()
 	servers.Require(t, err)
 	defer server.Stop()

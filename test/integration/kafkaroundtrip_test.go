@@ -43,6 +43,7 @@ kafka: {brokers: ["%[1]s"], topic: shop}
 // TestKafkaRoundTrip checks that events delivered to Kafka are ingested unchanged into another topic, but not into
 // their own. A record from another producer is ingested once, and nothing loops.
 func TestKafkaRoundTrip(t *testing.T) {
+	t.Parallel()
 	broker, err := servers.StartKafka()
 	servers.Require(t, err)
 	defer broker.Stop()

@@ -15,6 +15,7 @@ import (
 
 // A client uses tokens from a real OIDC provider while the provider rotates its signing key. No request may fail.
 func TestOIDCKeyRotation(t *testing.T) {
+	t.Parallel()
 	p, err := servers.StartProvider()
 	servers.Require(t, err)
 	defer p.Stop()

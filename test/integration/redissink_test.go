@@ -102,6 +102,7 @@ func TestRedisSinkRecovers(t *testing.T) {
 
 // A refill that retention has made incomplete must wait for an operator.
 func TestRedisRefillAfterRetention(t *testing.T) {
+	t.Parallel()
 	server, err := servers.StartRedis(nil)
 	servers.Require(t, err)
 	t.Cleanup(server.Stop)
