@@ -205,6 +205,7 @@ var plan = map[string]rule{
 	"test/testkit": {layer: layerFoundation, imports: []string{"internal/base/ports"}},
 	"test/testbin": {layer: layerFoundation},
 	"test/testrun": {layer: layerFoundation},
+	"test/stress":  {layer: layerFoundation},
 
 	// contract tests
 	"internal/gateway/gatewaytest": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/gateway", "internal/event"}},
