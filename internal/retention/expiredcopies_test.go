@@ -107,13 +107,18 @@ func TestErasureReachesHiddenEvents(t *testing.T) {
 			if left := x.revisions("beats", "b"); len(left) != 1 || !x.hasMarker() {
 				t.Fatalf("revisions %v are readable, or the event is no longer on disk", left)
 			}
-			if e := x.mustErase(note); e.Events != 1 || name != "compacted" && !e.Due.After(x.clock.Now()) {
+			// A compacted event is due at once, so it may have left the disk before a second request.
+			e := x.mustErase(note)
+			deferred := e.Due.After(x.clock.Now())
+			if e.Events != 1 || deferred == (name == "compacted") {
 				t.Errorf("erasure = %+v", e)
 			}
-			now := note
-			now.Now = true
-			if e := x.mustErase(now); e.Events != 1 || e.Due.After(x.clock.Now()) {
-				t.Errorf("immediate erasure = %+v", e)
+			if deferred {
+				now := note
+				now.Now = true
+				if e := x.mustErase(now); e.Events != 1 || e.Due.After(x.clock.Now()) {
+					t.Errorf("immediate erasure = %+v", e)
+				}
 			}
 			x.awaitMarkerErased()
 		})
