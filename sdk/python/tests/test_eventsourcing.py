@@ -1,8 +1,11 @@
 """Runs the adapter for the package `eventsourcing` against real nodes."""
 
 import json
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 from eventsourcing.dcb import tests as upstream
@@ -22,6 +25,13 @@ from shared import TIMEOUT
 EVENT = DCBEvent("Seen", b"\xff", ["b", "a"])
 
 
+class DeliveryEvent(threading.Event):
+    """Extends the one second that the package's test allows for a delivery, which a loaded machine can exceed."""
+
+    def wait(self, timeout=None):
+        return super().wait(TIMEOUT if timeout == 1 else timeout)
+
+
 class TestRecorder(upstream.DCBRecorderTestCase):
     """The package's own tests. They require positions without gaps, so each has a new node."""
 
@@ -32,13 +42,8 @@ class TestRecorder(upstream.DCBRecorderTestCase):
         self._test_append_read(self.recorder)
 
     def test_append_subscribe(self):
-        for _ in range(4):  # it allows one second for a delivery, which a loaded machine can exceed
-            try:
-                return self._test_append_subscribe(self.recorder, self.recorder.read().head or 0)
-            except AssertionError as error:
-                if str(error) != "False is not true":
-                    raise
-        return self.fail("the subscription did not deliver a new event within one second")
+        with patch.object(upstream, "threading", SimpleNamespace(Event=DeliveryEvent)):
+            self._test_append_subscribe(self.recorder)
 
 
 class Mapper(DCBMapper):
