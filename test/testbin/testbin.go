@@ -76,5 +76,26 @@ func build(pkg string) (string, error) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("cannot build %s: %w\n%s", pkg, err, out)
 	}
-	return program, nil
+	return program, recordSources(root, pkg)
 }
+
+// recordSources calls Stat on a program's source files. The go command then treats them as inputs of the
+// test, and does not reuse its cached result after they have changed.
+func recordSources(root, pkg string) error {
+	list := exec.Command("go", "list", "-deps", "-f", sourcesTemplate, "./"+pkg)
+	list.Dir = root
+	out, err := list.Output()
+	if err != nil {
+		return fmt.Errorf("cannot list the sources of %s: %w", pkg, err)
+	}
+	for name := range strings.Lines(string(out)) {
+		if _, err := os.Stat(strings.TrimSpace(name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sourcesTemplate makes "go list" print the directory and the files of each package of this module.
+const sourcesTemplate = `{{if and .Module .Module.Main}}{{println .Module.GoMod}}{{println .Dir}}` +
+	`{{range .GoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .EmbedFiles}}{{$.Dir}}/{{println .}}{{end}}{{end}}`
