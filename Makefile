@@ -12,26 +12,45 @@ COUNT     ?= 1
 ONLY      ?=
 VULNDB    ?= https://vuln.go.dev
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
+RUNS      ?= 20
+RACE      ?= $(if $(HAVE_CC),true,false)
+
+# Tests use the same seeds in every run, except in test-long, stress and the soak tests.
+TEST_SEED  ?= 1
+RAPID_SEED ?= 1
+
+# Tests keep their files in memory if there is room and TMPDIR is not set. The chaos tests use the disk.
+MEMORY_DIR = $(shell [ "$$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $$4 }')" -gt 12000000 ] 2>/dev/null && ! grep -q ' /dev/shm .*noexec' /proc/mounts && echo /dev/shm)
+TEST_ENV   = TMPDIR='$(or $(TMPDIR),$(MEMORY_DIR),/tmp)' GOGC=400
 
 PACKAGE_TIMEOUT = 30m
-VET = off
-TEST = go run ./test/testrun -vet=$(VET) -count=1 -timeout $(PACKAGE_TIMEOUT)
+CACHED_TEST = $(TEST_ENV) TEST_SEED=$(TEST_SEED) RAPID_SEED=$(RAPID_SEED) go run ./test/testrun -vet=off -timeout $(PACKAGE_TIMEOUT)
+TEST = $(CACHED_TEST) -count=1
 
 # Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
 CHAOS := /test/chaos
 
-# Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
-# minutes to compile for it.
+# The simulators of whole Raft groups and clusters, which never wait for a clock.
+SIMULATORS := /test/sim(/|$$)
+
+# Packages that the quick tier does not compile: they test the docs, examples, old releases, external servers or test tools.
+NOT_QUICK := $(CHAOS)|/gesta/(bench|examples)/|/test/(apps|cdcoracle|committed|compat|doctest|projection|sdk|sim/|stalls|stress|testcluster)
+
+# The concurrent core, whose quick tests CI repeats under the race detector.
+CORE := ./client ./test/testcluster $(addprefix ./internal/,shard seglog replica index router gateway entity \
+  cluster/transport subscription/runner subscription/consumer)
+
+# Packages that never run under the race detector: single-threaded code, tests of separate processes, and SQLite, which
+# takes minutes to compile for it.
 NO_RACE := /api/|/examples/|/views$$|/internal/(backup/repository|backup/restore|cli|cli/(command|demo|display|[a-z]+cmd)|base/errs|compat/committed/jq|event|filter|inspect|base/limits|schema|mirror/sqlite|subscription/sink/sqlite|base/vfs/crashfs|view)$$
-NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|queries|sdk|sim/whole|testrun)$$
+NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|queries|sdk|stress|testrun)$$|$(CHAOS)|$(SIMULATORS)
 
 # All packages. Tests start in this order, so that no slow package is left to run alone at the end.
-SLOWEST_FIRST := ./test/... ./internal/source/... ./internal/subscription/... ./internal/mirror/... ./...
+SLOWEST_FIRST := ./test/... ./internal/cli ./internal/source/... ./internal/subscription/... ./internal/mirror/... \
+  ./internal/view ./internal/shard ./internal/seglog ./internal/server/... ./...
 
-# The consensus simulator, and the deterministic simulations in other packages. Those run all their seeds only without the
-# race detector (testkit.Seeds).
-SIMULATOR   := /test/sim$$
-SIMULATIONS  = -run '^TestSimulation' $$(grep -rl --include='*_test.go' 'testkit\.Seeds' ./internal | xargs -n 1 dirname | sort -u | grep -vE '$(NO_RACE)')
+# The packages with tests that the quick tier omits or shortens.
+BEYOND_QUICK = $$(tools/slow-packages '$(NOT_QUICK)' $(SLOWEST_FIRST))
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
@@ -65,7 +84,6 @@ export GOFLAGS := $(if $(filter $(OPTIMIZED),$(MAKECMDGOALS))$(filter-out off,$(
 # The race detector needs a C compiler. Without one, the same tests run without it and print a note.
 HAVE_CC := $(shell PATH='$(PATH)'; command -v "$$(go env CC | cut -d' ' -f1)" 2>/dev/null)
 RACE_TEST = $(if $(HAVE_CC),CGO_ENABLED=1 $(TEST) -race,echo "NOTE: no C compiler found; testing without the race detector" >&2; $(TEST))
-RACE_PACKAGES = $$(go list $(SLOWEST_FIRST) | grep -vE '$(NO_RACE)|$(CHAOS)|$(SIMULATOR)')
 
 STATICCHECK := bin/tools/staticcheck
 PROTO_TOOLS := bin/tools/buf bin/tools/protoc-gen-go bin/tools/protoc-gen-go-grpc
@@ -73,9 +91,9 @@ BUF         := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
 BUF_VERSION := 1.57.2
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo library test test-all test-race test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
+.PHONY: help build demo library test test-all test-long stress test-race test-race-all test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
 .PHONY: console lint-console test-console screenshots bench-console
-.PHONY: unit test-upgrades test-openapi test-release deploy vulnerabilities soak generate
+.PHONY: unit test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare pgo mutate fuzz soak-hostile clean
 .NOTPARALLEL:
 
@@ -104,23 +122,34 @@ bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requir
 	$(@D)/bin/pip install --quiet --no-compile --disable-pip-version-check -c sdk/python/requirements-dev.txt -r $< -e sdk/python
 	@touch $@
 
-# The quick tests mostly wait for timers, so more packages run at once than there are cores.
+# Some quick tests wait for timers, so more packages run at once than there are cores.
 test: PACKAGE_TIMEOUT = 10m
-test: VET = all
-test: format-check ## run the quick tests and go vet: no root, no external servers
+test: ## run the quick tests of the packages that have changed: no root, no external servers
 	@echo "compiling and testing; each package is listed when it has passed"
-	@$(TEST) -short -p 4 $$(go list ./... | grep -vE '$(CHAOS)')
-	go vet .$(CHAOS)/...
+	@$(CACHED_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $$(go list $(SLOWEST_FIRST) | grep -vE '$(NOT_QUICK)')
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
 BACKGROUND := lint-go test-simulations test-bench test-openapi
-FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos
+FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos test-race
 
-test-all: test ## run every test except the release tier; needs root and tools/servers
+test-all: test ## run what CI runs: the linters and every functional test; needs root and tools/servers
 	@nice -n 19 $(MAKE) --no-print-directory $(BACKGROUND) >bin/background.log 2>&1 & \
 	  trap 'kill $$!' INT TERM; \
 	  $(MAKE) --no-print-directory $(FOREGROUND); failed=$$?; \
 	  wait $$! || failed=1; cat bin/background.log; exit $$failed
+
+LONG := test-simulations test-integration test-chaos test-race-all test-upgrades test-sdk-matrix soak soak-hostile
+
+test-long: ## run the long tier: fresh seeds, all chaos tests, the full race run, older releases; needs root and tools/servers
+	@seed=$$(date +%s); echo "TEST_SEED=$$seed RAPID_SEED=$$seed"; \
+	  TEST_LONG=1 $(MAKE) --no-print-directory --keep-going $(LONG) TEST_SEED=$$seed RAPID_SEED=$$seed \
+	    PACKAGE_TIMEOUT=60m SOAK=3m DURATION=5m
+
+stress: ## repeat the Go tests that changed since BASE under contention (or PACKAGES=./pkg ONLY=regexp; RUNS=20 RACE=true)
+	@$(if $(HAVE_CC),,echo "NOTE: no C compiler found; testing without the race detector" >&2)
+	@go build -o bin/test/ ./test/stress
+	@$(TEST_ENV) TEST_LONG=1 $(if $(filter true,$(RACE)),CGO_ENABLED=1) \
+	  bin/test/stress -race=$(RACE) -runs $(RUNS) -base '$(BASE)' -run '$(ONLY)' $(PACKAGES)
 
 test-release: deploy release-test ## run the release tier: deployment files, artifacts and upgrades; needs root and `tools/servers release`
 	@$(MAKE) --no-print-directory test-upgrades
@@ -128,8 +157,11 @@ test-release: deploy release-test ## run the release tier: deployment files, art
 test-upgrades: ## run the compatibility tests with the binaries of all releases, not only the newest
 	$(TEST) ./test/compat -older-binaries
 
-test-race: ## run the quick tests of the concurrent packages under the race detector
-	$(RACE_TEST) -short $(RACE_PACKAGES)
+test-race: ## run the quick tests of the concurrent core under the race detector
+	$(RACE_TEST) -short -p 3 $(CORE)
+
+test-race-all: ## run all tests of the concurrent packages under the race detector
+	$(RACE_TEST) -p 3 $$(go list $(SLOWEST_FIRST) | grep -vE '$(NO_RACE)')
 
 test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a separate module; needs Linux
 	go test -C bench/peers -vet=all -count=1 ./internal/... ./run
@@ -138,30 +170,28 @@ test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a sep
 test-openapi: ## check the HTTP API against its OpenAPI description
 	go test -C deploy/openapi -vet=all -count=1 ./...
 
-test-sdk: build ## run the Python and TypeScript SDKs' own tests, and the library example's; needs Python, Node and Chromium
+test-sdk: build ## run the SDKs' current tests and the newest release's, and the library example's; needs Python, Node and Chromium
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk releases newest
+
+test-sdk-matrix: build ## run the SDK tests of all releases, and test the Python SDK's oldest and newest dependencies
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk releases all
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk dependencies
 
 test-console: build ## drive the web console in a browser; needs Node and Chromium
 	tools/console test
 
-# The integration tests keep their files in memory if there is room and TMPDIR is not set.
-# The quick tests and the chaos tests use the disk.
-MEMORY_DIR = $(shell [ "$$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $$4 }')" -gt 12000000 ] 2>/dev/null && ! grep -q ' /dev/shm .*noexec' /proc/mounts && echo /dev/shm)
-
-# Tests of clusters and external servers spend much of their time waiting, so a third package uses the idle CPU time.
-test-integration: ## test clusters, real databases, Kafka, docs, examples and upgrades
-	@failed=0; export TMPDIR="$(or $(TMPDIR),$(MEMORY_DIR),/tmp)"; \
-	  $(TEST) $$(go list $(SLOWEST_FIRST) | grep -E '$(NO_RACE)') || failed=1; \
-	  $(RACE_TEST) -p 3 $(RACE_PACKAGES) || failed=1; \
-	  exit $$failed
+# Tests of external servers and processes spend much of their time waiting, so more packages run at once than there are cores.
+test-integration: ## test clusters, real databases, Kafka, docs, examples and the upgrade from the newest release
+	@packages=$(BEYOND_QUICK) && $(TEST) -p 4 $$(echo "$$packages" | grep -vE '$(CHAOS)|$(SIMULATORS)')
 
 test-simulations: PACKAGE_TIMEOUT = 60m
-test-simulations: ## run the deterministic simulators with all their seeds
-	$(TEST) ./test/sim
-	$(TEST) $(SIMULATIONS)
+test-simulations: ## run the simulators of Raft groups and clusters
+	$(TEST) ./test/sim/...
 
+test-chaos: TEST_ENV =
 test-chaos: ## kill, freeze and partition real nodes, and fill their disks; needs root
-	$(TEST) -p 1 $$(go list ./... | grep -E '$(CHAOS)')
+	$(TEST) -p 1 .$(CHAOS)/...
 
 unit: test-simulations test-integration test-chaos
 
@@ -176,7 +206,7 @@ lint-go: format-check $(STATICCHECK) $(PROTO_TOOLS)
 	go vet ./...
 	GOOS=darwin go vet ./internal/base/vfs
 	GOOS=windows go vet ./internal/base/vfs
-	$(STATICCHECK) ./...
+	GOGC=300 $(STATICCHECK) ./...
 	$(BUF) lint
 	$(BUF) breaking api --against api/baseline.binpb
 	@rm -rf bin/.generated && mkdir -p bin/.generated && $(BUF) generate -o bin/.generated

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var (
@@ -18,6 +19,7 @@ var (
 // TestSimulation simulates a core with a log that loses appends, external writers, misbehaving handlers and retrying
 // callers. Each event records the state on which it was decided; see world.check and world.checkResponse.
 func TestSimulation(t *testing.T) {
+	testkit.Slow(t, "checks many random cases")
 	simulate(t, false, "acked", "resets", "loads", "warm", "lost", "foreign", "folds", "gift", "failed loads", "failed confirmations", "carried", "carried between", "compacted", "trimmed", "overtaken", "idle", "result", "failure", string(errs.UnknownOutcome), string(errs.Unavailable), string(errs.Rejected), string(errs.Gone))
 }
 

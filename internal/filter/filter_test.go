@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var language = New()
@@ -244,6 +245,7 @@ const generousTimeout = 15 * time.Second
 
 // TestExpensiveEvaluations verifies that every evaluation ends quickly and reports when it exceeded a limit.
 func TestExpensiveEvaluations(t *testing.T) {
+	testkit.Slow(t, "processes inputs at the limits")
 	for name, c := range expensiveCases() {
 		e := order()
 		e.Data = []byte(c.data)

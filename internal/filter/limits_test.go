@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // doubled returns a map literal whose type contains that of x 2^n times.
@@ -65,6 +66,7 @@ func withData(data string) eventwire.Recorded {
 }
 
 func TestRepeatedReferencesAreBounded(t *testing.T) {
+	testkit.Slow(t, "processes inputs at the limits")
 	numbers := "[" + strings.Repeat("1,", 199) + "1]"
 	e := withData(`{"n": ` + numbers + `, "text": "` + strings.Repeat("x", 1<<20) + `"}`)
 	for text, limit := range map[string]string{
@@ -84,6 +86,7 @@ func TestRepeatedReferencesAreBounded(t *testing.T) {
 }
 
 func TestValuesOfOneEventShareTheStepLimit(t *testing.T) {
+	testkit.Slow(t, "processes inputs at the limits")
 	x, err := values.Value("data.text.size() > 0", "f")
 	if err != nil {
 		t.Fatal(err)

@@ -167,6 +167,7 @@ func (s *smallLog) checkEvent(t testing.TB, ix *Index, e *Event) {
 
 // TestCrash cuts the power at every write operation, keeping all, some or none of the unsynced data.
 func TestCrash(t *testing.T) {
+	testkit.Slow(t, "injects a fault at every step")
 	s := newSmallLog(3, 150)
 	for _, percent := range []int{0, 50, 100} {
 		t.Run(fmt.Sprintf("%d%%", percent), func(t *testing.T) {
@@ -232,6 +233,7 @@ func TestIngestedIsDurable(t *testing.T) {
 
 // TestFailure fails each write operation, once and permanently, and then continues with a healthy disk.
 func TestFailure(t *testing.T) {
+	testkit.Slow(t, "injects a fault at every step")
 	s := newSmallLog(2, 150)
 	for _, forever := range []bool{false, true} {
 		for nth := 0; ; nth += underRace {
@@ -296,6 +298,7 @@ func (s *smallLog) finish(ix *Index) {
 
 // TestFlippedTable flips each byte of a table. Either the corruption is detected or all reads are still correct.
 func TestFlippedTable(t *testing.T) {
+	testkit.Slow(t, "injects a fault at every step")
 	s := newSmallLog(1, 50)
 	mem := vfs.NewMem()
 	ix, err := s.open(mem)

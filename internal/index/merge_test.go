@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // largeIndex is a freshly reopened index of many 100-event segments, with tiny caches, on a disk that counts operations.
@@ -66,6 +67,7 @@ func (g *largeIndex) cost(f func()) (reads, opens int64) {
 // TestCostStaysSmall compares the cost of stream lookups after startup in indexes of 8 and 340 segments, for new
 // streams that are in no cache and for a stream that is in few segments.
 func TestCostStaysSmall(t *testing.T) {
+	testkit.Slow(t, "indexes many segments")
 	const asked = 200
 	for _, segments := range []int{8, 340} {
 		g := newLargeIndex(t, segments, true)

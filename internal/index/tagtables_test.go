@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // taggedSegment returns the 100 events of segment i. Each has a unique tag, and the last event of every 50th segment also
@@ -62,6 +64,7 @@ func findTags(t *testing.T, ix *Index, backwards bool, tags ...string) (offsets 
 
 // The cost of a search by tag depends on the segments that have the tag, and hardly on the length of the log.
 func TestTagTablesSkipSegments(t *testing.T) {
+	testkit.Slow(t, "indexes many segments")
 	const segments = 203
 	o := Options{Dir: "index", FS: vfs.NewMem(), BlockCacheBytes: 1 << 20, HeadsCacheBytes: 1 << 20}
 	ix, err := Open(o)

@@ -239,6 +239,7 @@ func TestBitFlips(t *testing.T) {
 
 // TestTruncated truncates every file at several lengths, and removes it.
 func TestTruncated(t *testing.T) {
+	testkit.Slow(t, "corrupts every file")
 	disk, dir, _ := simulate(t)
 	names := files(t, disk, ShardDir(dir, ShardsDir, 1), filepath.Join(dir, MetaDir))
 	for i, name := range names {
@@ -307,6 +308,7 @@ func unwritten(b []byte) bool {
 
 // TestPowerFailure cuts the power during a write. At most that batch may be reported, and only as doubtful.
 func TestPowerFailure(t *testing.T) {
+	testkit.Slow(t, "corrupts every file")
 	disk, dir := crashfs.New(1), t.TempDir()
 	if err := os.MkdirAll(ShardDir(dir, ShardsDir, 1), 0o755); err != nil {
 		t.Fatal(err)
@@ -346,6 +348,7 @@ func TestPowerFailure(t *testing.T) {
 // TestIndexCorruption flips bytes in the tables next to the segments and in the index directory. Each must be reported
 // with its file.
 func TestIndexCorruption(t *testing.T) {
+	testkit.Slow(t, "corrupts every file")
 	dir := t.TempDir()
 	run(t, vfs.OS(), dir)
 	names := slices.DeleteFunc(files(t, vfs.OS(), ShardDir(dir, ShardsDir, 1), ShardDir(dir, IndexDir, 1)), func(name string) bool {

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestStateSurvivesEveryCrash cuts the power at each operation of an update. The next open must find the old or the new
@@ -56,6 +57,7 @@ func TestStateSurvivesEveryCrash(t *testing.T) {
 // TestOpenedStateIsDurable fails one operation of an update, reopens the state, and cuts the power during or after
 // that. The state that the open returned must survive, and an earlier saved state must never be lost.
 func TestOpenedStateIsDurable(t *testing.T) {
+	testkit.Slow(t, "injects a fault at every step")
 	for seed := range uint64(200) {
 		for fails := range 4 {
 			for stop := 1; stop < 6; stop++ {

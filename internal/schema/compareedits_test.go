@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // shorthand expands the abbreviations in the schemas of the tests below.
@@ -107,6 +109,7 @@ func TestIncompatibleEdits(t *testing.T) {
 }
 
 func TestLargeUnionIsCompared(t *testing.T) {
+	testkit.Slow(t, "processes inputs at the limits")
 	union := func(n int, more string) *JSON {
 		return parsed(t, shorthand.Replace(`{"oneOf": [`+
 			repeatFormat(n, `{OBJ {"by": {"const": {i}}, "id": STR, "f{i}": INT`+more+`}, "required": ["by", "id"]},`)+`NULL]}`))

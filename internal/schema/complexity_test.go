@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // repeatFormat concatenates format for 0 to n-1. The format can refer to the number, and to the next one modulo n.
@@ -112,6 +113,7 @@ func TestMessageConversionLimits(t *testing.T) {
 }
 
 func TestComparisonsAreBounded(t *testing.T) {
+	testkit.Slow(t, "processes inputs at the limits")
 	ring := func(n int, first string) *JSON {
 		text := `{"$defs": {` + repeatFormat(n, `"d{i}": {"properties": {"next": {"$ref": "#/$defs/d{next}"}}},`) +
 			`"x": {}}, "properties": {"a": {"$ref": "#/$defs/d0"}}}`

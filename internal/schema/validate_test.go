@@ -10,6 +10,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // generator produces random schemas and documents over a small vocabulary, so that keywords often apply.
@@ -129,6 +130,7 @@ func agreesWithLibrary(t *testing.T, s *JSON, text, data []byte) (valid bool) {
 }
 
 func TestValidatorAgreesWithLibrary(t *testing.T) {
+	testkit.Slow(t, "checks many random cases")
 	drafts := map[int]string{7: "http://json-schema.org/draft-07/schema#",
 		2019: "https://json-schema.org/draft/2019-09/schema", 2020: "https://json-schema.org/draft/2020-12/schema"}
 	for draft, address := range drafts {
@@ -197,6 +199,7 @@ func TestRecursiveAlternativesTakeLinearSteps(t *testing.T) {
 }
 
 func TestValidationLimits(t *testing.T) {
+	testkit.Slow(t, "processes inputs at the limits")
 	list := func(n int, element string) string { return "[" + strings.Repeat(element+",", n) + element + "]" }
 	const dynamic = `{"properties": {"next": {"$dynamicRef": "#n"}}}`
 	for name, c := range map[string]struct{ schema, data string }{
@@ -217,6 +220,7 @@ func TestValidationLimits(t *testing.T) {
 }
 
 func TestLargeOrdinaryDocumentsAreValid(t *testing.T) {
+	testkit.Slow(t, "processes inputs at the limits")
 	var variants, values, items []string
 	for i := range 100 {
 		variants = append(variants, fmt.Sprintf(`{"required": ["kind"], "properties": {"kind": {"const": %d},

@@ -221,6 +221,7 @@ func TestPowerFailureAtEveryStep(t *testing.T) {
 
 // One operation fails and the process keeps running. Everything that the log then reports must be true.
 func TestFaultAtEveryStep(t *testing.T) {
+	testkit.Slow(t, "injects a fault at every step")
 	steps := script()
 	for n := 1; ; n += sample {
 		disk := crashfs.New(uint64(n))

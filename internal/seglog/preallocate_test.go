@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // allocatingFS makes the files that it creates implement vfs.Allocator. If err is set, Allocate returns it after
@@ -161,6 +162,7 @@ func allocatedScript() []step {
 
 // The power is cut at every disk operation. Recovery, on a file system that cannot allocate, loses no acknowledged entry.
 func TestPowerFailureInAllocatedSegments(t *testing.T) {
+	testkit.Slow(t, "injects a fault at every step")
 	steps := allocatedScript()
 	for n := 1; ; n += sample {
 		disk := crashfs.New(uint64(n))

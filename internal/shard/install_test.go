@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // install closes a member, installs its snapshot offer, and reopens it.
@@ -314,6 +315,7 @@ func TestFetchOnFullDisk(t *testing.T) {
 // TestInstallCrashAtEveryStep simulates a power failure at every operation of a fetch and an installation. The
 // directory must open either unchanged or with the whole offer, and with the offer once Install has succeeded.
 func TestInstallCrashAtEveryStep(t *testing.T) {
+	testkit.Slow(t, "injects a fault at every step")
 	g := newGroup(t, 3)
 	slow := g.lag(3)
 	before := slow.s.Status()

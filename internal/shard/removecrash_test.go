@@ -187,6 +187,7 @@ func TestRemovalCrashAtEveryStep(t *testing.T) {
 // TestRemovalOnAFullDisk fails each operation in turn for lack of space. Nothing may be lost, and the next attempt must
 // succeed.
 func TestRemovalOnAFullDisk(t *testing.T) {
+	testkit.Slow(t, "injects a fault at every step")
 	u := newRemovalFixture(t)
 	disk, mem := u.m.disk, u.m.mem
 	for n := 0; ; n += crashEvery {

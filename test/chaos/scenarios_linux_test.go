@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var (
@@ -302,6 +304,7 @@ func (w clusterConfig) randomScenario(rng *rand.Rand) (scenario, time.Duration) 
 
 // TestFaults runs disk faults, clock faults and membership changes.
 func TestFaults(t *testing.T) {
+	testkit.Long(t, "injects disk, clock and membership faults under load")
 	t.Parallel()
 	c := newCluster(t, clusterConfig{faulty: true, secure: true, shards: 3})
 	rng := rand.New(rand.NewPCG(1, 1))

@@ -11,10 +11,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var (
-	seedsFlag = flag.Int("seeds", 0, "number of seeds to run (default 1000, or 30 with -short)")
+	seedsFlag = flag.Int("seeds", 0, "number of seeds to run (default 250; 5 with -short, 1000 with TEST_LONG)")
 	first     = flag.Uint64("seed", 1, "the first seed")
 	soak      = flag.Duration("soak", 0, "how long TestSoak runs all scenarios with new seeds")
 	steps     = flag.Int("steps", 8000, "number of actions in the fault phase of a run")
@@ -291,7 +293,10 @@ func TestFailedMembers(t *testing.T) {
 // seeds returns the number of seeds to run for each scenario.
 func seeds() int {
 	if testing.Short() {
-		return cmp.Or(*seedsFlag, 30)
+		return cmp.Or(*seedsFlag, 5)
 	}
-	return cmp.Or(*seedsFlag, 1000)
+	if testkit.IsLong() {
+		return cmp.Or(*seedsFlag, 1000)
+	}
+	return cmp.Or(*seedsFlag, 250)
 }

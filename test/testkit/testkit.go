@@ -37,7 +37,7 @@ func Scale(n int) int {
 }
 
 // Seeds is like Scale for deterministic simulations. They also run a tenth of their seeds under the race detector, which
-// slows them down severalfold. The Makefile runs all seeds without it.
+// slows them down severalfold.
 func Seeds(n int) int {
 	if raceDetector() {
 		return max(n/10, 1)

@@ -15,11 +15,13 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestNoRuleSilentlyExceedsItsScope checks every set of actions with every kind of scope. The model is the naive
 // reading of a rule: one that names only "mine" and "my-*" grants nothing on "other".
 func TestNoRuleSilentlyExceedsItsScope(t *testing.T) {
+	testkit.Slow(t, "checks every combination of rules")
 	scopes := [][]string{nil, {"mine"}, {"my-*"}, {"*"}, {"mine", "*"}}
 	for set := 1; set < 1<<len(authz.Actions()); set++ {
 		if set >= 1<<authz.Admin && bits.OnesCount(uint(set)) > 3 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // splitEvent derives the results of one event with n items. Evaluating data.text.size() takes about 4,000 steps.
@@ -29,6 +30,7 @@ func splitEvent(ctx context.Context, t *testing.T, expressions string, n int, ha
 func anyKey(_, _ string) bool { return true }
 
 func TestItemsShareTheStepLimit(t *testing.T) {
+	testkit.Slow(t, "processes inputs at the limits")
 	for n, wantRefusals := range map[int]bool{100: false, 700: true} {
 		r, err := splitEvent(t.Context(), t, `where: "data.text.size() < 0"`, n, anyKey)
 		if err != nil || (r.refused.events > 0) != wantRefusals {
@@ -39,6 +41,7 @@ func TestItemsShareTheStepLimit(t *testing.T) {
 
 // A worker that does not own the event's key must report every item of its own that exceeds the limit.
 func TestItemsBeyondTheStepLimitAreNotDropped(t *testing.T) {
+	testkit.Slow(t, "processes inputs at the limits")
 	const n = 700
 	r, err := splitEvent(t.Context(), t, `key: "string(item + 1.0)", data: "data.text.size()"`, n,
 		func(_, key string) bool { return key != "a" })

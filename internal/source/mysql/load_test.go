@@ -5,12 +5,12 @@ import (
 	"database/sql"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // Writers modify a table during its snapshot and streaming, with rollbacks, key changes and large transactions. An
@@ -50,7 +50,7 @@ func TestEventsMatchTable(t *testing.T) {
 			for _, e := range b.Events {
 				seen = seen || strings.HasSuffix(string(e.Data), ">-1,end,0")
 			}
-			if f.apply(j); rand.IntN(40) == 0 {
+			if f.apply(j); testkit.Random.IntN(40) == 0 {
 				j.close()
 				must(t, j.open())
 			}
@@ -97,16 +97,16 @@ func (d *database) changeOnline() {
 func write(t *testing.T, db *sql.DB, table string, count int) {
 	for range count {
 		var statements []string
-		a, b := rand.IntN(40), rand.IntN(100)
-		switch rand.IntN(10) {
+		a, b := testkit.Random.IntN(40), testkit.Random.IntN(100)
+		switch testkit.Random.IntN(10) {
 		case 0:
 			statements = []string{fmt.Sprintf("update %s set n = n + 1 where a between %d and %d", table, a, a+3)}
 		case 1:
 			statements = []string{fmt.Sprintf("delete from %s where a = %d", table, a)}
 		case 2, 3:
-			statements = []string{fmt.Sprintf("update %s set a = %d where a = %d and b = '%d'", table, rand.IntN(40), a, b)}
+			statements = []string{fmt.Sprintf("update %s set a = %d where a = %d and b = '%d'", table, testkit.Random.IntN(40), a, b)}
 		default:
-			statements = []string{fmt.Sprintf("replace into %s values (%d, '%d', %d)", table, a, b, rand.IntN(1000)),
+			statements = []string{fmt.Sprintf("replace into %s values (%d, '%d', %d)", table, a, b, testkit.Random.IntN(1000)),
 				fmt.Sprintf("update %s set n = -n where a = %d and b = '%d'", table, a, b+1)}
 		}
 		tx, err := db.BeginTx(t.Context(), nil)
@@ -119,7 +119,7 @@ func write(t *testing.T, db *sql.DB, table string, count int) {
 				break
 			}
 		}
-		if err != nil || rand.IntN(5) == 0 {
+		if err != nil || testkit.Random.IntN(5) == 0 {
 			_ = tx.Rollback()
 		} else if err = tx.Commit(); err != nil {
 			t.Error(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // The rules for merging a snapshot with the stream. Each is disabled in turn to verify that the simulation detects the
@@ -474,6 +475,7 @@ func (w *simulation) run(t *testing.T) bool {
 
 // Once settled, the log matches the table in every run, and disabling any rule makes some run fail.
 func TestWatermarkSimulation(t *testing.T) {
+	testkit.Slow(t, "checks many random cases")
 	for seed := range uint64(1000) {
 		if !newSimulation(seed, "").run(t) {
 			t.Fatalf("seed %d", seed)

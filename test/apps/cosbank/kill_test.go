@@ -271,6 +271,7 @@ func (d *deployment) awaitDelivery(want map[string]uint64) {
 // TestKilledDeployment repeatedly kills nodes and handlers under load. Acknowledged results must be correct and
 // durable, and the read side must receive every event.
 func TestKilledDeployment(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("needs a signal that a process cannot catch")

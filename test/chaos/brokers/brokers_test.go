@@ -70,6 +70,7 @@ type testbed struct {
 }
 
 func TestLogMatchesKafkaAfterFaults(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) { runWithFaults(t, nodes) })

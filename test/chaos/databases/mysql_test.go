@@ -118,6 +118,7 @@ func TestTutorialWithMySQL(t *testing.T) {
 
 // TestMySQLReplicationSurvivesKills kills the node and the database while an application writes.
 func TestMySQLReplicationSurvivesKills(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	onMySQL(t, func(w *testbed, db *sql.DB, server *servers.MySQL, kind string) {
 		execute(t, db, "create table shop.orders (id int primary key, n int not null, note varchar(99))")

@@ -28,7 +28,7 @@ import (
 
 var (
 	clusterRounds = flag.Int("kill-rounds", 8, "how often something is killed in a cluster")
-	clusterSeed   = flag.Uint64("kill-seed", 0, "says what is killed when; 0: another each time")
+	clusterSeed   = flag.Uint64("kill-seed", 0, "determines what is killed when (default: TEST_SEED)")
 )
 
 // TestClusterEntitiesSurviveKills kills handlers, servers or both in a three-node cluster under load. Clients retry each
@@ -36,13 +36,14 @@ var (
 // must take effect at most once, every reply must match the log, and every node must report the states that the log
 // folds to.
 func TestClusterEntitiesSurviveKills(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
 	seed := *clusterSeed
 	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
+		seed = testkit.Seed()
 	}
 	t.Logf("-kill-seed %d", seed)
 	w := newKillCluster(t)

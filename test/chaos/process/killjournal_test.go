@@ -27,6 +27,7 @@ import (
 // TestJournalImportSurvivesKill kills a Chief of State journal import and its target server in turn. Every event must end
 // up in the log exactly once, at the right revision.
 func TestJournalImportSurvivesKill(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")

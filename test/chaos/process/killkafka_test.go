@@ -35,6 +35,7 @@ const kafkaRounds = 5
 // TestKafkaSourceSurvivesKills kills the real binary and the broker at random times while a Kafka topic grows. The
 // log must end up with every committed record exactly once, in order per key, and with no aborted record.
 func TestKafkaSourceSurvivesKills(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")

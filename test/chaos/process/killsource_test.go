@@ -31,6 +31,7 @@ const sourceRounds = 6
 // TestPostgresSourceSurvivesKills kills the real binary at random times while a database is being updated. The log must end
 // up with every change exactly once and in order, and fold to the table.
 func TestPostgresSourceSurvivesKills(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")

@@ -55,6 +55,7 @@ type order struct {
 // TestTableSinkSurvivesKills kills the real binary at random times while it maintains SQL projections. The tables must
 // end up equal to a fold of the log.
 func TestTableSinkSurvivesKills(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")

@@ -199,6 +199,7 @@ func (c *timerCluster) histories(kind *client.Entity[step, step, step]) map[stri
 // are paid at once, a third at about their deadline, and a third never. Each must have exactly one outcome, which agrees
 // with the reply to its payment and reaches the ledger once.
 func TestReservationsArePaidOrExpiredOnce(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	c, total := newTimerCluster(t), *reservationCount
 	testkit.Eventually(t, "the reservations are spread over two shards", func() bool {

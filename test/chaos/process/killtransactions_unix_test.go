@@ -6,7 +6,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,6 +45,7 @@ type transferLoad struct {
 // processes are killed, and handlers are frozen for longer than a lease. Neither a reader nor a SQL table may ever see
 // another total, and each account's history must be linearizable.
 func TestTransactionsSurviveKills(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	tables := t.TempDir()
 	l := &transferLoad{timerCluster: newTimerCluster(t, "--sqlite", tables), histories: map[string][]sim.Operation{}}
@@ -127,9 +127,9 @@ func (l *transferLoad) awaitProgress() {
 // transfer sends transfers and single commands until ctx is done.
 func (l *transferLoad) transfer(ctx context.Context, caller int) {
 	for n := 0; ctx.Err() == nil; n++ {
-		commands, amount := []client.Command{moveOn(rand.IntN(transferAccounts), 0)}, 1+rand.IntN(openingBalance)
+		commands, amount := []client.Command{moveOn(testkit.Random.IntN(transferAccounts), 0)}, 1+testkit.Random.IntN(openingBalance)
 		if n%3 > 0 {
-			commands = []client.Command{moveOn(rand.IntN(transferAccounts), amount), moveOn(rand.IntN(transferAccounts), -amount)}
+			commands = []client.Command{moveOn(testkit.Random.IntN(transferAccounts), amount), moveOn(testkit.Random.IntN(transferAccounts), -amount)}
 		}
 		l.execute(caller, fmt.Sprint(caller, "-", n), commands...)
 		l.completed.Add(1)

@@ -28,6 +28,7 @@ to: {sqlite: {file: orders.db, table: history}}
 // TestRebuildSurvivesKills rebuilds two tables concurrently, twice, while orders are placed and the server is killed.
 // The tables must end up equal to a fold of the log.
 func TestRebuildSurvivesKills(t *testing.T) {
+	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
