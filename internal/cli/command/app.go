@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"sync/atomic"
 
@@ -41,6 +42,9 @@ type Env struct {
 	Version   string
 	Program   string // path of this executable, for commands that start servers
 	InvokedAs string // name by which it was invoked, for suggested commands
+
+	// Dial connects to the servers that --addr names. It is nil except in tests, which use an in-memory network.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Getenv returns the value of an environment variable, or fallback if it is unset or empty.

@@ -55,6 +55,7 @@ func (a *App) ClientOptions(r Remote) (client.Options, error) {
 		return client.Options{}, err
 	}
 	options := client.Options{Addrs: r.Addr, TLS: config, Timeout: r.Timeout, UserAgent: "gesta-cli/" + a.Version, Logger: slog.New(outageLogger{a})}
+	options.Dial = a.Env.Dial
 	return options, a.setCredentials(&options, r.TokenFile)
 }
 
