@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -33,37 +34,41 @@ func eraseStreams(t *testing.T, addr string, streams ...string) {
 }
 
 func TestImportDoesNotRestoreErasedStream(t *testing.T) {
-	addr := testServer(t)
-	importCSV(t, addr, "id,name\nc1,Ann\nc2,Bob\n", "", 0)
-	eraseStreams(t, addr, "t/c1")
-	const edited = "id,name\nc0,Zed\nc1,Ann\nc1,Anna\nc2,Bob\n"
-	importCSV(t, addr, edited, "", 5, "line 3 of", "t/c1 was erased", "--on-duplicate skip")
-	importCSV(t, addr, edited, "--on-duplicate skip", 0, "skipped 2 lines for erased or deleted streams")
-	if text, _ := exportTopic(t, addr, "t"); strings.Contains(text, `"name":"Ann`) || !strings.Contains(text, "Zed") {
-		t.Errorf("the topic has %s", text)
-	}
-	importCSV(t, addr, "id,name\nc1,Cy\n", "--on-duplicate import", 0, "1 event imported")
-	importCSV(t, addr, "id,name\nc1,Cy\nc1,Di\n", "", 0, "1 event imported, 1 already present")
+	testcluster.Run(t, func(t *testing.T) {
+		addr := testServer(t)
+		importCSV(t, addr, "id,name\nc1,Ann\nc2,Bob\n", "", 0)
+		eraseStreams(t, addr, "t/c1")
+		const edited = "id,name\nc0,Zed\nc1,Ann\nc1,Anna\nc2,Bob\n"
+		importCSV(t, addr, edited, "", 5, "line 3 of", "t/c1 was erased", "--on-duplicate skip")
+		importCSV(t, addr, edited, "--on-duplicate skip", 0, "skipped 2 lines for erased or deleted streams")
+		if text, _ := exportTopic(t, addr, "t"); strings.Contains(text, `"name":"Ann`) || !strings.Contains(text, "Zed") {
+			t.Errorf("the topic has %s", text)
+		}
+		importCSV(t, addr, "id,name\nc1,Cy\n", "--on-duplicate import", 0, "1 event imported")
+		importCSV(t, addr, "id,name\nc1,Cy\nc1,Di\n", "", 0, "1 event imported, 1 already present")
+	})
 }
 
 func TestImportWarnsAboutEventsErasedInTheSource(t *testing.T) {
-	addr := testServer(t)
-	copyTo := func(topic string, wantWarning bool) {
-		t.Helper()
-		text, _ := exportTopic(t, addr, "t")
-		got := mustRun(t, false, strings.NewReader(text), "import", "-", "--topic", topic, "--addr", addr).err
-		if strings.Contains(got, topic+"/c1 was erased") != wantWarning || strings.Contains(got, "gesta erase") != wantWarning {
-			t.Errorf("%s: got %s, want a warning: %v", topic, got, wantWarning)
+	testcluster.Run(t, func(t *testing.T) {
+		addr := testServer(t)
+		copyTo := func(topic string, wantWarning bool) {
+			t.Helper()
+			text, _ := exportTopic(t, addr, "t")
+			got := mustRun(t, false, strings.NewReader(text), "import", "-", "--topic", topic, "--addr", addr).err
+			if strings.Contains(got, topic+"/c1 was erased") != wantWarning || strings.Contains(got, "gesta erase") != wantWarning {
+				t.Errorf("%s: got %s, want a warning: %v", topic, got, wantWarning)
+			}
 		}
-	}
-	importCSV(t, addr, "id,name\nc1,Ann\nc2,Bob\n", "", 0)
-	copyTo("old", false)
-	copyTo("erased-first", false)
-	eraseStreams(t, addr, "t/c1", "erased-first/c1")
-	copyTo("new", false)
-	copyTo("erased-first", false)
-	copyTo("old", true)
-	copyTo("old", true)
-	eraseStreams(t, addr, "old/c1")
-	copyTo("old", false)
+		importCSV(t, addr, "id,name\nc1,Ann\nc2,Bob\n", "", 0)
+		copyTo("old", false)
+		copyTo("erased-first", false)
+		eraseStreams(t, addr, "t/c1", "erased-first/c1")
+		copyTo("new", false)
+		copyTo("erased-first", false)
+		copyTo("old", true)
+		copyTo("old", true)
+		eraseStreams(t, addr, "old/c1")
+		copyTo("old", false)
+	})
 }

@@ -11,43 +11,48 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // runWithEnv runs a command line with the given environment.
 func runWithEnv(t *testing.T, environ []string, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
-	code := Run(t.Context(), args, Environment{Env: command.Env{In: in, Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: environ}})
+	env := testEnvironment(t, in, &out, &err)
+	env.Environ = environ
+	code := Run(t.Context(), args, env)
 	return outcome{code, out.String(), err.String()}
 }
 
 // Login saves the token for one server only, in a private file, without printing it.
 func TestLoginSavesToken(t *testing.T) {
-	addr, home := testServer(t), t.TempDir()
-	environ := []string{"HOME=" + home, "AppData=" + home}
-	file := (&command.App{Env: command.Env{Environ: environ}}).CredentialsFile()
-	o := runWithEnv(t, environ, strings.NewReader("gesta_marked\n"), "login", "--addr", addr)
-	if o.code != 0 || strings.Contains(o.out+o.err, "marked") {
-		t.Fatal(o)
-	}
-	stored, err := command.ReadCredentials(file)
-	if err != nil || len(stored.Tokens) != 1 || stored.Tokens[addr] != "gesta_marked" {
-		t.Error(stored, err)
-	}
-	if info, err := os.Stat(file); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
-		t.Error(info, err)
-	}
-	for _, bad := range []string{"", " \n", "two words", "-----BEGIN\nKEY-----"} {
-		if o := runWithEnv(t, environ, strings.NewReader(bad), "login", "--addr", addr); o.code != 2 || strings.Contains(o.err, "KEY") {
-			t.Errorf("%q: %+v", bad, o)
+	testcluster.Run(t, func(t *testing.T) {
+		addr, home := testServer(t), t.TempDir()
+		environ := []string{"HOME=" + home, "AppData=" + home}
+		file := (&command.App{Env: command.Env{Environ: environ}}).CredentialsFile()
+		o := runWithEnv(t, environ, strings.NewReader("gesta_marked\n"), "login", "--addr", addr)
+		if o.code != 0 || strings.Contains(o.out+o.err, "marked") {
+			t.Fatal(o)
 		}
-	}
-	if o := runWithEnv(t, environ, strings.NewReader("gesta_other"), "login", "--addr", "127.0.0.1:1", "--timeout", "100ms"); o.code == 0 {
-		t.Error("a token was saved for an unreachable server")
-	}
-	if again, err := command.ReadCredentials(file); err != nil || len(again.Tokens) != 1 {
-		t.Error(again, err)
-	}
+		stored, err := command.ReadCredentials(file)
+		if err != nil || len(stored.Tokens) != 1 || stored.Tokens[addr] != "gesta_marked" {
+			t.Error(stored, err)
+		}
+		if info, err := os.Stat(file); err != nil || runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
+			t.Error(info, err)
+		}
+		for _, bad := range []string{"", " \n", "two words", "-----BEGIN\nKEY-----"} {
+			if o := runWithEnv(t, environ, strings.NewReader(bad), "login", "--addr", addr); o.code != 2 || strings.Contains(o.err, "KEY") {
+				t.Errorf("%q: %+v", bad, o)
+			}
+		}
+		if o := runWithEnv(t, environ, strings.NewReader("gesta_other"), "login", "--addr", "127.0.0.1:1", "--timeout", "100ms"); o.code == 0 {
+			t.Error("a token was saved for an unreachable server")
+		}
+		if again, err := command.ReadCredentials(file); err != nil || len(again.Tokens) != 1 {
+			t.Error(again, err)
+		}
+	})
 }
 
 // tokenSentTo returns the token that a command would send to a server. local is true if it is the local node's admin
@@ -147,12 +152,14 @@ func TestNoFlagTakesASecret(t *testing.T) {
 
 // In permissive mode, an unknown token is not an error, but whoami warns that it would be rejected.
 func TestWhoami(t *testing.T) {
-	addr := testServer(t)
-	if o := runWithEnv(t, nil, nil, "whoami", "--addr", addr); o.code != 0 || !strings.Contains(o.out, "anonymous") || !strings.Contains(o.out, "permissive mode") {
-		t.Error(o)
-	}
-	o := runWithEnv(t, []string{"GESTA_TOKEN=gesta_marked"}, nil, "whoami", "--addr", addr)
-	if o.code != 0 || !strings.Contains(o.err, "would be rejected") || strings.Contains(o.out+o.err, "marked") {
-		t.Error(o)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		addr := testServer(t)
+		if o := runWithEnv(t, nil, nil, "whoami", "--addr", addr); o.code != 0 || !strings.Contains(o.out, "anonymous") || !strings.Contains(o.out, "permissive mode") {
+			t.Error(o)
+		}
+		o := runWithEnv(t, []string{"GESTA_TOKEN=gesta_marked"}, nil, "whoami", "--addr", addr)
+		if o.code != 0 || !strings.Contains(o.err, "would be rejected") || strings.Contains(o.out+o.err, "marked") {
+			t.Error(o)
+		}
+	})
 }

@@ -4,11 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/test/testcluster"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // backgroundCommand is a command that runs in the background.
@@ -25,7 +22,7 @@ func run(t *testing.T, in io.Reader, awaited string, args ...string) *background
 		ended: make(chan int, 1),
 	}
 	go func() {
-		r.ended <- Run(t.Context(), args, Environment{Env: command.Env{In: in, Out: r.out, Err: r.err, Width: 80}})
+		r.ended <- Run(t.Context(), args, testEnvironment(t, in, r.out, r.err))
 		if pipe, ok := in.(io.Closer); ok {
 			_ = pipe.Close() // unblocks any writer
 		}
@@ -34,60 +31,56 @@ func run(t *testing.T, in io.Reader, awaited string, args ...string) *background
 }
 
 func TestImportSurvivesServerRestart(t *testing.T) {
-	server := testcluster.StartNode(t)
-	in, feeder := io.Pipe()
-	r := run(t, in, "created topic", "import", "-", "--topic", "t", "--addr", server.Config.GRPC)
-	if _, err := io.Copy(feeder, numbered(3)); err != nil {
-		t.Fatal(err)
-	}
-	<-r.err.seen
-	waits := &signalingWriter{text: "gesta: ", seen: make(chan struct{})}
-	r.err.forward(waits)
-	server.Crash()
-	line := `{"specversion":"1.0","source":"s","type":"Late","subject":"k"}` + "\n"
-	if _, err := io.Copy(feeder, strings.NewReader(strings.Repeat(line, 3))); err != nil {
-		t.Fatal(err)
-	}
-	<-waits.seen
-	server.Start()
-	if err := feeder.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if code := <-r.ended; code != 0 || !strings.Contains(r.err.String(), "t: 6 events imported, 0 already present") {
-		t.Errorf("exit code %d: %s", code, r.err)
-	}
-	if output := r.err.String(); strings.Count(output, "gesta: ") != 1 {
-		t.Errorf("one outage has more than one line: %s", output)
-	}
+	testcluster.Run(t, func(t *testing.T) {
+		server := testcluster.StartNode(t)
+		in, feeder := io.Pipe()
+		r := run(t, in, "created topic", "import", "-", "--topic", "t", "--addr", server.Config.GRPC)
+		if _, err := io.Copy(feeder, numbered(3)); err != nil {
+			t.Fatal(err)
+		}
+		<-r.err.seen
+		waits := &signalingWriter{text: "gesta: ", seen: make(chan struct{})}
+		r.err.forward(waits)
+		server.Crash()
+		line := `{"specversion":"1.0","source":"s","type":"Late","subject":"k"}` + "\n"
+		if _, err := io.Copy(feeder, strings.NewReader(strings.Repeat(line, 3))); err != nil {
+			t.Fatal(err)
+		}
+		<-waits.seen
+		server.Start()
+		if err := feeder.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if code := <-r.ended; code != 0 || !strings.Contains(r.err.String(), "t: 6 events imported, 0 already present") {
+			t.Errorf("exit code %d: %s", code, r.err)
+		}
+		if output := r.err.String(); strings.Count(output, "gesta: ") != 1 {
+			t.Errorf("one outage has more than one line: %s", output)
+		}
+	})
 }
 
 func TestFollowerWaitsForTopicAndServer(t *testing.T) {
-	testkit.Slow(t, "waits for a timeout")
-	server := testcluster.StartNode(t)
-	addr := server.Config.GRPC
-	r := run(t, nil, "lost its connection", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)
-	for seen := false; !seen; { // repeat, because the follower may have started after the first event
-		if runCommand(t, false, nil, "append", "t/k", "First", "{}", "--addr", addr).code != 0 {
-			t.Fatal("failed to create the topic")
+	testcluster.Run(t, func(t *testing.T) {
+		server := testcluster.StartNode(t)
+		addr := server.Config.GRPC
+		r := run(t, nil, "lost its connection", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)
+		server.Settle() // the follower is waiting for the topic
+		mustRun(t, false, nil, "append", "t/k", "First", "{}", "--addr", addr)
+		<-r.out.seen
+		limited := run(t, nil, "lost its connection", "read", "t", "--follow", "--timeout", "2s", "-o", "json", "--addr", addr)
+		<-limited.out.seen
+		server.Crash()
+		<-r.err.seen
+		if code := <-limited.ended; code != 4 || !strings.Contains(limited.err.String(), "timed out after 2s (--timeout)") {
+			t.Errorf("the follower with --timeout exited with %d: %s", code, limited.err)
 		}
-		select {
-		case <-r.out.seen:
-			seen = true
-		case <-time.After(time.Second):
-		}
-	}
-	limited := run(t, nil, "lost its connection", "read", "t", "--follow", "--timeout", "2s", "-o", "json", "--addr", addr)
-	<-limited.out.seen
-	server.Crash()
-	<-r.err.seen
-	if code := <-limited.ended; code != 4 || !strings.Contains(limited.err.String(), "timed out after 2s (--timeout)") {
-		t.Errorf("the follower with --timeout exited with %d: %s", code, limited.err)
-	}
-	server.Start()
-	second := &signalingWriter{text: "Second", seen: make(chan struct{})}
-	r.out.forward(second)
-	mustRun(t, false, nil, "append", "t/k", "Second", "{}", "--addr", addr)
-	<-second.seen
+		server.Start()
+		second := &signalingWriter{text: "Second", seen: make(chan struct{})}
+		r.out.forward(second)
+		mustRun(t, false, nil, "append", "t/k", "Second", "{}", "--addr", addr)
+		<-second.seen
+	})
 }
 
 // forward copies all future writes to another writer.
@@ -98,13 +91,15 @@ func (w *signalingWriter) forward(to io.Writer) {
 }
 
 func TestCursorAdvancesPastFilteredEvents(t *testing.T) {
-	addr := testServer(t)
-	mustRun(t, false, numbered(20), "import", "-", "--topic", "t", "--addr", addr)
-	for _, how := range [][]string{{"--type", "None"}, {"--from", "end"}, {"--type", "Counted", "--where", "data.n == 2"}} {
-		mustRun(t, false, nil, append([]string{"read", "t", "--cursor", "c", "--addr", addr, "-o", "json"}, how...)...)
-		if got := mustRun(t, false, nil, "cursors", "get", "c", "--addr", addr).out; !strings.Contains(got, "offset    20") {
-			t.Errorf("%v: %s", how, got)
+	testcluster.Run(t, func(t *testing.T) {
+		addr := testServer(t)
+		mustRun(t, false, numbered(20), "import", "-", "--topic", "t", "--addr", addr)
+		for _, how := range [][]string{{"--type", "None"}, {"--from", "end"}, {"--type", "Counted", "--where", "data.n == 2"}} {
+			mustRun(t, false, nil, append([]string{"read", "t", "--cursor", "c", "--addr", addr, "-o", "json"}, how...)...)
+			if got := mustRun(t, false, nil, "cursors", "get", "c", "--addr", addr).out; !strings.Contains(got, "offset    20") {
+				t.Errorf("%v: %s", how, got)
+			}
+			mustRun(t, false, nil, "cursors", "delete", "c", "--addr", addr)
 		}
-		mustRun(t, false, nil, "cursors", "delete", "c", "--addr", addr)
-	}
+	})
 }
