@@ -6,28 +6,23 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestDataDirectories checks that a release's data directory opens, has the same contents, and still deduplicates
 // repeated requests.
 func TestDataDirectories(t *testing.T) {
-	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
-		t.Parallel()
 		for _, name := range []string{"stopped", "killed", "cluster"} {
 			t.Run(name, func(t *testing.T) {
-				t.Parallel()
 				if name == "cluster" {
 					testkit.Slow(t, "starts a cluster")
 				}
@@ -40,7 +35,7 @@ func TestDataDirectories(t *testing.T) {
 				}
 				dir := t.TempDir()
 				unpackArchive(t, r.path("folders/"+name+".tar.gz"), dir)
-				was.compare(t, open(t, dir, was.newest()))
+				testcluster.Run(t, func(t *testing.T) { was.compare(t, open(t, dir, was.newest())) })
 			})
 		}
 	})
@@ -61,10 +56,13 @@ func unpackArchive(t *testing.T, archive, dir string) {
 	}
 }
 
-// open starts the nodes of a recorded directory. Their clock is set to the time of recording, because the deduplication
-// window is one day.
+// open starts the nodes of a recorded directory at their recorded addresses. It requires virtual time, and advances it to
+// the time of recording, because the deduplication window is one day.
 func open(t *testing.T, dir string, newest time.Time) *seeder {
 	t.Helper()
+	if !testkit.IsVirtual(t) {
+		t.Fatal("call open inside testcluster.Run")
+	}
 	members := []member{{ID: "n1"}}
 	if text, err := os.ReadFile(filepath.Join(dir, "nodes.json")); err == nil {
 		members = nil
@@ -72,49 +70,18 @@ func open(t *testing.T, dir string, newest time.Time) *seeder {
 			t.Fatal(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	clock, net := &offsetClock{newest, time.Now()}, &mappedNetwork{}
-	if clock.began.Before(newest) { // the machine's clock is behind, and deadlines use it
-		clock.base = clock.began
-	}
+	<-time.After(time.Until(newest))
+	c := testcluster.New(t)
+	defaults := node.DefaultConfig()
 	for _, m := range members {
-		net.real.Store(m.Peer, "") // dialing fails until the node listens
+		config := &c.Add(m.ID).Config
+		config.Data = filepath.Join(dir, m.ID)
+		config.Limits = defaults.Limits
+		config.Cluster.NodeID = defaults.Cluster.NodeID // the directory has the name
+		config.Cluster.PeerListen = m.Peer
 	}
-	var starting sync.WaitGroup
-	nodes := make([]*node.Node, len(members))
-	for i, m := range members {
-		starting.Go(func() {
-			c := node.DefaultConfig()
-			c.Data, c.GRPC, c.HTTP, c.Cluster.PeerListen = filepath.Join(dir, m.ID), "127.0.0.1:0", "127.0.0.1:0", m.Peer
-			n, err := node.Start(ctx, c, node.WithClock(clock), node.WithNetwork(net))
-			if err != nil {
-				t.Errorf("%s does not start: %v", m.ID, err)
-				return
-			}
-			nodes[i] = n
-		})
-	}
-	starting.Wait()
-	var addrs []string
-	for _, n := range nodes {
-		if n != nil {
-			addrs = append(addrs, n.Addr())
-			t.Cleanup(func() { closeNode(t, n) })
-		}
-	}
-	if t.Failed() {
-		t.FailNow()
-	}
-	return &seeder{dial(t, addrs...), nodes[0].HTTPAddr()}
-}
-
-func closeNode(t *testing.T, n *node.Node) {
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-	defer cancel()
-	if err := n.Close(ctx); err != nil {
-		t.Error(err)
-	}
+	c.Launch()
+	return &seeder{c.Client(), c.Nodes()[0].HTTPAddr(), testcluster.HTTPClient(t)}
 }
 
 // testTimeout bounds the wait for operations that normally take a second or two.
@@ -126,25 +93,6 @@ type member struct{ ID, Peer string }
 type offsetClock struct{ base, began time.Time }
 
 func (s *offsetClock) Now() time.Time { return s.base.Add(time.Since(s.began)) }
-
-// mappedNetwork lets nodes keep their recorded addresses while they listen on free ports.
-type mappedNetwork struct{ real sync.Map }
-
-func (w *mappedNetwork) Listen(addr string) (net.Listener, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err == nil && !strings.HasSuffix(addr, ":0") {
-		w.real.Store(addr, l.Addr().String())
-	}
-	return l, err
-}
-
-func (w *mappedNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	if real, ok := w.real.Load(addr); ok {
-		addr = real.(string)
-	}
-	var d net.Dialer
-	return d.DialContext(ctx, "tcp", addr)
-}
 
 // newest returns the recorded time of the latest event.
 func (l listing) newest() (at time.Time) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
+	"github.com/gesta-db/gesta/test/testcluster"
 )
 
 // smallSegments are flags for segments that are quick to create and that a few large events fill.
@@ -33,7 +34,7 @@ func recordDataDirs(t *testing.T, program, into string) {
 func recordStopped(t *testing.T, program, into string) {
 	dir := t.TempDir()
 	p := serve(t, program, filepath.Join(dir, "n1"), smallSegments...)
-	s := &seeder{dial(t, p.grpc), p.http}
+	s := &seeder{dial(t, p.grpc), p.http, testcluster.HTTPClient(t)}
 	fill(t, s)
 	saveListing(t, into, s)
 	p.stop(t)
@@ -44,7 +45,7 @@ func recordStopped(t *testing.T, program, into string) {
 func recordKilled(t *testing.T, program, into string) {
 	dir, copied := t.TempDir(), t.TempDir()
 	p := serve(t, program, filepath.Join(dir, "n1"), smallSegments...)
-	s := &seeder{dial(t, p.grpc), p.http}
+	s := &seeder{dial(t, p.grpc), p.http, testcluster.HTTPClient(t)}
 	fill(t, s)
 	acknowledged := load(t, s.Client, 400, func() { p.kill(t) })
 	if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
@@ -52,7 +53,7 @@ func recordKilled(t *testing.T, program, into string) {
 	}
 	saveArchive(t, into, dir)
 	p = serve(t, program, filepath.Join(copied, "n1"), smallSegments...)
-	s = &seeder{dial(t, p.grpc), p.http}
+	s = &seeder{dial(t, p.grpc), p.http, testcluster.HTTPClient(t)}
 	serveTally(t, s.Client)
 	l := saveListing(t, into, s)
 	p.stop(t)
@@ -78,7 +79,7 @@ func recordCluster(t *testing.T, program, into string) {
 	if err := f.StartAll(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	s := &seeder{dial(t, f.Addrs()...), f.Nodes()[0].HTTP}
+	s := &seeder{dial(t, f.Addrs()...), f.Nodes()[0].HTTP, testcluster.HTTPClient(t)}
 	fill(t, s)
 	saveListing(t, into, s)
 	f.Close(t.Context())

@@ -17,7 +17,8 @@ import (
 // seeder writes the test data of a data directory through a server.
 type seeder struct {
 	*client.Client
-	http string // HOST:PORT
+	http       string // HOST:PORT
+	httpClient *http.Client
 }
 
 // step is one idempotent step of writing the test data. Repeating it adds nothing and returns the original response,
@@ -151,7 +152,7 @@ func (s *seeder) post(ctx context.Context, path, body, key string) (any, error) 
 	}
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Idempotency-Key", key)
-	response, err := http.DefaultClient.Do(r)
+	response, err := s.httpClient.Do(r)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -44,23 +45,23 @@ func TestRestoredViews(t *testing.T) {
 
 // TestStoredTransactionsAreDeduplicated repeats the transactions in that directory at the time of its recording.
 func TestStoredTransactionsAreDeduplicated(t *testing.T) {
-	t.Parallel()
 	forEachReleaseThat(t, release.hasViews, func(t *testing.T, r release) {
-		t.Parallel()
 		var recorded time.Time
 		r.decode(t, "views-time.json", &recorded)
 		dir := t.TempDir()
 		unpackArchive(t, r.path("views.tar.gz"), dir)
 		must(t, os.Rename(filepath.Join(dir, "data"), filepath.Join(dir, "n1")))
-		c := open(t, dir, recorded).Client
-		serveTally(t, c)
-		commands := []client.Command{jsonAdd("ann", `{"N":1}`), jsonAdd("bob", `{"N":10}`)}
-		for _, id := range []string{"t-1", "t-2"} {
-			result, err := c.Transact(t.Context(), client.Transaction{ID: id, Commands: commands})
-			if err != nil || !result.Repeated {
-				t.Errorf("transaction %s was not recognized as a duplicate: %+v, %v", id, result, err)
+		testcluster.Run(t, func(t *testing.T) {
+			c := open(t, dir, recorded).Client
+			serveTally(t, c)
+			commands := []client.Command{jsonAdd("ann", `{"N":1}`), jsonAdd("bob", `{"N":10}`)}
+			for _, id := range []string{"t-1", "t-2"} {
+				result, err := c.Transact(t.Context(), client.Transaction{ID: id, Commands: commands})
+				if err != nil || !result.Repeated {
+					t.Errorf("transaction %s was not recognized as a duplicate: %+v, %v", id, result, err)
+				}
 			}
-		}
+		})
 	})
 }
 
