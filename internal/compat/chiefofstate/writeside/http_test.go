@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -20,7 +19,6 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/test/testcluster"
-	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // object is a generic JSON object.
@@ -186,9 +184,7 @@ func (h *httpWriteHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func TestHTTPHandler(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		h := &httpWriteHandler{T: t}
-		server := &httptest.Server{Listener: testkit.Listen(t, ""), Config: &http.Server{Handler: h}}
-		server.Start()
-		defer server.Close()
+		server := testcluster.ServeHTTP(t, h)
 		s := settings(splitHostPort(t, server.Listener.Addr().String()))
 		s.WriteSide.HTTP, s.WriteSide.Propagated, s.WriteSide.Persisted = true, []string{"X-Tenant", "x-raw-bin"}, []string{"x-user"}
 		conn := startWith(t, s)
