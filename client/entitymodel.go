@@ -240,7 +240,7 @@ func (m *model[S, C, E]) startingState(snapshot *handling.State) (S, error) {
 
 // readState decodes a snapshot of the current state version, or of a version in OldStates.
 func (m *model[S, C, E]) readState(typ string, version uint32, contentType string, data []byte) (s S, err error) {
-	if typ != m.stateType() {
+	if typ != m.stateType() && typ != m.stateType()+incompleteState {
 		return s, fmt.Errorf("cannot decode state of type %.80q as %q", typ, m.stateType())
 	}
 	if version == m.StateVersion {

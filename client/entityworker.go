@@ -419,7 +419,7 @@ func (ew *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *res
 	}
 	s := &handling.State{Version: ew.StateVersion, Payload: handling.Payload{Type: ew.stateType(), ContentType: ew.state.content, Data: a.copyBytes(w.data)}}
 	if change != nil {
-		s.ContentType += incompleteState
+		s.Type += incompleteState
 	} else if ew.takesSnapshots() {
 		h.shadow.reset(s)
 	}

@@ -9,8 +9,9 @@ const maxStateBytes = 4 << 20
 // defaultSnapshotInterval is the server's default for Entity.SnapshotEvery.
 const defaultSnapshotInterval = 100
 
-// incompleteState ends the content type of a state that the server must not use as a snapshot.
-const incompleteState = "; incomplete=true"
+// incompleteState follows the type of a state that the server must not use as a snapshot. Older servers pass it on to
+// the caller.
+const incompleteState = ":incomplete"
 
 // wantedStates describes the snapshots that the server has asked the handler to return with a task's decisions. States
 // that callers request with Command.ReturnState are separate.

@@ -29,7 +29,7 @@ func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision
 	cb.dropInvalidState(e, d)
 	cmd.reply = d.Reply
 	if cmd.call.ReturnState {
-		cmd.state = d.State
+		cmd.state = b.conf.stateForCaller(d.State)
 	}
 	if len(d.Events) == 0 && !d.Delete {
 		e.markDecided(cmd)
@@ -127,11 +127,11 @@ func (cb *commitBuilder) snapshotFor(b *binding, e *entity, d *Decision, revisio
 		return nil
 	}
 	switch {
+	case b.conf.isIncomplete(d.State):
+		return nil
 	case !b.conf.producesState(d.State):
 		cb.reportStateMismatch(b, e, d.State)
 		e.snapshotAt = revision // wait a full snapshot interval before trying again
-		return nil
-	case isIncomplete(d.State):
 		return nil
 	case len(d.State.Data) > room:
 		return nil // it may fit in the next commit

@@ -65,9 +65,6 @@ func (t *entityTable) bindingFor(e *entity) *binding {
 
 // cacheState caches an entity's state for a stateless handler. nil clears the cache.
 func (t *entityTable) cacheState(e *entity, s *event.State) {
-	if isIncomplete(s) {
-		s = nil
-	}
 	t.bytes -= e.cachedBytes
 	e.cachedState, e.cachedBytes = s, 0
 	if s != nil {

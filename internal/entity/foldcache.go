@@ -112,7 +112,7 @@ func (f *fold) cachedBase(now time.Time) foldedState {
 	switch {
 	case last.state == nil, last.revision > f.revision, f.skipCached, f.call.FromEvents, f.fromEvents && !last.fromEvents:
 		return foldedState{}
-	case (b.conf.IncompleteState || isIncomplete(last.state)) && last.revision != f.revision:
+	case b.conf.IncompleteState && last.revision != f.revision:
 		return foldedState{}
 	case b.stateless && (last.revision+1 != f.revision || now.Sub(last.chainStart) >= statelessScanWindow):
 		return foldedState{}

@@ -225,6 +225,9 @@ func (fr *foldRunner) processResult(t *activeTask, r *Result) {
 		fr.breakers.recordSuccess(t.binding)
 		o := f.call.Outcome
 		o.State = r.State
+		if f.want == nil { // a check needs the mark, because it cannot compare an incomplete state
+			o.State = t.binding.conf.stateForCaller(r.State)
+		}
 		err := checkState(r.State, &fr.cfg.Limits)
 		if err == nil && f.cacheEntry != nil && t.binding.conf.producesState(r.State) {
 			fr.cacheResult(f, &o)

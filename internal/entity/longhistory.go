@@ -50,7 +50,7 @@ func (x *executor) historyFolded(t *activeTask, r *Result) {
 	default:
 		e.missingSessions, e.breaker, e.slowToFold = 0, nil, false
 		x.breakers.recordSuccess(t.binding)
-		if checkState(r.State, &x.cfg.Limits) != nil {
+		if checkState(r.State, &x.cfg.Limits) != nil || t.binding.conf.isIncomplete(r.State) {
 			r.State = nil
 		}
 		x.updateSession(t, r, r.State, r.State != nil)

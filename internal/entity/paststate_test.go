@@ -20,6 +20,7 @@ import (
 type pastModel struct {
 	*harness
 	incomplete       bool   // see StateType.incomplete
+	marked           bool   // the handler marks the states that it returns as incomplete
 	snapshotInterval uint64 // the snapshot interval; 0 means never
 	version          uint32
 	salt             uint64
@@ -164,7 +165,12 @@ func (m *pastModel) handle(t *Task) {
 		m.folded++
 	}
 	if m.partial[t.ID] = state; !t.More {
-		m.core.Result(m.att, &Result{TaskID: t.ID, State: m.encode(state)})
+		encoded := m.encode(state)
+		if m.marked {
+			encoded.Type += incompleteSuffix
+			encoded.Data = append([]byte("0"), encoded.Data...) // differs from a snapshot
+		}
+		m.core.Result(m.att, &Result{TaskID: t.ID, State: encoded})
 		m.core.Grant(m.att, 1)
 	}
 }
@@ -387,5 +393,20 @@ func TestIncompleteStateIsFoldedFromEvents(t *testing.T) {
 		if m.expect(40); m.folded != 0 && !stateless {
 			t.Errorf("a repeated read folded %d events", m.folded)
 		}
+	}
+}
+
+// A marked state neither discredits a snapshot nor is the base of a later read, and the caller does not see the mark.
+func TestMarkedStateOnlyAnswersItsRead(t *testing.T) {
+	m := newPastModel(t, 10, false)
+	m.write(50)
+	m.marked = true
+	m.expect(25)
+	m.expect(26)
+	if m.folded != 6 {
+		t.Errorf("folded %d events, want the 6 after the snapshot", m.folded)
+	}
+	if got := m.read(27).Outcome.State.Type; got != "S" {
+		t.Errorf("the caller received the type %q", got)
 	}
 }

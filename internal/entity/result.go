@@ -62,6 +62,9 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 // is deleted or the handler's revision is wrong. For a stateless handler it caches last, the state after the task's
 // last write, if wrote is true.
 func (x *executor) updateSession(t *activeTask, r *Result, last *event.State, wrote bool) {
+	if t.binding.conf.isIncomplete(last) {
+		last = nil
+	}
 	e := t.entity
 	switch {
 	case e.deleted:
@@ -89,7 +92,7 @@ func (x *executor) processState(t *activeTask, s *event.State) {
 	if err := checkState(s, &x.cfg.Limits); err != nil {
 		cmd.err = err
 	}
-	cmd.state = s
+	cmd.state = t.binding.conf.stateForCaller(s)
 	t.entity.markDecided(cmd)
 }
 

@@ -261,3 +261,15 @@ def test_state_that_would_lose_a_value_takes_no_snapshot(node, name, cls, caplog
     assert "no snapshot" in warning(caplog)
     if cls is not MaskedSum:
         given(entity, Added(1)).when(Add(1)).emits(Added(1), Added(1))
+
+
+def test_snapshot_with_an_excluded_field_passes_the_replay_check(node, name):
+    def fold(state, event):
+        return ExcludedSum(total=state.sum + event.amount, sum=state.sum + event.amount)
+
+    entity = counter(name, state=ExcludedSum, fold=fold, snapshot_every=1, check_replay=True)
+    for total, reveal in enumerate([True, False, False], 1):
+        with node.client(TIMEOUT, reveal_hidden=reveal) as db, db.serving(entity, service=name):
+            outcome = db.execute(entity, "k", Add(1), return_state=True)
+            assert outcome.state.total == total
+            assert outcome._pb.state.type == entity._kind.state.name  # released callers refuse any other type

@@ -17,6 +17,8 @@ import { defaults } from "./options.js";
 
 /** The type of the event that deletes an entity. */
 export const TOMBSTONE = "gesta.deleted";
+/** Follows the type of a state that the server must not use as a snapshot. Older servers pass it on to the caller. */
+export const INCOMPLETE_STATE = ":incomplete";
 
 const definitionMembers = [
   ...["kind", "state", "initial", "commands", "events", "sends", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],
@@ -283,7 +285,8 @@ export class Model {
   /** Decodes a snapshot of the current version, or of one in `oldStates`. */
   readState(snapshot: Snapshot): unknown {
     const { type, version } = snapshot;
-    if (type !== this.#stateType) throw invalid("state", `has the type ${JSON.stringify(type)}, expected ${JSON.stringify(this.#stateType)}`);
+    const known = type === this.#stateType || type === this.#stateType + INCOMPLETE_STATE;
+    if (!known) throw invalid("state", `has the type ${JSON.stringify(type)}, expected ${JSON.stringify(this.#stateType)}`);
     if (version === this.#stateVersion) return decodeAs(this.definition.state, snapshot, "state");
     const convert = this.definition.oldStates?.[version];
     if (!convert) throw invalid("state", `has version ${version}, but stateVersion is ${this.#stateVersion} and oldStates has no entry for it`);

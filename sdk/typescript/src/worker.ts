@@ -8,7 +8,7 @@ import { encodeTyped, NO_PAYLOAD, toNumber } from "./codec.js";
 import { messageOf, Rejection, Retry, stackOf, truncate } from "./errors.js";
 import type { EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type Command, type DecisionSchema, type Evict, type ResultSchema, type Task, TaskBase } from "./gen/gesta/v1/runtime_pb.js";
-import type { Accepted, Model } from "./model.js";
+import { type Accepted, INCOMPLETE_STATE, type Model } from "./model.js";
 import type { Logger } from "./options.js";
 import { Shadow } from "./shadow.js";
 
@@ -20,8 +20,6 @@ const MAX_TEXT_BYTES = 4 << 10;
 const MAX_OPTIONAL_STATE_BYTES = 4 << 20;
 /** The approximate size of a session without its state. */
 const SESSION_OVERHEAD = 256;
-/** Ends the content type of a state that the server must not use as a snapshot. */
-const INCOMPLETE_STATE = "; incomplete=true";
 
 /** The handler's copy of an entity. */
 interface Session {
@@ -271,7 +269,7 @@ function snapshot(session: Session): EntityState {
   const state = model.writeState(session.state, session.revision, (change) => changes.push(change));
   for (const change of changes) model.reporter(session.policy, "state")(change);
   session.incomplete = changes.length > 0;
-  if (session.incomplete) state.contentType += INCOMPLETE_STATE;
+  if (session.incomplete) state.type += INCOMPLETE_STATE;
   if (!session.incomplete && model.definition.snapshotEvery !== "never") session.shadow &&= new Shadow(model, state);
   session.checked = true;
   session.stateBytes = state.data.length;

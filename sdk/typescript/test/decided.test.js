@@ -190,7 +190,8 @@ test("a state whose JSON lacks data is returned on request, but is not a snapsho
   const state = z.object({}).transform(() => new Hidden("")).nullable();
   const execute = handler(kindOf(z.unknown(), { state, fold: () => new Hidden("a") }));
   const { decisions } = execute({ stateAt: 1n, everyState: true, commands: [{ name: "Put" }, { name: "Put", returnState: true }] });
-  assert.deepEqual(decisions.map(({ outcome }) => outcome.value.state?.contentType), [undefined, "application/json; incomplete=true"]);
+  assert.deepEqual(decisions.map(({ outcome }) => outcome.value.state?.type), [undefined, "box:incomplete"]);
+  assert.ok(kindOf(z.unknown(), { state }).model.readState(decisions[1].outcome.value.state) instanceof Hidden);
 });
 
 test("a decide that modifies the state and produces no events leaves no trace", () => {

@@ -24,7 +24,7 @@ E_co = TypeVar("E_co", covariant=True)
 
 TOMBSTONE = "gesta.deleted"
 INCOMPLETE = ":incomplete"
-"""Ends the type of a state that has lost a value. The server returns a state of another type, but never keeps it."""
+"""Ends the type of a state that has lost a value. No server keeps it, and older ones pass the suffix to callers."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -172,7 +172,7 @@ class Handler:
             self._send(reply.SerializeToString())
         for fault in frame.faults:
             if f'{INCOMPLETE}"' in fault.message:
-                continue  # the server confirms that it has not stored the state
+                continue  # an older server confirms that it has not stored the state
             log.error("server rejected a result for %s/%s: %s: %s", fault.kind, fault.key, fault.code, fault.message)
         for warning in cast("Iterable[pb.Warning]", frame.warnings):  # the stub means the built-in class
             log.warning("%s", warning.message)
@@ -248,8 +248,10 @@ class Handler:
             raise ValueError(f"the task is for revision {task.revision}, but its events end at {session.revision}")
         result = pb.Result(task_id=task.id)
         if task.want_state or last.want_state:
-            cached = not task.session and not session.entity._kind.state.incomplete  # for reads of later revisions
-            result.state.CopyFrom(session.for_caller(cached))
+            kind = session.entity._kind
+            # The server compares a past state with a snapshot, or continues from it in reads of later revisions.
+            reused = not task.session and (kind.check_replay or not kind.state.incomplete)
+            result.state.CopyFrom(session.for_caller(reused))
         states = _WantedStates(task.state_at or last.state_at, task.every_state or last.every_state)
         deleted = False
         for command in last.commands:
