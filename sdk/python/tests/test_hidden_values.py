@@ -68,6 +68,33 @@ def test_hidden_field_is_omitted_where_its_class_is_not_declared(value):
         assert CODE not in stored(outer) + replied(outer)
 
 
+@pytest.mark.parametrize("unknown", ["Undefined", asyncio.Lock])
+@pytest.mark.parametrize("hidden", [Annotated[str, Field(exclude=True)], "Annotated[str, Field(exclude=True)]"])
+def test_unknown_annotation_does_not_reveal_another_field(unknown, hidden, caplog):
+    @dataclass
+    class Payment:
+        cvv: hidden
+        other: unknown = None
+
+    assert stored([Payment(CODE)], strict=True) == '[{"other":null}]'
+    assert "data.*.cvv" in warning(caplog)
+    assert CODE not in replied([Payment(CODE)]) + stored(model(Any, Payment(CODE)))
+    assert CODE not in _codec.redact(Payment(CODE), "payment", Rules())
+    assert CODE in stored([Payment(CODE)], reveal_hidden=True)
+
+
+def test_invalid_dataclass_in_a_reply_is_serialized_as_its_declared_types():
+    @dataclass
+    class Page:
+        count: int
+        user: samples.User
+
+    class Administrator(samples.User):
+        password: str = CODE
+
+    assert replied([Page(None, Administrator(name="a"))]) == '[{"count":null,"user":{"name":"a"}}]'
+
+
 @pytest.mark.parametrize("sample", SERIALIZED)
 def test_serializer_is_applied(sample, caplog):
     assert CODE not in stored(ALL[sample]) + replied(ALL[sample], strict=True) + caplog.text

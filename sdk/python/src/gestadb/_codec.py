@@ -19,6 +19,7 @@ from gestadb import _numbers, _schema
 from gestadb._compare import (
     SECRETS,
     SEQUENCES,
+    Attribute,
     Path,
     classes_in,
     differences,
@@ -30,6 +31,7 @@ from gestadb._compare import (
 from gestadb._errors import GestaError, invalid
 from gestadb._findings import DEFAULT, REVEAL, Effect, Finding, Rules, dotted
 from gestadb._round_trip import (
+    EXCLUDED_FIELD,
     ITERATOR,
     MASKED_SECRET,
     STORED_SECRET,
@@ -40,7 +42,7 @@ from gestadb._round_trip import (
     composite_key,
     not_finite,
 )
-from gestadb._writer import Mode, Writer, write_bytes
+from gestadb._writer import Mode, Writer, declared_exclusions, write_bytes
 
 T = TypeVar("T")
 
@@ -391,15 +393,23 @@ class _Untyped:
         if problem:
             self.findings.append(Finding(Effect.CHANGED, path, problem))
 
+    def _replace_fields(self, value: Any, path: Path) -> Any:
+        """Treat an object as a dict of its fields."""
+        excluded = frozenset() if self._mode is Mode.REVEAL else declared_exclusions(value.__class__)
+        self.findings += [Finding(Effect.HIDDEN, (*path, Attribute(name)), EXCLUDED_FIELD) for name in excluded]
+        fields = {name: item for name, item in parts_of(value) or () if name not in excluded}
+        complete = self.replace(fields, path)
+        return value if complete is fields and not excluded else complete
+
     def _replace_object(self, value: Any, path: Path) -> Any:
         try:
             encoded = codec_for(type(value)).encode_undeclared(value, self._mode)
         except Exception:  # without annotations, the value need not be valid
-            hides = _WRITER.hides(type(value)) or (self._mode is Mode.REPLY and isinstance(value, pydantic.BaseModel))
-            if not hides or self._mode is Mode.REVEAL:
-                fields = dict(parts_of(value) or ())
-                complete = self.replace(fields, path)
-                return value if complete is fields else complete
+            # A schema would reveal a dataclass that is in a field of another type.
+            fits = isinstance(value, pydantic.BaseModel) or not _WRITER.needs_schema(value)
+            hides = _WRITER.hides(type(value)) or (self._mode is Mode.REPLY and fits)
+            if not hides or self._mode is Mode.REVEAL or not _WRITER.describes(type(value)):
+                return self._replace_fields(value, path)
             encoded = codec_for(type(value)).encode_invalid(value, self._mode)
         self.findings += [finding._replace(path=(*path, *finding.path)) for finding in encoded.findings]
         # pydantic infers the fields of a dataclass in a collection, and so ignores what its annotations hide.
@@ -486,7 +496,7 @@ def redact(detail: object, name: str, rules: Rules) -> str | None:
         return None
     try:
         encoded = codec_for(cls).encode_undeclared(detail, Mode.REPLY)
-    except GestaError:
+    except (GestaError, pydantic.PydanticUserError):
         return cls.__name__  # the rejection matters more than its detail
     paths = {finding.path for finding in encoded.findings}
     hidden = [part for path, part in walk(detail) if path in paths and not isinstance(part, SECRETS)]

@@ -29,6 +29,7 @@ from gestadb._findings import REVEAL, Effect, Finding, dotted
 from gestadb._schema import ZONES, Schema
 from gestadb._writer import Mode, Plan, Trace, Writer
 
+EXCLUDED_FIELD = f"this field is excluded, so its value is omitted; to include it, {REVEAL}"
 ITERATOR = "an iterator can be read only once; pass a list"
 MASKED_SECRET = f"this secret is masked; to return it, {REVEAL}"
 STORED_SECRET = "this secret is sent and stored in plain text; exclude or encrypt it to keep it out of the log"
@@ -143,7 +144,7 @@ class RoundTrip:
         def omits(owner: Any, path: Path) -> bool:
             declared = trace.narrowed.get(id(owner))
             if (id(owner), path[-1]) in trace.excluded:
-                attempt.hidden[path] = f"this field is excluded, so its value is omitted; to include it, {REVEAL}"
+                attempt.hidden[path] = EXCLUDED_FIELD
             elif reply and declared and path[-1] not in (fields_of(declared) or ()):
                 attempt.hidden[path] = f"{declared.__name__} lacks this field, so it is omitted; to return it, {REVEAL}"
             return path in attempt.hidden

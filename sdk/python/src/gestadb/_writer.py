@@ -1,13 +1,15 @@
 """Writes what pydantic's JSON would lose: secrets, subclasses, the names of classes and time zones, and bytes."""
 
 import base64
+import contextlib
 import dataclasses
+import functools
 from collections.abc import Callable, Mapping
 from collections.abc import Set as AbstractSet
 from contextvars import ContextVar
 from datetime import datetime
 from enum import Enum, auto
-from typing import Any
+from typing import Any, cast, get_args, get_type_hints
 
 from gestadb._compare import SECRETS, classes_in, distinct_parts, fields_of, origin_of, parts_of, zone_of
 from gestadb._errors import GestaError
@@ -25,6 +27,7 @@ from gestadb._schema import (
     may_exclude,
 )
 from pydantic import PydanticUserError
+from pydantic.fields import FieldInfo
 from pydantic_core import SchemaSerializer, core_schema
 
 
@@ -193,7 +196,10 @@ class Writer:
             return value
         if fields_of(value.__class__) is not None and self._node_of(type(value)):
             return self._to_plain(value, Mode.REPLY)
-        items = {key: self._write_any(item, as_any) for key, item in parts_of(value) or ()}
+        excluded = declared_exclusions(value.__class__)
+        _, trace = _writing.get()
+        trace.excluded.update((id(value), name) for name in excluded)
+        items = {key: self._write_any(item, as_any) for key, item in parts_of(value) or () if key not in excluded}
         return items if isinstance(value, Mapping) or dataclasses.is_dataclass(value) else list(items.values())
 
     def needs_schema(self, value: Any) -> bool:
@@ -202,10 +208,14 @@ class Writer:
 
     def hides(self, cls: type[Any]) -> bool:
         """Report whether a class has excluded fields or serializers, at any depth."""
-        if not self._node_of(cls):
-            return False
+        if not self.describes(cls):
+            return bool(declared_exclusions(cast(type, cls)))
         schema = self._schema_of(cls)
         return schema.has_exclusions or schema.has_serializers
+
+    def describes(self, cls: type[Any]) -> bool:
+        """Report whether pydantic understands all annotations of a class."""
+        return bool(self._node_of(cls))
 
     def _is_own(self, serializer: object, cls: type[Any]) -> bool:
         return bool(self._node_of(cls).get("serialization", {}).get("function") == serializer)
@@ -221,6 +231,20 @@ class Writer:
         """Return the writer's encoding as dicts, lists and scalars."""
         serializer = self._serializer(self._schema_of(type(value)), mode)
         return serializer.to_python(value, mode="json", by_alias=True, round_trip=True, warnings=False)
+
+
+@functools.lru_cache(maxsize=1024)
+def declared_exclusions(cls: type[Any]) -> frozenset[str]:
+    """Return the excluded fields of a dataclass without its schema, which one unknown annotation prevents."""
+    names = set()
+    for field in dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ():
+        options = [field.default]
+        with contextlib.suppress(Exception):  # this may be the unknown annotation
+            alone = type("Alone", (), {"__annotations__": {field.name: field.type}, "__module__": cls.__module__})
+            options += get_args(get_type_hints(alone, include_extras=True)[field.name])
+        if field.metadata.get("exclude") or any(isinstance(option, FieldInfo) and option.exclude for option in options):
+            names.add(field.name)
+    return frozenset(names)
 
 
 def _fields(node: Node) -> dict[str, Node]:
