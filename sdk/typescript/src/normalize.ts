@@ -140,7 +140,7 @@ class Draft {
 
   #compare(wrapped: unknown, part: Part): void {
     const { input, output, path } = part;
-    const members = isObject(output) ? listed(output) : undefined;
+    let members = isObject(output) ? listed(output) : undefined;
     if (!isObject(input) || !isPlain(members) || lengthOf(input) !== lengthOf(members)) {
       if (!represents(input, output) && (input === undefined || !hasInstance(output))) this.#changed.push(part);
       for (const property of propertiesOf(part)) this.#missing.push(property);
@@ -148,6 +148,7 @@ class Draft {
     }
     const schema = unwrap(wrapped, input);
     const direct = isSchema(schema) && shapeOf(schema) !== undefined;
+    if (!direct) members = alignKeys(schema, input, members);
     for (const name of Object.keys({ ...input, ...members })) {
       const before = ownValue(input, name);
       const after = ownValue(members, name);
@@ -231,6 +232,30 @@ class Draft {
   #patternOf({ path }: Part): string {
     return generalize(this.schema, this.json, path, isElement).join(".");
   }
+}
+
+/**
+ * Handles a record whose schema changes its keys. It renames the keys of `json`, unless a replay would change them again
+ * or two would become one, and returns the output under the keys of `json`. Any other output is returned as it is.
+ */
+function alignKeys(schema: unknown, json: Members, output: Members): Members {
+  const definition = definitionOf(schema);
+  const keySchema = definition.keyType ?? definition.key;
+  if (!isSchema(keySchema) || Object.keys(json).every((name) => Object.hasOwn(output, name))) return output;
+  const parse = (name: string): string => {
+    const read = attempt(keySchema, name);
+    return read.ok ? String(read.output) : name;
+  };
+  const entries = Object.entries(json).map(([name, value]) => ({ name, key: parse(name), value }));
+  const names = new Map(entries.map(({ name, key }) => [key, name]));
+  if (names.size < entries.length || entries.some(({ key }) => key === "__proto__" || parse(key) !== key)) {
+    return Object.fromEntries(Object.entries(output).map(([key, value]) => [names.get(key) ?? key, value]));
+  }
+  for (const { name, key, value } of entries) {
+    Reflect.deleteProperty(json, name); // also an unchanged key, to keep the order
+    json[key] = value;
+  }
+  return output;
 }
 
 /** Reports whether a scalar of the JSON already stands for an output. A schema receives a large integer as a string. */

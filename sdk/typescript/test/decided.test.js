@@ -181,6 +181,16 @@ test("a client's strict and logger apply to its calls and to the entities that i
   }
 });
 
+test("a record whose keys are normalized is stored with each entry once", () => {
+  const item = z.object({ n: z.number().default(1) });
+  const lower = v.pipe(v.string(), v.toLowerCase());
+  const prefixed = z.string().transform((key) => `x${key}`);
+  assert.deepEqual(store(z.record(email, item), { A: {}, b: {} }), { json: { a: { n: 1 }, b: { n: 1 } }, paths: [] });
+  assert.deepEqual(store(v.record(lower, v.unknown()), { A: 1 }), { json: { a: 1 }, paths: [] });
+  assert.deepEqual(store(z.record(prefixed, item), { A: {} }), { json: { A: { n: 1 } }, paths: [] });
+  assert.deepEqual(store(z.record(email, z.number()), { A: 1, a: 2 }).json, { A: 1, a: 2 });
+});
+
 function handler(kind) {
   const worker = new Worker(new Map([["box", kind.model]]), Infinity, recorder());
   return (task) => worker.process(create(TaskSchema, { id: 1n, kind: "box", key: "k", session: 1n, base: TaskBase.COLD, ...task }));
