@@ -200,7 +200,6 @@ func testClusterActions(t *testing.T) {
 
 // TestWebhookActions exchanges actions between a webhook and a handler in the node's process.
 func TestWebhookActions(t *testing.T) {
-	testkit.Slow(t, "starts a node")
 	testcluster.Run(t, func(t *testing.T) {
 		failures := make(chan client.ActionFailure, 16)
 		hook := testcluster.ServeHTTP(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -258,7 +257,6 @@ func TestWebhookActions(t *testing.T) {
 
 // TestSendsRequirePermission checks the permissions of a handler with sends, when it attaches and afterwards.
 func TestSendsRequirePermission(t *testing.T) {
-	testkit.Slow(t, "starts a node")
 	testcluster.Run(t, func(t *testing.T) {
 		n := newEnforcedNode(t)
 		group := n.Host().Meta()

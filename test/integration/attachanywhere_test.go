@@ -66,7 +66,7 @@ func TestAttachToNodeWithoutReplica(t *testing.T) {
 		const entities, rounds = 8, 10 // more than the snapshot interval
 		for round := 1; round <= rounds; round++ {
 			names := []string{"n1", "n2", "n3", "n4", "n5"}
-			deposits(t, c.Client(names[round%5]), round, entities)
+			deposits(t, c.Node(names[round%5]).PinnedClient(), round, entities)
 		}
 		anyNode := c.Client()
 		checkEntity(t, anyNode, "a3", rounds)
@@ -124,7 +124,7 @@ func TestOneServicePerKindInCluster(t *testing.T) {
 		stop := handler(t, c.Node("n1"))
 		c.awaitServed("account", 1)
 		other := client.Service{Name: "others", Kinds: []client.Kind{account()}}
-		err := c.Client("n2").Serve(testcluster.Context(t), other)
+		err := c.Node("n2").PinnedClient().Serve(testcluster.Context(t), other)
 		if e := wantCode(t, err, client.CodeExists); e.Details["service"] != "accounts" || e.Details["kind"] != "account" {
 			t.Errorf("%+v", e)
 		}
@@ -132,7 +132,7 @@ func TestOneServicePerKindInCluster(t *testing.T) {
 		stop()
 		c.awaitServed("account", 0)
 		attachService(t, c.Node("n2"), other)
-		deposits(t, c.Client("n3"), 1, 4)
+		deposits(t, c.Node("n3").PinnedClient(), 1, 4)
 	})
 }
 
@@ -149,7 +149,7 @@ func TestConcurrentServicesConflict(t *testing.T) {
 		defer cancel()
 		for node, name := range map[string]string{"n1": "accounts", "n2": "others"} {
 			s := client.Service{Name: name, Kinds: []client.Kind{account()}, OnAttach: func(string) { taken <- name }}
-			from := c.Client(node)
+			from := c.Node(node).PinnedClient()
 			go func() { ended <- from.Serve(ctx, s) }()
 		}
 		select {
@@ -161,7 +161,7 @@ func TestConcurrentServicesConflict(t *testing.T) {
 			t.Fatal("two services serve one kind")
 		}
 		c.awaitServed("account", 1)
-		deposits(t, c.Client("n3"), 1, 4)
+		deposits(t, c.Node("n3").PinnedClient(), 1, 4)
 		cancel()
 		if err := <-ended; err != nil {
 			t.Errorf("the remaining service: %v", err)

@@ -303,7 +303,7 @@ func TestBackedTopicSurvivesFailover(t *testing.T) {
 			results := make(chan error)
 			i := 0
 			for _, n := range c.Running() {
-				id, from := fmt.Sprintf("%d-%d", round, i), n.Client()
+				id, from := fmt.Sprintf("%d-%d", round, i), n.PinnedClient()
 				go func() {
 					r, err := from.Append(testcluster.Context(t), client.Append{Topic: "orders", Key: "7", Events: singleEvent(id), Expect: client.Revision(uint64(round))})
 					if err == nil && (r.Overtaken || r.Streams[0].FirstRevision != uint64(round)+1) {
@@ -322,7 +322,7 @@ func TestBackedTopicSurvivesFailover(t *testing.T) {
 			}
 		}
 		for _, n := range c.Running() {
-			checkMatchesUpstream(t, n.Client(), exists, rounds)
+			checkMatchesUpstream(t, n.PinnedClient(), exists, rounds)
 			break
 		}
 		if won != rounds {

@@ -103,8 +103,8 @@ func TestClusterEntities(t *testing.T) {
 			}
 		}
 		c.Await("all nodes see the handler", func() bool { return serving("n2", entities)() && serving("n3", entities)() })
-		deposits(t, c.Client("n2"), 1, entities)
-		deposits(t, c.Client("n3"), 2, entities)
+		deposits(t, c.Node("n2").PinnedClient(), 1, entities)
+		deposits(t, c.Node("n3").PinnedClient(), 2, entities)
 
 		stop := handler(t, c.Node("n3"))
 		c.Await("n3 has a share", func() bool {
@@ -116,16 +116,16 @@ func TestClusterEntities(t *testing.T) {
 			return false
 		})
 		for round := 3; round < 6; round++ {
-			deposits(t, c.Client("n2"), round, entities)
+			deposits(t, c.Node("n2").PinnedClient(), round, entities)
 		}
-		state, err := c.Client("n2").State(testcluster.Context(t), "account", "a7")
+		state, err := c.Node("n2").PinnedClient().State(testcluster.Context(t), "account", "a7")
 		if err != nil || state.Revision != 5 {
 			t.Errorf("state of a7: %+v %v", state, err)
 		}
 
 		stop() // it could not reconnect to n3
 		c.Crash("n3")
-		deposits(t, c.Client("n2"), 6, entities)
-		deposits(t, c.Client("n1"), 6, entities) // duplicates have no effect
+		deposits(t, c.Node("n2").PinnedClient(), 6, entities)
+		deposits(t, c.Node("n1").PinnedClient(), 6, entities) // duplicates have no effect
 	})
 }

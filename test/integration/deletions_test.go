@@ -34,7 +34,7 @@ func TestDeletedEntityStaysDeleted(t *testing.T) {
 		mortal, reborn := deletableAccounts("mortal", false), deletableAccounts("reborn", true)
 		attachService(t, c.Node("n1"), client.Service{Name: "accounts", Kinds: []client.Kind{mortal, reborn}})
 		c.awaitServed("mortal", 1)
-		here, exists := c.Client("n1"), c.Client("n2")
+		here, exists := c.Node("n1").PinnedClient(), c.Node("n2").PinnedClient()
 		deletion := client.Event{Type: "gesta.deleted"}
 		event := client.Event{Type: "Deposited", Data: []byte(`{"N":5}`)}
 		add := func(c *client.Client, topic, key string, events ...client.Event) error {

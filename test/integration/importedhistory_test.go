@@ -189,13 +189,13 @@ func TestHistoryImportRequiresUpgrade(t *testing.T) {
 		c.Node("n3").Options = []node.Option{node.WithFeatureLevel(meta.FeatureLayouts)}
 		c.Start()
 		for _, name := range []string{"n1", "n2"} {
-			_, err := c.Client(name).Append(testcluster.Context(t), importedHistory(t, name, 2))
+			_, err := c.Node(name).PinnedClient().Append(testcluster.Context(t), importedHistory(t, name, 2))
 			if client.CodeOf(err) != client.CodeUnsupported || !strings.Contains(err.Error(), "n3") {
 				t.Errorf("through %s, while n3 runs an older release: %v", name, err)
 			}
 			plain := importedHistory(t, name, 1)
 			plain.FirstRevision, plain.States = 0, nil
-			if _, err := c.Client(name).Append(testcluster.Context(t), plain); err != nil {
+			if _, err := c.Node(name).PinnedClient().Append(testcluster.Context(t), plain); err != nil {
 				t.Errorf("a plain append through %s: %v", name, err)
 			}
 		}
@@ -211,13 +211,13 @@ func TestHistoryImportRequiresUpgrade(t *testing.T) {
 			return true
 		})
 		for _, n := range c.Running() {
-			if r, err := n.Client().Append(testcluster.Context(t), importedHistory(t, "of "+n.Name, 2)); err != nil || r.Streams[0].LastRevision != 58 {
+			if r, err := n.PinnedClient().Append(testcluster.Context(t), importedHistory(t, "of "+n.Name, 2)); err != nil || r.Streams[0].LastRevision != 58 {
 				t.Errorf("through %s: %+v, %v", n.Name, r, err)
 			}
 		}
 		for _, n := range c.Running() {
 			for _, member := range c.Running() {
-				r := n.Client().Read(testcluster.Context(t), client.StreamScope("stock", "of "+member.Name), client.ReadOptions{WithStates: true})
+				r := n.PinnedClient().Read(testcluster.Context(t), client.StreamScope("stock", "of "+member.Name), client.ReadOptions{WithStates: true})
 				e, err := r.Next()
 				if err != nil || e.Revision != 57 || !e.Begins || e.State == nil || string(e.State.Data) != `{"Sum":1000}` {
 					t.Errorf("appended through %s, read from %s: %+v, %v", member.Name, n.Name, e, err)

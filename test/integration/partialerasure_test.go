@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // erasingClient writes, derives and erases streams, and fails the test on any error.
@@ -79,6 +80,7 @@ func namesHolder(e client.Erasure, name string) bool {
 
 // TestReceiptAwaitsFollowerWithDeletedEvents erases a deleted stream whose events only a follower still has on disk.
 func TestReceiptAwaitsFollowerWithDeletedEvents(t *testing.T) {
+	testkit.Slow(t, "starts a cluster")
 	testcluster.Run(t, func(t *testing.T) {
 		c := testcluster.New(t, "n1", "n2", "n3")
 		for _, n := range c.Nodes() {

@@ -212,13 +212,13 @@ func TestShardsOnThreeNodes(t *testing.T) {
 		lost := c.Leader(2)
 		c.Crash(lost)
 		for _, n := range c.Running() {
-			other := n.Client()
+			other := n.PinnedClient()
 			for i := range 24 {
 				appendTo(t, other, "orders", fmt.Sprintf("k%d", i), i)
 			}
 		}
 		for _, n := range c.Running() {
-			events, _ := readAll(t, n.Client(), "orders", 7, client.ReadOptions{})
+			events, _ := readAll(t, n.PinnedClient(), "orders", 7, client.ReadOptions{})
 			if len(events) != 72 {
 				t.Errorf("%s reads %d events, want 72", n.Name, len(events))
 			}

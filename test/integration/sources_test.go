@@ -253,7 +253,7 @@ func TestSourceSurvivesFailover(t *testing.T) {
 		c.Await("all transactions are confirmed", func() bool { return upstream.confirmed() == 2*each })
 		var reader *client.Client
 		for _, n := range c.Running() {
-			reader = n.Client() // one of them is not the leader
+			reader = n.PinnedClient() // one of them is not the leader
 			c.Await("the source is running", func() bool {
 				all, err := reader.Sources(t.Context(), "shop")
 				return err == nil && len(all) == 1 && all[0].State == source.Running

@@ -122,7 +122,7 @@ func TestTransactions(t *testing.T) {
 			})
 			attachService(t, c.Node("n2"), ledgers)
 			attachService(t, c.Node("n3"), diaries)
-			x := transactor{t, c.Client("n1")}
+			x := transactor{t, c.Node("n1").PinnedClient()}
 			checkTransactions(x)
 
 			if _, err := c.Host("n1").Meta().EnsureTopic(testcluster.Context(t), "far", meta.Layout{Shards: []uint32{2}}); err != nil {
@@ -302,7 +302,6 @@ func TestTransactionAfterErasure(t *testing.T) {
 
 // TestTransactionPermissions checks that every command needs execute, and that a guard needs only read.
 func TestTransactionPermissions(t *testing.T) {
-	testkit.Slow(t, "starts a node")
 	testcluster.Run(t, func(t *testing.T) {
 		n := newEnforcedNode(t)
 		items := []resource.Item{
