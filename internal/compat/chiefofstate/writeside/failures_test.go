@@ -20,7 +20,6 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -224,10 +223,18 @@ func TestCommandTimeout(t *testing.T) {
 // TestUnknownOutcome checks that a timeout while the events are being written returns DEADLINE_EXCEEDED.
 func TestUnknownOutcome(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
-		disk, stuck := faultfs.New(vfs.OS()), make(chan struct{})
+		stuck := make(chan struct{})
 		a := &application{}
 		s := settings(serve(t, a))
-		conn := startWith(t, s, node.WithFS(disk))
+		n := testcluster.NewNode(t, testcluster.DefaultConfig(t))
+		var disk *faultfs.FS
+		n.WrapFS = func(inner vfs.FS) vfs.FS {
+			disk = faultfs.New(inner)
+			return disk
+		}
+		conn := addWriteSide(t, n, s)
+		n.Start()
+		awaitSettled(t, n)
 		send(t, conn, "e", "a")
 		s.CommandTimeout = 300 * time.Millisecond
 		disk.Fail(faultfs.Rule{Op: faultfs.SyncData, Block: func() { <-stuck }})

@@ -121,9 +121,9 @@ func start(t testing.TB, a *application, change ...func(*chiefofstate.Settings))
 	return startWith(t, s)
 }
 
-func startWith(t testing.TB, s *chiefofstate.Settings, opts ...node.Option) *testNode {
+func startWith(t testing.TB, s *chiefofstate.Settings) *testNode {
 	t.Helper()
-	return startNode(t, s, testcluster.DefaultConfig(t), opts...)
+	return startNode(t, s, testcluster.DefaultConfig(t))
 }
 
 func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, opts ...node.Option) *testNode {
