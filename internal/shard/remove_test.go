@@ -3,23 +3,20 @@ package shard
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // until waits for a condition.
 func until(t fataler, what string, met func() bool) {
 	t.Helper()
-	for startedAt := time.Now(); !met(); runtime.Gosched() {
-		if time.Since(startedAt) > time.Minute {
-			t.Fatalf("timed out waiting for: %s", what)
-		}
+	if !testkit.Poll(met) {
+		t.Fatalf("timed out waiting for: %s", what)
 	}
 }
 

@@ -3,7 +3,6 @@ package shard
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -115,11 +114,7 @@ func TestSealingHangs(t *testing.T) {
 // eventually waits for a condition that a background goroutine brings about.
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(testkit.Timeout); !ok(); runtime.Gosched() {
-		if time.Now().After(end) {
-			t.Fatal("timed out waiting for a condition")
-		}
-	}
+	testkit.Eventually(t, "a condition", ok)
 }
 
 // TestDiskFull fills the disk at many different sizes. Acknowledged events must survive, the error must give a remedy,

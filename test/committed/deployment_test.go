@@ -219,17 +219,13 @@ func (d *deployment) expectError(t *testing.T, method, path, body string, status
 // eventually polls until check succeeds. If it never does, the test fails with the last description.
 func eventually(t *testing.T, check func() (ok bool, description any)) {
 	t.Helper()
-	deadline := time.After(testkit.Timeout)
-	for pause := 50 * time.Millisecond; ; pause = min(pause*3/2, time.Second) { // many scenarios wait at once
-		ok, description := check()
-		if ok {
-			return
-		}
-		select {
-		case <-time.After(pause):
-		case <-deadline:
-			t.Fatalf("timed out: %.3000s", fmt.Sprint(description))
-		}
+	var description any
+	succeeds := func() (ok bool) {
+		ok, description = check()
+		return ok
+	}
+	if !testkit.PollFor(testkit.Timeout, succeeds) { // long intervals, because many scenarios wait at once
+		t.Fatalf("timed out: %.3000s", fmt.Sprint(description))
 	}
 }
 

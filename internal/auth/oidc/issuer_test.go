@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestClaims(t *testing.T) {
@@ -195,22 +196,9 @@ func TestKeyRotation(t *testing.T) {
 	p.set(func() { p.keys = []any{second.public()} })
 	b.clock.Advance(refreshInterval)
 	b.Tick()
-	eventually(t, func() bool { return errs.CodeOf(find(first)) == errs.Unauthenticated })
+	testkit.Eventually(t, "the key is withdrawn", func() bool { return errs.CodeOf(find(first)) == errs.Unauthenticated })
 	if err := find(second); err != nil {
 		t.Error(err)
-	}
-}
-
-func eventually(t *testing.T, holds func() bool) {
-	t.Helper()
-	poll, end := time.NewTicker(time.Millisecond), time.After(time.Minute)
-	defer poll.Stop()
-	for !holds() {
-		select {
-		case <-end:
-			t.Fatal("timed out waiting for the condition")
-		case <-poll.C:
-		}
 	}
 }
 
@@ -237,10 +225,10 @@ func TestProviderOutage(t *testing.T) {
 	p.set(func() { p.down = false })
 	b.clock.Advance(minFetchInterval)
 	b.Tick() // keys are refetched without a request
-	eventually(t, func() bool { return code(b.Issuers, false) == "" })
+	testkit.Eventually(t, "the token is accepted", func() bool { return code(b.Issuers, false) == "" })
 
 	p.set(func() { p.down = true })
-	eventually(t, func() bool { _, exists := b.files.Load("corp"); return exists })
+	testkit.Eventually(t, "the keys are stored", func() bool { _, exists := b.files.Load("corp"); return exists })
 	again := b.open()
 	again.Set(now)
 	for _, c := range []struct {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // startItemsCapture creates a table and starts capturing its changes.
@@ -42,7 +43,7 @@ func (j *fakeLog) awaitSlot() {
 // awaitStream waits until the feed's stream holds the slot.
 func (j *fakeLog) awaitStream() {
 	j.t.Helper()
-	eventually(j.t, "the stream has started", func() bool { return j.feed.(*feed).stream.Load() != nil })
+	testkit.Eventually(j.t, "the stream has started", func() bool { return j.feed.(*feed).stream.Load() != nil })
 }
 
 // A transaction that is too large for one commit is split. Each change is captured once, wherever a crash occurs
@@ -138,21 +139,7 @@ func TestOnlyCommittedIsConfirmed(t *testing.T) {
 		t.Fatalf("%s was confirmed although the log had nothing after %s", now, before)
 	}
 	j.write(b)
-	eventually(t, "the commit's end is confirmed", func() bool { return confirmed() == end })
-}
-
-func eventually(t testing.TB, what string, is func() bool) {
-	t.Helper()
-	deadline := time.After(testTimeout)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !is() {
-		select {
-		case <-deadline:
-			t.Fatalf("timed out waiting until %s", what)
-		case <-tick.C:
-		}
-	}
+	testkit.Eventually(t, "the commit's end is confirmed", func() bool { return confirmed() == end })
 }
 
 // The checkpoint advances when only other tables are written, so that the server can remove its WAL.
@@ -182,7 +169,7 @@ func TestServerShutdownIsNotBlocked(t *testing.T) {
 	// The watcher polls once when a feed opens. Its last query sets the position, provided that the slot already exists.
 	j.close()
 	must(t, j.open())
-	eventually(t, "the watcher has polled", func() bool { return j.feed.Status().Position != "" })
+	testkit.Eventually(t, "the watcher has polled", func() bool { return j.feed.Status().Position != "" })
 	run(t, sql, "insert into items values (0)") // a table's first row needs the catalog, which a shutdown closes
 	j.readUntil("I items >0")
 	j.commits = nil

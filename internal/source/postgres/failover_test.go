@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // atServer returns the same source, with the same checkpoint, connected to another server.
@@ -61,7 +62,7 @@ func TestFailover(t *testing.T) {
 	run(t, sql, "insert into items values (2)") // not captured yet
 	end := run(t, sql, "select pg_current_wal_flush_lsn()")[0][0]
 	there := sessionAt(t, standby.URL)
-	eventually(t, "the standby has caught up", func() bool { return run(t, there, "select pg_last_wal_replay_lsn() >= '"+end+"'")[0][0] == "t" })
+	testkit.Eventually(t, "the standby has caught up", func() bool { return run(t, there, "select pg_last_wal_replay_lsn() >= '"+end+"'")[0][0] == "t" })
 	primary.Kill()
 	run(t, there, "select pg_promote()")
 	after := j.atServer(&servers.Postgres{URL: "postgres://postgres@" + hostOf(primary) + "," + hostOf(standby) + "/postgres?sslmode=disable&target_session_attrs=primary"})
@@ -69,7 +70,7 @@ func TestFailover(t *testing.T) {
 	run(t, there, "insert into items values (3)")
 	after.readUntil("I items >3")
 	after.expect("I items >2", "-", "I items >3", "-")
-	eventually(t, "the warning mentions the old copy of the slot", func() bool {
+	testkit.Eventually(t, "the warning mentions the old copy of the slot", func() bool {
 		return strings.Contains(strings.Join(after.feed.Status().Warnings, "\n"), "select pg_drop_replication_slot('gesta_testfailover')")
 	})
 

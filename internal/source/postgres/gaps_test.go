@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // The server invalidates the slot while the source is running.
@@ -158,9 +159,9 @@ func TestStalledWorkerReleasesSlot(t *testing.T) {
 	active := func() string {
 		return run(t, sql, "select active from pg_replication_slots where slot_name = "+literal(j.connector.name))[0][0]
 	}
-	eventually(t, "the slot is in use", func() bool { return active() == "t" })
+	testkit.Eventually(t, "the slot is in use", func() bool { return active() == "t" })
 	run(t, sql, "insert into items values (1)")
-	eventually(t, "the slot is free", func() bool { return active() == "f" })
+	testkit.Eventually(t, "the slot is free", func() bool { return active() == "f" })
 	if err := j.readUntilError(); !strings.Contains(err.Error(), "have not been consumed") {
 		t.Fatal(err)
 	}

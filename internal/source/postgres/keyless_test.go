@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // The snapshot is interrupted at random while the table is being written. No row is lost or doubled.
@@ -71,7 +72,7 @@ func TestTablesWithoutAReplicaIdentity(t *testing.T) {
 	if each("insert into %s select n, 0 from generate_series(1, 1200) n"); len(c.reads) > 0 {
 		t.Fatalf("inserts caused snapshots: %v", c.reads)
 	}
-	eventually(t, "the warning appears", func() bool { return c.hasWarning(`alter table "public"."plain" replica identity full`) })
+	testkit.Eventually(t, "the warning appears", func() bool { return c.hasWarning(`alter table "public"."plain" replica identity full`) })
 	each("delete from %s where id > 3")
 	c.close()
 	each("update %s set n = 1 where id = 2")

@@ -3,6 +3,8 @@ package postgres
 import (
 	"maps"
 	"testing"
+
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestUpgradeDoesNotReplayTables(t *testing.T) {
@@ -29,7 +31,7 @@ func TestUpgradeDoesNotReplayTables(t *testing.T) {
 			t.Errorf("after %q, the reads are %v, want %v", change, c.reads, reads)
 		}
 		expectIncomplete(true)
-		eventually(t, "the warning appears", func() bool { return c.hasWarning("public.notes") })
+		testkit.Eventually(t, "the warning appears", func() bool { return c.hasWarning("public.notes") })
 		c.close()
 	}
 	c.checkpoint["resume"] = resumeResync

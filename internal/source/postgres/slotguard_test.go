@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestSlotGuard takes a sample every second for an hour. Unless a case changes that, the backlog is twice the limit.
@@ -94,7 +95,7 @@ func TestResumeAboveWALLimit(t *testing.T) {
 		t.Errorf("warnings during the pause: %q", warnings)
 	}
 	must(t, j.open())
-	eventually(t, "the feed warns", func() bool { return j.hasWarning("wal_limit") })
+	testkit.Eventually(t, "the feed warns", func() bool { return j.hasWarning("wal_limit") })
 	run(t, sql, "insert into items values (2, 'two')")
 	j.readUntil("I items >1,one")
 	j.readUntil("I items >2,two")

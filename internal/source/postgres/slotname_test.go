@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestConfiguredSlotName(t *testing.T) {
@@ -24,7 +25,7 @@ func TestConfiguredSlotName(t *testing.T) {
 	run(t, sql, "insert into items values (1, 'one')")
 	must(t, j.open())
 	j.readUntil("I items >1,one")
-	eventually(t, "the watcher reports the slot and a warning", func() bool {
+	testkit.Eventually(t, "the watcher reports the slot and a warning", func() bool {
 		status := j.feed.Status()
 		return status.Position != "" && len(status.Warnings) == 1
 	})

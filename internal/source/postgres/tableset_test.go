@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const oneItem = "create table items(id int primary key, n int); insert into items values (1, 1);"
@@ -25,7 +26,7 @@ func TestPatternSelectsTables(t *testing.T) {
 	notes, err := c.connector.Check(t.Context())
 	must(t, err)
 	for _, name := range []string{"public.nothing", "public.computed", "public.ITEMS", "later.*"} {
-		eventually(t, "a warning about "+name, func() bool { return c.hasWarning(name) })
+		testkit.Eventually(t, "a warning about "+name, func() bool { return c.hasWarning(name) })
 		if !strings.Contains(strings.Join(notes, "\n"), name) {
 			t.Errorf("the check does not report %s: %q", name, notes)
 		}
@@ -88,7 +89,7 @@ func TestPatternWithoutExistingRows(t *testing.T) {
 
 func TestUnpublishedMatchIsReported(t *testing.T) {
 	c := newDatabaseCopy(t, oneItem+"create table a(id int primary key); insert into a values (1); create publication p for table items")
-	eventually(t, "the warning appears", func() bool { return c.hasWarning("public.a") })
+	testkit.Eventually(t, "the warning appears", func() bool { return c.hasWarning("public.a") })
 	c.expectEqual("items")
 	c.exec("alter publication p add table a")
 	c.expectEqual("a", "items")

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func (j *fakeLog) openError() error {
@@ -39,7 +40,7 @@ func (j *fakeLog) expectStop(words string) {
 func (j *fakeLog) disconnect(sql session) {
 	j.t.Helper()
 	j.close()
-	eventually(j.t, "the slot is free", func() bool {
+	testkit.Eventually(j.t, "the slot is free", func() bool {
 		return run(j.t, sql, "select active from pg_replication_slots where slot_name = "+literal(j.connector.name))[0][0] == "f"
 	})
 }

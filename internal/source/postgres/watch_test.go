@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // useShortWatchIntervals reopens the feed with very short watcher intervals.
@@ -38,7 +39,7 @@ func TestDroppedKeyDoesNotBlockUpdates(t *testing.T) {
 	j.connector.watchInterval, j.connector.tablesInterval = 20*time.Millisecond, time.Hour
 	must(t, j.open())
 	run(t, sql, "insert into items values (1, 'one'); alter table items drop constraint items_pkey")
-	eventually(t, "updates work", func() bool {
+	testkit.Eventually(t, "updates work", func() bool {
 		_, err := sql.run(t.Context(), "update items set name = 'two'")
 		return err == nil
 	})
@@ -47,7 +48,7 @@ func TestDroppedKeyDoesNotBlockUpdates(t *testing.T) {
 	}
 	useShortWatchIntervals(j)
 	j.readUntil("R items >1,two")
-	eventually(t, "the warning appears", func() bool { return j.hasWarning("public.items has no primary key") })
+	testkit.Eventually(t, "the warning appears", func() bool { return j.hasWarning("public.items has no primary key") })
 	run(t, sql, "alter table items add primary key (id)")
 	_ = j.readUntilError()
 	useShortWatchIntervals(j)
@@ -82,7 +83,7 @@ func TestWALLimit(t *testing.T) {
 	must(t, err)
 	j.write(b)
 	must(t, j.feed.(*feed).stream.Load().status(false))
-	eventually(t, "the position is confirmed", func() bool {
+	testkit.Eventually(t, "the position is confirmed", func() bool {
 		return len(run(t, sql, "select from pg_replication_slots where slot_name = "+literal(j.connector.name)+
 			" and confirmed_flush_lsn = "+literal(j.checkpoint["at"].(string)))) > 0
 	})
@@ -90,7 +91,7 @@ func TestWALLimit(t *testing.T) {
 	j.connector.walLimit = 18 << 20
 	j.connector.clock = &fastClock{}
 	useShortWatchIntervals(j)
-	eventually(t, "the warning identifies the transaction", func() bool {
+	testkit.Eventually(t, "the warning identifies the transaction", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "although the source is caught up, because session")
 	})
 	run(t, holder, "commit")
@@ -145,7 +146,7 @@ func TestKeyWithoutReplicaIdentity(t *testing.T) {
 	j := newFakeLog(t, settings{url: url, tables: []tableName{{"public", "later"}, {"public", "hidden"}}})
 	must(t, j.open())
 	j.awaitSlot()
-	eventually(t, "the warnings appear", func() bool {
+	testkit.Eventually(t, "the warnings appear", func() bool {
 		return j.hasWarning("public.later has no usable replica identity") && j.hasWarning("public.hidden has no usable replica identity")
 	})
 }
@@ -203,7 +204,7 @@ func TestDroppedTableDoesNotStopOthers(t *testing.T) {
 		must(t, j.open())
 	}
 	again("drop table old", "public.old was dropped")
-	eventually(t, "the warning appears", func() bool {
+	testkit.Eventually(t, "the warning appears", func() bool {
 		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "table public.old not found. The other tables are captured")
 	})
 	run(t, sql, "insert into items values (1, 'one')")
