@@ -5,6 +5,7 @@ ones. A test is not run if it and the files that it uses are unchanged, because 
 
 test/compat/testdata/RELEASE/differences/LANGUAGE.txt lists the tests that are meant to fail. Each paragraph is a
 comment with the reason, followed by one test per line. The check fails if another test fails, or a listed one does not.
+A Go test file that no longer compiles inside its package is listed by its path. Skipped tests are printed, not counted.
 """
 
 import argparse
@@ -25,6 +26,7 @@ from gestadb.testing import server
 ROOT = Path(__file__).resolve().parents[1]
 WORK = ROOT / "bin/.sdk"
 MODULE = "github.com/gesta-db/gesta"
+GO_TEST = ("go", "test", "-json", "-vet=off", "-count=1")
 TIMEOUT = 1200  # seconds for one command, so that a test that hangs ends the run
 
 # Maps each test that ran to the output of its failure, or to None if it passed.
@@ -89,16 +91,20 @@ def changed_tests(tree: Path, tests: list[Path], programs: list[Path]) -> list[P
 def junit_results(file: Path, report: Path, done: subprocess.CompletedProcess[str]) -> Results:
     """Consume the report of a test file. The file itself fails if its run failed outside of a test, or had none."""
     results: Results = {}
+    skipped = False
     if report.exists():
         for case in ElementTree.parse(report).iter("testcase"):
             name = f"{file}::{case.attrib['name']}".replace(f"{report.parent}/", "")
             problems = [*case.iter("failure"), *case.iter("error")]
             if problems:
                 results[name] = "\n".join(problem.text or problem.tag for problem in problems)
+            elif case.find("skipped") is not None:
+                print(f"SKIP {name}")
+                skipped = True
             else:
                 results.setdefault(name, None)
         report.unlink()
-    if not results or (done.returncode and not any(results.values())):
+    if not (results or skipped) or (done.returncode and not any(results.values())):
         results[str(file)] = f"{done.stdout}exit code {done.returncode}"
     return results
 
@@ -172,6 +178,31 @@ def public_go_files(tree: Path) -> list[Path]:
 
 
 def run_go(tree: Path) -> Results:
+    results: Results = {}
+    if tree.name == recorded_releases()[0]:  # the internals of older releases differ too much
+        for test in sorted(set(find(tree, "client/*_test.go")) - set(public_go_files(tree))):
+            if any_changed(tree, [test]):
+                results |= run_in_package(tree, test)
+    return results | run_public_go(tree)
+
+
+def run_in_package(tree: Path, test: Path) -> Results:
+    """Run the tests of a release's file inside the current package, in place of the current version of the file."""
+    file = test.relative_to(tree)
+    text = test.read_text()
+    names = re.findall(r"^func ((?:Test|Fuzz|Example)\w*)\(", text, re.M)
+    if not names:
+        return {}
+    # Benchmarks are not run, and their use of internals must not keep the tests from compiling.
+    test.write_text(re.sub(r"^func Benchmark.*\{\n(?:\t.*\n|\n)*\}\n", "", text, flags=re.M))
+    overlay = tree / "overlay.json"
+    overlay.write_text(json.dumps({"Replace": {str(ROOT / file): str(test)}}))
+    done = run(ROOT, *GO_TEST, "-short", f"-overlay={overlay}", f"-run=^({'|'.join(names)})$", f"./{file.parent}")
+    results = go_results(MODULE, done)
+    return {name if "::" in name else str(file): failure for name, failure in results.items()}
+
+
+def run_public_go(tree: Path) -> Results:
     """Run a release's Go code as packages of the current module, so that it imports the current client and server."""
     files = public_go_files(tree)
     changed = {file.parent for file in files if any_changed(tree, [file])}
@@ -184,7 +215,7 @@ def run_go(tree: Path) -> Results:
         text = file.read_text().replace(f'"{MODULE}/examples/', f'"{prefix}/examples/')
         text = text.replace("package entitytest\n", f'package entitytest; import . "{MODULE}/client/entitytest"\n')
         file.write_text(text)
-    done = run(ROOT, "go", "test", "-json", "-vet=off", "-count=1", *sorted(changed))
+    done = run(ROOT, *GO_TEST, *sorted(changed))
     return go_results(prefix, done)
 
 
@@ -201,8 +232,10 @@ def go_results(prefix: str, done: subprocess.CompletedProcess[str]) -> Results:
             name += "::" + event["Test"]
         output[name] += event.get("Output", "")
         completed_package = "Test" not in event and "FAIL" in output[name].splitlines()
-        if event["Action"] == "pass":
+        if event["Action"] == "pass" and "Test" in event:
             results[name] = None
+        elif event["Action"] == "skip" and "Test" in event:
+            print(f"SKIP {name}")
         elif event["Action"] == "fail" and not completed_package:
             results[name] = output[event.get("FailedBuild", name)] or "failed"
     if done.returncode and not any(results.values()):
