@@ -41,6 +41,9 @@ type target struct {
 }
 
 func selectTargets(base string, packages []string, pattern string) (targets []target, err error) {
+	if len(packages) == 0 && pattern != "" {
+		return nil, fmt.Errorf("the pattern %q needs packages; set PACKAGES", pattern)
+	}
 	if len(packages) == 0 {
 		return changedTests(base)
 	}

@@ -9,11 +9,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 )
+
+// progressLine matches the lines of -test.v that do not concern a failure.
+var progressLine = regexp.MustCompile(`(?m)^(=== | *--- PASS).*\n`)
 
 // runner repeats tests and counts the outcomes of the runs.
 type runner struct {
@@ -52,7 +56,7 @@ func (r *runner) stress(targets []target) error {
 	case r.failed > 0:
 		return errors.New("tests failed")
 	case r.passed == 0:
-		return errors.New("no test matches the pattern")
+		return errors.New("no test ran: none matches the pattern, or all were skipped")
 	}
 	return nil
 }
@@ -90,7 +94,7 @@ func contend(done *atomic.Bool) {
 func (r *runner) runOnce(binary string, t target) {
 	seed := 1 + rand.Uint64N(1e9)
 	seeds := []string{fmt.Sprint("TEST_SEED=", seed), fmt.Sprint("RAPID_SEED=", seed)}
-	cmd := exec.Command(binary, "-test.run", t.pattern, "-test.timeout=1h")
+	cmd := exec.Command(binary, "-test.run", t.pattern, "-test.v", "-test.timeout=1h")
 	cmd.Dir = t.dir
 	cmd.Env = append(cmd.Environ(), seeds...)
 	out, err := cmd.CombinedOutput()
@@ -99,8 +103,9 @@ func (r *runner) runOnce(binary string, t target) {
 	defer r.mu.Unlock()
 	if err != nil {
 		r.failed++
+		out = progressLine.ReplaceAll(out, nil)
 		fmt.Fprintf(r.out, "%s%s failed with %s %s: %v\n", out, t.dir, seeds[0], seeds[1], err)
-	} else if !bytes.Contains(out, []byte("testing: warning: no tests to run")) {
+	} else if bytes.Contains(out, []byte("--- PASS")) {
 		r.passed++
 	}
 }
