@@ -34,7 +34,12 @@ func (d *disk) openFile(name string, flag int) (vfs.File, error) {
 	return f, nil
 }
 
-func (f *diskFile) ReadAt(b []byte, offset int64) (int, error) { return f.file.ReadAt(b, offset) }
+func (f *diskFile) ReadAt(b []byte, offset int64) (int, error) {
+	if f.closed.Load() {
+		return 0, fs.ErrClosed
+	}
+	return f.file.ReadAt(b, offset)
+}
 
 func (f *diskFile) WriteAt(b []byte, offset int64) (n int, err error) {
 	err = f.overwrite(offset, offset+int64(len(b)), func() error {
@@ -59,6 +64,9 @@ func (f *diskFile) Allocate(size int64) error {
 
 // overwrite adds the file's size and a range of its bytes to the undo log, and runs an operation that changes them.
 func (f *diskFile) overwrite(from, to int64, operation func() error) error {
+	if f.closed.Load() {
+		return fs.ErrClosed
+	}
 	return f.disk.modify(func() error {
 		size, err := f.Size()
 		if err != nil {
