@@ -27,6 +27,9 @@ PACKAGE_TIMEOUT = 30m
 CACHED_TEST = $(TEST_ENV) TEST_SEED=$(TEST_SEED) RAPID_SEED=$(RAPID_SEED) go run ./test/testrun -vet=off -timeout $(PACKAGE_TIMEOUT)
 TEST = $(CACHED_TEST) -count=1
 
+# The seeds are read before the go command starts to record a test's inputs, so only the default seeds may use its cache.
+QUICK_TEST = $(if $(filter-out 1,$(TEST_SEED) $(RAPID_SEED)),$(TEST),$(CACHED_TEST))
+
 # Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
 CHAOS := /test/chaos
 
@@ -37,8 +40,8 @@ SIMULATORS := /test/sim(/|$$)
 NOT_QUICK := $(CHAOS)|/gesta/(bench|examples)/|/test/(apps|cdcoracle|committed|compat|doctest|projection|sdk|sim/|stalls|stress|testcluster)
 
 # The concurrent core, whose quick tests CI repeats under the race detector.
-CORE := ./client ./test/testcluster $(addprefix ./internal/,shard seglog replica index router gateway entity \
-  cluster/transport subscription/runner subscription/consumer)
+CORE := ./test/testcluster ./client $(addprefix ./internal/,shard seglog replica index router gateway entity \
+  cluster cluster/transport subscription/runner subscription/consumer)
 
 # Packages that never run under the race detector: single-threaded code, tests of separate processes, and SQLite, which
 # takes minutes to compile for it.
@@ -126,19 +129,20 @@ bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requir
 test: PACKAGE_TIMEOUT = 10m
 test: ## run the quick tests of the packages that have changed: no root, no external servers
 	@echo "compiling and testing; each package is listed when it has passed"
-	@$(CACHED_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $$(go list $(SLOWEST_FIRST) | grep -vE '$(NOT_QUICK)')
+	@$(QUICK_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $$(go list $(SLOWEST_FIRST) | grep -vE '$(NOT_QUICK)')
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
 BACKGROUND := lint-go test-simulations test-bench test-openapi
 FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos test-race
 
 test-all: test ## run what CI runs: the linters and every functional test; needs root and tools/servers
+	@mkdir -p bin
 	@nice -n 19 $(MAKE) --no-print-directory $(BACKGROUND) >bin/background.log 2>&1 & \
 	  trap 'kill $$!' INT TERM; \
 	  $(MAKE) --no-print-directory $(FOREGROUND); failed=$$?; \
 	  wait $$! || failed=1; cat bin/background.log; exit $$failed
 
-LONG := test-simulations test-integration test-chaos test-race-all test-upgrades test-sdk-matrix soak soak-hostile
+LONG := test test-simulations test-integration test-chaos test-race-all test-upgrades test-sdk-matrix soak soak-hostile
 
 test-long: ## run the long tier: fresh seeds, all chaos tests, the full race run, older releases; needs root and tools/servers
 	@seed=$$(date +%s); echo "TEST_SEED=$$seed RAPID_SEED=$$seed"; \
@@ -147,7 +151,7 @@ test-long: ## run the long tier: fresh seeds, all chaos tests, the full race run
 
 stress: ## repeat the Go tests that changed since BASE under contention (or PACKAGES=./pkg ONLY=regexp; RUNS=20 RACE=true)
 	@$(if $(HAVE_CC),,echo "NOTE: no C compiler found; testing without the race detector" >&2)
-	@go build -o bin/test/ ./test/stress
+	@go build -o "bin/test/" ./test/stress
 	@$(TEST_ENV) TEST_LONG=1 $(if $(filter true,$(RACE)),CGO_ENABLED=1) \
 	  bin/test/stress -race=$(RACE) -runs $(RUNS) -base '$(BASE)' -run '$(ONLY)' $(PACKAGES)
 

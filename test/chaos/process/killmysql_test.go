@@ -27,7 +27,6 @@ mysql: {url: "URL", tables: [orders]}
 // TestMySQLSourceSurvivesKills kills the real binary, and sometimes the database, at random times during updates. The
 // log must end up with every change exactly once and in order, and fold to the table.
 func TestMySQLSourceSurvivesKills(t *testing.T) {
-	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")

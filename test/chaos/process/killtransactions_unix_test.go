@@ -45,7 +45,6 @@ type transferLoad struct {
 // processes are killed, and handlers are frozen for longer than a lease. Neither a reader nor a SQL table may ever see
 // another total, and each account's history must be linearizable.
 func TestTransactionsSurviveKills(t *testing.T) {
-	testkit.Long(t, "kills processes repeatedly")
 	testkit.Chaos(t)
 	tables := t.TempDir()
 	l := &transferLoad{timerCluster: newTimerCluster(t, "--sqlite", tables), histories: map[string][]sim.Operation{}}
