@@ -102,7 +102,7 @@ type RetentionReporter interface {
 }
 
 // Checkpoint is a source's checkpoint: a JSON object whose members are defined by the Connector. It is stored in a
-// stream of a system topic, with one event per update.
+// stream of a system topic, with one event per update. A database connector keeps its position in the member "at".
 type Checkpoint []byte
 
 // After a gap, or at an operator's request, one of these patches is merged into the checkpoint and Open is called

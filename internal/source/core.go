@@ -24,6 +24,7 @@ type Core struct {
 	revision        uint64 // revision of the checkpoint stream once all queued writes are committed
 	changes         int    // number of patches since the last full checkpoint
 	fullBytes       int    // size of the last full checkpoint that this worker wrote
+	positioned      bool   // hasPosition of the committed checkpoint
 
 	// checkpoint is the checkpoint including every received batch. If it has changes that are not yet part of a write,
 	// written is the checkpoint without them; otherwise written is nil.
@@ -95,6 +96,7 @@ type Write struct {
 	size           int
 	returned, done bool // whether the append has returned, and whether it is committed
 	resumes        bool // the write stores a resume patch
+	positioned     bool // hasPosition of the resulting checkpoint
 }
 
 // Actions lists the operations that the caller of Next must perform.
@@ -193,6 +195,7 @@ func (c *Core) Loaded(now time.Time, s storedCheckpoint, err error) {
 		c.dropWrites()
 		c.loaded, c.mustClose = true, true
 		c.revision, c.changes = s.revision, s.changes
+		c.positioned = s.at.hasPosition()
 		c.adopt(s.at)
 	}
 }
@@ -285,6 +288,7 @@ func (c *Core) dropDone() {
 		c.writes[0] = nil
 		c.writes, c.sent, c.bytes = c.writes[1:], c.sent-1, c.bytes-w.size
 		c.committedBatch = max(c.committedBatch, w.number)
+		c.positioned = w.positioned
 		if c.settings.Observed {
 			c.committed = append(c.committed, w)
 		}
@@ -361,6 +365,7 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 		c.fullBytes = len(w.Full)
 	}
 	w.Expect, w.notBefore = c.revision, c.notBefore
+	w.positioned = c.checkpoint.hasPosition()
 	c.revision++
 	w.size = len(w.Patch) + len(w.Full) + sizeOf(w.Events) + definitionsSize(w.Tables)
 	c.writes, c.bytes = append(c.writes, w), c.bytes+w.size

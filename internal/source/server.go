@@ -150,15 +150,20 @@ func (s *Server) ListSources(ctx context.Context, q *gestav1.ListSourcesRequest)
 	if err := s.checkExists(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
-	list := s.localStatus(ctx, q.GetName())
-	for _, other := range methodList.Collect(ctx, s.callPeers, peer.Raw(q.GetName())) {
+	return s.clusterStatus(ctx, q.GetName()), nil
+}
+
+// clusterStatus returns the status of the named source, or of all sources if name is empty, on every shard.
+func (s *Server) clusterStatus(ctx context.Context, name string) *gestav1.ListSourcesResponse {
+	list := s.localStatus(ctx, name)
+	for _, other := range methodList.Collect(ctx, s.callPeers, peer.Raw(name)) {
 		list.Sources = append(list.Sources, other.GetSources()...)
 	}
-	s.addMissing(q.GetName(), list)
+	s.addMissing(name, list)
 	slices.SortStableFunc(list.GetSources(), func(a, b *gestav1.SourceStatus) int {
 		return cmp.Or(cmp.Compare(a.GetSource(), b.GetSource()), cmp.Compare(a.GetShard(), b.GetShard()))
 	})
-	return list, nil
+	return list
 }
 
 // addMissing adds to list a status for each shard of the named source, or of all sources if name is empty, that no node
@@ -240,7 +245,8 @@ func requireName(name string) error {
 	return nil
 }
 
-// ResumeSource resumes a source. Any acceptance or confirmation is committed before the source restarts.
+// ResumeSource resumes a source. Any acceptance or confirmation is committed before the source restarts. An
+// acceptance skips the changes before the new start position, so the call then also waits for that position.
 func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceRequest) (*gestav1.ResumeSourceResponse, error) {
 	resp := &gestav1.ResumeSourceResponse{}
 	if err := s.checkExists(ctx, q.GetName()); err != nil {
@@ -252,20 +258,38 @@ func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceReques
 		}
 	}
 	if q.GetAcceptHistory() {
-		if err := requireName(q.GetName()); err != nil {
-			return resp, err
-		}
-		if err := s.broadcast(ctx, commandAccept, q.GetName()); err != nil {
-			return resp, err
-		}
+		return resp, s.acceptHistory(ctx, q.GetName())
 	}
-	if err := s.pause(ctx, q.GetName(), false); err != nil {
-		return resp, err
+	return resp, s.resume(ctx, q.GetName())
+}
+
+// acceptHistory resumes a source with the upstream system's current history.
+func (s *Server) acceptHistory(ctx context.Context, name string) error {
+	if err := requireName(name); err != nil {
+		return err
 	}
-	if err := s.broadcast(ctx, commandRetry, q.GetName()); errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable {
-		return resp, err
+	listing, cancel := context.WithTimeout(ctx, statusSyncTimeout)
+	defer cancel()
+	failedAt := lastFailure(s.clusterStatus(listing, name)) // the status shows this error until a feed has opened
+	if err := s.broadcast(ctx, commandAccept, name); err != nil {
+		return err
 	}
-	return resp, nil // an unreachable node retries on its own
+	if err := s.resume(ctx, name); err != nil {
+		return err
+	}
+	s.awaitCapture(ctx, name, failedAt)
+	return nil
+}
+
+// resume clears a source's paused state and cancels its backoff.
+func (s *Server) resume(ctx context.Context, name string) error {
+	if err := s.pause(ctx, name, false); err != nil {
+		return err
+	}
+	if err := s.broadcast(ctx, commandRetry, name); errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable {
+		return err
+	}
+	return nil // an unreachable node retries on its own
 }
 
 // confirmExclusions records in a source's checkpoint that the operator has confirmed exclude_columns.

@@ -28,6 +28,7 @@ type coreStatus struct {
 	open                bool
 	openedAt            time.Time
 	writing             bool  // a write has not been committed yet
+	positioned          bool  // see Core.positioned
 	upstreamErr, logErr error // upstream error and log error
 	lastErr             error
 	lastErrAt           time.Time
@@ -38,6 +39,7 @@ type coreStatus struct {
 func (c *Core) status() coreStatus {
 	s := coreStatus{open: c.feed == feedOpen, upstreamErr: c.upstreamErr, logErr: c.logErr, lastErr: c.lastErr, lastErrAt: c.lastErrAt}
 	s.openedAt, s.writing = c.openedAt, len(c.writes) > 0
+	s.positioned = c.positioned
 	if c.upstreamErr != nil {
 		s.resyncs = len(c.checkpoint.coreState().Resyncs)
 	}
@@ -171,14 +173,18 @@ func (r *sourceRunner) sample() sample {
 		s.State, s.Reason, s.LastError = Stopped, panicReason(r.def.name, reason), reason.Error()
 	case reason != nil:
 		s.State, s.Reason, s.LastError, s.startErr = Retrying, reason.Error(), reason.Error(), reason
+	case s.State == Running && r.def.isDatabase() && !s.core.positioned:
+		s.Reason = reasonNoPosition
 	}
-	if s.Refused > 0 && (r.def.spec.Postgres != nil || r.def.spec.MySQL != nil) {
+	if s.Refused > 0 && r.def.isDatabase() {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%d changes could not be stored, so copies of the data may lack them; "+
 			"the events of type %s give the reasons", s.Refused, TypeRefused))
 	}
 	s.Source, s.Shard = r.def.name, r.shard
 	return s
 }
+
+func (s *source) isDatabase() bool { return s.spec.Postgres != nil || s.spec.MySQL != nil }
 
 // panicReason describes the panic that stopped a source, and the remedy.
 func panicReason(name string, cause error) string {

@@ -3,9 +3,12 @@ package resourcecmd
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
 )
@@ -145,7 +148,43 @@ func (c *sourcesResumeCmd) Run(a *command.App) error {
 	if c.ConfirmExclusions {
 		return c.withClient(a, "resumed", func(s *client.Client) error { return s.ConfirmSourceExclusions(a.Ctx, c.Name) })
 	}
-	return c.withClient(a, "resumed", func(s *client.Client) error { return s.ResumeSource(a.Ctx, c.Name, c.AcceptHistory) })
+	return c.withClient(a, "resumed", func(s *client.Client) error {
+		deadline := time.Now().Add(c.Timeout)
+		err := s.ResumeSource(a.Ctx, c.Name, c.AcceptHistory)
+		if err != nil || !c.AcceptHistory {
+			return err
+		}
+		reason := c.awaitCapture(a, s, deadline)
+		if reason != "" {
+			a.Note("warning: %s may not be capturing changes yet (%s). Do not start the writers until "+
+				"`gesta sources describe %[1]s` shows the state running and no reason", c.Name, reason)
+		}
+		return a.Ctx.Err()
+	})
+}
+
+// awaitCapture waits while the source is connected but has no start position, which can outlast a request. The deadline
+// applies only with an explicit --timeout. It returns why new changes may be missed, or "" if they are captured.
+func (c *sourcesResumeCmd) awaitCapture(a *command.App, server *client.Client, deadline time.Time) string {
+	for first := true; ; first = false {
+		all, err := server.Sources(a.Ctx, c.Name)
+		if err != nil {
+			return err.Error()
+		}
+		i := slices.IndexFunc(all, func(s client.SourceStatus) bool { return s.State != "running" || s.Reason != "" })
+		if i < 0 {
+			return ""
+		}
+		if all[i].State != "running" || a.TimeoutGiven && time.Now().After(deadline) {
+			return cmp.Or(all[i].Reason, all[i].State)
+		}
+		if first {
+			a.Note("waiting for the start position of %s; open transactions in the database delay it", c.Name)
+		}
+		if err := retry.Sleep(a.Ctx, 200*time.Millisecond); err != nil {
+			return all[i].Reason
+		}
+	}
 }
 
 func (c *sourcesResyncCmd) Run(a *command.App) error {
