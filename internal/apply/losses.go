@@ -57,11 +57,13 @@ func compactionLoss(r topicReader, k *resource.RetentionPolicy) string {
 	case *resource.View:
 		switch {
 		case body.WithState && !k.Newest:
-			return ""
+			return "the rows of compacted entities are recomputed, " +
+				"and can be missing while the view is stalled for lack of a handler or disk space"
 		case body.PerEvent:
 			return "the rows of compacted events are deleted"
 		}
-		return "rows are recomputed from the retained events, so values that only compacted events provide are lost"
+		return "rows are recomputed from the retained events, so values that only compacted events provide are lost; " +
+			"while disk space is low, those rows are missing and only stale queries succeed"
 	case *resource.Subscription, *resource.Source:
 		return "compacted events are skipped if they are unread after the retention hold, and cannot be read again"
 	}

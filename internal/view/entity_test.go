@@ -219,3 +219,51 @@ func TestJoinWithSlowView(t *testing.T) {
 		}
 	})
 }
+
+func TestCompactionWithLowDisk(t *testing.T) {
+	t.Run("current", func(t *testing.T) { testCompactionWithLowDisk(t, false) })
+	t.Run("behind", func(t *testing.T) { testCompactionWithLowDisk(t, true) })
+}
+
+func testCompactionWithLowDisk(t *testing.T, behind bool) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply(balancesView + "\n---\n{kind: view, name: latest, topic: account, columns: {n: data.n}}")
+		c.serve(accounts(1, 1, 1))
+		depositMany := func() {
+			for range 5 {
+				c.deposit("ann", 1, "")
+			}
+		}
+		awaitIncomplete := func(name string) {
+			c.Await("view "+name+" has lost its row, and warns", func() bool {
+				c.skipped.Add(int64(time.Minute))
+				stale := view.Request{Views: []string{name}, Stale: true}
+				rows, warnings, err := n.query(t.Context(), stale, "select key from "+name)
+				return err == nil && len(rows) == 0 && strings.Contains(fmt.Sprint(warnings), "is incomplete: only")
+			})
+		}
+		depositMany()
+		n.want("balances", "select sum from balances", "5")
+		n.want("latest", "select key from latest", "ann")
+		n.lowDisk.Store(true)
+		wait(time.Second)
+		sum := "5"
+		if behind { // the compaction deletes every event that the stopped views have read
+			depositMany()
+			sum = "10"
+		}
+
+		c.apply("{kind: topic, name: account, keep: {state: account/1, after: 0s}}", client.Immediately())
+		awaitIncomplete("latest")
+		if behind {
+			awaitIncomplete("balances")
+		} else {
+			n.want("balances", "select sum from balances", sum)
+		}
+
+		n.lowDisk.Store(false)
+		n.want("balances", "select sum from balances", sum)
+		n.want("latest", "select key from latest", "ann")
+	})
+}

@@ -220,6 +220,8 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 	for _, key := range keys {
 		changes = append(changes, change{key: key, clear: true})
 	}
+	// A state replaces its own rows, so the compaction that frees a full disk need not wait for space.
+	needsSpace := !m.plan.withState || !m.Built
 	var b batch
 	flush := func(done []string) error {
 		records := make([]*record, 0, len(b.records))
@@ -234,7 +236,7 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		}
 		mapped := newMapper(m.plan)
 		more, err := r.mapRecords(ctx, m, mapped, records, budget)
-		if err == nil && len(more) > 0 {
+		if err == nil && len(more) > 0 && needsSpace {
 			err = r.store.o.CheckSpace()
 		}
 		if err != nil {

@@ -253,7 +253,7 @@ func (n *Snapshot) begin(r *Request) error {
 		}
 		n.changes += t.changes
 		n.Warnings = append(n.Warnings, t.warnings()...)
-		if !t.built() {
+		if !t.built() || r.Stale && t.mayLackRows() {
 			n.Warnings = append(n.Warnings, "view "+t.def.Name+" is incomplete: "+t.reason())
 		}
 	}

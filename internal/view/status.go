@@ -35,6 +35,17 @@ func (t *table) cause() error {
 	return nil
 }
 
+// mayLackRows reports whether a removal may have deleted rows that the table has yet to replace, either by recomputing
+// their streams or from newer events that it cannot apply.
+func (t *table) mayLackRows() bool {
+	for shard, l := range t.lanes {
+		if c := t.progress.Cursors[shard]; c.Dirty || c.Removal > 0 && l.cause != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // fraction returns how much of the build is complete.
 func (t *table) fraction() float64 {
 	var done, total uint64
