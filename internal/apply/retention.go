@@ -16,6 +16,8 @@ import (
 type Removal struct {
 	Events uint64
 	Bytes  int64
+	// LaterEvents counts the events of the segments that exceed a limit, but cannot be deleted yet.
+	LaterEvents uint64
 	// UnavailableShards lists the shards for which no estimate is available.
 	UnavailableShards []uint32
 	// MinRetention is the minimum retention time that the deduplication window imposes.
@@ -73,13 +75,17 @@ func (r *Removal) notes(k *resource.RetentionPolicy, when *resource.RetentionSta
 		notes = append(notes, replaces)
 	}
 	switch {
-	case !k.Limited():
+	case !k.Limited(), r.Events == 0 && r.LaterEvents > 0:
 	case r.Events == 0:
 		notes = append(notes, "no events currently exceed the retention limits")
 	case when != nil && when.From.After(time.Now()):
 		notes = append(notes, fmt.Sprintf("%s %s permanently deleted starting at %s, or without this delay with --now", what, verb, when.From.UTC().Format(time.RFC3339)))
 	default:
 		notes = append(notes, fmt.Sprintf("%s %s permanently deleted without a grace period; every event is retained for at least one minute", what, verb))
+	}
+	if r.LaterEvents > 0 {
+		notes = append(notes, fmt.Sprintf("up to %d of the existing events %s permanently deleted later, "+
+			"once their segment is sealed and all of them exceed the retention limits", r.LaterEvents, verb))
 	}
 	if len(r.UnavailableShards) > 0 {
 		notes = append(notes, "cannot determine the deletions on "+shardsText(r.UnavailableShards)+": no leader is reachable")

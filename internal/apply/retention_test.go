@@ -15,3 +15,11 @@ func TestCompactionTextCountsSnapshots(t *testing.T) {
 		}
 	}
 }
+
+func TestNotesReportLaterDeletions(t *testing.T) {
+	r := Removal{LaterEvents: 3000}
+	notes := r.notes(&resource.RetentionPolicy{Events: 10}, nil, true)
+	if len(notes) != 1 || !strings.HasPrefix(notes[0], "up to 3000 of the existing events would be permanently deleted") {
+		t.Errorf("got %q", notes)
+	}
+}

@@ -50,10 +50,12 @@ func (n *Node) serveResources(o *options) {
 			return from.String(), left
 		},
 		WaitApplied: func(ctx context.Context) { n.consumers.WaitApplied(ctx) },
-		EstimateRemoval: func(ctx context.Context, topic string, k *resource.RetentionPolicy) (r declaration.Removal, err error) {
-			r.MinRetention = n.config.Limits.IDWindow
-			r.Events, r.Bytes, r.UnavailableShards, err = n.retention.Forecast(ctx, topic, k)
-			return r, err
+		EstimateRemoval: func(ctx context.Context, topic string, k *resource.RetentionPolicy) (declaration.Removal, error) {
+			sum, silent, err := n.retention.Forecast(ctx, topic, k)
+			return declaration.Removal{
+				Events: sum.Events, Bytes: sum.Bytes, LaterEvents: sum.LaterEvents,
+				UnavailableShards: silent, MinRetention: n.config.Limits.IDWindow,
+			}, err
 		},
 		RefreshHandlers: n.refreshHandlers,
 		SnapshotType:    n.engine.host.WrittenState,

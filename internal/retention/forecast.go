@@ -12,6 +12,8 @@ type Forecast struct {
 	// Events and Bytes would be deleted immediately, unless readers hold them.
 	Events uint64 `json:"events,omitempty"`
 	Bytes  int64  `json:"bytes,omitempty"`
+	// LaterEvents counts the events of the segments that exceed a limit, but cannot be deleted yet.
+	LaterEvents uint64 `json:"later_events,omitempty"`
 }
 
 // Forecast returns the effect of a policy on each of the topic's shards that this node leads.
@@ -53,11 +55,28 @@ func (w *Worker) forecast(ctx context.Context, topic string, policy Policy) (For
 		return result, err
 	}
 	n, _ := p.deletable(topic)
-	for i := range min(n, len(p.segments)-1) {
+	n = min(n, len(p.segments)-1)
+	result.LaterEvents = p.eventsOverLimit(topic, n)
+	for i := range n {
 		has := p.segments[i].topics[topic]
 		result.Events, result.Bytes = result.Events+has.events, result.Bytes+max(has.bytes, estimateBytes(&p.segments[i], has))
 	}
 	return result, nil
+}
+
+// eventsOverLimit counts a topic's events in the segments that exceed a limit in whole or in part, starting at from.
+func (p *logState) eventsOverLimit(topic string, from int) (events uint64) {
+	policy := p.policies[topic]
+	var left usage
+	for i := len(p.segments) - 1; i >= from; i-- {
+		has := p.segments[i].topics[topic]
+		left.events += has.events
+		left.bytes += has.bytes
+		if p.limitExceededWithin(&policy, &p.segments[i], left) {
+			events += has.events
+		}
+	}
+	return events
 }
 
 // estimateBytes estimates the bytes that some events occupy in a segment, assuming that all events have the same size.

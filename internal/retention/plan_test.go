@@ -142,3 +142,23 @@ func TestTopicDoesNotBlockItself(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 }
+
+func TestEventsOverLimit(t *testing.T) {
+	for _, c := range []struct {
+		sizes  []int
+		policy Policy
+		want   uint64
+	}{
+		{[]int{3000}, Policy{Events: 10}, 3000},
+		{[]int{3000}, Policy{Bytes: 1000}, 3000},
+		{[]int{3000}, Policy{Age: time.Minute}, 3000},
+		{[]int{3000}, Policy{Events: 3000, Age: day}, 0},
+		{[]int{50, 3000, 5}, Policy{Events: 10}, 3000},
+		{[]int{3000, 10}, Policy{Events: 10}, 0},
+	} {
+		p := logOf(c.sizes, c.policy)
+		if got := p.eventsOverLimit("beats", p.plan(nil).segments); got != c.want {
+			t.Errorf("%v with %+v: got %d, want %d", c.sizes, c.policy, got, c.want)
+		}
+	}
+}

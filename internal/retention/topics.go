@@ -82,18 +82,22 @@ func shardRetention(s *Status, topic string) *gestav1.ShardKeep {
 // forecastTimeout limits how long the leaders of a topic's shards may take to estimate the effect of a policy.
 const forecastTimeout = 5 * time.Second
 
-// Forecast estimates how much of a topic the policy k would delete now. silent lists the shards without an estimate.
-func (ts *Topics) Forecast(ctx context.Context, topic string, k *resource.RetentionPolicy) (events uint64, bytes int64, silent []uint32, err error) {
+// Forecast estimates how much of a topic the policy k would delete. silent lists the shards without an estimate.
+func (ts *Topics) Forecast(
+	ctx context.Context, topic string, k *resource.RetentionPolicy,
+) (sum Forecast, silent []uint32, err error) {
 	ctx, cancel := context.WithTimeout(ctx, forecastTimeout)
 	defer cancel()
 	shards := ts.Meta.ShardsOf(topic)
 	found, err := ts.Server.Forecast(ctx, topic, k, shards)
 	silent = slices.Clone(shards)
 	for _, f := range found {
-		events, bytes = events+f.Events, bytes+f.Bytes
+		sum.Events += f.Events
+		sum.Bytes += f.Bytes
+		sum.LaterEvents += f.LaterEvents
 		silent = slices.DeleteFunc(silent, func(s uint32) bool { return s == f.Shard })
 	}
-	return events, bytes, silent, err
+	return sum, silent, err
 }
 
 // Place returns where the streams of a topic are stored.
