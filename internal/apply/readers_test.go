@@ -49,3 +49,27 @@ func TestLimitsThatReplaceAnEntityDefinitionWarn(t *testing.T) {
 		}
 	}
 }
+
+// outboxStore has one outbox source, whose rows select the topic.
+type outboxStore struct{ Store }
+
+func (outboxStore) Resource(string, string) (resource.Resource, bool) {
+	return resource.Resource{}, false
+}
+
+func (outboxStore) Resources(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
+	if kind != resource.KindSource {
+		return nil, 0, nil
+	}
+	spec := `{"topic":"{aggregatetype}s","postgres":{"url":"postgres://h/d","outbox":"outbox"}}`
+	return []resource.Resource{{Kind: kind, Name: "shop", Versions: []resource.Version{{Spec: []byte(spec)}}}}, 0, nil
+}
+
+func TestUsersIncludeOutboxWithTemplate(t *testing.T) {
+	s := New(Options{Store: outboxStore{}, Log: emptyLog{}})
+	for topic, want := range map[string]string{"orders": "source shop", "account": ""} {
+		if got := strings.Join(s.UsersOf(topic), ", "); got != want {
+			t.Errorf("%s: got %q, want %q", topic, got, want)
+		}
+	}
+}
