@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // SubscriptionsCmd is "gesta subscriptions".
@@ -266,11 +267,29 @@ func (c *subscriptionsRestartCmd) Run(a *command.App) error {
 			return err
 		}
 		if !c.Yes {
-			return errs.New(errs.Invalid, "up to %s would be redelivered; add --yes to confirm", display.Count(n, "event"))
+			var spec []byte // stays empty if the caller may not read the definition
+			if r, err := s.Resource(a.Ctx, resource.KindSubscription, c.Name); err == nil {
+				spec = r.Spec
+			}
+			return errs.New(errs.Invalid, "up to %s would be redelivered%s; add --yes to confirm",
+				display.Count(n, "event"), repeatedCommands(spec))
 		}
 		a.Note("restarted %s: up to %s to deliver", c.Name, display.Count(n, "event"))
 		return nil
 	})
+}
+
+// repeatedCommands returns the clause that warns that a restart repeats commands, or "" if the subscription's
+// definition shows that it sends none.
+func repeatedCommands(spec []byte) string {
+	body, err := resource.Parse(resource.KindSubscription, spec)
+	if err != nil {
+		return ", and any commands that they send to entities would be executed again"
+	}
+	if to := body.(*resource.Subscription).To; to != nil && to.Entity != nil {
+		return ", and their commands to " + to.Entity.Kind + " entities would be executed again"
+	}
+	return ""
 }
 
 func (c *subscriptionsRebuildCmd) Run(a *command.App) error {

@@ -24,3 +24,15 @@ func TestDescribeLane(t *testing.T) {
 		}
 	}
 }
+
+func TestRestartPreviewNamesRepeatedCommands(t *testing.T) {
+	for _, c := range []struct{ spec, want string }{
+		{`{"to":{"entity":{"kind":"account"}}}`, ", and their commands to account entities would be executed again"},
+		{`{}`, ""},
+		{"", ", and any commands that they send to entities would be executed again"},
+	} {
+		if got := repeatedCommands([]byte(c.spec)); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.spec, got, c.want)
+		}
+	}
+}
