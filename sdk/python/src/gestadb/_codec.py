@@ -492,19 +492,26 @@ def redact(detail: object, name: str, rules: Rules) -> str | None:
     """Return the text for a detail of a rejection if str() would show what its type hides, or else None."""
     cls: type = type(detail)
     has_own_text = cast(object, cls.__str__) not in (object.__str__, pydantic.BaseModel.__str__)
-    if rules.reveal_hidden or has_own_text or not any(map(_WRITER.hides, classes_in(detail))):
+    if rules.reveal_hidden or has_own_text or not any(map(_may_hide_in_reply, classes_in(detail))):
         return None
+    untyped = _Untyped(Mode.REPLY)  # which also accepts an invalid object
     try:
-        encoded = codec_for(cls).encode_undeclared(detail, Mode.REPLY)
-    except (GestaError, pydantic.PydanticUserError):
+        data = Codec._dump(_ANY.serializer, untyped.replace(detail, ()))
+    except Exception:
         return cls.__name__  # the rejection matters more than its detail
-    paths = {finding.path for finding in encoded.findings}
+    findings = [finding for finding in untyped.findings if finding.effect is Effect.HIDDEN]
+    paths = {finding.path for finding in findings}
     hidden = [part for path, part in walk(detail) if path in paths and not isinstance(part, SECRETS)]
     text = str(detail)
     if not any(repr(part) in text or str(part) in text for part in hidden):
         return None
-    DEFAULT.report(encoded.findings, cls, "a rejection", f"details.{name}")
-    return encoded.data.decode()
+    DEFAULT.report(findings, cls, "a rejection", f"details.{name}")
+    return data.decode()
+
+
+def _may_hide_in_reply(cls: type) -> bool:
+    inherits = any(fields_of(base) is not None for base in cls.__bases__ if base is not pydantic.BaseModel)
+    return inherits or _WRITER.hides(cls) or (_WRITER.describes(cls) and codec_for(cls)._schema.has_secrets)
 
 
 def decode(content_type: str, data: bytes, cls: type[T] | None, event_type: str = "", strict: bool = False) -> T | Any:
