@@ -1,5 +1,6 @@
 """The error type, the exceptions that user code raises, and the conversion of gRPC failures."""
 
+import re
 from asyncio import CancelledError
 from collections.abc import Mapping
 from datetime import timedelta
@@ -141,8 +142,8 @@ def check_seconds(field: str, value: object) -> None:
 
 
 def truncate(text: object, max_bytes: int) -> str:
-    """Return text as valid UTF-8 of at most max_bytes."""
-    return str(text).encode(errors="replace")[:max_bytes].decode(errors="ignore")
+    """Return text for the server: valid UTF-8 of at most max_bytes, without the inputs of validation errors."""
+    return without_inputs(text).encode(errors="replace")[:max_bytes].decode(errors="ignore")
 
 
 # The exceptions of user code that fail only its command or event. Code raises CancelledError if it waits for a canceled
@@ -150,9 +151,17 @@ def truncate(text: object, max_bytes: int) -> str:
 USER_ERRORS = (Exception, CancelledError)
 
 
+_QUOTED_INPUT = re.compile(r"input_value=.{0,200}?, (?=input_type=)", re.DOTALL)  # pydantic shortens the value
+
+
+def without_inputs(text: object) -> str:
+    """Remove the values that pydantic quotes in its errors. It works on text, because other errors may quote those."""
+    return _QUOTED_INPUT.sub("", str(text))
+
+
 def describe(error: BaseException) -> str:
     try:
-        return f"{type(error).__name__}: {error}"
+        return f"{type(error).__name__}: {without_inputs(error)}"
     except Exception:  # its __str__ is user code too
         return type(error).__name__
 
