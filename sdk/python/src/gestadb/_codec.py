@@ -27,6 +27,7 @@ from gestadb._compare import (
     fields_of,
     parts_of,
     walk,
+    with_names,
 )
 from gestadb._errors import GestaError, invalid
 from gestadb._findings import DEFAULT, REVEAL, Effect, Finding, Rules, dotted
@@ -238,6 +239,7 @@ class Codec(Generic[T]):
             raise error
         encoded = self.encode_invalid(value, mode)
         path = tuple(error.details.get("field", "").split(".")[1:])
+        path = with_names(path, getattr(value, "_fields", ()))
         finding = Finding(Effect.CHANGED, path, "this value does not match its annotation; convert it first")
         return Encoded(encoded.data, findings=[finding, *encoded.findings])
 

@@ -4,7 +4,7 @@ import dataclasses
 import functools
 import itertools
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
@@ -30,6 +30,11 @@ _Seen: TypeAlias = dict[tuple[int, int], tuple[Any, Any, Path]]
 
 class Attribute(str):
     """A step of a path that is an attribute of a class, and not a key of a dict."""
+
+
+def with_names(path: Path, names: Container[str]) -> Path:
+    """Mark as attributes the steps that a TypedDict or a NamedTuple declares."""
+    return tuple(Attribute(step) if step in names else step for step in path)
 
 
 class Difference(NamedTuple):

@@ -11,10 +11,9 @@ from gestadb._errors import GestaError
 log = logging.getLogger("gestadb")
 
 REVEAL = "set reveal_hidden=True on the client or the entity"
-MAX_WARNINGS_PER_FIELD = 10  # the keys of a dict can be data, and so unlimited
 MAX_WARNED_FIELDS = 10_000  # for programs that define classes or event types at run time
 
-_warned: dict[object, set[object]] = {}
+_warned: set[object] = set()
 
 
 class Changed(GestaError):
@@ -68,16 +67,11 @@ def dotted(path: Path, root: str = "data") -> str:
 
 def _warn_once(finding: Finding, cls: object, subject: str, root: str) -> None:
     """Log a finding, unless one was logged for the same field. The items of a collection count as one field."""
-    path = tuple(step if _is_name(step) else "*" for step in finding.path)
-    attributes = tuple(step for step in path if isinstance(step, Attribute))
+    path = tuple(step if isinstance(step, Attribute) else "*" for step in finding.path)  # a key may be personal data
+    field = cls, subject, tuple(step for step in path if isinstance(step, Attribute)), finding.problem
+    if field in _warned:
+        return
     if len(_warned) >= MAX_WARNED_FIELDS:
         _warned.clear()
-    keys = _warned.setdefault((cls, subject, attributes, finding.problem), set())
-    if path[-1:] not in keys and len(keys) < MAX_WARNINGS_PER_FIELD:
-        keys.add(path[-1:])
-        log.warning("%s: %s: %s", subject, dotted(path, root), finding.problem)
-
-
-def _is_name(step: object) -> bool:
-    """Report whether a step names a field. Other keys, such as IDs and addresses, are data and are not logged."""
-    return isinstance(step, Attribute) or (isinstance(step, str) and step.replace("_", "").isalpha())
+    _warned.add(field)
+    log.warning("%s: %s: %s", subject, dotted(path, root), finding.problem)

@@ -23,6 +23,7 @@ from gestadb._compare import (
     fields_of,
     parts_of,
     walk,
+    with_names,
 )
 from gestadb._errors import invalid
 from gestadb._findings import REVEAL, Effect, Finding, dotted
@@ -244,7 +245,7 @@ class RoundTrip:
             elif declared and path[-1] not in (fields_of(declared) or ()):
                 problem = f"this field of a subclass is stored, although {declared.__name__} lacks it"
                 findings.append(Finding(Effect.EXPOSED, path, f"{problem}; exclude it to keep it out of the log"))
-        return findings
+        return [finding._replace(path=with_names(finding.path, self._schema.typed_dict_keys)) for finding in findings]
 
     def _change(self, attempt: Attempt, found: Difference) -> Finding:
         self._check_finite(attempt, found.path, found.written)
