@@ -126,6 +126,7 @@ class Codec(Generic[T]):
                 if _is_class(self._cls):
                     raise
                 return self._encode_invalid_tuple(value, mode, e)
+        value = _WRITER.read_ahead(value, mode)
         try:
             data = self._dump(self._adapter.serializer, value)
             if type(value) in _JSON_TYPES and pydantic_core.from_json(data) == value:
@@ -215,6 +216,7 @@ class Codec(Generic[T]):
         if self._binary:
             data = bytes(cast(bytes, value))
             return Encoded(data, data)
+        value = _WRITER.read_ahead(value, mode)
         try:
             data = self._dump(self._adapter.serializer, value)
             read = self.decode(JSON, data)
@@ -431,7 +433,7 @@ def mode_of(rules: Rules, default: Mode = Mode.STORE) -> Mode:
 def parameter(value: object, field: str, rules: Rules) -> Any:
     """Return a parameter of a query as dicts, lists and scalars, in the form in which an event would store it."""
     untyped = _Untyped(mode_of(rules), field)
-    complete = untyped.replace(value, ())
+    complete = untyped.replace(_WRITER.read_ahead(value, mode_of(rules)), ())
     lost = [finding for finding in untyped.findings if finding.effect is not Effect.EXPOSED]
     rules.report(lost, type(value), "the parameter of a query", field)
     return pydantic_core.to_jsonable_python(complete)
@@ -498,7 +500,7 @@ def redact(detail: object, name: str, rules: Rules) -> str | None:
         return None
     untyped = _Untyped(Mode.REPLY)  # which also accepts an invalid object
     try:
-        data = Codec._dump(_ANY.serializer, untyped.replace(detail, ()))
+        data = Codec._dump(_ANY.serializer, untyped.replace(_WRITER.read_ahead(detail, Mode.REPLY), ()))
     except Exception:
         return cls.__name__  # the rejection matters more than its detail
     findings = [finding for finding in untyped.findings if finding.effect is Effect.HIDDEN]

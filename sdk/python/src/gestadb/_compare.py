@@ -18,7 +18,7 @@ import pydantic
 SECRETS = (pydantic.SecretStr, pydantic.SecretBytes, pydantic.Secret)
 SEQUENCES = (list, tuple, deque)
 
-_SCALARS = frozenset({str, int, float, bool, bytes, type(None), Decimal, UUID, date})
+SCALARS = frozenset({str, int, float, bool, bytes, type(None), Decimal, UUID, date})
 
 _EXTRA = "__pydantic_extra__"
 
@@ -59,7 +59,7 @@ def fields_of(cls: type[Any]) -> tuple[str, ...] | None:
 
 def parts_of(value: Any) -> Iterable[tuple[Any, Any]] | None:
     """Return the fields or items of a value with their keys, or None for a scalar."""
-    if type(value) in _SCALARS:
+    if type(value) in SCALARS:
         return None
     fields = fields_of(value.__class__)
     if fields is not None:
@@ -137,7 +137,7 @@ def _same_scalars(written: Any, read: Any) -> bool:
     if not _has_only_dict(cls) or cls is not type(read):
         return False
     attributes = written.__dict__
-    return _SCALARS.issuperset(map(type, attributes.values())) and attributes == read.__dict__
+    return SCALARS.issuperset(map(type, attributes.values())) and attributes == read.__dict__
 
 
 @functools.lru_cache(maxsize=4096)
@@ -176,7 +176,7 @@ def _compare(written: Any, read: Any, path: Path, zones: bool, found: list[Diffe
     elif not _same(written, read):
         found.append(Difference(path, written, read))
     for step, a, b in pairs:
-        if type(a) not in _SCALARS or type(b) is not type(a) or a != b:
+        if type(a) not in SCALARS or type(b) is not type(a) or a != b:
             _compare(a, b, (*path, step), zones, found, seen)
 
 
@@ -190,7 +190,7 @@ def _compare_objects(written: Any, read: Any, path: Path, found: list[Difference
     for name in fields or ():
         a = getattr(written, name, None)
         b = getattr(read, name, None)
-        if type(a) not in _SCALARS or type(b) is not type(a) or a != b:
+        if type(a) not in SCALARS or type(b) is not type(a) or a != b:
             zones = name != "root" or not issubclass(cls, pydantic.RootModel)
             _compare(a, b, path if name == _EXTRA else (*path, Attribute(name)), zones, found, seen)
 

@@ -27,6 +27,7 @@ from gestadb._compare import (
 )
 from gestadb._errors import invalid
 from gestadb._findings import REVEAL, Effect, Finding, dotted
+from gestadb._iterators import has_iterator
 from gestadb._schema import ZONES, Schema
 from gestadb._writer import Mode, Plan, Trace, Writer
 
@@ -80,6 +81,8 @@ class RoundTrip:
     def encode(self, plain: Attempt) -> Encoded:
         """Return the best encoding, given pydantic's own. Raise the writer's or reader's error for an invalid value."""
         usable = not plain.error and not self._writer.is_required(self._schema, self._value, self._mode)
+        if usable and self._mode is Mode.REPLY and self._schema.has_secrets:
+            usable = _count_secrets(self._converted) <= _count_secrets(self._value)  # pydantic does not mask a str
         if usable and not difference(self._converted, plain.read):
             return Encoded(plain.data, plain.read, _private(differences(self._value, plain.read)))
         # The writer needs the annotated types. But validation resets private attributes, which serializers may use.
@@ -119,6 +122,8 @@ class RoundTrip:
         """What validation makes of the value, unless it would change it again at each transfer."""
         with contextlib.suppress(Exception):  # validators need not accept their own results
             converted = self._schema.convert(self._value)
+            if has_iterator(converted) and self._writer.needs_schema(self._value):
+                return self._value  # validation has turned the list in an Iterable field into an iterator
             if not difference(converted, self._schema.convert(converted)):
                 return converted
         return self._value
@@ -271,6 +276,10 @@ class RoundTrip:
             if isinstance(owner, deque) or "ser_json_inf_nan" in getattr(owner, "model_config", {}):
                 return
         raise invalid(dotted(path), f"{dotted(path)}: {not_finite(part)}")
+
+
+def _count_secrets(value: Any) -> int:
+    return sum(isinstance(part, SECRETS) for part in distinct_parts(value))
 
 
 def changed(found: Difference) -> Finding:

@@ -53,6 +53,7 @@ class Schema:
         self._classes: set[type[Any]] = set()
         self.has_decimals = self.has_secrets = self.has_unions = False
         self.has_exclusions = self.has_serializers = self.has_private = self.has_typed_dicts = self._has_as_any = False
+        self.has_iterables = False
         self.typed_dict_keys: set[str] = set()
         self.has_unread_keys = False
         """Whether pydantic writes a field or a dict's item under a key that it does not read."""
@@ -112,6 +113,7 @@ class Schema:
         self.has_typed_dicts |= node["type"] == "typed-dict"
         if node["type"] == "typed-dict":
             self.typed_dict_keys.update(node["fields"])
+        self.has_iterables |= node["type"] == "generator"
         self.has_unions |= node["type"] == "union"
         self.has_secrets |= is_secret(node) or may_exclude(node)
         self.has_decimals |= node["type"] == "decimal"

@@ -4,7 +4,7 @@ import base64
 import contextlib
 import dataclasses
 import functools
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from contextvars import ContextVar
 from datetime import datetime
@@ -13,6 +13,7 @@ from typing import Any, cast, get_args, get_type_hints
 
 from gestadb._compare import SECRETS, classes_in, distinct_parts, fields_of, origin_of, parts_of, zone_of
 from gestadb._errors import GestaError
+from gestadb._iterators import has_iterator, replace_parts
 from gestadb._schema import (
     BASE64,
     CLASSES,
@@ -55,6 +56,8 @@ class Trace:
 
     excluded: set[tuple[int, str]] = dataclasses.field(default_factory=set)
     secrets: set[int] = dataclasses.field(default_factory=set)
+    written: set[int] = dataclasses.field(default_factory=set)
+    """The objects that were written by a schema, and not by inference."""
     serialized: set[int] = dataclasses.field(default_factory=set)
     """The arguments of the application's serializers."""
     returned: set[int] = dataclasses.field(default_factory=set)
@@ -94,7 +97,35 @@ class Writer:
             return False
         if schema.has_typed_dicts and (schema.has_exclusions or schema.has_serializers):
             return True
-        return schema.may_infer_dataclasses and self.needs_schema([item for _, item in parts_of(value) or ()])
+        may_infer = schema.may_infer_dataclasses or schema.has_iterables
+        return may_infer and self.needs_schema([item for _, item in parts_of(value) or ()])
+
+    def read_ahead(self, value: Any, mode: Mode) -> Any:
+        """Return a value with lists for its iterators if it needs a schema, and otherwise with equivalent iterators."""
+        if mode is Mode.REVEAL or not has_iterator(value):
+            return value
+        read: dict[int, list[Any]] = {}
+
+        def to_list(part: Any) -> Any:
+            return read.setdefault(id(part), list(part)) if isinstance(part, Iterator) else part
+
+        def to_iterator(part: Any) -> Any:
+            if id(part) not in read:
+                return part
+            return iter(replace_parts(read[id(part)], to_iterator, self._unread_fields))
+
+        listed = replace_parts(value, to_list, self._unread_fields)
+        return listed if self.needs_schema(listed) else replace_parts(value, to_iterator, self._unread_fields)
+
+    def _unread_fields(self, value: Any) -> set[str]:
+        """Return the fields whose iterators pydantic may not read. They can be endless, or be files."""
+        node = self._node_of(type(value))
+        names = _excluded(_exclusions(node), value) | declared_exclusions(value.__class__)
+        if node and self._schema_of(type(value)).has_serializers:
+            for name, item in parts_of(value) or ():
+                if isinstance(item, Iterator) and not type(item).__module__.startswith(("builtins", "pydantic")):
+                    names.add(name)
+        return names
 
     def _serializer(self, schema: Schema, mode: Mode) -> SchemaSerializer:
         return schema.serializer(mode.name, lambda node, config: self._write(node, config, mode))
@@ -149,8 +180,17 @@ class Writer:
                 trace.widened[id(value)] = cls
                 return self._to_plain(value, mode)
             data = write(value)
-            if not isinstance(value, origin_of(cls)) or not isinstance(data, dict):
+            if not isinstance(value, origin_of(cls)):
                 return data
+            trace.written.add(id(value))
+            may_infer = not reveals and id(value) not in trace.serialized
+            if may_infer and node.get("root_model"):
+                data = self._correct_inferred(value.root, data)
+            if not isinstance(data, dict):
+                return data
+            for name, key in keys.items():
+                if may_infer and key in data:
+                    data[key] = self._correct_inferred(getattr(value, name, None), data[key])
             excluded = _excluded(exclusions, value)
             if inherits:
                 trace.narrowed[id(value)] = cls
@@ -160,7 +200,7 @@ class Writer:
                     excluded.add(name)
             trace.excluded.update((id(value), name) for name in excluded)
             for key, item in (getattr(value, "__pydantic_extra__", None) or {}).items():
-                if not reveals and key in data and id(value) not in trace.serialized and self.needs_schema(item):
+                if may_infer and key in data and self.needs_schema(item):
                     data[key] = self._write_any(item)
             if own in plan.tagged:
                 data[TYPE] = cls.__name__
@@ -171,12 +211,27 @@ class Writer:
         wrapper = core_schema.wrap_serializer_function_ser_schema(write_object, schema=node)
         return core_schema.any_schema(serialization=wrapper)
 
+    def _correct_inferred(self, value: Any, data: Any) -> Any:
+        """Write again the objects that pydantic has inferred, because their field declares another type."""
+        _, trace = _writing.get()
+        if not isinstance(data, (dict, list)) or id(value) in trace.serialized:
+            return data
+        if fields_of(value.__class__) is not None:
+            inferred = id(value) not in trace.written or any(n in data for n in declared_exclusions(value.__class__))
+            return self._write_any(value) if inferred and self.needs_schema(value) else data
+        items = dict(parts_of(value) or ())
+        if len(items) != len(data):  # as in a TypedDict with excluded keys
+            return {k: self._correct_inferred(items.get(k), data[k]) for k in data} if isinstance(data, dict) else data
+        if isinstance(data, list):
+            return list(map(self._correct_inferred, items.values(), data))
+        return dict(zip(data, map(self._correct_inferred, items.values(), data.values()), strict=True))
+
     def _traced(self, serializer: Node, mode: Mode) -> Node:
         """Return a serializer of the application that also records its calls."""
 
         def serialize(*args: Any) -> Any:
             _, trace = _writing.get()
-            result = serializer["function"](*args)
+            result = self.read_ahead(serializer["function"](*args), mode)
             trace.serialized.add(id(args[1 if serializer.get("is_field_serializer") else 0]))
             if "return_schema" in serializer:
                 trace.returned.update(map(id, distinct_parts(result)))

@@ -1,0 +1,63 @@
+"""Finds and replaces the iterators in a value, whose items cannot be examined after pydantic has read them."""
+
+import copy
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+from gestadb._compare import SCALARS, Attribute, fields_of, parts_of
+
+
+def has_iterator(value: Any) -> bool:
+    """Report whether any part of a value is an iterator. It runs for every value, so it skips scalars in bulk."""
+    pending = [value]
+    seen = set()
+    for part in pending:
+        cls = type(part)
+        if cls in SCALARS or id(part) in seen:
+            continue
+        seen.add(id(part))
+        if cls is dict:
+            items = part.values()
+        elif cls is list:
+            items = part
+        elif (fields := fields_of(part.__class__)) is not None:
+            items = [getattr(part, name, None) for name in fields]
+        elif isinstance(part, Iterator):
+            return True
+        else:
+            items = [item for _, item in parts_of(part) or ()]
+        if not SCALARS.issuperset(map(type, items)):
+            pending.extend(items)
+    return False
+
+
+def replace_parts(value: Any, replace: Callable[[Any], Any], skipped: Callable[[Any], set[str]]) -> Any:
+    """Replace the parts of a value from the top down, in copies of their owners. `skipped` names fields to leave."""
+
+    def visit(part: Any, owners: tuple[int, ...]) -> Any:
+        if id(part) in owners:
+            return part
+        owners = (*owners, id(part))
+        part = replace(part)
+        items = dict(parts_of(part) or ())
+        kept = skipped(part) if fields_of(part.__class__) is not None else set()
+        visited = {key: visit(item, owners) for key, item in items.items() if key not in kept}
+        changes = {key: item for key, item in visited.items() if item is not items[key]}
+        return _with_changes(part, changes) if changes else part
+
+    return visit(value, ())
+
+
+def _with_changes(value: Any, changes: dict[Any, Any]) -> Any:
+    if fields_of(value.__class__) is not None:
+        value = copy.copy(value)
+        for name, item in changes.items():
+            if isinstance(name, Attribute):
+                object.__setattr__(value, name, item)
+            else:
+                value.__pydantic_extra__[name] = item
+        return value
+    if isinstance(value, Mapping):
+        return {**value, **changes}
+    items = [changes.get(i, item) for i, item in enumerate(value)]
+    return getattr(value, "_make", tuple)(items) if isinstance(value, tuple) else items
