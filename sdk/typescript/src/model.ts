@@ -14,6 +14,7 @@ import type { Event } from "./gen/gesta/v1/event_pb.js";
 import { type EntityKind, EntityKindSchema } from "./gen/gesta/v1/runtime_pb.js";
 import { normalizeEvent, reportStripped } from "./normalize.js";
 import { defaults } from "./options.js";
+import { checkpoint, sharedObjects } from "./shared.js";
 
 /** The type of the event that deletes an entity. */
 export const TOMBSTONE = "gesta.deleted";
@@ -59,6 +60,7 @@ export class Model {
   readonly #stateVersion: number;
   readonly #strict: boolean;
   readonly #warnings = new Warnings();
+  #shared: object[] | undefined;
 
   constructor(readonly definition: EntityDefinition<Schema, CommandSchemas, EventSchemas, unknown>) {
     const d = definition;
@@ -114,6 +116,12 @@ export class Model {
 
   initial(): unknown {
     return synchronous(this.definition.initial(), "initial");
+  }
+
+  /** Returns a function that undoes later changes to the objects that all initial states share, if there are any. */
+  checkpointShared(): (() => void) | undefined {
+    this.#shared ??= sharedObjects(this.initial(), this.initial());
+    return this.#shared.length > 0 ? checkpoint(this.#shared) : undefined;
   }
 
   #commandSchema(type: string): Schema {

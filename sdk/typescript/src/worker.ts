@@ -181,15 +181,16 @@ export class Worker {
     if (session.shadow?.exhausted) return retry(new Retry(1, "the previous command modified the state in decide"));
     const { model, key, revision } = session;
     const context = { kind: model.kind, key, id: command.id, revision, metadata: command.metadata, now: new Date(Number(command.receivedUnixNanos / 1_000_000n)) };
+    const restoreShared = model.checkpointShared();
     let outcome;
     try {
       outcome = model.decide(session.state, command.name, command.payload ?? NO_PAYLOAD, context, this.#policy);
     } catch (error) {
-      restore(session);
+      restore(session, restoreShared);
       this.logger.error(`failed to decide ${command.name} for ${model.kind}/${key}: ${stackOf(error)}`);
       return { outcome: { case: "failure", value: { message: truncate(messageOf(error), MAX_TEXT_BYTES) } } };
     }
-    if (outcome instanceof Retry || outcome instanceof Rejection || isGuard(command, outcome)) restore(session);
+    if (outcome instanceof Retry || outcome instanceof Rejection || isGuard(command, outcome)) restore(session, restoreShared);
     if (outcome instanceof Retry) return retry(outcome);
     if (outcome instanceof Rejection) {
       return { outcome: { case: "rejection", value: { code: outcome.code, message: truncate(outcome.message, MAX_TEXT_BYTES), details: outcome.details } } };
@@ -199,7 +200,8 @@ export class Worker {
 }
 
 /** Undoes the changes that `decide` has made to the state. */
-function restore(session: Session): void {
+function restore(session: Session, restoreShared: (() => void) | undefined): void {
+  restoreShared?.();
   if (session.shadow) session.state = session.shadow.restore(session.state);
 }
 
