@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -21,7 +22,7 @@ type versionIndex struct {
 
 // topicVersions holds the event versions of one topic. mu is held while the topic is scanned.
 type topicVersions struct {
-	mu        sync.Mutex
+	mu        longlock.Mutex
 	seen      map[eventVersion]bool // true if a handler produced such an event
 	scannedTo string                // the position up to which the topic has been scanned
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/seglog"
@@ -64,8 +65,8 @@ type scrubTarget interface {
 type Scrubber struct {
 	o        ScrubOptions
 	s        scrubTarget
-	suspect  chan suspect // segments to verify immediately
-	repairMu sync.Mutex   // allows one repair at a time
+	suspect  chan suspect   // segments to verify immediately
+	repairMu longlock.Mutex // allows one repair at a time
 
 	mu       sync.Mutex
 	corrupt  map[uint64]error // unrepaired corruption, by the segment's first entry index

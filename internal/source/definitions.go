@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -18,7 +18,7 @@ import (
 // definitionCache holds the decoded heads of definition streams, by stream key. A source's feed reopens whenever a
 // table is created or dropped, and must not read the definitions of all former tables again each time.
 type definitionCache struct {
-	mu    sync.Mutex
+	mu    longlock.Mutex
 	heads map[string]cachedDefinition
 }
 

@@ -38,6 +38,7 @@ var foundation = map[string]rule{
 	"internal/base/retry":            {layer: layerFoundation},
 	"internal/base/supervisor":       {layer: layerFoundation, imports: []string{"internal/base/errs", "internal/base/retry"}},
 	"internal/base/redact/sensitive": {layer: layerFoundation},
+	"internal/base/longlock":         {layer: layerFoundation},
 	"internal/base/lazy":             {layer: layerFoundation},
 	"internal/base/text/suggest":     {layer: layerFoundation},
 	"internal/base/text/usertext":    {layer: layerFoundation},

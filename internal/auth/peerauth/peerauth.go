@@ -10,11 +10,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/cluster"
 )
 
@@ -30,7 +30,7 @@ type Authenticator struct {
 	find  func(context.Context) ([]string, error)
 	clock clock.Clock
 
-	mu        sync.Mutex
+	mu        longlock.Mutex
 	lastCheck time.Time
 	found     []string // cached hosts from find
 }

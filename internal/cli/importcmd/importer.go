@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
@@ -48,7 +49,7 @@ type importer struct {
 	protobuf        protobufSchemas
 	notAnExport     bool            // a line had no revision; used by read
 	canStartStreams bool            // the destination has started a stream above revision 1; used by feed
-	sending         sync.Mutex      // held from the check of ctx until the line is queued on sent
+	sending         longlock.Mutex  // held from the check of ctx until the line is queued on sent
 	ctx             context.Context // canceled by an interrupt or the first fatal error
 	halt            context.CancelCauseFunc
 	inFlightCtx     context.Context // outlives ctx, so that in-flight appends can complete

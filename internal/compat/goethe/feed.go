@@ -3,12 +3,12 @@ package goethe
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -32,7 +32,7 @@ type feed struct {
 	caller  gateway.Caller
 	spec    event.ReadSpec // From is where the next read starts
 
-	mu     sync.Mutex // serializes next and release
+	mu     longlock.Mutex // serializes next and release
 	reader event.Reader
 	batch  event.Batch
 	live   bool // the reader has caught up

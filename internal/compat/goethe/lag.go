@@ -2,7 +2,6 @@ package goethe
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -10,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -24,7 +24,7 @@ var lagDesc = prometheus.NewDesc("goethe_api_consumer_lag", "Number of events in
 type lagCollector struct {
 	gw atomic.Pointer[gateway.Gateway] // nil until the node is serving
 
-	mu    sync.Mutex
+	mu    longlock.Mutex
 	known map[string]cursorRevision // by cursor name
 }
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -17,7 +17,7 @@ import (
 // idleLag holds a lane's progress while no worker has its checkpoint, because the lane is paused or its sink is
 // unavailable. It lets the status report a growing lag for such a lane too.
 type idleLag struct {
-	mu         sync.Mutex
+	mu         longlock.Mutex
 	checkpoint *subscription.Checkpoint // nil if it is not known
 	reads      *event.ReadSpec          // resumes after the last event that was scanned
 	oldest     time.Time                // recorded time of the first pending event, or zero if none has been found

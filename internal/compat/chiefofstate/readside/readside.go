@@ -3,11 +3,11 @@ package readside
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
 
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -23,7 +23,7 @@ type ReadSides struct {
 	dialer   chiefofstate.Dialer             // nil means TCP
 	gateway  atomic.Pointer[gateway.Gateway] // nil until a server has opened
 
-	mu      sync.Mutex
+	mu      longlock.Mutex
 	servers int // number of open servers
 	stop    context.CancelFunc
 	applied chan struct{} // closed when the background goroutine has applied the subscriptions or was stopped

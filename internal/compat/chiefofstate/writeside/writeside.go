@@ -7,6 +7,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writehandler"
 	"github.com/gesta-db/gesta/internal/entity"
@@ -20,7 +21,7 @@ type WriteSide struct {
 	handler  writehandler.Client
 	log      *slog.Logger
 
-	mu      sync.Mutex
+	mu      longlock.Mutex
 	gateway *gateway.Gateway
 	servers int // number of open servers
 	stop    context.CancelFunc

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/entity"
 )
 
@@ -15,7 +16,7 @@ import (
 // pendingTask collects the parts of a task until its last part arrives. It holds the events that the webhook has not
 // folded yet.
 type pendingTask struct {
-	folding sync.Mutex // held during a request; guards first and err
+	folding longlock.Mutex // held during a request; guards first and err
 
 	first entity.Task // the first part; its base state advances as events are folded
 	err   error       // set if folding a part failed
