@@ -22,7 +22,8 @@ import (
 // serveResources registers the API for applying resources. See declaration.Options for the callbacks.
 func (n *Node) serveResources(o *options) {
 	server := declaration.New(declaration.Options{
-		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gateway}, AuthorizeExternal: n.access.CheckExternalAccess, CheckRules: n.authn.ValidateRules,
+		Store: policyStore{n.engine.host.Meta(), n.authn},
+		Log:   applyLog{n.engine.router, n.engine.shards, n.gateway}, AuthorizeExternal: n.access.CheckExternalAccess, CheckRules: n.authn.ValidateRules,
 		Access: n.access, MaintainsViews: o.views != nil, Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}},
 		TrySource: n.sources.Check, TryIssuer: oidc.CheckIssuer, Definitions: n.engine.router.Definitions, Logger: n.log,
 		TrySink: func(ctx context.Context, s *resource.Subscription, timeout time.Duration) ([]string, error) {
