@@ -86,7 +86,7 @@ func (s *Server) deletionLosses(ctx context.Context, r *resource.Resource) (loss
 				"because an outbox cannot be resynced")
 		}
 		for topic := range s.log.Topics {
-			if writesTopic(body, topic) {
+			if body.MayIngest(topic) {
 				add("these readers of topic "+topic+" get no more events from the source", list.resourcesOf(topic))
 			}
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/action"
-	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -151,15 +150,6 @@ func readsTopic(body any, topic string) bool {
 	return r != nil && r.Reads(topic)
 }
 
-// writesTopic reports whether a source can write to a topic. Unlike MayWrite, it includes the topics that the rows of
-// an outbox select.
-func writesTopic(source *resource.Source, topic string) bool {
-	if source.IsOutbox() {
-		return authz.Matches(strings.ReplaceAll(source.Topic, "{"+resource.NameAggregateType+"}", "*"), topic)
-	}
-	return source.MayWrite(topic)
-}
-
 // declaredReaders holds what the resources reveal about the readers of topics. The maps are keyed by topic.
 type declaredReaders struct {
 	resources   []*resource.Declaration // all views, subscriptions and sources
@@ -232,7 +222,7 @@ func (s *Server) UsersOf(topic string) (users []string) {
 		}
 	}
 	for _, d := range list.declared.resources {
-		if source, is := d.Body.(*resource.Source); is && writesTopic(source, topic) {
+		if source, is := d.Body.(*resource.Source); is && source.MayIngest(topic) {
 			users = append(users, d.Kind+" "+d.Name)
 		}
 	}

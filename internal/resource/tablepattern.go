@@ -161,6 +161,15 @@ func topicPattern(pattern string) string {
 // MayWrite reports whether a topic is among the source's TopicPatterns.
 func (s *Source) MayWrite(topic string) bool { return matchesAny(s.TopicPatterns(), topic) }
 
+// MayIngest is like MayWrite, but includes the topics that the rows of an outbox select. The meta group must keep using
+// MayWrite, so that replicas of different releases agree.
+func (s *Source) MayIngest(topic string) bool {
+	if s.IsOutbox() {
+		return authz.Matches(strings.ReplaceAll(s.Topic, "{"+NameAggregateType+"}", "*"), topic)
+	}
+	return s.MayWrite(topic)
+}
+
 // MayRead reports whether the subscription can read any of a source's TopicPatterns.
 func (s *Subscription) MayRead(in *Source) bool {
 	return slices.ContainsFunc(in.TopicPatterns(), func(written string) bool {

@@ -20,7 +20,7 @@ func (s *Server) PendingReimports(ctx context.Context, topic string, earlier []s
 	declared, _, _ := s.store.Resources(resource.KindSource)
 	for i := range declared {
 		r := &declared[i]
-		if spec, err := r.Source(); err != nil || spec.Events != nil || !spec.MayWrite(topic) {
+		if spec, err := r.Source(); err != nil || spec.Events != nil || !spec.MayIngest(topic) {
 			continue
 		}
 		if r.AutoPaused || slices.Contains(earlier, r.Name) && !s.hasCaughtUp(ctx, r.Name) {

@@ -252,7 +252,7 @@ func (p *Plan) describeAccess(own []byte) error {
 func (p *Plan) importerOf(topic string) string {
 	sources, _, _ := p.meta.Resources(resource.KindSource)
 	for i := range sources {
-		if s, err := sources[i].Source(); err == nil && s.Events == nil && s.MayWrite(topic) {
+		if s, err := sources[i].Source(); err == nil && s.Events == nil && s.MayIngest(topic) {
 			return sources[i].Name
 		}
 	}
