@@ -53,6 +53,7 @@ type Sink struct {
 	kind, command *filter.Name
 	key, data     *filter.Value
 	removals      bool // the subscription explicitly selects tombstones
+	placeholders  bool // the subscription explicitly selects gesta.refused events
 	parks         bool // the subscription parks individual events
 }
 
@@ -62,6 +63,7 @@ var _ subscription.Sink = (*Sink)(nil)
 func Open(id string, s *resource.Subscription, options Options) (*Sink, error) {
 	to, language := s.To.Entity, filter.NewValues(s.WithState)
 	o := &Sink{subscription: id, options: options, removals: slices.Contains(s.Types, event.Tombstone), parks: s.OnError == resource.OnErrorParkEvent}
+	o.placeholders = slices.Contains(s.Types, resource.TypeRefused) || strings.Contains(string(s.Where), resource.TypeRefused)
 	var err error
 	if o.kind, err = language.Name("to.entity.kind", resource.Template(to.Kind).All()); err != nil {
 		return nil, err
@@ -98,11 +100,25 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 			f.Reason = reason
 			return f
 		}
+		if o.mistakesPlaceholder(&events[i], c) {
+			const reason = "the source refused this change, so the event lacks the command's data"
+			f := subscription.EventFailure(errs.New(errs.Invalid, reason+"; publish the change again, and skip this event"))
+			f.Reason = reason
+			return f
+		}
 		if err := o.send(ctx, &events[i], c); err != nil {
 			return failure(err)
 		}
 	}
 	return nil
+}
+
+// mistakesPlaceholder reports whether c would present the data of a gesta.refused event as that of an ordinary command.
+func (o *Sink) mistakesPlaceholder(e *subscription.Event, c *entity.Call) bool {
+	if string(e.View.Type) != resource.TypeRefused || o.data != nil {
+		return false
+	}
+	return !o.placeholders && !strings.Contains(c.Command, resource.TypeRefused)
 }
 
 // send delivers the command c for an event, with a receipt if its kind supports one.

@@ -108,6 +108,38 @@ func TestRemovals(t *testing.T) {
 	}
 }
 
+// The data of a gesta.refused event reaches an entity only if the subscription expects it.
+func TestPlaceholders(t *testing.T) {
+	of := eventwire.Event{ID: "e1", Type: resource.TypeRefused, ContentType: "application/json", Data: []byte(`{}`)}
+	recorded := eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), 1, 1, []byte("orders"), []byte("o-7"), 1)
+	e := subscription.Event{Recorded: recorded}
+	if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
+		t.Fatal(err)
+	}
+	for name, change := range map[string]func(*resource.Subscription){
+		"unexpected": func(*resource.Subscription) {},
+		"types":      func(s *resource.Subscription) { s.Types = []string{resource.TypeRefused} },
+		"where":      func(s *resource.Subscription) { s.Where = `type == "gesta.refused"` },
+		"command":    func(s *resource.Subscription) { s.To.Entity.Command = "{type}" },
+		"data":       func(s *resource.Subscription) { s.To.Entity.Data = `{"order": key}` },
+	} {
+		s := &resource.Subscription{To: &resource.To{Entity: &resource.Entity{Kind: "invoice", Key: "key", Command: "Add"}}}
+		change(s)
+		sent := false
+		o, err := Open("s_1", s, withoutReceipts(func(context.Context, *entity.Call) error {
+			sent = true
+			return nil
+		}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = o.Deliver(t.Context(), []subscription.Event{e})
+		if want := name != "unexpected"; sent != want || (err == nil) != want {
+			t.Errorf("%s: sent %v, error %v", name, sent, err)
+		}
+	}
+}
+
 func TestFaults(t *testing.T) {
 	var answer error
 	to := resource.Entity{Kind: "invoice", Key: "data.customer", Command: "Open", Data: "data.total"}
