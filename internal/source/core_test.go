@@ -45,9 +45,14 @@ func TestTopicRejectsWrites(t *testing.T) {
 }
 
 // retainingConnector is a connector that cannot be opened but whose upstream system still retains data.
-type retainingConnector struct{ Connector }
+type retainingConnector struct {
+	Connector
+	RetentionReporter
+}
 
 func (retainingConnector) RetainedBytes() uint64 { return 7 }
+
+func (retainingConnector) RetentionWarnings() []string { return nil }
 
 func TestRetainedBytesOfStalledSource(t *testing.T) {
 	w := newWorker(retainingConnector{}, nil, NewCore(Settings{}, "me"), nil, nil)
