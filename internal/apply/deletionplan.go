@@ -82,7 +82,7 @@ func (s *Server) deletionLosses(ctx context.Context, r *resource.Resource) (loss
 		}
 	case *resource.Source:
 		if body.IsOutbox() {
-			losses = append(losses, "outbox events that the source has not ingested are lost if their rows were deleted, "+
+			losses = append(losses, "outbox events that the source has not ingested are lost, "+
 				"because an outbox cannot be resynced")
 		}
 		for topic := range s.log.Topics {

@@ -80,7 +80,7 @@ func (DeleteCmd) Help() string {
 
 - topic: deletes the topic itself, and fails if the topic has events. To delete the events too, use "gesta topics delete --with-events".
 
-- source: stops ingestion, and drops the replication slot and publication that Gesta created in PostgreSQL. The ingested events remain. Outbox events that it has not ingested are lost if their rows were deleted.
+- source: stops ingestion, and drops the replication slot and publication that Gesta created in PostgreSQL. The ingested events remain. Outbox events that it has not ingested are lost.
 
 - subscription: stops delivery. Data that was already delivered remains in the sink.
 

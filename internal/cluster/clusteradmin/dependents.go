@@ -34,7 +34,7 @@ func describeDependents(node string, d cluster.Dependents, subscriptions []resou
 		if group != 0 {
 			name = fmt.Sprint(group)
 		}
-		add("quorum", name, "needs this node, so the removal is refused", "restore the other replicas, or add a node first")
+		add("quorum", name, "has no majority without this node", "restore the other replicas, or add a node first")
 	}
 	for _, s := range d.Shards {
 		switch number := fmt.Sprint(s.Number); {
