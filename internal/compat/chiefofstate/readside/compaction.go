@@ -2,7 +2,6 @@ package readside
 
 import (
 	"context"
-	"encoding/json"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -24,16 +23,9 @@ func (c *reconciler) addCompaction(ctx context.Context, q *gestav1.ApplyResource
 	if err != nil {
 		return err
 	}
-	spec := &resource.Topic{}
-	for _, r := range list.GetResources() {
-		if r.GetName() != chiefofstate.Topic {
-			continue
-		}
-		body, err := resource.Parse(resource.KindTopic, r.GetSpecJson())
-		if err != nil {
-			return err
-		}
-		spec = body.(*resource.Topic)
+	spec, err := chiefofstate.TopicSpec(list, chiefofstate.Topic)
+	if err != nil {
+		return err
 	}
 	switch was := spec.Keep; {
 	case c.retained > 0:
@@ -43,11 +35,5 @@ func (c *reconciler) addCompaction(ctx context.Context, q *gestav1.ApplyResource
 	default:
 		return nil
 	}
-	text, err := json.Marshal(struct {
-		Kind string `json:"kind"`
-		Name string `json:"name"`
-		*resource.Topic
-	}{resource.KindTopic, chiefofstate.Topic, spec})
-	q.Files = append(q.Files, &gestav1.ResourceFile{Name: "compaction", Text: text})
-	return err
+	return chiefofstate.AddTopic(q, chiefofstate.Topic, spec)
 }

@@ -42,6 +42,7 @@ func TestCompactionIsApplied(t *testing.T) {
 		d.node.Stop()
 		d.settings.Compaction = chiefofstate.Compaction{DeleteEvents: true, SnapshotInterval: 10, Retain: 3}
 		d.start(reads)
+		d.node.Settle() // the write side applies the topic too, and must not reset the policy
 		testkit.Eventually(t, "the topic keeps the newest states", func() bool {
 			k := keep()
 			return k != nil && k.State == "chief_of_state.v1.StateWrapper/0" && k.States == 30
