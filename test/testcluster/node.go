@@ -53,7 +53,8 @@ func DefaultConfig(t testing.TB) node.Config {
 
 // NewNode returns a node that has not been started.
 func NewNode(t testing.TB, config node.Config, options ...node.Option) *Node {
-	n := &Node{Name: config.Cluster.NodeID, Config: config, Options: options, t: t, incarnations: newIncarnations(t)}
+	n := &Node{Name: config.Cluster.NodeID, Config: config, Options: options, t: t}
+	n.incarnations = newIncarnations(t, n.Name)
 	t.Cleanup(n.reportLog)
 	return n
 }

@@ -35,13 +35,14 @@ func Context(t testing.TB) context.Context {
 // nodeCounts maps each running test to the number of its nodes, as an *atomic.Uint64.
 var nodeCounts sync.Map
 
-// newIncarnations returns the source of replica IDs for the next node of a test.
-func newIncarnations(t testing.TB) func() uint64 {
+// newIncarnations returns the source of replica IDs for the next node of a test. The name distinguishes the nodes that
+// one test starts in separate processes.
+func newIncarnations(t testing.TB, name string) func() uint64 {
 	count, loaded := nodeCounts.LoadOrStore(t, new(atomic.Uint64))
 	if !loaded {
 		t.Cleanup(func() { nodeCounts.Delete(t) })
 	}
 	stream := fnv.New64a()
-	fmt.Fprintln(stream, t.Name(), count.(*atomic.Uint64).Add(1))
+	fmt.Fprintln(stream, t.Name(), name, count.(*atomic.Uint64).Add(1))
 	return rand.New(rand.NewPCG(testkit.Seed(), stream.Sum64())).Uint64
 }
