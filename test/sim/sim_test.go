@@ -113,6 +113,9 @@ func TestMeta(t *testing.T) {
 func TestOneNode(t *testing.T) {
 	var total Stats
 	count := max(1, seeds()/3)
+	if seeds() >= 250 {
+		count = max(count, 333) // truncations are rare
+	}
 	runAll(t, count, singleNodeConfig, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.Crashes == 0 || total.Killed == 0 || total.Sealed == 0 || total.Truncations == 0) {
