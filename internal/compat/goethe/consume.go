@@ -241,7 +241,7 @@ func (t *session) startPoint(ctx context.Context, id string) (from event.Point, 
 func (t *session) resolve(ctx context.Context, p parsedID) (from event.Point, err error) {
 	if !p.time.IsZero() {
 		if wait := time.Until(p.time); wait > 0 {
-			// Nothing is read yet, but a caller without permission must not be told that the topic has ended.
+			// Nothing is read yet, but a caller without permission must get that error, not the end of the topic.
 			if _, err := t.head(ctx); err != nil && errs.CodeOf(err) != errs.NotFound {
 				return from, err
 			}
