@@ -93,7 +93,9 @@ func (c *Cluster) hasFormed() bool {
 		}
 		for _, shard := range host.Meta().Shards() {
 			leader := c.agreedLeader(shard.Number)
-			if leader == "" || (shard.Leader != 0 && leader != host.Name(shard.Leader)) {
+			// Of two replicas, only one votes, so the preferred one may be unable to lead.
+			willMove := shard.Leader != 0 && len(shard.Replicas) != 2 && leader != host.Name(shard.Leader)
+			if leader == "" || willMove {
 				return false
 			}
 		}
