@@ -37,7 +37,10 @@ type QueryRequest struct {
 	Stale bool `protobuf:"varint,4,opt,name=stale,proto3" json:"stale,omitempty"`
 	// Keep the call open and send the whole result again whenever it changes. The result may have up to 1,000 rows, and
 	// the statement cannot read `events`.
-	Follow        bool `protobuf:"varint,5,opt,name=follow,proto3" json:"follow,omitempty"`
+	Follow bool `protobuf:"varint,5,opt,name=follow,proto3" json:"follow,omitempty"`
+	// Return expressions with their inferred types: exact decimals, timestamps and booleans. By default, the result of
+	// decimal arithmetic is the nearest floating-point number, and a condition is 0 or 1.
+	Typed         bool `protobuf:"varint,6,opt,name=typed,proto3" json:"typed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -103,6 +106,13 @@ func (x *QueryRequest) GetStale() bool {
 func (x *QueryRequest) GetFollow() bool {
 	if x != nil {
 		return x.Follow
+	}
+	return false
+}
+
+func (x *QueryRequest) GetTyped() bool {
+	if x != nil {
+		return x.Typed
 	}
 	return false
 }
@@ -362,7 +372,11 @@ type QueryResponse struct {
 	// no table.
 	Position string `protobuf:"bytes,4,opt,name=position,proto3" json:"position,omitempty"`
 	// Problems that may make the result incomplete, such as values that do not fit their column. Set with `complete`.
-	Warnings      []string `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// A stable code for each entry of `warnings`, in the same order. See docs/reference/sql.md.
+	WarningCodes []string `protobuf:"bytes,6,rep,name=warning_codes,json=warningCodes,proto3" json:"warning_codes,omitempty"`
+	// True if the request set `typed`. Set in the first response of each result.
+	Typed         bool `protobuf:"varint,7,opt,name=typed,proto3" json:"typed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -432,6 +446,20 @@ func (x *QueryResponse) GetWarnings() []string {
 	return nil
 }
 
+func (x *QueryResponse) GetWarningCodes() []string {
+	if x != nil {
+		return x.WarningCodes
+	}
+	return nil
+}
+
+func (x *QueryResponse) GetTyped() bool {
+	if x != nil {
+		return x.Typed
+	}
+	return false
+}
+
 // Column describes a column of a result or a table.
 type Column struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -441,7 +469,10 @@ type Column struct {
 	// as for most expressions; each value is then text, an integer, a real or a blob.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	// If the column is the `key` of a view, the view's topic. Each value then identifies a stream of that topic.
-	KeyOf         string `protobuf:"bytes,3,opt,name=key_of,json=keyOf,proto3" json:"key_of,omitempty"`
+	KeyOf string `protobuf:"bytes,3,opt,name=key_of,json=keyOf,proto3" json:"key_of,omitempty"`
+	// For a table's column without a declared type, the type of its values: text, integer or real. It is empty if there
+	// are none, or both text and numbers.
+	ObservedType  string `protobuf:"bytes,4,opt,name=observed_type,json=observedType,proto3" json:"observed_type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -493,6 +524,13 @@ func (x *Column) GetType() string {
 func (x *Column) GetKeyOf() string {
 	if x != nil {
 		return x.KeyOf
+	}
+	return ""
+}
+
+func (x *Column) GetObservedType() string {
+	if x != nil {
+		return x.ObservedType
 	}
 	return ""
 }
@@ -636,7 +674,9 @@ type Table struct {
 	// The columns of each index.
 	Indexes []*TableIndex `protobuf:"bytes,4,rep,name=indexes,proto3" json:"indexes,omitempty"`
 	// The columns in the full-text index.
-	Search        []string `protobuf:"bytes,5,rep,name=search,proto3" json:"search,omitempty"`
+	Search []string `protobuf:"bytes,5,rep,name=search,proto3" json:"search,omitempty"`
+	// The columns that identify a row.
+	PrimaryKey    []string `protobuf:"bytes,6,rep,name=primary_key,json=primaryKey,proto3" json:"primary_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -706,6 +746,13 @@ func (x *Table) GetSearch() []string {
 	return nil
 }
 
+func (x *Table) GetPrimaryKey() []string {
+	if x != nil {
+		return x.PrimaryKey
+	}
+	return nil
+}
+
 // TableIndex describes an index of a view.
 type TableIndex struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -756,13 +803,14 @@ var File_gesta_v1_queries_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\n" +
-	"\x16gesta/v1/queries.proto\x12\bgesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x91\x01\n" +
+	"\x16gesta/v1/queries.proto\x12\bgesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa7\x01\n" +
 	"\fQueryRequest\x12\x10\n" +
 	"\x03sql\x18\x01 \x01(\tR\x03sql\x12+\n" +
 	"\x06params\x18\x02 \x03(\v2\x13.gesta.v1.ParameterR\x06params\x12\x14\n" +
 	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
 	"\x05stale\x18\x04 \x01(\bR\x05stale\x12\x16\n" +
-	"\x06follow\x18\x05 \x01(\bR\x06follow\"F\n" +
+	"\x06follow\x18\x05 \x01(\bR\x06follow\x12\x14\n" +
+	"\x05typed\x18\x06 \x01(\bR\x05typed\"F\n" +
 	"\tParameter\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12%\n" +
 	"\x05value\x18\x02 \x01(\v2\x0f.gesta.v1.ValueR\x05value\"\xf7\x01\n" +
@@ -775,28 +823,33 @@ const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\adecimal\x18\x06 \x01(\tH\x00R\adecimal\x12\x14\n" +
 	"\x04json\x18\a \x01(\tH\x00R\x04json\x12\x14\n" +
 	"\x04blob\x18\b \x01(\fH\x00R\x04blobB\x06\n" +
-	"\x04kind\"\xb2\x01\n" +
+	"\x04kind\"\xed\x01\n" +
 	"\rQueryResponse\x12*\n" +
 	"\acolumns\x18\x01 \x03(\v2\x10.gesta.v1.ColumnR\acolumns\x12!\n" +
 	"\x04rows\x18\x02 \x03(\v2\r.gesta.v1.RowR\x04rows\x12\x1a\n" +
 	"\bcomplete\x18\x03 \x01(\bR\bcomplete\x12\x1a\n" +
 	"\bposition\x18\x04 \x01(\tR\bposition\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"G\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12#\n" +
+	"\rwarning_codes\x18\x06 \x03(\tR\fwarningCodes\x12\x14\n" +
+	"\x05typed\x18\a \x01(\bR\x05typed\"l\n" +
 	"\x06Column\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x15\n" +
-	"\x06key_of\x18\x03 \x01(\tR\x05keyOf\".\n" +
+	"\x06key_of\x18\x03 \x01(\tR\x05keyOf\x12#\n" +
+	"\robserved_type\x18\x04 \x01(\tR\fobservedType\".\n" +
 	"\x03Row\x12'\n" +
 	"\x06values\x18\x01 \x03(\v2\x0f.gesta.v1.ValueR\x06values\"\x13\n" +
 	"\x11ListTablesRequest\"=\n" +
 	"\x12ListTablesResponse\x12'\n" +
-	"\x06tables\x18\x01 \x03(\v2\x0f.gesta.v1.TableR\x06tables\"\xa5\x01\n" +
+	"\x06tables\x18\x01 \x03(\v2\x0f.gesta.v1.TableR\x06tables\"\xc6\x01\n" +
 	"\x05Table\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12*\n" +
 	"\acolumns\x18\x03 \x03(\v2\x10.gesta.v1.ColumnR\acolumns\x12.\n" +
 	"\aindexes\x18\x04 \x03(\v2\x14.gesta.v1.TableIndexR\aindexes\x12\x16\n" +
-	"\x06search\x18\x05 \x03(\tR\x06search\"&\n" +
+	"\x06search\x18\x05 \x03(\tR\x06search\x12\x1f\n" +
+	"\vprimary_key\x18\x06 \x03(\tR\n" +
+	"primaryKey\"&\n" +
 	"\n" +
 	"TableIndex\x12\x18\n" +
 	"\acolumns\x18\x01 \x03(\tR\acolumns2\x8e\x01\n" +

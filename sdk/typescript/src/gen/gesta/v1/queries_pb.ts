@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/queries.proto.
  */
 export const file_gesta_v1_queries: GenFile = /*@__PURE__*/
-  fileDesc("ChZnZXN0YS92MS9xdWVyaWVzLnByb3RvEghnZXN0YS52MSJuCgxRdWVyeVJlcXVlc3QSCwoDc3FsGAEgASgJEiMKBnBhcmFtcxgCIAMoCzITLmdlc3RhLnYxLlBhcmFtZXRlchINCgVhZnRlchgDIAEoCRINCgVzdGFsZRgEIAEoCBIOCgZmb2xsb3cYBSABKAgiOQoJUGFyYW1ldGVyEgwKBG5hbWUYASABKAkSHgoFdmFsdWUYAiABKAsyDy5nZXN0YS52MS5WYWx1ZSK5AQoFVmFsdWUSDgoEdGV4dBgBIAEoCUgAEhEKB2ludGVnZXIYAiABKBJIABIOCgRyZWFsGAMgASgBSAASEQoHYm9vbGVhbhgEIAEoCEgAEi8KCXRpbWVzdGFtcBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBIABIRCgdkZWNpbWFsGAYgASgJSAASDgoEanNvbhgHIAEoCUgAEg4KBGJsb2IYCCABKAxIAEIGCgRraW5kIoUBCg1RdWVyeVJlc3BvbnNlEiEKB2NvbHVtbnMYASADKAsyEC5nZXN0YS52MS5Db2x1bW4SGwoEcm93cxgCIAMoCzINLmdlc3RhLnYxLlJvdxIQCghjb21wbGV0ZRgDIAEoCBIQCghwb3NpdGlvbhgEIAEoCRIQCgh3YXJuaW5ncxgFIAMoCSI0CgZDb2x1bW4SDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEg4KBmtleV9vZhgDIAEoCSImCgNSb3cSHwoGdmFsdWVzGAEgAygLMg8uZ2VzdGEudjEuVmFsdWUyRQoHUXVlcmllcxI6CgVRdWVyeRIWLmdlc3RhLnYxLlF1ZXJ5UmVxdWVzdBoXLmdlc3RhLnYxLlF1ZXJ5UmVzcG9uc2UwAUJWChRpby5naXRodWIuZ2VzdGFkYi52MUIMUXVlcmllc1Byb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw", [file_google_protobuf_timestamp]);
+  fileDesc("ChZnZXN0YS92MS9xdWVyaWVzLnByb3RvEghnZXN0YS52MSJ9CgxRdWVyeVJlcXVlc3QSCwoDc3FsGAEgASgJEiMKBnBhcmFtcxgCIAMoCzITLmdlc3RhLnYxLlBhcmFtZXRlchINCgVhZnRlchgDIAEoCRINCgVzdGFsZRgEIAEoCBIOCgZmb2xsb3cYBSABKAgSDQoFdHlwZWQYBiABKAgiOQoJUGFyYW1ldGVyEgwKBG5hbWUYASABKAkSHgoFdmFsdWUYAiABKAsyDy5nZXN0YS52MS5WYWx1ZSK5AQoFVmFsdWUSDgoEdGV4dBgBIAEoCUgAEhEKB2ludGVnZXIYAiABKBJIABIOCgRyZWFsGAMgASgBSAASEQoHYm9vbGVhbhgEIAEoCEgAEi8KCXRpbWVzdGFtcBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBIABIRCgdkZWNpbWFsGAYgASgJSAASDgoEanNvbhgHIAEoCUgAEg4KBGJsb2IYCCABKAxIAEIGCgRraW5kIqsBCg1RdWVyeVJlc3BvbnNlEiEKB2NvbHVtbnMYASADKAsyEC5nZXN0YS52MS5Db2x1bW4SGwoEcm93cxgCIAMoCzINLmdlc3RhLnYxLlJvdxIQCghjb21wbGV0ZRgDIAEoCBIQCghwb3NpdGlvbhgEIAEoCRIQCgh3YXJuaW5ncxgFIAMoCRIVCg13YXJuaW5nX2NvZGVzGAYgAygJEg0KBXR5cGVkGAcgASgIIksKBkNvbHVtbhIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAkSDgoGa2V5X29mGAMgASgJEhUKDW9ic2VydmVkX3R5cGUYBCABKAkiJgoDUm93Eh8KBnZhbHVlcxgBIAMoCzIPLmdlc3RhLnYxLlZhbHVlMkUKB1F1ZXJpZXMSOgoFUXVlcnkSFi5nZXN0YS52MS5RdWVyeVJlcXVlc3QaFy5nZXN0YS52MS5RdWVyeVJlc3BvbnNlMAFCVgoUaW8uZ2l0aHViLmdlc3RhZGIudjFCDFF1ZXJpZXNQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
 
 /**
  * QueryRequest is a statement and its parameters. By default, the query sees every write that was acknowledged before
@@ -57,6 +57,14 @@ export type QueryRequest = Message<"gesta.v1.QueryRequest"> & {
    * @generated from field: bool follow = 5;
    */
   follow: boolean;
+
+  /**
+   * Return expressions with their inferred types: exact decimals, timestamps and booleans. By default, the result of
+   * decimal arithmetic is the nearest floating-point number, and a condition is 0 or 1.
+   *
+   * @generated from field: bool typed = 6;
+   */
+  typed: boolean;
 };
 
 /**
@@ -218,6 +226,20 @@ export type QueryResponse = Message<"gesta.v1.QueryResponse"> & {
    * @generated from field: repeated string warnings = 5;
    */
   warnings: string[];
+
+  /**
+   * A stable code for each entry of `warnings`, in the same order. See docs/reference/sql.md.
+   *
+   * @generated from field: repeated string warning_codes = 6;
+   */
+  warningCodes: string[];
+
+  /**
+   * True if the request set `typed`. Set in the first response of each result.
+   *
+   * @generated from field: bool typed = 7;
+   */
+  typed: boolean;
 };
 
 /**
@@ -254,6 +276,14 @@ export type Column = Message<"gesta.v1.Column"> & {
    * @generated from field: string key_of = 3;
    */
   keyOf: string;
+
+  /**
+   * For a table's column without a declared type, the type of its values: text, integer or real. It is empty if there
+   * are none, or both text and numbers.
+   *
+   * @generated from field: string observed_type = 4;
+   */
+  observedType: string;
 };
 
 /**
