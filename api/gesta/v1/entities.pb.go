@@ -192,7 +192,11 @@ type ExecuteRequest struct {
 	// Convert the reply and state to JSON if they are Protobuf messages that the handler has described
 	// (Hello.descriptors). Other data is returned unchanged. A JSON command is converted to Protobuf regardless of this
 	// field.
-	AsJson        bool `protobuf:"varint,9,opt,name=as_json,json=asJson,proto3" json:"as_json,omitempty"`
+	AsJson bool `protobuf:"varint,9,opt,name=as_json,json=asJson,proto3" json:"as_json,omitempty"`
+	// Fail with `unavailable` instead of letting a build of the handler drop a field of the payload.
+	Strict bool `protobuf:"varint,10,opt,name=strict,proto3" json:"strict,omitempty"`
+	// With return_state, prefer a build that writes this state version.
+	StateVersion  *uint32 `protobuf:"varint,11,opt,name=state_version,json=stateVersion,proto3,oneof" json:"state_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -288,6 +292,20 @@ func (x *ExecuteRequest) GetAsJson() bool {
 		return x.AsJson
 	}
 	return false
+}
+
+func (x *ExecuteRequest) GetStrict() bool {
+	if x != nil {
+		return x.Strict
+	}
+	return false
+}
+
+func (x *ExecuteRequest) GetStateVersion() uint32 {
+	if x != nil && x.StateVersion != nil {
+		return *x.StateVersion
+	}
+	return 0
 }
 
 // ExecuteResponse is the result of a command.
@@ -471,7 +489,9 @@ type TransactionCommand struct {
 	// The revision that the entity must have when the command is decided, including the events of earlier commands.
 	ExpectedRevision *uint64 `protobuf:"varint,6,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
 	// Metadata that is passed to the handler and stored with the events.
-	Metadata      map[string]string `protobuf:"bytes,8,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Metadata map[string]string `protobuf:"bytes,8,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Fail with `unavailable` instead of letting a build of the handler drop a field of the payload.
+	Strict        bool `protobuf:"varint,10,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -546,6 +566,13 @@ func (x *TransactionCommand) GetMetadata() map[string]string {
 		return x.Metadata
 	}
 	return nil
+}
+
+func (x *TransactionCommand) GetStrict() bool {
+	if x != nil {
+		return x.Strict
+	}
+	return false
 }
 
 // TransactResponse is the result of a transaction.
@@ -971,7 +998,9 @@ type StateRequest struct {
 	// See the field of the same name in ExecuteRequest.
 	AsJson bool `protobuf:"varint,5,opt,name=as_json,json=asJson,proto3" json:"as_json,omitempty"`
 	// Ignore snapshots and fold all events. Fails with `trimmed` if some events have been deleted.
-	FromEvents    bool `protobuf:"varint,6,opt,name=from_events,json=fromEvents,proto3" json:"from_events,omitempty"`
+	FromEvents bool `protobuf:"varint,6,opt,name=from_events,json=fromEvents,proto3" json:"from_events,omitempty"`
+	// Prefer a build that writes this state version. If none is attached, the state has another version.
+	StateVersion  *uint32 `protobuf:"varint,7,opt,name=state_version,json=stateVersion,proto3,oneof" json:"state_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1057,6 +1086,13 @@ func (x *StateRequest) GetFromEvents() bool {
 		return x.FromEvents
 	}
 	return false
+}
+
+func (x *StateRequest) GetStateVersion() uint32 {
+	if x != nil && x.StateVersion != nil {
+		return *x.StateVersion
+	}
+	return 0
 }
 
 type isStateRequest_Moment interface {
@@ -1302,7 +1338,7 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12!\n" +
 	"\fcontent_type\x18\x03 \x01(\tR\vcontentType\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\fR\x04data\x12\x1a\n" +
-	"\brevision\x18\x05 \x01(\x04R\brevision\"\x92\x03\n" +
+	"\brevision\x18\x05 \x01(\x04R\brevision\"\xe6\x03\n" +
 	"\x0eExecuteRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
@@ -1312,11 +1348,15 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\x11expected_revision\x18\x06 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12!\n" +
 	"\freturn_state\x18\a \x01(\bR\vreturnState\x12B\n" +
 	"\bmetadata\x18\b \x03(\v2&.gesta.v1.ExecuteRequest.MetadataEntryR\bmetadata\x12\x17\n" +
-	"\aas_json\x18\t \x01(\bR\x06asJson\x1a;\n" +
+	"\aas_json\x18\t \x01(\bR\x06asJson\x12\x16\n" +
+	"\x06strict\x18\n" +
+	" \x01(\bR\x06strict\x12(\n" +
+	"\rstate_version\x18\v \x01(\rH\x01R\fstateVersion\x88\x01\x01\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x14\n" +
-	"\x12_expected_revision\"\xf1\x01\n" +
+	"\x12_expected_revisionB\x10\n" +
+	"\x0e_state_version\"\xf1\x01\n" +
 	"\x0fExecuteResponse\x12'\n" +
 	"\x05reply\x18\x01 \x01(\v2\x11.gesta.v1.PayloadR\x05reply\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1a\n" +
@@ -1328,14 +1368,16 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\x0fTransactRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x128\n" +
 	"\bcommands\x18\x02 \x03(\v2\x1c.gesta.v1.TransactionCommandR\bcommands\x12\x17\n" +
-	"\aas_json\x18\x03 \x01(\bR\x06asJson\"\xce\x02\n" +
+	"\aas_json\x18\x03 \x01(\bR\x06asJson\"\xe6\x02\n" +
 	"\x12TransactionCommand\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
 	"\acommand\x18\x03 \x01(\tR\acommand\x12+\n" +
 	"\apayload\x18\x04 \x01(\v2\x11.gesta.v1.PayloadR\apayload\x120\n" +
 	"\x11expected_revision\x18\x06 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01\x12F\n" +
-	"\bmetadata\x18\b \x03(\v2*.gesta.v1.TransactionCommand.MetadataEntryR\bmetadata\x1a;\n" +
+	"\bmetadata\x18\b \x03(\v2*.gesta.v1.TransactionCommand.MetadataEntryR\bmetadata\x12\x16\n" +
+	"\x06strict\x18\n" +
+	" \x01(\bR\x06strict\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x14\n" +
@@ -1362,7 +1404,7 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\bresponse\x18\x02 \x01(\v2\x19.gesta.v1.ExecuteResponseH\x00R\bresponse\x12'\n" +
 	"\x05error\x18\x03 \x01(\v2\x0f.gesta.v1.ErrorH\x00R\x05error\x12>\n" +
 	"\vtransaction\x18\x04 \x01(\v2\x1a.gesta.v1.TransactResponseH\x00R\vtransactionB\t\n" +
-	"\aoutcome\"\xa8\x01\n" +
+	"\aoutcome\"\xe4\x01\n" +
 	"\fStateRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1c\n" +
@@ -1370,8 +1412,10 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\x02at\x18\x04 \x01(\tH\x00R\x02at\x12\x17\n" +
 	"\aas_json\x18\x05 \x01(\bR\x06asJson\x12\x1f\n" +
 	"\vfrom_events\x18\x06 \x01(\bR\n" +
-	"fromEventsB\b\n" +
-	"\x06moment\"t\n" +
+	"fromEvents\x12(\n" +
+	"\rstate_version\x18\a \x01(\rH\x01R\fstateVersion\x88\x01\x01B\b\n" +
+	"\x06momentB\x10\n" +
+	"\x0e_state_version\"t\n" +
 	"\rStateResponse\x12+\n" +
 	"\x05state\x18\x01 \x01(\v2\x15.gesta.v1.EntityStateR\x05state\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1a\n" +

@@ -128,9 +128,11 @@ type ServedKind struct {
 	// The commands that at least one handler declares, ordered by name.
 	Commands []string `protobuf:"bytes,2,rep,name=commands,proto3" json:"commands,omitempty"`
 	// The attached handlers, ordered by node and process.
-	Handlers      []*AttachedHandler `protobuf:"bytes,3,rep,name=handlers,proto3" json:"handlers,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Handlers []*AttachedHandler `protobuf:"bytes,3,rep,name=handlers,proto3" json:"handlers,omitempty"`
+	// Descriptions of what prevents a rollback to one of the attached builds, such as an event that it cannot read.
+	RollbackLimits []string `protobuf:"bytes,4,rep,name=rollback_limits,json=rollbackLimits,proto3" json:"rollback_limits,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ServedKind) Reset() {
@@ -184,6 +186,13 @@ func (x *ServedKind) GetHandlers() []*AttachedHandler {
 	return nil
 }
 
+func (x *ServedKind) GetRollbackLimits() []string {
+	if x != nil {
+		return x.RollbackLimits
+	}
+	return nil
+}
+
 // AttachedHandler is a handler process that serves an entity kind.
 type AttachedHandler struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -199,7 +208,13 @@ type AttachedHandler struct {
 	Commands []string `protobuf:"bytes,5,rep,name=commands,proto3" json:"commands,omitempty"`
 	// One of: ready; draining (it is finishing its tasks before it detaches); unresponsive (a task has timed out, so
 	// other handlers are preferred).
-	State         string `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`
+	State string `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`
+	// The state version that the handler writes. Unset if its node runs a release that does not report it.
+	StateVersion *uint32 `protobuf:"varint,7,opt,name=state_version,json=stateVersion,proto3,oneof" json:"state_version,omitempty"`
+	// The other state versions that the handler reads.
+	StateReads []uint32 `protobuf:"varint,8,rep,packed,name=state_reads,json=stateReads,proto3" json:"state_reads,omitempty"`
+	// The event types and versions that the handler reads. Empty if it reads all of them.
+	Events        []*EventType `protobuf:"bytes,9,rep,name=events,proto3" json:"events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -276,28 +291,55 @@ func (x *AttachedHandler) GetState() string {
 	return ""
 }
 
+func (x *AttachedHandler) GetStateVersion() uint32 {
+	if x != nil && x.StateVersion != nil {
+		return *x.StateVersion
+	}
+	return 0
+}
+
+func (x *AttachedHandler) GetStateReads() []uint32 {
+	if x != nil {
+		return x.StateReads
+	}
+	return nil
+}
+
+func (x *AttachedHandler) GetEvents() []*EventType {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
 var File_gesta_v1_handlers_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_handlers_proto_rawDesc = "" +
 	"\n" +
-	"\x17gesta/v1/handlers.proto\x12\bgesta.v1\"*\n" +
+	"\x17gesta/v1/handlers.proto\x12\bgesta.v1\x1a\x16gesta/v1/runtime.proto\"*\n" +
 	"\x10ListKindsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\"l\n" +
 	"\x11ListKindsResponse\x12*\n" +
 	"\x05kinds\x18\x01 \x03(\v2\x14.gesta.v1.ServedKindR\x05kinds\x12+\n" +
-	"\x11unreachable_nodes\x18\x02 \x03(\tR\x10unreachableNodes\"s\n" +
+	"\x11unreachable_nodes\x18\x02 \x03(\tR\x10unreachableNodes\"\x9c\x01\n" +
 	"\n" +
 	"ServedKind\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bcommands\x18\x02 \x03(\tR\bcommands\x125\n" +
-	"\bhandlers\x18\x03 \x03(\v2\x19.gesta.v1.AttachedHandlerR\bhandlers\"\xa1\x01\n" +
+	"\bhandlers\x18\x03 \x03(\v2\x19.gesta.v1.AttachedHandlerR\bhandlers\x12'\n" +
+	"\x0frollback_limits\x18\x04 \x03(\tR\x0erollbackLimits\"\xab\x02\n" +
 	"\x0fAttachedHandler\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aservice\x18\x02 \x01(\tR\aservice\x12\x18\n" +
 	"\aprocess\x18\x03 \x01(\tR\aprocess\x12\x14\n" +
 	"\x05build\x18\x04 \x01(\tR\x05build\x12\x1a\n" +
 	"\bcommands\x18\x05 \x03(\tR\bcommands\x12\x14\n" +
-	"\x05state\x18\x06 \x01(\tR\x05state2P\n" +
+	"\x05state\x18\x06 \x01(\tR\x05state\x12(\n" +
+	"\rstate_version\x18\a \x01(\rH\x00R\fstateVersion\x88\x01\x01\x12\x1f\n" +
+	"\vstate_reads\x18\b \x03(\rR\n" +
+	"stateReads\x12+\n" +
+	"\x06events\x18\t \x03(\v2\x13.gesta.v1.EventTypeR\x06eventsB\x10\n" +
+	"\x0e_state_version2P\n" +
 	"\bHandlers\x12D\n" +
 	"\tListKinds\x12\x1a.gesta.v1.ListKindsRequest\x1a\x1b.gesta.v1.ListKindsResponseBW\n" +
 	"\x14io.github.gestadb.v1B\rHandlersProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
@@ -320,17 +362,19 @@ var file_gesta_v1_handlers_proto_goTypes = []any{
 	(*ListKindsResponse)(nil), // 1: gesta.v1.ListKindsResponse
 	(*ServedKind)(nil),        // 2: gesta.v1.ServedKind
 	(*AttachedHandler)(nil),   // 3: gesta.v1.AttachedHandler
+	(*EventType)(nil),         // 4: gesta.v1.EventType
 }
 var file_gesta_v1_handlers_proto_depIdxs = []int32{
 	2, // 0: gesta.v1.ListKindsResponse.kinds:type_name -> gesta.v1.ServedKind
 	3, // 1: gesta.v1.ServedKind.handlers:type_name -> gesta.v1.AttachedHandler
-	0, // 2: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
-	1, // 3: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
-	3, // [3:4] is the sub-list for method output_type
-	2, // [2:3] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	4, // 2: gesta.v1.AttachedHandler.events:type_name -> gesta.v1.EventType
+	0, // 3: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
+	1, // 4: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
+	4, // [4:5] is the sub-list for method output_type
+	3, // [3:4] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_handlers_proto_init() }
@@ -338,6 +382,8 @@ func file_gesta_v1_handlers_proto_init() {
 	if File_gesta_v1_handlers_proto != nil {
 		return
 	}
+	file_gesta_v1_runtime_proto_init()
+	file_gesta_v1_handlers_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

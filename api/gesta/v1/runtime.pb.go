@@ -398,9 +398,13 @@ type EntityKind struct {
 	// The kinds that the handler's actions may address: up to 256 distinct names. A kind that sets timers for itself must
 	// list its own name. The handler needs the `execute` permission on every other kind in the list. Kafka-backed kinds
 	// can neither send nor receive actions.
-	Sends         []string `protobuf:"bytes,14,rep,name=sends,proto3" json:"sends,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Sends []string `protobuf:"bytes,14,rep,name=sends,proto3" json:"sends,omitempty"`
+	// Treat every command of this kind as if it set ExecuteRequest.strict.
+	Strict bool `protobuf:"varint,15,opt,name=strict,proto3" json:"strict,omitempty"`
+	// Admit this build even if it cannot read some stored events. Only the entities with such events fail.
+	AllowUnreadable bool `protobuf:"varint,16,opt,name=allow_unreadable,json=allowUnreadable,proto3" json:"allow_unreadable,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *EntityKind) Reset() {
@@ -531,6 +535,20 @@ func (x *EntityKind) GetSends() []string {
 	return nil
 }
 
+func (x *EntityKind) GetStrict() bool {
+	if x != nil {
+		return x.Strict
+	}
+	return false
+}
+
+func (x *EntityKind) GetAllowUnreadable() bool {
+	if x != nil {
+		return x.AllowUnreadable
+	}
+	return false
+}
+
 // CommandType describes a command that a kind accepts.
 type CommandType struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -539,7 +557,9 @@ type CommandType struct {
 	// The full Protobuf message name of the command's data. Empty if the data is not Protobuf.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	// The full Protobuf message name of the reply. Empty if the reply is not Protobuf.
-	ReplyType     string `protobuf:"bytes,3,opt,name=reply_type,json=replyType,proto3" json:"reply_type,omitempty"`
+	ReplyType string `protobuf:"bytes,3,opt,name=reply_type,json=replyType,proto3" json:"reply_type,omitempty"`
+	// The fields of the command's data that the handler reads. Unset if the handler cannot list them.
+	Fields        *CommandFields `protobuf:"bytes,4,opt,name=fields,proto3" json:"fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -595,6 +615,70 @@ func (x *CommandType) GetReplyType() string {
 	return ""
 }
 
+func (x *CommandType) GetFields() *CommandFields {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
+// CommandFields lists the fields of a command's data, so that a command is not decided by a build that would drop one.
+type CommandFields struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The paths of the fields in JSON, such as title, address.city or items[].sku: up to 4,096. A path accepts any value
+	// unless others continue it, so a map needs only its own path. In a name, a backslash escapes a period, a bracket, an
+	// asterisk or a backslash. The name * matches every name that is not listed.
+	Paths []string `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"`
+	// True if names match regardless of case.
+	IgnoreCase    bool `protobuf:"varint,2,opt,name=ignore_case,json=ignoreCase,proto3" json:"ignore_case,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CommandFields) Reset() {
+	*x = CommandFields{}
+	mi := &file_gesta_v1_runtime_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CommandFields) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CommandFields) ProtoMessage() {}
+
+func (x *CommandFields) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_runtime_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CommandFields.ProtoReflect.Descriptor instead.
+func (*CommandFields) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *CommandFields) GetPaths() []string {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
+func (x *CommandFields) GetIgnoreCase() bool {
+	if x != nil {
+		return x.IgnoreCase
+	}
+	return false
+}
+
 // EventType describes an event type that a kind emits and reads.
 type EventType struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -610,7 +694,7 @@ type EventType struct {
 
 func (x *EventType) Reset() {
 	*x = EventType{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[5]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +706,7 @@ func (x *EventType) String() string {
 func (*EventType) ProtoMessage() {}
 
 func (x *EventType) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[5]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +719,7 @@ func (x *EventType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventType.ProtoReflect.Descriptor instead.
 func (*EventType) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *EventType) GetName() string {
@@ -678,7 +762,7 @@ type StateType struct {
 
 func (x *StateType) Reset() {
 	*x = StateType{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[6]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -690,7 +774,7 @@ func (x *StateType) String() string {
 func (*StateType) ProtoMessage() {}
 
 func (x *StateType) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[6]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -703,7 +787,7 @@ func (x *StateType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateType.ProtoReflect.Descriptor instead.
 func (*StateType) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *StateType) GetName() string {
@@ -748,7 +832,7 @@ type SnapshotPolicy struct {
 
 func (x *SnapshotPolicy) Reset() {
 	*x = SnapshotPolicy{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[7]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -760,7 +844,7 @@ func (x *SnapshotPolicy) String() string {
 func (*SnapshotPolicy) ProtoMessage() {}
 
 func (x *SnapshotPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[7]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -773,7 +857,7 @@ func (x *SnapshotPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotPolicy.ProtoReflect.Descriptor instead.
 func (*SnapshotPolicy) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SnapshotPolicy) GetPolicy() isSnapshotPolicy_Policy {
@@ -841,7 +925,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[8]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -853,7 +937,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[8]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -866,7 +950,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Welcome) GetProtocol() uint32 {
@@ -930,7 +1014,7 @@ type HandlerLimits struct {
 
 func (x *HandlerLimits) Reset() {
 	*x = HandlerLimits{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[9]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -942,7 +1026,7 @@ func (x *HandlerLimits) String() string {
 func (*HandlerLimits) ProtoMessage() {}
 
 func (x *HandlerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[9]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -955,7 +1039,7 @@ func (x *HandlerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerLimits.ProtoReflect.Descriptor instead.
 func (*HandlerLimits) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *HandlerLimits) GetEventBytes() uint64 {
@@ -1032,7 +1116,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[10]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1044,7 +1128,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[10]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1057,7 +1141,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Task) GetId() uint64 {
@@ -1172,7 +1256,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[11]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1184,7 +1268,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[11]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1197,7 +1281,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Command) GetId() string {
@@ -1266,7 +1350,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[12]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1278,7 +1362,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[12]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1291,7 +1375,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Result) GetTaskId() uint64 {
@@ -1359,7 +1443,7 @@ type Decision struct {
 
 func (x *Decision) Reset() {
 	*x = Decision{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[13]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1371,7 +1455,7 @@ func (x *Decision) String() string {
 func (*Decision) ProtoMessage() {}
 
 func (x *Decision) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[13]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1384,7 +1468,7 @@ func (x *Decision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Decision.ProtoReflect.Descriptor instead.
 func (*Decision) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Decision) GetOutcome() isDecision_Outcome {
@@ -1487,7 +1571,7 @@ type Acceptance struct {
 
 func (x *Acceptance) Reset() {
 	*x = Acceptance{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[14]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1499,7 +1583,7 @@ func (x *Acceptance) String() string {
 func (*Acceptance) ProtoMessage() {}
 
 func (x *Acceptance) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[14]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1512,7 +1596,7 @@ func (x *Acceptance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acceptance.ProtoReflect.Descriptor instead.
 func (*Acceptance) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Acceptance) GetEvents() []*Event {
@@ -1575,7 +1659,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[15]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1587,7 +1671,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[15]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1600,7 +1684,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Action) GetName() string {
@@ -1680,7 +1764,7 @@ type SendCommand struct {
 
 func (x *SendCommand) Reset() {
 	*x = SendCommand{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[16]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +1776,7 @@ func (x *SendCommand) String() string {
 func (*SendCommand) ProtoMessage() {}
 
 func (x *SendCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[16]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +1789,7 @@ func (x *SendCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCommand.ProtoReflect.Descriptor instead.
 func (*SendCommand) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{16}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SendCommand) GetKind() string {
@@ -1784,7 +1868,7 @@ type ActionFailure struct {
 
 func (x *ActionFailure) Reset() {
 	*x = ActionFailure{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1796,7 +1880,7 @@ func (x *ActionFailure) String() string {
 func (*ActionFailure) ProtoMessage() {}
 
 func (x *ActionFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1809,7 +1893,7 @@ func (x *ActionFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionFailure.ProtoReflect.Descriptor instead.
 func (*ActionFailure) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{17}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ActionFailure) GetActionId() string {
@@ -1891,7 +1975,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1903,7 +1987,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1916,7 +2000,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{18}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Rejection) GetCode() string {
@@ -1953,7 +2037,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +2049,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +2062,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{19}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Retry) GetAfter() *durationpb.Duration {
@@ -2006,7 +2090,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2018,7 +2102,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2031,7 +2115,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{20}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Failure) GetMessage() string {
@@ -2060,7 +2144,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2072,7 +2156,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2085,7 +2169,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{21}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Fault) GetTaskId() uint64 {
@@ -2134,7 +2218,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2146,7 +2230,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2159,7 +2243,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{22}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Warning) GetMessage() string {
@@ -2185,7 +2269,7 @@ type Evict struct {
 
 func (x *Evict) Reset() {
 	*x = Evict{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2197,7 +2281,7 @@ func (x *Evict) String() string {
 func (*Evict) ProtoMessage() {}
 
 func (x *Evict) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2210,7 +2294,7 @@ func (x *Evict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evict.ProtoReflect.Descriptor instead.
 func (*Evict) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{23}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Evict) GetKind() string {
@@ -2245,7 +2329,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2257,7 +2341,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2270,7 +2354,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{24}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Drain) GetReason() string {
@@ -2291,7 +2375,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2303,7 +2387,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2316,7 +2400,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{25}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -2351,7 +2435,7 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\x05kinds\x18\x04 \x03(\v2\x14.gesta.v1.EntityKindR\x05kinds\x12\x16\n" +
 	"\x06credit\x18\x05 \x01(\rR\x06credit\x12 \n" +
 	"\vdescriptors\x18\x06 \x01(\fR\vdescriptors\x12\x18\n" +
-	"\aprocess\x18\a \x01(\tR\aprocess\"\xa5\x04\n" +
+	"\aprocess\x18\a \x01(\tR\aprocess\"\xe8\x04\n" +
 	"\n" +
 	"EntityKind\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
@@ -2368,12 +2452,19 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\x05queue\x18\v \x01(\rR\x05queue\x12!\n" +
 	"\fentity_queue\x18\f \x01(\rR\ventityQueue\x12-\n" +
 	"\aignored\x18\r \x03(\v2\x13.gesta.v1.EventTypeR\aignored\x12\x14\n" +
-	"\x05sends\x18\x0e \x03(\tR\x05sends\"T\n" +
+	"\x05sends\x18\x0e \x03(\tR\x05sends\x12\x16\n" +
+	"\x06strict\x18\x0f \x01(\bR\x06strict\x12)\n" +
+	"\x10allow_unreadable\x18\x10 \x01(\bR\x0fallowUnreadable\"\x85\x01\n" +
 	"\vCommandType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x1d\n" +
 	"\n" +
-	"reply_type\x18\x03 \x01(\tR\treplyType\"O\n" +
+	"reply_type\x18\x03 \x01(\tR\treplyType\x12/\n" +
+	"\x06fields\x18\x04 \x01(\v2\x17.gesta.v1.CommandFieldsR\x06fields\"F\n" +
+	"\rCommandFields\x12\x14\n" +
+	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x1f\n" +
+	"\vignore_case\x18\x02 \x01(\bR\n" +
+	"ignoreCase\"O\n" +
 	"\tEventType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bversions\x18\x02 \x03(\rR\bversions\x12\x12\n" +
@@ -2537,7 +2628,7 @@ func file_gesta_v1_runtime_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_v1_runtime_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_gesta_v1_runtime_proto_goTypes = []any{
 	(TaskBase)(0),               // 0: gesta.v1.TaskBase
 	(*HandlerFrame)(nil),        // 1: gesta.v1.HandlerFrame
@@ -2545,88 +2636,90 @@ var file_gesta_v1_runtime_proto_goTypes = []any{
 	(*Hello)(nil),               // 3: gesta.v1.Hello
 	(*EntityKind)(nil),          // 4: gesta.v1.EntityKind
 	(*CommandType)(nil),         // 5: gesta.v1.CommandType
-	(*EventType)(nil),           // 6: gesta.v1.EventType
-	(*StateType)(nil),           // 7: gesta.v1.StateType
-	(*SnapshotPolicy)(nil),      // 8: gesta.v1.SnapshotPolicy
-	(*Welcome)(nil),             // 9: gesta.v1.Welcome
-	(*HandlerLimits)(nil),       // 10: gesta.v1.HandlerLimits
-	(*Task)(nil),                // 11: gesta.v1.Task
-	(*Command)(nil),             // 12: gesta.v1.Command
-	(*Result)(nil),              // 13: gesta.v1.Result
-	(*Decision)(nil),            // 14: gesta.v1.Decision
-	(*Acceptance)(nil),          // 15: gesta.v1.Acceptance
-	(*Action)(nil),              // 16: gesta.v1.Action
-	(*SendCommand)(nil),         // 17: gesta.v1.SendCommand
-	(*ActionFailure)(nil),       // 18: gesta.v1.ActionFailure
-	(*Rejection)(nil),           // 19: gesta.v1.Rejection
-	(*Retry)(nil),               // 20: gesta.v1.Retry
-	(*Failure)(nil),             // 21: gesta.v1.Failure
-	(*Fault)(nil),               // 22: gesta.v1.Fault
-	(*Warning)(nil),             // 23: gesta.v1.Warning
-	(*Evict)(nil),               // 24: gesta.v1.Evict
-	(*Drain)(nil),               // 25: gesta.v1.Drain
-	(*Goodbye)(nil),             // 26: gesta.v1.Goodbye
-	nil,                         // 27: gesta.v1.Command.MetadataEntry
-	nil,                         // 28: gesta.v1.SendCommand.MetadataEntry
-	nil,                         // 29: gesta.v1.ActionFailure.DetailsEntry
-	nil,                         // 30: gesta.v1.Rejection.DetailsEntry
-	(*durationpb.Duration)(nil), // 31: google.protobuf.Duration
-	(*EntityState)(nil),         // 32: gesta.v1.EntityState
-	(*RecordedEvent)(nil),       // 33: gesta.v1.RecordedEvent
-	(*Payload)(nil),             // 34: gesta.v1.Payload
-	(*Event)(nil),               // 35: gesta.v1.Event
+	(*CommandFields)(nil),       // 6: gesta.v1.CommandFields
+	(*EventType)(nil),           // 7: gesta.v1.EventType
+	(*StateType)(nil),           // 8: gesta.v1.StateType
+	(*SnapshotPolicy)(nil),      // 9: gesta.v1.SnapshotPolicy
+	(*Welcome)(nil),             // 10: gesta.v1.Welcome
+	(*HandlerLimits)(nil),       // 11: gesta.v1.HandlerLimits
+	(*Task)(nil),                // 12: gesta.v1.Task
+	(*Command)(nil),             // 13: gesta.v1.Command
+	(*Result)(nil),              // 14: gesta.v1.Result
+	(*Decision)(nil),            // 15: gesta.v1.Decision
+	(*Acceptance)(nil),          // 16: gesta.v1.Acceptance
+	(*Action)(nil),              // 17: gesta.v1.Action
+	(*SendCommand)(nil),         // 18: gesta.v1.SendCommand
+	(*ActionFailure)(nil),       // 19: gesta.v1.ActionFailure
+	(*Rejection)(nil),           // 20: gesta.v1.Rejection
+	(*Retry)(nil),               // 21: gesta.v1.Retry
+	(*Failure)(nil),             // 22: gesta.v1.Failure
+	(*Fault)(nil),               // 23: gesta.v1.Fault
+	(*Warning)(nil),             // 24: gesta.v1.Warning
+	(*Evict)(nil),               // 25: gesta.v1.Evict
+	(*Drain)(nil),               // 26: gesta.v1.Drain
+	(*Goodbye)(nil),             // 27: gesta.v1.Goodbye
+	nil,                         // 28: gesta.v1.Command.MetadataEntry
+	nil,                         // 29: gesta.v1.SendCommand.MetadataEntry
+	nil,                         // 30: gesta.v1.ActionFailure.DetailsEntry
+	nil,                         // 31: gesta.v1.Rejection.DetailsEntry
+	(*durationpb.Duration)(nil), // 32: google.protobuf.Duration
+	(*EntityState)(nil),         // 33: gesta.v1.EntityState
+	(*RecordedEvent)(nil),       // 34: gesta.v1.RecordedEvent
+	(*Payload)(nil),             // 35: gesta.v1.Payload
+	(*Event)(nil),               // 36: gesta.v1.Event
 }
 var file_gesta_v1_runtime_proto_depIdxs = []int32{
 	3,  // 0: gesta.v1.HandlerFrame.hello:type_name -> gesta.v1.Hello
-	13, // 1: gesta.v1.HandlerFrame.results:type_name -> gesta.v1.Result
-	25, // 2: gesta.v1.HandlerFrame.drain:type_name -> gesta.v1.Drain
-	26, // 3: gesta.v1.HandlerFrame.goodbye:type_name -> gesta.v1.Goodbye
-	9,  // 4: gesta.v1.ServerFrame.welcome:type_name -> gesta.v1.Welcome
-	24, // 5: gesta.v1.ServerFrame.evicts:type_name -> gesta.v1.Evict
-	11, // 6: gesta.v1.ServerFrame.tasks:type_name -> gesta.v1.Task
-	22, // 7: gesta.v1.ServerFrame.faults:type_name -> gesta.v1.Fault
-	25, // 8: gesta.v1.ServerFrame.drain:type_name -> gesta.v1.Drain
-	23, // 9: gesta.v1.ServerFrame.warnings:type_name -> gesta.v1.Warning
+	14, // 1: gesta.v1.HandlerFrame.results:type_name -> gesta.v1.Result
+	26, // 2: gesta.v1.HandlerFrame.drain:type_name -> gesta.v1.Drain
+	27, // 3: gesta.v1.HandlerFrame.goodbye:type_name -> gesta.v1.Goodbye
+	10, // 4: gesta.v1.ServerFrame.welcome:type_name -> gesta.v1.Welcome
+	25, // 5: gesta.v1.ServerFrame.evicts:type_name -> gesta.v1.Evict
+	12, // 6: gesta.v1.ServerFrame.tasks:type_name -> gesta.v1.Task
+	23, // 7: gesta.v1.ServerFrame.faults:type_name -> gesta.v1.Fault
+	26, // 8: gesta.v1.ServerFrame.drain:type_name -> gesta.v1.Drain
+	24, // 9: gesta.v1.ServerFrame.warnings:type_name -> gesta.v1.Warning
 	4,  // 10: gesta.v1.Hello.kinds:type_name -> gesta.v1.EntityKind
 	5,  // 11: gesta.v1.EntityKind.commands:type_name -> gesta.v1.CommandType
-	6,  // 12: gesta.v1.EntityKind.events:type_name -> gesta.v1.EventType
-	7,  // 13: gesta.v1.EntityKind.state:type_name -> gesta.v1.StateType
-	8,  // 14: gesta.v1.EntityKind.snapshots:type_name -> gesta.v1.SnapshotPolicy
-	31, // 15: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
-	31, // 16: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
-	6,  // 17: gesta.v1.EntityKind.ignored:type_name -> gesta.v1.EventType
-	10, // 18: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
-	0,  // 19: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
-	32, // 20: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
-	33, // 21: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
-	12, // 22: gesta.v1.Task.commands:type_name -> gesta.v1.Command
-	34, // 23: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
-	27, // 24: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
-	14, // 25: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
-	32, // 26: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
-	21, // 27: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
-	15, // 28: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
-	19, // 29: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
-	20, // 30: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
-	21, // 31: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
-	35, // 32: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
-	34, // 33: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
-	32, // 34: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
-	16, // 35: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
-	32, // 36: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
-	17, // 37: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
-	34, // 38: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
-	28, // 39: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
-	29, // 40: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
-	30, // 41: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
-	31, // 42: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
-	1,  // 43: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
-	2,  // 44: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
-	44, // [44:45] is the sub-list for method output_type
-	43, // [43:44] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	7,  // 12: gesta.v1.EntityKind.events:type_name -> gesta.v1.EventType
+	8,  // 13: gesta.v1.EntityKind.state:type_name -> gesta.v1.StateType
+	9,  // 14: gesta.v1.EntityKind.snapshots:type_name -> gesta.v1.SnapshotPolicy
+	32, // 15: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
+	32, // 16: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
+	7,  // 17: gesta.v1.EntityKind.ignored:type_name -> gesta.v1.EventType
+	6,  // 18: gesta.v1.CommandType.fields:type_name -> gesta.v1.CommandFields
+	11, // 19: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
+	0,  // 20: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
+	33, // 21: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
+	34, // 22: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
+	13, // 23: gesta.v1.Task.commands:type_name -> gesta.v1.Command
+	35, // 24: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
+	28, // 25: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
+	15, // 26: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
+	33, // 27: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
+	22, // 28: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
+	16, // 29: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
+	20, // 30: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
+	21, // 31: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
+	22, // 32: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
+	36, // 33: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
+	35, // 34: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
+	33, // 35: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
+	17, // 36: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
+	33, // 37: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
+	18, // 38: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
+	35, // 39: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
+	29, // 40: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
+	30, // 41: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
+	31, // 42: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
+	32, // 43: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
+	1,  // 44: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
+	2,  // 45: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
+	45, // [45:46] is the sub-list for method output_type
+	44, // [44:45] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_runtime_proto_init() }
@@ -2636,17 +2729,17 @@ func file_gesta_v1_runtime_proto_init() {
 	}
 	file_gesta_v1_entities_proto_init()
 	file_gesta_v1_event_proto_init()
-	file_gesta_v1_runtime_proto_msgTypes[7].OneofWrappers = []any{
+	file_gesta_v1_runtime_proto_msgTypes[8].OneofWrappers = []any{
 		(*SnapshotPolicy_Every)(nil),
 		(*SnapshotPolicy_Never)(nil),
 	}
-	file_gesta_v1_runtime_proto_msgTypes[13].OneofWrappers = []any{
+	file_gesta_v1_runtime_proto_msgTypes[14].OneofWrappers = []any{
 		(*Decision_Acceptance)(nil),
 		(*Decision_Rejection)(nil),
 		(*Decision_Retry)(nil),
 		(*Decision_Failure)(nil),
 	}
-	file_gesta_v1_runtime_proto_msgTypes[15].OneofWrappers = []any{
+	file_gesta_v1_runtime_proto_msgTypes[16].OneofWrappers = []any{
 		(*Action_Send)(nil),
 		(*Action_Cancel)(nil),
 	}
@@ -2656,7 +2749,7 @@ func file_gesta_v1_runtime_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_runtime_proto_rawDesc), len(file_gesta_v1_runtime_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -16,7 +16,7 @@ from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb
 from gestadb._pb import log_pb2 as gesta_dot_v1_dot_log__pb2
 
 
-DESCRIPTOR = POOL.AddSerializedFile(b'\n\x17gesta/v1/entities.proto\x12\x08gesta.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x12gesta/v1/log.proto\";\n\x07Payload\x12\x14\n\x0c\x63ontent_type\x18\x01 \x01(\t\x12\x0c\n\x04type\x18\x02 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x03 \x01(\x0c\"b\n\x0b\x45ntityState\x12\x0c\n\x04type\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\r\x12\x14\n\x0c\x63ontent_type\x18\x03 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x04 \x01(\x0c\x12\x10\n\x08revision\x18\x05 \x01(\x04\"\xb4\x02\n\x0e\x45xecuteRequest\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x0f\n\x07\x63ommand\x18\x03 \x01(\t\x12\"\n\x07payload\x18\x04 \x01(\x0b\x32\x11.gesta.v1.Payload\x12\n\n\x02id\x18\x05 \x01(\t\x12\x1e\n\x11\x65xpected_revision\x18\x06 \x01(\x04H\x00\x88\x01\x01\x12\x14\n\x0creturn_state\x18\x07 \x01(\x08\x12\x38\n\x08metadata\x18\x08 \x03(\x0b\x32&.gesta.v1.ExecuteRequest.MetadataEntry\x12\x0f\n\x07\x61s_json\x18\t \x01(\x08\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x42\x14\n\x12_expected_revision\"\xb2\x01\n\x0f\x45xecuteResponse\x12 \n\x05reply\x18\x01 \x01(\x0b\x32\x11.gesta.v1.Payload\x12\x10\n\x08revision\x18\x02 \x01(\x04\x12\x10\n\x08position\x18\x03 \x01(\t\x12$\n\x05state\x18\x04 \x01(\x0b\x32\x15.gesta.v1.EntityState\x12\x10\n\x08repeated\x18\x05 \x01(\x08\x12\x0e\n\x06\x65vents\x18\x06 \x01(\r\x12\x11\n\tovertaken\x18\x07 \x01(\x08\"^\n\x0fTransactRequest\x12\n\n\x02id\x18\x01 \x01(\t\x12.\n\x08\x63ommands\x18\x02 \x03(\x0b\x32\x1c.gesta.v1.TransactionCommand\x12\x0f\n\x07\x61s_json\x18\x03 \x01(\x08\"\x89\x02\n\x12TransactionCommand\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x0f\n\x07\x63ommand\x18\x03 \x01(\t\x12\"\n\x07payload\x18\x04 \x01(\x0b\x32\x11.gesta.v1.Payload\x12\x1e\n\x11\x65xpected_revision\x18\x06 \x01(\x04H\x00\x88\x01\x01\x12<\n\x08metadata\x18\x08 \x03(\x0b\x32*.gesta.v1.TransactionCommand.MetadataEntry\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x42\x14\n\x12_expected_revision\"`\n\x10TransactResponse\x12(\n\x07results\x18\x01 \x03(\x0b\x32\x17.gesta.v1.CommandResult\x12\x10\n\x08position\x18\x02 \x01(\t\x12\x10\n\x08repeated\x18\x03 \x01(\x08\"S\n\rCommandResult\x12 \n\x05reply\x18\x01 \x01(\x0b\x32\x11.gesta.v1.Payload\x12\x10\n\x08revision\x18\x02 \x01(\x04\x12\x0e\n\x06\x65vents\x18\x03 \x01(\r\"<\n\x14\x45xecuteStreamRequest\x12$\n\x05\x63\x61lls\x18\x01 \x03(\x0b\x32\x15.gesta.v1.ExecuteCall\"\xa5\x01\n\x0b\x45xecuteCall\x12\x0f\n\x07\x63\x61ll_id\x18\x01 \x01(\x04\x12)\n\x07request\x18\x02 \x01(\x0b\x32\x18.gesta.v1.ExecuteRequest\x12*\n\x07timeout\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0btransaction\x18\x04 \x01(\x0b\x32\x19.gesta.v1.TransactRequest\"@\n\x15\x45xecuteStreamResponse\x12\'\n\x07replies\x18\x01 \x03(\x0b\x32\x16.gesta.v1.ExecuteReply\"\xae\x01\n\x0c\x45xecuteReply\x12\x0f\n\x07\x63\x61ll_id\x18\x01 \x01(\x04\x12-\n\x08response\x18\x02 \x01(\x0b\x32\x19.gesta.v1.ExecuteResponseH\x00\x12 \n\x05\x65rror\x18\x03 \x01(\x0b\x32\x0f.gesta.v1.ErrorH\x00\x12\x31\n\x0btransaction\x18\x04 \x01(\x0b\x32\x1a.gesta.v1.TransactResponseH\x00\x42\t\n\x07outcome\"{\n\x0cStateRequest\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x12\n\x08revision\x18\x03 \x01(\x04H\x00\x12\x0c\n\x02\x61t\x18\x04 \x01(\tH\x00\x12\x0f\n\x07\x61s_json\x18\x05 \x01(\x08\x12\x13\n\x0b\x66rom_events\x18\x06 \x01(\x08\x42\x08\n\x06moment\"Y\n\rStateResponse\x12$\n\x05state\x18\x01 \x01(\x0b\x32\x15.gesta.v1.EntityState\x12\x10\n\x08revision\x18\x02 \x01(\x04\x12\x10\n\x08position\x18\x03 \x01(\t\"\xd6\x01\n\rDeleteRequest\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\n\n\x02id\x18\x03 \x01(\t\x12\x1e\n\x11\x65xpected_revision\x18\x04 \x01(\x04H\x00\x88\x01\x01\x12\x37\n\x08metadata\x18\x05 \x03(\x0b\x32%.gesta.v1.DeleteRequest.MetadataEntry\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x42\x14\n\x12_expected_revision\"F\n\x0e\x44\x65leteResponse\x12\x10\n\x08revision\x18\x01 \x01(\x04\x12\x10\n\x08position\x18\x02 \x01(\t\x12\x10\n\x08repeated\x18\x03 \x01(\x08\x32\xda\x02\n\x08\x45ntities\x12>\n\x07\x45xecute\x12\x18.gesta.v1.ExecuteRequest\x1a\x19.gesta.v1.ExecuteResponse\x12T\n\rExecuteStream\x12\x1e.gesta.v1.ExecuteStreamRequest\x1a\x1f.gesta.v1.ExecuteStreamResponse(\x01\x30\x01\x12\x41\n\x08Transact\x12\x19.gesta.v1.TransactRequest\x1a\x1a.gesta.v1.TransactResponse\x12\x38\n\x05State\x12\x16.gesta.v1.StateRequest\x1a\x17.gesta.v1.StateResponse\x12;\n\x06\x44\x65lete\x12\x17.gesta.v1.DeleteRequest\x1a\x18.gesta.v1.DeleteResponseBW\n\x14io.github.gestadb.v1B\rEntitiesProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
+DESCRIPTOR = POOL.AddSerializedFile(b'\n\x17gesta/v1/entities.proto\x12\x08gesta.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x12gesta/v1/log.proto\";\n\x07Payload\x12\x14\n\x0c\x63ontent_type\x18\x01 \x01(\t\x12\x0c\n\x04type\x18\x02 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x03 \x01(\x0c\"b\n\x0b\x45ntityState\x12\x0c\n\x04type\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\r\x12\x14\n\x0c\x63ontent_type\x18\x03 \x01(\t\x12\x0c\n\x04\x64\x61ta\x18\x04 \x01(\x0c\x12\x10\n\x08revision\x18\x05 \x01(\x04\"\xf2\x02\n\x0e\x45xecuteRequest\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x0f\n\x07\x63ommand\x18\x03 \x01(\t\x12\"\n\x07payload\x18\x04 \x01(\x0b\x32\x11.gesta.v1.Payload\x12\n\n\x02id\x18\x05 \x01(\t\x12\x1e\n\x11\x65xpected_revision\x18\x06 \x01(\x04H\x00\x88\x01\x01\x12\x14\n\x0creturn_state\x18\x07 \x01(\x08\x12\x38\n\x08metadata\x18\x08 \x03(\x0b\x32&.gesta.v1.ExecuteRequest.MetadataEntry\x12\x0f\n\x07\x61s_json\x18\t \x01(\x08\x12\x0e\n\x06strict\x18\n \x01(\x08\x12\x1a\n\rstate_version\x18\x0b \x01(\rH\x01\x88\x01\x01\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x42\x14\n\x12_expected_revisionB\x10\n\x0e_state_version\"\xb2\x01\n\x0f\x45xecuteResponse\x12 \n\x05reply\x18\x01 \x01(\x0b\x32\x11.gesta.v1.Payload\x12\x10\n\x08revision\x18\x02 \x01(\x04\x12\x10\n\x08position\x18\x03 \x01(\t\x12$\n\x05state\x18\x04 \x01(\x0b\x32\x15.gesta.v1.EntityState\x12\x10\n\x08repeated\x18\x05 \x01(\x08\x12\x0e\n\x06\x65vents\x18\x06 \x01(\r\x12\x11\n\tovertaken\x18\x07 \x01(\x08\"^\n\x0fTransactRequest\x12\n\n\x02id\x18\x01 \x01(\t\x12.\n\x08\x63ommands\x18\x02 \x03(\x0b\x32\x1c.gesta.v1.TransactionCommand\x12\x0f\n\x07\x61s_json\x18\x03 \x01(\x08\"\x99\x02\n\x12TransactionCommand\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x0f\n\x07\x63ommand\x18\x03 \x01(\t\x12\"\n\x07payload\x18\x04 \x01(\x0b\x32\x11.gesta.v1.Payload\x12\x1e\n\x11\x65xpected_revision\x18\x06 \x01(\x04H\x00\x88\x01\x01\x12<\n\x08metadata\x18\x08 \x03(\x0b\x32*.gesta.v1.TransactionCommand.MetadataEntry\x12\x0e\n\x06strict\x18\n \x01(\x08\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x42\x14\n\x12_expected_revision\"`\n\x10TransactResponse\x12(\n\x07results\x18\x01 \x03(\x0b\x32\x17.gesta.v1.CommandResult\x12\x10\n\x08position\x18\x02 \x01(\t\x12\x10\n\x08repeated\x18\x03 \x01(\x08\"S\n\rCommandResult\x12 \n\x05reply\x18\x01 \x01(\x0b\x32\x11.gesta.v1.Payload\x12\x10\n\x08revision\x18\x02 \x01(\x04\x12\x0e\n\x06\x65vents\x18\x03 \x01(\r\"<\n\x14\x45xecuteStreamRequest\x12$\n\x05\x63\x61lls\x18\x01 \x03(\x0b\x32\x15.gesta.v1.ExecuteCall\"\xa5\x01\n\x0b\x45xecuteCall\x12\x0f\n\x07\x63\x61ll_id\x18\x01 \x01(\x04\x12)\n\x07request\x18\x02 \x01(\x0b\x32\x18.gesta.v1.ExecuteRequest\x12*\n\x07timeout\x18\x03 \x01(\x0b\x32\x19.google.protobuf.Duration\x12.\n\x0btransaction\x18\x04 \x01(\x0b\x32\x19.gesta.v1.TransactRequest\"@\n\x15\x45xecuteStreamResponse\x12\'\n\x07replies\x18\x01 \x03(\x0b\x32\x16.gesta.v1.ExecuteReply\"\xae\x01\n\x0c\x45xecuteReply\x12\x0f\n\x07\x63\x61ll_id\x18\x01 \x01(\x04\x12-\n\x08response\x18\x02 \x01(\x0b\x32\x19.gesta.v1.ExecuteResponseH\x00\x12 \n\x05\x65rror\x18\x03 \x01(\x0b\x32\x0f.gesta.v1.ErrorH\x00\x12\x31\n\x0btransaction\x18\x04 \x01(\x0b\x32\x1a.gesta.v1.TransactResponseH\x00\x42\t\n\x07outcome\"\xa9\x01\n\x0cStateRequest\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x12\n\x08revision\x18\x03 \x01(\x04H\x00\x12\x0c\n\x02\x61t\x18\x04 \x01(\tH\x00\x12\x0f\n\x07\x61s_json\x18\x05 \x01(\x08\x12\x13\n\x0b\x66rom_events\x18\x06 \x01(\x08\x12\x1a\n\rstate_version\x18\x07 \x01(\rH\x01\x88\x01\x01\x42\x08\n\x06momentB\x10\n\x0e_state_version\"Y\n\rStateResponse\x12$\n\x05state\x18\x01 \x01(\x0b\x32\x15.gesta.v1.EntityState\x12\x10\n\x08revision\x18\x02 \x01(\x04\x12\x10\n\x08position\x18\x03 \x01(\t\"\xd6\x01\n\rDeleteRequest\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\n\n\x02id\x18\x03 \x01(\t\x12\x1e\n\x11\x65xpected_revision\x18\x04 \x01(\x04H\x00\x88\x01\x01\x12\x37\n\x08metadata\x18\x05 \x03(\x0b\x32%.gesta.v1.DeleteRequest.MetadataEntry\x1a/\n\rMetadataEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x42\x14\n\x12_expected_revision\"F\n\x0e\x44\x65leteResponse\x12\x10\n\x08revision\x18\x01 \x01(\x04\x12\x10\n\x08position\x18\x02 \x01(\t\x12\x10\n\x08repeated\x18\x03 \x01(\x08\x32\xda\x02\n\x08\x45ntities\x12>\n\x07\x45xecute\x12\x18.gesta.v1.ExecuteRequest\x1a\x19.gesta.v1.ExecuteResponse\x12T\n\rExecuteStream\x12\x1e.gesta.v1.ExecuteStreamRequest\x1a\x1f.gesta.v1.ExecuteStreamResponse(\x01\x30\x01\x12\x41\n\x08Transact\x12\x19.gesta.v1.TransactRequest\x1a\x1a.gesta.v1.TransactResponse\x12\x38\n\x05State\x12\x16.gesta.v1.StateRequest\x1a\x17.gesta.v1.StateResponse\x12;\n\x06\x44\x65lete\x12\x17.gesta.v1.DeleteRequest\x1a\x18.gesta.v1.DeleteResponseBW\n\x14io.github.gestadb.v1B\rEntitiesProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -35,39 +35,39 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_ENTITYSTATE']._serialized_start=150
   _globals['_ENTITYSTATE']._serialized_end=248
   _globals['_EXECUTEREQUEST']._serialized_start=251
-  _globals['_EXECUTEREQUEST']._serialized_end=559
-  _globals['_EXECUTEREQUEST_METADATAENTRY']._serialized_start=490
-  _globals['_EXECUTEREQUEST_METADATAENTRY']._serialized_end=537
-  _globals['_EXECUTERESPONSE']._serialized_start=562
-  _globals['_EXECUTERESPONSE']._serialized_end=740
-  _globals['_TRANSACTREQUEST']._serialized_start=742
-  _globals['_TRANSACTREQUEST']._serialized_end=836
-  _globals['_TRANSACTIONCOMMAND']._serialized_start=839
-  _globals['_TRANSACTIONCOMMAND']._serialized_end=1104
-  _globals['_TRANSACTIONCOMMAND_METADATAENTRY']._serialized_start=490
-  _globals['_TRANSACTIONCOMMAND_METADATAENTRY']._serialized_end=537
-  _globals['_TRANSACTRESPONSE']._serialized_start=1106
-  _globals['_TRANSACTRESPONSE']._serialized_end=1202
-  _globals['_COMMANDRESULT']._serialized_start=1204
-  _globals['_COMMANDRESULT']._serialized_end=1287
-  _globals['_EXECUTESTREAMREQUEST']._serialized_start=1289
-  _globals['_EXECUTESTREAMREQUEST']._serialized_end=1349
-  _globals['_EXECUTECALL']._serialized_start=1352
-  _globals['_EXECUTECALL']._serialized_end=1517
-  _globals['_EXECUTESTREAMRESPONSE']._serialized_start=1519
-  _globals['_EXECUTESTREAMRESPONSE']._serialized_end=1583
-  _globals['_EXECUTEREPLY']._serialized_start=1586
-  _globals['_EXECUTEREPLY']._serialized_end=1760
-  _globals['_STATEREQUEST']._serialized_start=1762
-  _globals['_STATEREQUEST']._serialized_end=1885
-  _globals['_STATERESPONSE']._serialized_start=1887
-  _globals['_STATERESPONSE']._serialized_end=1976
-  _globals['_DELETEREQUEST']._serialized_start=1979
-  _globals['_DELETEREQUEST']._serialized_end=2193
-  _globals['_DELETEREQUEST_METADATAENTRY']._serialized_start=490
-  _globals['_DELETEREQUEST_METADATAENTRY']._serialized_end=537
-  _globals['_DELETERESPONSE']._serialized_start=2195
-  _globals['_DELETERESPONSE']._serialized_end=2265
-  _globals['_ENTITIES']._serialized_start=2268
-  _globals['_ENTITIES']._serialized_end=2614
+  _globals['_EXECUTEREQUEST']._serialized_end=621
+  _globals['_EXECUTEREQUEST_METADATAENTRY']._serialized_start=534
+  _globals['_EXECUTEREQUEST_METADATAENTRY']._serialized_end=581
+  _globals['_EXECUTERESPONSE']._serialized_start=624
+  _globals['_EXECUTERESPONSE']._serialized_end=802
+  _globals['_TRANSACTREQUEST']._serialized_start=804
+  _globals['_TRANSACTREQUEST']._serialized_end=898
+  _globals['_TRANSACTIONCOMMAND']._serialized_start=901
+  _globals['_TRANSACTIONCOMMAND']._serialized_end=1182
+  _globals['_TRANSACTIONCOMMAND_METADATAENTRY']._serialized_start=534
+  _globals['_TRANSACTIONCOMMAND_METADATAENTRY']._serialized_end=581
+  _globals['_TRANSACTRESPONSE']._serialized_start=1184
+  _globals['_TRANSACTRESPONSE']._serialized_end=1280
+  _globals['_COMMANDRESULT']._serialized_start=1282
+  _globals['_COMMANDRESULT']._serialized_end=1365
+  _globals['_EXECUTESTREAMREQUEST']._serialized_start=1367
+  _globals['_EXECUTESTREAMREQUEST']._serialized_end=1427
+  _globals['_EXECUTECALL']._serialized_start=1430
+  _globals['_EXECUTECALL']._serialized_end=1595
+  _globals['_EXECUTESTREAMRESPONSE']._serialized_start=1597
+  _globals['_EXECUTESTREAMRESPONSE']._serialized_end=1661
+  _globals['_EXECUTEREPLY']._serialized_start=1664
+  _globals['_EXECUTEREPLY']._serialized_end=1838
+  _globals['_STATEREQUEST']._serialized_start=1841
+  _globals['_STATEREQUEST']._serialized_end=2010
+  _globals['_STATERESPONSE']._serialized_start=2012
+  _globals['_STATERESPONSE']._serialized_end=2101
+  _globals['_DELETEREQUEST']._serialized_start=2104
+  _globals['_DELETEREQUEST']._serialized_end=2318
+  _globals['_DELETEREQUEST_METADATAENTRY']._serialized_start=534
+  _globals['_DELETEREQUEST_METADATAENTRY']._serialized_end=581
+  _globals['_DELETERESPONSE']._serialized_start=2320
+  _globals['_DELETERESPONSE']._serialized_end=2390
+  _globals['_ENTITIES']._serialized_start=2393
+  _globals['_ENTITIES']._serialized_end=2739
 # @@protoc_insertion_point(module_scope)

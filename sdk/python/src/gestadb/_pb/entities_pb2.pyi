@@ -32,7 +32,7 @@ class EntityState(_message.Message):
     def __init__(self, type: _Optional[str] = ..., version: _Optional[int] = ..., content_type: _Optional[str] = ..., data: _Optional[bytes] = ..., revision: _Optional[int] = ...) -> None: ...
 
 class ExecuteRequest(_message.Message):
-    __slots__ = ("kind", "key", "command", "payload", "id", "expected_revision", "return_state", "metadata", "as_json")
+    __slots__ = ("kind", "key", "command", "payload", "id", "expected_revision", "return_state", "metadata", "as_json", "strict", "state_version")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -49,6 +49,8 @@ class ExecuteRequest(_message.Message):
     RETURN_STATE_FIELD_NUMBER: _ClassVar[int]
     METADATA_FIELD_NUMBER: _ClassVar[int]
     AS_JSON_FIELD_NUMBER: _ClassVar[int]
+    STRICT_FIELD_NUMBER: _ClassVar[int]
+    STATE_VERSION_FIELD_NUMBER: _ClassVar[int]
     kind: str
     key: str
     command: str
@@ -58,7 +60,9 @@ class ExecuteRequest(_message.Message):
     return_state: bool
     metadata: _containers.ScalarMap[str, str]
     as_json: bool
-    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., payload: _Optional[_Union[Payload, _Mapping]] = ..., id: _Optional[str] = ..., expected_revision: _Optional[int] = ..., return_state: bool = ..., metadata: _Optional[_Mapping[str, str]] = ..., as_json: bool = ...) -> None: ...
+    strict: bool
+    state_version: int
+    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., payload: _Optional[_Union[Payload, _Mapping]] = ..., id: _Optional[str] = ..., expected_revision: _Optional[int] = ..., return_state: bool = ..., metadata: _Optional[_Mapping[str, str]] = ..., as_json: bool = ..., strict: bool = ..., state_version: _Optional[int] = ...) -> None: ...
 
 class ExecuteResponse(_message.Message):
     __slots__ = ("reply", "revision", "position", "state", "repeated", "events", "overtaken")
@@ -89,7 +93,7 @@ class TransactRequest(_message.Message):
     def __init__(self, id: _Optional[str] = ..., commands: _Optional[_Iterable[_Union[TransactionCommand, _Mapping]]] = ..., as_json: bool = ...) -> None: ...
 
 class TransactionCommand(_message.Message):
-    __slots__ = ("kind", "key", "command", "payload", "expected_revision", "metadata")
+    __slots__ = ("kind", "key", "command", "payload", "expected_revision", "metadata", "strict")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -103,13 +107,15 @@ class TransactionCommand(_message.Message):
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     EXPECTED_REVISION_FIELD_NUMBER: _ClassVar[int]
     METADATA_FIELD_NUMBER: _ClassVar[int]
+    STRICT_FIELD_NUMBER: _ClassVar[int]
     kind: str
     key: str
     command: str
     payload: Payload
     expected_revision: int
     metadata: _containers.ScalarMap[str, str]
-    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., payload: _Optional[_Union[Payload, _Mapping]] = ..., expected_revision: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    strict: bool
+    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., payload: _Optional[_Union[Payload, _Mapping]] = ..., expected_revision: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., strict: bool = ...) -> None: ...
 
 class TransactResponse(_message.Message):
     __slots__ = ("results", "position", "repeated")
@@ -168,20 +174,22 @@ class ExecuteReply(_message.Message):
     def __init__(self, call_id: _Optional[int] = ..., response: _Optional[_Union[ExecuteResponse, _Mapping]] = ..., error: _Optional[_Union[_log_pb2.Error, _Mapping]] = ..., transaction: _Optional[_Union[TransactResponse, _Mapping]] = ...) -> None: ...
 
 class StateRequest(_message.Message):
-    __slots__ = ("kind", "key", "revision", "at", "as_json", "from_events")
+    __slots__ = ("kind", "key", "revision", "at", "as_json", "from_events", "state_version")
     KIND_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     AT_FIELD_NUMBER: _ClassVar[int]
     AS_JSON_FIELD_NUMBER: _ClassVar[int]
     FROM_EVENTS_FIELD_NUMBER: _ClassVar[int]
+    STATE_VERSION_FIELD_NUMBER: _ClassVar[int]
     kind: str
     key: str
     revision: int
     at: str
     as_json: bool
     from_events: bool
-    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., revision: _Optional[int] = ..., at: _Optional[str] = ..., as_json: bool = ..., from_events: bool = ...) -> None: ...
+    state_version: int
+    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., revision: _Optional[int] = ..., at: _Optional[str] = ..., as_json: bool = ..., from_events: bool = ..., state_version: _Optional[int] = ...) -> None: ...
 
 class StateResponse(_message.Message):
     __slots__ = ("state", "revision", "position")

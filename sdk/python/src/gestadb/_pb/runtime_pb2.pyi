@@ -69,7 +69,7 @@ class Hello(_message.Message):
     def __init__(self, service: _Optional[str] = ..., build: _Optional[str] = ..., protocol: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[EntityKind, _Mapping]]] = ..., credit: _Optional[int] = ..., descriptors: _Optional[bytes] = ..., process: _Optional[str] = ...) -> None: ...
 
 class EntityKind(_message.Message):
-    __slots__ = ("name", "commands", "events", "state", "snapshots", "idle", "new_life", "check_replay", "timeout", "concurrency", "queue", "entity_queue", "ignored", "sends")
+    __slots__ = ("name", "commands", "events", "state", "snapshots", "idle", "new_life", "check_replay", "timeout", "concurrency", "queue", "entity_queue", "ignored", "sends", "strict", "allow_unreadable")
     NAME_FIELD_NUMBER: _ClassVar[int]
     COMMANDS_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
@@ -84,6 +84,8 @@ class EntityKind(_message.Message):
     ENTITY_QUEUE_FIELD_NUMBER: _ClassVar[int]
     IGNORED_FIELD_NUMBER: _ClassVar[int]
     SENDS_FIELD_NUMBER: _ClassVar[int]
+    STRICT_FIELD_NUMBER: _ClassVar[int]
+    ALLOW_UNREADABLE_FIELD_NUMBER: _ClassVar[int]
     name: str
     commands: _containers.RepeatedCompositeFieldContainer[CommandType]
     events: _containers.RepeatedCompositeFieldContainer[EventType]
@@ -98,17 +100,29 @@ class EntityKind(_message.Message):
     entity_queue: int
     ignored: _containers.RepeatedCompositeFieldContainer[EventType]
     sends: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, name: _Optional[str] = ..., commands: _Optional[_Iterable[_Union[CommandType, _Mapping]]] = ..., events: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ..., state: _Optional[_Union[StateType, _Mapping]] = ..., snapshots: _Optional[_Union[SnapshotPolicy, _Mapping]] = ..., idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., new_life: bool = ..., check_replay: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., concurrency: _Optional[int] = ..., queue: _Optional[int] = ..., entity_queue: _Optional[int] = ..., ignored: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ..., sends: _Optional[_Iterable[str]] = ...) -> None: ...
+    strict: bool
+    allow_unreadable: bool
+    def __init__(self, name: _Optional[str] = ..., commands: _Optional[_Iterable[_Union[CommandType, _Mapping]]] = ..., events: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ..., state: _Optional[_Union[StateType, _Mapping]] = ..., snapshots: _Optional[_Union[SnapshotPolicy, _Mapping]] = ..., idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., new_life: bool = ..., check_replay: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., concurrency: _Optional[int] = ..., queue: _Optional[int] = ..., entity_queue: _Optional[int] = ..., ignored: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ..., sends: _Optional[_Iterable[str]] = ..., strict: bool = ..., allow_unreadable: bool = ...) -> None: ...
 
 class CommandType(_message.Message):
-    __slots__ = ("name", "type", "reply_type")
+    __slots__ = ("name", "type", "reply_type", "fields")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
     REPLY_TYPE_FIELD_NUMBER: _ClassVar[int]
+    FIELDS_FIELD_NUMBER: _ClassVar[int]
     name: str
     type: str
     reply_type: str
-    def __init__(self, name: _Optional[str] = ..., type: _Optional[str] = ..., reply_type: _Optional[str] = ...) -> None: ...
+    fields: CommandFields
+    def __init__(self, name: _Optional[str] = ..., type: _Optional[str] = ..., reply_type: _Optional[str] = ..., fields: _Optional[_Union[CommandFields, _Mapping]] = ...) -> None: ...
+
+class CommandFields(_message.Message):
+    __slots__ = ("paths", "ignore_case")
+    PATHS_FIELD_NUMBER: _ClassVar[int]
+    IGNORE_CASE_FIELD_NUMBER: _ClassVar[int]
+    paths: _containers.RepeatedScalarFieldContainer[str]
+    ignore_case: bool
+    def __init__(self, paths: _Optional[_Iterable[str]] = ..., ignore_case: bool = ...) -> None: ...
 
 class EventType(_message.Message):
     __slots__ = ("name", "versions", "type")

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/runtime.proto.
  */
 export const file_gesta_v1_runtime: GenFile = /*@__PURE__*/
-  fileDesc("ChZnZXN0YS92MS9ydW50aW1lLnByb3RvEghnZXN0YS52MSKlAQoMSGFuZGxlckZyYW1lEh4KBWhlbGxvGAEgASgLMg8uZ2VzdGEudjEuSGVsbG8SIQoHcmVzdWx0cxgCIAMoCzIQLmdlc3RhLnYxLlJlc3VsdBIOCgZjcmVkaXQYAyABKA0SHgoFZHJhaW4YBCABKAsyDy5nZXN0YS52MS5EcmFpbhIiCgdnb29kYnllGAUgASgLMhEuZ2VzdGEudjEuR29vZGJ5ZSLXAQoLU2VydmVyRnJhbWUSIgoHd2VsY29tZRgBIAEoCzIRLmdlc3RhLnYxLldlbGNvbWUSHwoGZXZpY3RzGAIgAygLMg8uZ2VzdGEudjEuRXZpY3QSHQoFdGFza3MYAyADKAsyDi5nZXN0YS52MS5UYXNrEh8KBmZhdWx0cxgEIAMoCzIPLmdlc3RhLnYxLkZhdWx0Eh4KBWRyYWluGAUgASgLMg8uZ2VzdGEudjEuRHJhaW4SIwoId2FybmluZ3MYBiADKAsyES5nZXN0YS52MS5XYXJuaW5nIpQBCgVIZWxsbxIPCgdzZXJ2aWNlGAEgASgJEg0KBWJ1aWxkGAIgASgJEhAKCHByb3RvY29sGAMgASgNEiMKBWtpbmRzGAQgAygLMhQuZ2VzdGEudjEuRW50aXR5S2luZBIOCgZjcmVkaXQYBSABKA0SEwoLZGVzY3JpcHRvcnMYBiABKAwSDwoHcHJvY2VzcxgHIAEoCSKlAwoKRW50aXR5S2luZBIMCgRuYW1lGAEgASgJEicKCGNvbW1hbmRzGAIgAygLMhUuZ2VzdGEudjEuQ29tbWFuZFR5cGUSIwoGZXZlbnRzGAMgAygLMhMuZ2VzdGEudjEuRXZlbnRUeXBlEiIKBXN0YXRlGAQgASgLMhMuZ2VzdGEudjEuU3RhdGVUeXBlEisKCXNuYXBzaG90cxgFIAEoCzIYLmdlc3RhLnYxLlNuYXBzaG90UG9saWN5EicKBGlkbGUYBiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIbmV3X2xpZmUYByABKAgSFAoMY2hlY2tfcmVwbGF5GAggASgIEioKB3RpbWVvdXQYCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLY29uY3VycmVuY3kYCiABKA0SDQoFcXVldWUYCyABKA0SFAoMZW50aXR5X3F1ZXVlGAwgASgNEiQKB2lnbm9yZWQYDSADKAsyEy5nZXN0YS52MS5FdmVudFR5cGUSDQoFc2VuZHMYDiADKAkiPQoLQ29tbWFuZFR5cGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhIKCnJlcGx5X3R5cGUYAyABKAkiOQoJRXZlbnRUeXBlEgwKBG5hbWUYASABKAkSEAoIdmVyc2lvbnMYAiADKA0SDAoEdHlwZRgDIAEoCSJNCglTdGF0ZVR5cGUSDAoEbmFtZRgBIAEoCRIPCgd2ZXJzaW9uGAIgASgNEg0KBXJlYWRzGAMgAygNEhIKCmluY29tcGxldGUYBCABKAgiPAoOU25hcHNob3RQb2xpY3kSDwoFZXZlcnkYASABKA1IABIPCgVuZXZlchgCIAEoCEgAQggKBnBvbGljeSKSAQoHV2VsY29tZRIQCghwcm90b2NvbBgBIAEoDRIPCgdub2RlX2lkGAIgASgJEhIKCmNsdXN0ZXJfaWQYAyABKAkSFgoOc2VydmVyX3ZlcnNpb24YBCABKAkSDwoHcHJvY2VzcxgFIAEoCRInCgZsaW1pdHMYBiABKAsyFy5nZXN0YS52MS5IYW5kbGVyTGltaXRzInsKDUhhbmRsZXJMaW1pdHMSEwoLZXZlbnRfYnl0ZXMYASABKAQSFAoMY29tbWl0X2J5dGVzGAIgASgEEhUKDWNvbW1pdF9ldmVudHMYAyABKA0SEwoLc3RhdGVfYnl0ZXMYBCABKAQSEwoLcmVwbHlfYnl0ZXMYBSABKAQisQIKBFRhc2sSCgoCaWQYASABKAQSDAoEa2luZBgCIAEoCRILCgNrZXkYAyABKAkSDwoHc2Vzc2lvbhgEIAEoBBIQCghyZXZpc2lvbhgFIAEoBBIgCgRiYXNlGAYgASgOMhIuZ2VzdGEudjEuVGFza0Jhc2USJgoHY2FycmllZBgHIAEoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlEicKBmV2ZW50cxgIIAMoCzIXLmdlc3RhLnYxLlJlY29yZGVkRXZlbnQSDAoEbW9yZRgJIAEoCBIjCghjb21tYW5kcxgKIAMoCzIRLmdlc3RhLnYxLkNvbW1hbmQSEAoIc3RhdGVfYXQYCyABKAQSEgoKd2FudF9zdGF0ZRgMIAEoCBITCgtldmVyeV9zdGF0ZRgNIAEoCCLeAQoHQ29tbWFuZBIKCgJpZBgBIAEoCRIMCgRuYW1lGAIgASgJEiIKB3BheWxvYWQYAyABKAsyES5nZXN0YS52MS5QYXlsb2FkEjEKCG1ldGFkYXRhGAQgAygLMh8uZ2VzdGEudjEuQ29tbWFuZC5NZXRhZGF0YUVudHJ5EhQKDHJldHVybl9zdGF0ZRgFIAEoCBIbChNyZWNlaXZlZF91bml4X25hbm9zGAYgASgGGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASK7AQoGUmVzdWx0Eg8KB3Rhc2tfaWQYASABKAQSJQoJZGVjaXNpb25zGAIgAygLMhIuZ2VzdGEudjEuRGVjaXNpb24SDAoEa2VwdBgDIAEoCBIQCghyZXZpc2lvbhgEIAEoBBIkCgVzdGF0ZRgFIAEoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlEg8KB21pc3NpbmcYBiABKAgSIgoHZmFpbHVyZRgHIAEoCzIRLmdlc3RhLnYxLkZhaWx1cmUiswEKCERlY2lzaW9uEioKCmFjY2VwdGFuY2UYASABKAsyFC5nZXN0YS52MS5BY2NlcHRhbmNlSAASKAoJcmVqZWN0aW9uGAIgASgLMhMuZ2VzdGEudjEuUmVqZWN0aW9uSAASIAoFcmV0cnkYAyABKAsyDy5nZXN0YS52MS5SZXRyeUgAEiQKB2ZhaWx1cmUYBCABKAsyES5nZXN0YS52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSLXAQoKQWNjZXB0YW5jZRIfCgZldmVudHMYASADKAsyDy5nZXN0YS52MS5FdmVudBIgCgVyZXBseRgCIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSJAoFc3RhdGUYAyABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZRIOCgZkZWxldGUYBCABKAgSIQoHYWN0aW9ucxgFIAMoCzIQLmdlc3RhLnYxLkFjdGlvbhItCg5lYXJsaWVyX3N0YXRlcxgGIAMoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlIlcKBkFjdGlvbhIMCgRuYW1lGAEgASgJEiUKBHNlbmQYAiABKAsyFS5nZXN0YS52MS5TZW5kQ29tbWFuZEgAEhAKBmNhbmNlbBgDIAEoCEgAQgYKBHdoYXQi8AEKC1NlbmRDb21tYW5kEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEg8KB2NvbW1hbmQYAyABKAkSIgoHcGF5bG9hZBgEIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSFQoNYXRfdW5peF9uYW5vcxgFIAEoBhI1CghtZXRhZGF0YRgGIAMoCzIjLmdlc3RhLnYxLlNlbmRDb21tYW5kLk1ldGFkYXRhRW50cnkSEgoKb25fZmFpbHVyZRgHIAEoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEijQEKCVJlamVjdGlvbhIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkSMQoHZGV0YWlscxgDIAMoCzIgLmdlc3RhLnYxLlJlamVjdGlvbi5EZXRhaWxzRW50cnkaLgoMRGV0YWlsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQgoFUmV0cnkSKAoFYWZ0ZXIYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDwoHbWVzc2FnZRgCIAEoCSIaCgdGYWlsdXJlEg8KB21lc3NhZ2UYASABKAkiUgoFRmF1bHQSDwoHdGFza19pZBgBIAEoBBIMCgRraW5kGAIgASgJEgsKA2tleRgDIAEoCRIMCgRjb2RlGAQgASgJEg8KB21lc3NhZ2UYBSABKAkiGgoHV2FybmluZxIPCgdtZXNzYWdlGAEgASgJIjMKBUV2aWN0EgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEg8KB3Nlc3Npb24YAyABKAQiFwoFRHJhaW4SDgoGcmVhc29uGAEgASgJIhkKB0dvb2RieWUSDgoGcmVhc29uGAEgASgJKmAKCFRhc2tCYXNlEhkKFVRBU0tfQkFTRV9VTlNQRUNJRklFRBAAEhEKDVRBU0tfQkFTRV9IT1QQARISCg5UQVNLX0JBU0VfV0FSTRACEhIKDlRBU0tfQkFTRV9DT0xEEAMyRgoHUnVudGltZRI7CgZBdHRhY2gSFi5nZXN0YS52MS5IYW5kbGVyRnJhbWUaFS5nZXN0YS52MS5TZXJ2ZXJGcmFtZSgBMAFCVgoUaW8uZ2l0aHViLmdlc3RhZGIudjFCDFJ1bnRpbWVQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_gesta_v1_entities, file_gesta_v1_event, file_google_protobuf_duration]);
+  fileDesc("ChZnZXN0YS92MS9ydW50aW1lLnByb3RvEghnZXN0YS52MSKlAQoMSGFuZGxlckZyYW1lEh4KBWhlbGxvGAEgASgLMg8uZ2VzdGEudjEuSGVsbG8SIQoHcmVzdWx0cxgCIAMoCzIQLmdlc3RhLnYxLlJlc3VsdBIOCgZjcmVkaXQYAyABKA0SHgoFZHJhaW4YBCABKAsyDy5nZXN0YS52MS5EcmFpbhIiCgdnb29kYnllGAUgASgLMhEuZ2VzdGEudjEuR29vZGJ5ZSLXAQoLU2VydmVyRnJhbWUSIgoHd2VsY29tZRgBIAEoCzIRLmdlc3RhLnYxLldlbGNvbWUSHwoGZXZpY3RzGAIgAygLMg8uZ2VzdGEudjEuRXZpY3QSHQoFdGFza3MYAyADKAsyDi5nZXN0YS52MS5UYXNrEh8KBmZhdWx0cxgEIAMoCzIPLmdlc3RhLnYxLkZhdWx0Eh4KBWRyYWluGAUgASgLMg8uZ2VzdGEudjEuRHJhaW4SIwoId2FybmluZ3MYBiADKAsyES5nZXN0YS52MS5XYXJuaW5nIpQBCgVIZWxsbxIPCgdzZXJ2aWNlGAEgASgJEg0KBWJ1aWxkGAIgASgJEhAKCHByb3RvY29sGAMgASgNEiMKBWtpbmRzGAQgAygLMhQuZ2VzdGEudjEuRW50aXR5S2luZBIOCgZjcmVkaXQYBSABKA0SEwoLZGVzY3JpcHRvcnMYBiABKAwSDwoHcHJvY2VzcxgHIAEoCSLPAwoKRW50aXR5S2luZBIMCgRuYW1lGAEgASgJEicKCGNvbW1hbmRzGAIgAygLMhUuZ2VzdGEudjEuQ29tbWFuZFR5cGUSIwoGZXZlbnRzGAMgAygLMhMuZ2VzdGEudjEuRXZlbnRUeXBlEiIKBXN0YXRlGAQgASgLMhMuZ2VzdGEudjEuU3RhdGVUeXBlEisKCXNuYXBzaG90cxgFIAEoCzIYLmdlc3RhLnYxLlNuYXBzaG90UG9saWN5EicKBGlkbGUYBiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIbmV3X2xpZmUYByABKAgSFAoMY2hlY2tfcmVwbGF5GAggASgIEioKB3RpbWVvdXQYCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLY29uY3VycmVuY3kYCiABKA0SDQoFcXVldWUYCyABKA0SFAoMZW50aXR5X3F1ZXVlGAwgASgNEiQKB2lnbm9yZWQYDSADKAsyEy5nZXN0YS52MS5FdmVudFR5cGUSDQoFc2VuZHMYDiADKAkSDgoGc3RyaWN0GA8gASgIEhgKEGFsbG93X3VucmVhZGFibGUYECABKAgiZgoLQ29tbWFuZFR5cGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhIKCnJlcGx5X3R5cGUYAyABKAkSJwoGZmllbGRzGAQgASgLMhcuZ2VzdGEudjEuQ29tbWFuZEZpZWxkcyIzCg1Db21tYW5kRmllbGRzEg0KBXBhdGhzGAEgAygJEhMKC2lnbm9yZV9jYXNlGAIgASgIIjkKCUV2ZW50VHlwZRIMCgRuYW1lGAEgASgJEhAKCHZlcnNpb25zGAIgAygNEgwKBHR5cGUYAyABKAkiTQoJU3RhdGVUeXBlEgwKBG5hbWUYASABKAkSDwoHdmVyc2lvbhgCIAEoDRINCgVyZWFkcxgDIAMoDRISCgppbmNvbXBsZXRlGAQgASgIIjwKDlNuYXBzaG90UG9saWN5Eg8KBWV2ZXJ5GAEgASgNSAASDwoFbmV2ZXIYAiABKAhIAEIICgZwb2xpY3kikgEKB1dlbGNvbWUSEAoIcHJvdG9jb2wYASABKA0SDwoHbm9kZV9pZBgCIAEoCRISCgpjbHVzdGVyX2lkGAMgASgJEhYKDnNlcnZlcl92ZXJzaW9uGAQgASgJEg8KB3Byb2Nlc3MYBSABKAkSJwoGbGltaXRzGAYgASgLMhcuZ2VzdGEudjEuSGFuZGxlckxpbWl0cyJ7Cg1IYW5kbGVyTGltaXRzEhMKC2V2ZW50X2J5dGVzGAEgASgEEhQKDGNvbW1pdF9ieXRlcxgCIAEoBBIVCg1jb21taXRfZXZlbnRzGAMgASgNEhMKC3N0YXRlX2J5dGVzGAQgASgEEhMKC3JlcGx5X2J5dGVzGAUgASgEIrECCgRUYXNrEgoKAmlkGAEgASgEEgwKBGtpbmQYAiABKAkSCwoDa2V5GAMgASgJEg8KB3Nlc3Npb24YBCABKAQSEAoIcmV2aXNpb24YBSABKAQSIAoEYmFzZRgGIAEoDjISLmdlc3RhLnYxLlRhc2tCYXNlEiYKB2NhcnJpZWQYByABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZRInCgZldmVudHMYCCADKAsyFy5nZXN0YS52MS5SZWNvcmRlZEV2ZW50EgwKBG1vcmUYCSABKAgSIwoIY29tbWFuZHMYCiADKAsyES5nZXN0YS52MS5Db21tYW5kEhAKCHN0YXRlX2F0GAsgASgEEhIKCndhbnRfc3RhdGUYDCABKAgSEwoLZXZlcnlfc3RhdGUYDSABKAgi3gEKB0NvbW1hbmQSCgoCaWQYASABKAkSDAoEbmFtZRgCIAEoCRIiCgdwYXlsb2FkGAMgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIxCghtZXRhZGF0YRgEIAMoCzIfLmdlc3RhLnYxLkNvbW1hbmQuTWV0YWRhdGFFbnRyeRIUCgxyZXR1cm5fc3RhdGUYBSABKAgSGwoTcmVjZWl2ZWRfdW5peF9uYW5vcxgGIAEoBhovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiuwEKBlJlc3VsdBIPCgd0YXNrX2lkGAEgASgEEiUKCWRlY2lzaW9ucxgCIAMoCzISLmdlc3RhLnYxLkRlY2lzaW9uEgwKBGtlcHQYAyABKAgSEAoIcmV2aXNpb24YBCABKAQSJAoFc3RhdGUYBSABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZRIPCgdtaXNzaW5nGAYgASgIEiIKB2ZhaWx1cmUYByABKAsyES5nZXN0YS52MS5GYWlsdXJlIrMBCghEZWNpc2lvbhIqCgphY2NlcHRhbmNlGAEgASgLMhQuZ2VzdGEudjEuQWNjZXB0YW5jZUgAEigKCXJlamVjdGlvbhgCIAEoCzITLmdlc3RhLnYxLlJlamVjdGlvbkgAEiAKBXJldHJ5GAMgASgLMg8uZ2VzdGEudjEuUmV0cnlIABIkCgdmYWlsdXJlGAQgASgLMhEuZ2VzdGEudjEuRmFpbHVyZUgAQgkKB291dGNvbWUi1wEKCkFjY2VwdGFuY2USHwoGZXZlbnRzGAEgAygLMg8uZ2VzdGEudjEuRXZlbnQSIAoFcmVwbHkYAiABKAsyES5nZXN0YS52MS5QYXlsb2FkEiQKBXN0YXRlGAMgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSDgoGZGVsZXRlGAQgASgIEiEKB2FjdGlvbnMYBSADKAsyEC5nZXN0YS52MS5BY3Rpb24SLQoOZWFybGllcl9zdGF0ZXMYBiADKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZSJXCgZBY3Rpb24SDAoEbmFtZRgBIAEoCRIlCgRzZW5kGAIgASgLMhUuZ2VzdGEudjEuU2VuZENvbW1hbmRIABIQCgZjYW5jZWwYAyABKAhIAEIGCgR3aGF0IvABCgtTZW5kQ29tbWFuZBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIPCgdjb21tYW5kGAMgASgJEiIKB3BheWxvYWQYBCABKAsyES5nZXN0YS52MS5QYXlsb2FkEhUKDWF0X3VuaXhfbmFub3MYBSABKAYSNQoIbWV0YWRhdGEYBiADKAsyIy5nZXN0YS52MS5TZW5kQ29tbWFuZC5NZXRhZGF0YUVudHJ5EhIKCm9uX2ZhaWx1cmUYByABKAkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIo0BCglSZWplY3Rpb24SDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEjEKB2RldGFpbHMYAyADKAsyIC5nZXN0YS52MS5SZWplY3Rpb24uRGV0YWlsc0VudHJ5Gi4KDERldGFpbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkIKBVJldHJ5EigKBWFmdGVyGAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg8KB21lc3NhZ2UYAiABKAkiGgoHRmFpbHVyZRIPCgdtZXNzYWdlGAEgASgJIlIKBUZhdWx0Eg8KB3Rhc2tfaWQYASABKAQSDAoEa2luZBgCIAEoCRILCgNrZXkYAyABKAkSDAoEY29kZRgEIAEoCRIPCgdtZXNzYWdlGAUgASgJIhoKB1dhcm5pbmcSDwoHbWVzc2FnZRgBIAEoCSIzCgVFdmljdBIMCgRraW5kGAEgASgJEgsKA2tleRgCIAEoCRIPCgdzZXNzaW9uGAMgASgEIhcKBURyYWluEg4KBnJlYXNvbhgBIAEoCSIZCgdHb29kYnllEg4KBnJlYXNvbhgBIAEoCSpgCghUYXNrQmFzZRIZChVUQVNLX0JBU0VfVU5TUEVDSUZJRUQQABIRCg1UQVNLX0JBU0VfSE9UEAESEgoOVEFTS19CQVNFX1dBUk0QAhISCg5UQVNLX0JBU0VfQ09MRBADMkYKB1J1bnRpbWUSOwoGQXR0YWNoEhYuZ2VzdGEudjEuSGFuZGxlckZyYW1lGhUuZ2VzdGEudjEuU2VydmVyRnJhbWUoATABQlYKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQgxSdW50aW1lUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z", [file_gesta_v1_entities, file_gesta_v1_event, file_google_protobuf_duration]);
 
 /**
  * HandlerFrame is a message from the handler. Its fields are processed in field order.
@@ -304,6 +304,20 @@ export type EntityKind = Message<"gesta.v1.EntityKind"> & {
    * @generated from field: repeated string sends = 14;
    */
   sends: string[];
+
+  /**
+   * Treat every command of this kind as if it set ExecuteRequest.strict.
+   *
+   * @generated from field: bool strict = 15;
+   */
+  strict: boolean;
+
+  /**
+   * Admit this build even if it cannot read some stored events. Only the entities with such events fail.
+   *
+   * @generated from field: bool allow_unreadable = 16;
+   */
+  allowUnreadable: boolean;
 };
 
 /**
@@ -339,6 +353,13 @@ export type CommandType = Message<"gesta.v1.CommandType"> & {
    * @generated from field: string reply_type = 3;
    */
   replyType: string;
+
+  /**
+   * The fields of the command's data that the handler reads. Unset if the handler cannot list them.
+   *
+   * @generated from field: gesta.v1.CommandFields fields = 4;
+   */
+  fields?: CommandFields;
 };
 
 /**
@@ -347,6 +368,36 @@ export type CommandType = Message<"gesta.v1.CommandType"> & {
  */
 export const CommandTypeSchema: GenMessage<CommandType> = /*@__PURE__*/
   messageDesc(file_gesta_v1_runtime, 4);
+
+/**
+ * CommandFields lists the fields of a command's data, so that a command is not decided by a build that would drop one.
+ *
+ * @generated from message gesta.v1.CommandFields
+ */
+export type CommandFields = Message<"gesta.v1.CommandFields"> & {
+  /**
+   * The paths of the fields in JSON, such as title, address.city or items[].sku: up to 4,096. A path accepts any value
+   * unless others continue it, so a map needs only its own path. In a name, a backslash escapes a period, a bracket, an
+   * asterisk or a backslash. The name * matches every name that is not listed.
+   *
+   * @generated from field: repeated string paths = 1;
+   */
+  paths: string[];
+
+  /**
+   * True if names match regardless of case.
+   *
+   * @generated from field: bool ignore_case = 2;
+   */
+  ignoreCase: boolean;
+};
+
+/**
+ * Describes the message gesta.v1.CommandFields.
+ * Use `create(CommandFieldsSchema)` to create a new message.
+ */
+export const CommandFieldsSchema: GenMessage<CommandFields> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_runtime, 5);
 
 /**
  * EventType describes an event type that a kind emits and reads.
@@ -381,7 +432,7 @@ export type EventType = Message<"gesta.v1.EventType"> & {
  * Use `create(EventTypeSchema)` to create a new message.
  */
 export const EventTypeSchema: GenMessage<EventType> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 5);
+  messageDesc(file_gesta_v1_runtime, 6);
 
 /**
  * StateType describes a kind's snapshots. An entity is loaded from its latest snapshot that has this type and a
@@ -425,7 +476,7 @@ export type StateType = Message<"gesta.v1.StateType"> & {
  * Use `create(StateTypeSchema)` to create a new message.
  */
 export const StateTypeSchema: GenMessage<StateType> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 6);
+  messageDesc(file_gesta_v1_runtime, 7);
 
 /**
  * SnapshotPolicy determines which commits store a snapshot.
@@ -461,7 +512,7 @@ export type SnapshotPolicy = Message<"gesta.v1.SnapshotPolicy"> & {
  * Use `create(SnapshotPolicySchema)` to create a new message.
  */
 export const SnapshotPolicySchema: GenMessage<SnapshotPolicy> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 7);
+  messageDesc(file_gesta_v1_runtime, 8);
 
 /**
  * Welcome is the server's response to Hello.
@@ -517,7 +568,7 @@ export type Welcome = Message<"gesta.v1.Welcome"> & {
  * Use `create(WelcomeSchema)` to create a new message.
  */
 export const WelcomeSchema: GenMessage<Welcome> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 8);
+  messageDesc(file_gesta_v1_runtime, 9);
 
 /**
  * HandlerLimits are the size and count limits of a decision. A command that exceeds one fails with `too_large`.
@@ -566,7 +617,7 @@ export type HandlerLimits = Message<"gesta.v1.HandlerLimits"> & {
  * Use `create(HandlerLimitsSchema)` to create a new message.
  */
 export const HandlerLimitsSchema: GenMessage<HandlerLimits> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 9);
+  messageDesc(file_gesta_v1_runtime, 10);
 
 /**
  * Task contains commands for one entity and the data to decide them. One without commands requests a state or checks liveness.
@@ -675,7 +726,7 @@ export type Task = Message<"gesta.v1.Task"> & {
  * Use `create(TaskSchema)` to create a new message.
  */
 export const TaskSchema: GenMessage<Task> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 10);
+  messageDesc(file_gesta_v1_runtime, 11);
 
 /**
  * Command is a request to an entity.
@@ -731,7 +782,7 @@ export type Command = Message<"gesta.v1.Command"> & {
  * Use `create(CommandSchema)` to create a new message.
  */
 export const CommandSchema: GenMessage<Command> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 11);
+  messageDesc(file_gesta_v1_runtime, 12);
 
 /**
  * Result is the handler's response to a task.
@@ -795,7 +846,7 @@ export type Result = Message<"gesta.v1.Result"> & {
  * Use `create(ResultSchema)` to create a new message.
  */
 export const ResultSchema: GenMessage<Result> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 12);
+  messageDesc(file_gesta_v1_runtime, 13);
 
 /**
  * Decision is the result of one command.
@@ -846,7 +897,7 @@ export type Decision = Message<"gesta.v1.Decision"> & {
  * Use `create(DecisionSchema)` to create a new message.
  */
 export const DecisionSchema: GenMessage<Decision> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 13);
+  messageDesc(file_gesta_v1_runtime, 14);
 
 /**
  * Acceptance contains the effects of an accepted command. They are committed atomically.
@@ -906,7 +957,7 @@ export type Acceptance = Message<"gesta.v1.Acceptance"> & {
  * Use `create(AcceptanceSchema)` to create a new message.
  */
 export const AcceptanceSchema: GenMessage<Acceptance> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 14);
+  messageDesc(file_gesta_v1_runtime, 15);
 
 /**
  * Action is stored with a decision's events, and performed after they are committed. An action with a name or a time is
@@ -950,7 +1001,7 @@ export type Action = Message<"gesta.v1.Action"> & {
  * Use `create(ActionSchema)` to create a new message.
  */
 export const ActionSchema: GenMessage<Action> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 15);
+  messageDesc(file_gesta_v1_runtime, 16);
 
 /**
  * SendCommand sends a command to an entity, immediately or at a given time. The command has exactly one outcome.
@@ -1017,7 +1068,7 @@ export type SendCommand = Message<"gesta.v1.SendCommand"> & {
  * Use `create(SendCommandSchema)` to create a new message.
  */
 export const SendCommandSchema: GenMessage<SendCommand> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 16);
+  messageDesc(file_gesta_v1_runtime, 17);
 
 /**
  * Rejection refuses a command. Nothing is written, and the caller receives the error `rejected`.
@@ -1053,7 +1104,7 @@ export type Rejection = Message<"gesta.v1.Rejection"> & {
  * Use `create(RejectionSchema)` to create a new message.
  */
 export const RejectionSchema: GenMessage<Rejection> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 17);
+  messageDesc(file_gesta_v1_runtime, 18);
 
 /**
  * Retry asks the server to resend the command after a delay, within the caller's timeout.
@@ -1081,7 +1132,7 @@ export type Retry = Message<"gesta.v1.Retry"> & {
  * Use `create(RetrySchema)` to create a new message.
  */
 export const RetrySchema: GenMessage<Retry> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 18);
+  messageDesc(file_gesta_v1_runtime, 19);
 
 /**
  * Failure reports a handler error. Nothing is written, and the caller receives the error `internal`.
@@ -1102,7 +1153,7 @@ export type Failure = Message<"gesta.v1.Failure"> & {
  * Use `create(FailureSchema)` to create a new message.
  */
 export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 19);
+  messageDesc(file_gesta_v1_runtime, 20);
 
 /**
  * Fault explains why the server rejected a result.
@@ -1151,7 +1202,7 @@ export type Fault = Message<"gesta.v1.Fault"> & {
  * Use `create(FaultSchema)` to create a new message.
  */
 export const FaultSchema: GenMessage<Fault> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 20);
+  messageDesc(file_gesta_v1_runtime, 21);
 
 /**
  * Warning reports a problem with a handler's build, such as a command that it lacks and that pending timers use.
@@ -1172,7 +1223,7 @@ export type Warning = Message<"gesta.v1.Warning"> & {
  * Use `create(WarningSchema)` to create a new message.
  */
 export const WarningSchema: GenMessage<Warning> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 21);
+  messageDesc(file_gesta_v1_runtime, 22);
 
 /**
  * Evict makes a handler discard a session and any partially received task for it. The task's remaining parts are not
@@ -1208,7 +1259,7 @@ export type Evict = Message<"gesta.v1.Evict"> & {
  * Use `create(EvictSchema)` to create a new message.
  */
 export const EvictSchema: GenMessage<Evict> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 22);
+  messageDesc(file_gesta_v1_runtime, 23);
 
 /**
  * Drain announces a graceful shutdown of the attachment.
@@ -1229,7 +1280,7 @@ export type Drain = Message<"gesta.v1.Drain"> & {
  * Use `create(DrainSchema)` to create a new message.
  */
 export const DrainSchema: GenMessage<Drain> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 23);
+  messageDesc(file_gesta_v1_runtime, 24);
 
 /**
  * Goodbye ends an attachment.
@@ -1250,7 +1301,7 @@ export type Goodbye = Message<"gesta.v1.Goodbye"> & {
  * Use `create(GoodbyeSchema)` to create a new message.
  */
 export const GoodbyeSchema: GenMessage<Goodbye> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 24);
+  messageDesc(file_gesta_v1_runtime, 25);
 
 /**
  * TaskBase identifies the starting state of a task.
