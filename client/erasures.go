@@ -31,6 +31,8 @@ type Erasure struct {
 	Before bool `json:"before,omitempty"`
 	// Holders lists the places that may still have a copy of the events.
 	Holders []ErasureHolder `json:"holders,omitempty"`
+	// Warning describes what later builds of the handler must do, if a single event of an entity is erased.
+	Warning string `json:"warning,omitempty"`
 }
 
 // ErasureHolder identifies a place that may still have a copy of erased events.
@@ -138,7 +140,7 @@ func erasureOf(m *gestav1.Erasure) Erasure {
 	e := Erasure{
 		Topic: m.GetTopic(), Key: m.GetKey(), EventID: m.GetEventId(), State: m.GetState(), Events: m.GetEvents(),
 		Since: timeOf(m.GetSince()), Requested: timeOf(m.GetRequested()), Due: timeOf(m.GetDue()), Revision: m.GetRevision(),
-		Before: m.GetBefore(), UndeliveredActions: m.GetUndeliveredActions(),
+		Before: m.GetBefore(), UndeliveredActions: m.GetUndeliveredActions(), Warning: m.GetWarning(),
 	}
 	for _, h := range m.GetHolders() {
 		e.Holders = append(e.Holders, ErasureHolder{h.GetKind(), h.GetName(), h.GetReason()})

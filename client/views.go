@@ -51,6 +51,10 @@ type ViewStatus struct {
 	// ErrorRows is the number of rows whose _error column is set. Warnings describes the problems with the data.
 	ErrorRows uint64   `json:"error_rows"`
 	Warnings  []string `json:"warnings,omitempty"`
+	// ErrorKeys lists the first keys of those rows, if the request named the view and the caller may read its topic.
+	ErrorKeys []string `json:"error_keys,omitempty"`
+	// StateVersion is the version of the states from which the rows are computed, or nil if there are none.
+	StateVersion *uint32 `json:"state_version,omitempty"`
 }
 
 // Views returns the status of the named view on each node, or of all views if name is empty. unreachable lists the
@@ -63,7 +67,7 @@ func (c *Client) Views(ctx context.Context, name string) (views []ViewStatus, un
 		views = append(views, ViewStatus{
 			View: v.GetView(), Node: v.GetNode(), Topic: v.GetTopic(), State: v.GetState(), Reason: v.GetReason(), Rows: v.GetRows(),
 			SizeBytes: v.GetSizeBytes(), LagEvents: v.GetLagEvents(), Position: v.GetPosition(), BuildProgress: v.GetBuildProgress(),
-			ErrorRows: v.GetErrorRows(), Warnings: v.GetWarnings(),
+			ErrorRows: v.GetErrorRows(), Warnings: v.GetWarnings(), ErrorKeys: v.GetErrorKeys(), StateVersion: v.StateVersion,
 		})
 	}
 	return views, m.GetUnreachableNodes(), err

@@ -305,8 +305,10 @@ type Erasure struct {
 	Before bool `protobuf:"varint,11,opt,name=before,proto3" json:"before,omitempty"`
 	// The number of pending timers and undelivered commands of the entity that were discarded. Unset if there were none.
 	UndeliveredActions *uint64 `protobuf:"varint,12,opt,name=undelivered_actions,json=undeliveredActions,proto3,oneof" json:"undelivered_actions,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// What later builds of the handler must do, if a single event of an entity is erased. Only Erase sets it.
+	Warning       *string `protobuf:"bytes,13,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Erasure) Reset() {
@@ -421,6 +423,13 @@ func (x *Erasure) GetUndeliveredActions() uint64 {
 		return *x.UndeliveredActions
 	}
 	return 0
+}
+
+func (x *Erasure) GetWarning() string {
+	if x != nil && x.Warning != nil {
+		return *x.Warning
+	}
+	return ""
 }
 
 // ErasureHolder is a location that may still have a copy of erased events.
@@ -773,7 +782,7 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12\x0e\n" +
 	"\x02id\x18\x06 \x01(\tR\x02id\">\n" +
 	"\rEraseResponse\x12-\n" +
-	"\berasures\x18\x01 \x03(\v2\x11.gesta.v1.ErasureR\berasures\"\xc9\x03\n" +
+	"\berasures\x18\x01 \x03(\v2\x11.gesta.v1.ErasureR\berasures\"\xf4\x03\n" +
 	"\aErasure\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x19\n" +
@@ -787,8 +796,11 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\brevision\x18\n" +
 	" \x01(\x04R\brevision\x12\x16\n" +
 	"\x06before\x18\v \x01(\bR\x06before\x124\n" +
-	"\x13undelivered_actions\x18\f \x01(\x04H\x00R\x12undeliveredActions\x88\x01\x01B\x16\n" +
-	"\x14_undelivered_actions\"O\n" +
+	"\x13undelivered_actions\x18\f \x01(\x04H\x00R\x12undeliveredActions\x88\x01\x01\x12\x1d\n" +
+	"\awarning\x18\r \x01(\tH\x01R\awarning\x88\x01\x01B\x16\n" +
+	"\x14_undelivered_actionsB\n" +
+	"\n" +
+	"\b_warning\"O\n" +
 	"\rErasureHolder\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +

@@ -147,7 +147,12 @@ type ViewStatus struct {
 	// Problems with the data, such as a value that does not fit its column or a field that no event has.
 	Warnings []string `protobuf:"bytes,11,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The position up to which the view has processed the log.
-	Position      string `protobuf:"bytes,12,opt,name=position,proto3" json:"position,omitempty"`
+	Position string `protobuf:"bytes,12,opt,name=position,proto3" json:"position,omitempty"`
+	// The version of the states from which the rows are computed. Unset if the view has no states yet.
+	StateVersion *uint32 `protobuf:"varint,13,opt,name=state_version,json=stateVersion,proto3,oneof" json:"state_version,omitempty"`
+	// The first 20 keys whose rows have an error. Empty unless the request names the view and the caller may read its
+	// topic.
+	ErrorKeys     []string `protobuf:"bytes,14,rep,name=error_keys,json=errorKeys,proto3" json:"error_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -266,6 +271,20 @@ func (x *ViewStatus) GetPosition() string {
 	return ""
 }
 
+func (x *ViewStatus) GetStateVersion() uint32 {
+	if x != nil && x.StateVersion != nil {
+		return *x.StateVersion
+	}
+	return 0
+}
+
+func (x *ViewStatus) GetErrorKeys() []string {
+	if x != nil {
+		return x.ErrorKeys
+	}
+	return nil
+}
+
 type RebuildViewRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the view.
@@ -356,7 +375,7 @@ const file_gesta_v1_views_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"l\n" +
 	"\x11ListViewsResponse\x12*\n" +
 	"\x05views\x18\x01 \x03(\v2\x14.gesta.v1.ViewStatusR\x05views\x12+\n" +
-	"\x11unreachable_nodes\x18\x02 \x03(\tR\x10unreachableNodes\"\xc8\x02\n" +
+	"\x11unreachable_nodes\x18\x02 \x03(\tR\x10unreachableNodes\"\xa3\x03\n" +
 	"\n" +
 	"ViewStatus\x12\x12\n" +
 	"\x04view\x18\x01 \x01(\tR\x04view\x12\x12\n" +
@@ -374,7 +393,11 @@ const file_gesta_v1_views_proto_rawDesc = "" +
 	"error_rows\x18\n" +
 	" \x01(\x04R\terrorRows\x12\x1a\n" +
 	"\bwarnings\x18\v \x03(\tR\bwarnings\x12\x1a\n" +
-	"\bposition\x18\f \x01(\tR\bposition\"(\n" +
+	"\bposition\x18\f \x01(\tR\bposition\x12(\n" +
+	"\rstate_version\x18\r \x01(\rH\x00R\fstateVersion\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"error_keys\x18\x0e \x03(\tR\terrorKeysB\x10\n" +
+	"\x0e_state_version\"(\n" +
 	"\x12RebuildViewRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"\x15\n" +
 	"\x13RebuildViewResponse2\x99\x01\n" +
@@ -422,6 +445,7 @@ func file_gesta_v1_views_proto_init() {
 	if File_gesta_v1_views_proto != nil {
 		return
 	}
+	file_gesta_v1_views_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

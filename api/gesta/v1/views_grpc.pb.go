@@ -33,7 +33,7 @@ type ViewsClient interface {
 	// ListViews returns the status of each view on each node, ordered by view and node.
 	ListViews(ctx context.Context, in *ListViewsRequest, opts ...grpc.CallOption) (*ListViewsResponse, error)
 	// RebuildView makes every node build a view again from the log. The old table serves queries until the new one has
-	// caught up. The call returns once the rebuild is recorded.
+	// caught up. A view with states folds the events again. The call returns once the rebuild is recorded.
 	RebuildView(ctx context.Context, in *RebuildViewRequest, opts ...grpc.CallOption) (*RebuildViewResponse, error)
 }
 
@@ -75,7 +75,7 @@ type ViewsServer interface {
 	// ListViews returns the status of each view on each node, ordered by view and node.
 	ListViews(context.Context, *ListViewsRequest) (*ListViewsResponse, error)
 	// RebuildView makes every node build a view again from the log. The old table serves queries until the new one has
-	// caught up. The call returns once the rebuild is recorded.
+	// caught up. A view with states folds the events again. The call returns once the rebuild is recorded.
 	RebuildView(context.Context, *RebuildViewRequest) (*RebuildViewResponse, error)
 	mustEmbedUnimplementedViewsServer()
 }

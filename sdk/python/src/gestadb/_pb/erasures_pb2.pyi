@@ -47,7 +47,7 @@ class EraseResponse(_message.Message):
     def __init__(self, erasures: _Optional[_Iterable[_Union[Erasure, _Mapping]]] = ...) -> None: ...
 
 class Erasure(_message.Message):
-    __slots__ = ("topic", "key", "event_id", "state", "events", "since", "requested", "due", "holders", "revision", "before", "undelivered_actions")
+    __slots__ = ("topic", "key", "event_id", "state", "events", "since", "requested", "due", "holders", "revision", "before", "undelivered_actions", "warning")
     TOPIC_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     EVENT_ID_FIELD_NUMBER: _ClassVar[int]
@@ -60,6 +60,7 @@ class Erasure(_message.Message):
     REVISION_FIELD_NUMBER: _ClassVar[int]
     BEFORE_FIELD_NUMBER: _ClassVar[int]
     UNDELIVERED_ACTIONS_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
     topic: str
     key: str
     event_id: str
@@ -72,7 +73,8 @@ class Erasure(_message.Message):
     revision: int
     before: bool
     undelivered_actions: int
-    def __init__(self, topic: _Optional[str] = ..., key: _Optional[str] = ..., event_id: _Optional[str] = ..., state: _Optional[str] = ..., events: _Optional[int] = ..., since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., requested: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[ErasureHolder, _Mapping]]] = ..., revision: _Optional[int] = ..., before: bool = ..., undelivered_actions: _Optional[int] = ...) -> None: ...
+    warning: str
+    def __init__(self, topic: _Optional[str] = ..., key: _Optional[str] = ..., event_id: _Optional[str] = ..., state: _Optional[str] = ..., events: _Optional[int] = ..., since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., requested: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[ErasureHolder, _Mapping]]] = ..., revision: _Optional[int] = ..., before: bool = ..., undelivered_actions: _Optional[int] = ..., warning: _Optional[str] = ...) -> None: ...
 
 class ErasureHolder(_message.Message):
     __slots__ = ("kind", "name", "reason")
