@@ -51,6 +51,7 @@ const (
 	SubscriptionParked       Code = "subscription_parked"
 	SubscriptionPaused       Code = "subscription_paused"
 	SubscriptionFilterFailed Code = "subscription_filter_failed"
+	SubscriptionRolledBack   Code = "subscription_rolled_back"
 	SourceStopped            Code = "source_stopped"
 	SourceStalled            Code = "source_stalled"
 	SourceBehind             Code = "source_behind"
@@ -65,6 +66,7 @@ const (
 	HandlerFailing           Code = "handler_failing"
 	CommandsMissing          Code = "commands_missing"
 	SchemaViolated           Code = "schema_violated"
+	StaleSnapshots           Code = "stale_snapshots"
 	RetentionStalled         Code = "retention_stalled"
 	RetentionPaused          Code = "retention_paused"
 	RetentionHoldExpiring    Code = "retention_hold_expiring"
@@ -117,6 +119,7 @@ var catalog = map[Code]Definition{
 	SubscriptionParked:       {"subscription", Warning, "correct the cause, then run gesta subscriptions replay SUBJECT"},
 	SubscriptionPaused:       {"subscription", Warning, "run gesta subscriptions resume SUBJECT"},
 	SubscriptionFilterFailed: {"subscription", Warning, "correct the filter, then restart the subscription from before the skipped events, which delivers all later events again"},
+	SubscriptionRolledBack:   {"subscription", Warning, "run gesta subscriptions rebuild SUBJECT"},
 	SourceStopped:            {"source", Error, "correct the cause, then run gesta sources resume SUBJECT"},
 	SourceStalled:            {"source", Error, "correct the cause; ingestion resumes automatically"},
 	SourceBehind:             {"source", Warning, "check the load on the upstream and on the shard's leader"},
@@ -131,6 +134,7 @@ var catalog = map[Code]Definition{
 	HandlerFailing:           {"entity", Error, "see the handler's log, and correct it or roll it back"},
 	CommandsMissing:          {"entity", Warning, "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"},
 	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
+	StaleSnapshots:           {"entity", Warning, "increase the state version of SUBJECT, and deploy that build"},
 	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
 	RetentionPaused:          {"cluster", Warning, "check the policies, then run gesta topics resume-retention --all, which deletes the expired events"},
 	RetentionHoldExpiring:    {"topic", Warning, "let the reader catch up, or extend its hold"},
