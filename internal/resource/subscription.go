@@ -47,6 +47,9 @@ type Subscription struct {
 	OnError string `json:"on_error,omitempty" enum:"park,park_event,skip,stop,wait"`
 	// WithState delivers each event together with the entity's state after that event.
 	WithState bool `json:"with_state,omitempty"`
+	// StateVersion pins the delivered states to one version, and requires with_state. Delivery waits while neither a
+	// snapshot nor a handler provides that version. Default: the highest attached version.
+	StateVersion *uint32 `json:"state_version,omitempty" max:"2147483647"`
 	// StartPaused creates the subscription in the paused state. It has no effect on an existing subscription.
 	StartPaused bool `json:"start_paused,omitempty"`
 	// Disabled stops all delivery and keeps the checkpoint. Unlike a pause, it cannot be lifted by resuming the

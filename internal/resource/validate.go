@@ -38,6 +38,7 @@ func (t *Topic) check(report reportFunc) {
 
 func (s *Subscription) check(report reportFunc) {
 	s.checkScope(report)
+	checkStateVersion(report, s.StateVersion, s.WithState)
 	if s.IsMirror() {
 		s.checkMirror(report)
 	} else {
@@ -328,5 +329,8 @@ func (e *Entity) check(s *Subscription, report reportFunc) {
 func (c *ChiefOfState) check(s *Subscription, report reportFunc) {
 	if c != nil && !s.WithState {
 		report("with_state", "must be true for a Chief of State read handler")
+	}
+	if c != nil && s.StateVersion != nil {
+		report("state_version", "does not apply to a Chief of State read handler, which receives states as stored; remove it")
 	}
 }

@@ -22,6 +22,10 @@ type View struct {
 	// WithState computes the rows from each entity's newest state, which expressions read as state. It cannot be
 	// combined with types, where, per_event, or expressions that use data or type.
 	WithState bool `json:"with_state,omitempty"`
+	// StateVersion pins the view to one version of the state, and requires with_state. The view waits while neither a
+	// snapshot nor a handler provides that version. Default: the highest attached version, which the view keeps while
+	// any handler writes it.
+	StateVersion *uint32 `json:"state_version,omitempty" max:"2147483647"`
 	// Split is an expression that returns a list. Each element becomes a row, and a new list replaces the stream's
 	// rows. The element is available to columns and delete as item, and its position as index. The view has the
 	// additional column item_index.
@@ -117,6 +121,7 @@ func (v *View) check(report reportFunc) {
 	} else {
 		checkTopic(report, "topic", v.Topic)
 	}
+	checkStateVersion(report, v.StateVersion, v.WithState)
 	const stateOnly = "cannot be combined with with_state, because the rows then depend on the state alone; "
 	if v.WithState && len(v.Types) > 0 {
 		report("types", stateOnly+"use delete to omit entities")

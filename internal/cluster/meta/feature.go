@@ -35,8 +35,11 @@ const (
 	// FeatureViews adds views, transaction records in shard logs, and the commands and fields that requiredLevel lists.
 	// An older member would ignore them, or stop at them.
 	FeatureViews = 8
+	// FeatureDeployments adds views and subscriptions that are pinned to a state version. An older member would provide
+	// them with any version.
+	FeatureDeployments = 9
 	// MaxFeatureLevel is the highest level that this release supports.
-	MaxFeatureLevel = FeatureViews
+	MaxFeatureLevel = FeatureDeployments
 	// FeatureAutomatic is the highest level that a cluster adopts automatically. A higher level is adopted on the first
 	// use of one of its features, so that a downgrade remains possible until then.
 	FeatureAutomatic = FeatureLayouts
@@ -45,6 +48,8 @@ const (
 // requiredLevel returns the feature level that a command requires, and a description of the feature.
 func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.PinsStateVersion):
+		return FeatureDeployments, "a view or subscription with state_version"
 	case c.Access != nil && c.Access.Rotate != nil:
 		return FeatureViews, "rotating a token"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.KeepsStructuredCloudEvents):
