@@ -27,6 +27,9 @@ type Query struct {
 	After string
 	// Stale uses the node's local data, which may miss recent writes. It works without a leader.
 	Stale bool
+	// Typed returns expressions with their inferred types: [Decimal], time.Time and bool. By default, the result of
+	// decimal arithmetic is an int64 or the nearest float64, and a condition is 0 or 1.
+	Typed bool
 }
 
 // QueryResult is the result of a query. [QueryResult.Decode] converts its rows to structs.
@@ -39,6 +42,10 @@ type QueryResult struct {
 	Position string
 	// Warnings lists problems that may make the result incomplete, such as values that do not fit their column.
 	Warnings []string
+	// WarningCodes has a stable code for each warning, such as "mismatched_comparison". Older servers send none.
+	WarningCodes []string
+	// Typed reports whether the server applied [Query.Typed], which older servers ignore.
+	Typed bool
 }
 
 // Column describes a column of a result or a table.
@@ -110,7 +117,7 @@ func (c *Client) QueryBatches(ctx context.Context, q Query) iter.Seq2[*QueryResu
 			return batch, err
 		})
 		for err == nil {
-			next := &QueryResult{Columns: batch.Columns}
+			next := &QueryResult{Columns: batch.Columns, Typed: batch.Typed}
 			if !yield(batch, nil) || complete {
 				return
 			}

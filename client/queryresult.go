@@ -52,6 +52,10 @@ func (r *QueryResult) add(response []byte) (complete bool, err error) {
 			r.Position = string(f.Bytes)
 		case f.Is(5, wire.Bytes):
 			r.Warnings = append(r.Warnings, string(f.Bytes))
+		case f.Is(6, wire.Bytes):
+			r.WarningCodes = append(r.WarningCodes, string(f.Bytes))
+		case f.Is(7, wire.Varint):
+			r.Typed = f.Value != 0
 		}
 	}
 	for _, row := range r.Rows[first:] {

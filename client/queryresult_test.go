@@ -19,6 +19,8 @@ import (
 // generatedResult is the model for QueryResult.add. It converts a message that the generated code has decoded.
 func generatedResult(m *gestav1.QueryResponse) (r QueryResult, valid bool) {
 	r = QueryResult{Columns: columnsOf(m.GetColumns()), Position: m.GetPosition(), Warnings: m.GetWarnings()}
+	r.WarningCodes = m.GetWarningCodes()
+	r.Typed = m.GetTyped()
 	for _, row := range m.GetRows() {
 		if len(row.GetValues()) != len(r.Columns) {
 			return r, false
@@ -57,10 +59,11 @@ func randomResponse(random *rand.Rand) *gestav1.QueryResponse {
 			m.ProtoReflect().SetUnknown([]byte{13 << 3, 1, 14<<3 | 1, 1, 2, 3, 4, 5, 6, 7, 8, 15<<3 | 2, 1, 0})
 		}
 	}
-	m := &gestav1.QueryResponse{Complete: random.IntN(2) == 0, Position: text()}
+	m := &gestav1.QueryResponse{Complete: random.IntN(2) == 0, Position: text(), Typed: random.IntN(2) == 0}
 	extend(m)
 	for range random.IntN(3) {
 		m.Warnings = append(m.Warnings, text())
+		m.WarningCodes = append(m.WarningCodes, text())
 	}
 	for range random.IntN(5) {
 		m.Columns = append(m.Columns, &gestav1.Column{Name: text(), Type: text(), KeyOf: text()})

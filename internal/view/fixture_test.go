@@ -247,7 +247,7 @@ func (m *member) query(ctx context.Context, r view.Request, sql string) (rows, w
 		rows = append(rows, strings.Join(values, "|"))
 		return nil
 	})
-	return rows, snapshot.Warnings, err
+	return rows, view.Messages(snapshot.Warnings), err
 }
 
 // want checks the result of a statement that reads one view, with the default consistency.

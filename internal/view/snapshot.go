@@ -79,7 +79,7 @@ type Snapshot struct {
 	Catalog *Catalog
 	// Position has, for each shard of the views, the position that all of them have reached.
 	Position position.List
-	Warnings []string
+	Warnings []Warning
 
 	store     *Store
 	tables    []*table
@@ -254,7 +254,7 @@ func (n *Snapshot) begin(r *Request) error {
 		n.changes += t.changes
 		n.Warnings = append(n.Warnings, t.warnings()...)
 		if !t.built() || r.Stale && t.mayLackRows() {
-			n.Warnings = append(n.Warnings, "view "+t.def.Name+" is incomplete: "+t.reason())
+			n.Warnings = append(n.Warnings, Warningf(WarnViewIncomplete, "view %s is incomplete: %s", t.def.Name, t.reason()))
 		}
 	}
 	n.Position = positionOf(n.tables...)

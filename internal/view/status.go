@@ -76,7 +76,7 @@ func (t *table) reason() string {
 }
 
 // warnings describes the problems with the table's data. They quote none of it.
-func (t *table) warnings() (all []string) {
+func (t *table) warnings() (all []Warning) {
 	name, p := t.def.Name, &t.progress
 	if p.Errors > 0 {
 		count := fmt.Sprint(p.Errors, " rows have")
@@ -85,14 +85,17 @@ func (t *table) warnings() (all []string) {
 		} else if p.Errors == maxCountedErrors {
 			count = "at least " + count
 		}
-		all = append(all, fmt.Sprintf("view %s: %s a value that could not be computed or does not fit its type; see the column _error", name, count))
+		all = append(all, Warningf(WarnRowErrors,
+			"view %s: %s a value that could not be computed or does not fit its type; see the column _error", name, count))
 	}
 	if p.Unmatched > 0 {
-		all = append(all, fmt.Sprintf("view %s: where failed for %d of the events, which were skipped", name, p.Unmatched))
+		all = append(all, Warningf(WarnSkippedEvents,
+			"view %s: where failed for %d of the events, which were skipped", name, p.Unmatched))
 	}
 	for i, x := range t.plan.expressions {
 		if i < len(p.Fields) && p.Fields[i] == alwaysMissing && t.built() {
-			all = append(all, fmt.Sprintf("view %s: %s reads a field that no event or state has had (%.100s); check its spelling", name, x.Field(), x))
+			all = append(all, Warningf(WarnMissingField,
+				"view %s: %s reads a field that no event or state has had (%.100s); check its spelling", name, x.Field(), x))
 		}
 	}
 	return all
@@ -113,7 +116,7 @@ func (s *Store) updateProblems(views []resource.Resource) {
 			for _, l := range t.lanes {
 				all = append(all, l.stall.Problems(health.ViewStalled, t.def.Name)...)
 			}
-			if warnings := t.warnings(); len(warnings) > 0 && t.def.Serving {
+			if warnings := Messages(t.warnings()); len(warnings) > 0 && t.def.Serving {
 				all = append(all, health.Problem{Code: health.ViewWarning, Subject: t.def.Name, Cause: strings.Join(warnings, ". ")})
 			}
 		}
@@ -224,7 +227,7 @@ func (s *Store) status(ctx context.Context, r *resource.Resource) *gestav1.ViewS
 		serving, current = s.tablesOf(&want)
 		err = cmp.Or(err, s.invalid[r.Name], s.failure)
 		if serving != nil {
-			m.Warnings = serving.warnings()
+			m.Warnings = Messages(serving.warnings())
 		}
 		if current == nil {
 			return

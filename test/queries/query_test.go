@@ -74,7 +74,7 @@ func TestComparisonWithAnotherTypeWarns(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		f := startLibrary(t)
 		for condition, want := range map[string]int{"due < '03/01/2026'": 1, "due > 1700000000": 1, "fine > '9,50'": 1, "due < '2026-03-01' and fine > 9": 0} {
-			if got := f.query("select key from loans where " + condition).Warnings; len(got) != want {
+			if got := f.query("select key from loans where " + condition).WarningCodes; strings.Join(got, "") != strings.Repeat("mismatched_comparison", want) {
 				t.Errorf("%s has the warnings %q, want %d", condition, got, want)
 			}
 		}

@@ -149,7 +149,12 @@ func printLive(a *command.App, format string, result *client.QueryResult, first 
 	for i, row := range result.Rows {
 		rows[i] = appendObject(nil, names, row)
 	}
-	return a.PrintJSON(map[string]any{"position": result.Position, "rows": rows, "warnings": append([]string{}, result.Warnings...)})
+	return a.PrintJSON(map[string]any{
+		"position":      result.Position,
+		"rows":          rows,
+		"warnings":      append([]string{}, result.Warnings...),
+		"warning_codes": append([]string{}, result.WarningCodes...),
+	})
 }
 
 // memberNames returns the names of the columns. A repeated name gets a suffix, as in key:1.

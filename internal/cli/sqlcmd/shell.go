@@ -106,6 +106,7 @@ func splitStatements(text string) (statements []string, rest string) {
 
 // shell reads statements with line editing. An error or Ctrl-C ends only the current statement.
 func (s *session) shell(file *os.File) error {
+	s.flags.Typed = true
 	keys := &keyboard{Reader: file, Writer: s.Out}
 	terminal := term.NewTerminal(keys, "")
 	history := s.loadHistory(terminal.History)

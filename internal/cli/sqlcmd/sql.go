@@ -28,6 +28,7 @@ type SQLCmd struct {
 	Follow    bool     `name:"follow" short:"f" help:"Print the result again whenever it changes. For up to 1,000 rows, and not for the table events."`
 	After     string   `name:"after" xor:"consistency" placeholder:"TOKEN" help:"See at least this position, from an append or a read, instead of every earlier write."`
 	Stale     bool     `name:"stale" xor:"consistency" help:"Use the node's local data, which may miss recent writes. Works without a quorum."`
+	Typed     bool     `name:"typed" help:"Print expressions with their inferred types: exact decimals, timestamps, and true or false. The shell always does."`
 	Output    string   `name:"output" short:"o" enum:"table,json,csv" default:"table" placeholder:"table|json|csv" help:"Output format: table, json for one object per row, or csv. With --follow, json prints one object per result."`
 }
 
@@ -80,7 +81,7 @@ func (s *session) run(ctx context.Context, sql string) error {
 	if strings.HasPrefix(sql, ".") {
 		return s.runDotCommand(ctx, sql)
 	}
-	q := client.Query{SQL: sql, After: s.flags.After, Stale: s.flags.Stale, Named: map[string]any{}}
+	q := client.Query{SQL: sql, After: s.flags.After, Stale: s.flags.Stale, Typed: s.flags.Typed, Named: map[string]any{}}
 	named := hasNamedParameters(sql)
 	for _, p := range s.flags.Params {
 		if name, value, ok := strings.Cut(p, "="); ok && named {

@@ -1210,6 +1210,7 @@ components:
             - {type: 'null'}
         after: {type: [string, 'null'], description: 'A position. The query sees at least this position, without asking the leader.'}
         stale: {type: [boolean, 'null'], description: 'Use whatever the node has. This works without a quorum. It cannot be combined with after.'}
+        typed: {type: boolean, description: 'Return expressions with their inferred types: exact decimals, timestamps and booleans.'}
     SQLResult:
       type: object
       required: [columns, rows, position, warnings]
@@ -1232,6 +1233,8 @@ components:
             items: {description: 'An integer has all its digits. A timestamp (RFC 3339), a decimal and an infinity are strings. JSON is embedded, and a BLOB is an object with the member base64.'}
         position: {type: string, description: 'The position that the result reflects, for use as after. It is empty if the statement reads no table.'}
         warnings: {type: array, items: {type: string}, description: 'Problems that may make the result incomplete.'}
+        warning_codes: {type: array, items: {type: string}, description: 'A stable code for each entry of `warnings`, in the same order.'}
+        typed: {type: boolean, description: 'True if the request set `typed`, and otherwise absent.'}
     NewEvent:
       type: object
       additionalProperties: false

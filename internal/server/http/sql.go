@@ -129,13 +129,16 @@ func setQueryMember(q *gestav1.QueryRequest, name string, value []byte) (err err
 		err = json.Unmarshal(value, &q.After)
 	case "stale":
 		want, err = "true or false", json.Unmarshal(value, &q.Stale)
+	case "typed":
+		want = "true or false"
+		err = json.Unmarshal(value, &q.Typed)
 	case "params":
 		want = "an array or an object"
 		q.Params, err = parseParameters(value)
 	case "follow":
 		return invalidField(name, "to follow a query, send the header Accept: %s", typeSSE)
 	default:
-		return errs.New(errs.Invalid, "unknown member %.60q%s", name, suggest.DidYouMean(name, []string{"sql", "params", "after", "stale"})).With("field", "body")
+		return errs.New(errs.Invalid, "unknown member %.60q%s", name, suggest.DidYouMean(name, []string{"sql", "params", "after", "stale", "typed"})).With("field", "body")
 	}
 	if err != nil {
 		return invalidField(name, "%s must be %s", name, want)
@@ -187,7 +190,11 @@ type resultEncoder struct{ started, hasRows bool }
 func (e *resultEncoder) append(dst []byte, part *gestav1.QueryResponse) []byte {
 	if !e.started {
 		e.started = true
-		dst = append(appendList(append(dst, `{"columns":`...), part.GetColumns(), appendColumn), `,"rows":[`...)
+		dst = appendList(append(dst, `{"columns":`...), part.GetColumns(), appendColumn)
+		if part.GetTyped() {
+			dst = append(dst, `,"typed":true`...)
+		}
+		dst = append(dst, `,"rows":[`...)
 	}
 	for _, row := range part.GetRows() {
 		if e.hasRows {
@@ -198,7 +205,9 @@ func (e *resultEncoder) append(dst []byte, part *gestav1.QueryResponse) []byte {
 	if part.GetComplete() {
 		*e = resultEncoder{}
 		dst = jsonquote.Append(append(dst, `],"position":`...), part.GetPosition())
-		dst = append(appendList(append(dst, `,"warnings":`...), part.GetWarnings(), jsonquote.Append), "}\n"...)
+		dst = appendList(append(dst, `,"warnings":`...), part.GetWarnings(), jsonquote.Append)
+		dst = appendList(append(dst, `,"warning_codes":`...), part.GetWarningCodes(), jsonquote.Append)
+		dst = append(dst, "}\n"...)
 	}
 	return dst
 }

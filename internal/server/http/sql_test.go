@@ -54,7 +54,7 @@ func openQueries(t *testing.T) *fixture {
 func TestQueryParametersAndRows(t *testing.T) {
 	a := openQueries(t).post(t, "/v1/query", `{"sql": "", "params": [null, true, "a\n\"", -9223372036854775808, 9223372036854775808, 1.0, 1e300, {"a":
 		[1]}]}`)
-	want := `{"columns":[{"name":"value","type":""}],"rows":[[null],[true],["a\n\""],[-9223372036854775808],[9223372036854776000.0],[1.0],[1e+300],[{"a":[1]}]],"position":"","warnings":[]}` + "\n"
+	want := `{"columns":[{"name":"value","type":""}],"rows":[[null],[true],["a\n\""],[-9223372036854775808],[9223372036854776000.0],[1.0],[1e+300],[{"a":[1]}]],"position":"","warnings":[],"warning_codes":[]}` + "\n"
 	if a.StatusCode != http.StatusOK || a.body != want {
 		t.Errorf("got %d %s", a.StatusCode, a.body)
 	}
@@ -116,7 +116,7 @@ func TestFailedQueryAbortsItsResponse(t *testing.T) {
 
 func TestLiveQueryEvents(t *testing.T) {
 	a := openQueries(t).post(t, "/v1/query", `{"sql": "", "params": [1]}`, "Accept", typeSSE)
-	const result = "event: result\n" + `data: {"columns":[{"name":"value","type":""}],"rows":[[1]],"position":"","warnings":[]}` + "\n\n"
+	const result = "event: result\n" + `data: {"columns":[{"name":"value","type":""}],"rows":[[1]],"position":"","warnings":[],"warning_codes":[]}` + "\n\n"
 	if !strings.Contains(a.body, "\n\n"+result+result+"event: problem\ndata: {") || a.Header.Get("Content-Type") != typeSSE {
 		t.Errorf("got %s", a.body)
 	}

@@ -76,6 +76,7 @@ type request struct {
 	after  position.List
 	stale  bool
 	follow bool
+	typed  bool
 	isLong bool // the query has an element in the semaphore long
 }
 
@@ -85,7 +86,10 @@ func (q *request) mayRead(topic string) bool {
 
 // Query implements gateway.QueryEngine.
 func (e *Engine) Query(ctx context.Context, caller gateway.Caller, in *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) (err error) {
-	q := &request{Engine: e, caller: caller, sql: in.GetSql(), params: in.GetParams(), stale: in.GetStale(), follow: in.GetFollow()}
+	q := &request{
+		Engine: e, caller: caller, sql: in.GetSql(), params: in.GetParams(),
+		stale: in.GetStale(), follow: in.GetFollow(), typed: in.GetTyped(),
+	}
 	switch {
 	case len(q.sql) > maxStatementBytes:
 		return errLimit("query_statement", "the statement has %d bytes, and the limit is %d; pass long values as parameters", len(q.sql), maxStatementBytes)

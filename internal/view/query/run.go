@@ -57,7 +57,10 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err != nil {
 		return x.convertError(err)
 	}
-	last.Warnings = x.warnings()
+	for _, w := range x.warnings() {
+		last.Warnings = append(last.Warnings, w.Message)
+		last.WarningCodes = append(last.WarningCodes, string(w.Code))
+	}
 	// Sending has no time limit, so a client that stops reading must not keep anything that other queries wait for.
 	x.release()
 	x.endLong()
@@ -135,7 +138,7 @@ func (x *execution) readRows(args []any) (part *gestav1.QueryResponse, err error
 	if err := x.stmt.Bind(args...); err != nil {
 		return nil, err
 	}
-	part = &gestav1.QueryResponse{Columns: x.statement.columns}
+	part = &gestav1.QueryResponse{Columns: x.statement.columns, Typed: x.typed}
 	for size := 0; ; {
 		if more, err := x.stmt.Step(); !more {
 			return part, err
@@ -234,13 +237,14 @@ func (x *execution) position() position.List {
 	return slices.CompactFunc(all, func(a, b position.Position) bool { return a.Shard == b.Shard })
 }
 
-func (x *execution) warnings() (warnings []string) {
+func (x *execution) warnings() (warnings []view.Warning) {
 	if x.snapshot != nil {
 		warnings = slices.Clip(x.snapshot.Warnings)
 	}
 	if kind := x.conn.Mismatch(); kind != "" {
 		example := map[string]string{"timestamp": "'2026-03-01T09:00:00Z'", "decimal": "'12.50'"}[kind]
-		warnings = append(warnings, "a "+kind+" was compared with a value that is not one, so the result may be wrong; write the value like "+example)
+		warnings = append(warnings, view.Warningf(view.WarnMismatchedComparison,
+			"a %s was compared with a value that is not one, so the result may be wrong; write the value like %s", kind, example))
 	}
 	return append(warnings, x.events.warnings()...)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/view"
 )
 
 // maxOpenReads limits the reads that a query has open, because their buffers are not part of SQLite's memory.
@@ -43,12 +43,14 @@ type failures struct {
 
 func (f *failures) add(cause string) { f.count, f.first = f.count+1, cmp.Or(f.first, cause) }
 
-func (s *eventSource) warnings() (warnings []string) {
+func (s *eventSource) warnings() (warnings []view.Warning) {
 	if f := s.unmigrated; f.count > 0 {
-		warnings = append(warnings, fmt.Sprintf("events that could not be migrated appear as stored (%d); the first: %s", f.count, f.first))
+		warnings = append(warnings, view.Warningf(view.WarnUnmigratedEvents,
+			"events that could not be migrated appear as stored (%d); the first: %s", f.count, f.first))
 	}
 	if f := s.unconverted; f.count > 0 {
-		warnings = append(warnings, fmt.Sprintf("data that could not be converted to JSON is NULL (%d); the first: %s", f.count, f.first))
+		warnings = append(warnings, view.Warningf(view.WarnUnconvertedData,
+			"data that could not be converted to JSON is NULL (%d); the first: %s", f.count, f.first))
 	}
 	return warnings
 }
