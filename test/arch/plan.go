@@ -253,7 +253,7 @@ var plan = map[string]rule{
 	"internal/mirror/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mysql", "internal/mirror", "internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
 	"internal/mirror/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlite", "internal/mirror", "internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
-	"internal/mirror/sqltext": {layer: layerServers, imports: []string{"internal/mirror", "internal/mirror/tabledef"}},
+	"internal/mirror/sqltext": {layer: layerServers, imports: []string{"internal/mirror/tabledef"}},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
 	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/mirror/tabledef", "internal/subscription", "internal/resource"}},
 	// sqlsink is the sink for any SQL database. It links no driver.

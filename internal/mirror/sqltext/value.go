@@ -9,7 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/api/jsonquote"
+	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
@@ -99,7 +100,10 @@ func FromValue(t *tabledef.Type, v tabledef.Value) []byte {
 	if t.Kind == tabledef.JSON || t.Kind == tabledef.Array {
 		return v
 	}
-	text := mirror.Text(v)
+	text := []byte(v)
+	if len(v) >= 2 && v[0] == '"' {
+		text = jsonwalk.Unquote(v)
+	}
 	switch t.Kind {
 	case tabledef.Bool:
 		if string(text) == "true" {
@@ -167,7 +171,7 @@ func ToValue(engine tabledef.Engine, t *tabledef.Type, text []byte) tabledef.Val
 			text = rfc3339(t, sourceFraction(engine, t, text))
 		}
 	}
-	return mirror.Quote(text)
+	return jsonquote.AppendUnvalidated(make([]byte, 0, len(text)+2), text)
 }
 
 // sourceFraction returns a time with the fractional digits that the source engine writes.
