@@ -41,7 +41,7 @@ NOT_QUICK := $(CHAOS)|/gesta/(bench|examples)/|/test/(apps|cdcoracle|committed|c
 
 # The concurrent core, whose quick tests CI repeats under the race detector.
 CORE := ./test/testcluster ./client $(addprefix ./internal/,shard seglog replica index router gateway entity \
-  cluster cluster/transport subscription/runner subscription/consumer)
+  cluster server/transport subscription/runner subscription/consumer)
 
 # Packages that never run under the race detector: single-threaded code, tests of separate processes, and SQLite, which
 # takes minutes to compile for it.

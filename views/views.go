@@ -5,7 +5,7 @@ package views
 
 import (
 	"github.com/gesta-db/gesta"
-	"github.com/gesta-db/gesta/internal/view/viewnode"
+	"github.com/gesta-db/gesta/internal/node/viewnode"
 )
 
 // Engine returns the value for [gesta.Options.Views].

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // prepareBackups checks the store of each backup and creates its repository. It is the last check, because it has an

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

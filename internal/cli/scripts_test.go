@@ -22,7 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/ports"
 	"github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/view/viewnode"
+	"github.com/gesta-db/gesta/internal/node/viewnode"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/shard"
 )

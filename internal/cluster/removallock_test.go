@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/peer"
 )
 
 // A removal lock freezes only its own group, and expires if the removal never happens.

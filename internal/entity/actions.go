@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/api/handling"
-	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/action"
 )
 
 // HopsLimit is the error detail "limit" of a decision that would make a chain of actions too long.

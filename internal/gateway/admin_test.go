@@ -3,10 +3,10 @@ package gateway_test
 import (
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // Every admin API call is denied without permission and served with it. Some are served by servers that the node

@@ -6,8 +6,8 @@ import (
 	"encoding/hex"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
-	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // maxOwnerBytes is the length of the longest subject that is stored verbatim as a cursor's owner.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/router"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // Topics is the topic catalog, which the meta group implements.

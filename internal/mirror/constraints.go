@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/jsonwalk"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // A definition can be ahead of or behind the rows. Rows lack a new NOT NULL column until its snapshot has passed, and

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 var keyUnescapes = strings.NewReplacer("%2F", "/", "%25", "%")

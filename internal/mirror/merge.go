@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // change is the net effect of a batch on one row of a table with a key.

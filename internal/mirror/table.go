@@ -3,7 +3,7 @@ package mirror
 import (
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 

@@ -3,7 +3,7 @@ package mirror
 import (
 	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/api/jsonwalk"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // Text returns the content of a JSON string, and any other value unchanged. The result may share memory with v.

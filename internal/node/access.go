@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/auth/authn"
-	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/auth/oidc"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // initAdminAuth generates the admin token and writes it to the data directory. If the write fails, for example because

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/secretfile"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/tlsmux"
 	"github.com/gesta-db/gesta/test/testkit"

@@ -10,9 +10,9 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/cluster/clusteradmin"
-	"github.com/gesta-db/gesta/internal/cluster/transport"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/node/clusteradmin"
+	"github.com/gesta-db/gesta/internal/server/transport"
 )
 
 // clusterMetrics holds the metrics for peer traffic and Raft groups. Node IDs are safe to use as labels, because a

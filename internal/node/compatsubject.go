@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

@@ -3,10 +3,10 @@ package node
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/action/inbox"
 	"github.com/gesta-db/gesta/internal/action/outbox"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/inbox"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"

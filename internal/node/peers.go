@@ -15,11 +15,11 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/peerauth"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
-	"github.com/gesta-db/gesta/internal/cluster/transport"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/peer"
+	"github.com/gesta-db/gesta/internal/server/transport"
 )
 
 // peers owns the peer transport and dispatches requests from other nodes to the local components.

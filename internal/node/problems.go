@@ -9,10 +9,10 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
-	"github.com/gesta-db/gesta/internal/health/healthadmin"
+	"github.com/gesta-db/gesta/internal/node/healthadmin"
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 

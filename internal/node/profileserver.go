@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/auth/authn"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	calls "github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	calls "github.com/gesta-db/gesta/internal/server/admin"
 )
 
 func TestProfilesAreServedOnAdminAddress(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/entity/handler/webhook"
 	"github.com/gesta-db/gesta/internal/gateway"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // Access is an access control (RBAC) rule that grants actions to subjects. There are no deny rules: in enforced

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/event/action"
 )
 
 // newDropTopicsJob returns the job that removes the events of deleted topics.

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/action/timers"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/action"
 )
 
 // eraseTogether executes the requests for several events of one stream, if this node leads its shard. It looks up each

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 

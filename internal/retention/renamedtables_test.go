@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 func TestRenamesOf(t *testing.T) {

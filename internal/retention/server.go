@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/internal/index"
 )
 

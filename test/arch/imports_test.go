@@ -41,12 +41,12 @@ func TestPlanHasNoUpwardImports(t *testing.T) {
 	}
 }
 
-// TestServersAreIndependent checks that no server imports another. The packages rpc, admin and apidocs
+// TestServersAreIndependent checks that no server imports another. The packages rpc and apidocs
 // are shared, and not servers.
 func TestServersAreIndependent(t *testing.T) {
 	for name, from := range plan {
 		for _, to := range from.imports {
-			if strings.HasPrefix(name, "internal/server/") && strings.HasPrefix(to, "internal/server/") && to != "internal/server/rpc" && to != "internal/server/admin" && to != "internal/server/apidocs" {
+			if strings.HasPrefix(name, "internal/server/") && strings.HasPrefix(to, "internal/server/") && to != "internal/server/rpc" && to != "internal/server/apidocs" {
 				t.Errorf("%s may import %s", name, to)
 			}
 		}

@@ -44,11 +44,11 @@ var foundation = map[string]rule{
 	"internal/base/text/usertext":    {layer: layerFoundation},
 	"internal/base/text/userinput":   {layer: layerFoundation, imports: []string{"internal/base/errs"}},
 	"internal/base/text/yamltext":    {layer: layerFoundation, imports: []string{"internal/base/text/usertext"}},
-	"internal/mirror/tabledef":       {layer: layerFoundation}, // describes captured tables, for sources and sinks
+	"internal/event/tabledef":        {layer: layerFoundation}, // describes captured tables, for sources and sinks
 	"internal/health":                {layer: layerFoundation, imports: []string{"internal/base/clock"}},
 	"internal/connector/sqllex":      {layer: layerFoundation},                                          // the SQL lexer
 	"internal/base/tlsmux":           {layer: layerFoundation},                                          // serves TLS and plaintext on one address
-	"internal/cluster/peer":          {layer: layerFoundation, imports: []string{"internal/base/errs"}}, // typed requests between nodes
+	"internal/peer":                  {layer: layerFoundation, imports: []string{"internal/base/errs"}}, // typed requests between nodes
 }
 
 // public lists the packages that any package may import. They import nothing internal, so that other programs can use
@@ -78,11 +78,11 @@ var plan = map[string]rule{
 
 	"internal/event": {layer: layerModel},
 	// action defines the stored form of the commands and timers that decisions produce.
-	"internal/action": {layer: layerModel, imports: []string{"internal/event"}},
+	"internal/event/action": {layer: layerModel, imports: []string{"internal/event"}},
 	// authz makes access decisions, independently of rule storage and authentication.
-	"internal/auth/authz": {layer: layerModel},
+	"internal/authz": {layer: layerModel},
 	// admin defines the admin API calls, independently of their servers and callers.
-	"internal/server/admin": {layer: layerModel, imports: []string{"internal/auth/authz"}},
+	"internal/admin": {layer: layerModel, imports: []string{"internal/authz"}},
 	// converts Protobuf messages to JSON; independent of events
 	"internal/schema": {layer: layerModel},
 	// reads and writes Confluent's wire format
@@ -104,8 +104,8 @@ var plan = map[string]rule{
 	"internal/backup/repository": {layer: layerEngine, imports: []string{"internal/backup/objects", "internal/seglog", "internal/event"}},
 
 	"internal/replica":      {layer: layerEngine, imports: []string{"internal/seglog"}},
-	"internal/shard":        {layer: layerEngine, imports: []string{"internal/action", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
-	"internal/cluster/meta": {layer: layerEngine, imports: []string{"internal/action", "internal/auth/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
+	"internal/shard":        {layer: layerEngine, imports: []string{"internal/event/action", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+	"internal/cluster/meta": {layer: layerEngine, imports: []string{"internal/event/action", "internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
 	"internal/cluster":      {layer: layerEngine, imports: []string{"internal/shard", "internal/cluster/meta", "internal/replica", "internal/event"}},
 	// The router reaches the cluster and its replicas through small interfaces.
 	"internal/router":  {layer: layerEngine, imports: []string{"internal/event"}},
@@ -116,22 +116,22 @@ var plan = map[string]rule{
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/server/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
+	"internal/gateway": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
 
 	// healthadmin collects the problems of all members.
-	"internal/health/healthadmin": {layer: layerServices, imports: []string{"internal/server/admin"}},
+	"internal/node/healthadmin": {layer: layerServices, imports: []string{"internal/admin"}},
 
 	// clusteradmin serves the cluster calls of the admin API.
-	"internal/cluster/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica", "internal/resource"}},
+	"internal/node/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica", "internal/resource"}},
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
-	"internal/entity": {layer: layerServices, imports: []string{"internal/action", "internal/event", "internal/schema"}},
+	"internal/entity": {layer: layerServices, imports: []string{"internal/event/action", "internal/event", "internal/schema"}},
 
 	// Resource definitions are independent of cluster state and of delivery.
-	"internal/resource": {layer: layerModel, imports: []string{"internal/auth/authz", "internal/event"}},
+	"internal/resource": {layer: layerModel, imports: []string{"internal/authz", "internal/event"}},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {layer: layerServices, imports: []string{"internal/action", "internal/auth/authz", "internal/server/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"}},
+	"internal/apply": {layer: layerServices, imports: []string{"internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"}},
 
 	// The registry validates events against their schemas. It is independent of shards.
 	"internal/schema/registry": {layer: layerServices, imports: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"}},
@@ -140,35 +140,35 @@ var plan = map[string]rule{
 	// authenticates the other nodes
 	"internal/auth/peerauth": {layer: layerServices, imports: []string{"internal/cluster"}},
 	// authenticates tokens from external issuers
-	"internal/auth/oidc":  {layer: layerServices, imports: []string{"internal/auth/authz", "internal/filter", "internal/resource"}},
-	"internal/auth/authn": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/event", "internal/resource"}},
+	"internal/auth/oidc":  {layer: layerServices, imports: []string{"internal/authz", "internal/filter", "internal/resource"}},
+	"internal/auth/authn": {layer: layerServices, imports: []string{"internal/authz", "internal/admin", "internal/event", "internal/resource"}},
 
 	// subscription defines the contract of sinks, which have no access to the log.
 	"internal/subscription": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
 	// lane is the deterministic state machine of delivery.
-	"internal/subscription/lane": {layer: layerServices, imports: []string{"internal/subscription", "internal/action", "internal/resource", "internal/event"}},
+	"internal/subscription/lane": {layer: layerServices, imports: []string{"internal/subscription", "internal/event/action", "internal/resource", "internal/event"}},
 	// consumer implements consumer groups, independently of lanes and the log.
 	"internal/subscription/consumer": {layer: layerServices, imports: []string{"internal/subscription"}},
 	// runner runs the lanes of a node.
-	"internal/subscription/runner": {layer: layerServices, imports: []string{"internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/action", "internal/resource", "internal/event"}},
+	"internal/subscription/runner": {layer: layerServices, imports: []string{"internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/event/action", "internal/resource", "internal/event"}},
 	// subscriptionadmin serves the Subscriptions service.
-	"internal/subscription/subscriptionadmin": {layer: layerServices, imports: []string{"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/subscription/runner", "internal/action", "internal/resource", "internal/event"}},
+	"internal/subscription/subscriptionadmin": {layer: layerServices, imports: []string{"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/subscription/runner", "internal/event/action", "internal/resource", "internal/event"}},
 	// test fixtures
 	"internal/subscription/subscriptiontest": {layer: layerServices, imports: []string{"internal/subscription", "internal/resource", "internal/event"}},
 	// remotelog is the log of the subscriptions that do not run on the leader.
 	"internal/subscription/remotelog": {layer: layerServices, imports: []string{"internal/subscription/runner", "internal/router", "internal/event"}},
 	// inbox records the outcomes of commands that are delivered to entities.
-	"internal/action/inbox": {layer: layerServices, imports: []string{"internal/event", "internal/cluster/meta", "internal/router"}},
+	"internal/entity/inbox": {layer: layerServices, imports: []string{"internal/event", "internal/cluster/meta", "internal/router"}},
 	// timers fires the timers of entities.
-	"internal/action/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event", "internal/cluster/meta", "internal/router"}},
+	"internal/action/timers": {layer: layerServices, imports: []string{"internal/event/action", "internal/event", "internal/cluster/meta", "internal/router"}},
 	// actionadmin serves the admin API for timers and actions.
-	"internal/action/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/server/admin", "internal/auth/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
+	"internal/action/actionadmin": {layer: layerServices, imports: []string{"internal/event/action", "internal/admin", "internal/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
 		"internal/action/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/subscription/subscriptionadmin", "internal/action/timers"}},
 	// outbox delivers the actions of entities.
-	"internal/action/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/action/inbox", "internal/subscription"}},
+	"internal/action/outbox": {layer: layerServices, imports: []string{"internal/event/action", "internal/entity", "internal/event", "internal/entity/inbox", "internal/subscription"}},
 	// The built-in sink that delivers events to entities as commands. The node registers it.
 	"internal/subscription/commands": {layer: layerServices, imports: []string{
-		"internal/subscription", "internal/entity", "internal/event", "internal/filter", "internal/action/inbox", "internal/resource"}},
+		"internal/subscription", "internal/entity", "internal/event", "internal/filter", "internal/entity/inbox", "internal/resource"}},
 
 	// source ingests data from external systems. Connectors build on it and have no access to the log.
 	"internal/source": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
@@ -193,12 +193,12 @@ var plan = map[string]rule{
 	"internal/view/feed": {layer: layerServices, imports: []string{"internal/event"}},
 	"internal/view": {layer: layerServices, imports: []string{"internal/view/feed", "internal/view/sqlite", "internal/event", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"}},
-	"internal/view/query":    {layer: layerServices, imports: []string{"internal/view", "internal/view/sqlite", "internal/auth/authz", "internal/event", "internal/gateway", "internal/router"}},
-	"internal/view/viewnode": {layer: layerTop, imports: []string{"internal/node", "internal/view", "internal/view/query"}},
-	"views":                  {layer: layerTop, imports: []string{".", "internal/view/viewnode"}}, // views for an embedded node
+	"internal/view/query":    {layer: layerServices, imports: []string{"internal/view", "internal/view/sqlite", "internal/authz", "internal/event", "internal/gateway", "internal/router"}},
+	"internal/node/viewnode": {layer: layerTop, imports: []string{"internal/node", "internal/view", "internal/view/query"}},
+	"views":                  {layer: layerTop, imports: []string{".", "internal/node/viewnode"}}, // views for an embedded node
 
 	// retention deletes expired events. It operates on the segments of the leader's replica.
-	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
+	"internal/retention": {layer: layerServices, imports: []string{"internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
 	// holders finds the features that need, or have copies of, the events to delete.
 	"internal/retention/holders": {layer: layerServices, imports: []string{"internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"}},
 
@@ -209,11 +209,11 @@ var plan = map[string]rule{
 	"test/stress":  {layer: layerFoundation},
 
 	// contract tests
-	"internal/gateway/gatewaytest": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/gateway", "internal/event"}},
+	"internal/gateway/gatewaytest": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/gateway", "internal/event"}},
 
 	// A server imports neither another server nor the packages behind the gateway.
-	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
-	"internal/server/http": {layer: layerServers, imports: []string{"internal/server/apidocs", "internal/auth/authz", "internal/server/admin", "internal/gateway", "internal/entity", "internal/event"}},
+	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
+	"internal/server/http": {layer: layerServers, imports: []string{"internal/server/apidocs", "internal/authz", "internal/admin", "internal/gateway", "internal/entity", "internal/event"}},
 
 	// apidocs is the API page that HTTP servers share.
 	"internal/server/apidocs": {layer: layerServers},
@@ -222,15 +222,15 @@ var plan = map[string]rule{
 	"internal/server/console": {layer: layerServers},
 
 	// rpc is the protocol-independent base of all gRPC servers.
-	"internal/server/rpc": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/gateway"}},
+	"internal/server/rpc": {layer: layerServers, imports: []string{"internal/authz", "internal/gateway"}},
 
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {layer: layerServers, imports: []string{
 		"internal/compat/...", "internal/server/apidocs", "internal/schema",
-		"internal/auth/authz", "internal/server/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/connector/kafka", "internal/connector/mysql", "internal/base/redact"}},
+		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/connector/kafka", "internal/connector/mysql", "internal/base/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
-	"internal/cluster/transport": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/rpc", "internal/event"}},
+	"internal/server/transport": {layer: layerServers, imports: []string{"internal/authz", "internal/server/rpc", "internal/event"}},
 
 	// Handlers call user code. Each implements the dispatcher's small interface.
 	"internal/entity/handler/remote":  {layer: layerServers, imports: []string{"internal/entity", "internal/event"}},
@@ -239,25 +239,25 @@ var plan = map[string]rule{
 	"internal/entity/handler/local": {layer: layerServers, imports: []string{"internal/entity"}},
 
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
-	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/connector/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/connector/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/redis":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
-	"internal/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
-	"internal/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
+	"internal/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/event/tabledef"}},
+	"internal/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/event/tabledef"}},
 	// Each dialect of a mirror builds on the sink for the same database.
-	"internal/mirror/postgres": {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/subscription/sink/postgres", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
-	"internal/mirror/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mysql", "internal/mirror", "internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
-	"internal/mirror/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlite", "internal/mirror", "internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
+	"internal/mirror/postgres": {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/subscription/sink/postgres", "internal/mirror", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
+	"internal/mirror/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mysql", "internal/mirror", "internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
+	"internal/mirror/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlite", "internal/mirror", "internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
-	"internal/mirror/sqltext": {layer: layerServers, imports: []string{"internal/mirror/tabledef"}},
+	"internal/connector/sqltext": {layer: layerServers, imports: []string{"internal/event/tabledef"}},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
-	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/mirror/tabledef", "internal/subscription", "internal/resource"}},
+	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription", "internal/resource"}},
 	// sqlsink is the sink for any SQL database. It links no driver.
-	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/mirror/tabledef", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
 	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/source", "internal/resource"}},
 	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/connector/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
@@ -287,8 +287,8 @@ var plan = map[string]rule{
 	"internal/cluster/discovery/kubernetes": {layer: layerServers},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {layer: layerTop, imports: []string{"internal/health/healthadmin", "internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
-		"internal/action", "internal/action/actionadmin", "internal/apply", "internal/action/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+	"internal/node": {layer: layerTop, imports: []string{"internal/node/healthadmin", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
+		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
 		"internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/source/placement", "internal/subscription/remotelog"}},
 	"internal/cli/bench":   {layer: layerTop, imports: []string{"client"}},
@@ -302,19 +302,19 @@ var plan = map[string]rule{
 	"internal/cli/backupcmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/backup", "internal/backup/objects", "internal/backup/objects/s3",
 		"internal/backup/repository", "internal/backup/restore", "internal/inspect", "internal/node", "internal/datadir", "internal/resource", "internal/base/redact"}},
 	"internal/cli/benchcmd":    {layer: layerTop, imports: []string{".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"}},
-	"internal/cli/clustercmd":  {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/action"}},
+	"internal/cli/clustercmd":  {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/event/action"}},
 	"internal/cli/compatcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"}},
 	"internal/cli/entitycmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook"}},
 	"internal/cli/eventcmd":    {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/importcmd", "internal/resource"}},
 	"internal/cli/importcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/tabular", "internal/resource", "internal/schema"}},
-	"internal/cli/resourcecmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/auth/authz", "internal/resource", "internal/schema", "internal/schema/registry"}},
+	"internal/cli/resourcecmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/authz", "internal/resource", "internal/schema", "internal/schema/registry"}},
 	"internal/cli/sqlcmd":      {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display"}},
 	"internal/cli/servecmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/backupcmd", "internal/cli/clustercmd",
 		"internal/cli/importcmd", "internal/cli/demo", "internal/cli/localcluster", "internal/node", "internal/auth/authn", "internal/server/console", "internal/resource", "internal/base/redact",
 		"internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres",
 		"internal/subscription", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/subscription/sink/mysql",
 		"internal/subscription/sink/postgres", "internal/subscription/sink/redis", "internal/subscription/sink/sqlite", "internal/connector/kafka", "internal/compat/...",
-		"internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite", "internal/view/viewnode"}},
+		"internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite", "internal/node/viewnode"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/cli/command", "internal/cli/display", "internal/cli/accesscmd", "internal/cli/backupcmd",
 		"internal/cli/benchcmd", "internal/cli/clustercmd", "internal/cli/compatcmd", "internal/cli/entitycmd", "internal/cli/eventcmd",
 		"internal/cli/importcmd", "internal/cli/resourcecmd", "internal/cli/servecmd", "internal/cli/sqlcmd", "internal/node", "internal/resource"}},
@@ -398,9 +398,9 @@ var connectors = []string{"internal/subscription/sink", "internal/mirror/postgre
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
 // dependencies. A key also matches its subpackages. Tests may import any dependency.
 var restrictedImports = map[string][]string{
-	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "test/sim", "internal/cluster/transport", "internal/node"},
+	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "test/sim", "internal/server/transport", "internal/node"},
 	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "test/sim", "test/sim/whole"},
-	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/server/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/testcluster", "test/apps/...", "bench/cosbench", "bench/conditionbench"},
+	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/transport", "internal/compat/...", "internal/node", "test/testcluster", "test/apps/...", "bench/cosbench", "bench/conditionbench"},
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "internal/cli/eventcmd", "internal/cli/servecmd"},
@@ -453,7 +453,7 @@ var upwardTestImports = map[string][]string{
 	"internal/compat/chiefofstate/readiness": {"internal/node"},                                   // tests the probes and delayed servers on a real node
 	"internal/compat/chiefofstate/readside":  {"internal/node"},                                   // tests read sides on a real node
 	"internal/compat/chiefofstate/writeside": {"internal/node"},                                   // tests the server on a real node
-	"internal/cli":                           {"examples/bank/account", "internal/view/viewnode"}, // a handler to receive commands, and views
+	"internal/cli":                           {"examples/bank/account", "internal/node/viewnode"}, // a handler to receive commands, and views
 	"views":                                  {"client", "gestatest"},
 
 	"internal/compat/goethe": {"internal/cli", "internal/node"}, // uses a real node and kills the binary

@@ -14,8 +14,8 @@ import (
 
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
@@ -37,7 +37,7 @@ func TestEveryListenerEnforcesAccessControl(t *testing.T) {
 			"admin": func(token string) int {
 				return statusWithToken(t, "http://"+n.AdminAddr()+"/debug/pprof/cmdline", token)
 			},
-			"peer": nil, // accepts only peer certificates; tested in internal/cluster/transport
+			"peer": nil, // accepts only peer certificates; tested in internal/server/transport
 		}
 		for _, closed := range []bool{false, true} {
 			if closed {

@@ -17,11 +17,11 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/auth/authn"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/server/admin"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )

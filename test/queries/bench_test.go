@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/view/viewnode"
+	"github.com/gesta-db/gesta/internal/node/viewnode"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/node/viewnode"
 	"github.com/gesta-db/gesta/internal/view/query"
-	"github.com/gesta-db/gesta/internal/view/viewnode"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/action/outbox"
+	"github.com/gesta-db/gesta/internal/event/action"
 )
 
 // memoryLog is an actionLog that counts its work. The entry at index i has the offset i+1.

@@ -12,11 +12,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/action"
-	"github.com/gesta-db/gesta/internal/action/inbox"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/inbox"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/action"
 )
 
 // This file checks the receipt protocol in every interleaving. An old and a new leader each deliver all actions of one

@@ -37,11 +37,11 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/api/jsondata"
-	"github.com/gesta-db/gesta/internal/action"
-	"github.com/gesta-db/gesta/internal/action/inbox"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/inbox"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/action"
 )
 
 // Options holds the dependencies of an Outbox.

@@ -3,7 +3,7 @@ package timers
 import (
 	"time"
 
-	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/event/action"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 

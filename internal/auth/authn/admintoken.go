@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/secretfile"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // TokenName is the name of the file in the data directory that holds the node's admin token. Anyone who can read the

@@ -1,9 +1,9 @@
 package authn
 
 import (
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // Authorizer applies the access rules to callers. It implements the gateway's interface of the same name.

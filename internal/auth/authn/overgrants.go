@@ -2,7 +2,7 @@ package authn
 
 import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // overgrants returns a warning for each rule that grants more than its scope suggests.

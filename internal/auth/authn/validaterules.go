@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // ValidateRules validates a change of access rules, where rules is the resulting set and applied holds the rules being

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // Applying a rule warns if it grants access to all callers or to a token that does not exist yet.

@@ -2,7 +2,7 @@ package resourcecmd
 
 import (
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

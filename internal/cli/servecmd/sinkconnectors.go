@@ -10,6 +10,7 @@ import (
 	postgresmirror "github.com/gesta-db/gesta/internal/mirror/postgres"
 	sqlitemirror "github.com/gesta-db/gesta/internal/mirror/sqlite"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/node/viewnode"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/http"
@@ -18,7 +19,6 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/postgres"
 	"github.com/gesta-db/gesta/internal/subscription/sink/redis"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
-	"github.com/gesta-db/gesta/internal/view/viewnode"
 )
 
 // sinkOptions returns the node options that add the sink connectors and views. The sinks' SQLite files are stored in dir.

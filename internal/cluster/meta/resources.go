@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/ordered"
+	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

@@ -3,7 +3,7 @@ package gatewaytest
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 )

@@ -1,6 +1,6 @@
 package mirrortest
 
-import "github.com/gesta-db/gesta/internal/mirror/tabledef"
+import "github.com/gesta-db/gesta/internal/event/tabledef"
 
 // In a numeric column without a scale, 7.0 and 7.00 are the same key but different streams. Deleting the former
 // spelling, as an erasure or a snapshot does, must not delete the row.

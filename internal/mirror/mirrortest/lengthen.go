@@ -3,7 +3,7 @@ package mirrortest
 import (
 	"fmt"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // LengthenAfter mirrors the table t with the varchar(20) columns a to e, and runs an operator's statement in the

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )

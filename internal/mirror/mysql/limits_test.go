@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/mirror/mirrortest"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltext"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	"github.com/gesta-db/gesta/internal/mirror/sqltext"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 

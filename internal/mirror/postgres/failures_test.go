@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	mt "github.com/gesta-db/gesta/internal/mirror/mirrortest"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 

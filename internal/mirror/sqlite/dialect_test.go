@@ -8,9 +8,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/mirror/mirrortest"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"database/sql"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 

@@ -8,9 +8,9 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltext"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	"github.com/gesta-db/gesta/internal/mirror/sqltext"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 

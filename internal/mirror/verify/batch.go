@@ -6,7 +6,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // lookupKeys is the maximum number of keys in one lookup.

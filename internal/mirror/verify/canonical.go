@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/jsonwalk"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // A canonical value is a tag followed by its content. Two values of a type have the same canonical form only if they

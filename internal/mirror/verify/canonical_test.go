@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // canonicalCases lists groups of values for each type. The values of a group are equal, and differ from all others.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // partialReader is the reader of a source that keeps running without some of the tables that it selects.

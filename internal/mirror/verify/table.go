@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // The two sides of a comparison, as array indexes.

@@ -9,8 +9,8 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/peer"
 )
 
 // Server implements the Schemas gRPC service. A node reports on the shards that it leads and queries the other nodes

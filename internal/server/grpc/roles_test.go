@@ -16,12 +16,12 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
-	"github.com/gesta-db/gesta/internal/server/admin"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
@@ -113,7 +113,7 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 		if needed == 0 {
 			// otherwise the server does not implement it
 			if err := f.call(testContext(t), name); status.Code(err) != codes.Unimplemented {
-				t.Errorf("no permission is defined for %s; add it to internal/server/admin/calls.go or to this test", name)
+				t.Errorf("no permission is defined for %s; add it to internal/admin/calls.go or to this test", name)
 			}
 			continue
 		}

@@ -10,10 +10,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/base/cost"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // adminRoutes adds a route for each admin API call that has an HTTP binding.

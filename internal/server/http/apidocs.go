@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/server/apidocs"
 )
 

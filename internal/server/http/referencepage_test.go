@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
-	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 //go:generate go test -run TestReferencePage -update .

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // requiredPermissions lists the permissions of the routes that are not in the admin API's table. A route in neither fails the test.
@@ -94,7 +94,7 @@ func TestEveryRouteAgainstEveryRole(t *testing.T) {
 				needed = authz.GetIdentity
 			}
 			if needed == 0 {
-				t.Errorf("no permission is defined for %s %s; add it to internal/server/admin/calls.go or to this test", method, route.pattern)
+				t.Errorf("no permission is defined for %s %s; add it to internal/admin/calls.go or to this test", method, route.pattern)
 				continue
 			}
 			for _, role := range append(authz.Actions(), "known", "stranger") {

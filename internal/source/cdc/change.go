@@ -3,7 +3,7 @@ package cdc
 import (
 	"bytes"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // Relation describes a table at one position in the database's log, or as seen by a snapshot. It is immutable; a schema

@@ -2,7 +2,7 @@ package cdc
 
 import (
 	"github.com/gesta-db/gesta/api/jsonquote"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // AmbiguousCodec is implemented by a Codec whose JSON values do not always determine the column's value. Row events

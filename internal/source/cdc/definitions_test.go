@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/limits"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )

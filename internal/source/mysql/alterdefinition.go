@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // alterDefinition adds to o a table's latest definition with the columns that a statement renames or fills. It is

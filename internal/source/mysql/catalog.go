@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )

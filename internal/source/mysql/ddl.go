@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 

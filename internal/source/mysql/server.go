@@ -12,7 +12,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	address "github.com/gesta-db/gesta/internal/connector/mysql"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // maxIdleTime is how long an unused connection is kept. It is shorter than the session's wait_timeout.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 func TestReader(t *testing.T) {

@@ -3,7 +3,7 @@ package postgres
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 func TestReaderListsUncapturedTables(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/jsonquote"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 

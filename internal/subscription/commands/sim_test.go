@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/action/inbox"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/inbox"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 

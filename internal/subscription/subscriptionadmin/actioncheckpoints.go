@@ -3,7 +3,7 @@ package subscriptionadmin
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/runner"

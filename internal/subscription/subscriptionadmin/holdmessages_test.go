@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // This file maps the types of captured columns to MySQL types, for copied columns (copy.go) and for mirrors.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/mirror/sqltext"
+	"github.com/gesta-db/gesta/internal/connector/sqltext"
 )
 
 // maxNesting is MySQL's limit on the nesting of documents.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // Syntax holds the lexical rules of the catalog's SQL text, in which executable comments are only comments.

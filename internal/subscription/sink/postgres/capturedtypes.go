@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/lazy"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltext"
 	"github.com/gesta-db/gesta/internal/filter"
-	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 

@@ -2,7 +2,7 @@ package admin
 
 import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // callSpec declares one call of the admin API.

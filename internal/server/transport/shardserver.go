@@ -6,8 +6,8 @@ import (
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/peer"
 )
 
 // Peer methods that query a shard.

@@ -3,7 +3,7 @@ package admin
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 // Caller describes the origin of a request.

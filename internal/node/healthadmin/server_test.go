@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/base/clock"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/health"
-	"github.com/gesta-db/gesta/internal/server/admin"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 

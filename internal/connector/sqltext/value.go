@@ -11,7 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/api/jsonwalk"
-	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // Requests that are invalid regardless of cluster state are rejected before they reach the host, which is nil here.
