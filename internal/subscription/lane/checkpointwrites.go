@@ -95,16 +95,16 @@ func (w *writeScheduler) end(now time.Time, position uint64, stored bool) {
 
 // makeFinal is called when an event is skipped or parked. In the mode Commands, it makes the next checkpoint write
 // mandatory, because the command would otherwise be decided again after a crash.
-func (c *Core) makeFinal() { c.writes.required = c.writes.required || c.mode.Is(Commands) }
+func (pr *progress) makeFinal() { pr.writes.required = pr.writes.required || pr.mode.Is(Commands) }
 
 // write returns the checkpoint if a write to the log is due, and nil otherwise.
-func (c *Core) write() *Write {
-	if c.mode.IsTransactional() || !c.writes.due(c.now, c.checkpoint.Position.Offset) {
+func (pr *progress) write() *Write {
+	if pr.mode.IsTransactional() || !pr.writes.due(pr.now, pr.Position.Offset) {
 		return nil
 	}
-	c.seq++
-	c.writes.begin(c.seq)
-	return &Write{ID: c.seq, Checkpoint: c.checkpoint.Clone()}
+	pr.seq++
+	pr.writes.begin(pr.seq)
+	return &Write{ID: pr.seq, Checkpoint: pr.Clone()}
 }
 
 // Written records the result of a Write. err is ErrCheckpointConflict if another worker has written the checkpoint.

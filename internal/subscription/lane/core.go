@@ -11,35 +11,97 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// Core is the state machine of one lane. It schedules deliveries, interprets failures and computes the checkpoint. It
-// has no clock and performs no I/O: its methods receive the time and the results of I/O, and Next returns the actions
-// to perform. It is not safe for concurrent use.
+// Core is the state machine of one lane. It has no clock and performs no I/O: its methods receive the time and the
+// results of I/O, and Next returns the actions to perform. It is not safe for concurrent use.
+//
+// Core passes each input to its parts. A part refers only to parts that are listed before it, and never to the Core.
 type Core struct {
+	*shared
+	window      *window
+	deliveries  *deliveries
+	writes      *writeScheduler
+	health      *health
+	progress    *progress
+	stored      *storedCheckpoint
+	retries     *retries
+	deadLetters *deadLetters
+	failures    *failureHandler
+	scheduler   *scheduler
+
+	rate rateMeter
+}
+
+// shared is the state that all parts of a Core may use.
+type shared struct {
 	settings Settings
-	mode     Mode // settings.Mode
-	now      time.Time
+	mode     Mode      // settings.Mode
+	now      time.Time // time of the last input
+	seq      uint64    // sequence number for deliveries, writes and failures
+	counts   Counts
+}
 
-	checkpoint subscription.Checkpoint // the checkpoint, including changes that have not been stored yet
-	storedRow  subscription.Row        // for a TxSink, the row as of the last transaction
-	inDoubt    *Delivery               // a transaction whose commit was not acknowledged; reloading the row reveals the outcome
-	ahead      *aheadOfLog             // nil unless the lane is in the state Ahead
-	unreadable bool                    // the log could not be read from this epoch's checkpoint
-	epoch      uint64                  // incremented to invalidate earlier reads and deliveries
-	load       ioState                 // progress of loading the checkpoint
-	loads      int                     // number of times that the checkpoint was replaced by the stored one
-	loadFailed bool                    // the last attempt to load the checkpoint failed
+// progress owns the checkpoint, including changes that have not been stored yet, and advances it over the window.
+type progress struct {
+	*shared
+	window *window
+	writes *writeScheduler
 
-	window     window
-	retries    retries
-	deliveries deliveries
-	health     health
-	writes     writeScheduler
+	subscription.Checkpoint
+	epoch uint64 // incremented to invalidate earlier reads and deliveries
+}
+
+// storedCheckpoint tracks the checkpoint in the log or the sink: whether it is loaded, and whether the lane may continue
+// from it.
+type storedCheckpoint struct {
+	*shared
+	progress *progress
+
+	row        subscription.Row // for a TxSink, the row as of the last transaction
+	inDoubt    *Delivery        // a transaction whose commit was not acknowledged; reloading the row reveals the outcome
+	ahead      *aheadOfLog      // nil unless the lane is in the state Ahead
+	unreadable bool             // the log could not be read from this epoch's checkpoint
+	load       ioState          // progress of loading the checkpoint
+	loads      int              // number of times that the checkpoint was replaced by the stored one
+	loadFailed bool             // the last attempt to load the checkpoint failed
+}
+
+// deadLetters parks and skips events, for the error policy or an operator. It maintains the checkpoint's parked holds.
+type deadLetters struct {
+	*shared
+	window     *window
+	deliveries *deliveries
+	writes     *writeScheduler
+	health     *health
+	progress   *progress
+	retries    *retries
+}
+
+// failureHandler attributes failures to an event or the sink, maintains the sink's health, and applies the error policy.
+type failureHandler struct {
+	*shared
+	window      *window
+	deliveries  *deliveries
+	writes      *writeScheduler
+	health      *health
+	progress    *progress
+	retries     *retries
+	deadLetters *deadLetters
+}
+
+// scheduler decides which events to deliver and when, from the window and from the replays.
+type scheduler struct {
+	*shared
+	window     *window
+	deliveries *deliveries
+	writes     *writeScheduler
+	health     *health
+	progress   *progress
+	stored     *storedCheckpoint
+	retries    *retries
+	failures   *failureHandler
 
 	sent       uint64 // the highest offset that has been sent
-	seq        uint64 // sequence number for deliveries and failures
 	replayTurn bool   // alternates between replays and the window
-	counts     Counts
-	rate       rateMeter
 }
 
 // ioState is the progress of an operation that the worker performs for the core.
@@ -73,8 +135,30 @@ type Counts struct {
 
 // NewCore returns a Core that has not yet loaded its checkpoint.
 func NewCore(set Settings) *Core {
-	c := &Core{settings: set, mode: set.Mode}
-	c.health = health{batchSize: set.BatchEvents, concurrency: set.Concurrency}
+	c := &Core{
+		shared:     &shared{settings: set, mode: set.Mode},
+		window:     &window{},
+		deliveries: &deliveries{},
+		writes:     &writeScheduler{},
+		health:     &health{batchSize: set.BatchEvents, concurrency: set.Concurrency},
+	}
+	c.progress = &progress{shared: c.shared, window: c.window, writes: c.writes}
+	c.stored = &storedCheckpoint{shared: c.shared, progress: c.progress}
+	c.retries = &retries{
+		shared: c.shared, window: c.window, deliveries: c.deliveries, writes: c.writes, progress: c.progress,
+	}
+	c.deadLetters = &deadLetters{
+		shared: c.shared, window: c.window, deliveries: c.deliveries, writes: c.writes, health: c.health,
+		progress: c.progress, retries: c.retries,
+	}
+	c.failures = &failureHandler{
+		shared: c.shared, window: c.window, deliveries: c.deliveries, writes: c.writes, health: c.health,
+		progress: c.progress, retries: c.retries, deadLetters: c.deadLetters,
+	}
+	c.scheduler = &scheduler{
+		shared: c.shared, window: c.window, deliveries: c.deliveries, writes: c.writes, health: c.health,
+		progress: c.progress, stored: c.stored, retries: c.retries, failures: c.failures,
+	}
 	c.reset(subscription.Checkpoint{})
 	return c
 }
@@ -84,71 +168,77 @@ func (c *Core) reset(at subscription.Checkpoint) {
 	if at.Holds == nil {
 		at.Holds = map[subscription.HoldKey]subscription.Hold{}
 	}
-	c.checkpoint, c.unreadable = at, false
-	c.epoch++
-	c.window, c.retries = newWindow(&at), retries{holds: at.Holds, notes: map[subscription.HoldKey]failureNote{}, untested: map[subscription.HoldKey]uint64{}}
-	c.deliveries, c.health.suspect = deliveries{inFlight: map[uint64]*Delivery{}}, nil
+	c.progress.Checkpoint = at
+	c.progress.epoch++
+	c.stored.unreadable = false
+	c.health.suspect = nil
+	c.retries.reset()
+	*c.window = newWindow(&at)
+	*c.deliveries = deliveries{inFlight: map[uint64]*Delivery{}}
 }
 
 // Loaded initializes the core from the stored checkpoint. Call Forked next.
 func (c *Core) Loaded(now time.Time, at subscription.Checkpoint, row subscription.Row) {
-	c.now, c.ahead = now, nil
-	if c.loadFailed {
-		c.loadFailed, c.health.sinkDown, c.health.backoffs = false, false, 0
+	c.now, c.stored.ahead = now, nil
+	if c.stored.loadFailed {
+		c.stored.loadFailed, c.health.sinkDown, c.health.backoffs = false, false, 0
 	}
-	inDoubt := c.inDoubt
-	if c.load, c.inDoubt = ioDone, nil; row.Paused {
+	inDoubt := c.stored.inDoubt
+	if c.stored.load, c.stored.inDoubt = ioDone, nil; row.Paused {
 		c.health.stop("paused by an operator, according to the checkpoint stored in the sink; resume it with `gesta subscriptions resume`")
 	}
-	unchanged := row.Counter == c.storedRow.Counter && bytes.Equal(row.Cursor, c.storedRow.Cursor) && !row.Paused && !row.Lost
+	unchanged := row.Counter == c.stored.row.Counter && bytes.Equal(row.Cursor, c.stored.row.Cursor) && !row.Paused && !row.Lost
 	if inDoubt != nil && unchanged { // the event may be the cause, for example if it terminates the session every time
 		c.settle(inDoubt, &subscription.Failure{Lost: true, Code: subscription.CodeNoResponse, Message: inDoubt.doubt})
 		return
 	}
 	c.reset(at)
-	c.storedRow, c.writes = row, writeScheduler{lastOffset: at.Position.Offset}
-	c.loads++
+	c.stored.row = row
+	*c.writes = writeScheduler{lastOffset: at.Position.Offset}
+	c.stored.loads++
 }
 
 // Reload requests that the checkpoint be read again, because another worker may have moved it.
 func (c *Core) Reload() {
-	c.load = ioNeeded
-	c.reset(c.checkpoint)
+	c.stored.load = ioNeeded
+	c.reset(c.progress.Checkpoint)
 }
 
 // LoadFailed records a failure to read the checkpoint.
 func (c *Core) LoadFailed(now time.Time, err error) {
-	c.now, c.load, c.loadFailed = now, ioNeeded, true
-	c.sinkFailed(subscription.AsFailure(err))
+	c.now, c.stored.load, c.stored.loadFailed = now, ioNeeded, true
+	c.failures.sinkFailed(subscription.AsFailure(err))
 }
 
 // ReadPosition returns the position from which to read the log, and the epoch to pass to Read. ok is false until the
 // checkpoint is loaded.
 func (c *Core) ReadPosition() (at position.Position, epoch uint64, ok bool) {
-	return c.checkpoint.Position, c.epoch, c.load == ioDone
+	return c.progress.Position, c.progress.epoch, c.stored.load == ioDone
 }
 
 // Epoch returns the current epoch.
-func (c *Core) Epoch() uint64 { return c.epoch }
+func (c *Core) Epoch() uint64 { return c.progress.epoch }
 
 // Checkpoint returns a copy of the checkpoint, including changes that have not been stored yet.
-func (c *Core) Checkpoint() subscription.Checkpoint { return c.checkpoint.Clone() }
+func (c *Core) Checkpoint() subscription.Checkpoint { return c.progress.Clone() }
 
 // LastLoaded is like Checkpoint, but returns nil if no checkpoint has ever been loaded.
 func (c *Core) LastLoaded() *subscription.Checkpoint {
-	if at := c.checkpoint.Clone(); c.loads > 0 {
+	if at := c.progress.Clone(); c.stored.loads > 0 {
 		return &at
 	}
 	return nil
 }
 
 // Row returns a TxSink's row as of the last transaction.
-func (c *Core) Row() subscription.Row { return c.storedRow }
+func (c *Core) Row() subscription.Row { return c.stored.row }
 
 // Idle reports whether the lane is running, with an empty window and nothing in flight. valid is false unless the
 // checkpoint is loaded, and is neither lost nor ahead of the log.
 func (c *Core) Idle() (idle, valid bool) {
-	return !c.Busy() && len(c.window.items) == 0 && c.health.stopReason == "", c.load == ioDone && !c.storedRow.Lost && c.ahead == nil
+	idle = !c.Busy() && len(c.window.items) == 0 && c.health.stopReason == ""
+	valid = c.stored.load == ioDone && !c.stored.row.Lost && c.stored.ahead == nil
+	return idle, valid
 }
 
 // Counts returns the lane's counters.
@@ -159,7 +249,7 @@ func (c *Core) Buffered() int { return c.window.bytes }
 
 // BufferedSince returns when the window's first event was read. ok is false unless the lane is running and has one.
 func (c *Core) BufferedSince() (since time.Time, ok bool) {
-	if len(c.window.items) == 0 || c.load != ioDone || c.health.stopReason != "" {
+	if len(c.window.items) == 0 || c.stored.load != ioDone || c.health.stopReason != "" {
 		return since, false
 	}
 	return c.window.items[0].event.ReadAt, true
@@ -169,14 +259,18 @@ func (c *Core) BufferedSince() (since time.Time, ok bool) {
 func (c *Core) SetOutOfMemory(out bool) { c.window.outOfMemory = out }
 
 // HasRoom reports whether the window has room for more events. It is false while the lane is stopped.
-func (c *Core) HasRoom() bool {
-	return c.load == ioDone && c.health.stopReason == "" && c.window.bytes < c.settings.WindowBytes && len(c.window.items) < c.settings.WindowEvents
+func (c *Core) HasRoom() bool { return c.scheduler.hasRoom() }
+
+// hasRoom reports whether the lane is running and its window is below the limits.
+func (sch *scheduler) hasRoom() bool {
+	running := sch.stored.load == ioDone && sch.health.stopReason == ""
+	return running && sch.window.bytes < sch.settings.WindowBytes && len(sch.window.items) < sch.settings.WindowEvents
 }
 
 // Read adds the next matching events to the window, in whole units. upTo is the position up to which the log has been
 // scanned. The core takes ownership of the events.
 func (c *Core) Read(now time.Time, epoch uint64, events []subscription.Event, upTo position.Position) {
-	if c.now = now; epoch != c.epoch {
+	if c.now = now; epoch != c.progress.epoch {
 		return
 	}
 	c.window.started = true
@@ -190,44 +284,44 @@ func (c *Core) Read(now time.Time, epoch uint64, events []subscription.Event, up
 		if key.Key = string(e.View.Key); key.Topic != string(e.View.Topic) {
 			key.Topic = string(e.View.Topic)
 		}
-		s := c.streamOf(key)
+		s := c.progress.streamOf(key)
 		s.items++
 		c.window.bytes += len(e.Recorded)
 		*it = item{event: e, stream: s, unit: c.window.units, read: now.UnixMilli()}
-		if slices.Contains(c.checkpoint.Ahead, e.View.Offset) {
+		if slices.Contains(c.progress.Ahead, e.View.Offset) {
 			it.state = itemDone
 		}
 		if e.Removes() {
 			s.deleted = e.View.Offset
-			c.unparkDeleted(s.key)
+			c.deadLetters.unparkDeleted(s.key)
 		}
 		c.window.items = append(c.window.items, it)
 	}
 	if c.window.read = max(c.window.read, upTo.Offset); upTo.History != 0 {
-		c.checkpoint.Position.History, c.checkpoint.Position.Shard = upTo.History, upTo.Shard
+		c.progress.Position.History, c.progress.Position.Shard = upTo.History, upTo.Shard
 	}
-	c.advancePosition()
+	c.progress.advancePosition()
 }
 
 // streamOf returns the stream state for a new item. A mirror delivers in log order, so its items need not share the
 // state of a stream without a hold.
-func (c *Core) streamOf(key subscription.HoldKey) *stream {
-	if c.mode.Is(Mirror) && c.window.streams[key] == nil {
+func (pr *progress) streamOf(key subscription.HoldKey) *stream {
+	if pr.mode.Is(Mirror) && pr.window.streams[key] == nil {
 		return &stream{key: key}
 	}
-	return c.window.stream(key)
+	return pr.window.stream(key)
 }
 
 // advancePosition moves the checkpoint position to the edge and drops the window items before it.
-func (c *Core) advancePosition() {
-	n, offset := c.window.edge(c.checkpoint.Position.Offset, false)
-	for _, it := range c.window.items[:n] {
+func (pr *progress) advancePosition() {
+	n, offset := pr.window.edge(pr.Position.Offset, false)
+	for _, it := range pr.window.items[:n] {
 		if it.stream.held {
-			c.passHeld(it)
+			pr.passHeld(it)
 		}
 	}
-	c.window.drop(n)
-	c.checkpoint.Position.Offset = offset
+	pr.window.drop(n)
+	pr.Position.Offset = offset
 }
 
 // Next returns the actions to perform now. Call it after every input or batch of delivery results, and at Work.Wake.
@@ -240,176 +334,182 @@ func (c *Core) Next(now time.Time) Work {
 	}
 	blocked := c.health.isBlocked(now)
 	switch {
-	case c.load != ioDone && !blocked:
-		w.Load = c.load == ioNeeded
-		c.load = ioPending
-	case c.load == ioDone && !blocked:
+	case c.stored.load != ioDone && !blocked:
+		w.Load = c.stored.load == ioNeeded
+		c.stored.load = ioPending
+	case c.stored.load == ioDone && !blocked:
 		c.health.raiseConcurrency(c.now, c.settings.Concurrency)
-		w.Streams = c.replaysDue()
-		if w.Deliver = c.deliver(); c.health.stopReason == "" && c.deferStreams() {
-			w.Streams = append(w.Streams, c.replaysDue()...)
+		w.Streams = c.retries.replaysDue()
+		if w.Deliver = c.scheduler.deliver(); c.health.stopReason == "" && c.scheduler.deferStreams() {
+			w.Streams = append(w.Streams, c.retries.replaysDue()...)
 		}
 	}
-	if c.load == ioDone {
-		w.Write = c.write()
+	if c.stored.load == ioDone {
+		w.Write = c.progress.write()
 	}
-	w.End, w.Wake = c.deliveries.skipping, c.nextWake()
+	w.End, w.Wake = c.deliveries.skipping, c.scheduler.nextWake()
 	return w
 }
 
 // deliver returns all deliveries that can start now.
-func (c *Core) deliver() (all []*Delivery) {
-	for c.mayDeliver() {
-		if d := c.nextDelivery(); d != nil {
+func (sch *scheduler) deliver() (all []*Delivery) {
+	for sch.mayDeliver() {
+		if d := sch.nextDelivery(); d != nil {
 			all = append(all, d)
-		} else if c.window.notDue = 0; !c.expireSuspect() {
+		} else if sch.window.notDue = 0; !sch.failures.expireSuspect() {
 			break
 		}
 	}
-	c.window.notDue = 0
+	sch.window.notDue = 0
 	return all
 }
 
 // mayDeliver reports whether another delivery may start, given those in flight and any checkpoint write that must
 // precede it.
-func (c *Core) mayDeliver() bool {
+func (sch *scheduler) mayDeliver() bool {
 	switch {
-	case c.mode.IsTransactional():
-		return len(c.deliveries.inFlight) == 0
-	case c.mode.IsStrict():
-		return len(c.deliveries.inFlight) == 0 && c.writes.settled()
+	case sch.mode.IsTransactional():
+		return len(sch.deliveries.inFlight) == 0
+	case sch.mode.IsStrict():
+		return len(sch.deliveries.inFlight) == 0 && sch.writes.settled()
 	}
-	if at := c.nextSlot(); !at.IsZero() && !at.After(c.now) {
-		return c.writes.settled()
+	if at := sch.nextSlot(); !at.IsZero() && !at.After(sch.now) {
+		return sch.writes.settled()
 	}
-	return len(c.deliveries.inFlight) < c.health.concurrency && c.writes.settled()
+	return len(sch.deliveries.inFlight) < sch.health.concurrency && sch.writes.settled()
 }
 
 // nextWake returns the next time at which the core has work without new input, or zero if there is none.
-func (c *Core) nextWake() (at time.Time) {
+func (sch *scheduler) nextWake() (at time.Time) {
 	consider := func(t time.Time, counts bool) {
-		if counts && t.After(c.now) && t.Before(farFuture) && (at.IsZero() || t.Before(at)) {
+		if counts && t.After(sch.now) && t.Before(farFuture) && (at.IsZero() || t.Before(at)) {
 			at = t
 		}
 	}
-	consider(c.health.backoffUntil, c.health.stopReason == "")
-	consider(c.health.retryFailingAt, c.health.stopReason == "")
-	consider(c.nextSlot(), true)
-	consider(c.deferralTime(), true)
-	if s := c.health.suspect; s != nil {
+	consider(sch.health.backoffUntil, sch.health.stopReason == "")
+	consider(sch.health.retryFailingAt, sch.health.stopReason == "")
+	consider(sch.nextSlot(), true)
+	consider(sch.deferralTime(), true)
+	if s := sch.health.suspect; s != nil {
 		consider(s.deadline, true)
 	}
-	consider(c.retries.nextTry, c.load == ioDone)
-	consider(c.writes.since.Add(CheckpointInterval), c.writes.dirty)
-	consider(c.writes.retryAt, c.load == ioDone)
+	consider(sch.retries.nextTry, sch.stored.load == ioDone)
+	consider(sch.writes.since.Add(CheckpointInterval), sch.writes.dirty)
+	consider(sch.writes.retryAt, sch.stored.load == ioDone)
 	return at
 }
 
 // nextDelivery builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
-func (c *Core) nextDelivery() *Delivery {
-	d, mayRetry := &Delivery{failures: c.health.failures, lastSuccess: c.health.lastSuccess, successAt: c.health.lastSuccessAt}, c.mayRetry()
-	oldest, behind := c.oldestReplay()
-	switch c.replayTurn = !c.replayTurn; {
-	case c.guardedReplay() != nil:
-		c.pickReplay(d, mayRetry)
+func (sch *scheduler) nextDelivery() *Delivery {
+	d := &Delivery{failures: sch.health.failures, lastSuccess: sch.health.lastSuccess, successAt: sch.health.lastSuccessAt}
+	mayRetry := sch.mayRetry()
+	oldest, behind := sch.retries.oldestReplay()
+	sch.replayTurn = !sch.replayTurn
+	switch {
+	case sch.retries.guardedReplay() != nil:
+		sch.pickReplay(d, mayRetry)
 	case oldest != nil:
 		d.items, d.replay = oldest.queue[:1:1], oldest
 	case behind:
-	case c.replayTurn && !c.needsSample() && c.pickReplay(d, mayRetry):
-	case c.pickFromWindow(d, mayRetry):
+	case sch.replayTurn && !sch.needsSample() && sch.pickReplay(d, mayRetry):
+	case sch.pickFromWindow(d, mayRetry):
 	default:
-		c.pickReplay(d, mayRetry)
+		sch.pickReplay(d, mayRetry)
 	}
-	if d.items == nil && !(c.mode.IsTransactional() && c.writes.due(c.now, c.checkpoint.Position.Offset)) {
+	if d.items == nil && !(sch.mode.IsTransactional() && sch.writes.due(sch.now, sch.progress.Position.Offset)) {
 		return nil
 	}
-	c.send(d)
+	sch.send(d)
 	return d
 }
 
 // pickFromWindow fills d with the next batch of the window, and reports whether there is one.
-func (c *Core) pickFromWindow(d *Delivery, mayRetry bool) bool {
-	w, h, inFlight := &c.window, &c.health, len(c.deliveries.inFlight)
+func (sch *scheduler) pickFromWindow(d *Delivery, mayRetry bool) bool {
+	w, h, inFlight := sch.window, sch.health, len(sch.deliveries.inFlight)
 	w.scan++
 	switch {
-	case c.mode.Is(Mirror):
-		if !c.writes.required { // it stores a command's effect on its own, because its next batch may fail indefinitely
-			d.items = w.pickInOrder(h.batchSize, c.settings.BatchBytes)
+	case sch.mode.Is(Mirror):
+		if !sch.writes.required { // it stores a command's effect on its own, because its next batch may fail indefinitely
+			d.items = w.pickInOrder(h.batchSize, sch.settings.BatchBytes)
 		}
-	case c.mode.IsStrict():
-		d.items, d.atomic = c.pickFirst(), c.mode.whole
+	case sch.mode.IsStrict():
+		d.items, d.atomic = sch.pickFirst(), sch.mode.whole
 	case h.batchSize == 1 && h.probing():
 		// For a SQL sink, an event from another unit would split that unit, so the first witness is the next event.
-		if !h.retryFailingAt.IsZero() || h.suspect != nil && !c.mode.HasUnits() {
+		if !h.retryFailingAt.IsZero() || h.suspect != nil && !sch.mode.HasUnits() {
 			d.items = w.pickUntried(h.failures + inFlight)
 		}
 		if d.items == nil {
 			d.items = w.pickProbe(h.suspect != nil, mayRetry)
 		}
 	default:
-		if inFlight > 0 && h.timeoutsUntil.After(c.now) { // the next streams in log order may hang too
-			d.items, d.sample = w.pickUntried(c.settings.Concurrency-inFlight-1), true
+		if inFlight > 0 && h.timeoutsUntil.After(sch.now) { // the next streams in log order may hang too
+			d.items, d.sample = w.pickUntried(sch.settings.Concurrency-inFlight-1), true
 		}
 		if d.items == nil {
-			d.items = w.pick(h.batchSize, c.settings.BatchBytes, mayRetry)
+			d.items = w.pick(h.batchSize, sch.settings.BatchBytes, mayRetry)
 		}
 	}
 	return d.items != nil
 }
 
 // send marks a delivery as in flight and fills in the fields that the sink needs.
-func (c *Core) send(d *Delivery) {
-	c.seq++
-	d.ID, d.sentAt = c.seq, c.now
-	c.deliveries.inFlight[d.ID] = d
+func (sch *scheduler) send(d *Delivery) {
+	sch.seq++
+	d.ID, d.sentAt = sch.seq, sch.now
+	sch.deliveries.inFlight[d.ID] = d
 	d.Events = slices.Grow(d.Events, len(d.items))
 	for _, it := range d.items {
 		it.state = itemInFlight
 		it.stream.inFlight++
 		d.retry = d.retry || it.stream.failing
-		it.event.Restart, it.event.Epoch, it.event.Rewound = restartAt(&c.checkpoint, it.offset()), c.checkpoint.Restart, c.checkpoint.Rewound
-		it.event.Repeated = it.offset() <= c.checkpoint.Repeated
+		it.event.Restart = restartAt(&sch.progress.Checkpoint, it.offset())
+		it.event.Epoch = sch.progress.Restart
+		it.event.Rewound = sch.progress.Rewound
+		it.event.Repeated = it.offset() <= sch.progress.Repeated
 		if d.replay != nil {
-			h := c.checkpoint.Holds[d.replay.key]
+			h := sch.progress.Holds[d.replay.key]
 			it.event.Late, it.event.Failures = d.replay.key.EventRevision != 0, h.Attempts
 			if h.Revision == it.event.View.Revision {
 				it.event.LastFailure = h.Reason
 			}
 		}
-		c.sent = max(c.sent, it.offset())
+		sch.sent = max(sch.sent, it.offset())
 		d.Events = append(d.Events, *it.event)
 	}
 	if len(d.items) > 0 {
-		c.counts.Attempts++
+		sch.counts.Attempts++
 	}
 	if d.retry {
-		c.deliveries.retries++
+		sch.deliveries.retries++
 	}
 	if d.isLate() {
 		d.Events = append(d.Events, d.replay.newerEvents()...)
 	}
-	if c.mode.Is(Mirror) {
+	if sch.mode.Is(Mirror) {
 		moveDefinitionsFirst(d.Events)
 	}
-	if c.mode.IsTransactional() {
-		d.Known, d.Next = c.storedRow, c.checkpointAfter(d)
-		c.writes.begin(d.ID)
+	if sch.mode.IsTransactional() {
+		d.Known, d.Next = sch.stored.row, sch.progress.checkpointAfter(d)
+		sch.writes.begin(d.ID)
 	}
 }
 
 // checkpointAfter returns the encoded checkpoint that results if d succeeds.
-func (c *Core) checkpointAfter(d *Delivery) []byte {
-	next := c.checkpoint
-	n, offset := c.window.edge(c.checkpoint.Position.Offset, true)
-	next.Position.Offset, next.Ahead, next.Reached = offset, c.window.ahead(n, c.checkpoint.Ahead), reachedAfter(&c.checkpoint, d)
-	next.Applied = c.appliedAfter(d)
+func (pr *progress) checkpointAfter(d *Delivery) []byte {
+	next := pr.Checkpoint
+	n, offset := pr.window.edge(pr.Position.Offset, true)
+	next.Position.Offset = offset
+	next.Ahead = pr.window.ahead(n, pr.Ahead)
+	next.Reached = reachedAfter(&pr.Checkpoint, d)
+	next.Applied = pr.appliedAfter(d)
 	if d.replay != nil {
 		next = next.Clone()
 		advanceHold(&next, d.replay.key, d.items[len(d.items)-1])
 	}
-	if c.affectsRefusals(d) {
+	if pr.affectsRefusals(d) {
 		next = next.Clone()
-		updateRefusals(&next, d.items, c.mode.Is(Mirror))
+		updateRefusals(&next, d.items, pr.mode.Is(Mirror))
 	}
 	return next.Encode()
 }
@@ -428,7 +528,9 @@ func (c *Core) Delivered(now time.Time, id uint64, err error) {
 	case errors.Is(err, subscription.ErrCheckpointConflict):
 		c.Reload()
 	case errors.Is(err, subscription.ErrOutcomeUnknown):
-		c.load, c.inDoubt, d.doubt = ioNeeded, d, strings.TrimPrefix(err.Error(), subscription.ErrOutcomeUnknown.Error()+": ")
+		c.stored.load = ioNeeded
+		c.stored.inDoubt = d
+		d.doubt = strings.TrimPrefix(err.Error(), subscription.ErrOutcomeUnknown.Error()+": ")
 	default:
 		c.settle(d, err)
 	}
@@ -444,7 +546,7 @@ func (c *Core) settle(d *Delivery, err error) {
 		}
 	}
 	if c.mode.IsTransactional() {
-		c.writes.end(c.now, c.checkpoint.Position.Offset, err == nil)
+		c.writes.end(c.now, c.progress.Position.Offset, err == nil)
 	}
 	if d.skipped {
 		c.deliveries.skipping = slices.DeleteFunc(c.deliveries.skipping, func(other *Delivery) bool { return other == d })
@@ -453,18 +555,19 @@ func (c *Core) settle(d *Delivery, err error) {
 			return
 		}
 		if err != nil {
-			c.skipFirst(d.items[0])
+			c.deadLetters.skipFirst(d.items[0])
 			return
 		}
 	}
 	if err != nil {
-		c.handleFailure(d, failureOf(subscription.AsFailure(err), d))
-		c.advancePosition() // the position can move past a stream that now has a hold
+		c.failures.handleFailure(d, failureOf(subscription.AsFailure(err), d))
+		c.progress.advancePosition() // the position can move past a stream that now has a hold
 		return
 	}
 	if c.mode.IsTransactional() {
-		c.storedRow, c.checkpoint.Reached = subscription.Row{Counter: c.storedRow.Counter + 1, Cursor: d.Next}, reachedAfter(&c.checkpoint, d)
-		c.checkpoint.Applied = c.appliedAfter(d)
+		c.stored.row = subscription.Row{Counter: c.stored.row.Counter + 1, Cursor: d.Next}
+		c.progress.Reached = reachedAfter(&c.progress.Checkpoint, d)
+		c.progress.Applied = c.progress.appliedAfter(d)
 	}
 	c.succeeded(d)
 }
@@ -475,22 +578,22 @@ func (c *Core) succeeded(d *Delivery) {
 		it.state = itemDone
 		it.stream.failed, it.stream.failing = 0, false
 		if d.replay == nil && it.stream.held { // deferred while the event was in flight
-			advanceHold(&c.checkpoint, it.stream.key, it)
+			advanceHold(&c.progress.Checkpoint, it.stream.key, it)
 		}
 		if it.key() == c.health.lastFailed {
 			c.health.lastFailed.EventRevision = 0
 		}
 	}
 	if d.replay != nil {
-		c.replayed(d.replay, len(d.items))
+		c.retries.replayed(d.replay, len(d.items))
 	}
-	c.collectNewer(d.items)
+	c.retries.collectNewer(d.items)
 	var refused uint64
-	if c.affectsRefusals(d) {
-		refused = updateRefusals(&c.checkpoint, d.items, c.mode.Is(Mirror))
+	if c.progress.affectsRefusals(d) {
+		refused = updateRefusals(&c.progress.Checkpoint, d.items, c.mode.Is(Mirror))
 	}
 	if n := len(d.items); n > 0 {
-		c.checkpoint.Reached = reachedAfter(&c.checkpoint, d)
+		c.progress.Reached = reachedAfter(&c.progress.Checkpoint, d)
 		c.counts.Delivered += uint64(n) - refused
 		c.counts.Parked += refused
 		c.rate.add(c.now, n)
@@ -498,9 +601,9 @@ func (c *Core) succeeded(d *Delivery) {
 			c.writes.completed += n
 			c.writes.changed(c.now)
 		}
-		c.markHealthy(d)
+		c.failures.markHealthy(d)
 	}
-	c.advancePosition()
+	c.progress.advancePosition()
 }
 
 // reachedAfter returns the offset of the newest delivered event, assuming that d succeeds.

@@ -12,33 +12,33 @@ import (
 // Ready reports whether the core can accept an operator command: the checkpoint is loaded, and no transaction that
 // would move it is in flight.
 func (c *Core) Ready() bool {
-	return c.load == ioDone && !(c.mode.IsTransactional() && len(c.deliveries.inFlight) > 0)
+	return c.stored.load == ioDone && !(c.mode.IsTransactional() && len(c.deliveries.inFlight) > 0)
 }
 
 // Settled reports whether the effects of all operator commands have been stored in the checkpoint.
 func (c *Core) Settled() bool {
-	return c.load == ioDone && len(c.deliveries.skipping) == 0 && c.writes.settled()
+	return c.stored.load == ioDone && len(c.deliveries.skipping) == 0 && c.writes.settled()
 }
 
 // Loads returns how often the checkpoint has been loaded. A command that is not settled before the next load may be
 // lost.
-func (c *Core) Loads() int { return c.loads }
+func (c *Core) Loads() int { return c.stored.loads }
 
 // restart moves the lane to another position and drops its holds, except the refusals up to that position. Events that
 // were delivered before are redelivered and marked as repeated.
 func (c *Core) restart(at position.Position) {
-	next := subscription.Checkpoint{Position: at, Restart: nextRestart(&c.checkpoint, c.now), Repeated: max(c.checkpoint.Repeated, c.checkpoint.Position.Offset, c.sent),
-		Reached: c.checkpoint.Reached, Applied: c.checkpoint.Applied}
+	next := subscription.Checkpoint{Position: at, Restart: nextRestart(&c.progress.Checkpoint, c.now), Repeated: max(c.progress.Repeated, c.progress.Position.Offset, c.scheduler.sent),
+		Reached: c.progress.Reached, Applied: c.progress.Applied}
 	if !c.mode.IsTransactional() {
 		next.Reached = at.Offset
 	}
 	if c.mode.Is(Commands) {
 		next.Rewound = next.Restart
 	}
-	next.Holds = maps.Clone(c.checkpoint.Holds)
+	next.Holds = maps.Clone(c.progress.Holds)
 	maps.DeleteFunc(next.Holds, func(_ subscription.HoldKey, h subscription.Hold) bool { return !h.Refused || h.Offset > at.Offset })
 	c.reset(next)
-	c.ahead = nil
+	c.stored.ahead = nil
 	c.health.resume()
 	c.health.lastFailed.EventRevision = 0
 	c.writes.required = true
@@ -61,27 +61,27 @@ type Move struct {
 // twice, and to leave the data of lost events in the sink.
 func (c *Core) Move(now time.Time, m Move) error {
 	c.now = now
-	at := c.limitRestart(m.To)
-	switch err := c.checkRewind(at.Offset); {
-	case m.NoRewind != nil && c.ahead == nil && m.To.Offset < c.checkpoint.Reached:
+	at := c.progress.limitRestart(m.To)
+	switch err := c.progress.checkRewind(at.Offset); {
+	case m.NoRewind != nil && c.stored.ahead == nil && m.To.Offset < c.progress.Reached:
 		return m.NoRewind
-	case c.ahead != nil && !m.Emptied:
-		return c.errAhead("was not restarted, because that would leave the data of lost events in its target")
+	case c.stored.ahead != nil && !m.Emptied:
+		return c.stored.errAhead("was not restarted, because that would leave the data of lost events in its target")
 	case err != nil && !m.Emptied:
 		return err
 	case m.Dry:
 		return nil
 	}
 	c.restart(at)
-	if c.checkpoint.Accepted = m.Accepted; m.Emptied {
-		c.checkpoint.Reached, c.checkpoint.Applied = 0, subscription.Applied{}
+	if c.progress.Accepted = m.Accepted; m.Emptied {
+		c.progress.Reached, c.progress.Applied = 0, subscription.Applied{}
 	}
 	return nil
 }
 
 // Flush requests a checkpoint write, unless the lane must be resumed first. It never fails.
 func (c *Core) Flush() error {
-	c.writes.required = c.writes.required || !c.needsResume()
+	c.writes.required = c.writes.required || !c.stored.needsResume()
 	return nil
 }
 
@@ -91,8 +91,8 @@ func (c *Core) FlushRebuild(end uint64, supersedes bool) error {
 	if c.health.stopReason != "" {
 		return errNeedsResume
 	}
-	c.writes.required, c.checkpoint.Synced = true, c.checkpoint.Position.Offset >= end
-	c.checkpoint.Supersedes = c.checkpoint.Synced && supersedes
+	c.writes.required, c.progress.Synced = true, c.progress.Position.Offset >= end
+	c.progress.Supersedes = c.progress.Synced && supersedes
 	return nil
 }
 
@@ -107,11 +107,11 @@ func (c *Core) Apply(command func(*Core) error) (store bool, err error) {
 // Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero. The
 // zero key also ends the wait for a stalled split transaction.
 func (c *Core) Replay(now time.Time, p subscription.HoldKey) error {
-	if c.now = now; c.needsResume() {
+	if c.now = now; c.stored.needsResume() {
 		return errNeedsResume
 	}
 	found, refused := false, false
-	for q, h := range c.checkpoint.Holds {
+	for q, h := range c.progress.Holds {
 		if p != (subscription.HoldKey{}) && p != q && p != q.Stream() {
 			continue
 		}
@@ -120,9 +120,9 @@ func (c *Core) Replay(now time.Time, p subscription.HoldKey) error {
 			continue
 		}
 		h.Attempts, h.Since, h.RetryAt = 0, 0, now.UnixMilli()
-		c.checkpoint.Holds[q], found = h, true
+		c.progress.Holds[q], found = h, true
 	}
-	all, stalled := p == subscription.HoldKey{}, c.stalledTransaction(now)
+	all, stalled := p == subscription.HoldKey{}, c.window.stalledTransaction(now)
 	switch {
 	case all && stalled != nil:
 		stalled.Release()
@@ -140,7 +140,9 @@ func (c *Core) Replay(now time.Time, p subscription.HoldKey) error {
 
 // needsResume reports whether the checkpoint row is lost, paused or ahead of the log. Each requires an explicit
 // decision, which another command must not make as a side effect.
-func (c *Core) needsResume() bool { return c.storedRow.Lost || c.storedRow.Paused || c.ahead != nil }
+func (sc *storedCheckpoint) needsResume() bool {
+	return sc.row.Lost || sc.row.Paused || sc.ahead != nil
+}
 
 // errNeedsResume rejects an operator command while needsResume is true.
 var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or ahead of the log, or its checkpoint could not be loaded; check `gesta subscriptions describe` and resume it first")
@@ -150,14 +152,14 @@ var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or ahea
 // has changed it. Resume fails if the lane would start over and apply custom statements twice. A lane that is
 // ahead remains stopped.
 func (c *Core) Resume(now time.Time) error {
-	if err := c.checkStartOver(); err != nil || c.ahead != nil {
+	if err := c.stored.checkStartOver(); err != nil || c.stored.ahead != nil {
 		return err
 	}
 	c.now = now
-	if c.storedRow.Paused && !c.storedRow.Lost {
+	if c.stored.row.Paused && !c.stored.row.Lost {
 		c.Reload()
 	}
-	c.writes.required = c.writes.required || c.storedRow.Lost
+	c.writes.required = c.writes.required || c.stored.row.Lost
 	c.health.resume()
 	return nil
 }
@@ -174,8 +176,8 @@ func (c *Core) Busy() bool { return len(c.deliveries.inFlight) > 0 || c.writes.i
 // FinalWrite returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is
 // in flight.
 func (c *Core) FinalWrite(now time.Time) *Write {
-	if c.now = now; c.mode.IsTransactional() || c.load != ioDone || c.writes.inFlight != 0 || !c.writes.dirty && !c.writes.required {
+	if c.now = now; c.mode.IsTransactional() || c.stored.load != ioDone || c.writes.inFlight != 0 || !c.writes.dirty && !c.writes.required {
 		return nil
 	}
-	return &Write{Checkpoint: c.checkpoint.Clone()}
+	return &Write{Checkpoint: c.progress.Clone()}
 }

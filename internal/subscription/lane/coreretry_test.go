@@ -39,7 +39,7 @@ func TestFailureIsNotAttributedToRecoveredStream(t *testing.T) {
 	now, set := time.Now(), coreSettings
 	set.Attempts, set.MinRetryDuration, set.OnError = 1, time.Millisecond, SkipEvent
 	c := loadedCore(now, set, subscription.Checkpoint{})
-	c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2, 3)...), position.Position{Offset: 3})
+	c.Read(now, c.progress.epoch, append(eventsOf("b", 1), eventsOf("a", 2, 3)...), position.Position{Offset: 3})
 	first := c.Next(now).Deliver
 	c.Delivered(now, first[0].ID, nil)
 	c.Delivered(now, first[1].ID, &subscription.Failure{Code: "500"})
@@ -47,7 +47,7 @@ func TestFailureIsNotAttributedToRecoveredStream(t *testing.T) {
 	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), true)
 	c.Delivered(now, c.Next(now).Deliver[0].ID, nil)
 	c.Next(now.Add(AttributionTimeout))
-	if h := c.checkpoint.Holds[streamA]; c.counts.Skipped > 0 || h.Revision != 3 {
+	if h := c.progress.Holds[streamA]; c.counts.Skipped > 0 || h.Revision != 3 {
 		t.Errorf("an event that has not failed was skipped: %+v", h)
 	}
 }
@@ -85,8 +85,8 @@ func TestSkipInDeferredStream(t *testing.T) {
 	})
 	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 5, 9), false)
 	c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Fault: subscription.FaultSink})
-	if err := c.Skip(now, streamA, 5); err != nil || c.checkpoint.Holds[streamA].Revision != 6 {
-		t.Errorf("Skip returned %v; hold: %+v", err, c.checkpoint.Holds[streamA])
+	if err := c.Skip(now, streamA, 5); err != nil || c.progress.Holds[streamA].Revision != 6 {
+		t.Errorf("Skip returned %v; hold: %+v", err, c.progress.Holds[streamA])
 	}
 }
 
@@ -102,8 +102,8 @@ func TestSkipDuringRetry(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Replayed(now, c.Next(now).Streams[0], nil, false)
-	if c.Delivered(now, retry.ID, &subscription.Failure{Fault: subscription.FaultSink}); len(c.checkpoint.Holds) > 0 {
-		t.Errorf("the stream would be delivered again: %+v", c.checkpoint.Holds)
+	if c.Delivered(now, retry.ID, &subscription.Failure{Fault: subscription.FaultSink}); len(c.progress.Holds) > 0 {
+		t.Errorf("the stream would be delivered again: %+v", c.progress.Holds)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestPartialOutageSuggestsNoSkip(t *testing.T) {
 	c := loadedCore(now, coreSettings, subscription.Checkpoint{})
 	for i, key := range []string{"a", "b"} {
 		offset := uint64(i + 1)
-		c.Read(now, c.epoch, eventsOf(key, offset), position.Position{Offset: offset})
+		c.Read(now, c.progress.epoch, eventsOf(key, offset), position.Position{Offset: offset})
 		c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Fault: subscription.FaultSink, Partial: true, Reason: "no handler"})
 	}
 	if s := c.Status(now); s.State != subscription.Retrying || strings.Contains(s.Reason, "skip") {
@@ -128,7 +128,7 @@ func TestRetryingEndsWithTheFailingEvent(t *testing.T) {
 		now, set := time.Now(), coreSettings
 		set.Attempts, set.MinRetryDuration = 1, time.Millisecond
 		c := loadedCore(now, set, subscription.Checkpoint{})
-		c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2)...), position.Position{Offset: 2})
+		c.Read(now, c.progress.epoch, append(eventsOf("b", 1), eventsOf("a", 2)...), position.Position{Offset: 2})
 		first := c.Next(now).Deliver
 		c.Delivered(now, first[0].ID, nil)
 		c.Delivered(now, first[1].ID, &subscription.Failure{Code: "500"})
@@ -161,7 +161,7 @@ func TestReplayWithTooManyNewerEvents(t *testing.T) {
 		Position: position.Position{Offset: 9}, Reached: 9, Holds: map[subscription.HoldKey]subscription.Hold{parked: {Revision: 1, Offset: 1, RetryAt: 1}},
 	})
 	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 1, 2), true)
-	if k, h := c.Next(now), c.checkpoint.Holds[parked]; len(k.Deliver) > 0 || !h.Parked() || !strings.Contains(h.Reason, "too many newer events") {
+	if k, h := c.Next(now), c.progress.Holds[parked]; len(k.Deliver) > 0 || !h.Parked() || !strings.Contains(h.Reason, "too many newer events") {
 		t.Errorf("%d deliveries; hold: %+v", len(k.Deliver), h)
 	}
 }
@@ -172,13 +172,13 @@ func TestRetryBetweenOutages(t *testing.T) {
 	now, set := time.Now(), coreSettings
 	set.RetryInterval = time.Hour
 	c := loadedCore(now, set, subscription.Checkpoint{})
-	c.Read(now, c.epoch, eventsOf("b", 1), position.Position{Offset: 1})
+	c.Read(now, c.progress.epoch, eventsOf("b", 1), position.Position{Offset: 1})
 	c.Delivered(now, c.Next(now).Deliver[0].ID, nil)
-	c.Read(now, c.epoch, eventsOf("a", 2), position.Position{Offset: 2})
+	c.Read(now, c.progress.epoch, eventsOf("a", 2), position.Position{Offset: 2})
 	c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Code: "500"})
 	now = now.Add(5 * time.Second)
 	c.Next(now)
-	c.Read(now, c.epoch, eventsOf("b", 3), position.Position{Offset: 3})
+	c.Read(now, c.progress.epoch, eventsOf("b", 3), position.Position{Offset: 3})
 	c.Delivered(now, c.Next(now).Deliver[0].ID, nil)
 	if reads := c.Next(now).Streams; len(reads) != 1 || reads[0].HoldKey != streamA {
 		t.Errorf("replays: %+v", reads)
@@ -193,10 +193,10 @@ func TestRetryLeavesRequestForSample(t *testing.T) {
 		c := loadedCore(now, set, subscription.Checkpoint{
 			Position: position.Position{Offset: 1}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 1, Offset: 1, Attempts: 1, RetryAt: 1}},
 		})
-		c.Read(now, c.epoch, eventsOf("b", 2), position.Position{Offset: 2})
+		c.Read(now, c.progress.epoch, eventsOf("b", 2), position.Position{Offset: 2})
 		c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 1), false)
-		c.Read(now, c.epoch, append(eventsOf("c", 3), eventsOf("d", 4)...), position.Position{Offset: 4})
-		c.replayTurn, c.health.timeoutsUntil = turn, now.Add(time.Minute)
+		c.Read(now, c.progress.epoch, append(eventsOf("c", 3), eventsOf("d", 4)...), position.Position{Offset: 4})
+		c.scheduler.replayTurn, c.health.timeoutsUntil = turn, now.Add(time.Minute)
 		if got := offsets(c.Next(now).Deliver[0]); got != " 4=d4" {
 			t.Errorf("the last free request has%s", got)
 		}

@@ -20,23 +20,23 @@ const (
 
 // deferralTime returns when to defer the stream of the window's first event, or zero if it delays no other stream. It
 // assumes that all possible deliveries have started.
-func (c *Core) deferralTime() time.Time {
-	w := &c.window
-	if c.mode.IsTransactional() || c.mode.IsStrict() || c.settings.Concurrency == 1 || len(w.items) == 0 || len(c.deliveries.skipping) > 0 {
+func (sch *scheduler) deferralTime() time.Time {
+	w := sch.window
+	if sch.mode.IsTransactional() || sch.mode.IsStrict() || sch.settings.Concurrency == 1 || len(w.items) == 0 || len(sch.deliveries.skipping) > 0 {
 		return time.Time{}
 	}
-	first, full := w.items[0], w.outOfMemory || !c.HasRoom()
+	first, full := w.items[0], w.outOfMemory || !sch.hasRoom()
 	var delays bool
 	switch {
-	case c.health.sinkDown:
+	case sch.health.sinkDown:
 		// The cause may be a run of bad events, and the streams that could show this cannot be read.
-		delays = full && !c.health.retryFailingAt.IsZero() && first.stream.failing
-	case len(c.deliveries.inFlight) < c.health.concurrency:
+		delays = full && !sch.health.retryFailingAt.IsZero() && first.stream.failing
+	case len(sch.deliveries.inFlight) < sch.health.concurrency:
 		// The sink has spare capacity, but further events cannot be read, or a retry waits for the position.
-		delays = full || c.retries.awaited > c.checkpoint.Position.Offset
+		delays = full || sch.retries.awaited > sch.progress.Position.Offset
 	default:
 		// The sink is saturated, and the stream takes more than its share.
-		size := c.settings.WindowEvents
+		size := sch.settings.WindowEvents
 		if full {
 			size = len(w.items)
 		}
@@ -49,31 +49,31 @@ func (c *Core) deferralTime() time.Time {
 }
 
 // deferStreams defers the streams at the start of the window that delay others, and reports whether there were any.
-func (c *Core) deferStreams() (some bool) {
+func (sch *scheduler) deferStreams() (some bool) {
 	for {
-		if at := c.deferralTime(); at.IsZero() || at.After(c.now) {
+		if at := sch.deferralTime(); at.IsZero() || at.After(sch.now) {
 			return some
 		}
-		it := c.window.items[0]
-		if countHolds(&c.checkpoint, subscription.Hold.Deferred) >= maxDeferred || !canHold(&c.checkpoint, it.stream.key) {
+		it := sch.window.items[0]
+		if countHolds(&sch.progress.Checkpoint, subscription.Hold.Deferred) >= maxDeferred || !canHold(&sch.progress.Checkpoint, it.stream.key) {
 			return some
 		}
 		v := &it.event.View
-		c.checkpoint.Holds[it.stream.key] = subscription.Hold{Revision: v.Revision, Offset: v.Offset, Recorded: v.Recorded, RetryAt: c.now.UnixMilli(), Newest: v.Revision}
-		it.stream.held, c.window.outOfMemory, some = true, false, true
-		c.retries.scheduleRetry(c.now)
-		c.writes.changed(c.now)
-		c.advancePosition()
+		sch.progress.Holds[it.stream.key] = subscription.Hold{Revision: v.Revision, Offset: v.Offset, Recorded: v.Recorded, RetryAt: sch.now.UnixMilli(), Newest: v.Revision}
+		it.stream.held, sch.window.outOfMemory, some = true, false, true
+		sch.retries.scheduleRetry(sch.now)
+		sch.writes.changed(sch.now)
+		sch.progress.advancePosition()
 	}
 }
 
 // passHeld records that the position has passed an event of a held stream, which leaves it to the replay.
-func (c *Core) passHeld(it *item) {
+func (pr *progress) passHeld(it *item) {
 	s := it.stream
 	s.passed = it.offset()
-	if h := c.checkpoint.Holds[s.key]; h.Deferred() {
+	if h := pr.Holds[s.key]; h.Deferred() {
 		h.Newest = it.event.View.Revision
-		c.checkpoint.Holds[s.key] = h
+		pr.Holds[s.key] = h
 	}
 }
 

@@ -12,25 +12,25 @@ const removalDelay = 5 * time.Second
 
 // unparkDeleted schedules a retry of the parked holds of a deleted stream. The failing events will be gone by then, and
 // the sink must receive the tombstone.
-func (c *Core) unparkDeleted(stream subscription.HoldKey) {
-	maps.DeleteFunc(c.retries.notes, func(p subscription.HoldKey, _ failureNote) bool { return p.Stream() == stream })
-	for p, h := range c.checkpoint.Holds {
+func (dl *deadLetters) unparkDeleted(stream subscription.HoldKey) {
+	maps.DeleteFunc(dl.retries.notes, func(p subscription.HoldKey, _ failureNote) bool { return p.Stream() == stream })
+	for p, h := range dl.progress.Holds {
 		if p.Stream() == stream && h.Parked() && !h.Refused {
-			h.Attempts, h.Since, h.RetryAt = 0, 0, c.now.Add(removalDelay).UnixMilli()
-			c.checkpoint.Holds[p] = h
-			c.retries.scheduleRetry(c.now.Add(removalDelay))
-			c.writes.changed(c.now)
-			c.health.redactLast()
+			h.Attempts, h.Since, h.RetryAt = 0, 0, dl.now.Add(removalDelay).UnixMilli()
+			dl.progress.Holds[p] = h
+			dl.retries.scheduleRetry(dl.now.Add(removalDelay))
+			dl.writes.changed(dl.now)
+			dl.health.redactLast()
 		}
 	}
 }
 
 // unparkIfDeleted calls unparkDeleted for a hold that has just been parked, if its stream's tombstone was read first.
 // It does so once per tombstone, so that an event that still exists is not retried indefinitely.
-func (c *Core) unparkIfDeleted(p subscription.HoldKey) {
-	if s := c.window.streams[p.Stream()]; s != nil && s.deleted > c.checkpoint.Holds[p].Offset {
+func (dl *deadLetters) unparkIfDeleted(p subscription.HoldKey) {
+	if s := dl.window.streams[p.Stream()]; s != nil && s.deleted > dl.progress.Holds[p].Offset {
 		s.deleted = 0
-		c.unparkDeleted(s.key)
+		dl.unparkDeleted(s.key)
 	}
 }
 

@@ -14,7 +14,7 @@ func suspectedCore(now time.Time, mode Mode) (*Core, *Delivery) {
 	set := coreSettings
 	set.Attempts, set.MinRetryDuration, set.OnError, set.Mode = 1, time.Millisecond, SkipEvent, mode
 	c := loadedCore(now, set, subscription.Checkpoint{})
-	c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2, 3)...), position.Position{Offset: 3})
+	c.Read(now, c.progress.epoch, append(eventsOf("b", 1), eventsOf("a", 2, 3)...), position.Position{Offset: 3})
 	first := c.Next(now).Deliver
 	c.Delivered(now, first[0].ID, nil)
 	c.Delivered(now, first[1].ID, &subscription.Failure{Code: "500"})
@@ -32,7 +32,7 @@ func TestOutageIsNotAttributedToRecoveredEvent(t *testing.T) {
 	c.Delivered(now, retry.ID, nil)
 	c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Fault: subscription.FaultSink, Partial: true})
 	if c.Next(now.Add(AttributionTimeout)); c.counts.Skipped > 0 {
-		t.Errorf("an event was skipped because of an outage: %+v", c.checkpoint.Holds)
+		t.Errorf("an event was skipped because of an outage: %+v", c.progress.Holds)
 	}
 }
 
@@ -41,8 +41,8 @@ func TestCommandInFlightIsNotSkipped(t *testing.T) {
 	now := time.Now()
 	c, _ := suspectedCore(now, Commands)
 	now = now.Add(200 * time.Millisecond)
-	c.Read(now, c.epoch, eventsOf("b", 4), position.Position{Offset: 4})
+	c.Read(now, c.progress.epoch, eventsOf("b", 4), position.Position{Offset: 4})
 	if c.Delivered(now, c.Next(now).Deliver[0].ID, nil); c.counts.Skipped > 0 {
-		t.Errorf("an event was skipped during its retry: %+v", c.checkpoint.Holds)
+		t.Errorf("an event was skipped during its retry: %+v", c.progress.Holds)
 	}
 }

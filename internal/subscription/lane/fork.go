@@ -41,27 +41,27 @@ func restartAt(c *subscription.Checkpoint, offset uint64) int64 {
 // the fork increases, so that sinks treat them as new even though they reuse revisions. If the sink has the effects of
 // lost events, the lane stops, and nothing is stored until an operator decides.
 func (c *Core) Forked(now time.Time, f Fork) {
-	at := c.checkpoint.Clone()
+	at := c.progress.Clone()
 	if at.Position.History == 0 || at.Position.History == f.History {
 		return
 	}
-	stored, reached := len(c.storedRow.Cursor) > 0, at.Reached
+	stored, reached := len(c.stored.row.Cursor) > 0, at.Reached
 	if !stored && (!f.Known || at.Position.Offset > f.Offset) {
 		return // the log reader reports the invalid position
 	}
 	at.Earlier = append(slices.Clone(at.Earlier), subscription.EarlierRestart{UpTo: f.Offset, Restart: at.Restart})
 	at.Restart, at.Position.History = nextRestart(&at, now), f.History
-	if rewindTo(&at, f.Offset); c.storedRow.Lost && !f.Known {
+	if rewindTo(&at, f.Offset); c.stored.row.Lost && !f.Known {
 		at.Reached = reached // custom statements may have been applied to any event
 	}
 	c.reset(at)
 	c.writes.lastOffset = at.Position.Offset
-	if !stored || c.storedRow.Lost || reached <= f.Offset {
+	if !stored || c.stored.row.Lost || reached <= f.Offset {
 		c.writes.required = true
 		return
 	}
-	c.ahead = &aheadOfLog{reached: reached, fork: f}
-	c.health.stop(c.aheadReason())
+	c.stored.ahead = &aheadOfLog{reached: reached, fork: f}
+	c.health.stop(c.stored.aheadReason())
 }
 
 // rewindTo removes everything after an offset from the checkpoint. The caller must own c.Holds.
@@ -85,18 +85,18 @@ type aheadOfLog struct {
 }
 
 // aheadReason describes the state Ahead and its remedies.
-func (c *Core) aheadReason() string {
-	a, name := c.ahead, c.settings.Name
+func (sc *storedCheckpoint) aheadReason() string {
+	a, name := sc.ahead, sc.settings.Name
 	text := fmt.Sprintf("the target is ahead of the log by %d offsets: it has events up to offset %d, but a recovery or restore "+
 		"kept the log only up to offset %d", a.reached-a.fork.Offset, a.reached, a.fork.Offset)
 	if !a.fork.Known {
 		text = fmt.Sprintf("the target has events up to offset %d of a history that this log does not contain, such as that of another restore", a.reached)
 	}
 	var remedies []string
-	if c.mode.HasUnits() && !c.mode.Is(Mirror) {
+	if sc.mode.HasUnits() && !sc.mode.Is(Mirror) {
 		remedies = append(remedies, fmt.Sprintf("run `gesta subscriptions rebuild %s`, which removes their rows", name))
 	}
-	if c.fromForkProblem() == "" {
+	if sc.fromForkProblem() == "" {
 		remedies = append(remedies, fmt.Sprintf("run `gesta subscriptions resume %s --from-fork`, which keeps their data", name))
 	}
 	if len(remedies) == 0 {
@@ -106,49 +106,49 @@ func (c *Core) aheadReason() string {
 }
 
 // fromForkProblem returns the reason why a lane that is ahead cannot continue from the fork, or "" if it can.
-func (c *Core) fromForkProblem() string {
-	if !c.ahead.fork.Known {
+func (sc *storedCheckpoint) fromForkProblem() string {
+	if !sc.ahead.fork.Known {
 		return "the point at which the histories diverged is unknown"
 	}
-	return c.settings.FromForkProblem
+	return sc.settings.FromForkProblem
 }
 
 // errAhead returns the error for a command that is not possible while the lane is ahead.
-func (c *Core) errAhead(action string) error {
-	return errs.New(errs.Invalid, "subscription %s %s; %s", c.settings.Name, action, c.aheadReason())
+func (sc *storedCheckpoint) errAhead(action string) error {
+	return errs.New(errs.Invalid, "subscription %s %s; %s", sc.settings.Name, action, sc.aheadReason())
 }
 
 // ResumeFromFork continues a lane that is ahead from the fork. It does nothing for any other lane.
 func (c *Core) ResumeFromFork() error {
-	if c.ahead == nil {
+	if c.stored.ahead == nil {
 		return nil
 	}
-	if problem := c.fromForkProblem(); problem != "" {
-		return c.errAhead("cannot resume from the fork, because " + problem)
+	if problem := c.stored.fromForkProblem(); problem != "" {
+		return c.stored.errAhead("cannot resume from the fork, because " + problem)
 	}
-	c.ahead, c.writes.required = nil, true
+	c.stored.ahead, c.writes.required = nil, true
 	c.health.resume()
 	return nil
 }
 
 // AwaitsRebuild reports whether the lane has stopped at a checkpoint that a rebuild may replace.
 func (c *Core) AwaitsRebuild() bool {
-	return c.ahead != nil || c.mode.HasUnits() && c.unreadable && c.health.stopReason != ""
+	return c.stored.ahead != nil || c.mode.HasUnits() && c.stored.unreadable && c.health.stopReason != ""
 }
 
 // StopUnreadable stops a lane because the log cannot be read from its checkpoint.
 func (c *Core) StopUnreadable(f *subscription.Failure) {
 	c.Stop(f)
-	c.unreadable = true
+	c.stored.unreadable = true
 }
 
 // StoredCheckpoint returns the checkpoint that a TxSink has stored. If that is ahead of the log, it returns the
 // checkpoint at the fork, after which the lane still needs all events.
 func (c *Core) StoredCheckpoint() []byte {
-	if c.ahead != nil {
-		return c.checkpoint.Encode()
+	if c.stored.ahead != nil {
+		return c.progress.Encode()
 	}
-	return c.storedRow.Cursor
+	return c.stored.row.Cursor
 }
 
 // nextRestart returns the value of Restart after a restart or a history change: the current time in Unix milliseconds,

@@ -81,34 +81,34 @@ func (h *health) stuck(now time.Time) bool {
 func (h *health) probing() bool { return h.suspect != nil || h.sinkDown }
 
 // handleFailure handles a failed delivery. None of its events is complete.
-func (c *Core) handleFailure(d *Delivery, f *subscription.Failure) {
-	h := &c.health
+func (fh *failureHandler) handleFailure(d *Delivery, f *subscription.Failure) {
+	h := fh.health
 	alone := h.failures == d.failures // no other delivery failed in the meantime
 	h.failures++
-	c.counts.Failures++
-	if took := c.now.Sub(d.sentAt); took >= WidenAfter && !d.retry && !c.mode.Is(Consumers) {
-		h.timeoutsUntil = c.now.Add(2 * took)
+	fh.counts.Failures++
+	if took := fh.now.Sub(d.sentAt); took >= WidenAfter && !d.retry && !fh.mode.Is(Consumers) {
+		h.timeoutsUntil = fh.now.Add(2 * took)
 	}
-	if d.isLate() && c.checkpoint.Holds[d.replay.key].FirstOffset != 0 { // a parked commit is neither split nor retried
-		c.parkFailedReplay(d, f)
+	if d.isLate() && fh.progress.Holds[d.replay.key].FirstOffset != 0 { // a parked commit is neither split nor retried
+		fh.deadLetters.parkFailedReplay(d, f)
 		return
 	}
 	if h.lastFailure = f; len(d.items) > 0 {
 		h.lastFailed = d.items[0].key()
-		c.retries.pointAtFailure(d)
+		fh.retries.pointAtFailure(d)
 	}
 	if f.Event.EventRevision != 0 {
 		h.lastFailed = f.Event
 	}
-	if c.mode.HasUnits() && f.Fault == subscription.FaultUnknown && f.Lost && len(d.items) > 0 && !d.items[0].lost {
+	if fh.mode.HasUnits() && f.Fault == subscription.FaultUnknown && f.Lost && len(d.items) > 0 && !d.items[0].lost {
 		d.items[0].lost = true // more likely a database restart than a bad event, and isolating one would split units
 		return
 	}
-	if c.mode.Is(Mirror) && len(d.items) > 0 && c.handleMirrorFailure(d, f) {
+	if fh.mode.Is(Mirror) && len(d.items) > 0 && fh.handleMirrorFailure(d, f) {
 		return
 	}
 	timedOutAlone := f.Fault == subscription.FaultSize && f.MayBeOutage && d.indivisible()
-	if (f.Partial && !c.mode.IsStrict() || timedOutAlone) && !c.mode.Is(Mirror) {
+	if (f.Partial && !fh.mode.IsStrict() || timedOutAlone) && !fh.mode.Is(Mirror) {
 		unclear := *f
 		unclear.Fault, f = subscription.FaultUnknown, &unclear
 	}
@@ -117,44 +117,44 @@ func (c *Core) handleFailure(d *Delivery, f *subscription.Failure) {
 	}
 	switch {
 	case f.Fault == subscription.FaultStop:
-		c.health.stop(f.Error())
+		fh.health.stop(f.Error())
 	case f.Fault == subscription.FaultTransient && f.Lost: // a consumer disconnected, which is routine
 	case f.Fault == subscription.FaultTransient:
 		if h.transient == 0 {
-			h.transientSince = c.now
+			h.transientSince = fh.now
 		}
-		h.backoffUntil = c.now.Add(backoff(TransientBackoff, h.transient, InitialBackoff))
+		h.backoffUntil = fh.now.Add(backoff(TransientBackoff, h.transient, InitialBackoff))
 		h.transient++
 	case f.Fault == subscription.FaultSink || len(d.items) == 0:
-		c.sinkFailed(f)
-		c.postponeReplay(d)
+		fh.sinkFailed(f)
+		fh.postponeReplay(d)
 	case f.Fault == subscription.FaultPark && d.indivisible():
-		c.parkAt(d, f)
+		fh.parkAt(d, f)
 	case f.Fault == subscription.FaultSize && !d.indivisible():
-		h.batchSize = min(len(d.items)/2, c.window.narrow(d))
-		h.growAt = c.now.Add(sizeBackoffFactor * c.now.Sub(d.sentAt))
+		h.batchSize = min(len(d.items)/2, fh.window.narrow(d))
+		h.growAt = fh.now.Add(sizeBackoffFactor * fh.now.Sub(d.sentAt))
 	case !d.indivisible() || !alone && !d.retry && f.Fault == subscription.FaultUnknown:
-		c.window.narrow(d)
-		h.batchSize, h.concurrency, h.widenAt = 1, 1, c.now.Add(WidenAfter)
+		fh.window.narrow(d)
+		h.batchSize, h.concurrency, h.widenAt = 1, 1, fh.now.Add(WidenAfter)
 	default:
-		c.eventFailed(d, f)
+		fh.eventFailed(d, f)
 	}
 }
 
 // sinkFailed marks the sink as down and backs off exponentially. It discounts the suspect's last failure.
-func (c *Core) sinkFailed(f *subscription.Failure) {
-	h := &c.health
-	if s := h.suspect; s != nil && c.checkpoint.Holds[s.key].Attempts > 0 {
-		hold := c.checkpoint.Holds[s.key]
+func (fh *failureHandler) sinkFailed(f *subscription.Failure) {
+	h := fh.health
+	if s := h.suspect; s != nil && fh.progress.Holds[s.key].Attempts > 0 {
+		hold := fh.progress.Holds[s.key]
 		hold.Attempts--
-		c.checkpoint.Holds[s.key] = hold
+		fh.progress.Holds[s.key] = hold
 	}
 	if !h.sinkDown {
-		h.downSince = c.now
+		h.downSince = fh.now
 	}
 	h.lastFailure, h.sinkDown, h.suspect, h.retryFailingAt = f, true, nil, time.Time{}
 	h.batchSize, h.concurrency = 1, 1
-	h.backoffUntil = c.now.Add(max(backoff(InitialBackoff, h.backoffs, MaxBackoff), f.RetryAfter))
+	h.backoffUntil = fh.now.Add(max(backoff(InitialBackoff, h.backoffs, MaxBackoff), f.RetryAfter))
 	h.backoffs++
 }
 
@@ -164,69 +164,69 @@ func backoff(initial time.Duration, n int, limit time.Duration) time.Duration {
 }
 
 // eventFailed handles the failure of a delivery with a single event.
-func (c *Core) eventFailed(d *Delivery, f *subscription.Failure) {
+func (fh *failureHandler) eventFailed(d *Delivery, f *subscription.Failure) {
 	it, certain := d.items[0], f.Fault != subscription.FaultUnknown
 	before := it.stream.failed
-	c.seq++
-	it.stream.failed = c.seq
-	if c.mode.IsStrict() {
-		c.handleStrictFailure(d, f)
+	fh.seq++
+	it.stream.failed = fh.seq
+	if fh.mode.IsStrict() {
+		fh.handleStrictFailure(d, f)
 		return
 	}
-	if !certain && (c.health.sinkDown || before == 0 && c.health.isWitness(d)) {
-		c.streamsFailed(f)
-		c.postponeReplay(d)
+	if !certain && (fh.health.sinkDown || before == 0 && fh.health.isWitness(d)) {
+		fh.streamsFailed(f)
+		fh.postponeReplay(d)
 		return
 	}
 	p := d.holdKey()
-	if !c.holdAt(p, it, f) {
+	if !fh.holdAt(p, it, f) {
 		return
 	}
 	if certain {
-		c.attributeFailure(p, c.isLastAttempt(p))
-		if h, held := c.checkpoint.Holds[p]; held && !h.Parked() && f.RetryAfter > 0 {
-			c.retries.postpone(c.now, p, f.RetryAfter)
+		fh.attributeFailure(p, fh.progress.isLastAttempt(p))
+		if h, held := fh.progress.Holds[p]; held && !h.Parked() && f.RetryAfter > 0 {
+			fh.retries.postpone(p, f.RetryAfter)
 		}
 		return
 	}
-	tested := !f.Partial && c.isTested(p, d)
-	if !tested && !f.Partial && c.isLastAttempt(p) {
-		c.health.unattributed = true
+	tested := !f.Partial && fh.retries.isTested(p, d)
+	if !tested && !f.Partial && fh.progress.isLastAttempt(p) {
+		fh.health.unattributed = true
 	}
-	if s := c.health.suspect; s != nil { // two concurrent failures provide no evidence about either
+	if s := fh.health.suspect; s != nil { // two concurrent failures provide no evidence about either
 		if s.key == p { // the stream's newest failure decides, which may be that of a later event
 			s.exempt = f.Partial
 		}
-		c.health.unattributed = c.health.unattributed || !f.Partial
-		c.retries.postpone(c.now, p, max(2*AttributionTimeout, min(c.settings.retryDelay(c.checkpoint.Holds[p].Attempts), MaxBackoff)))
+		fh.health.unattributed = fh.health.unattributed || !f.Partial
+		fh.retries.postpone(p, max(2*AttributionTimeout, min(fh.settings.retryDelay(fh.progress.Holds[p].Attempts), MaxBackoff)))
 		return
 	}
-	c.health.suspect = &suspect{
-		key: p, seq: c.seq, exempt: f.Partial, deadline: c.now.Add(AttributionTimeout),
-		confirmed: c.health.lastSuccess > cmp.Or(before, d.ID) || c.now.Sub(c.health.lastSuccessAt) < recentSuccess,
-		final:     tested && c.isLastAttempt(p),
+	fh.health.suspect = &suspect{
+		key: p, seq: fh.seq, exempt: f.Partial, deadline: fh.now.Add(AttributionTimeout),
+		confirmed: fh.health.lastSuccess > cmp.Or(before, d.ID) || fh.now.Sub(fh.health.lastSuccessAt) < recentSuccess,
+		final:     tested && fh.progress.isLastAttempt(p),
 	}
 }
 
 // isTested records an ambiguous failure of a held event. It reports whether the event has failed directly after the
 // success of a delivery that began after its first failure. Until then, such a success causes an immediate retry, so that
 // a valid event is delivered between two outages.
-func (c *Core) isTested(p subscription.HoldKey, d *Delivery) bool {
+func (q *retries) isTested(p subscription.HoldKey, d *Delivery) bool {
 	key := p.Event(d.items[0].event.View.Revision)
-	note := c.retries.notes[key]
+	note := q.notes[key]
 	direct := !d.successAt.Before(note.last) || d.sentAt.Sub(d.successAt) < AttributionTimeout
-	note.tested, note.last = note.tested || direct && d.lastSuccess > note.first, c.now
-	c.retries.notes[key] = note
-	if c.retries.untested[p] = note.first; note.tested {
-		delete(c.retries.untested, p)
+	note.tested, note.last = note.tested || direct && d.lastSuccess > note.first, q.now
+	q.notes[key] = note
+	if q.untested[p] = note.first; note.tested {
+		delete(q.untested, p)
 	}
 	return note.tested
 }
 
 // isLastAttempt reports whether the attempts of a hold are exhausted once its newest failure is attributed to it.
-func (c *Core) isLastAttempt(p subscription.HoldKey) bool {
-	h := c.checkpoint.Holds[p]
-	return h.Attributed+1 >= c.settings.Attempts && c.settings.isOverdue(c.now, h)
+func (pr *progress) isLastAttempt(p subscription.HoldKey) bool {
+	h := pr.Holds[p]
+	return h.Attributed+1 >= pr.settings.Attempts && pr.settings.isOverdue(pr.now, h)
 }
 
 // isWitness reports whether d started after the suspect failed and belongs to another stream. If so, its result
@@ -237,37 +237,37 @@ func (h *health) isWitness(d *Delivery) bool {
 }
 
 // holdAt creates or updates the hold for a failed event. It returns false if the limit on holds has been reached.
-func (c *Core) holdAt(p subscription.HoldKey, it *item, f *subscription.Failure) bool {
-	h, known := c.checkpoint.Holds[p]
-	if !known && !canHold(&c.checkpoint, p) {
-		c.backOffAtHoldLimit(f)
+func (fh *failureHandler) holdAt(p subscription.HoldKey, it *item, f *subscription.Failure) bool {
+	h, known := fh.progress.Holds[p]
+	if !known && !canHold(&fh.progress.Checkpoint, p) {
+		fh.backOffAtHoldLimit(f)
 		return false
 	}
 	h.Revision, h.Offset, h.Recorded, h.Newest = it.event.View.Revision, it.offset(), it.event.View.Recorded, 0
 	h.Deletion = it.event.Removes()
-	c.recordHoldFailure(p, h, it.event, f)
+	fh.retries.recordHoldFailure(p, h, it.event, f)
 	it.stream.held = it.stream.held || p.EventRevision == 0
-	h = c.checkpoint.Holds[p]
+	h = fh.progress.Holds[p]
 	switch {
 	case f.Lost && h.Attempts == 1:
-		c.retries.postpone(c.now, p, 0)
+		fh.retries.postpone(p, 0)
 	case f.Partial:
-		c.retries.postpone(c.now, p, backoff(InitialBackoff, h.Attempts-1, MaxBackoff))
+		fh.retries.postpone(p, backoff(InitialBackoff, h.Attempts-1, MaxBackoff))
 	default:
-		c.retries.postpone(c.now, p, c.settings.retryDelay(h.Attempts))
+		fh.retries.postpone(p, fh.settings.retryDelay(h.Attempts))
 	}
 	return true
 }
 
 // backOffAtHoldLimit backs off as for an unavailable sink, because so many failures are unlikely to be caused by
 // individual events.
-func (c *Core) backOffAtHoldLimit(f *subscription.Failure) {
+func (fh *failureHandler) backOffAtHoldLimit(f *subscription.Failure) {
 	f = &subscription.Failure{Fault: subscription.FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
-		Message: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(c.checkpoint.Holds))}
-	if c.mode.IsStrict() { // no other stream can be tried
-		c.sinkFailed(f)
+		Message: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(fh.progress.Holds))}
+	if fh.mode.IsStrict() { // no other stream can be tried
+		fh.sinkFailed(f)
 	} else {
-		c.streamsFailed(f)
+		fh.streamsFailed(f)
 	}
 }
 
@@ -283,50 +283,50 @@ func (s *Settings) retryDelay(attempts int) time.Duration {
 }
 
 // markHealthy records a successful delivery, which proves that the sink is up.
-func (c *Core) markHealthy(d *Delivery) {
-	h := &c.health
+func (fh *failureHandler) markHealthy(d *Delivery) {
+	h := fh.health
 	if h.sinkDown {
-		h.sinkDown, h.backoffs, h.widenAt, h.retryFailingAt = false, 0, c.now.Add(WidenAfter), time.Time{}
+		h.sinkDown, h.backoffs, h.widenAt, h.retryFailingAt = false, 0, fh.now.Add(WidenAfter), time.Time{}
 	}
-	if c.mode.Is(Consumers) && !h.probing() {
-		h.concurrency = c.settings.Concurrency
+	if fh.mode.Is(Consumers) && !h.probing() {
+		h.concurrency = fh.settings.Concurrency
 	}
 	h.attempts, h.transient = 0, 0
-	if !h.growAt.After(c.now) {
-		h.batchSize = min(max(h.batchSize*2, 1), c.settings.BatchEvents)
+	if !h.growAt.After(fh.now) {
+		h.batchSize = min(max(h.batchSize*2, 1), fh.settings.BatchEvents)
 	}
-	h.lastSuccess, h.lastSuccessAt = max(h.lastSuccess, d.ID), c.now
-	if c.health.isWitness(d) {
-		c.resolveSuspect()
+	h.lastSuccess, h.lastSuccessAt = max(h.lastSuccess, d.ID), fh.now
+	if fh.health.isWitness(d) {
+		fh.resolveSuspect()
 	}
 	if h.unattributed {
 		h.unattributed = false
-		c.retries.retryOverdue(c.now, &c.settings)
+		fh.retries.retryOverdue()
 	}
-	c.retries.retryUntested(c.now, d.ID)
+	fh.retries.retryUntested(d.ID)
 }
 
 // expireSuspect resolves the suspect if no other stream has provided evidence in time, and reports whether it did.
-func (c *Core) expireSuspect() bool {
-	s := c.health.suspect
-	if s == nil || len(c.deliveries.inFlight) > c.deliveries.retries || s.deadline.After(c.now) {
+func (fh *failureHandler) expireSuspect() bool {
+	s := fh.health.suspect
+	if s == nil || len(fh.deliveries.inFlight) > fh.deliveries.retries || s.deadline.After(fh.now) {
 		return false
 	}
-	c.resolveSuspect()
+	fh.resolveSuspect()
 	return true
 }
 
 // resolveSuspect attributes the failure of a suspect that has not been cleared. If no other stream had succeeded before
 // the failure, the sink may have been down until now. That proves nothing, so the event is retried after the next
 // success.
-func (c *Core) resolveSuspect() {
-	s := c.health.suspect
-	switch c.health.suspect = nil; {
+func (fh *failureHandler) resolveSuspect() {
+	s := fh.health.suspect
+	switch fh.health.suspect = nil; {
 	case s.exempt:
 	case s.confirmed:
-		c.attributeFailure(s.key, s.final)
+		fh.attributeFailure(s.key, s.final)
 	default:
-		c.health.unattributed = true
+		fh.health.unattributed = true
 	}
 }
 
@@ -336,71 +336,71 @@ func (s *Settings) isOverdue(now time.Time, h subscription.Hold) bool {
 }
 
 // attributeFailure attributes a failure to the event, and applies the error policy if it is final.
-func (c *Core) attributeFailure(p subscription.HoldKey, final bool) {
-	h, ok := c.checkpoint.Holds[p]
+func (fh *failureHandler) attributeFailure(p subscription.HoldKey, final bool) {
+	h, ok := fh.progress.Holds[p]
 	if !ok || h.Parked() || h.Attempts == 0 { // the hold may have moved on to an event that has not failed
 		return
 	}
 	h.Attributed++
-	c.checkpoint.Holds[p] = h
+	fh.progress.Holds[p] = h
 	if final {
-		c.applyErrorPolicy(p, h)
-	} else if c.settings.isOverdue(c.now, h) && c.retries.replayOf(p) == nil {
-		c.retries.postpone(c.now, p, max(overdueRetryDelay, c.settings.RetryInterval))
+		fh.applyErrorPolicy(p, h)
+	} else if fh.settings.isOverdue(fh.now, h) && fh.retries.replayOf(p) == nil {
+		fh.retries.postpone(p, max(overdueRetryDelay, fh.settings.RetryInterval))
 	}
 }
 
 // applyErrorPolicy applies the error policy to a hold.
-func (c *Core) applyErrorPolicy(p subscription.HoldKey, h subscription.Hold) {
-	c.retries.endReplay(p)
+func (fh *failureHandler) applyErrorPolicy(p subscription.HoldKey, h subscription.Hold) {
+	fh.retries.endReplay(p)
 	switch {
-	case c.settings.OnError == StopAll:
-		c.health.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Attempts, h.Reason, ResumeHint))
-	case c.settings.OnError == SkipEvent:
-		c.skipHeld(p)
-	case c.settings.OnError == ParkEvent && p.EventRevision == 0:
+	case fh.settings.OnError == StopAll:
+		fh.health.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Attempts, h.Reason, ResumeHint))
+	case fh.settings.OnError == SkipEvent:
+		fh.deadLetters.skipHeld(p)
+	case fh.settings.OnError == ParkEvent && p.EventRevision == 0:
 		alone := p.Event(h.Revision)
-		if !canHold(&c.checkpoint, alone) {
-			c.backOffAtHoldLimit(c.health.lastFailure)
+		if !canHold(&fh.progress.Checkpoint, alone) {
+			fh.backOffAtHoldLimit(fh.health.lastFailure)
 			return
 		}
-		c.passHeldEvent(p)
-		c.park(alone, h)
-		c.writes.required = true // store the hold before delivering later events
-	case c.settings.OnError == RetryForever:
+		fh.retries.passHeldEvent(p)
+		fh.deadLetters.park(alone, h)
+		fh.writes.required = true // store the hold before delivering later events
+	case fh.settings.OnError == RetryForever:
 	default:
-		c.park(p, h)
+		fh.deadLetters.park(p, h)
 	}
 }
 
 // park stores a hold without a retry time, so that it waits for an operator.
-func (c *Core) park(p subscription.HoldKey, h subscription.Hold) {
-	c.makeFinal()
-	c.retries.endReplay(p)
-	h.RetryAt, h.WasParked = 0, c.mode.guarded
-	c.checkpoint.Holds[p] = h
-	c.counts.Parked++
-	c.writes.changed(c.now)
-	c.unparkIfDeleted(p)
+func (dl *deadLetters) park(p subscription.HoldKey, h subscription.Hold) {
+	dl.progress.makeFinal()
+	dl.retries.endReplay(p)
+	h.RetryAt, h.WasParked = 0, dl.mode.guarded
+	dl.progress.Holds[p] = h
+	dl.counts.Parked++
+	dl.writes.changed(dl.now)
+	dl.unparkIfDeleted(p)
 }
 
 // parkAt parks the delivery's event or stream at the sink's request. In strict order, the lane stops for an operator
 // unless the error policy skips or parks the event.
-func (c *Core) parkAt(d *Delivery, f *subscription.Failure) {
-	p, it, policy := d.holdKey(), d.items[0], c.settings.OnError
-	switch strict := c.mode.IsStrict(); {
+func (fh *failureHandler) parkAt(d *Delivery, f *subscription.Failure) {
+	p, it, policy := d.holdKey(), d.items[0], fh.settings.OnError
+	switch strict := fh.mode.IsStrict(); {
 	case strict && d.isLate():
-		c.parkFailedReplay(d, f)
+		fh.deadLetters.parkFailedReplay(d, f)
 	case strict && (policy == SkipEvent || policy == ParkEvent):
-		c.applyErrorPolicyStrict(it, f)
+		fh.applyErrorPolicyStrict(it, f)
 	case strict:
-		c.health.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
-			"skip it with %s", it.event.View.Revision, it.stream.key, f, SkipCommand(c.settings.Name, it.key())))
-	case !c.holdAt(p, it, f):
+		fh.health.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
+			"skip it with %s", it.event.View.Revision, it.stream.key, f, SkipCommand(fh.settings.Name, it.key())))
+	case !fh.holdAt(p, it, f):
 	case policy == ParkEvent:
-		c.applyErrorPolicy(p, c.checkpoint.Holds[p])
+		fh.applyErrorPolicy(p, fh.progress.Holds[p])
 	default:
-		c.park(p, c.checkpoint.Holds[p])
+		fh.deadLetters.park(p, fh.progress.Holds[p])
 	}
 }
 

@@ -28,13 +28,13 @@ type failureNote struct {
 	detail string    // see Held.Detail
 	first  uint64    // sequence number of the first failure
 	last   time.Time // time of the last ambiguous failure
-	tested bool      // see Core.isTested
+	tested bool      // see retries.isTested
 }
 
 // recordHoldFailure stores the hold of an event that has failed, with the reason.
-func (c *Core) recordHoldFailure(p subscription.HoldKey, h subscription.Hold, e *subscription.Event, f *subscription.Failure) {
+func (q *retries) recordHoldFailure(p subscription.HoldKey, h subscription.Hold, e *subscription.Event, f *subscription.Failure) {
 	if h.Attempts++; h.Attempts == 1 {
-		h.Since = c.now.UnixMilli()
+		h.Since = q.now.UnixMilli()
 	}
 	h.Reason, h.EncryptedReason = TruncateReason(f.StoredReason()), ""
 	if f.Reason == parkedByConsumer {
@@ -44,15 +44,15 @@ func (c *Core) recordHoldFailure(p subscription.HoldKey, h subscription.Hold, e 
 		}
 		h.EncryptedReason = base64.RawStdEncoding.EncodeToString(cipherOf(stored).Seal(nil, nil, []byte(TruncateReason(f.Message)), nil))
 	}
-	holds, notes := c.checkpoint.Holds, c.retries.notes
+	holds, notes := q.progress.Holds, q.notes
 	holds[p] = h
-	c.writes.changed(c.now)
+	q.writes.changed(q.now)
 	maps.DeleteFunc(notes, func(p subscription.HoldKey, _ failureNote) bool {
 		return holds[p].Revision != p.EventRevision && holds[p.Stream()].Revision != p.EventRevision
 	})
 	note := notes[p.Event(h.Revision)]
 	if note.detail = ""; note.first == 0 || h.Attempts == 1 {
-		note = failureNote{first: c.seq}
+		note = failureNote{first: q.seq}
 	}
 	if message := f.Message; !strings.Contains(h.Reason, message) {
 		if len(message) > maxHoldMessage {

@@ -50,8 +50,8 @@ func moveDefinitionsFirst(events []subscription.Event) {
 
 // handleMirrorFailure handles a failed batch of a mirror. It returns false if the failure is to be handled as for any
 // sink.
-func (c *Core) handleMirrorFailure(d *Delivery, f *subscription.Failure) bool {
-	h, multipleUnits := &c.health, d.lastUnitStart() > 0
+func (fh *failureHandler) handleMirrorFailure(d *Delivery, f *subscription.Failure) bool {
+	h, multipleUnits := fh.health, d.lastUnitStart() > 0
 	if multipleUnits {
 		h.lastFailed.EventRevision = 0 // the failing unit is unknown, so there is nothing to skip yet
 	}
@@ -59,18 +59,18 @@ func (c *Core) handleMirrorFailure(d *Delivery, f *subscription.Failure) bool {
 		return false
 	}
 	if h.batchSize = 1; !multipleUnits {
-		c.handleStrictFailure(d, f)
+		fh.handleStrictFailure(d, f)
 	}
 	return true
 }
 
 // mirrorRemedy returns the end of a blocked mirror's status reason, which describes how to get past the failing unit.
-func (c *Core) mirrorRemedy() string {
-	unit := c.failingItems()
-	if len(unit) == 0 || c.health.lastFailure.Fault == subscription.FaultSink || c.health.lastFailure.Fault == subscription.FaultTransient {
+func (fh *failureHandler) mirrorRemedy() string {
+	unit := fh.failingItems()
+	if len(unit) == 0 || fh.health.lastFailure.Fault == subscription.FaultSink || fh.health.lastFailure.Fault == subscription.FaultTransient {
 		return ""
 	}
-	first, skip := unit[0].event, fmt.Sprintf("`gesta subscriptions skip %s --lane %d`", c.settings.Name, c.settings.Lane)
+	first, skip := unit[0].event, fmt.Sprintf("`gesta subscriptions skip %s --lane %d`", fh.settings.Name, fh.settings.Lane)
 	if len(unit) == 1 && first.IsDefinition() {
 		return fmt.Sprintf("; the definition of table %s cannot be applied and blocks all later changes; fix the cause in the "+
 			"target database, because the table's later rows need it", first.Table.QualifiedName())
@@ -81,12 +81,14 @@ func (c *Core) mirrorRemedy() string {
 }
 
 // Reread makes the lane read its buffered events again, because their tables have received definitions since.
-func (c *Core) Reread(epoch uint64) { c.window.outdated = c.window.outdated || epoch == c.epoch }
+func (c *Core) Reread(epoch uint64) {
+	c.window.outdated = c.window.outdated || epoch == c.progress.epoch
+}
 
 // isPreparing reports whether a mirror has yet to receive its initial definitions.
-func (c *Core) isPreparing() bool {
-	w := &c.window
-	return c.mode.Is(Mirror) && (!w.started || len(w.items) > 0 && w.items[0].event.Initial)
+func (pr *progress) isPreparing() bool {
+	w := pr.window
+	return pr.mode.Is(Mirror) && (!w.started || len(w.items) > 0 && w.items[0].event.Initial)
 }
 
 // MirrorRepairHint describes the alternative to rewinding or rebuilding a mirror.

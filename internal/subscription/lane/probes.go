@@ -18,10 +18,10 @@ const (
 )
 
 // streamsFailed marks the sink as down after a failure that need not affect the streams that have not been tried.
-func (c *Core) streamsFailed(f *subscription.Failure) {
-	h, now := &c.health, c.now
+func (fh *failureHandler) streamsFailed(f *subscription.Failure) {
+	h, now := fh.health, fh.now
 	repeatAt, backoffs := h.retryFailingAt, h.backoffs
-	if c.sinkFailed(f); f.RetryAfter > 0 {
+	if fh.sinkFailed(f); f.RetryAfter > 0 {
 		return
 	}
 	if h.retryFailingAt = h.backoffUntil; repeatAt.After(now) { // a probe does not extend the backoff
@@ -32,32 +32,32 @@ func (c *Core) streamsFailed(f *subscription.Failure) {
 
 // mayRetry reports whether the next delivery may include failing streams. Their deliveries are often slow, so they get
 // at most half of the concurrency.
-func (c *Core) mayRetry() bool {
-	return !c.health.retryFailingAt.After(c.now) && c.deliveries.retries < max(c.health.concurrency/2, 1)
+func (sch *scheduler) mayRetry() bool {
+	return !sch.health.retryFailingAt.After(sch.now) && sch.deliveries.retries < max(sch.health.concurrency/2, 1)
 }
 
 // needsSample reports whether the last free request is reserved for sampling the window after a timeout. Otherwise, the
 // request in log order and the retries could occupy all requests with streams that hang.
-func (c *Core) needsSample() bool {
-	if !c.health.timeoutsUntil.After(c.now) { // first, because this runs for every delivery
+func (sch *scheduler) needsSample() bool {
+	if !sch.health.timeoutsUntil.After(sch.now) { // first, because this runs for every delivery
 		return false
 	}
-	for _, d := range c.deliveries.inFlight {
+	for _, d := range sch.deliveries.inFlight {
 		if d.sample {
 			return false
 		}
 	}
-	return len(c.deliveries.inFlight) >= max(c.settings.Concurrency-1, 1)
+	return len(sch.deliveries.inFlight) >= max(sch.settings.Concurrency-1, 1)
 }
 
 // nextSlot returns when another delivery may start although those in flight use up a reduced concurrency, or zero if it
 // may not. A request counts toward that limit only for WidenAfter, or it would block the lane until it times out.
-func (c *Core) nextSlot() time.Time {
-	h, n := &c.health, len(c.deliveries.inFlight)
-	if n < h.concurrency || n >= c.settings.Concurrency || h.sinkDown && h.retryFailingAt.IsZero() {
+func (sch *scheduler) nextSlot() time.Time {
+	h, n := sch.health, len(sch.deliveries.inFlight)
+	if n < h.concurrency || n >= sch.settings.Concurrency || h.sinkDown && h.retryFailingAt.IsZero() {
 		return time.Time{}
 	}
-	return c.deliveries.startTimes()[n-h.concurrency].Add(WidenAfter)
+	return sch.deliveries.startTimes()[n-h.concurrency].Add(WidenAfter)
 }
 
 // pickUntried selects the next event of a stream that is not failing, or returns nil. Events that fail or hang tend to

@@ -19,23 +19,23 @@ var errTooManyNewer = &subscription.Failure{
 }
 
 // reappliesNewer reports whether the replay of a hold includes the newer events of its stream.
-func (c *Core) reappliesNewer(p subscription.HoldKey) bool {
-	return c.mode.Is(Upserts) && p.EventRevision != 0
+func (q *retries) reappliesNewer(p subscription.HoldKey) bool {
+	return q.mode.Is(Upserts) && p.EventRevision != 0
 }
 
 // splitOffNewer leaves only the parked event in the queue of a replay that has just been read, and keeps those of the
 // others that the sink has applied.
-func (c *Core) splitOffNewer(r *replay) {
+func (dl *deadLetters) splitOffNewer(r *replay) {
 	if len(r.queue) == 0 || r.queue[0].key() != r.key { // the event has been deleted
 		r.queue = nil
 		return
 	}
 	if r.more {
-		c.parkFailedReplay(&Delivery{items: r.queue, replay: r}, errTooManyNewer)
+		dl.parkFailedReplay(&Delivery{items: r.queue, replay: r}, errTooManyNewer)
 		return
 	}
 	for _, it := range r.queue[1:] {
-		if c.isApplied(it, c.checkpoint.Holds[r.key].Skipped) {
+		if dl.progress.isApplied(it, dl.progress.Holds[r.key].Skipped) {
 			r.newer[it.event.View.Revision] = it.event
 		}
 	}
@@ -43,8 +43,8 @@ func (c *Core) splitOffNewer(r *replay) {
 }
 
 // isApplied reports whether the sink has applied an event. skipped is a value of Hold.Skipped.
-func (c *Core) isApplied(it *item, skipped string) bool {
-	at, key := &c.checkpoint, it.key()
+func (pr *progress) isApplied(it *item, skipped string) bool {
+	at, key := &pr.Checkpoint, it.key()
 	if _, parked := at.Holds[key]; parked || strings.Contains(","+skipped, fmt.Sprint(",", key.EventRevision, ",")) {
 		return false
 	}
@@ -52,12 +52,12 @@ func (c *Core) isApplied(it *item, skipped string) bool {
 		return false
 	}
 	return it.offset() <= at.Position.Offset || slices.Contains(at.Ahead, it.offset()) ||
-		slices.ContainsFunc(c.window.items, func(other *item) bool { return other.state == itemDone && other.key() == key })
+		slices.ContainsFunc(pr.window.items, func(other *item) bool { return other.state == itemDone && other.key() == key })
 }
 
 // collectNewer adds events that have just been applied to the replays of earlier events that are in progress.
-func (c *Core) collectNewer(applied []*item) {
-	for _, r := range c.retries.replays {
+func (q *retries) collectNewer(applied []*item) {
+	for _, r := range q.replays {
 		for i := 0; r.newer != nil && i < len(applied); i++ {
 			if key := applied[i].key(); key.Stream() == r.key.Stream() && key.EventRevision > r.key.EventRevision {
 				r.newer[key.EventRevision] = applied[i].event

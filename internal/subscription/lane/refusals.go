@@ -51,8 +51,8 @@ func WithoutRefused(events []subscription.Event) []subscription.Event {
 }
 
 // affectsRefusals reports whether the success of d can change the checkpoint's refusals.
-func (c *Core) affectsRefusals(d *Delivery) bool {
-	return c.mode.ParksRefusals() && (len(c.checkpoint.Holds) > 0 || slices.ContainsFunc(d.items, func(it *item) bool { return isRefused(it.event) }))
+func (pr *progress) affectsRefusals(d *Delivery) bool {
+	return pr.mode.ParksRefusals() && (len(pr.Holds) > 0 || slices.ContainsFunc(d.items, func(it *item) bool { return isRefused(it.event) }))
 }
 
 // refusalSet indexes the refusals among the holds of a checkpoint.

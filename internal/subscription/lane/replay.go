@@ -32,7 +32,7 @@ type StreamRead struct {
 func (c *Core) Replayed(now time.Time, req StreamRead, events []subscription.Event, more bool) {
 	c.now = now
 	r := c.retries.replayOf(req.HoldKey)
-	if req.Epoch != c.epoch || r != req.replay {
+	if req.Epoch != c.progress.epoch || r != req.replay {
 		return
 	}
 	r.read, r.more = ioDone, more
@@ -41,36 +41,36 @@ func (c *Core) Replayed(now time.Time, req StreamRead, events []subscription.Eve
 		r.queue = append(r.queue, &item{event: &events[i], stream: s})
 	}
 	if r.newer != nil {
-		c.splitOffNewer(r)
+		c.deadLetters.splitOffNewer(r)
 	}
 	if len(r.queue) == 0 {
-		c.continueReplay(r)
+		c.retries.continueReplay(r)
 	}
 }
 
 // ReplayFailed records that a held stream could not be read. The read is retried later.
 func (c *Core) ReplayFailed(now time.Time, req StreamRead) {
-	if c.now = now; req.Epoch == c.epoch && c.retries.replayOf(req.HoldKey) == req.replay {
-		c.retries.postpone(c.now, req.HoldKey, time.Second)
+	if c.now = now; req.Epoch == c.progress.epoch && c.retries.replayOf(req.HoldKey) == req.replay {
+		c.retries.postpone(req.HoldKey, time.Second)
 	}
 }
 
 // continueReplay handles a replay whose queue is empty. It requests the events that the position has passed in the
 // meantime, or releases the hold if the stream has caught up.
-func (c *Core) continueReplay(r *replay) {
-	if r.key.EventRevision == 0 && (r.more || r.upTo < c.window.stream(r.key).passed) {
+func (q *retries) continueReplay(r *replay) {
+	if r.key.EventRevision == 0 && (r.more || r.upTo < q.window.stream(r.key).passed) {
 		r.read = ioNeeded
 		return
 	}
-	c.releaseHold(r.key)
+	q.releaseHold(r.key)
 }
 
 // replayed advances a hold past the first n events of its replay, which have been delivered.
-func (c *Core) replayed(r *replay, n int) {
-	advanceHold(&c.checkpoint, r.key, r.queue[n-1])
-	c.writes.changed(c.now)
+func (q *retries) replayed(r *replay, n int) {
+	advanceHold(&q.progress.Checkpoint, r.key, r.queue[n-1])
+	q.writes.changed(q.now)
 	if r.queue = r.queue[n:]; len(r.queue) == 0 {
-		c.continueReplay(r)
+		q.continueReplay(r)
 	}
 }
 
@@ -86,12 +86,12 @@ func advanceHold(c *subscription.Checkpoint, p subscription.HoldKey, last *item)
 }
 
 // releaseHold releases a hold, so that its stream rejoins the window.
-func (c *Core) releaseHold(p subscription.HoldKey) {
-	delete(c.checkpoint.Holds, p)
-	c.retries.endReplay(p)
-	c.writes.changed(c.now)
-	if s := c.window.stream(p.Stream()); p.EventRevision == 0 {
+func (q *retries) releaseHold(p subscription.HoldKey) {
+	delete(q.progress.Holds, p)
+	q.endReplay(p)
+	q.writes.changed(q.now)
+	if s := q.window.stream(p.Stream()); p.EventRevision == 0 {
 		s.held = false
-		c.window.forget(s)
+		q.window.forget(s)
 	}
 }

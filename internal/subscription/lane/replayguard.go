@@ -39,9 +39,9 @@ func (a *AppliedSince) Contains(v *eventwire.View) bool {
 }
 
 // guardedReplay returns the replay that all other deliveries wait for, or nil.
-func (c *Core) guardedReplay() *replay {
-	for i := 0; c.mode.guarded && i < len(c.retries.replays); i++ {
-		if r := c.retries.replays[i]; r.key.EventRevision != 0 {
+func (q *retries) guardedReplay() *replay {
+	for i := 0; q.mode.guarded && i < len(q.replays); i++ {
+		if r := q.replays[i]; r.key.EventRevision != 0 {
 			return r
 		}
 	}
@@ -51,12 +51,12 @@ func (c *Core) guardedReplay() *replay {
 // Superseded parks a dead letter again, because it could overwrite the event at the given offset. Call it after
 // Replayed.
 func (c *Core) Superseded(now time.Time, req StreamRead, offset uint64) {
-	if r := c.retries.replayOf(req.HoldKey); req.Epoch == c.epoch && r == req.replay && len(r.queue) > 0 {
+	if r := c.retries.replayOf(req.HoldKey); req.Epoch == c.progress.epoch && r == req.replay && len(r.queue) > 0 {
 		d := &Delivery{items: r.queue, replay: r}
 		if c.now = now; !d.isLate() {
 			c.retries.pointAtFailure(d)
 		}
-		c.parkFailedReplay(d, &subscription.Failure{
+		c.deadLetters.parkFailedReplay(d, &subscription.Failure{
 			Reason: fmt.Sprintf("not replayed, because it could overwrite what the newer event at offset %d writes; rebuild the table, or skip it", offset),
 		})
 	}

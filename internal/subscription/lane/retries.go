@@ -10,15 +10,28 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// retries schedules the retries of a lane's holds, and tracks the replays that perform them. It belongs to a Core, for
-// one epoch.
+// retries schedules the retries of a lane's holds, and tracks the replays that perform them.
 type retries struct {
-	holds    map[subscription.HoldKey]subscription.Hold // the same map as in the Core's checkpoint
-	replays  []*replay                                  // in progress
-	nextTry  time.Time                                  // when to check the holds for due retries
-	awaited  uint64                                     // the highest offset that the position must reach for a due retry to start
-	notes    map[subscription.HoldKey]failureNote       // by held event
-	untested map[subscription.HoldKey]uint64            // the holds that await a success, with failureNote.first; see Core.isTested
+	*shared
+	progress   *progress
+	window     *window
+	writes     *writeScheduler
+	deliveries *deliveries
+
+	replays  []*replay                            // in progress
+	nextTry  time.Time                            // when to check the holds for due retries
+	awaited  uint64                               // the highest offset that the position must reach for a due retry to start
+	notes    map[subscription.HoldKey]failureNote // by held event
+	untested map[subscription.HoldKey]uint64      // the holds that await a success, with failureNote.first; see retries.isTested
+}
+
+// reset discards the replays and the notes of the previous epoch.
+func (q *retries) reset() {
+	q.replays = nil
+	q.nextTry = time.Time{}
+	q.awaited = 0
+	q.notes = map[subscription.HoldKey]failureNote{}
+	q.untested = map[subscription.HoldKey]uint64{}
 }
 
 // maxReplays limits concurrent replays, because each buffers events in memory.
@@ -31,38 +44,38 @@ type replay struct {
 	read  ioState
 	upTo  uint64                         // the offset limit of the last read
 	more  bool                           // the last read did not return all events
-	newer map[uint64]*subscription.Event // by revision; nil unless Core.reappliesNewer
+	newer map[uint64]*subscription.Event // by revision; nil unless retries.reappliesNewer
 }
 
 // replaysDue starts the replays that are due, and returns a read for each replay that needs more events. The
 // checkpoint's position limits the reads.
-func (c *Core) replaysDue() (reads []StreamRead) {
-	q, position := &c.retries, c.checkpoint.Position
+func (q *retries) replaysDue() (reads []StreamRead) {
+	position := q.progress.Position
 	limit := maxReplays
-	if c.mode.IsStrict() { // any of them may have the next event; see oldestReplay
-		limit = len(q.holds)
+	if q.mode.IsStrict() { // any of them may have the next event; see oldestReplay
+		limit = len(q.progress.Holds)
 	}
-	if len(q.replays) < limit && !q.nextTry.After(c.now) {
-		q.beginReplays(c.now, position.Offset, &c.window, limit, c.mode.guarded)
+	if len(q.replays) < limit && !q.nextTry.After(q.now) {
+		q.beginReplays(limit)
 	}
 	for _, r := range q.replays {
-		guarded := c.mode.guarded && r.key.EventRevision != 0
-		if r.read != ioNeeded || guarded && len(c.deliveries.inFlight) > 0 {
+		guarded := q.mode.guarded && r.key.EventRevision != 0
+		if r.read != ioNeeded || guarded && len(q.deliveries.inFlight) > 0 {
 			continue
 		}
-		h := q.holds[r.key]
+		h := q.progress.Holds[r.key]
 		r.read, r.upTo = ioPending, position.Offset
-		read := StreamRead{HoldKey: r.key, Revision: h.Revision, UpTo: r.upTo, Epoch: c.epoch, replay: r, Replays: len(q.replays)}
+		read := StreamRead{HoldKey: r.key, Revision: h.Revision, UpTo: r.upTo, Epoch: q.progress.epoch, replay: r, Replays: len(q.replays)}
 		if r.key.EventRevision != 0 {
 			read.UpTo, read.Commit = h.Offset, h.FirstOffset != 0
 		}
-		if c.reappliesNewer(r.key) {
-			read.UpTo, r.newer = max(h.Offset, c.checkpoint.Reached), map[uint64]*subscription.Event{}
+		if q.reappliesNewer(r.key) {
+			read.UpTo, r.newer = max(h.Offset, q.progress.Reached), map[uint64]*subscription.Event{}
 		}
-		if guarded || c.mode.guarded && h.WasParked {
+		if guarded || q.mode.guarded && h.WasParked {
 			read.Applied = &AppliedSince{After: position, UpTo: math.MaxUint64}
 			if read.Applied.After.Offset = h.Offset; guarded {
-				read.Applied.UpTo, read.Applied.holds = c.checkpoint.Reached, maps.Clone(q.holds)
+				read.Applied.UpTo, read.Applied.holds = q.progress.Reached, maps.Clone(q.progress.Holds)
 			}
 		}
 		if read.Commit || h.Deferred() {
@@ -90,27 +103,30 @@ func (q *retries) endReplay(p subscription.HoldKey) {
 }
 
 // beginReplays starts the replays that are due and computes when the next one is. A hold cannot be replayed until the
-// position has passed it. If guarded is set, parked events are replayed one at a time, oldest first.
-func (q *retries) beginReplays(now time.Time, position uint64, w *window, limit int, guarded bool) {
+// position has passed it. In a guarded mode, parked events are replayed one at a time, oldest first.
+func (q *retries) beginReplays(limit int) {
+	guarded := q.mode.guarded
 	q.nextTry, q.awaited = farFuture, 0
-	keys := slices.SortedFunc(maps.Keys(q.holds), subscription.CompareHoldKeys)
+	keys := slices.SortedFunc(maps.Keys(q.progress.Holds), subscription.CompareHoldKeys)
 	if guarded {
-		slices.SortStableFunc(keys, func(a, b subscription.HoldKey) int { return cmp.Compare(q.holds[a].Offset, q.holds[b].Offset) })
+		slices.SortStableFunc(keys, func(a, b subscription.HoldKey) int {
+			return cmp.Compare(q.progress.Holds[a].Offset, q.progress.Holds[b].Offset)
+		})
 	}
 	isLate := func(r *replay) bool { return r.key.EventRevision != 0 }
 	for _, p := range keys {
-		h := q.holds[p]
+		h := q.progress.Holds[p]
 		at := time.UnixMilli(h.RetryAt)
 		switch {
 		case h.Parked() || q.replayOf(p) != nil:
-		case at.After(now):
+		case at.After(q.now):
 			q.scheduleRetry(at)
-		case h.Deferred() && w.stream(p).inFlight > 0: // the end of that delivery schedules the next check
-		case h.Offset > position:
+		case h.Deferred() && q.window.stream(p).inFlight > 0: // the end of that delivery schedules the next check
+		case h.Offset > q.progress.Position.Offset:
 			q.awaited = max(q.awaited, h.Offset)
-			q.scheduleRetry(now)
+			q.scheduleRetry(q.now)
 		case len(q.replays) == limit, guarded && p.EventRevision != 0 && slices.ContainsFunc(q.replays, isLate):
-			q.scheduleRetry(now)
+			q.scheduleRetry(q.now)
 		default:
 			q.replays = append(q.replays, &replay{key: p})
 		}
@@ -125,18 +141,20 @@ func (q *retries) scheduleRetry(at time.Time) {
 }
 
 // postpone ends a hold's replay and schedules the next one.
-func (q *retries) postpone(now time.Time, p subscription.HoldKey, after time.Duration) {
+func (q *retries) postpone(p subscription.HoldKey, after time.Duration) {
 	q.endReplay(p)
-	h := q.holds[p]
-	h.RetryAt = now.Add(after).UnixMilli()
-	q.holds[p] = h
+	h := q.progress.Holds[p]
+	h.RetryAt = q.now.Add(after).UnixMilli()
+	q.progress.Holds[p] = h
 	q.scheduleRetry(time.UnixMilli(h.RetryAt))
 }
 
 // pickReplay fills d with the next batch of the replays, which take turns, and reports whether there is one. An event
 // that has failed before is sent on its own. Failing streams are omitted unless mayRetry is set.
-func (c *Core) pickReplay(d *Delivery, mayRetry bool) bool {
-	q, suspect, only := &c.retries, c.health.suspect, c.guardedReplay()
+func (sch *scheduler) pickReplay(d *Delivery, mayRetry bool) bool {
+	q := sch.retries
+	suspect := sch.health.suspect
+	only := sch.retries.guardedReplay()
 	for i, r := range q.replays {
 		if only != nil && r != only {
 			continue
@@ -145,8 +163,8 @@ func (c *Core) pickReplay(d *Delivery, mayRetry bool) bool {
 			continue
 		}
 		q.replays = append(slices.Delete(q.replays, i, i+1), r)
-		n := min(len(r.queue), c.health.batchSize)
-		if h := q.holds[r.key]; h.FirstOffset != 0 {
+		n := min(len(r.queue), sch.health.batchSize)
+		if h := q.progress.Holds[r.key]; h.FirstOffset != 0 {
 			n = len(r.queue)
 		} else if h.Attempts > 0 {
 			n = 1
@@ -161,26 +179,26 @@ func (c *Core) pickReplay(d *Delivery, mayRetry bool) bool {
 // skip it.
 func (q *retries) pointAtFailure(d *Delivery) {
 	if d.replay != nil && q.replayOf(d.replay.key) == d.replay {
-		h, e := q.holds[d.replay.key], d.items[0].event
+		h, e := q.progress.Holds[d.replay.key], d.items[0].event
 		h.Revision, h.Offset, h.Recorded, h.Deletion = e.View.Revision, e.View.Offset, e.View.Recorded, e.Removes()
-		q.holds[d.replay.key] = h
+		q.progress.Holds[d.replay.key] = h
 	}
 }
 
 // postponeReplay postpones the replay that a failed delivery belongs to, if any, until the lane's backoff ends.
-func (c *Core) postponeReplay(d *Delivery) {
-	if d.replay != nil && c.retries.replayOf(d.replay.key) == d.replay {
-		c.retries.postpone(c.now, d.replay.key, c.health.backoffUntil.Sub(c.now))
+func (fh *failureHandler) postponeReplay(d *Delivery) {
+	if d.replay != nil && fh.retries.replayOf(d.replay.key) == d.replay {
+		fh.retries.postpone(d.replay.key, fh.health.backoffUntil.Sub(fh.now))
 	}
 }
 
 // retryUntested immediately retries the untested events that first failed before the delivery with the given ID began,
 // which has just succeeded.
-func (q *retries) retryUntested(now time.Time, id uint64) {
+func (q *retries) retryUntested(id uint64) {
 	for p, first := range q.untested {
 		if id > first && q.replayOf(p) == nil {
-			if delete(q.untested, p); !q.holds[p].Parked() {
-				q.postpone(now, p, 0)
+			if delete(q.untested, p); !q.progress.Holds[p].Parked() {
+				q.postpone(p, 0)
 			}
 		}
 	}
@@ -188,12 +206,12 @@ func (q *retries) retryUntested(now time.Time, id uint64) {
 
 // retryOverdue immediately retries the events that have been failing for MinRetryDuration. Another stream has just
 // succeeded, so their next failure can be attributed to them.
-func (q *retries) retryOverdue(now time.Time, set *Settings) {
-	for p, h := range q.holds {
-		if !h.Parked() && set.isOverdue(now, h) {
-			h.RetryAt = now.UnixMilli()
-			q.holds[p] = h
-			q.scheduleRetry(now)
+func (q *retries) retryOverdue() {
+	for p, h := range q.progress.Holds {
+		if !h.Parked() && q.settings.isOverdue(q.now, h) {
+			h.RetryAt = q.now.UnixMilli()
+			q.progress.Holds[p] = h
+			q.scheduleRetry(q.now)
 		}
 	}
 }

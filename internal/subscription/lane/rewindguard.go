@@ -10,7 +10,7 @@ import (
 
 // Custom statements may not be idempotent, so a lane that runs them must not start before Checkpoint.Reached. A lane
 // without a checkpoint takes Reached from the evidence that remains: the log's copy of a lost checkpoint, or the
-// checkpoints that earlier definitions have left in the sink. Core.checkRewind then treats it like a restart.
+// checkpoints that earlier definitions have left in the sink. progress.checkRewind then treats it like a restart.
 
 // succeeds reports whether o would repeat the effects of an earlier subscription by delivering the same events. A
 // rebuild has tables of its own.
@@ -21,12 +21,12 @@ func succeeds(o subscription.Origin, earlier subscription.Origin) bool {
 }
 
 // appliedAfter returns the value of Checkpoint.Applied, assuming that d succeeds.
-func (c *Core) appliedAfter(d *Delivery) subscription.Applied {
-	if !c.mode.HasStatements() {
-		return c.checkpoint.Applied
+func (pr *progress) appliedAfter(d *Delivery) subscription.Applied {
+	if !pr.mode.HasStatements() {
+		return pr.Applied
 	}
-	next := subscription.Applied{Origin: c.mode.Origin(), Topics: map[string]uint64{}}
-	maps.Copy(next.Topics, c.checkpoint.Applied.Topics)
+	next := subscription.Applied{Origin: pr.mode.Origin(), Topics: map[string]uint64{}}
+	maps.Copy(next.Topics, pr.Applied.Topics)
 	for _, it := range d.items {
 		next.Record(it.stream.key.Topic, it.offset())
 	}
@@ -34,28 +34,28 @@ func (c *Core) appliedAfter(d *Delivery) subscription.Applied {
 }
 
 // checkRewind returns an error if delivering the events after an offset would apply custom statements twice.
-func (c *Core) checkRewind(offset uint64) error {
-	if !c.mode.HasStatements() || offset >= c.checkpoint.Reached {
+func (pr *progress) checkRewind(offset uint64) error {
+	if !pr.mode.HasStatements() || offset >= pr.Reached {
 		return nil
 	}
-	reached := position.Position{Shard: c.checkpoint.Position.Shard, History: c.checkpoint.Position.History, Offset: c.checkpoint.Reached}
+	reached := position.Position{Shard: pr.Position.Shard, History: pr.Position.History, Offset: pr.Reached}
 	return errs.New(errs.Invalid, "subscription %s uses custom statements, which would be applied twice; pause it, empty its "+
 		"tables, restart it with --emptied, and resume it; or, to keep the tables and continue after offset %d, run "+
 		"`gesta subscriptions restart %[1]s --shard %[3]d --lane %d --from pos:%s --yes`",
-		c.settings.Name, reached.Offset, reached.Shard, c.settings.Lane, reached).With("field", "emptied")
+		pr.settings.Name, reached.Offset, reached.Shard, pr.settings.Lane, reached).With("field", "emptied")
 }
 
 // checkStartOver is checkRewind for a lane that has no valid checkpoint and would resume from its starting point.
-func (c *Core) checkStartOver() error {
-	if !c.storedRow.Lost {
+func (sc *storedCheckpoint) checkStartOver() error {
+	if !sc.row.Lost {
 		return nil
 	}
-	return c.checkRewind(c.checkpoint.Position.Offset)
+	return sc.progress.checkRewind(sc.progress.Position.Offset)
 }
 
 // StopLost stops a lane whose checkpoint or table is lost.
 func (c *Core) StopLost(f *subscription.Failure) {
-	if err := c.checkStartOver(); err != nil {
+	if err := c.stored.checkStartOver(); err != nil {
 		f = &subscription.Failure{Fault: subscription.FaultStop, Message: f.Message + "; " + err.Error()}
 	}
 	c.Stop(f)
@@ -64,7 +64,7 @@ func (c *Core) StopLost(f *subscription.Failure) {
 // Recheck reloads the checkpoint of a lane that cannot be resumed, in case an operator has restored it or a rebuild
 // has replaced it. It reports whether it did so.
 func (c *Core) Recheck() bool {
-	if c.checkStartOver() == nil && !c.AwaitsRebuild() {
+	if c.stored.checkStartOver() == nil && !c.AwaitsRebuild() {
 		return false
 	}
 	c.Reload()
@@ -92,15 +92,15 @@ func AppliedEarlier(origin subscription.Origin, checkpoints [][]byte, reads func
 // UpdateOrigin schedules a checkpoint write if the loaded checkpoint names another origin, or none. In the latter case,
 // assume returns the record of the events up to an offset.
 func (c *Core) UpdateOrigin(assume func(offset uint64) subscription.Applied) {
-	if !c.mode.HasStatements() || c.checkpoint.Reached == 0 || c.needsResume() || c.checkpoint.Applied.Origin == c.mode.Origin() {
+	if !c.mode.HasStatements() || c.progress.Reached == 0 || c.stored.needsResume() || c.progress.Applied.Origin == c.mode.Origin() {
 		return
 	}
-	if c.writes.required = true; c.checkpoint.Applied.Origin == (subscription.Origin{}) {
-		c.checkpoint.Applied = assume(c.checkpoint.Reached)
+	if c.writes.required = true; c.progress.Applied.Origin == (subscription.Origin{}) {
+		c.progress.Applied = assume(c.progress.Reached)
 	}
 }
 
 // Reached returns Checkpoint.Reached. known is false while the checkpoint is not loaded or is lost.
 func (c *Core) Reached() (offset uint64, known bool) {
-	return c.checkpoint.Reached, c.load == ioDone && !c.storedRow.Lost
+	return c.progress.Reached, c.stored.load == ioDone && !c.stored.row.Lost
 }

@@ -390,11 +390,11 @@ func (o *optionSimulation) recover() {
 	for range 30 {
 		o.operate(o.replayAndResume)
 		o.pass(time.Minute)
-		if c := o.worker.core; len(c.checkpoint.Holds) == 0 && c.checkpoint.Position.Offset == uint64(len(o.log)) {
+		if c := o.worker.core; len(c.progress.Holds) == 0 && c.progress.Position.Offset == uint64(len(o.log)) {
 			return
 		}
 	}
-	o.t.Fatalf("delivery did not finish: checkpoint %s, health %+v", o.worker.core.checkpoint.Encode(), o.worker.core.health)
+	o.t.Fatalf("delivery did not finish: checkpoint %s, health %+v", o.worker.core.progress.Encode(), o.worker.core.health)
 }
 
 // checkNoStarvation checks that healthy streams behind many hanging ones flow once the first requests have timed out,

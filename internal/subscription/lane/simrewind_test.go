@@ -75,7 +75,7 @@ func (w *simulation) restartPaused(emptied bool) {
 		clear(w.effects)
 		clear(w.skipped)
 	} else {
-		at.Offset = c.checkpoint.Reached
+		at.Offset = c.progress.Reached
 	}
 	for offset := range at.Offset {
 		w.skipped[offset+1] = w.effects[offset+1] == 0
@@ -84,7 +84,7 @@ func (w *simulation) restartPaused(emptied bool) {
 	if err := c.Move(w.now, Move{To: at, Emptied: emptied}); err != nil {
 		w.t.Fatal(err)
 	}
-	w.row, w.rewinds.lost = subscription.Row{Counter: w.row.Counter + 1, Cursor: c.checkpoint.Encode()}, 0
+	w.row, w.rewinds.lost = subscription.Row{Counter: w.row.Counter + 1, Cursor: c.progress.Encode()}, 0
 }
 
 // checkRewinds checks that no event was applied twice, and reports whether there is a checkpoint to compare with.

@@ -152,7 +152,7 @@ func (w *simulation) assemble(s *simWorker, events []subscription.Event) ([]subs
 
 // skipInMirror skips the transaction that blocks a mirror, or one of its events.
 func (w *simulation) skipInMirror(s *simWorker) {
-	unit := s.core.failingItems()
+	unit := s.core.failures.failingItems()
 	if len(unit) == 0 {
 		return
 	}

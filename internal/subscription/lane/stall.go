@@ -21,7 +21,7 @@ func (c *Core) Blockage() (oldest Blockage) {
 			oldest = Blockage{since, cause}
 		}
 	}
-	for _, h := range c.checkpoint.Holds {
+	for _, h := range c.progress.Holds {
 		if isRetrying(h) {
 			consider(time.UnixMilli(h.Since), h.Reason)
 		}
@@ -29,10 +29,10 @@ func (c *Core) Blockage() (oldest Blockage) {
 	if f := c.health.lastFailure; f != nil && !oldest.Since.IsZero() {
 		oldest.Cause = f.Error()
 	}
-	if failing := countHolds(&c.checkpoint, isRetrying); failing > 0 {
+	if failing := countHolds(&c.progress.Checkpoint, isRetrying); failing > 0 {
 		oldest.Cause = fmt.Sprintf("streams that fail and are being retried: %d; last error: %s", failing, oldest.Cause)
 	}
-	if w := &c.writes; w.failures > 0 {
+	if w := c.writes; w.failures > 0 {
 		consider(w.failingSince, "cannot write the checkpoint: "+w.err.Error())
 	}
 	switch since := c.deliveries.oldestInFlight(); {

@@ -88,46 +88,46 @@ type Held struct {
 
 // Status returns the part of the lane's status that the core knows.
 func (c *Core) Status(now time.Time) Status {
-	s := Status{State: subscription.Running, Counts: c.counts, Rate: c.rate.valueAt(now), Loaded: c.load == ioDone, Preparing: c.isPreparing(),
+	s := Status{State: subscription.Running, Counts: c.counts, Rate: c.rate.valueAt(now), Loaded: c.stored.load == ioDone, Preparing: c.progress.isPreparing(),
 		Awaiting: c.window.awaited != nil}
-	if s.SetProgress(&c.checkpoint); !s.Loaded {
+	if s.SetProgress(&c.progress.Checkpoint); !s.Loaded {
 		s.Last = c.LastLoaded()
 	}
 	for i, h := range s.Held {
 		s.Held[i].Detail = c.retries.notes[h.Event(h.Revision)].detail
 	}
-	h := &c.health
+	h := c.health
 	if h.lastFailure != nil {
 		s.LastError = h.lastFailure.Error()
 	}
 	switch retrying := h.sinkDown || h.attempts > 0 || h.stuck(now); {
-	case c.ahead != nil && s.Loaded:
-		s.State, s.Reason = subscription.Ahead, c.aheadReason()
+	case c.stored.ahead != nil && s.Loaded:
+		s.State, s.Reason = subscription.Ahead, c.stored.aheadReason()
 	case h.stopReason != "" && c.mode.Is(Mirror) && h.attempts > 0:
-		s.State, s.Reason = subscription.Stopped, h.stopReason+c.mirrorRemedy()
+		s.State, s.Reason = subscription.Stopped, h.stopReason+c.failures.mirrorRemedy()
 	case h.stopReason != "":
 		s.State, s.Reason = subscription.Stopped, h.stopReason
-	case c.actionsAtHoldLimit():
+	case c.progress.actionsAtHoldLimit():
 		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("%d actions are parked or failing, which is the maximum, so further failures stall the others; replay or abandon them", MaxHolds)
 	case retrying && c.mode.Is(Mirror):
-		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("delivery is stalled: %s%s", h.lastFailure, c.mirrorRemedy())
+		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("delivery is stalled: %s%s", h.lastFailure, c.failures.mirrorRemedy())
 	case retrying:
 		s.State, s.Reason = subscription.Retrying, c.health.stallReason(c.settings.Name)
-		if h.attempts > 0 && c.waitsForSink(h.lastFailure) {
+		if h.attempts > 0 && c.failures.waitsForSink(h.lastFailure) {
 			s.Reason += "; on_error does not apply, because strict order cannot tell this failure from an outage"
 		}
-	case c.load != ioDone:
+	case c.stored.load != ioDone:
 		s.State, s.Reason = subscription.Starting, s.LastError
-	case h.lastFailure != nil && h.lastFailure.Partial && c.checkpoint.Holds[h.lastFailed.Stream()].Attempts > 0:
+	case h.lastFailure != nil && h.lastFailure.Partial && c.progress.Holds[h.lastFailed.Stream()].Attempts > 0:
 		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("stream %s is waiting while others continue: %s", h.lastFailed.Stream(), h.lastFailure)
-	case h.unattributed && countHolds(&c.checkpoint, isRetrying) > 0: // the event may have been parked or skipped since
+	case h.unattributed && countHolds(&c.progress.Checkpoint, isRetrying) > 0: // the event may have been parked or skipped since
 		s.State, s.Reason = subscription.Retrying, c.health.unattributedReason(c.settings.Name)
 	default:
 		if stale := c.writes.stale(now); stale != "" {
 			s.State, s.Reason = subscription.Retrying, stale
 		} else if since := c.deliveries.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.mode.Is(Consumers) { // slow consumers are normal
 			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
-		} else if t := c.stalledTransaction(now); t != nil {
+		} else if t := c.window.stalledTransaction(now); t != nil {
 			s.Reason = t.reason(c.settings.Name)
 		} else {
 			s.Reason = s.refusalReason()

@@ -52,10 +52,10 @@ func TestReasonWithoutResponse(t *testing.T) {
 	now, set := time.Now(), coreSettings
 	set.Mode = Transactions
 	c := loadedCore(now, set, subscription.Checkpoint{})
-	c.Read(now, c.epoch, eventsOf("a", 1), position.Position{Offset: 1})
+	c.Read(now, c.progress.epoch, eventsOf("a", 1), position.Position{Offset: 1})
 	c.Delivered(now, c.Next(now).Deliver[0].ID, subscription.ErrOutcomeUnknown)
 	c.Loaded(now, subscription.Checkpoint{}, subscription.Row{})
-	if got := c.checkpoint.Holds[streamA].Reason; got != "no response" {
+	if got := c.progress.Holds[streamA].Reason; got != "no response" {
 		t.Errorf("got reason %q", got)
 	}
 }

@@ -15,17 +15,17 @@ import (
 // oldestReplay returns the replay with the next event in strict order. behind is set if the position has passed events
 // of a stream that is not parked, as after a change to strict order. The window then waits for the replays, and oldest
 // is nil until all of them have been read.
-func (c *Core) oldestReplay() (oldest *replay, behind bool) {
-	if !c.mode.IsStrict() {
+func (q *retries) oldestReplay() (oldest *replay, behind bool) {
+	if !q.mode.IsStrict() {
 		return nil, false
 	}
 	unread := 0
-	for p, h := range c.checkpoint.Holds {
-		if p.EventRevision == 0 && !h.Parked() && h.Offset <= c.checkpoint.Position.Offset {
+	for p, h := range q.progress.Holds {
+		if p.EventRevision == 0 && !h.Parked() && h.Offset <= q.progress.Position.Offset {
 			unread++
 		}
 	}
-	for _, r := range c.retries.replays {
+	for _, r := range q.replays {
 		if r.key.EventRevision != 0 || len(r.queue) == 0 {
 			continue
 		}
@@ -41,14 +41,14 @@ func (c *Core) oldestReplay() (oldest *replay, behind bool) {
 
 // pickFirst selects the first incomplete events of the window, up to one that is left to a replay. It omits parked
 // streams. A transaction or a commit consists of one unit.
-func (c *Core) pickFirst() (picked []*item) {
-	byUnit, bytes := c.mode.IsTransactional() || c.mode.whole, 0
-	for _, it := range c.window.items {
-		if it.state == itemDone || it.stream.held && c.checkpoint.Holds[it.stream.key].Parked() {
+func (sch *scheduler) pickFirst() (picked []*item) {
+	byUnit, bytes := sch.mode.IsTransactional() || sch.mode.whole, 0
+	for _, it := range sch.window.items {
+		if it.state == itemDone || it.stream.held && sch.progress.Holds[it.stream.key].Parked() {
 			continue
 		}
 		bytes += len(it.event.Recorded)
-		full := len(picked) >= c.health.batchSize || bytes > c.settings.BatchBytes
+		full := len(picked) >= sch.health.batchSize || bytes > sch.settings.BatchBytes
 		if it.stream.held || len(picked) > 0 && (byUnit && it.unit != picked[0].unit || !byUnit && full) {
 			break
 		}
@@ -58,80 +58,80 @@ func (c *Core) pickFirst() (picked []*item) {
 }
 
 // handleStrictFailure handles a rejected event in strict order. The lane retries it until the error policy applies.
-func (c *Core) handleStrictFailure(d *Delivery, f *subscription.Failure) {
+func (fh *failureHandler) handleStrictFailure(d *Delivery, f *subscription.Failure) {
 	if d.isLate() {
-		c.parkFailedReplay(d, f)
+		fh.deadLetters.parkFailedReplay(d, f)
 		return
 	}
-	h := &c.health
+	h := fh.health
 	h.attempts++
 	if h.attempts == 1 {
-		h.failingSince = c.now
+		h.failingSince = fh.now
 	}
-	if h.attempts >= c.settings.Attempts && c.now.Sub(h.failingSince) >= c.settings.MinRetryDuration && !c.waitsForSink(f) &&
-		c.applyErrorPolicyStrict(d.items[0], f) {
+	if h.attempts >= fh.settings.Attempts && fh.now.Sub(h.failingSince) >= fh.settings.MinRetryDuration && !fh.waitsForSink(f) &&
+		fh.applyErrorPolicyStrict(d.items[0], f) {
 		return
 	}
-	wait := c.settings.retryDelay(h.attempts)
-	if c.settings.RetryInterval == 0 {
+	wait := fh.settings.retryDelay(h.attempts)
+	if fh.settings.RetryInterval == 0 {
 		wait = min(wait, MaxBackoff)
 	}
-	h.backoffUntil = c.now.Add(max(wait, f.RetryAfter))
+	h.backoffUntil = fh.now.Add(max(wait, f.RetryAfter))
 }
 
 // waitsForSink reports whether a failure in strict order is exempt from an error policy that would drop the event.
-func (c *Core) waitsForSink(f *subscription.Failure) bool {
-	drops := c.settings.OnError == SkipEvent || c.settings.OnError == ParkEvent
-	return c.mode.IsStrict() && drops && (f.MayBeOutage || f.TimedOut || f.Lost || f.Code == subscription.CodeNoResponse)
+func (fh *failureHandler) waitsForSink(f *subscription.Failure) bool {
+	drops := fh.settings.OnError == SkipEvent || fh.settings.OnError == ParkEvent
+	return fh.mode.IsStrict() && drops && (f.MayBeOutage || f.TimedOut || f.Lost || f.Code == subscription.CodeNoResponse)
 }
 
 // applyErrorPolicyStrict applies the error policy to an event whose attempts are exhausted. It reports whether the lane
 // continues past the event.
-func (c *Core) applyErrorPolicyStrict(it *item, f *subscription.Failure) bool {
-	switch c.settings.OnError {
+func (fh *failureHandler) applyErrorPolicyStrict(it *item, f *subscription.Failure) bool {
+	switch fh.settings.OnError {
 	case SkipEvent:
-		c.skipFirst(it)
+		fh.deadLetters.skipFirst(it)
 		return true
 	case ParkEvent:
-		return c.parkSingle(it, f)
+		return fh.parkSingle(it, f)
 	case StopAll:
-		c.health.stop(fmt.Sprintf("revision %d of %s failed (attempts: %d): %s%s", it.event.View.Revision, it.stream.key, c.health.attempts, f, ResumeHint))
+		fh.health.stop(fmt.Sprintf("revision %d of %s failed (attempts: %d): %s%s", it.event.View.Revision, it.stream.key, fh.health.attempts, f, ResumeHint))
 	}
 	return false
 }
 
 // parkSingle parks one event, so that an operator can inspect and replay it, and continues past it. If
 // the mode keeps units whole, it parks the whole commit, with one hold on its last event.
-func (c *Core) parkSingle(first *item, f *subscription.Failure) bool {
-	parked := c.withRestOfCommit(first)
+func (fh *failureHandler) parkSingle(first *item, f *subscription.Failure) bool {
+	parked := fh.progress.withRestOfCommit(first)
 	it := parked[len(parked)-1]
 	at := it.key()
-	if !canHold(&c.checkpoint, at) {
-		c.backOffAtHoldLimit(f)
+	if !canHold(&fh.progress.Checkpoint, at) {
+		fh.backOffAtHoldLimit(f)
 		return false
 	}
 	hold := subscription.Hold{
 		Revision: at.EventRevision, Offset: it.offset(), Recorded: it.event.View.Recorded,
-		Attempts: max(c.health.attempts-1, 0), Since: c.health.failingSince.UnixMilli(), // before the last attempt
+		Attempts: max(fh.health.attempts-1, 0), Since: fh.health.failingSince.UnixMilli(), // before the last attempt
 	}
-	if c.mode.whole {
+	if fh.mode.whole {
 		hold.FirstOffset = first.offset()
 	}
 	hold.Deletion = slices.ContainsFunc(parked, func(it *item) bool { return it.event.Removes() })
-	c.recordHoldFailure(at, hold, it.event, f)
-	c.unparkIfDeleted(at)
-	c.counts.Parked++
-	c.writes.required = true // store the hold before delivering later events
+	fh.retries.recordHoldFailure(at, hold, it.event, f)
+	fh.deadLetters.unparkIfDeleted(at)
+	fh.counts.Parked++
+	fh.writes.required = true // store the hold before delivering later events
 	for _, it := range parked {
-		c.passItem(it)
+		fh.deadLetters.passItem(it)
 	}
 	return true
 }
 
 // withRestOfCommit returns an event and, if the mode keeps units whole, the later events of its commit.
-func (c *Core) withRestOfCommit(it *item) []*item {
-	if i := slices.Index(c.window.items, it); c.mode.whole && i >= 0 {
-		return c.window.pickUnit(i)
+func (pr *progress) withRestOfCommit(it *item) []*item {
+	if i := slices.Index(pr.window.items, it); pr.mode.whole && i >= 0 {
+		return pr.window.pickUnit(i)
 	}
 	return []*item{it}
 }
@@ -140,23 +140,23 @@ func (c *Core) withRestOfCommit(it *item) []*item {
 func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.key.EventRevision != 0 }
 
 // parkFailedReplay parks an event whose replay failed. Other events do not wait for it.
-func (c *Core) parkFailedReplay(d *Delivery, f *subscription.Failure) {
-	c.makeFinal()
+func (dl *deadLetters) parkFailedReplay(d *Delivery, f *subscription.Failure) {
+	dl.progress.makeFinal()
 	p := d.replay.key
-	h := c.checkpoint.Holds[p]
+	h := dl.progress.Holds[p]
 	h.RetryAt = 0
-	c.retries.endReplay(p)
-	c.recordHoldFailure(p, h, d.items[0].event, f)
-	c.unparkIfDeleted(p)
+	dl.retries.endReplay(p)
+	dl.retries.recordHoldFailure(p, h, d.items[0].event, f)
+	dl.unparkIfDeleted(p)
 }
 
 // ParkFailing moves the failing event or commit of a lane with strict order to the dead-letter queue, regardless of its
 // remaining attempts.
 func (c *Core) ParkFailing(now time.Time) error {
-	if c.now = now; c.needsResume() {
+	if c.now = now; c.stored.needsResume() {
 		return errNeedsResume
 	}
-	failing := c.failingItems()
+	failing := c.failures.failingItems()
 	switch {
 	case !c.mode.IsStrict() || c.settings.OnError != ParkEvent:
 		return errs.New(errs.Invalid, "parking a failing event requires `order: strict` and `on_error: park_event`").With("field", "park")
@@ -164,7 +164,7 @@ func (c *Core) ParkFailing(now time.Time) error {
 		return errs.New(errs.NotFound, "no failing event to park; see `gesta subscriptions describe`")
 	case failing[0].state == itemInFlight:
 		return errs.New(errs.Busy, "the failing event is being retried; repeat the request when that attempt has ended")
-	case !c.parkSingle(failing[0], &subscription.Failure{Reason: subscription.ParkedByOperator}):
+	case !c.failures.parkSingle(failing[0], &subscription.Failure{Reason: subscription.ParkedByOperator}):
 		return errs.New(errs.Rejected, "the dead-letter queue is full; replay or skip some of its events")
 	}
 	c.health.resume()

@@ -60,15 +60,15 @@ type AwaitedTransaction struct {
 
 // Await records the split transaction that the log reader of an epoch withholds. t is nil if there is none.
 func (c *Core) Await(epoch uint64, t *AwaitedTransaction) {
-	if epoch == c.epoch {
+	if epoch == c.progress.epoch {
 		c.window.awaited = t
 	}
 }
 
 // stalledTransaction returns the split transaction that blocks an otherwise idle lane because its source has not
 // continued it for a while, or nil.
-func (c *Core) stalledTransaction(now time.Time) *AwaitedTransaction {
-	if t := c.window.awaited; t != nil && len(c.window.items) == 0 && now.Sub(t.Since) >= slowResponse {
+func (w *window) stalledTransaction(now time.Time) *AwaitedTransaction {
+	if t := w.awaited; t != nil && len(w.items) == 0 && now.Sub(t.Since) >= slowResponse {
 		return t
 	}
 	return nil

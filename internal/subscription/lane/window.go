@@ -11,7 +11,7 @@ type window struct {
 	streams map[subscription.HoldKey]*stream
 	scan    uint64 // numbers the scans of the items
 	units   uint64 // the last unit number
-	// notDue is the number of leading items that pick can skip. It is valid during one call of Core.deliver, in which
+	// notDue is the number of leading items that pick can skip. It is valid during one call of scheduler.deliver, in which
 	// no item becomes due.
 	notDue int
 
