@@ -40,70 +40,6 @@ type shared struct {
 	counts   Counts
 }
 
-// progress owns the checkpoint, including changes that have not been stored yet, and advances it over the window.
-type progress struct {
-	*shared
-	window *window
-	writes *writeScheduler
-
-	subscription.Checkpoint
-	epoch uint64 // incremented to invalidate earlier reads and deliveries
-}
-
-// storedCheckpoint tracks the checkpoint in the log or the sink: whether it is loaded, and whether the lane may continue
-// from it.
-type storedCheckpoint struct {
-	*shared
-	progress *progress
-
-	row        subscription.Row // for a TxSink, the row as of the last transaction
-	inDoubt    *Delivery        // a transaction whose commit was not acknowledged; reloading the row reveals the outcome
-	ahead      *aheadOfLog      // nil unless the lane is in the state Ahead
-	unreadable bool             // the log could not be read from this epoch's checkpoint
-	load       ioState          // progress of loading the checkpoint
-	loads      int              // number of times that the checkpoint was replaced by the stored one
-	loadFailed bool             // the last attempt to load the checkpoint failed
-}
-
-// deadLetters parks and skips events, for the error policy or an operator. It maintains the checkpoint's parked holds.
-type deadLetters struct {
-	*shared
-	window     *window
-	deliveries *deliveries
-	writes     *writeScheduler
-	health     *health
-	progress   *progress
-	retries    *retries
-}
-
-// failureHandler attributes failures to an event or the sink, maintains the sink's health, and applies the error policy.
-type failureHandler struct {
-	*shared
-	window      *window
-	deliveries  *deliveries
-	writes      *writeScheduler
-	health      *health
-	progress    *progress
-	retries     *retries
-	deadLetters *deadLetters
-}
-
-// scheduler decides which events to deliver and when, from the window and from the replays.
-type scheduler struct {
-	*shared
-	window     *window
-	deliveries *deliveries
-	writes     *writeScheduler
-	health     *health
-	progress   *progress
-	stored     *storedCheckpoint
-	retries    *retries
-	failures   *failureHandler
-
-	sent       uint64 // the highest offset that has been sent
-	replayTurn bool   // alternates between replays and the window
-}
-
 // ioState is the progress of an operation that the worker performs for the core.
 type ioState uint8
 
@@ -261,12 +197,6 @@ func (c *Core) SetOutOfMemory(out bool) { c.window.outOfMemory = out }
 // HasRoom reports whether the window has room for more events. It is false while the lane is stopped.
 func (c *Core) HasRoom() bool { return c.scheduler.hasRoom() }
 
-// hasRoom reports whether the lane is running and its window is below the limits.
-func (sch *scheduler) hasRoom() bool {
-	running := sch.stored.load == ioDone && sch.health.stopReason == ""
-	return running && sch.window.bytes < sch.settings.WindowBytes && len(sch.window.items) < sch.settings.WindowEvents
-}
-
 // Read adds the next matching events to the window, in whole units. upTo is the position up to which the log has been
 // scanned. The core takes ownership of the events.
 func (c *Core) Read(now time.Time, epoch uint64, events []subscription.Event, upTo position.Position) {
@@ -303,27 +233,6 @@ func (c *Core) Read(now time.Time, epoch uint64, events []subscription.Event, up
 	c.progress.advancePosition()
 }
 
-// streamOf returns the stream state for a new item. A mirror delivers in log order, so its items need not share the
-// state of a stream without a hold.
-func (pr *progress) streamOf(key subscription.HoldKey) *stream {
-	if pr.mode.Is(Mirror) && pr.window.streams[key] == nil {
-		return &stream{key: key}
-	}
-	return pr.window.stream(key)
-}
-
-// advancePosition moves the checkpoint position to the edge and drops the window items before it.
-func (pr *progress) advancePosition() {
-	n, offset := pr.window.edge(pr.Position.Offset, false)
-	for _, it := range pr.window.items[:n] {
-		if it.stream.held {
-			pr.passHeld(it)
-		}
-	}
-	pr.window.drop(n)
-	pr.Position.Offset = offset
-}
-
 // Next returns the actions to perform now. Call it after every input or batch of delivery results, and at Work.Wake.
 func (c *Core) Next(now time.Time) Work {
 	var w Work
@@ -349,169 +258,6 @@ func (c *Core) Next(now time.Time) Work {
 	}
 	w.End, w.Wake = c.deliveries.skipping, c.scheduler.nextWake()
 	return w
-}
-
-// deliver returns all deliveries that can start now.
-func (sch *scheduler) deliver() (all []*Delivery) {
-	for sch.mayDeliver() {
-		if d := sch.nextDelivery(); d != nil {
-			all = append(all, d)
-		} else if sch.window.notDue = 0; !sch.failures.expireSuspect() {
-			break
-		}
-	}
-	sch.window.notDue = 0
-	return all
-}
-
-// mayDeliver reports whether another delivery may start, given those in flight and any checkpoint write that must
-// precede it.
-func (sch *scheduler) mayDeliver() bool {
-	switch {
-	case sch.mode.IsTransactional():
-		return len(sch.deliveries.inFlight) == 0
-	case sch.mode.IsStrict():
-		return len(sch.deliveries.inFlight) == 0 && sch.writes.settled()
-	}
-	if at := sch.nextSlot(); !at.IsZero() && !at.After(sch.now) {
-		return sch.writes.settled()
-	}
-	return len(sch.deliveries.inFlight) < sch.health.concurrency && sch.writes.settled()
-}
-
-// nextWake returns the next time at which the core has work without new input, or zero if there is none.
-func (sch *scheduler) nextWake() (at time.Time) {
-	consider := func(t time.Time, counts bool) {
-		if counts && t.After(sch.now) && t.Before(farFuture) && (at.IsZero() || t.Before(at)) {
-			at = t
-		}
-	}
-	consider(sch.health.backoffUntil, sch.health.stopReason == "")
-	consider(sch.health.retryFailingAt, sch.health.stopReason == "")
-	consider(sch.nextSlot(), true)
-	consider(sch.deferralTime(), true)
-	if s := sch.health.suspect; s != nil {
-		consider(s.deadline, true)
-	}
-	consider(sch.retries.nextTry, sch.stored.load == ioDone)
-	consider(sch.writes.since.Add(CheckpointInterval), sch.writes.dirty)
-	consider(sch.writes.retryAt, sch.stored.load == ioDone)
-	return at
-}
-
-// nextDelivery builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
-func (sch *scheduler) nextDelivery() *Delivery {
-	d := &Delivery{failures: sch.health.failures, lastSuccess: sch.health.lastSuccess, successAt: sch.health.lastSuccessAt}
-	mayRetry := sch.mayRetry()
-	oldest, behind := sch.retries.oldestReplay()
-	sch.replayTurn = !sch.replayTurn
-	switch {
-	case sch.retries.guardedReplay() != nil:
-		sch.pickReplay(d, mayRetry)
-	case oldest != nil:
-		d.items, d.replay = oldest.queue[:1:1], oldest
-	case behind:
-	case sch.replayTurn && !sch.needsSample() && sch.pickReplay(d, mayRetry):
-	case sch.pickFromWindow(d, mayRetry):
-	default:
-		sch.pickReplay(d, mayRetry)
-	}
-	if d.items == nil && !(sch.mode.IsTransactional() && sch.writes.due(sch.now, sch.progress.Position.Offset)) {
-		return nil
-	}
-	sch.send(d)
-	return d
-}
-
-// pickFromWindow fills d with the next batch of the window, and reports whether there is one.
-func (sch *scheduler) pickFromWindow(d *Delivery, mayRetry bool) bool {
-	w, h, inFlight := sch.window, sch.health, len(sch.deliveries.inFlight)
-	w.scan++
-	switch {
-	case sch.mode.Is(Mirror):
-		if !sch.writes.required { // it stores a command's effect on its own, because its next batch may fail indefinitely
-			d.items = w.pickInOrder(h.batchSize, sch.settings.BatchBytes)
-		}
-	case sch.mode.IsStrict():
-		d.items, d.atomic = sch.pickFirst(), sch.mode.whole
-	case h.batchSize == 1 && h.probing():
-		// For a SQL sink, an event from another unit would split that unit, so the first witness is the next event.
-		if !h.retryFailingAt.IsZero() || h.suspect != nil && !sch.mode.HasUnits() {
-			d.items = w.pickUntried(h.failures + inFlight)
-		}
-		if d.items == nil {
-			d.items = w.pickProbe(h.suspect != nil, mayRetry)
-		}
-	default:
-		if inFlight > 0 && h.timeoutsUntil.After(sch.now) { // the next streams in log order may hang too
-			d.items, d.sample = w.pickUntried(sch.settings.Concurrency-inFlight-1), true
-		}
-		if d.items == nil {
-			d.items = w.pick(h.batchSize, sch.settings.BatchBytes, mayRetry)
-		}
-	}
-	return d.items != nil
-}
-
-// send marks a delivery as in flight and fills in the fields that the sink needs.
-func (sch *scheduler) send(d *Delivery) {
-	sch.seq++
-	d.ID, d.sentAt = sch.seq, sch.now
-	sch.deliveries.inFlight[d.ID] = d
-	d.Events = slices.Grow(d.Events, len(d.items))
-	for _, it := range d.items {
-		it.state = itemInFlight
-		it.stream.inFlight++
-		d.retry = d.retry || it.stream.failing
-		it.event.Restart = restartAt(&sch.progress.Checkpoint, it.offset())
-		it.event.Epoch = sch.progress.Restart
-		it.event.Rewound = sch.progress.Rewound
-		it.event.Repeated = it.offset() <= sch.progress.Repeated
-		if d.replay != nil {
-			h := sch.progress.Holds[d.replay.key]
-			it.event.Late, it.event.Failures = d.replay.key.EventRevision != 0, h.Attempts
-			if h.Revision == it.event.View.Revision {
-				it.event.LastFailure = h.Reason
-			}
-		}
-		sch.sent = max(sch.sent, it.offset())
-		d.Events = append(d.Events, *it.event)
-	}
-	if len(d.items) > 0 {
-		sch.counts.Attempts++
-	}
-	if d.retry {
-		sch.deliveries.retries++
-	}
-	if d.isLate() {
-		d.Events = append(d.Events, d.replay.newerEvents()...)
-	}
-	if sch.mode.Is(Mirror) {
-		moveDefinitionsFirst(d.Events)
-	}
-	if sch.mode.IsTransactional() {
-		d.Known, d.Next = sch.stored.row, sch.progress.checkpointAfter(d)
-		sch.writes.begin(d.ID)
-	}
-}
-
-// checkpointAfter returns the encoded checkpoint that results if d succeeds.
-func (pr *progress) checkpointAfter(d *Delivery) []byte {
-	next := pr.Checkpoint
-	n, offset := pr.window.edge(pr.Position.Offset, true)
-	next.Position.Offset = offset
-	next.Ahead = pr.window.ahead(n, pr.Ahead)
-	next.Reached = reachedAfter(&pr.Checkpoint, d)
-	next.Applied = pr.appliedAfter(d)
-	if d.replay != nil {
-		next = next.Clone()
-		advanceHold(&next, d.replay.key, d.items[len(d.items)-1])
-	}
-	if pr.affectsRefusals(d) {
-		next = next.Clone()
-		updateRefusals(&next, d.items, pr.mode.Is(Mirror))
-	}
-	return next.Encode()
 }
 
 // Delivered records the result of a delivery.
@@ -604,13 +350,4 @@ func (c *Core) succeeded(d *Delivery) {
 		c.failures.markHealthy(d)
 	}
 	c.progress.advancePosition()
-}
-
-// reachedAfter returns the offset of the newest delivered event, assuming that d succeeds.
-func reachedAfter(c *subscription.Checkpoint, d *Delivery) uint64 {
-	newest := c.Reached
-	for _, it := range d.items {
-		newest = max(newest, it.offset())
-	}
-	return newest
 }

@@ -138,12 +138,6 @@ func (c *Core) Replay(now time.Time, p subscription.HoldKey) error {
 	return nil
 }
 
-// needsResume reports whether the checkpoint row is lost, paused or ahead of the log. Each requires an explicit
-// decision, which another command must not make as a side effect.
-func (sc *storedCheckpoint) needsResume() bool {
-	return sc.row.Lost || sc.row.Paused || sc.ahead != nil
-}
-
 // errNeedsResume rejects an operator command while needsResume is true.
 var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or ahead of the log, or its checkpoint could not be loaded; check `gesta subscriptions describe` and resume it first")
 

@@ -149,32 +149,6 @@ func (q *retries) postpone(p subscription.HoldKey, after time.Duration) {
 	q.scheduleRetry(time.UnixMilli(h.RetryAt))
 }
 
-// pickReplay fills d with the next batch of the replays, which take turns, and reports whether there is one. An event
-// that has failed before is sent on its own. Failing streams are omitted unless mayRetry is set.
-func (sch *scheduler) pickReplay(d *Delivery, mayRetry bool) bool {
-	q := sch.retries
-	suspect := sch.health.suspect
-	only := sch.retries.guardedReplay()
-	for i, r := range q.replays {
-		if only != nil && r != only {
-			continue
-		}
-		if len(r.queue) == 0 || r.queue[0].stream.inFlight > 0 || r.queue[0].stream.failing && !mayRetry || suspect != nil && suspect.final && suspect.key == r.key {
-			continue
-		}
-		q.replays = append(slices.Delete(q.replays, i, i+1), r)
-		n := min(len(r.queue), sch.health.batchSize)
-		if h := q.progress.Holds[r.key]; h.FirstOffset != 0 {
-			n = len(r.queue)
-		} else if h.Attempts > 0 {
-			n = 1
-		}
-		d.items, d.replay = r.queue[:n:n], r
-		return true
-	}
-	return false
-}
-
 // pointAtFailure moves the hold of a failed replay past filtered events to the one that failed, so that an operator can
 // skip it.
 func (q *retries) pointAtFailure(d *Delivery) {
@@ -182,13 +156,6 @@ func (q *retries) pointAtFailure(d *Delivery) {
 		h, e := q.progress.Holds[d.replay.key], d.items[0].event
 		h.Revision, h.Offset, h.Recorded, h.Deletion = e.View.Revision, e.View.Offset, e.View.Recorded, e.Removes()
 		q.progress.Holds[d.replay.key] = h
-	}
-}
-
-// postponeReplay postpones the replay that a failed delivery belongs to, if any, until the lane's backoff ends.
-func (fh *failureHandler) postponeReplay(d *Delivery) {
-	if d.replay != nil && fh.retries.replayOf(d.replay.key) == d.replay {
-		fh.retries.postpone(d.replay.key, fh.health.backoffUntil.Sub(fh.now))
 	}
 }
 

@@ -45,14 +45,6 @@ func (pr *progress) checkRewind(offset uint64) error {
 		pr.settings.Name, reached.Offset, reached.Shard, pr.settings.Lane, reached).With("field", "emptied")
 }
 
-// checkStartOver is checkRewind for a lane that has no valid checkpoint and would resume from its starting point.
-func (sc *storedCheckpoint) checkStartOver() error {
-	if !sc.row.Lost {
-		return nil
-	}
-	return sc.progress.checkRewind(sc.progress.Position.Offset)
-}
-
 // StopLost stops a lane whose checkpoint or table is lost.
 func (c *Core) StopLost(f *subscription.Failure) {
 	if err := c.stored.checkStartOver(); err != nil {

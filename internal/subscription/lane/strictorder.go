@@ -139,17 +139,6 @@ func (pr *progress) withRestOfCommit(it *item) []*item {
 // isLate reports whether d replays an individually parked event.
 func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.key.EventRevision != 0 }
 
-// parkFailedReplay parks an event whose replay failed. Other events do not wait for it.
-func (dl *deadLetters) parkFailedReplay(d *Delivery, f *subscription.Failure) {
-	dl.progress.makeFinal()
-	p := d.replay.key
-	h := dl.progress.Holds[p]
-	h.RetryAt = 0
-	dl.retries.endReplay(p)
-	dl.retries.recordHoldFailure(p, h, d.items[0].event, f)
-	dl.unparkIfDeleted(p)
-}
-
 // ParkFailing moves the failing event or commit of a lane with strict order to the dead-letter queue, regardless of its
 // remaining attempts.
 func (c *Core) ParkFailing(now time.Time) error {
