@@ -1,0 +1,64 @@
+package arch
+
+import (
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestDirectoryOrder checks that every directory of internal/ is listed, and that its imports point down.
+func TestDirectoryOrder(t *testing.T) {
+	found := map[string]bool{}
+	forEachSource(t, func(s source) { found[directoryOf(s.pkg())] = true })
+	delete(found, "")
+	want := slices.Sorted(maps.Keys(found))
+	if got := slices.Sorted(slices.Values(directories)); !slices.Equal(got, want) {
+		t.Errorf("directories.go lists\n%v, but internal/ has\n%v", got, want)
+	}
+	for from, imports := range ownImports(t) {
+		slices.Sort(imports)
+		for _, to := range slices.Compact(imports) {
+			if reason := checkDirection(from, to); reason != "" {
+				t.Error(reason)
+			}
+		}
+	}
+}
+
+// TestPackageMap checks that ARCHITECTURE.md lists the directories in the enforced order.
+func TestPackageMap(t *testing.T) {
+	text, err := os.ReadFile("../../ARCHITECTURE.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(text), " Package map")
+	section, _, _ = strings.Cut(section, "\n## ")
+	var got []string
+	for _, names := range regexp.MustCompile(`(?m)^(\w+/ +)+`).FindAllString(section, -1) {
+		got = append(got, strings.Fields(strings.ReplaceAll(names, "/", ""))...)
+	}
+	if !slices.Equal(got, directories) {
+		t.Errorf("the package map lists\n%v, but directories.go has\n%v", got, directories)
+	}
+}
+
+func TestCheckDirection(t *testing.T) {
+	for _, c := range []struct {
+		from, to string
+		allowed  bool
+	}{
+		{"internal/mirror/mysql", "internal/subscription", true},
+		{"internal/subscription/lane", "internal/mirror/verify", false},
+		{"internal/cluster/meta", "internal/cluster", true},
+		{"internal/authz", "internal/auth/authn", false},
+		{"internal/base/cost", "api/jsonscan", true},
+		{"cmd/gesta", "internal/cli", true},
+	} {
+		if reason := checkDirection(c.from, c.to); (reason == "") != c.allowed {
+			t.Errorf("%s → %s: %q", c.from, c.to, reason)
+		}
+	}
+}
