@@ -10,6 +10,9 @@ import (
 
 func validJSON(b []byte) bool { return utf8.Valid(b) && json.Valid(b) }
 
+// maxDepth is the nesting limit of encoding/json.
+const maxDepth = 10_000
+
 var documents = []string{
 	`{"id": "0123456789abcdef", "n": -12.5e+3, "list": [1, 0, 0.1, true, false, null, {}, []], "text": "a\"b\\c\u00e9\n", "é": "ü€😀"}`,
 	"[\n\t{\"a\":1}\r\n]", `"text"`, `12345678901234567890`, ` null `, `{"a":{"b":{"c":[[[[]]]]}}}`, `0`, `-0.0E-1`,

@@ -5,6 +5,8 @@
 // package does no validation of its own, and may panic on other input.
 package jsonwalk
 
+import "github.com/gesta-db/gesta/api/jsonscan"
+
 // Members is an iterator over the members of an object.
 type Members struct {
 	doc []byte
@@ -16,7 +18,7 @@ func Object(v []byte) (w Members, ok bool) {
 	if len(v) == 0 || v[0] != '{' {
 		return w, false
 	}
-	return Members{doc: v, at: skipSpace(v, 1)}, true
+	return Members{doc: v, at: jsonscan.SkipSpace(v, 1)}, true
 }
 
 // Next returns the next member. The name is unquoted but not unescaped.
@@ -24,13 +26,14 @@ func (w *Members) Next() (name, value []byte, ok bool) {
 	if w.doc[w.at] == '}' {
 		return nil, nil, false
 	}
-	end := endOfValue(w.doc, w.at)
+	end := jsonscan.ClosingQuote(w.doc, w.at) + 1
 	name = w.doc[w.at+1 : end-1]
-	from := skipSpace(w.doc, skipSpace(w.doc, end)+1) // skip the colon
-	end = endOfValue(w.doc, from)
+	from := jsonscan.SkipSpace(w.doc, jsonscan.SkipSpace(w.doc, end)+1) // skip the colon
+	end = jsonscan.ValueEnd(w.doc, from)
 	value = w.doc[from:end]
-	if w.at = skipSpace(w.doc, end); w.doc[w.at] == ',' {
-		w.at = skipSpace(w.doc, w.at+1)
+	w.at = jsonscan.SkipSpace(w.doc, end)
+	if w.doc[w.at] == ',' {
+		w.at = jsonscan.SkipSpace(w.doc, w.at+1)
 	}
 	return name, value, true
 }
@@ -46,7 +49,7 @@ func List(v []byte) (w Elements, ok bool) {
 	if len(v) == 0 || v[0] != '[' {
 		return w, false
 	}
-	return Elements{doc: v, at: skipSpace(v, 1)}, true
+	return Elements{doc: v, at: jsonscan.SkipSpace(v, 1)}, true
 }
 
 // Next returns the next element.
@@ -54,50 +57,11 @@ func (w *Elements) Next() (value []byte, ok bool) {
 	if w.doc[w.at] == ']' {
 		return nil, false
 	}
-	end := endOfValue(w.doc, w.at)
+	end := max(jsonscan.ValueEnd(w.doc, w.at), w.at+1) // advance even on malformed input
 	value = w.doc[w.at:end]
-	if w.at = skipSpace(w.doc, end); w.doc[w.at] == ',' {
-		w.at = skipSpace(w.doc, w.at+1)
+	w.at = jsonscan.SkipSpace(w.doc, end)
+	if w.doc[w.at] == ',' {
+		w.at = jsonscan.SkipSpace(w.doc, w.at+1)
 	}
 	return value, true
-}
-
-func skipSpace(doc []byte, i int) int {
-	for doc[i] == ' ' || doc[i] == '\t' || doc[i] == '\n' || doc[i] == '\r' {
-		i++
-	}
-	return i
-}
-
-// endOfValue returns the index after the value at i, which must be inside an object or array.
-func endOfValue(doc []byte, i int) int {
-	depth := 0
-	for ; ; i++ {
-		switch doc[i] {
-		case '"':
-			i = closingQuote(doc, i)
-			if depth == 0 {
-				return i + 1
-			}
-		case '{', '[':
-			depth++
-		case '}', ']':
-			if depth--; depth <= 0 {
-				return i + 1 + depth // exclude the enclosing bracket that ends a number or literal
-			}
-		case ',', ' ', '\t', '\n', '\r':
-			if depth == 0 {
-				return i
-			}
-		}
-	}
-}
-
-func closingQuote(doc []byte, i int) int {
-	for i++; doc[i] != '"'; i++ {
-		if doc[i] == '\\' {
-			i++
-		}
-	}
-	return i
 }

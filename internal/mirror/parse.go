@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/jsonscan"
 	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
@@ -216,44 +217,10 @@ func (s *scanner) member(first bool) (name []byte, ok bool) {
 func (s *scanner) value() []byte {
 	s.peek()
 	start := s.at
-	for depth := 0; s.at < len(s.data); {
-		switch s.data[s.at] {
-		case '"':
-			s.skipString()
-			continue
-		case '{', '[':
-			depth++
-		case '}', ']', ',', ':', ' ', '\t', '\r', '\n':
-			if depth == 0 && s.at > start {
-				return s.data[start:s.at:s.at]
-			}
-			if b := s.data[s.at]; depth == 0 {
-				s.fail()
-				continue
-			} else if b == '}' || b == ']' {
-				depth--
-			}
-		}
-		s.at++
+	s.at = jsonscan.ValueEnd(s.data, start)
+	if s.at == start || s.at == len(s.data) { // a value is always followed by the end of its object
+		s.fail()
+		return nil
 	}
-	s.fail() // a value is always followed by the end of its object
-	return nil
-}
-
-func (s *scanner) skipString() {
-	for s.at++; ; {
-		n := bytes.IndexByte(s.data[s.at:], '"')
-		if n < 0 {
-			s.fail()
-			return
-		}
-		s.at += n + 1
-		backslashes := 0
-		for s.data[s.at-2-backslashes] == '\\' {
-			backslashes++
-		}
-		if backslashes%2 == 0 {
-			return
-		}
-	}
+	return s.data[start:s.at:s.at]
 }

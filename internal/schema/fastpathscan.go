@@ -3,9 +3,9 @@ package schema
 import (
 	"bytes"
 	"math"
-	"strings"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/api/jsonscan"
 	"github.com/gesta-db/gesta/api/jsonwalk"
 )
 
@@ -27,10 +27,9 @@ type fastScanner struct {
 
 // next skips whitespace and returns the next byte, or 0 at the end of the input.
 func (w *fastScanner) next() byte {
-	for ; w.i < len(w.b); w.i++ {
-		if c := w.b[w.i]; c != ' ' && c != '\n' && c != '\t' && c != '\r' {
-			return c
-		}
+	w.i = jsonscan.SkipSpace(w.b, w.i)
+	if w.i < len(w.b) {
+		return w.b[w.i]
 	}
 	return 0
 }
@@ -125,41 +124,17 @@ func (w *fastScanner) object(q *fastRule, remainingDepth int) bool {
 
 // text consumes a string and returns it unquoted and unescaped.
 func (w *fastScanner) text() (text []byte, ok bool) {
-	plain := true
-	for i := w.i + 1; i < len(w.b); i++ {
-		switch c := w.b[i]; {
-		case c == '"':
-			text, w.i = w.b[w.i:i+1], i+1
-			if plain {
-				return text[1 : len(text)-1], true
-			}
-			text = jsonwalk.Unquote(text)
-			return text, utf8.Valid(text)
-		case c == '\\':
-			n := escape(w.b[i:])
-			if n == 0 {
-				return nil, false
-			}
-			plain, i = false, i+n-1
-		case c < ' ':
-			return nil, false
-		case c >= utf8.RuneSelf:
-			plain = false
-		}
+	end, plain := jsonscan.CheckString(w.b, w.i)
+	if end < 0 {
+		return nil, false
 	}
-	return nil, false
-}
-
-// escape returns the length of the escape sequence at the start of b, or 0 if it is invalid.
-func escape(b []byte) int {
-	const unicode = `\uxxxx`
-	switch {
-	case matchesTemplate(b[:min(len(b), len(unicode))], unicode):
-		return len(unicode)
-	case len(b) > 1 && strings.IndexByte(`"\/bfnrt`, b[1]) >= 0:
-		return 2
+	text = w.b[w.i:end]
+	w.i = end
+	if plain {
+		return text[1 : len(text)-1], true
 	}
-	return 0
+	text = jsonwalk.Unquote(text)
+	return text, utf8.Valid(text)
 }
 
 // acceptsString reports whether an unescaped string certainly satisfies the length, enum and format keywords.

@@ -3,6 +3,8 @@ package schema
 import (
 	"bytes"
 	"encoding/json"
+
+	"github.com/gesta-db/gesta/api/jsonscan"
 )
 
 // maxDigits limits the number of digits of a number and the magnitude of its exponent. Larger numbers take too long to
@@ -14,7 +16,7 @@ func longNumber(doc []byte) int {
 	for i := 0; i < len(doc); {
 		switch c := doc[i]; {
 		case c == '"':
-			i = skipString(doc, i)
+			i = jsonscan.ClosingQuote(doc, i) + 1
 		case c == '-' || '0' <= c && c <= '9':
 			end, long := skipNumber(doc, i)
 			if long {
@@ -26,19 +28,6 @@ func longNumber(doc []byte) int {
 		}
 	}
 	return -1
-}
-
-// skipString returns the index after the JSON string that starts at i.
-func skipString(doc []byte, i int) int {
-	for i++; i < len(doc); i++ {
-		switch doc[i] {
-		case '"':
-			return i + 1
-		case '\\':
-			i++
-		}
-	}
-	return i
 }
 
 // skipNumber returns the index after the number that starts at i, and whether the number is too long.

@@ -60,6 +60,7 @@ var public = map[string]rule{
 	"api/handling":    {layer: layerFoundation},
 	"api/position":    {layer: layerFoundation},
 	"api/jsondata":    {layer: layerFoundation},
+	"api/jsonscan":    {layer: layerFoundation},
 	"api/jsonwalk":    {layer: layerFoundation},
 	"api/jsonquote":   {layer: layerFoundation},
 	"api/secretfile":  {layer: layerFoundation},

@@ -1,5 +1,7 @@
 package cost
 
+import "github.com/gesta-db/gesta/api/jsonscan"
+
 // Estimated memory of the parts of a decoded JSON document, as Go maps and slices or as structs.
 const (
 	objectBytes  = 256
@@ -21,7 +23,7 @@ func CheckJSON(doc []byte, limit int, raw string) error {
 	for i := 0; i < len(doc) && size <= limit; i++ {
 		switch doc[i] {
 		case '"':
-			end := stringEnd(doc, i)
+			end := jsonscan.ClosingQuote(doc, i)
 			name, i = doc[i+1:end], end
 		case '{':
 			inArray, size = append(inArray, false), size+objectBytes
@@ -34,8 +36,9 @@ func CheckJSON(doc []byte, limit int, raw string) error {
 				size += elementBytes
 			}
 		case ':':
-			if size += memberBytes; raw != "" && string(name) == raw {
-				i = valueEnd(doc, i+1) - 1
+			size += memberBytes
+			if raw != "" && string(name) == raw {
+				i = memberEnd(doc, i+1) - 1
 			}
 		}
 	}
@@ -45,36 +48,10 @@ func CheckJSON(doc []byte, limit int, raw string) error {
 	return nil
 }
 
-// stringEnd returns the index of the quote that closes the string starting at i, or len(doc) if there is none.
-func stringEnd(doc []byte, i int) int {
-	for i++; i < len(doc); i++ {
-		switch doc[i] {
-		case '"':
-			return i
-		case '\\':
-			i++
-		}
+// memberEnd returns the index of the comma or bracket that ends the member whose value follows i, or len(doc).
+func memberEnd(doc []byte, i int) int {
+	for i < len(doc) && doc[i] != ',' && doc[i] != '}' && doc[i] != ']' {
+		i = max(jsonscan.ValueEnd(doc, i), i+1)
 	}
-	return len(doc)
-}
-
-// valueEnd returns the index of the comma or bracket that follows the value starting at i, or len(doc).
-func valueEnd(doc []byte, i int) int {
-	for depth := 0; i < len(doc); i++ {
-		switch doc[i] {
-		case '"':
-			i = stringEnd(doc, i)
-		case '{', '[':
-			depth++
-		case '}', ']':
-			if depth--; depth < 0 {
-				return i
-			}
-		case ',':
-			if depth == 0 {
-				return i
-			}
-		}
-	}
-	return len(doc)
+	return i
 }
