@@ -16,11 +16,13 @@ func ParseExternalJSON(text string, refs map[string]string) (_ *JSON, err error)
 	defer errs.Recover(&err)
 	c := newCompiler()
 	c.DefaultDraft(jsonschema.Draft7)
-	c.UseLoader(externalLoader(refs))
+	byURL := map[string]any{}
+	c.UseLoader(externalLoader{texts: refs, loaded: byURL})
 	doc, problem := document("the schema", []byte(text))
 	if problem != nil {
 		return nil, problem
 	}
+	byURL[base+"main"] = doc
 	if err := c.AddResource(base+"main", doc); err != nil {
 		return nil, err
 	}
@@ -28,7 +30,7 @@ func ParseExternalJSON(text string, refs map[string]string) (_ *JSON, err error)
 	if err != nil {
 		return nil, err
 	}
-	s := &JSON{graph: newGraph(compiled), table: &fastRule{undecidable: true}}
+	s := &JSON{graph: newGraph(compiled, c, byURL), table: &fastRule{undecidable: true}}
 	if problem := s.findCycle(); problem != nil {
 		return nil, problem
 	}
@@ -36,12 +38,16 @@ func ParseExternalJSON(text string, refs map[string]string) (_ *JSON, err error)
 }
 
 // externalLoader resolves references to the documents that it holds by name. It never reads a file or the network.
-type externalLoader map[string]string
+type externalLoader struct {
+	texts map[string]string
+	// loaded receives the decoded documents by URL.
+	loaded map[string]any
+}
 
 // Load returns the document with the longest name that matches the end of an absolute URL.
 func (l externalLoader) Load(address string) (any, error) {
 	found := ""
-	for name := range l {
+	for name := range l.texts {
 		matches := name == address || strings.HasSuffix(address, "/"+strings.TrimLeft(name, "./"))
 		if matches && (len(name) > len(found) || len(name) == len(found) && name < found) {
 			found = name
@@ -50,9 +56,10 @@ func (l externalLoader) Load(address string) (any, error) {
 	if found == "" {
 		return nil, errors.New("the schema has no reference with this name")
 	}
-	doc, problem := document(found, []byte(l[found]))
+	doc, problem := document(found, []byte(l.texts[found]))
 	if problem != nil {
 		return nil, problem
 	}
+	l.loaded[address] = doc
 	return doc, nil
 }

@@ -3,7 +3,6 @@ package schema
 import (
 	"cmp"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -36,6 +35,8 @@ type node struct {
 	// discriminators are the properties with const or enum, which usually tell the alternatives of a union apart.
 	discriminators []string
 	constraints    []constraint
+	// anchors are those of the enclosing schema resource. They are set only in a dynamic graph.
+	anchors anchors
 }
 
 // pattern is a regular expression and its cost.
@@ -61,14 +62,15 @@ type dependency struct {
 	schema   *jsonschema.Schema
 }
 
-// newGraph builds the nodes for all subschemas that are reachable from root.
-func newGraph(root *jsonschema.Schema) *graph {
+// newGraph builds the nodes for all subschemas that are reachable from root, which c has compiled. documents holds
+// the decoded documents by URL.
+func newGraph(root *jsonschema.Schema, c *jsonschema.Compiler, documents map[string]any) *graph {
 	g := &graph{root: root, nodes: map[*jsonschema.Schema]*node{}}
 	g.add(trueSchema)
 	g.add(falseSchema)
 	g.add(root)
 	if g.dynamic {
-		g.addDynamicTargets()
+		g.addDynamicTargets(c, documents)
 	}
 	return g
 }
@@ -88,50 +90,6 @@ func (g *graph) add(s *jsonschema.Schema) {
 	if s.Ref != nil {
 		g.nodes[s.Ref].referenced = true
 	}
-}
-
-// addDynamicTargets adds the subschemas that are reachable only through dynamic anchors.
-func (g *graph) addDynamicTargets() {
-	for size := 0; size != len(g.nodes); {
-		size = len(g.nodes)
-		resources := map[*jsonschema.Schema]bool{}
-		for s := range g.nodes {
-			if resource := resourceOf(s); resource != nil {
-				resources[resource] = true
-			}
-		}
-		for resource := range resources {
-			for anchors := dynamicAnchors(resource).MapRange(); anchors.Next(); {
-				g.add(schemaAt(anchors.Value()))
-			}
-		}
-	}
-}
-
-// resourceOf returns the root of the schema resource that contains s. The library exports neither this nor the dynamic
-// anchors; TestValidatorAgreesWithLibrary fails if their representation changes.
-func resourceOf(s *jsonschema.Schema) *jsonschema.Schema {
-	return schemaAt(reflect.ValueOf(s).Elem().Field(resourceField))
-}
-
-// dynamicAnchors returns the map from names to subschemas of a schema resource.
-func dynamicAnchors(resource *jsonschema.Schema) reflect.Value {
-	return reflect.ValueOf(resource).Elem().Field(anchorsField)
-}
-
-var resourceField, anchorsField = fieldIndex("resource"), fieldIndex("dynamicAnchors")
-
-// fieldIndex returns the index of a field of jsonschema.Schema, or -1.
-func fieldIndex(name string) int {
-	if f, ok := reflect.TypeFor[jsonschema.Schema]().FieldByName(name); ok {
-		return f.Index[0]
-	}
-	return -1
-}
-
-// schemaAt converts a reflected pointer from an unexported field of the library to the schema that it points to.
-func schemaAt(pointer reflect.Value) *jsonschema.Schema {
-	return (*jsonschema.Schema)(pointer.UnsafePointer())
 }
 
 // newNode builds the lookup tables for a subschema. It sorts them, so that validation is deterministic.

@@ -53,6 +53,7 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 	all := linter{reported: map[[2]string]bool{}}
 	names := append([]string{mainDocument}, slices.Sorted(maps.Keys(refs))...)
 	addresses := newDocumentURLs(names)
+	byURL := map[string]any{}
 	for _, name := range names {
 		body, path := text, ""
 		if name != mainDocument {
@@ -64,7 +65,9 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 		}
 		s.documents[name], all.draft = doc, draftOf(doc)
 		all.schema(path, doc)
-		if err := c.AddResource(addresses.url(name).String(), doc); err != nil {
+		address := addresses.url(name).String()
+		byURL[address] = doc
+		if err := c.AddResource(address, doc); err != nil {
 			return nil, []Violation{{Field: path, Rule: "is not a valid document name"}}
 		}
 	}
@@ -73,7 +76,7 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 	if err != nil {
 		return nil, []Violation{all.explain(err)}
 	}
-	s.graph = newGraph(compiled)
+	s.graph = newGraph(compiled, c, byURL)
 	if m := s.findCycle(); m != nil {
 		return nil, []Violation{*m}
 	}
@@ -212,7 +215,7 @@ func pathAt(address string) (path string) {
 	}
 	for _, part := range strings.Split(strings.Trim(fragment, "/"), "/") {
 		if name, err := url.PathUnescape(part); err == nil && part != "" {
-			path = memberPath(path, strings.NewReplacer("~1", "/", "~0", "~").Replace(name))
+			path = memberPath(path, pointerUnescaper.Replace(name))
 		}
 	}
 	return path

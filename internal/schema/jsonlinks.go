@@ -48,13 +48,23 @@ func walkSchemas(doc any, address *url.URL, visit func(object map[string]any, ba
 	walk(doc, address)
 }
 
-// baseOf returns the base URL of a subschema, given that of its parent.
-func baseOf(object map[string]any, draft int, parent *url.URL) *url.URL {
+// idOf returns the $id of a subschema without its fragment, or "" if it has none or the draft ignores it.
+func idOf(object map[string]any, draft int) string {
+	if draft < 2019 && object["$ref"] != nil {
+		return ""
+	}
 	id, _ := object["$id"].(string)
 	if draft == 4 {
 		id, _ = object["id"].(string)
 	}
-	if id, _, _ = strings.Cut(id, "#"); id == "" || draft < 2019 && object["$ref"] != nil {
+	id, _, _ = strings.Cut(id, "#")
+	return id
+}
+
+// baseOf returns the base URL of a subschema, given that of its parent.
+func baseOf(object map[string]any, draft int, parent *url.URL) *url.URL {
+	id := idOf(object, draft)
+	if id == "" {
 		return parent
 	}
 	if base, err := parent.Parse(id); err == nil && len(base.String()) <= maxIDBytes {

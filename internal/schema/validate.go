@@ -3,7 +3,6 @@ package schema
 import (
 	"encoding/json"
 	"fmt"
-	"reflect"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
@@ -183,9 +182,9 @@ func (v *validator) references(o *outcome, n *node, in *instance) {
 	v.require(o, n.Ref, in)
 	if target := n.RecursiveRef; target != nil {
 		if target.RecursiveAnchor {
-			target = v.resolveDynamic(target, func(s *jsonschema.Schema) *jsonschema.Schema {
-				if resourceOf(s).RecursiveAnchor {
-					return s
+			target = v.resolveDynamic(target, func(outer *node) *jsonschema.Schema {
+				if outer.anchors.recursive {
+					return outer.Schema
 				}
 				return nil
 			})
@@ -195,12 +194,8 @@ func (v *validator) references(o *outcome, n *node, in *instance) {
 	if ref := n.DynamicRef; ref != nil {
 		target := ref.Ref
 		if ref.Anchor != "" && target.DynamicAnchor == ref.Anchor {
-			name := reflect.ValueOf(ref.Anchor)
-			target = v.resolveDynamic(target, func(s *jsonschema.Schema) *jsonschema.Schema {
-				if anchor := dynamicAnchors(resourceOf(s)).MapIndex(name); anchor.IsValid() {
-					return schemaAt(anchor)
-				}
-				return nil
+			target = v.resolveDynamic(target, func(outer *node) *jsonschema.Schema {
+				return outer.anchors.dynamic[ref.Anchor]
 			})
 		}
 		v.require(o, target, in)
@@ -209,13 +204,11 @@ func (v *validator) references(o *outcome, n *node, in *instance) {
 
 // resolveDynamic resolves a $dynamicRef or $recursiveRef. It calls find on each subschema in the dynamic scope,
 // outermost first, and returns the first result that is not nil, or fallback if there is none.
-func (v *validator) resolveDynamic(
-	fallback *jsonschema.Schema, find func(*jsonschema.Schema) *jsonschema.Schema,
-) *jsonschema.Schema {
+func (v *validator) resolveDynamic(fallback *jsonschema.Schema, find func(*node) *jsonschema.Schema) *jsonschema.Schema {
 	v.usedScope = true
 	for _, a := range v.stack {
 		v.spend(1)
-		if target := find(a.node.Schema); target != nil {
+		if target := find(a.node); target != nil {
 			return target
 		}
 	}
