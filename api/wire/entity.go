@@ -79,6 +79,13 @@ type ExecuteResponse struct {
 	Overtaken bool
 }
 
+// Append appends the encoded response to dst.
+func (r *ExecuteResponse) Append(dst []byte) []byte {
+	c := Write(dst)
+	r.fields(&c)
+	return c.Bytes()
+}
+
 // Read decodes a response.
 func (r *ExecuteResponse) Read(b []byte) error {
 	c := Read(b, Options{})

@@ -49,6 +49,13 @@ type CommandResult struct {
 	Events   int
 }
 
+// Append appends the encoded response to dst.
+func (r *TransactResponse) Append(dst []byte) []byte {
+	c := Write(dst)
+	r.fields(&c)
+	return c.Bytes()
+}
+
 // Read decodes a response, which shares no memory with b afterwards.
 func (r *TransactResponse) Read(b []byte) error {
 	c := Read(b, Options{})

@@ -45,8 +45,10 @@ func TestActionsAreCommittedWithDecision(t *testing.T) {
 	}
 	charge := handling.SendCommand{Kind: "payment", Key: "p", Command: "Charge", OnFailure: "Failed", Metadata: map[string]string{"actor": "saga", "m": "v"}}
 	call := &Call{
+		Request: Request{
+			Metadata: []event.Pair{{Name: "actor", Value: "ann"}, {Name: "correlation_id", Value: "x"}, {Name: "private", Value: "y"}},
+		},
 		Hops: 4, Receipt: &event.Receipt{Key: "pair", ID: "r"},
-		Metadata: []event.Pair{{Name: "actor", Value: "ann"}, {Name: "correlation_id", Value: "x"}, {Name: "private", Value: "y"}},
 	}
 	c := decideWith(t, []string{"k", "payment"}, call, decisionWithActions(
 		handling.Action{Send: &charge}, timer("twice", time.Hour), handling.Action{Send: &handling.SendCommand{Kind: "payment", Key: "p", Command: "Confirm"}},

@@ -30,7 +30,7 @@ func BenchmarkCore(b *testing.B) {
 	n := uint64(0)
 	round := func() {
 		for _, key := range keys {
-			c.Execute(&Call{Kind: testKind, Key: key, Command: "do", Received: now})
+			c.Execute(&Call{Request: Request{Kind: testKind, Key: key, Command: "do"}, Received: now})
 		}
 		s := c.Take()
 		for _, l := range s.Loads {

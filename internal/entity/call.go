@@ -6,20 +6,21 @@ import (
 
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/event"
 )
+
+// Request is what a caller asks of an entity. Every protocol decodes into it, and it travels as a whole to the node that
+// runs the entity. Its fields are those of gesta.v1.ExecuteRequest, with these rules:
+//   - Command is empty for a state query.
+//   - If ID is empty, the command gets a generated ID and is not deduplicated.
+//   - Metadata is sorted by name and has no duplicate names.
+type Request = wire.ExecuteRequest
 
 // Call is a caller's request to an entity: a command or a state query. It also receives the result. The memory that it
 // refers to must not change until Done is called.
 type Call struct {
-	Kind, Key string
-	// Command is the name of the command, or empty for a state query.
-	Command string
-	Payload event.Payload
-	// ID is the idempotency key. If it is empty, the command gets a generated ID and is not deduplicated.
-	ID string
-	// Metadata is sorted by name and has no duplicate names.
-	Metadata []event.Pair
+	Request
 	// RequestContext is opaque data, such as headers, that is passed from the caller to the handler. It is not part of
 	// the command: it is not stored, and may differ on a retry.
 	RequestContext []byte
@@ -31,13 +32,6 @@ type Call struct {
 	Part *Part
 	// Hops is the number of consecutive actions that led to the command, or 0 if it was not sent by an action.
 	Hops int
-	// Expected is the revision that the entity must have, if HasExpected is set.
-	Expected    uint64
-	HasExpected bool
-	// ReturnState requests the state after the command.
-	ReturnState bool
-	// JSON requests the reply and the state as JSON if they are Protobuf messages that the handler has described.
-	JSON bool
 	// FromEvents requests a state folded from all events, without snapshots.
 	FromEvents bool
 	// Background makes a past-state read wait for a handler's capacity behind all commands.

@@ -61,7 +61,7 @@ func TestFoldsOnceUsesStoredState(t *testing.T) {
 	s.att.bindings[0].foldsOnce = true
 	s.events = [][]byte{eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &eventwire.Event{ID: "1", Type: "E"}), 1, 1, []byte("k"), []byte("a"), 1)}
 	s.snapshot = &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("kept")}}
-	c := &Call{Kind: "k", Key: "a", Received: s.now}
+	c := &Call{Request: Request{Kind: "k", Key: "a"}, Received: s.now}
 	s.core.Fold(c, 1)
 	s.settle()
 	if len(s.tasks) > 0 || c.Err != nil || c.Outcome.State == nil || string(c.Outcome.State.Data) != "kept" {

@@ -139,7 +139,10 @@ func (f *fleet) call(c *fleetCaller) {
 		c.call, c.next = nil, f.now.Add(c.pause)
 	}
 	if c.call == nil && !f.now.Before(c.next) {
-		c.call = &Call{Kind: "k", Key: c.key, Command: "C", Payload: event.Payload{Data: []byte(c.data)}, Received: f.now, Deadline: f.now.Add(20 * time.Second)}
+		c.call = &Call{
+			Request:  Request{Kind: "k", Key: c.key, Command: "C", Payload: event.Payload{Data: []byte(c.data)}},
+			Received: f.now, Deadline: f.now.Add(20 * time.Second),
+		}
 		f.core.Execute(c.call)
 	}
 }

@@ -138,7 +138,7 @@ func (e *entity) precheck(b *binding, cmd *command) error {
 		return errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", e.kind.name, e.key, e.revision).With("revision", strconv.FormatUint(e.revision, 10))
 	case cmd.call.Command == "" && e.revision == 0:
 		return errs.New(errs.NotFound, "entity %s/%s has no events", e.kind.name, e.key)
-	case cmd.call.HasExpected && cmd.call.Expected != e.revision:
+	case cmd.call.Expects && cmd.call.Expected != e.revision:
 		conflict := errs.New(errs.Conflict, "entity %s/%s is at revision %d, expected revision %d; reload it and retry", e.kind.name, e.key, e.revision, cmd.call.Expected).
 			With("topic", e.kind.name).With("key", e.key).With("actual_revision", strconv.FormatUint(e.revision, 10))
 		if e.revision > cmd.call.Expected {

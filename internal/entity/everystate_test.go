@@ -52,7 +52,7 @@ func TestEveryState(t *testing.T) {
 		s := newHarness(t, kind)
 		s.core.cfg.Limits.CommitBytes = 5000
 		s.core.cfg.EveryState = func() bool { return !c.older }
-		s.core.Execute(&Call{Kind: "k", Key: "a", Command: "C", Received: s.now})
+		s.core.Execute(&Call{Request: Request{Kind: "k", Key: "a", Command: "C"}, Received: s.now})
 		s.settle()
 		if s.tasks[0].EveryState != (c.every == 0) {
 			t.Errorf("%s: the task has %v", name, s.tasks[0].EveryState)

@@ -17,7 +17,7 @@ import (
 // if any.
 func (s *harness) executeWithState(state *event.State, send func(*Call)) (*Call, *event.Call) {
 	s.Helper()
-	c := &Call{Kind: "k", Key: "a", Command: "C", Received: s.now}
+	c := &Call{Request: Request{Kind: "k", Key: "a", Command: "C"}, Received: s.now}
 	send(c)
 	s.core.Execute(c)
 	s.settle()

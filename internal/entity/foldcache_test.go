@@ -18,7 +18,7 @@ func TestScanContinuesFromPreviousResult(t *testing.T) {
 		for uint64(len(s.events)) < revision {
 			s.events = append(s.events, eventwire.AppendRecorded(nil, e, 1, uint64(len(s.events))+1, []byte("k"), nil, 0))
 		}
-		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
+		c := &Call{Request: Request{Kind: "k", Key: "a"}, Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, revision)
 		s.settle()
 		return c

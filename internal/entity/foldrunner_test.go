@@ -42,7 +42,7 @@ func TestReplayOfOlderStates(t *testing.T) {
 func TestStateUsesNewestVersion(t *testing.T) {
 	s := newHarnessWithOldSnapshot(t)
 	send := func() *Call {
-		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
+		c := &Call{Request: Request{Kind: "k", Key: "a"}, Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, 1)
 		s.settle()
 		return c
@@ -78,7 +78,7 @@ func TestStaleSnapshotIsNotUsed(t *testing.T) {
 		s := newHarness(t, &gestav1.EntityKind{CheckReplay: strict, State: &gestav1.StateType{Name: "S", Version: 1}})
 		s.events = newHarnessWithOldSnapshot(t).events
 		s.snapshot = stateOf(1)
-		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
+		c := &Call{Request: Request{Kind: "k", Key: "a"}, Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, 1)
 		s.settle()
 		now := &event.State{Version: 1, Payload: event.Payload{Type: "S", Data: []byte("recomputed")}}
@@ -103,7 +103,10 @@ func TestBackgroundFoldYieldsToCommands(t *testing.T) {
 		s := newHarness(t, &gestav1.EntityKind{Concurrency: 1, State: &gestav1.StateType{Name: "S", Version: 1}})
 		s.events = newHarnessWithOldSnapshot(t).events
 		for _, key := range []string{"running", "waiting"} {
-			s.core.Fold(&Call{Kind: "k", Key: key, Background: background, Received: s.now, Deadline: s.now.Add(time.Minute)}, 1)
+			s.core.Fold(&Call{
+				Request:    Request{Kind: "k", Key: key},
+				Background: background, Received: s.now, Deadline: s.now.Add(time.Minute),
+			}, 1)
 			s.settle()
 		}
 		s.send("command")

@@ -137,7 +137,10 @@ func (x *executor) reassignUnreadable(l *LoadRequest, unreadable []eventVersion)
 // snapshot. The entity continues if they match, and its queued commands fail otherwise.
 func (x *executor) verifySnapshot(e *entity, l *LoadRequest) {
 	e.verifying = true
-	call := &Call{Kind: e.kind.name, Key: e.key, Received: x.now, Deadline: x.now.Add(l.binding.conf.Timeout)}
+	call := &Call{
+		Request:  Request{Kind: e.kind.name, Key: e.key},
+		Received: x.now, Deadline: x.now.Add(l.binding.conf.Timeout),
+	}
 	x.folds.recompute(call, &fold{kind: e.kind, revision: l.Result.Base, want: l.Result.Snapshot}, func(same bool, err error) {
 		e.verifying = false
 		switch {

@@ -65,7 +65,7 @@ func (s *harness) attach(kind *gestav1.EntityKind) *Attachment {
 func (s *harness) send(key string) *Call { return s.command(key, "C") }
 
 func (s *harness) command(key, name string) *Call {
-	c := &Call{Kind: "k", Key: key, Command: name, Received: s.now, Deadline: s.now.Add(time.Minute)}
+	c := &Call{Request: Request{Kind: "k", Key: key, Command: name}, Received: s.now, Deadline: s.now.Add(time.Minute)}
 	s.core.Execute(c)
 	s.settle()
 	return c
@@ -253,7 +253,10 @@ func TestTimeout(t *testing.T) {
 func TestDelayedCommandReportsTheReason(t *testing.T) {
 	s := newHarness(t, &gestav1.EntityKind{})
 	c := s.send("a")
-	tx := &Transaction{ID: "t", Commands: []*Call{{Kind: "k", Key: "b", Command: "C", Received: s.now, Deadline: c.Deadline}}}
+	tx := &Transaction{ID: "t", Commands: []*Call{{
+		Request:  Request{Kind: "k", Key: "b", Command: "C"},
+		Received: s.now, Deadline: c.Deadline,
+	}}}
 	s.core.Transact(tx, tx.Digest())
 	s.settle()
 	for _, task := range s.tasks {

@@ -106,9 +106,9 @@ func (p *participant) nextCall() *Call {
 	})
 	both.part = Part{Reservation: p.tx.id, Continues: p.answered > 0, Holds: p.index > 0, Retry: p.tx.attempts > 0, participant: p}
 	both.Call = Call{
-		Kind: c.Kind, Key: c.Key, Command: c.Command, Payload: c.Payload, ID: p.tx.ID + "/" + strconv.Itoa(i), Metadata: c.Metadata,
-		Expected: c.Expected, HasExpected: c.HasExpected, Received: c.Received, Deadline: c.Deadline, ClockShift: c.ClockShift, Part: &both.part,
+		Request: c.Request, Received: c.Received, Deadline: c.Deadline, ClockShift: c.ClockShift, Part: &both.part,
 	}
+	both.ID = p.tx.ID + "/" + strconv.Itoa(i)
 	return &both.Call
 }
 

@@ -178,7 +178,7 @@ func (m *pastModel) handle(t *Task) {
 // read requests the state at a revision and runs the Core until it is idle. It resets the counters first.
 func (m *pastModel) read(at uint64) *Call {
 	m.loaded, m.folded = 0, 0
-	c := &Call{Kind: "k", Key: "a", Received: m.now, Deadline: m.now.Add(time.Minute)}
+	c := &Call{Request: Request{Kind: "k", Key: "a"}, Received: m.now, Deadline: m.now.Add(time.Minute)}
 	m.core.Fold(c, at)
 	for range 10_000 {
 		step := m.core.Take()

@@ -108,7 +108,7 @@ func TestRoutingByEventVersion(t *testing.T) {
 	}
 	s.core.Detach(fresh, "left")
 	c := s.send("a")
-	fold := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
+	fold := &Call{Request: Request{Kind: "k", Key: "a"}, Received: s.now, Deadline: s.now.Add(time.Minute)}
 	s.core.Fold(fold, 1)
 	s.settle()
 	s.wait(handlerWaitTimeout)

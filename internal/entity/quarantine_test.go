@@ -60,7 +60,10 @@ func (s *service) restart() {
 }
 
 func (s *service) execute(key, command, id string) *Call {
-	c := &Call{Kind: "k", Key: key, Command: command, ID: id, Received: s.now, Deadline: s.now.Add(time.Minute)}
+	c := &Call{
+		Request:  Request{Kind: "k", Key: key, Command: command, ID: id},
+		Received: s.now, Deadline: s.now.Add(time.Minute),
+	}
 	s.core.Execute(c)
 	return c
 }
@@ -184,7 +187,10 @@ func TestPoisonedHistory(t *testing.T) {
 	s := newService(t, 6)
 	s.crashes = func(t *Task) bool { return t.Key == "a" }
 	for i := range 20 {
-		c := &Call{Kind: "k", Key: "a", Command: fmt.Sprint("C", i), Received: s.now, Deadline: s.now.Add(time.Minute)}
+		c := &Call{
+			Request:  Request{Kind: "k", Key: "a", Command: fmt.Sprint("C", i)},
+			Received: s.now, Deadline: s.now.Add(time.Minute),
+		}
 		if i%2 == 1 {
 			c.Command = ""
 		}
@@ -271,7 +277,7 @@ func TestPoisonedFold(t *testing.T) {
 	s := newService(t, 3)
 	s.events = [][]byte{nil}
 	fold := func() *Call {
-		c := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
+		c := &Call{Request: Request{Kind: "k", Key: "a"}, Received: s.now, Deadline: s.now.Add(time.Minute)}
 		s.core.Fold(c, 1)
 		s.settle()
 		return c
@@ -299,7 +305,10 @@ func TestForwardedCrashes(t *testing.T) {
 		s := newService(t, 4)
 		var c *Call
 		for i := range together + 1 {
-			c = &Call{Kind: "k", Key: fmt.Sprint(i), Command: "C", Crashes: 1, Received: s.now, Deadline: s.now.Add(time.Minute)}
+			c = &Call{
+				Request: Request{Kind: "k", Key: fmt.Sprint(i), Command: "C"},
+				Crashes: 1, Received: s.now, Deadline: s.now.Add(time.Minute),
+			}
 			s.core.Execute(c)
 		}
 		s.crashes = func(t *Task) bool { return t.Key == c.Key }

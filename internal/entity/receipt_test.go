@@ -16,7 +16,7 @@ func TestReceiptIsCommittedWithDecision(t *testing.T) {
 	s := newHarness(t, &gestav1.EntityKind{})
 	receipt := &event.Receipt{Key: "pair", Expected: 3, ID: "r", Data: []byte("{}")}
 	send := func() *Call {
-		c := &Call{Kind: "k", Key: "a", Command: "C", ID: "c", Received: s.now, Receipt: receipt}
+		c := &Call{Request: Request{Kind: "k", Key: "a", Command: "C", ID: "c"}, Received: s.now, Receipt: receipt}
 		s.core.Execute(c)
 		s.settle()
 		return c

@@ -517,7 +517,10 @@ func (w *simulation) key() string { return keys[w.rand.IntN(len(keys))] }
 
 func (w *simulation) send(q *request) {
 	q.tries++
-	call := &Call{Kind: kindOf(q.key), Key: q.key, Command: q.command, ID: q.id, Received: w.now, Deadline: w.now.Add(time.Duration(1+w.rand.IntN(20)) * time.Second)}
+	call := &Call{
+		Request:  Request{Kind: kindOf(q.key), Key: q.key, Command: q.command, ID: q.id},
+		Received: w.now, Deadline: w.now.Add(time.Duration(1+w.rand.IntN(20)) * time.Second),
+	}
 	if w.chance(5) {
 		call.Command, call.ID = "", ""
 		q = nil

@@ -94,7 +94,10 @@ func (m *foldCacheEntry) record(revision uint64, same, early bool) {
 // recompute starts check, a fold that recomputes a stored snapshot, with the entity and deadline of call. It later
 // calls done with whether the result equals the snapshot. A snapshot that cannot be recomputed counts as equal.
 func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, err error)) {
-	check.call = &Call{Kind: call.Kind, Key: call.Key, Received: call.Received, Deadline: call.Deadline}
+	check.call = &Call{
+		Request:  Request{Kind: call.Kind, Key: call.Key},
+		Received: call.Received, Deadline: call.Deadline,
+	}
 	check.done = func(o *Outcome, err error) {
 		switch {
 		case err != nil && !check.inconclusive(err):

@@ -89,7 +89,10 @@ func TestSlowSubmitBlocksNoOtherEntity(t *testing.T) {
 	answered := make(chan *Call, 2)
 	execute := func(key string) {
 		now := time.Now()
-		d.Execute([]*Call{{Kind: "k", Key: key, Command: "do", Received: now, Deadline: now.Add(time.Hour), Done: func(c *Call) { answered <- c }}})
+		d.Execute([]*Call{{
+			Request:  Request{Kind: "k", Key: key, Command: "do"},
+			Received: now, Deadline: now.Add(time.Hour), Done: func(c *Call) { answered <- c },
+		}})
 	}
 	execute("a")
 	receiveWithTimeout(t, "the commit of a", submitting)

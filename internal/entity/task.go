@@ -99,7 +99,7 @@ func (x *executor) fillTask(e *entity, b *binding, t *Task, active *activeTask) 
 	}
 	for size := 0; active.numCommands < room && size < maxTaskBytes && x.commands.pruneQueue(e); {
 		cmd := e.queue.first
-		if active.numCommands > 0 && (cmd.call.HasExpected || cmd.call.Command == "") {
+		if active.numCommands > 0 && (cmd.call.Expects || cmd.call.Command == "") {
 			return // it depends on the outcome of the earlier commands
 		}
 		if e.holder == nil && cmd.call.Part != nil || e.holder != nil && e.holder.pending != cmd {

@@ -18,8 +18,8 @@ import (
 type Transaction struct {
 	// ID is the idempotency key. It must not be empty.
 	ID string
-	// Commands holds at least one command. Only their entity, name, payload, metadata, expected revision and times are
-	// used, and the times must be equal.
+	// Commands holds at least one command. Only their requests and times are used. The requests must not set an ID or
+	// ask for a state or JSON, and the times must be equal.
 	Commands []*Call
 	// Done is called once, on the dispatcher's goroutine, after the result is set. It must not block.
 	Done func(*Transaction)

@@ -79,7 +79,7 @@ func (w *simulation) newTransaction() *Transaction {
 }
 
 func (t *Transaction) add(key, command string) *Transaction {
-	t.Commands = append(t.Commands, &Call{Kind: kindOf(key), Key: key, Command: command})
+	t.Commands = append(t.Commands, &Call{Request: Request{Kind: kindOf(key), Key: key, Command: command}})
 	return t
 }
 
@@ -121,7 +121,8 @@ func (w *simulation) applyRemoteStep() {
 			w.tx.messages = append(w.tx.messages, func() { w.core.Release(q.Release) })
 		default:
 			sent := &Call{
-				Kind: c.Kind, Key: c.Key, Command: c.Command, ID: c.ID, Received: c.Received, Deadline: c.Deadline, Forwarded: true,
+				Request:  Request{Kind: c.Kind, Key: c.Key, Command: c.Command, ID: c.ID},
+				Received: c.Received, Deadline: c.Deadline, Forwarded: true,
 				Part: &Part{Reservation: c.Part.Reservation, Continues: c.Part.Continues, Holds: c.Part.Holds, Retry: c.Part.Retry},
 			}
 			sent.Done = func(*Call) {
@@ -233,7 +234,10 @@ func (w *simulation) finishTransactions(finished []*Transaction) {
 func (w *simulation) checkTransaction(t *Transaction) {
 	events := 0
 	for i, r := range t.Results {
-		c := &Call{Key: t.Commands[i].Key, Command: t.Commands[i].Command, ID: fmt.Sprint(t.ID, "/", i), Outcome: Outcome{Reply: r.Reply, Revision: r.Revision, Events: r.Events}}
+		c := &Call{
+			Request: Request{Key: t.Commands[i].Key, Command: t.Commands[i].Command, ID: fmt.Sprint(t.ID, "/", i)},
+			Outcome: Outcome{Reply: r.Reply, Revision: r.Revision, Events: r.Events},
+		}
 		w.checkResponse(c, w.stream(c.Key))
 		events += r.Events
 	}
@@ -357,7 +361,9 @@ func TestTransactionIsNotStarvedBySingleCommands(t *testing.T) {
 
 func TestMissingHandlerReservesNothing(t *testing.T) {
 	w, _ := newQuietSimulation(t)
-	tx := &Transaction{ID: "t", Commands: []*Call{{Kind: testKind, Key: "k0", Command: "do"}, {Kind: "unserved", Key: "u", Command: "do"}}}
+	tx := &Transaction{ID: "t", Commands: []*Call{{Request: Request{Kind: testKind, Key: "k0", Command: "do"}}, {
+		Request: Request{Kind: "unserved", Key: "u", Command: "do"},
+	}}}
 	for _, c := range tx.Commands {
 		c.Received, c.Deadline = w.now, w.now.Add(time.Minute)
 	}
@@ -455,7 +461,12 @@ func TestTransactionIsNotStarvedByALongQueue(t *testing.T) {
 
 func TestTransactionDigestIgnoresJSONWhitespace(t *testing.T) {
 	digest := func(contentType, data string) [32]byte {
-		return (&Transaction{Commands: []*Call{{Kind: "k", Key: "a", Command: "Do", Payload: event.Payload{ContentType: contentType, Data: []byte(data)}}}}).Digest()
+		return (&Transaction{Commands: []*Call{{
+			Request: Request{
+				Kind: "k", Key: "a", Command: "Do",
+				Payload: event.Payload{ContentType: contentType, Data: []byte(data)},
+			},
+		}}}).Digest()
 	}
 	const typeJSON = "application/json"
 	if digest(typeJSON, `{"n":1}`) != digest(typeJSON, "{\n \"n\": 1}") {

@@ -28,7 +28,10 @@ func TestDetachFreesConcurrencySlots(t *testing.T) {
 		if i == 0 {
 			deadline = now.Add(time.Second)
 		}
-		c.Execute(&Call{Kind: testKind, Key: fmt.Sprint("k", i), Command: "do", Received: now, Deadline: deadline, Done: func(*Call) {}})
+		c.Execute(&Call{
+			Request:  Request{Kind: testKind, Key: fmt.Sprint("k", i), Command: "do"},
+			Received: now, Deadline: deadline, Done: func(*Call) {},
+		})
 	}
 	s := c.Take()
 	if len(s.Loads) != 1 {

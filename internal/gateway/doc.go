@@ -33,6 +33,18 @@
 //	entityService  authorizes and validates commands, state queries, deletions and handlers
 //	entityRouter   sends commands and state queries to the node that runs their entity
 //
-// Start reading at [Gateway.Submit] for appends, [Gateway.Read] for reads, [Gateway.Execute] for commands and
-// [Gateway.Call] for the admin API.
+// # Writes
+//
+// Each kind of write has one type and one entry, whatever its protocol. The blocking form submits a batch of one.
+//
+//	write        type            entry             blocking form
+//	append       event.Commit    Submit            Append
+//	command      entity.Request  Execute           ExecuteOne
+//	transaction  Transaction     StartTransaction  Transact
+//
+// Package event validates a commit while it builds it. The entry validates a command or a transaction. A command that
+// is forwarded to its entity's owner enters there through Execute again. A commit is forwarded below the gateway, from
+// the router to the shard's leader.
+//
+// Start reading at those entries, at [Gateway.Read] for reads and at [Gateway.Call] for the admin API.
 package gateway

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
@@ -104,6 +106,8 @@ func errNoEntities() error {
 
 // Execute submits one caller's commands in order. Each call's Done is called once with the result. For accepted calls,
 // it is not called before Execute returns.
+//
+// A forwarded call has been authorized and validated by the node that received it, and always runs on this node.
 func (es *entityService) Execute(caller Caller, calls []*entity.Call) {
 	now, shift := es.clock.Now(), es.router.testClockOffset()
 	accepted := calls[:0:len(calls)]
@@ -129,14 +133,17 @@ func (es *entityService) checkCall(caller Caller, c *entity.Call) error {
 	if es.dispatcher == nil {
 		return errNoEntities()
 	}
+	if c.Forwarded {
+		return nil
+	}
 	if err := es.admission.admitAppend(); err != nil {
 		return err
 	}
 	if err := es.auth.Authorize(caller, authz.Execute, []byte(c.Kind)); err != nil {
 		return err
 	}
-	if err := event.CheckTopic(c.Kind); err != nil {
-		return errs.New(errs.Invalid, "kind: %w", err).With("field", "kind")
+	if err := checkKind(c.Kind); err != nil {
+		return err
 	}
 	if err := event.CheckCommand(c.Key, c.Command, c.ID, &c.Payload, es.limits); err != nil {
 		return err
@@ -150,7 +157,7 @@ func (es *entityService) checkCall(caller Caller, c *entity.Call) error {
 	return event.CheckMetadata(c.Metadata, es.limits)
 }
 
-// ExecuteOne executes one command and waits for its outcome. If the command is a duplicate whose stored outcome lacks
+// ExecuteOne executes a batch of one and waits for its outcome. If the command is a duplicate whose stored outcome lacks
 // the requested state, ExecuteOne computes the state.
 func (es *entityService) ExecuteOne(ctx context.Context, caller Caller, c *entity.Call) (entity.Outcome, error) {
 	if es.dispatcher == nil {
@@ -177,13 +184,35 @@ func (es *entityService) ExecuteOne(ctx context.Context, caller Caller, c *entit
 	return c.Outcome, nil
 }
 
+// ExecuteForPeer executes a forwarded command as a batch of one. It calls done once, and does not retain body.
+func (es *entityService) ExecuteForPeer(body []byte, deadline time.Time, done func(response []byte, err error)) {
+	if es.dispatcher == nil {
+		done(nil, errNoEntities())
+		return
+	}
+	c, err := decodeForwarded(body)
+	if err != nil {
+		done(nil, err)
+		return
+	}
+	c.Deadline = deadline
+	c.Done = func(c *entity.Call) {
+		response, err := proto.Marshal(replyOf(c))
+		if err != nil {
+			err = errs.New(errs.UnknownOutcome, "cannot encode result of forwarded command: %w", err)
+		}
+		done(response, err)
+	}
+	es.Execute(Caller{}, []*entity.Call{c})
+}
+
 // CompleteState computes the state for a call that requested it but whose outcome lacks it, which happens for
 // duplicates. A command that deleted its entity has no resulting state.
 func (es *entityService) CompleteState(ctx context.Context, c *entity.Call) error {
 	if c.Outcome.Revision == 0 {
 		return nil
 	}
-	s, err := es.router.fold(ctx, &StateQuery{Kind: c.Kind, Key: c.Key, Revision: c.Outcome.Revision, JSON: c.JSON})
+	s, err := es.router.fold(ctx, &StateQuery{Kind: c.Kind, Key: c.Key, Revision: c.Outcome.Revision, JSON: c.AsJSON})
 	if errs.CodeOf(err) == errs.Gone {
 		return nil
 	}
@@ -220,10 +249,18 @@ func (es *entityService) StateAsJSON(kind string, s *event.State) (*event.State,
 	return es.dispatcher.StateAsJSON(kind, s)
 }
 
-// checkNames validates the kind and key of an entity.
-func (es *entityService) checkNames(kind, key string) error {
+// checkKind validates the name of an entity kind.
+func checkKind(kind string) error {
 	if err := event.CheckTopic(kind); err != nil {
 		return errs.New(errs.Invalid, "kind: %w", err).With("field", "kind")
+	}
+	return nil
+}
+
+// checkNames validates the kind and key of an entity.
+func (es *entityService) checkNames(kind, key string) error {
+	if err := checkKind(kind); err != nil {
+		return err
 	}
 	if key == "" {
 		return errs.New(errs.Invalid, "key is required to identify the entity").With("field", "key")

@@ -11,7 +11,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -191,6 +190,10 @@ func (er *entityRouter) EvictConflictingHandlers() {
 func (er *entityRouter) dispatch(calls []*entity.Call) {
 	localCalls := calls[:0:len(calls)]
 	for _, c := range calls {
+		if c.Forwarded {
+			localCalls = append(localCalls, c)
+			continue
+		}
 		if local, node := er.owner(c.Kind, c.Key); local {
 			localCalls = append(localCalls, c)
 		} else {
@@ -211,13 +214,9 @@ func (er *entityRouter) forwardCommand(node uint64, c *entity.Call) {
 	if er.dispatcher != nil {
 		c.Crashes = max(c.Crashes, er.dispatcher.CrashCount(c))
 	}
-	body, err := proto.Marshal(requestOf(c))
-	if err == nil && (c.Crashes > 0 || len(c.RequestContext) > 0 || c.Receipt != nil || c.Hops > 0) {
-		extras := &peerv1.CommandLosses{Losses: uint32(c.Crashes), Aside: c.RequestContext, Receipt: receiptMessage(c.Receipt), Hops: uint32(c.Hops)}
-		body, err = proto.MarshalOptions{}.MarshalAppend(body, extras)
-	}
+	body, err := encodeForwarded(c)
 	if err != nil {
-		c.Err = errs.New(errs.Invalid, "cannot forward command to the node that owns %s/%s: %w", c.Kind, c.Key, err)
+		c.Err = err
 		c.Done(c)
 		return
 	}
@@ -260,47 +259,17 @@ func isRedirect(e *gestav1.Error) bool {
 }
 
 // ServePeers registers the handlers for other nodes' requests about entities.
-func (er *entityRouter) ServePeers(mux *peer.Mux) {
+func (es *entityService) ServePeers(mux *peer.Mux) {
+	er := es.router
 	for background, method := range stateMethods {
 		method.Handle(mux, func(ctx context.Context, q *gestav1.StateRequest) (*gestav1.StateResponse, error) {
 			return er.servePeerState(ctx, q, background)
 		})
 	}
-	methodDecide.Handle(mux, er.servePeerDecide)
+	methodDecide.Handle(mux, es.servePeerDecide)
 	methodRelease.Handle(mux, er.servePeerRelease)
 	methodReplyAsJSON.Handle(mux, er.servePeerReplyAsJSON)
 	methodKinds.Handle(mux, er.servePeerKinds)
-}
-
-// ExecuteForPeer executes a forwarded command on this node, regardless of the entity's current owner. It calls done
-// once.
-func (er *entityRouter) ExecuteForPeer(body []byte, deadline time.Time, done func(response []byte, err error)) {
-	if er.dispatcher == nil {
-		done(nil, errNoEntities())
-		return
-	}
-	q := &gestav1.ExecuteRequest{}
-	if err := proto.Unmarshal(body, q); err != nil {
-		done(nil, errs.New(errs.Invalid, "cannot decode forwarded command: %w", err))
-		return
-	}
-	var lost peerv1.CommandLosses
-	if err := proto.Unmarshal(body, &lost); err != nil {
-		done(nil, errs.New(errs.Invalid, "cannot decode forwarded command: %w", err))
-		return
-	}
-	c := callOf(q)
-	c.Crashes, c.RequestContext, c.Receipt = int(lost.GetLosses()), lost.GetAside(), receiptOf(lost.GetReceipt())
-	c.Hops = int(lost.GetHops())
-	c.Received, c.ClockShift, c.Deadline, c.Forwarded = er.clock.Now(), er.testClockOffset(), deadline, true
-	c.Done = func(c *entity.Call) {
-		response, err := proto.Marshal(replyOf(c))
-		if err != nil {
-			err = errs.New(errs.UnknownOutcome, "cannot encode result of forwarded command: %w", err)
-		}
-		done(response, err)
-	}
-	er.executeLocal([]*entity.Call{c})
 }
 
 // remoteState fetches an entity's state from the node that runs the entity.
@@ -335,7 +304,7 @@ func (er *entityRouter) servePeerState(ctx context.Context, q *gestav1.StateRequ
 // executeLocal passes commands to this node's dispatcher.
 func (er *entityRouter) executeLocal(calls []*entity.Call) {
 	for _, c := range calls {
-		if c.JSON {
+		if c.AsJSON {
 			done := c.Done
 			c.Done = func(c *entity.Call) {
 				er.dispatcher.ConvertToJSON(c)
@@ -367,7 +336,11 @@ func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outco
 // foldLocal asks this node's dispatcher for the state that q selects and waits for the result.
 func (er *entityRouter) foldLocal(ctx context.Context, q *StateQuery) (entity.Outcome, error) {
 	done, now := make(chan struct{}), er.clock.Now()
-	c := &entity.Call{Kind: q.Kind, Key: q.Key, JSON: q.JSON, FromEvents: q.FromEvents, Background: q.Background, Received: now, Deadline: now.Add(DefaultTimeout), Done: func(*entity.Call) { close(done) }}
+	c := &entity.Call{
+		Request:    entity.Request{Kind: q.Kind, Key: q.Key, AsJSON: q.JSON},
+		FromEvents: q.FromEvents, Background: q.Background, Received: now, Deadline: now.Add(DefaultTimeout),
+		Done: func(*entity.Call) { close(done) },
+	}
 	if d, ok := ctx.Deadline(); ok {
 		c.Deadline = InnerDeadline(now, d)
 	}
@@ -384,7 +357,7 @@ func (er *entityRouter) foldLocal(ctx context.Context, q *StateQuery) (entity.Ou
 		}
 		<-done // completes soon after the deadline, with the cause of the delay
 	}
-	if c.JSON {
+	if c.AsJSON {
 		er.dispatcher.ConvertToJSON(c)
 	}
 	if errs.CodeOf(c.Err) == errs.UnknownOutcome { // a state query writes nothing

@@ -46,7 +46,10 @@ func (o *remoteNodes) send(names ...string) (codes []errs.Code) {
 	g := &entityRouter{admission: &admission{}, placement: o, nodes: o, clock: clock.System()}
 	calls, done := make([]*entity.Call, len(names)), make(chan struct{}, len(names))
 	for i, name := range names {
-		calls[i] = &entity.Call{Kind: "k", Key: "a", Command: name, Deadline: time.Now().Add(time.Second), Done: func(*entity.Call) { done <- struct{}{} }}
+		calls[i] = &entity.Call{
+			Request:  entity.Request{Kind: "k", Key: "a", Command: name},
+			Deadline: time.Now().Add(time.Second), Done: func(*entity.Call) { done <- struct{}{} },
+		}
 	}
 	g.dispatch(slices.Clone(calls))
 	for range calls {

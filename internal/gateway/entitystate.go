@@ -17,7 +17,7 @@ type StateQuery struct {
 	Kind, Key string
 	Revision  uint64
 	At        event.Point
-	// JSON, FromEvents and Background have the same meaning as in entity.Call.
+	// JSON, FromEvents and Background correspond to AsJSON, FromEvents and Background of entity.Call.
 	JSON, FromEvents, Background bool
 }
 

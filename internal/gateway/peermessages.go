@@ -1,13 +1,15 @@
 package gateway
 
 import (
-	"maps"
-	"slices"
+	"cmp"
 	"strconv"
+
+	"google.golang.org/protobuf/proto"
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
@@ -15,34 +17,43 @@ import (
 
 // This file converts commands and their outcomes to and from the messages that nodes exchange.
 
-// requestOf converts a command to the request that forwards it.
-func requestOf(c *entity.Call) *gestav1.ExecuteRequest {
-	q := &gestav1.ExecuteRequest{
-		Kind: c.Kind, Key: c.Key, Command: c.Command, Id: c.ID, ReturnState: c.ReturnState, AsJson: c.JSON,
-		Payload: &gestav1.Payload{ContentType: c.Payload.ContentType, Type: c.Payload.Type, Data: c.Payload.Data},
+// typicalRequestBytes is the estimated encoded size of a command without its data and metadata.
+const typicalRequestBytes = 192
+
+// encodeForwarded encodes a command for another node: a gesta.v1.ExecuteRequest, followed by the parts of the call that
+// clients cannot set.
+func encodeForwarded(c *entity.Call) ([]byte, error) {
+	size := typicalRequestBytes + len(c.Payload.Data)
+	for _, p := range c.Metadata {
+		size += len(p.Name) + len(p.Value)
 	}
-	if c.HasExpected {
-		q.ExpectedRevision = &c.Expected
+	body := c.Append(make([]byte, 0, size))
+	if c.Crashes == 0 && len(c.RequestContext) == 0 && c.Receipt == nil && c.Hops == 0 {
+		return body, nil
 	}
-	if len(c.Metadata) > 0 {
-		q.Metadata = make(map[string]string, len(c.Metadata))
-		for _, p := range c.Metadata {
-			q.Metadata[p.Name] = p.Value
-		}
+	body, err := proto.MarshalOptions{}.MarshalAppend(body, &peerv1.CommandLosses{
+		Losses: uint32(c.Crashes), Aside: c.RequestContext, Receipt: receiptMessage(c.Receipt), Hops: uint32(c.Hops),
+	})
+	if err != nil {
+		return nil, errs.New(errs.Invalid, "cannot forward command to the node that owns %s/%s: %w", c.Kind, c.Key, err)
 	}
-	return q
+	return body, nil
 }
 
-// callOf converts a forwarded request to a command.
-func callOf(q *gestav1.ExecuteRequest) *entity.Call {
+// decodeForwarded is the inverse of encodeForwarded. The call shares no memory with body. As in all earlier releases,
+// unknown fields are skipped, so a sender that depends on a field must choose a node that supports it.
+func decodeForwarded(body []byte) (*entity.Call, error) {
+	var extras peerv1.CommandLosses
+	extrasErr := proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(body, &extras)
 	c := &entity.Call{
-		Kind: q.GetKind(), Key: q.GetKey(), Command: q.GetCommand(), ID: q.GetId(), ReturnState: q.GetReturnState(), JSON: q.GetAsJson(), Expected: q.GetExpectedRevision(), HasExpected: q.ExpectedRevision != nil,
-		Payload: event.Payload{ContentType: q.GetPayload().GetContentType(), Type: q.GetPayload().GetType(), Data: q.GetPayload().GetData()},
+		Forwarded: true, Crashes: int(extras.GetLosses()), RequestContext: extras.GetAside(),
+		Receipt: receiptOf(extras.GetReceipt()), Hops: int(extras.GetHops()),
 	}
-	for _, name := range slices.Sorted(maps.Keys(q.GetMetadata())) {
-		c.Metadata = append(c.Metadata, event.Pair{Name: name, Value: q.GetMetadata()[name]})
+	requestErr := c.Read(body, wire.Options{})
+	if err := cmp.Or(extrasErr, requestErr); err != nil {
+		return nil, errs.New(errs.Invalid, "cannot decode forwarded command: %w", err)
 	}
-	return c
+	return c, nil
 }
 
 // receiptMessage converts a command's receipt, which may be nil, to its message.

@@ -17,7 +17,7 @@ import (
 var (
 	methodDecide      = peer.NewMethod[decideRequest, decideResponse]("transaction.decide")
 	methodRelease     = peer.NewMethod[entity.Release, peer.Empty]("transaction.release")
-	methodReplyAsJSON = peer.NewMethod[*gestav1.ExecuteRequest, *gestav1.Payload]("transaction.json")
+	methodReplyAsJSON = peer.NewMethod[peer.Raw, *gestav1.Payload]("transaction.json")
 )
 
 // decideRequest asks an owner to reserve an entity and decide a command; see entity.Part.
@@ -59,9 +59,9 @@ func (er *entityRouter) sendToOwner(q entity.PeerRequest, decided func(*entity.C
 func (er *entityRouter) decideRemotely(send peer.Sender, c *entity.Call) error {
 	ctx, cancel := context.WithDeadline(context.Background(), c.Deadline)
 	defer cancel()
-	command, err := proto.Marshal(requestOf(c))
+	command, err := encodeForwarded(c)
 	if err != nil {
-		return errs.New(errs.Invalid, "cannot forward command to the node that owns %s/%s: %w", c.Kind, c.Key, err)
+		return err
 	}
 	r, err := methodDecide.Send(ctx, send, decideRequest{Reservation: c.Part.Reservation, Continues: c.Part.Continues, Holds: c.Part.Holds, Retry: c.Part.Retry, Command: command})
 	reply := &gestav1.ExecuteReply{}
@@ -84,22 +84,21 @@ func (er *entityRouter) decideRemotely(send peer.Sender, c *entity.Call) error {
 }
 
 // servePeerDecide answers the request that decideRemotely sends.
-func (er *entityRouter) servePeerDecide(ctx context.Context, q decideRequest) (r decideResponse, err error) {
-	if er.dispatcher == nil {
+func (es *entityService) servePeerDecide(ctx context.Context, q decideRequest) (r decideResponse, err error) {
+	if es.dispatcher == nil {
 		return r, errNoEntities()
 	}
-	command := &gestav1.ExecuteRequest{}
-	if err := proto.Unmarshal(q.Command, command); err != nil {
-		return r, errs.New(errs.Invalid, "cannot decode forwarded command: %w", err)
+	c, err := decodeForwarded(q.Command)
+	if err != nil {
+		return r, err
 	}
-	c, done := callOf(command), make(chan struct{})
-	c.Part, c.Done = &entity.Part{Reservation: q.Reservation, Continues: q.Continues, Holds: q.Holds, Retry: q.Retry}, func(*entity.Call) { close(done) }
-	c.Received, c.ClockShift, c.Forwarded = er.clock.Now(), er.testClockOffset(), true
-	c.Deadline = c.Received.Add(DefaultTimeout)
+	done := make(chan struct{})
+	c.Done = func(*entity.Call) { close(done) }
+	c.Part = &entity.Part{Reservation: q.Reservation, Continues: q.Continues, Holds: q.Holds, Retry: q.Retry}
 	if d, ok := ctx.Deadline(); ok {
 		c.Deadline = d
 	}
-	er.dispatcher.Execute([]*entity.Call{c})
+	es.Execute(Caller{}, []*entity.Call{c})
 	select {
 	case <-done:
 	case <-ctx.Done():
@@ -125,7 +124,7 @@ func (er *entityRouter) servePeerRelease(_ context.Context, r entity.Release) (p
 // replyAsJSON converts the reply to a command on the entity's owner, which has the handler's descriptors. It returns
 // the reply unchanged if that is not possible.
 func (er *entityRouter) replyAsJSON(ctx context.Context, c *entity.Call, reply *event.Payload) *event.Payload {
-	q := requestOf(&entity.Call{Kind: c.Kind, Command: c.Command, Payload: *reply})
+	q := (&entity.Request{Kind: c.Kind, Command: c.Command, Payload: *reply}).Append(nil)
 	var p *gestav1.Payload
 	var err error
 	if local, node := er.owner(c.Kind, c.Key); local {
@@ -139,12 +138,15 @@ func (er *entityRouter) replyAsJSON(ctx context.Context, c *entity.Call, reply *
 	return &event.Payload{ContentType: p.GetContentType(), Type: p.GetType(), Data: p.GetData()}
 }
 
-// servePeerReplyAsJSON converts the payload of q, which is the reply to its command.
-func (er *entityRouter) servePeerReplyAsJSON(_ context.Context, q *gestav1.ExecuteRequest) (*gestav1.Payload, error) {
+// servePeerReplyAsJSON converts the payload of the gesta.v1.ExecuteRequest q, which is the reply to its command.
+func (er *entityRouter) servePeerReplyAsJSON(_ context.Context, q peer.Raw) (*gestav1.Payload, error) {
 	if er.dispatcher == nil {
 		return nil, errNoEntities()
 	}
-	c := callOf(q)
+	c, err := decodeForwarded(q)
+	if err != nil {
+		return nil, err
+	}
 	c.Outcome.Reply = &c.Payload
 	er.dispatcher.ConvertToJSON(c)
 	return replyOf(c).GetResponse().GetReply(), nil

@@ -19,7 +19,7 @@ const transactionIDSuffixBytes = 16
 // Transaction is a transaction in flight. Its ID may be empty.
 type Transaction struct {
 	entity.Transaction
-	// JSON requests the replies as JSON; see entity.Call.
+	// JSON requests the replies as JSON; see entity.Request.
 	JSON bool
 	// Deadline is when the caller stops waiting. The zero time means DefaultTimeout from now.
 	Deadline time.Time

@@ -323,7 +323,9 @@ func TestTransactionPermissions(t *testing.T) {
 		if err := guarded("mine"); errs.CodeOf(err) != errs.Forbidden {
 			t.Errorf("a guard without read has the error %v", err)
 		}
-		commands := []*entity.Call{{Kind: "mine", Key: "k", Command: "Do"}, {Kind: "reserved", Key: "k", Command: "Do"}}
+		commands := []*entity.Call{{Request: entity.Request{Kind: "mine", Key: "k", Command: "Do"}}, {
+			Request: entity.Request{Kind: "reserved", Key: "k", Command: "Do"},
+		}}
 		err := n.Gateway().Transact(testcluster.Context(t), caller, &gateway.Transaction{Transaction: entity.Transaction{Commands: commands}})
 		if errs.CodeOf(err) != errs.Forbidden || errs.As(err).Details["command_index"] != "1" {
 			t.Errorf("a command without execute has the error %v", err)

@@ -144,7 +144,10 @@ func (o *Outbox) deliver(ctx context.Context, e *Entry) (*event.Receipt, error) 
 	written, err := o.finish(ctx, e, e.previous, func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
 		// An attempt that has timed out may still refer to its call, so each has its own.
 		out, err := o.o.Execute(ctx, &entity.Call{
-			Kind: e.To.Kind, Key: e.To.Key, Command: e.Command, Payload: e.Payload, ID: e.ID, Metadata: e.Metadata, Hops: e.Hops, Receipt: r,
+			Request: entity.Request{
+				Kind: e.To.Kind, Key: e.To.Key, Command: e.Command, Payload: e.Payload, ID: e.ID, Metadata: e.Metadata,
+			},
+			Hops: e.Hops, Receipt: r,
 		})
 		return err == nil && out.Events > 0 && !out.Repeated, err
 	})

@@ -12,7 +12,7 @@
 //   - Draining lets calls in flight finish, and ends unbounded streams with unavailable and the detail
 //     reason = draining.
 //
-// The hot paths (Append, AppendStream, LookupStream and Read) bypass the generated code: they work on wire bytes and
+// Appends, commands, transactions, lookups and reads bypass the generated code: they work on wire bytes and
 // refer to a frame's few fields by number. Start reading at [New], and then callstream.go and appendstream.go.
 //
 // # Frames on the hot path

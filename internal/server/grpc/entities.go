@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
@@ -15,10 +16,19 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
-// entitiesService returns the descriptor of gesta.v1.Entities, with a hand-written handler for ExecuteStream.
-func entitiesService() *grpc.ServiceDesc {
+// entitiesService returns the descriptor of gesta.v1.Entities, with hand-written handlers for commands and transactions.
+func (srv *Server) entitiesService() *grpc.ServiceDesc {
 	desc := gestav1.Entities_ServiceDesc
 	desc.HandlerType = (*any)(nil)
+	desc.Methods = slices.Clone(desc.Methods)
+	for i := range desc.Methods {
+		switch m := &desc.Methods[i]; m.MethodName {
+		case "Execute":
+			m.Handler = rawMethod[gestav1.ExecuteRequest](srv, gestav1.Entities_Execute_FullMethodName, srv.execute)
+		case "Transact":
+			m.Handler = rawMethod[gestav1.TransactRequest](srv, gestav1.Entities_Transact_FullMethodName, srv.transact)
+		}
+	}
 	desc.Streams = []grpc.StreamDesc{{StreamName: "ExecuteStream", ClientStreams: true, ServerStreams: true, Handler: func(impl any, stream grpc.ServerStream) error {
 		return impl.(entitiesServer).server.executeStream(stream)
 	}}}
@@ -31,25 +41,23 @@ type entitiesServer struct {
 	server *Server
 }
 
-func (e entitiesServer) Execute(ctx context.Context, q *gestav1.ExecuteRequest) (*gestav1.ExecuteResponse, error) {
-	caller, _ := e.server.callerOf(ctx)
-	c := &entity.Call{
-		Kind: q.GetKind(), Key: q.GetKey(), Command: q.GetCommand(), ID: q.GetId(), ReturnState: q.GetReturnState(), JSON: q.GetAsJson(), Expected: q.GetExpectedRevision(), HasExpected: q.ExpectedRevision != nil,
-		Payload:  event.Payload{ContentType: q.GetPayload().GetContentType(), Type: q.GetPayload().GetType(), Data: q.GetPayload().GetData()},
-		Metadata: metadataPairs(ctx, q.GetMetadata()),
+// execute serves the unary Execute method.
+func (srv *Server) execute(ctx context.Context, request []byte) (rpc.Encoded, error) {
+	c := &entity.Call{}
+	if err := decodeExecute(request, &c.Request, wire.Names{}, srv.gw.Limits()); err != nil {
+		return rpc.Encoded{}, err
 	}
-	o, err := e.server.gw.ExecuteOne(ctx, caller, c)
+	c.Metadata = withTraceparent(ctx, c.Metadata)
+	o, err := srv.gw.ExecuteOne(ctx, srv.Caller(ctx), c)
 	if err != nil {
-		return nil, err
+		return rpc.Encoded{}, err
 	}
-	r := &gestav1.ExecuteResponse{Revision: o.Revision, Repeated: o.Repeated, Events: uint32(o.Events), State: stateMessage(&o), Overtaken: o.Overtaken}
-	if o.Position.Shard != 0 {
-		r.Position = o.Position.String()
+	size := dataBytes(o.Reply)
+	if o.State != nil {
+		size += len(o.State.Data)
 	}
-	if o.Reply != nil {
-		r.Reply = &gestav1.Payload{ContentType: o.Reply.ContentType, Type: o.Reply.Type, Data: o.Reply.Data}
-	}
-	return r, nil
+	response := executeResponse(&o)
+	return encodeResponse(size, response.Append), nil
 }
 
 func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*gestav1.StateResponse, error) {
@@ -95,9 +103,19 @@ func metadataPairs(ctx context.Context, m map[string]string) []event.Pair {
 	for name, v := range m {
 		list = append(list, event.Pair{Name: name, Value: v})
 	}
-	if t := rpc.Traceparent(ctx); t != "" && m[traceparentName] == "" {
-		list = append(list, event.Pair{Name: traceparentName, Value: t})
-	}
-	slices.SortFunc(list, func(a, b event.Pair) int { return strings.Compare(a.Name, b.Name) })
-	return list
+	slices.SortFunc(list, comparePairs)
+	return withTraceparent(ctx, list)
 }
+
+// withTraceparent adds the caller's traceparent to sorted metadata that has none.
+func withTraceparent(ctx context.Context, metadata []event.Pair) []event.Pair {
+	pair := event.Pair{Name: traceparentName, Value: rpc.Traceparent(ctx)}
+	at, found := slices.BinarySearchFunc(metadata, pair, comparePairs)
+	if found || pair.Value == "" {
+		return metadata
+	}
+	return slices.Insert(metadata, at, pair)
+}
+
+// comparePairs orders metadata by name.
+func comparePairs(a, b event.Pair) int { return strings.Compare(a.Name, b.Name) }

@@ -8,13 +8,9 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/gesta-db/gesta/api/wire"
-	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/internal/event"
 )
 
 // executor serves one ExecuteStream call.
@@ -75,7 +71,7 @@ func (x *executor) submitChunk(wires []rawCall, overhead int) {
 			continue
 		}
 		if c.Err = w.err; c.Err == nil {
-			c.Err = decodeExecute(w.request, &c.Call, x.names, x.server.gw.Limits())
+			c.Err = decodeExecute(bytes.Clone(w.request), &c.Request, x.names, x.server.gw.Limits())
 		}
 		if c.Err != nil {
 			x.reply(c)
@@ -144,53 +140,12 @@ func (x *executor) reply(c *execution) {
 	}
 }
 
-// decodeExecute decodes an ExecuteRequest. It copies the whole buffer once, because the call retains most of it.
-func decodeExecute(b []byte, c *entity.Call, known wire.Names, lim *limits.Limits) error {
-	var q wire.ExecuteRequest
-	o := wire.Options{Share: true, Names: known, MostPairs: lim.MetadataEntries, Unknown: unknownInRequest}
-	err := q.Read(bytes.Clone(b), o)
-	setCall(c, &q)
-	switch err {
-	case wire.ErrMalformed:
-		return errBadRequest()
-	case wire.ErrPairs:
-		return event.CheckMetadata(c.Metadata, lim)
-	}
-	return err
-}
-
-// setCall copies a decoded request to c.
-func setCall(c *entity.Call, q *wire.ExecuteRequest) {
-	c.Kind, c.Key, c.Command, c.ID, c.Payload = q.Kind, q.Key, q.Command, q.ID, q.Payload
-	c.Expected, c.HasExpected, c.ReturnState, c.JSON, c.Metadata = q.Expected, q.Expects, q.ReturnState, q.AsJSON, q.Metadata
-}
-
-// unknownInRequest rejects unknown fields that could change the meaning of the request.
-func unknownInRequest(message string, _, kind int) error {
-	switch {
-	case message != "request" && protowire.Type(kind) != protowire.BytesType:
-		return errBadRequest()
-	case message == "entry":
-		return nil
-	case message == "payload":
-		return errUnknownField("request.payload.")
-	}
-	return errUnknownField("request.")
-}
-
-func errBadRequest() error {
-	return errs.New(errs.Invalid, "request is not a valid gesta.v1.ExecuteRequest").With("field", "request")
-}
-
 // appendExecuteReply appends one reply of an ExecuteStreamResponse.
 func appendExecuteReply(dst []byte, id uint64, o *entity.Outcome, err error) []byte {
 	r := wire.Reply{ID: id, Error: errorOf(err)}
 	if err == nil {
-		r.Executed = &wire.ExecuteResponse{
-			Reply: o.Reply, Revision: o.Revision, Place: wire.Place{At: o.Position},
-			State: o.State, StateRevision: o.Revision, Repeated: o.Repeated, Events: o.Events,
-			Overtaken: o.Overtaken,
-		}
+		response := executeResponse(o)
+		r.Executed = &response
 	}
 	return r.Append(dst)
 }

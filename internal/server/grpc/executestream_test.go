@@ -134,7 +134,7 @@ func TestCommandDecodingLimits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, known := &entity.Call{}, wire.Names{}
+	c, known := &entity.Request{}, wire.Names{}
 	err = decodeExecute(b, c, known, &l)
 	if e := errs.As(err); errs.CodeOf(err) != errs.TooLarge || e.Details["limit"] != "metadata_entries" || len(c.Metadata) != l.MetadataEntries+1 {
 		t.Errorf("%v, after %d entries", err, len(c.Metadata))

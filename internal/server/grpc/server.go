@@ -59,7 +59,7 @@ func New(o Options) *Server {
 	})
 	srv.RegisterService(&logService, srv)
 	srv.RegisterService(&lookupsService, srv)
-	srv.RegisterService(entitiesService(), entitiesServer{server: srv})
+	srv.RegisterService(srv.entitiesService(), entitiesServer{server: srv})
 	srv.RegisterService(srv.runtimeService(), srv)
 	for _, service := range srv.adminServices() {
 		srv.RegisterService(service, srv)

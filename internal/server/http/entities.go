@@ -84,23 +84,9 @@ type executeResponse struct {
 
 // execute sends a command to an entity and writes the outcome.
 func (srv *Server) execute(w http.ResponseWriter, c *call) error {
-	q, err := parseQuery(c.Request, "return_state", "expect")
+	req := &entity.Call{}
+	expected, err := parseCommandHead(c, &req.Request)
 	if err != nil {
-		return err
-	}
-	req := &entity.Call{Kind: c.path[0], Key: c.path[1], Command: c.path[2], JSON: true}
-	if req.Metadata, err = metadataOf(c.Header); err != nil {
-		return err
-	}
-	if req.ReturnState, err = q.boolean("return_state", false); err != nil {
-		return err
-	}
-	expected, err := expectedRevision(c, q)
-	if err != nil {
-		return err
-	}
-	req.Expected, req.HasExpected = expected.revision, expected.given
-	if req.ID, err = idempotencyKey(c.Header); err != nil {
 		return err
 	}
 	if err := checkEncoding(c.Header); err != nil {
@@ -227,10 +213,15 @@ func metadataOf(h http.Header) (pairs []event.Pair, err error) {
 		}
 		maps.Copy(m, one.event.Metadata)
 	}
+	return sortedPairs(m), nil
+}
+
+// sortedPairs returns metadata sorted by name.
+func sortedPairs(m map[string]string) (pairs []event.Pair) {
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		pairs = append(pairs, event.Pair{Name: name, Value: m[name]})
 	}
-	return pairs, nil
+	return pairs
 }
 
 // stateResponse is the response to a state query.

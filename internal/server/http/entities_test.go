@@ -87,17 +87,17 @@ func TestExecute(t *testing.T) {
 		}
 	}
 	c := f.entities.call
-	if c.Kind != "account" || c.Key != "ann" || c.Command != "Say" || c.ID != "id-1" || !c.ReturnState || !c.HasExpected || c.Expected != 3 || len(c.Metadata) != 1 || string(c.Payload.Data) != `{"amount":5}` {
+	if c.Kind != "account" || c.Key != "ann" || c.Command != "Say" || c.ID != "id-1" || !c.ReturnState || !c.Expects || c.Expected != 3 || len(c.Metadata) != 1 || string(c.Payload.Data) != `{"amount":5}` {
 		t.Errorf("%+v", c)
 	}
 	if b := decodeBody[executeResponse](t, f.do("POST", path+"Bytes", "\x08\x05", "Content-Type", "application/protobuf", "Gesta-Type", "bank.v1.Ask", "Idempotency-Key", "again")); string(b.Reply.DataBase64) != "\x08\x05" || b.Reply.Type != "bank.v1.Reply" || !b.Repeated || f.entities.call.Payload.Type != "bank.v1.Ask" {
 		t.Errorf("%+v %+v", b, f.entities.call)
 	}
-	if n := decodeBody[executeResponse](t, f.do("POST", path+"Nothing", "")); n.Reply != nil || n.Position != "" || f.entities.call.HasExpected {
+	if n := decodeBody[executeResponse](t, f.do("POST", path+"Nothing", "")); n.Reply != nil || n.Position != "" || f.entities.call.Expects {
 		t.Errorf("%+v", n)
 	}
 	f.do("POST", "/v1/entities/account/a%2Fb/commands/Do", "", "If-None-Match", "*")
-	if c := f.entities.call; c.Key != "a/b" || !c.HasExpected || c.Expected != 0 {
+	if c := f.entities.call; c.Key != "a/b" || !c.Expects || c.Expected != 0 {
 		t.Errorf("%+v", c)
 	}
 }

@@ -3,32 +3,17 @@ package http
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
 	"net/http"
-	"slices"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
 // transactionRequest is the body of a transaction.
 type transactionRequest struct {
-	ID       string               `json:"id"`
-	Commands []transactionCommand `json:"commands"`
-}
-
-// transactionCommand is a command in a transactionRequest.
-type transactionCommand struct {
-	Kind             string            `json:"kind"`
-	Key              string            `json:"key"`
-	Command          string            `json:"command"`
-	Type             string            `json:"type"`
-	ContentType      string            `json:"content_type"`
-	Data             json.RawMessage   `json:"data"`
-	DataBase64       []byte            `json:"data_base64"`
-	ExpectedRevision *uint64           `json:"expected_revision"`
-	Metadata         map[string]string `json:"metadata"`
+	ID       string            `json:"id"`
+	Commands []json.RawMessage `json:"commands"`
 }
 
 // transactionResponse is the response to a transaction.
@@ -91,36 +76,16 @@ func (body *transactionRequest) transaction(c *call) (*gateway.Transaction, erro
 		return nil, invalidField("id", "Idempotency-Key and id differ; set only one")
 	}
 	t := &gateway.Transaction{Transaction: entity.Transaction{ID: cmp.Or(body.ID, key)}, JSON: true}
-	for i := range body.Commands {
-		command, err := body.Commands[i].call(shared)
-		if t.Commands = append(t.Commands, command); err != nil {
+	for i, object := range body.Commands {
+		command := &entity.Call{}
+		t.Commands = append(t.Commands, command)
+		switch err := parseCommandObject(object, shared, &command.Request); {
+		case err == nil:
+		case errs.As(err).Details["field"] == "body": // the command's names may not have been parsed
+			return nil, err
+		default:
 			return nil, t.CommandError(i, err)
 		}
 	}
 	return t, nil
-}
-
-// call converts the command, and adds the entries of shared that its metadata lacks. It returns a call even on error.
-func (q *transactionCommand) call(shared []event.Pair) (*entity.Call, error) {
-	c := &entity.Call{Kind: q.Kind, Key: q.Key, Command: q.Command, Payload: event.Payload{ContentType: q.ContentType, Type: q.Type, Data: q.Data}}
-	if c.HasExpected = q.ExpectedRevision != nil; c.HasExpected {
-		c.Expected = *q.ExpectedRevision
-	}
-	metadata := map[string]string{}
-	for _, p := range shared {
-		metadata[p.Name] = p.Value
-	}
-	maps.Copy(metadata, q.Metadata)
-	for _, name := range slices.Sorted(maps.Keys(metadata)) {
-		c.Metadata = append(c.Metadata, event.Pair{Name: name, Value: metadata[name]})
-	}
-	switch {
-	case q.Data != nil && q.DataBase64 != nil:
-		return c, invalidField("data_base64", "data_base64 cannot be combined with data")
-	case q.Data != nil && !isJSONType(q.ContentType):
-		return c, invalidField("data", "data must be JSON, but content_type is %.80q; use data_base64", q.ContentType)
-	case q.DataBase64 != nil:
-		c.Payload.Data = q.DataBase64
-	}
-	return c, nil
 }

@@ -36,7 +36,7 @@ func TestTransaction(t *testing.T) {
 	if !got.Repeated || got.Position != fakeEntityPosition.String() || len(got.Results) != 2 || !strings.Contains(string(got.Results[0].Reply.Data), `"n": 1`) || got.Results[1].Key != "b" {
 		t.Errorf("got %+v", got)
 	}
-	if c := f.entities.call; !c.HasExpected || string(c.Payload.Data) != "\x00\x01" || !slices.Equal(c.Metadata, []event.Pair{{Name: "actor", Value: "ann"}, {Name: "note", Value: "x"}}) {
+	if c := f.entities.call; !c.Expects || string(c.Payload.Data) != "\x00\x01" || !slices.Equal(c.Metadata, []event.Pair{{Name: "actor", Value: "ann"}, {Name: "note", Value: "x"}}) {
 		t.Errorf("the last command is %+v", c)
 	}
 	p := wantProblem(t, f.post(t, "/v1/transactions", `{"commands":[`+command+`,{"kind":"account","key":"b","command":"Refuse"}]}`), http.StatusUnprocessableEntity, "rejected", "")

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
@@ -68,7 +69,20 @@ func (s *singleRequestStream) RecvMsg(m any) error {
 		return err
 	}
 	defer in.Free()
-	err := s.codec.decode(in.buffer, m)
+	return s.codec.decodeRequest(in.buffer, m)
+}
+
+// CheckEncoding returns the error with which a generated method would reject b as a request of m's type, if any.
+func (srv *Server) CheckEncoding(b []byte, m any) error {
+	if err := srv.codec.decodeRequest(mem.SliceBuffer(b), m); err != nil || srv.opts.Check == nil {
+		return err
+	}
+	return srv.opts.Check(m)
+}
+
+// decodeRequest is like decode, but reports a malformed message as gRPC does.
+func (c Codec) decodeRequest(buffer mem.Buffer, m any) error {
+	err := c.decode(buffer, m)
 	if err != nil && errs.CodeOf(err) != errs.TooLarge {
 		return status.Errorf(codes.Internal, "grpc: failed to unmarshal the received message: %v", err)
 	}

@@ -131,14 +131,24 @@ func (srv *Server) checkAndHandle(ctx context.Context, request any, method strin
 			return nil, err
 		}
 	}
-	if m, ok := request.(proto.Message); ok && (srv.opts.CountsAgainstBudget == nil || srv.opts.CountsAgainstBudget(method)) {
-		size, budget := proto.Size(m)+CallOverhead, srv.Conn(ctx).Requests
+	if srv.opts.CountsAgainstBudget == nil || srv.opts.CountsAgainstBudget(method) {
+		size := requestSize(request) + CallOverhead
+		budget := srv.Conn(ctx).Requests
 		if err := budget.Acquire(size); err != nil {
 			return nil, err
 		}
 		defer budget.Release(size)
 	}
 	return handle(ctx, request)
+}
+
+// requestSize returns the encoded size of a request, which is a generated message or its bytes.
+func requestSize(request any) int {
+	if b, ok := request.([]byte); ok {
+		return len(b)
+	}
+	m, _ := request.(proto.Message)
+	return proto.Size(m)
 }
 
 // CallOverhead is the estimated memory cost of a call, in addition to its request bytes.

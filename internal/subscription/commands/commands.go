@@ -125,9 +125,7 @@ func (o *Sink) mistakesPlaceholder(e *subscription.Event, c *entity.Call) bool {
 func (o *Sink) send(ctx context.Context, e *subscription.Event, c *entity.Call) error {
 	execute := func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
 		// An attempt that has timed out may still refer to its call, so each has its own.
-		out, err := o.options.Execute(ctx, &entity.Call{
-			Kind: c.Kind, Key: c.Key, Command: c.Command, Payload: c.Payload, ID: c.ID, Metadata: c.Metadata, Receipt: r,
-		})
+		out, err := o.options.Execute(ctx, &entity.Call{Request: c.Request, Receipt: r})
 		if err != nil && isDuplicate(err) {
 			return false, nil
 		}
@@ -183,7 +181,7 @@ func (o *Sink) call(e *subscription.Event) (*entity.Call, error) {
 	var scope filter.Scope
 	scope.Set(&e.View, e.StateData())
 	name := sha256.Sum256(subscription.AppendName(nil, o.subscription, &of, e.Restart))
-	c := &entity.Call{ID: hex.EncodeToString(name[:]), Metadata: metadata(&of.Event)}
+	c := &entity.Call{Request: entity.Request{ID: hex.EncodeToString(name[:]), Metadata: metadata(&of.Event)}}
 	var err error
 	if c.Kind, err = o.kind.Eval(&scope); err != nil {
 		return nil, err

@@ -73,7 +73,11 @@ func (w *simulation) sendTransfers(rng *rand.Rand) {
 		}
 		p := payment{From: fmt.Sprint("a", rng.IntN(accounts)), To: fmt.Sprint("a", rng.IntN(accounts)), Amount: 1 + rng.IntN(20)}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		_, _ = l.gateway().ExecuteOne(ctx, simCaller, &entity.Call{Kind: accountKind, Key: p.From, Command: "Transfer", Payload: event.Payload{Data: p.encode()}})
+		_, _ = l.gateway().ExecuteOne(ctx, simCaller, &entity.Call{
+			Request: entity.Request{
+				Kind: accountKind, Key: p.From, Command: "Transfer", Payload: event.Payload{Data: p.encode()},
+			},
+		})
 		cancel()
 	}
 }

@@ -98,7 +98,12 @@ func (w *simulation) attemptEntry(e *entry, l *process, timeout time.Duration) (
 	defer cancel()
 	t := &gateway.Transaction{Transaction: entity.Transaction{ID: e.id}}
 	for _, s := range e.steps {
-		t.Commands = append(t.Commands, &entity.Call{Kind: ledgerKind, Key: s.key, Command: s.command, Payload: event.Payload{Data: []byte(strconv.Itoa(s.amount))}})
+		t.Commands = append(t.Commands, &entity.Call{
+			Request: entity.Request{
+				Kind: ledgerKind, Key: s.key, Command: s.command,
+				Payload: event.Payload{Data: []byte(strconv.Itoa(s.amount))},
+			},
+		})
 	}
 	var err error
 	if len(e.steps) > 1 {

@@ -21,8 +21,11 @@ func NewCall(id string, command *anypb.Any, headers *Headers) (*entity.Call, err
 	}
 	encoded, err := headers.encode()
 	return &entity.Call{
-		Kind: chiefofstate.Topic, Key: id, Command: codec.EventType(command), ReturnState: true, RequestContext: encoded,
-		Payload: event.Payload{ContentType: codec.Protobuf, Type: commandType, Data: data},
+		Request: entity.Request{
+			Kind: chiefofstate.Topic, Key: id, Command: codec.EventType(command), ReturnState: true,
+			Payload: event.Payload{ContentType: codec.Protobuf, Type: commandType, Data: data},
+		},
+		RequestContext: encoded,
 	}, err
 }
 

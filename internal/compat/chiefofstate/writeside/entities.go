@@ -47,10 +47,7 @@ func (e *WriteSide) process(
 		first.Metadata = []event.Pair{{Name: eventwire.Traceparent, Value: traceparent}}
 	}
 	return e.withRetry(ctx, id, func(until time.Time) (entity.Outcome, string, error) {
-		call := &entity.Call{
-			Kind: first.Kind, Key: id, Command: first.Command, Payload: first.Payload, ID: first.ID, Metadata: first.Metadata,
-			RequestContext: first.RequestContext, ReturnState: true, Deadline: until,
-		}
+		call := &entity.Call{Request: first.Request, RequestContext: first.RequestContext, Deadline: until}
 		o, err := e.execute(ctx, caller, call)
 		first.ID = cmp.Or(first.ID, o.id) // a forwarded command has been assigned an ID
 		return o.Outcome, first.ID, err
