@@ -3,11 +3,13 @@ package http
 import (
 	"context"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -73,4 +75,22 @@ func TestGuards(t *testing.T) {
 	// Only the condition in a header makes the status 412.
 	unmet := `{"guards":[{"topic":"members","key":"m","expectation":7}],` + events + `}`
 	wantProblem(t, f.post(t, "/v1/streams/loans/new/events", unmet, "If-None-Match", "*"), http.StatusConflict, "conflict", "")
+}
+
+func TestTransactionCommandSyntax(t *testing.T) {
+	var got entity.Request
+	const object = `{"Kind": "k", "key": "x", "k\u0065y": "caf\u00e9", "type": null, "expected_revision": null,
+		"data_base64": "\/w==", "metadata": {"actor": "bob"}}`
+	err := parseCommandObject([]byte(object), []event.Pair{{Name: "actor", Value: "ann"}}, &got)
+	want := entity.Request{
+		Kind: "k", Key: "café", Payload: event.Payload{Data: []byte{0xff}},
+		Metadata: []event.Pair{{Name: "actor", Value: "bob"}},
+	}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v and the error %v", got, err)
+	}
+	f := open(t)
+	for _, command := range []string{`1`, `{"kind":1}`, `{"data_base64":"!"}`, `{"metadata":{"a":1}}`, `{"id":"c"}`} {
+		wantProblem(t, f.post(t, "/v1/transactions", `{"commands":[`+command+`]}`), http.StatusBadRequest, "invalid", "body")
+	}
 }
