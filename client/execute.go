@@ -31,6 +31,11 @@ type Command struct {
 	AsJSON bool
 	// Metadata is passed to the handler and stored with the events.
 	Metadata map[string]string
+	// Strict makes the command fail with [CodeUnavailable] instead of being decided by a build of the handler that would
+	// drop a field of Payload. A server that predates it returns [CodeUnsupported].
+	Strict bool
+	// StateVersion, if not nil, is the preferred version of the state that ReturnState requests; see [InStateVersion].
+	StateVersion *uint32
 
 	changed *changedPayload
 }
@@ -129,6 +134,7 @@ func (c *Command) toWire(pairs []handling.Pair, traceparent string) wire.Execute
 	return wire.ExecuteRequest{
 		Kind: c.Kind, Key: c.Key, Command: c.Name, Payload: handling.Payload(c.Payload), ID: c.ID, Metadata: pairs,
 		Expected: c.Expect.revision, Expects: c.Expect.rule != ruleAny, ReturnState: c.ReturnState, AsJSON: c.AsJSON,
+		Strict: c.Strict, StateVersion: c.StateVersion,
 	}
 }
 
@@ -152,6 +158,12 @@ func AtPoint(point string) StateOption {
 // InJSON requests the state as JSON; see [Command.AsJSON].
 func InJSON() StateOption {
 	return func(r *gestav1.StateRequest) { r.AsJson = true }
+}
+
+// InStateVersion prefers a build of the handler that writes this state version. If none is attached, the state has
+// another version. A server that predates this option returns [CodeUnsupported].
+func InStateVersion(version uint32) StateOption {
+	return func(r *gestav1.StateRequest) { r.StateVersion = &version }
 }
 
 // FromEvents requests a state folded from all events, without snapshots or cached states. Compare it with the normal

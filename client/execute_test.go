@@ -33,6 +33,10 @@ func TestCommandsAreProtobuf(t *testing.T) {
 			want.ExpectedRevision = proto.Uint64(rapid.Uint64().Draw(t, "expected"))
 			c.Expect = Revision(*want.ExpectedRevision)
 		}
+		c.Strict = rapid.Bool().Draw(t, "strict")
+		want.Strict = c.Strict
+		c.StateVersion = rapid.Ptr(rapid.Uint32(), true).Draw(t, "state version")
+		want.StateVersion = c.StateVersion
 		var got gestav1.ExecuteRequest
 		if err := proto.Unmarshal(appendExecute(nil, &c, ""), &got); err != nil {
 			t.Fatal(err)

@@ -16,7 +16,7 @@ type Transaction struct {
 	// something. The default is a random ID, which deduplicates only the client's own retries.
 	ID string
 	// Commands holds 1 to 32 commands for entities on one shard; see [Entity.Command]. Those for one entity are decided
-	// in this order. Their ID, ReturnState and AsJSON must not be set.
+	// in this order. Their ID, ReturnState and AsJSON must not be set, so StateVersion has no effect.
 	Commands []Command
 	// AsJSON requests the replies as JSON; see [Command.AsJSON].
 	AsJSON bool
@@ -71,6 +71,7 @@ func (c *Client) Transact(ctx context.Context, t Transaction) (TransactionResult
 			return TransactionResult{}, errExpectsExists()
 		default:
 			r.Commands[i] = command.toWire(nil, traceparent)
+			r.Commands[i].StateVersion = nil
 		}
 	}
 	k := c.calls.get()

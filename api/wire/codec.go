@@ -302,6 +302,19 @@ func Optional(c *Codec, number uint32, v *uint64, present *bool) {
 	}
 }
 
+// optionalUint32 is like Optional, for a field that is nil if it is absent.
+func (c *Codec) optionalUint32(number uint32, v **uint32) {
+	if c.writing {
+		if *v != nil {
+			c.b = binary.AppendUvarint(append(c.b, byte(number<<3)), uint64(**v))
+		}
+	} else if c.tag == number<<3 {
+		n := uint32(c.number())
+		*v = &n
+		c.next()
+	}
+}
+
 // Fixed encodes or decodes a fixed64 field, and reports whether it decoded one.
 func (c *Codec) Fixed(number uint32, v *uint64) (read bool) {
 	if c.writing {

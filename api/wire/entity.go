@@ -32,6 +32,10 @@ type ExecuteRequest struct {
 	Expects             bool
 	ReturnState, AsJSON bool
 	Metadata            []handling.Pair
+	// Strict forbids a build of the handler that would drop a field of the payload.
+	Strict bool
+	// StateVersion, if not nil, is the preferred version of the returned state.
+	StateVersion *uint32
 }
 
 // Append appends the encoded request to dst.
@@ -62,6 +66,8 @@ func (r *ExecuteRequest) fields(c *Codec) {
 		c.Flag(7, &r.ReturnState)
 		c.Pairs(8, &r.Metadata)
 		c.Flag(9, &r.AsJSON)
+		c.Flag(10, &r.Strict)
+		c.optionalUint32(11, &r.StateVersion)
 	}
 }
 

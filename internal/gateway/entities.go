@@ -212,7 +212,9 @@ func (es *entityService) CompleteState(ctx context.Context, c *entity.Call) erro
 	if c.Outcome.Revision == 0 {
 		return nil
 	}
-	s, err := es.router.fold(ctx, &StateQuery{Kind: c.Kind, Key: c.Key, Revision: c.Outcome.Revision, JSON: c.AsJSON})
+	s, err := es.router.fold(ctx, &StateQuery{
+		Kind: c.Kind, Key: c.Key, Revision: c.Outcome.Revision, JSON: c.AsJSON, StateVersion: c.StateVersion,
+	})
 	if errs.CodeOf(err) == errs.Gone {
 		return nil
 	}

@@ -274,7 +274,10 @@ func (es *entityService) ServePeers(mux *peer.Mux) {
 
 // remoteState fetches an entity's state from the node that runs the entity.
 func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *StateQuery) (entity.Outcome, error) {
-	q := &gestav1.StateRequest{Kind: query.Kind, Key: query.Key, AsJson: query.JSON, FromEvents: query.FromEvents}
+	q := &gestav1.StateRequest{
+		Kind: query.Kind, Key: query.Key, AsJson: query.JSON, FromEvents: query.FromEvents,
+		StateVersion: query.StateVersion,
+	}
 	if query.Revision > 0 {
 		q.Moment = &gestav1.StateRequest_Revision{Revision: query.Revision}
 	}
@@ -294,7 +297,10 @@ func (er *entityRouter) servePeerState(ctx context.Context, q *gestav1.StateRequ
 	if er.dispatcher == nil {
 		return nil, errNoEntities()
 	}
-	o, err := er.foldLocal(ctx, &StateQuery{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents(), Background: background})
+	o, err := er.foldLocal(ctx, &StateQuery{
+		Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(),
+		FromEvents: q.GetFromEvents(), Background: background, StateVersion: q.StateVersion,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -337,7 +343,7 @@ func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outco
 func (er *entityRouter) foldLocal(ctx context.Context, q *StateQuery) (entity.Outcome, error) {
 	done, now := make(chan struct{}), er.clock.Now()
 	c := &entity.Call{
-		Request:    entity.Request{Kind: q.Kind, Key: q.Key, AsJSON: q.JSON},
+		Request:    entity.Request{Kind: q.Kind, Key: q.Key, AsJSON: q.JSON, StateVersion: q.StateVersion},
 		FromEvents: q.FromEvents, Background: q.Background, Received: now, Deadline: now.Add(DefaultTimeout),
 		Done: func(*entity.Call) { close(done) },
 	}

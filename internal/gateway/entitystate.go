@@ -19,6 +19,8 @@ type StateQuery struct {
 	At        event.Point
 	// JSON, FromEvents and Background correspond to AsJSON, FromEvents and Background of entity.Call.
 	JSON, FromEvents, Background bool
+	// StateVersion, if not nil, is the preferred version of the state.
+	StateVersion *uint32
 }
 
 // State returns an entity's current state, or its state at a revision or starting point.

@@ -203,13 +203,16 @@ func asHTTP(request proto.Message, header http.Header) (path string, body any) {
 			list = append(list, object{
 				"kind": c.GetKind(), "key": c.GetKey(), "command": c.GetCommand(), "metadata": c.GetMetadata(),
 				"data": json.RawMessage(c.GetPayload().GetData()), "type": c.GetPayload().GetType(),
-				"expected_revision": c.ExpectedRevision,
+				"expected_revision": c.ExpectedRevision, "strict": c.GetStrict(),
 			})
 		}
 		return "/v1/transactions", object{"id": q.GetId(), "commands": list}
 	}
 	q := request.(*gestav1.ExecuteRequest)
-	query := url.Values{"return_state": {fmt.Sprint(q.GetReturnState())}}
+	query := url.Values{"return_state": {fmt.Sprint(q.GetReturnState())}, "strict": {fmt.Sprint(q.GetStrict())}}
+	if q.StateVersion != nil {
+		query.Set("state_version", fmt.Sprint(q.GetStateVersion()))
+	}
 	if q.ExpectedRevision != nil {
 		query.Set("expect", fmt.Sprint(q.GetExpectedRevision()))
 	}

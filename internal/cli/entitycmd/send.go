@@ -22,11 +22,13 @@ type SendCmd struct {
 	Command string  `arg:"" name:"command" help:"Command name, for example Withdraw."`
 	Data    *string `arg:"" name:"data" optional:"" help:"Command data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
 
-	ID          string   `name:"id" placeholder:"ID" help:"Command ID, for idempotency: a retry with the same ID is not executed twice (default: a random ID)."`
-	Expect      string   `name:"expect" default:"any" placeholder:"N|none|any" help:"Expected revision, for optimistic concurrency control: execute only if the entity is at revision N or has no events (none). The default, any, skips the check."`
-	State       bool     `name:"state" help:"Also print the entity's resulting state."`
-	Meta        []string `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the events. Repeatable."`
-	ContentType string   `name:"content-type" placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
+	ID           string   `name:"id" placeholder:"ID" help:"Command ID, for idempotency: a retry with the same ID is not executed twice (default: a random ID)."`
+	Expect       string   `name:"expect" default:"any" placeholder:"N|none|any" help:"Expected revision, for optimistic concurrency control: execute only if the entity is at revision N or has no events (none). The default, any, skips the check."`
+	State        bool     `name:"state" help:"Also print the entity's resulting state."`
+	StateVersion *uint32  `name:"state-version" placeholder:"N" help:"Prefer a build of the handler that writes this state version. Implies --state."`
+	Strict       bool     `name:"strict" help:"Fail instead of letting a build of the handler drop a field of the data."`
+	Meta         []string `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the events. Repeatable."`
+	ContentType  string   `name:"content-type" placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
 }
 
 // Help returns the detailed help for gesta send.
@@ -100,6 +102,7 @@ func (c *SendCmd) Run(a *command.App) error {
 	if outcome.Overtaken {
 		a.Note("another Kafka producer wrote to this key first: the event was written after that producer's records, at revision %d", outcome.Revision)
 	}
+	noteOtherVersion(a, outcome.State, c.StateVersion)
 	if c.JSON() {
 		return a.PrintJSON(c.toJSON(command, outcome))
 	}
@@ -120,7 +123,10 @@ func (c *SendCmd) command(a *command.App) (client.Command, error) {
 	if err != nil {
 		return client.Command{}, err
 	}
-	command := client.Command{Kind: to.Topic, Key: to.Key, Name: c.Command, ID: c.ID, Expect: expect, ReturnState: c.State, AsJSON: true, Metadata: metadata}
+	command := client.Command{
+		Kind: to.Topic, Key: to.Key, Name: c.Command, ID: c.ID, Expect: expect, AsJSON: true, Metadata: metadata,
+		ReturnState: c.State || c.StateVersion != nil, StateVersion: c.StateVersion, Strict: c.Strict,
+	}
 	if command.ID == "" {
 		command.ID = client.NewID()
 	}
@@ -129,6 +135,13 @@ func (c *SendCmd) command(a *command.App) (client.Command, error) {
 	}
 	command.Payload.Data, command.Payload.ContentType, err = a.ReadData(*c.Data, c.ContentType)
 	return command, err
+}
+
+// noteOtherVersion reports a state that does not have the requested version. Either may be nil.
+func noteOtherVersion(a *command.App, state *client.EntityState, requested *uint32) {
+	if state != nil && requested != nil && state.Version != *requested {
+		a.Note("the state has version %d: no build that writes version %d could serve the request", state.Version, *requested)
+	}
 }
 
 // parseEntity parses a KIND/KEY argument.
@@ -209,6 +222,8 @@ type StateCmd struct {
 
 	Entity string `arg:"" name:"kind/key" help:"Entity as KIND/KEY, for example account/ann."`
 	At     string `name:"at" placeholder:"POINT" help:"Show the state as of this point: a revision, pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD (00:00 UTC), or a relative time such as -2h (default: now)."`
+
+	StateVersion *uint32 `name:"state-version" placeholder:"N" help:"Prefer a build of the handler that writes this state version."`
 }
 
 // Help returns the detailed help for gesta state.
@@ -241,6 +256,9 @@ func (c *StateCmd) Run(a *command.App) error {
 	if c.At != "" {
 		at = append(at, client.AtPoint(c.At))
 	}
+	if c.StateVersion != nil {
+		at = append(at, client.InStateVersion(*c.StateVersion))
+	}
 	server, err := a.Connect(c.Remote)
 	if err != nil {
 		return err
@@ -250,6 +268,7 @@ func (c *StateCmd) Run(a *command.App) error {
 	if err != nil {
 		return err
 	}
+	noteOtherVersion(a, &s.EntityState, c.StateVersion)
 	if c.JSON() {
 		return a.PrintJSON(stateJSON{of.Topic, of.Key, s.Revision, s.Position, statePayload(s.EntityState)})
 	}

@@ -22,6 +22,8 @@ type TransactCmd struct {
 
 	File string `arg:"" name:"file" help:"JSON file with the transaction, or - to read standard input."`
 	ID   string `name:"id" placeholder:"ID" help:"Transaction ID, for idempotency: a retry with the same ID is not executed twice (default: the file's id, or a random ID)."`
+
+	Strict bool `name:"strict" help:"Fail instead of letting a build of a handler drop a field of any command's data."`
 }
 
 // Help returns the detailed help for gesta transact.
@@ -33,7 +35,7 @@ func (TransactCmd) Help() string {
       {"kind": "account", "key": "bob", "command": "Deposit", "data": {"amount": 20}}
     ]}
 
-A command can also have expected_revision and metadata. If a handler rejects a command, nothing is written and the exit code is 7.
+A command can also have expected_revision, metadata and strict. If a handler rejects a command, nothing is written and the exit code is 7.
 
 Examples:
 
@@ -54,6 +56,7 @@ type transactionFile struct {
 		DataBase64       []byte            `json:"data_base64"`
 		ExpectedRevision *uint64           `json:"expected_revision"`
 		Metadata         map[string]string `json:"metadata"`
+		Strict           bool              `json:"strict"`
 	} `json:"commands"`
 }
 
@@ -124,6 +127,7 @@ func (c *TransactCmd) read(a *command.App) (t client.Transaction, err error) {
 	t = client.Transaction{ID: cmp.Or(c.ID, file.ID, client.NewID()), AsJSON: true}
 	for i, in := range file.Commands {
 		one := client.Command{Kind: in.Kind, Key: in.Key, Name: in.Command, Metadata: in.Metadata, Payload: client.Payload{ContentType: in.ContentType, Type: in.Type, Data: in.DataBase64}}
+		one.Strict = c.Strict || in.Strict
 		if in.Data != nil {
 			if in.DataBase64 != nil || in.ContentType != "" && !jsondata.IsType(in.ContentType) {
 				return t, errs.New(errs.Invalid, "commands[%d]: use either data, for JSON, or data_base64, for any content type", i).With("field", fmt.Sprintf("commands[%d].data", i))

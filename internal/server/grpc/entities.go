@@ -62,7 +62,10 @@ func (srv *Server) execute(ctx context.Context, request []byte) (rpc.Encoded, er
 
 func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*gestav1.StateResponse, error) {
 	caller, _ := e.server.callerOf(ctx)
-	query := &gateway.StateQuery{Kind: q.GetKind(), Key: q.GetKey(), At: event.Point{Kind: event.End}, JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()}
+	query := &gateway.StateQuery{
+		Kind: q.GetKind(), Key: q.GetKey(), At: event.Point{Kind: event.End},
+		JSON: q.GetAsJson(), FromEvents: q.GetFromEvents(), StateVersion: q.StateVersion,
+	}
 	switch m := q.GetMoment().(type) {
 	case *gestav1.StateRequest_Revision:
 		if query.Revision = m.Revision; query.Revision == 0 {

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"math"
 	"slices"
 	"strings"
 
@@ -18,7 +19,7 @@ import (
 
 // parseCommandHead parses all of a single command except its payload. It returns the command's precondition.
 func parseCommandHead(c *call, r *entity.Request) (expected condition, err error) {
-	q, err := parseQuery(c.Request, "return_state", "expect")
+	q, err := parseQuery(c.Request, "return_state", "state_version", "strict", "expect")
 	if err != nil {
 		return expected, err
 	}
@@ -29,12 +30,28 @@ func parseCommandHead(c *call, r *entity.Request) (expected condition, err error
 	if r.ReturnState, err = q.boolean("return_state", false); err != nil {
 		return expected, err
 	}
+	if r.Strict, err = q.boolean("strict", false); err != nil {
+		return expected, err
+	}
+	if r.StateVersion, err = q.stateVersion(); err != nil {
+		return expected, err
+	}
 	if expected, err = expectedRevision(c, q); err != nil {
 		return expected, err
 	}
 	r.Expected, r.Expects = expected.revision, expected.given
 	r.ID, err = idempotencyKey(c.Header)
 	return expected, err
+}
+
+// stateVersion returns the state_version parameter, or nil if it is absent.
+func (q query) stateVersion() (*uint32, error) {
+	n, err := q.integer("state_version", 0, 0, math.MaxUint32)
+	if err != nil || !q.has("state_version") {
+		return nil, err
+	}
+	version := uint32(n)
+	return &version, nil
 }
 
 // parseCommandObject parses a command of a transaction from valid JSON, which r retains. It adds the entries of shared
@@ -72,6 +89,8 @@ func parseCommandObject(object []byte, shared []event.Pair, r *entity.Request) e
 			err = json.Unmarshal(value, &r.Expected)
 		case "metadata":
 			metadata, err = unmarshalValue(value, metadata)
+		case "strict":
+			err = json.Unmarshal(value, &r.Strict)
 		default:
 			err = errors.New("unknown field")
 		}

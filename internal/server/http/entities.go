@@ -235,11 +235,14 @@ type stateResponse struct {
 
 // entityState returns an entity's current state, or its state at the given revision or point.
 func (srv *Server) entityState(w http.ResponseWriter, c *call) error {
-	q, err := parseQuery(c.Request, "revision", "at")
+	q, err := parseQuery(c.Request, "revision", "at", "state_version")
 	if err != nil {
 		return err
 	}
 	req := &gateway.StateQuery{Kind: c.path[0], Key: c.path[1], At: event.Point{Kind: event.End}, JSON: true}
+	if req.StateVersion, err = q.stateVersion(); err != nil {
+		return err
+	}
 	switch {
 	case q.has("revision") && q.has("at"):
 		return invalidField("at", "revision and at are mutually exclusive")

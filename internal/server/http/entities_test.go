@@ -20,6 +20,7 @@ type fakeEntities struct {
 	call     *entity.Call
 	revision uint64
 	at       event.Point
+	version  *uint32
 	deletion *gateway.Deletion
 }
 
@@ -53,6 +54,7 @@ func (b *fakeEntities) ExecuteOne(_ context.Context, _ gateway.Caller, c *entity
 
 func (b *fakeEntities) State(_ context.Context, _ gateway.Caller, q *gateway.StateQuery) (o entity.Outcome, err error) {
 	b.revision, b.at = q.Revision, q.At
+	b.version = q.StateVersion
 	switch q.Key {
 	case "none":
 		return o, errs.New(errs.NotFound, "no events then")
@@ -186,5 +188,30 @@ func TestIdempotencyKeys(t *testing.T) {
 		if got, err := idempotencyKey(http.Header{"Idempotency-Key": {header}}); err != nil || got != want {
 			t.Errorf("%s is %q, want %q: %v", header, got, want, err)
 		}
+	}
+}
+
+func TestStrictAndStateVersion(t *testing.T) {
+	f := open(t)
+	const command, state = "/v1/entities/account/ann/commands/Do", "/v1/entities/account/ann/state"
+	f.post(t, command+"?strict&return_state&state_version=0", "{}")
+	if c := f.entities.call; !c.Strict || c.StateVersion == nil || *c.StateVersion != 0 {
+		t.Errorf("with both parameters, the request is %+v", c.Request)
+	}
+	f.post(t, command, "{}")
+	if c := f.entities.call; c.Strict || c.StateVersion != nil {
+		t.Errorf("without parameters, the request is %+v", c.Request)
+	}
+	f.post(t, "/v1/transactions", `{"commands":[{"kind":"account","key":"a","command":"Do","strict":true}]}`)
+	if !f.entities.call.Strict {
+		t.Error("the transaction's command is not strict")
+	}
+	f.do("GET", state+"?state_version=2", "")
+	if v := f.entities.version; v == nil || *v != 2 {
+		t.Error("the query does not have state version 2")
+	}
+	for _, value := range []string{"", "-1", "4294967296"} {
+		wantProblem(t, f.post(t, command+"?state_version="+value, "{}"), 400, "invalid", "state_version")
+		wantProblem(t, f.do("GET", state+"?state_version="+value, ""), 400, "invalid", "state_version")
 	}
 }

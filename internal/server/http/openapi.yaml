@@ -409,6 +409,8 @@ paths:
         A failed precondition returns 412 for `If-Match` or `If-None-Match`, and 409 for `expect`.
       parameters:
         - {name: return_state, in: query, schema: {type: boolean}, description: 'Include the resulting state in the response.'}
+        - {name: state_version, in: query, schema: {type: integer, minimum: 0, maximum: 4294967295}, description: 'With `return_state`, prefer a build of the handler that writes this state version. If none is attached, the state has another version.'}
+        - {name: strict, in: query, schema: {type: boolean}, description: 'Fail with 503 instead of letting a build of the handler drop a field of the data.'}
         - {$ref: '#/components/parameters/expect'}
         - {$ref: '#/components/parameters/ifMatch'}
         - {$ref: '#/components/parameters/ifNoneMatch'}
@@ -475,6 +477,7 @@ paths:
           in: query
           schema: {type: string}
           description: Return the state at this point, in the syntax of `from`. The state includes all events up to that point.
+        - {name: state_version, in: query, schema: {type: integer, minimum: 0, maximum: 4294967295}, description: 'Prefer a build of the handler that writes this state version. If none is attached, the state has another version.'}
       responses:
         '200':
           description: The state.
@@ -1475,6 +1478,7 @@ components:
               type: {type: [string, 'null'], description: 'The name of the data''s type; for Protobuf, the message name.'}
               expected_revision: {type: [integer, 'null'], minimum: 0, description: 'The revision that the entity must have after the earlier commands.'}
               metadata: {type: [object, 'null'], additionalProperties: {type: string}, description: 'The command''s metadata, which its events inherit.'}
+              strict: {type: [boolean, 'null'], description: 'Fail with 503 instead of letting a build of the handler drop a field of the data.'}
     Transacted:
       type: object
       required: [results, position, repeated]
