@@ -240,19 +240,19 @@ var plan = map[string]rule{
 	"internal/entity/handler/local": {layer: layerServers, imports: []string{"internal/entity"}},
 
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
-	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/connector/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/pgtable"}},
+	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/connector/mysql", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/mysqltable"}},
+	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/sqlitetable"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/redis":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/redis":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable"}},
 	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
 	"internal/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/event/tabledef"}},
 	"internal/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/event/tabledef"}},
 	// Each dialect of a mirror builds on the sink for the same database.
-	"internal/mirror/postgres": {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/subscription/sink/postgres", "internal/mirror", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
-	"internal/mirror/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mysql", "internal/mirror", "internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
-	"internal/mirror/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlite", "internal/mirror", "internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
+	"internal/mirror/postgres": {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/subscription/sink/postgres", "internal/mirror", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/connector/sqltable/pgtable"}},
+	"internal/mirror/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mysql", "internal/mirror", "internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/connector/sqltable/mysqltable"}},
+	"internal/mirror/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlite", "internal/mirror", "internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/connector/sqltable/sqlitetable"}},
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
 	"internal/connector/sqltext": {layer: layerServers, imports: []string{"internal/event/tabledef"}},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
@@ -274,9 +274,13 @@ var plan = map[string]rule{
 	"internal/connector/kafka/avro":                   {layer: layerServers, imports: []string{"internal/connector/kafka/decimal"}},
 	"internal/connector/kafka/decimal":                {layer: layerServers},
 	// in-memory Kafka for tests
-	"internal/connector/kafka/kafkatest": {layer: layerServers, imports: []string{"internal/connector/kafka"}},
-	"internal/source/backed/writer":      {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/source/backed", "internal/source", "internal/event", "internal/resource"}},
-	"internal/connector/mysql":           {layer: layerServers}, // shared by the MySQL and MariaDB sink and source
+	"internal/connector/kafka/kafkatest":      {layer: layerServers, imports: []string{"internal/connector/kafka"}},
+	"internal/source/backed/writer":           {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/source/backed", "internal/source", "internal/event", "internal/resource"}},
+	"internal/connector/sqltable":             {layer: layerServers, imports: []string{"internal/filter"}},
+	"internal/connector/sqltable/pgtable":     {layer: layerServers, imports: []string{}},
+	"internal/connector/sqltable/mysqltable":  {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef"}},
+	"internal/connector/sqltable/sqlitetable": {layer: layerServers, imports: []string{}},
+	"internal/connector/mysql":                {layer: layerServers}, // shared by the MySQL and MariaDB sink and source
 
 	// otlp implements the gateway's Tracer and exports spans.
 	"internal/server/otlp": {layer: layerServers, imports: []string{"internal/gateway"}},

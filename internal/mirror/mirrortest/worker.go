@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -148,7 +149,7 @@ func format(t *tabledef.Table, row tabledef.Row) string {
 		case string(v) == "null":
 			values[i] = JSONNull
 		case typ.Kind == tabledef.Decimal:
-			values[i] = sqlsink.ShortDecimal(string(mirror.Text(v)))
+			values[i] = sqltable.ShortDecimal(string(mirror.Text(v)))
 		case typ.Kind == tabledef.JSON && json.Unmarshal(v, &parsed) == nil:
 			compact, _ := json.Marshal(parsed) // it was just parsed
 			values[i] = string(compact)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
@@ -61,8 +62,8 @@ func nullability(notNull bool) string {
 func keyClause(c *sink.ServerCatalog, names []string, typeOf func(name string) string) (clause string, wide bool) {
 	parts, total := make([]string, len(names)), 0
 	for i, name := range names {
-		size := c.MaxBytes(sink.ParseType(typeOf(name)))
-		parts[i], total, wide = sink.Quote(name), total+size, wide || size == 0
+		size := c.MaxBytes(mysqltable.ParseType(typeOf(name)))
+		parts[i], total, wide = mysqltable.Quote(name), total+size, wide || size == 0
 	}
 	if !wide && total <= sink.MaxKeyBytes {
 		return "primary key (" + strings.Join(parts, ", ") + ")", false
@@ -74,8 +75,8 @@ func keyClause(c *sink.ServerCatalog, names []string, typeOf func(name string) s
 func prefixes(c *sink.ServerCatalog, names []string, typeOf func(name string) string) string {
 	parts, characters := make([]string, len(names)), sink.MaxKeyBytes/len(names)/4
 	for i, name := range names {
-		t := sink.ParseType(typeOf(name))
-		parts[i] = sink.Quote(name)
+		t := mysqltable.ParseType(typeOf(name))
+		parts[i] = mysqltable.Quote(name)
 		if t.Name == "tinytext" || t.Name == "tinyblob" {
 			parts[i] += fmt.Sprintf("(%d)", min(characters, 63))
 		} else if t.IsString() && (c.MaxBytes(t) == 0 || t.Size(0) > characters) {
@@ -99,7 +100,7 @@ func typeIn(t *mirror.Table, step mirror.Step) func(string) string {
 func (d *dialect) CreateTable(ctx context.Context, s *sink.Session, t *mirror.Table) error {
 	var items []string
 	for _, c := range t.Columns {
-		items = append(items, sink.Quote(c.Name)+" "+c.Type+nullability(c.NotNull || slices.Contains(t.Key, c.Name)))
+		items = append(items, mysqltable.Quote(c.Name)+" "+c.Type+nullability(c.NotNull || slices.Contains(t.Key, c.Name)))
 	}
 	if len(t.Key) > 0 {
 		key, _ := keyClause(d.server.Load(), t.Key, typeIn(t, mirror.Step{}))
@@ -113,7 +114,7 @@ func (d *dialect) CreateTable(ctx context.Context, s *sink.Session, t *mirror.Ta
 // because ColumnTypes knows neither the kept columns nor those that have yet to be converted.
 func (d *dialect) Alter(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
 	err := d.applyStep(ctx, s, t, step)
-	if to := sink.ParseType(step.Type); errorNumber(err) == errRowTooLarge && to.IsString() && d.server.Load().MaxBytes(to) > 0 {
+	if to := mysqltable.ParseType(step.Type); errorNumber(err) == errRowTooLarge && to.IsString() && d.server.Load().MaxBytes(to) > 0 {
 		step.Type = sink.LargeObject(to, math.MaxInt).String() // also holds the values if the source lengthens the column
 		return d.applyStep(ctx, s, t, step)
 	}
@@ -122,14 +123,14 @@ func (d *dialect) Alter(ctx context.Context, s *sink.Session, t *mirror.Table, s
 
 func (d *dialect) applyStep(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
 	s.Detail = nil // the plans refer to columns
-	column := sink.Quote(step.Column)
+	column := mysqltable.Quote(step.Column)
 	switch step.Op {
 	case mirror.AddColumn:
 		return d.alter(ctx, s, t, "add column "+column+" "+step.Type+" null")
 	case mirror.RenameColumn:
-		return d.alter(ctx, s, t, "rename column "+column+" to "+sink.Quote(step.To))
+		return d.alter(ctx, s, t, "rename column "+column+" to "+mysqltable.Quote(step.To))
 	case mirror.RetypeColumn:
-		if step.Exact && mayRound(typeOf(findColumn(t, step.Column)).SQLType, sink.ParseType(step.Type)) {
+		if step.Exact && mayRound(typeOf(findColumn(t, step.Column)).SQLType, mysqltable.ParseType(step.Type)) {
 			return mirror.ErrConversion
 		}
 		return d.retype(ctx, s, t, step)
@@ -172,7 +173,7 @@ func (d *dialect) dropKey(ctx context.Context, s *sink.Session, t *mirror.Table)
 	clauses := []string{dropKeyClause(t)}
 	for _, name := range t.Key {
 		if typeOf(findColumn(t, name)).autoIncrement { // the server requires an index on it
-			clauses = append(clauses, "add index ("+sink.Quote(name)+")")
+			clauses = append(clauses, "add index ("+mysqltable.Quote(name)+")")
 		}
 	}
 	return d.alter(ctx, s, t, clauses...)
@@ -191,17 +192,17 @@ func (d *dialect) dropColumn(ctx context.Context, s *sink.Session, t *mirror.Tab
 		switch {
 		case !strings.EqualFold(row[2].String, name): // MariaDB's own comparison would ignore accents
 		case row[1].Valid:
-			clauses = append(clauses, "drop foreign key "+sink.Quote(row[0].String))
+			clauses = append(clauses, "drop foreign key "+mysqltable.Quote(row[0].String))
 		default:
-			clauses = append(clauses, "drop index "+sink.Quote(row[0].String))
+			clauses = append(clauses, "drop index "+mysqltable.Quote(row[0].String))
 		}
 	}
-	return d.alter(ctx, s, t, append(clauses, "drop column "+sink.Quote(name))...)
+	return d.alter(ctx, s, t, append(clauses, "drop column "+mysqltable.Quote(name))...)
 }
 
 // mayRound reports whether the server might change a value in a conversion although it is in strict mode.
-func mayRound(from, to *sink.SQLType) bool {
-	exact := func(t *sink.SQLType) bool { return t.Kind() == tabledef.Int || t.Kind() == tabledef.Decimal }
+func mayRound(from, to *mysqltable.SQLType) bool {
+	exact := func(t *mysqltable.SQLType) bool { return t.Kind() == tabledef.Int || t.Kind() == tabledef.Decimal }
 	switch {
 	case to.IsString():
 		return false
@@ -257,7 +258,7 @@ func (d *dialect) shortenIndexes(ctx context.Context, s *sink.Session, t *mirror
 	}
 	for _, name := range slices.Sorted(maps.Keys(indexes)) {
 		if columns := indexes[name]; slices.Contains(columns, step.Column) && !slices.Contains(columns, "") {
-			clauses = append(clauses, "drop index "+sink.Quote(name), "add index "+sink.Quote(name)+" "+prefixes(d.server.Load(), columns, typeIn(t, step)))
+			clauses = append(clauses, "drop index "+mysqltable.Quote(name), "add index "+mysqltable.Quote(name)+" "+prefixes(d.server.Load(), columns, typeIn(t, step)))
 		}
 	}
 	return clauses, nil
@@ -288,7 +289,7 @@ func (d *dialect) fill(ctx context.Context, s *sink.Session, r *mirror.Rows) err
 	if err := d.replaceColumn(ctx, s, r.Table, mirror.Step{Column: c.Name, Type: c.Type}, " default ("+value+")"); err != nil {
 		return err
 	}
-	return d.alter(ctx, s, r.Table, "modify column "+sink.Quote(c.Name)+" "+c.Type+nullability(c.NotNull))
+	return d.alter(ctx, s, r.Table, "modify column "+mysqltable.Quote(c.Name)+" "+c.Type+nullability(c.NotNull))
 }
 
 // setAll sets a column to a literal in all rows, unless that would fire triggers.
@@ -297,24 +298,24 @@ func (d *dialect) setAll(ctx context.Context, s *sink.Session, t *mirror.Table, 
 	if err != nil || len(plan.names) > 0 {
 		return false, err
 	}
-	set := []string{sink.Quote(column) + " = " + literal}
+	set := []string{mysqltable.Quote(column) + " = " + literal}
 	for _, c := range t.Columns {
 		if name := typeOf(c).Name; c.Name != column && !c.Generated && (name == "timestamp" || name == "datetime") {
-			set = append(set, sink.Quote(c.Name)+" = "+sink.Quote(c.Name)) // prevents ON UPDATE CURRENT_TIMESTAMP
+			set = append(set, mysqltable.Quote(c.Name)+" = "+mysqltable.Quote(c.Name)) // prevents ON UPDATE CURRENT_TIMESTAMP
 		}
 	}
 	update := "update " + d.Qualified(t.Name.Table) + " set " + strings.Join(set, ", ")
 	if literal == "null" {
-		update += " where " + sink.Quote(column) + " is not null"
+		update += " where " + mysqltable.Quote(column) + " is not null"
 	}
 	return true, runDDL(ctx, s, update)
 }
 
 // replaceColumn drops a column and adds it again, with the step's type and the given attributes.
 func (d *dialect) replaceColumn(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step, attributes string) error {
-	column, i, position := sink.Quote(step.Column), slices.Index(t.Columns, findColumn(t, step.Column)), " first"
+	column, i, position := mysqltable.Quote(step.Column), slices.Index(t.Columns, findColumn(t, step.Column)), " first"
 	if i > 0 {
-		position = " after " + sink.Quote(t.Columns[i-1].Name)
+		position = " after " + mysqltable.Quote(t.Columns[i-1].Name)
 	}
 	clauses := []string{"drop column " + column, "add column " + column + " " + step.Type + nullability(t.Columns[i].NotNull) + attributes + position}
 	if slices.Contains(t.Key, step.Column) {
@@ -331,7 +332,7 @@ type columnDefinition struct {
 }
 
 func (c *columnDefinition) modify() string {
-	start := "modify column " + sink.Quote(c.name) + " " + c.sqlType
+	start := "modify column " + mysqltable.Quote(c.name) + " " + c.sqlType
 	switch {
 	case !c.generated:
 		return start + nullability(c.notNull) + c.attributes + c.check
@@ -358,7 +359,7 @@ func (d *dialect) columnDefinition(ctx context.Context, s *sink.Session, t *mirr
 		}
 		items = items[min(n+1, len(items)):]
 	}
-	return nil, fmt.Errorf("table %s has no column %s", t.Name, sink.Quote(name))
+	return nil, fmt.Errorf("table %s has no column %s", t.Name, mysqltable.Quote(name))
 }
 
 // scanDefinition splits a definition from the catalog into tokens, without its versioned comments.

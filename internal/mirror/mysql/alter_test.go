@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
@@ -52,7 +53,7 @@ func TestMirrorAlterKeepsAttributes(t *testing.T) {
 func TestMirrorRetypesAcrossLimits(t *testing.T) {
 	forEachTarget(t, func(t *testing.T, x *target) {
 		x.exec("create table t (id varchar(9) primary key, a varchar(9), u varchar(9) unique, index by_a (a, id)); insert into t values ('a', 'b', 'c')")
-		text := " collate " + sink.BinaryCollation[x.maria]
+		text := " collate " + mysqltable.BinaryCollation[x.maria]
 		for _, to := range []string{"longtext", "varchar(900)", "varchar(20)"} {
 			for _, column := range []string{"id", "a", "u"} {
 				x.must(x.alter("t", mirror.Step{Op: mirror.RetypeColumn, Column: column, Type: to + text}))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
@@ -28,7 +29,7 @@ type tableDetail struct {
 
 // columnDetail is the Detail of a mirror.Column.
 type columnDetail struct {
-	*sink.SQLType
+	*mysqltable.SQLType
 	autoIncrement, invisible bool
 	// checkedJSON is set for MariaDB's json type, which is text with a check constraint.
 	checkedJSON bool
@@ -91,10 +92,10 @@ func (d *dialect) identify(ctx context.Context, s *sink.Session, names []mirror.
 	}
 	list := make([]string, len(names))
 	for i, name := range names {
-		list[i] = sink.Text(name.Table)
+		list[i] = mysqltable.Text(name.Table)
 	}
 	results, err := s.Query(ctx, "select table_name, table_comment from information_schema.tables where table_schema = "+
-		sink.Text(d.Database)+" and table_name in ("+strings.Join(list, ", ")+")")
+		mysqltable.Text(d.Database)+" and table_name in ("+strings.Join(list, ", ")+")")
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +132,7 @@ func (d *dialect) Pin(ctx context.Context, s *sink.Session, names []mirror.Name)
 
 // whereName returns the WHERE clause that selects a table in information_schema.
 func (d *dialect) whereName(name mirror.Name) string {
-	return " where table_schema = " + sink.Text(d.Database) + " and table_name = " + sink.Text(name.Table)
+	return " where table_schema = " + mysqltable.Text(d.Database) + " and table_name = " + mysqltable.Text(name.Table)
 }
 
 // Describe reads a table from the catalog.
@@ -162,7 +163,7 @@ func (d *dialect) Describe(ctx context.Context, s *sink.Session, name mirror.Nam
 	}
 	t := &mirror.Table{Name: name, ID: mirrorID(row[1].String), Detail: &tableDetail{transactional: row[2].String == "YES"}}
 	for _, row := range results[1] {
-		parsed, extra := sink.ParseType(row[1].String), row[5].String
+		parsed, extra := mysqltable.ParseType(row[1].String), row[5].String
 		parsed.Collation = row[2].String
 		t.Columns = append(t.Columns, &mirror.Column{
 			Name: row[0].String, Type: parsed.String(), NotNull: row[3].String == "NO", Generated: row[4].String != "",

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
@@ -15,9 +16,9 @@ func (d *dialect) ColumnTypes(ctx context.Context, s *sink.Session, def *tablede
 	types, err := server.ColumnTypes(def)
 	for i := 0; i < len(types) && err == nil; i++ {
 		var ambiguous bool
-		t := sink.ParseType(types[i])
+		t := mysqltable.ParseType(types[i])
 		if ambiguous, err = hasEqualLabels(ctx, s, t); ambiguous {
-			t.Collation = sink.BinaryCollation[server.MariaDB]
+			t.Collation = mysqltable.BinaryCollation[server.MariaDB]
 			types[i] = t.String()
 		}
 	}
@@ -26,14 +27,14 @@ func (d *dialect) ColumnTypes(ctx context.Context, s *sink.Session, def *tablede
 
 // hasEqualLabels reports whether two labels of an ENUM or SET are equal under its collation. Only a non-strict session
 // can create such a type, and the server stores the first of those labels in place of the others.
-func hasEqualLabels(ctx context.Context, s *sink.Session, t *sink.SQLType) (bool, error) {
+func hasEqualLabels(ctx context.Context, s *sink.Session, t *mysqltable.SQLType) (bool, error) {
 	if len(t.Labels) < 2 {
 		return false, nil
 	}
 	charset, _, _ := strings.Cut(t.Collation, "_")
 	weights := make([]string, len(t.Labels))
 	for i, label := range t.Labels {
-		weights[i] = fmt.Sprintf("hex(weight_string(convert(%s using %s) collate %s))", sink.Text(label), sink.Quote(charset), sink.Quote(t.Collation))
+		weights[i] = fmt.Sprintf("hex(weight_string(convert(%s using %s) collate %s))", mysqltable.Text(label), mysqltable.Quote(charset), mysqltable.Quote(t.Collation))
 	}
 	results, err := s.Query(ctx, "select concat_ws(',', "+strings.Join(weights, ", ")+")")
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
@@ -12,7 +13,7 @@ import (
 // A non-strict source accepts labels that are equal under the column's collation.
 func TestMirrorKeepsEqualLabelsDistinct(t *testing.T) {
 	forEachTarget(t, func(t *testing.T, x *target) {
-		binary := " collate " + sink.BinaryCollation[x.maria]
+		binary := " collate " + mysqltable.BinaryCollation[x.maria]
 		for _, c := range []struct{ native, want, value string }{
 			{"set('a','e','é') collate utf8mb4_general_ci", "set('a','e','é')" + binary, `"e,é"`},
 			{"enum('a','A') collate latin1_swedish_ci", "enum('a','A')" + binary, `"A"`},
@@ -20,7 +21,7 @@ func TestMirrorKeepsEqualLabelsDistinct(t *testing.T) {
 			{"set('a','a') collate utf8mb4_bin", "text" + binary, `"a,a"`},
 			{"enum('a','ä','','it''s') collate latin1_swedish_ci", "enum('a','ä','','it''s') collate latin1_swedish_ci", `"ä"`},
 		} {
-			typ := tabledef.Type{Kind: sink.ParseType(c.native).Kind(), Native: c.native}
+			typ := tabledef.Type{Kind: mysqltable.ParseType(c.native).Kind(), Native: c.native}
 			def := &tabledef.Table{Engine: x.engine(), Columns: []tabledef.Column{{Name: "c", Type: typ}}}
 			x.exec("drop table if exists t")
 			x.must(x.commit(func(s *sink.Session) error {

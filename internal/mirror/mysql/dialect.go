@@ -11,6 +11,7 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -192,7 +193,7 @@ func (d *dialect) CreateRecords(ctx context.Context, s *sink.Session) error {
 func (d *dialect) ReadRecords(ctx context.Context, s *sink.Session, name string) (records [][]byte, err error) {
 	query := "select record from " + d.Qualified(recordsTable)
 	if name != "" {
-		query += " where name = " + sink.Text(name)
+		query += " where name = " + mysqltable.Text(name)
 	}
 	results, err := s.Query(ctx, query)
 	if errorNumber(err) == errNoSuchTable && s.Pool == d.autocommit {
@@ -209,10 +210,10 @@ func (d *dialect) ReadRecords(ctx context.Context, s *sink.Session, name string)
 // SaveRecord inserts, replaces or deletes a record.
 func (d *dialect) SaveRecord(ctx context.Context, s *sink.Session, name string, record []byte) error {
 	if record == nil {
-		return s.Run(ctx, "delete from "+d.Qualified(recordsTable)+" where name = "+sink.Text(name))
+		return s.Run(ctx, "delete from "+d.Qualified(recordsTable)+" where name = "+mysqltable.Text(name))
 	}
 	const replace = "replace into %s (name, record) values (%s, %s)"
-	return s.Run(ctx, fmt.Sprintf(replace, d.Qualified(recordsTable), sink.Text(name), sink.AppendString(nil, record)))
+	return s.Run(ctx, fmt.Sprintf(replace, d.Qualified(recordsTable), mysqltable.Text(name), mysqltable.AppendString(nil, record)))
 }
 
 // LockSchema takes a user-level lock, which DDL does not release. If a leader dies during a statement, the server keeps
@@ -222,7 +223,7 @@ func (d *dialect) LockSchema(ctx context.Context, s *sink.Session) error {
 	locked, err := s.GetLock(ctx, fmt.Sprintf("gesta_schema_%x", hash[:16]))
 	if err == nil && !locked {
 		return &subscription.Failure{Fault: subscription.FaultTransient,
-			Message: "waiting for another connection to finish a schema change in database " + sink.Quote(d.Database)}
+			Message: "waiting for another connection to finish a schema change in database " + mysqltable.Quote(d.Database)}
 	}
 	return err
 }

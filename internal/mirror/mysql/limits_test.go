@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/mirror/mirrortest"
@@ -72,7 +73,7 @@ func TestMirrorMatchesKeysAfterConversionToText(t *testing.T) {
 			def := mirrortest.Define(fmt.Sprint("t", i), 1, mirrortest.Column("id", c.Type))
 			r := x.create(def)
 			x.must(x.upsert(r, c.values...))
-			x.exec("alter table " + def.Name + " modify id varchar(40) collate " + sink.BinaryCollation[x.maria] + " not null")
+			x.exec("alter table " + def.Name + " modify id varchar(40) collate " + mysqltable.BinaryCollation[x.maria] + " not null")
 			r.Table = x.describe(def.Name)
 			r.Columns[0].Column = r.Table.Columns[0]
 			x.must(x.upsert(r, c.values...))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
@@ -56,7 +57,7 @@ func groups(s *sink.Session, rows []literalRow, n int) iter.Seq2[int, []literalR
 func anyKey(key []mirror.Field, rows []literalRow) string {
 	var condition []byte
 	if t := typeOf(key[0].Column); len(key) == 1 && key[0].NotNull && t.Name != "json" && !t.needsExactComparison() && !t.IsOpaque() {
-		condition = append(condition, sink.Quote(key[0].Name)+" in ("...)
+		condition = append(condition, mysqltable.Quote(key[0].Name)+" in ("...)
 		for _, row := range rows {
 			condition = append(append(condition, row.values[0]...), ',')
 		}
@@ -126,9 +127,9 @@ func (d *dialect) Read(ctx context.Context, s *sink.Session, q *mirror.Query, yi
 	r := &rowReader{session: s, table: d.Qualified(q.Table.Name.Table), engine: q.Engine, fields: withFormats(q.Columns)}
 	switch {
 	case q.NullIn != nil:
-		clauses, separator := " where "+sink.Quote(q.NullIn.Name)+" is null", " order by "
+		clauses, separator := " where "+mysqltable.Quote(q.NullIn.Name)+" is null", " order by "
 		for _, name := range q.Table.Key {
-			clauses, separator = clauses+separator+sink.Quote(name)+" desc", ", "
+			clauses, separator = clauses+separator+mysqltable.Quote(name)+" desc", ", "
 		}
 		return r.read(ctx, "0", clauses+" limit 1", yield)
 	case q.Keys == nil:
@@ -163,7 +164,7 @@ func (r *rowReader) collect(keep func(int, literalRow)) func(int, tabledef.Row) 
 	return func(i int, values tabledef.Row) error {
 		row, err := e.row(values)
 		if err != nil {
-			return fmt.Errorf("cannot copy column %s of %s: %s", sink.Quote(r.fields[err.Column].Name), r.table, err.Reason)
+			return fmt.Errorf("cannot copy column %s of %s: %s", mysqltable.Quote(r.fields[err.Column].Name), r.table, err.Reason)
 		}
 		keep(i, row)
 		return nil

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 
 func TestTextKeepsItsForm(t *testing.T) {
@@ -19,7 +19,7 @@ func TestTextKeepsItsForm(t *testing.T) {
 		{"datetime", "2026-01-31 00:00:00", "2026-01-31"},
 		{"time(3)", "12:00:00.500", "12:00:00.5"},
 	} {
-		column := sink.ParseType(c.column)
+		column := mysqltable.ParseType(c.column)
 		if !keepsText(column, []byte(c.exact)) || keepsText(column, []byte(c.changed)) {
 			t.Errorf("%s must store %s and reject %s", c.column, c.exact, c.changed)
 		}

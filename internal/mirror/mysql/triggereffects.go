@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltext"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 
 // effect describes a superset of the rows of another table that one statement of a trigger inserts or changes.
@@ -152,7 +152,7 @@ func bindingOf(c *mirror.Column, value sqllex.Tokens, source func(string) *mirro
 		from := source(value[2].Text)
 		return binding{column: c, source: from}, from != nil && !from.Generated
 	case len(value) == 1 && first.Kind == sqllex.String:
-		return binding{column: c, constant: string(sink.AppendString(nil, []byte(first.Text)))}, true
+		return binding{column: c, constant: string(mysqltable.AppendString(nil, []byte(first.Text)))}, true
 	case len(value) == 1 && first.Kind == sqllex.Word && sqltext.IsDecimal([]byte(first.Text)):
 		return binding{column: c, constant: first.Text}, true
 	}

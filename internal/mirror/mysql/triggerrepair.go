@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 
 // maxSavedRows limits the rows that are held in memory while a trigger may change them.
@@ -77,7 +77,7 @@ func (w *rowWriter) changedBy(ctx context.Context, event string, rows []literalR
 		if i := fieldIndex(w.fields, a.column); a.event != event || i < 0 {
 			continue
 		} else if i < w.keys || w.keys == 0 {
-			return nil, w.triggerFailure(w.table, a.trigger, "can change column "+sink.Quote(a.column)+", by which rows are identified")
+			return nil, w.triggerFailure(w.table, a.trigger, "can change column "+mysqltable.Quote(a.column)+", by which rows are identified")
 		} else {
 			checked = append(checked, i)
 		}
@@ -169,7 +169,7 @@ func (w *rowWriter) remove(ctx context.Context, e *effect, where string) (*saved
 // affectedRows returns a WHERE clause that covers the rows that an effect can insert or change while rows are written.
 func (w *rowWriter) affectedRows(ctx context.Context, e *effect, rows []literalRow) (string, error) {
 	if e.sequence != nil {
-		column := sink.Quote(e.sequence.Name)
+		column := mysqltable.Quote(e.sequence.Name)
 		results, err := w.session.Query(ctx, "select coalesce(max("+column+"), 0) from "+w.Qualified(e.table.Name.Table))
 		if err != nil {
 			return "", err
@@ -185,11 +185,11 @@ func (w *rowWriter) affectedRows(ctx context.Context, e *effect, rows []literalR
 				return "", err
 			}
 		}
-		condition := sink.Quote(b.column.Name) + " in (" + strings.Join(slices.Sorted(maps.Keys(values)), ", ") + ")"
+		condition := mysqltable.Quote(b.column.Name) + " in (" + strings.Join(slices.Sorted(maps.Keys(values)), ", ") + ")"
 		if len(values) == 0 {
 			condition = "false"
 		} else if values["null"] && e.inserts {
-			condition += " or " + sink.Quote(b.column.Name) + " is null"
+			condition += " or " + mysqltable.Quote(b.column.Name) + " is null"
 		}
 		conditions = append(conditions, "("+condition+")")
 	}
@@ -226,7 +226,7 @@ func (w *rowWriter) checkInsertEffects() error {
 }
 
 func (w *rowWriter) uncapturedFailure(trigger string, c *mirror.Column) error {
-	return w.triggerFailure(w.table, trigger, "selects rows of another mirrored table by the uncaptured column "+sink.Quote(c.Name))
+	return w.triggerFailure(w.table, trigger, "selects rows of another mirrored table by the uncaptured column "+mysqltable.Quote(c.Name))
 }
 
 // clearInChunks deletes all rows of a table whose triggers have effects.

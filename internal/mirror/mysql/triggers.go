@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
@@ -73,7 +74,7 @@ func (d *dialect) SuspendTriggers(ctx context.Context, s *sink.Session, tables [
 	}
 	names := make([]string, len(tables))
 	for i, t := range tables {
-		if names[i] = sink.Text(t.Name.Table); t.ID.Mark == "" {
+		if names[i] = mysqltable.Text(t.Name.Table); t.ID.Mark == "" {
 			if err := d.requireTriggerPrivilege(ctx, s, t); err != nil {
 				return err
 			}
@@ -99,7 +100,7 @@ func (d *dialect) SuspendTriggers(ctx context.Context, s *sink.Session, tables [
 
 func (d *dialect) triggerQuery() string {
 	return `select 'trigger', trigger_name, action_statement, sql_mode, event_object_table, event_manipulation
-		from information_schema.triggers where event_object_schema = ` + sink.Text(d.Database)
+		from information_schema.triggers where event_object_schema = ` + mysqltable.Text(d.Database)
 }
 
 // parsePrograms parses rows like those of triggerQuery, and omits the triggers that refer to mirrorVariable.
@@ -143,7 +144,7 @@ func (d *dialect) requireTriggerPrivilege(ctx context.Context, s *sink.Session, 
 	}
 	return &subscription.Failure{Fault: subscription.FaultSink, Table: t.Name.String(), Message: fmt.Sprintf(
 		"cannot check the existing table %s for triggers; to grant access, run: GRANT TRIGGER ON %s.* TO %s",
-		t.Name, sink.Quote(d.Database), sink.Text(d.Pool.User))}
+		t.Name, mysqltable.Quote(d.Database), mysqltable.Text(d.Pool.User))}
 }
 
 // analysis determines what triggers do.
@@ -160,7 +161,7 @@ func (a *analysis) load(ctx context.Context) error {
 		select 'routine', routine_name, routine_definition, sql_mode, '', '' from information_schema.routines
 		where routine_schema not in ('sys', 'mysql');
 		select 'view', table_name, view_definition, '', '', '' from information_schema.views where table_schema = `+
-		sink.Text(a.Database)+"; select name from "+a.Qualified(recordsTable))
+		mysqltable.Text(a.Database)+"; select name from "+a.Qualified(recordsTable))
 	if err != nil {
 		return err
 	}

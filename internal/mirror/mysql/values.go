@@ -10,10 +10,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltext"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
 )
 
 // withFormats returns the fields with a Source in each. The dialect's own format is that of a MySQL source.
@@ -77,7 +77,7 @@ func (e *encoder) append(dst []byte, f mirror.Field, v tabledef.Value, row *lite
 	case tabledef.Bytes:
 		literal, err = appendBinary(dst, t.SQLType, f.Source, value)
 	case tabledef.JSON:
-		return sink.AppendJSON(dst, value)
+		return mysqltable.AppendJSON(dst, value)
 	case tabledef.Enum:
 		literal, err = appendLabel(dst, t.SQLType, value, row)
 	default:
@@ -101,7 +101,7 @@ func isText(t *tabledef.Type) bool {
 
 // keepsText reports whether a column that accepts a string also returns it in the same form, unlike an int column for
 // the string 007.
-func keepsText(t *sink.SQLType, value []byte) bool {
+func keepsText(t *mysqltable.SQLType, value []byte) bool {
 	switch t.Kind() {
 	case tabledef.Int, tabledef.Year, tabledef.Decimal:
 		_, fraction, _ := bytes.Cut(value, []byte("."))
@@ -117,7 +117,7 @@ func keepsText(t *sink.SQLType, value []byte) bool {
 	return true
 }
 
-func appendExact(dst []byte, t *sink.SQLType, value []byte) ([]byte, error) {
+func appendExact(dst []byte, t *mysqltable.SQLType, value []byte) ([]byte, error) {
 	if !sqltext.IsDecimal(value) {
 		f, err := strconv.ParseFloat(string(value), 64)
 		if err != nil || !sqltext.IsNumber(value) {
@@ -127,13 +127,13 @@ func appendExact(dst []byte, t *sink.SQLType, value []byte) ([]byte, error) {
 	}
 	whole, fraction, _ := sqltext.Fraction(value)
 	twoDigitYear := t.Name == "year" && len(whole) < 4 && string(whole) != "0"
-	if len(fraction) > t.Size(1) || len(whole) > sink.MaxDigits+1 || twoDigitYear || t.Name == "bit" && value[0] == '-' {
+	if len(fraction) > t.Size(1) || len(whole) > mysqltable.MaxDigits+1 || twoDigitYear || t.Name == "bit" && value[0] == '-' {
 		return nil, errValueDoesNotFit
 	}
 	return append(dst, sqltext.TrimFraction(value)...), nil
 }
 
-func floatBits(t *sink.SQLType) int {
+func floatBits(t *mysqltable.SQLType) int {
 	if t.Name == "float" {
 		return 32
 	}
@@ -141,7 +141,7 @@ func floatBits(t *sink.SQLType) int {
 }
 
 // appendFloat appends a double literal. For a float column, that is the exact value, so that it is not rounded twice.
-func (e *encoder) appendFloat(dst []byte, t *sink.SQLType, source *tabledef.Type, value string) ([]byte, error) {
+func (e *encoder) appendFloat(dst []byte, t *mysqltable.SQLType, source *tabledef.Type, value string) ([]byte, error) {
 	if !sqltext.IsNumber([]byte(value)) {
 		return nil, errValueDoesNotFit
 	}
@@ -163,7 +163,7 @@ func (e *encoder) appendFloat(dst []byte, t *sink.SQLType, source *tabledef.Type
 	return strconv.AppendFloat(dst, f, 'e', -1, 64), nil
 }
 
-func appendTemporal(dst []byte, t *sink.SQLType, value []byte) ([]byte, error) {
+func appendTemporal(dst []byte, t *mysqltable.SQLType, value []byte) ([]byte, error) {
 	whole, fraction, ok := sqltext.Fraction(value)
 	date := len(value) == len(sqltext.DateLayout) && sqltext.Matches(value, sqltext.DateLayout)
 	switch t.Kind() {
@@ -178,10 +178,10 @@ func appendTemporal(dst []byte, t *sink.SQLType, value []byte) ([]byte, error) {
 	if !ok || len(fraction) > t.Size(0) {
 		return nil, errValueDoesNotFit
 	}
-	return sink.AppendString(dst, value), nil
+	return mysqltable.AppendString(dst, value), nil
 }
 
-func appendBinary(dst []byte, t *sink.SQLType, source *tabledef.Type, value []byte) ([]byte, error) {
+func appendBinary(dst []byte, t *mysqltable.SQLType, source *tabledef.Type, value []byte) ([]byte, error) {
 	if source.Kind != tabledef.Bytes {
 		value = fmt.Appendf(nil, `\x%x`, value)
 	}
@@ -194,7 +194,7 @@ func appendBinary(dst []byte, t *sink.SQLType, source *tabledef.Type, value []by
 	return append(append(append(dst, "x'"...), digits...), '\''), nil
 }
 
-func appendLabel(dst []byte, t *sink.SQLType, value []byte, row *literalRow) ([]byte, error) {
+func appendLabel(dst []byte, t *mysqltable.SQLType, value []byte, row *literalRow) ([]byte, error) {
 	switch label := string(value); {
 	case slices.Contains(t.Labels, label):
 	case label == "": // the value that a lenient server stores in place of an invalid one
@@ -203,12 +203,12 @@ func appendLabel(dst []byte, t *sink.SQLType, value []byte, row *literalRow) ([]
 		// The server could choose a similar label. The catalog shows characters outside utf8mb3 as question marks.
 		return nil, errValueDoesNotFit
 	}
-	return sink.AppendString(dst, value), nil
+	return mysqltable.AppendString(dst, value), nil
 }
 
 // appendCharacters appends the literal for a text column. A time, a float or a padded string has the text that ALTER
 // TABLE gives it, so that rows still match after their column has been converted.
-func (e *encoder) appendCharacters(dst []byte, t *sink.SQLType, source *tabledef.Type, value []byte) ([]byte, error) {
+func (e *encoder) appendCharacters(dst []byte, t *mysqltable.SQLType, source *tabledef.Type, value []byte) ([]byte, error) {
 	switch source.Kind {
 	case tabledef.Text:
 		if source.Padded && source.Length > 0 && e.engine == tabledef.Postgres {
@@ -229,18 +229,18 @@ func (e *encoder) appendCharacters(dst []byte, t *sink.SQLType, source *tabledef
 	if bytes.HasSuffix(value, []byte(" ")) && (t.Name == "char" || t.Name == "varchar" && utf8.RuneCount(value) > t.Size(0)) {
 		return nil, errValueDoesNotFit
 	}
-	return sink.AppendString(dst, value), nil
+	return mysqltable.AppendString(dst, value), nil
 }
 
 // selectExpression returns the expression that reads a column without loss.
 func selectExpression(c *mirror.Column) string {
 	switch t := typeOf(c); {
 	case t.Kind() == tabledef.Float:
-		return sink.Quote(c.Name) + " * 1e0"
+		return mysqltable.Quote(c.Name) + " * 1e0"
 	case t.Name == "bit" || t.Name == "year" || t.Zerofill:
-		return sink.Quote(c.Name) + " + 0"
+		return mysqltable.Quote(c.Name) + " + 0"
 	}
-	return sink.Quote(c.Name)
+	return mysqltable.Quote(c.Name)
 }
 
 // decode converts the result of selectExpression to a value. It may share memory with cell.
@@ -265,7 +265,7 @@ func decode(engine tabledef.Engine, f mirror.Field, cell []byte) tabledef.Value 
 
 // appendEqual appends the condition that a column has exactly the given value.
 func appendEqual(dst []byte, c *mirror.Column, literal []byte) []byte {
-	switch t, name := typeOf(c), sink.Quote(c.Name); {
+	switch t, name := typeOf(c), mysqltable.Quote(c.Name); {
 	case string(literal) == "null":
 		return append(dst, name+" is null"...)
 	case t.Name == "json" || t.IsOpaque():
@@ -283,7 +283,7 @@ const mariaDBMaxNesting = 32
 // nesting returns the depth of a document's arrays and objects.
 func nesting(doc []byte) (deepest int) {
 	depth := 0
-	for _, token := range sink.JSONTokens(doc) {
+	for _, token := range mysqltable.JSONTokens(doc) {
 		switch token[0] {
 		case '{', '[':
 			depth++

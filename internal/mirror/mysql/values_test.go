@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -23,7 +24,7 @@ type typeCase struct {
 }
 
 func typed(kind tabledef.Kind, native string, values ...string) typeCase {
-	c, t := typeCase{tabledef.Type{Kind: kind, Native: native}, values}, sink.ParseType(native)
+	c, t := typeCase{tabledef.Type{Kind: kind, Native: native}, values}, mysqltable.ParseType(native)
 	switch kind {
 	case tabledef.Decimal:
 		c.Precision, c.Scale = t.Size(0), t.Size(1)
@@ -32,7 +33,7 @@ func typed(kind tabledef.Kind, native string, values ...string) typeCase {
 	case tabledef.Time, tabledef.Duration, tabledef.Timestamp, tabledef.TimestampTZ:
 		c.Scale = t.Size(0)
 	case tabledef.Float:
-		c.Bits = floatBits(&sink.SQLType{Name: strings.Replace(t.Name, "real", "float", 1)})
+		c.Bits = floatBits(&mysqltable.SQLType{Name: strings.Replace(t.Name, "real", "float", 1)})
 	}
 	return c
 }
@@ -171,7 +172,7 @@ func TestMirrorKeepsNativeTypes(t *testing.T) {
 			"varchar(21000) collate latin1_bin", "text collate utf8mb3_general_ci", "enum('a','b') collate ascii_general_ci", "point", "json"}
 		var cases []typeCase
 		for _, native := range natives {
-			cases = append(cases, typed(sink.ParseType(native).Kind(), native))
+			cases = append(cases, typed(mysqltable.ParseType(native).Kind(), native))
 		}
 		def, _ := tableOf(x.engine(), "native", cases)
 		for i, f := range x.create(def).Columns[1:] {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -62,7 +63,7 @@ func leadingKey(r *mirror.Rows) int {
 func foldsLikeSource(r *mirror.Rows, keys int) bool {
 	return !slices.ContainsFunc(r.Columns[:keys], func(f mirror.Field) bool {
 		t := typeOf(f.Column)
-		return t.Folds() && (r.Engine == tabledef.Postgres || f.Source == nil || sink.ParseType(f.Source.Native).Collation != t.Collation)
+		return t.Folds() && (r.Engine == tabledef.Postgres || f.Source == nil || mysqltable.ParseType(f.Source.Native).Collation != t.Collation)
 	})
 }
 
@@ -196,7 +197,7 @@ func (w *rowWriter) reader(fields []mirror.Field) *rowReader {
 func (w *rowWriter) joinFields(format string) string {
 	parts := make([]string, len(w.fields))
 	for i, f := range w.fields {
-		parts[i] = fmt.Sprintf(format, sink.Quote(f.Name))
+		parts[i] = fmt.Sprintf(format, mysqltable.Quote(f.Name))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -278,7 +279,7 @@ func (w *rowWriter) updateAll(ctx context.Context, rows []literalRow) error {
 			first = 0
 		}
 		for i := first; i < len(w.fields); i++ {
-			s = append(append(append(s, sink.Quote(w.fields[i].Name)+" = "...), row.values[i]...), ',')
+			s = append(append(append(s, mysqltable.Quote(w.fields[i].Name)+" = "...), row.values[i]...), ',')
 		}
 		return string(appendMatch(append(s[:len(s)-1], " where "...), w.fields[:w.keys], row))
 	}

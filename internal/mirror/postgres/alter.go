@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
 )
@@ -12,9 +13,9 @@ import (
 // ensureSchema queues the creation of a schema if it is missing. CREATE SCHEMA IF NOT EXISTS would need a privilege
 // even if the schema exists.
 func ensureSchema(ctx context.Context, s *sink.Session, name string) error {
-	result, err := s.Flush(ctx, sink.Query{SQL: "select from pg_namespace where nspname = $1", Params: []sink.Param{sink.Text(name)}})
+	result, err := s.Flush(ctx, sink.Query{SQL: "select from pg_namespace where nspname = $1", Params: []pgtable.Param{pgtable.Text(name)}})
 	if err == nil && len(result.Rows) == 0 {
-		s.Queue(sink.Query{SQL: "create schema " + sink.Quote(name)})
+		s.Queue(sink.Query{SQL: "create schema " + pgtable.Quote(name)})
 	}
 	return err
 }
@@ -22,7 +23,7 @@ func ensureSchema(ctx context.Context, s *sink.Session, name string) error {
 func quoteAll(names []string) string {
 	quoted := make([]string, len(names))
 	for i, name := range names {
-		quoted[i] = sink.Quote(name)
+		quoted[i] = pgtable.Quote(name)
 	}
 	return strings.Join(quoted, ", ")
 }
@@ -34,7 +35,7 @@ func (d *dialect) CreateTable(ctx context.Context, s *sink.Session, t *mirror.Ta
 	}
 	parts := make([]string, len(t.Columns))
 	for i, c := range t.Columns {
-		if parts[i] = sink.Quote(c.Name) + " " + c.Type; c.NotNull {
+		if parts[i] = pgtable.Quote(c.Name) + " " + c.Type; c.NotNull {
 			parts[i] += " not null"
 		}
 	}
@@ -43,24 +44,24 @@ func (d *dialect) CreateTable(ctx context.Context, s *sink.Session, t *mirror.Ta
 	}
 	err := exec(ctx, s, fmt.Sprintf("create table %s (%s)", quoteName(t.Name), strings.Join(parts, ", ")))
 	return addHint(err, "42501", "create the schema if it is missing, then run: GRANT USAGE, CREATE ON SCHEMA %s TO %s",
-		sink.Quote(t.Name.Schema), sink.Quote(d.User()))
+		pgtable.Quote(t.Name.Schema), pgtable.Quote(d.User()))
 }
 
 // Alter implements mirror.Schema.
 func (d *dialect) Alter(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
 	return addHint(alterMirrored(ctx, s, t, step), "42501",
 		"to let the mirror follow schema changes, make role %s the owner of table %s and its enum types",
-		sink.Quote(d.User()), quoteName(t.Name))
+		pgtable.Quote(d.User()), quoteName(t.Name))
 }
 
 func alterMirrored(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
-	table, column := "alter table "+quoteName(t.Name), sink.Quote(step.Column)
+	table, column := "alter table "+quoteName(t.Name), pgtable.Quote(step.Column)
 	alterColumn := table + " alter column " + column
 	switch step.Op {
 	case mirror.AddColumn:
 		return exec(ctx, s, table+" add column "+column+" "+step.Type)
 	case mirror.RenameColumn:
-		return exec(ctx, s, table+" rename column "+column+" to "+sink.Quote(step.To))
+		return exec(ctx, s, table+" rename column "+column+" to "+pgtable.Quote(step.To))
 	case mirror.RetypeColumn:
 		if err := checkConversion(ctx, s, t, step); err != nil {
 			return err
@@ -80,12 +81,12 @@ func alterMirrored(ctx context.Context, s *sink.Session, t *mirror.Table, step m
 	case mirror.DropColumn:
 		return dependentsHint(exec(ctx, s, table+" drop column "+column))
 	case mirror.DropKey:
-		result, err := s.Flush(ctx, sink.Query{Params: []sink.Param{sink.Text(t.ID.Mark)},
+		result, err := s.Flush(ctx, sink.Query{Params: []pgtable.Param{pgtable.Text(t.ID.Mark)},
 			SQL: "select conname from pg_constraint where conrelid = $1::oid and contype = 'p'"})
 		if err != nil || len(result.Rows) == 0 {
 			return err
 		}
-		return dependentsHint(exec(ctx, s, table+" drop constraint "+sink.Quote(string(result.Rows[0][0]))))
+		return dependentsHint(exec(ctx, s, table+" drop constraint "+pgtable.Quote(string(result.Rows[0][0]))))
 	case mirror.AddKey:
 		return exec(ctx, s, table+" add primary key ("+quoteAll(step.Names)+")")
 	case mirror.AddLabels:
@@ -108,10 +109,10 @@ func renameTable(ctx context.Context, s *sink.Session, from, to mirror.Name) err
 			return err
 		}
 		s.Queue(sink.Query{SQL: "alter table " + quoteName(from) + " rename to gesta_renaming"},
-			sink.Query{SQL: "alter table " + sink.Quote(from.Schema) + ".gesta_renaming set schema " + sink.Quote(to.Schema)})
+			sink.Query{SQL: "alter table " + pgtable.Quote(from.Schema) + ".gesta_renaming set schema " + pgtable.Quote(to.Schema)})
 		from = mirror.Name{Schema: to.Schema, Table: "gesta_renaming"}
 	}
-	return exec(ctx, s, "alter table "+quoteName(from)+" rename to "+sink.Quote(to.Table))
+	return exec(ctx, s, "alter table "+quoteName(from)+" rename to "+pgtable.Quote(to.Table))
 }
 
 // checkConversion returns ErrConversion if an exact step would change a value, as converting it back shows.
@@ -121,7 +122,7 @@ func checkConversion(ctx context.Context, s *sink.Session, t *mirror.Table, step
 	}
 	s.Queue(sink.Query{SQL: "savepoint exact"})
 	changed, err := s.Flush(ctx, sink.Query{SQL: fmt.Sprintf("select from %s where %s::text::%s::text::%s::text <> %[2]s::text limit 1",
-		quoteName(t.Name), sink.Quote(step.Column), step.Type, t.Column(step.Column).Type)})
+		quoteName(t.Name), pgtable.Quote(step.Column), step.Type, t.Column(step.Column).Type)})
 	if invalidValue(err) || err == nil && len(changed.Rows) > 0 {
 		s.Queue(sink.Query{SQL: "rollback to savepoint exact"})
 		return mirror.ErrConversion
@@ -134,7 +135,7 @@ func dependentsHint(err error) error {
 }
 
 func addLabel(enum, label, location string) sink.Query {
-	return sink.Query{SQL: "alter type " + enum + " add value if not exists " + sink.Literal(label) + location}
+	return sink.Query{SQL: "alter type " + enum + " add value if not exists " + pgtable.Literal(label) + location}
 }
 
 // convert changes a column's type. It tries the server's own cast first, which often needs no rewrite of the table and

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
@@ -66,7 +67,7 @@ from pg_class c where c.oid = to_regclass($1)`
 
 // Describe implements mirror.Schema.
 func (*dialect) Describe(ctx context.Context, s *sink.Session, name mirror.Name) (*mirror.Table, error) {
-	result, err := s.Flush(ctx, sink.Query{SQL: describeMirrored, Params: []sink.Param{sink.Text(quoteName(name))}})
+	result, err := s.Flush(ctx, sink.Query{SQL: describeMirrored, Params: []pgtable.Param{pgtable.Text(quoteName(name))}})
 	if err != nil || len(result.Rows) == 0 {
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func (*dialect) Describe(ctx context.Context, s *sink.Session, name mirror.Name)
 
 // Identify implements mirror.Schema.
 func (*dialect) Identify(ctx context.Context, s *sink.Session, names []mirror.Name) ([]sqlsink.TableID, error) {
-	result, err := s.Flush(ctx, sink.Query{Params: []sink.Param{texts(quoteNames(names))},
+	result, err := s.Flush(ctx, sink.Query{Params: []pgtable.Param{texts(quoteNames(names))},
 		SQL: "select to_regclass(name)::oid from unnest($1) with ordinality t(name, n) order by n"})
 	if err != nil {
 		return nil, err
@@ -130,7 +131,7 @@ from unnest($1) with ordinality t(name, n), cast(to_regclass(name) as oid) o ord
 func (*dialect) Pin(ctx context.Context, s *sink.Session, names []mirror.Name) (versions []string, err error) {
 	quoted := quoteNames(names)
 	s.Queue(sink.Query{SQL: "lock table only " + strings.Join(quoted, ", only ") + " in row exclusive mode"})
-	result, err := s.Flush(ctx, sink.Query{SQL: versionsSQL, Params: []sink.Param{texts(quoted)}})
+	result, err := s.Flush(ctx, sink.Query{SQL: versionsSQL, Params: []pgtable.Param{texts(quoted)}})
 	if code := sqlState(err); code == "42P01" || code == "3F000" {
 		return nil, subscription.ErrCheckpointConflict
 	} else if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -56,7 +57,7 @@ func (d *dialect) nativeType(ctx context.Context, s *sink.Session, t *tabledef.T
 		return "text" + suffix, nil
 	}
 	// A table's row type is left out, because the target's table can have other columns.
-	result, err := s.Flush(ctx, sink.Query{Params: []sink.Param{sink.Text(t.Native)}, SQL: `
+	result, err := s.Flush(ctx, sink.Query{Params: []pgtable.Param{pgtable.Text(t.Native)}, SQL: `
 		select from pg_type t left join pg_type e on e.oid = t.typelem where t.oid = to_regtype($1)
 			and not exists (select from pg_class where oid in (t.typrelid, e.typrelid) and relkind <> 'c')`})
 	if err != nil || len(result.Rows) == 0 || sink.ObjectReference.MatchString(t.Native) {
@@ -69,7 +70,7 @@ func (d *dialect) nativeType(ctx context.Context, s *sink.Session, t *tabledef.T
 // false if another kind of type has the name.
 func ensureEnum(ctx context.Context, s *sink.Session, name mirror.Name, labels []string) (usable bool, err error) {
 	enum := quoteName(name)
-	result, err := s.Flush(ctx, sink.Query{Params: []sink.Param{sink.Text(enum)}, SQL: `
+	result, err := s.Flush(ctx, sink.Query{Params: []pgtable.Param{pgtable.Text(enum)}, SQL: `
 		select typtype = 'e', to_json(array(select enumlabel from pg_enum where enumtypid = t.oid order by enumsortorder))
 		from pg_type t where oid = to_regtype($1)`})
 	if err != nil {
@@ -78,7 +79,7 @@ func ensureEnum(ctx context.Context, s *sink.Session, name mirror.Name, labels [
 	if len(result.Rows) == 0 {
 		quoted := make([]string, len(labels))
 		for i, label := range labels {
-			quoted[i] = sink.Literal(label)
+			quoted[i] = pgtable.Literal(label)
 		}
 		err := ensureSchema(ctx, s, name.Schema)
 		s.Queue(sink.Query{SQL: "create type " + enum + " as enum (" + strings.Join(quoted, ", ") + ")"})
@@ -92,9 +93,9 @@ func ensureEnum(ctx context.Context, s *sink.Session, name mirror.Name, labels [
 		switch {
 		case slices.Contains(have, label):
 		case i > 0:
-			s.Queue(addLabel(enum, label, " after "+sink.Literal(labels[i-1])))
+			s.Queue(addLabel(enum, label, " after "+pgtable.Literal(labels[i-1])))
 		case len(have) > 0:
-			s.Queue(addLabel(enum, label, " before "+sink.Literal(have[0])))
+			s.Queue(addLabel(enum, label, " before "+pgtable.Literal(have[0])))
 		default:
 			s.Queue(addLabel(enum, label, ""))
 		}

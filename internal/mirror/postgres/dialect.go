@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -80,13 +81,13 @@ func (d *dialect) LockCheckpoint(ctx context.Context, s *sink.Session, lane subs
 
 // Naming returns PostgreSQL's rules for quoted names.
 func (d *dialect) Naming(*sink.Session) mirror.Naming {
-	return mirror.Naming{DefaultSchema: *d.schema.Load(), MaxBytes: sink.MaxNameLength}
+	return mirror.Naming{DefaultSchema: *d.schema.Load(), MaxBytes: pgtable.MaxNameLength}
 }
 
-func quoteName(n mirror.Name) string { return sink.Quote(n.Schema) + "." + sink.Quote(n.Table) }
+func quoteName(n mirror.Name) string { return pgtable.Quote(n.Schema) + "." + pgtable.Quote(n.Table) }
 
-func texts(all []string) sink.Param {
-	var a sink.TextArray
+func texts(all []string) pgtable.Param {
+	var a pgtable.TextArray
 	for _, s := range all {
 		a.Add(s)
 	}
@@ -173,7 +174,7 @@ func (*dialect) ReadRecords(ctx context.Context, s *sink.Session, name string) (
 	}
 	q := sink.Query{SQL: "select record from gesta_tables"}
 	if name != "" {
-		q = sink.Query{SQL: q.SQL + " where name = $1", Params: []sink.Param{sink.Text(name)}}
+		q = sink.Query{SQL: q.SQL + " where name = $1", Params: []pgtable.Param{pgtable.Text(name)}}
 	}
 	result, err := s.Flush(ctx, q)
 	if err != nil {
@@ -188,10 +189,10 @@ func (*dialect) ReadRecords(ctx context.Context, s *sink.Session, name string) (
 // SaveRecord queues the statement that writes a record.
 func (*dialect) SaveRecord(_ context.Context, s *sink.Session, name string, record []byte) error {
 	if record == nil {
-		s.Queue(sink.Query{SQL: "delete from gesta_tables where name = $1", Params: []sink.Param{sink.Text(name)}})
+		s.Queue(sink.Query{SQL: "delete from gesta_tables where name = $1", Params: []pgtable.Param{pgtable.Text(name)}})
 		return nil
 	}
-	s.Queue(sink.Query{Params: []sink.Param{sink.Text(name), sink.Text(string(record))},
+	s.Queue(sink.Query{Params: []pgtable.Param{pgtable.Text(name), pgtable.Text(string(record))},
 		SQL: "insert into gesta_tables values ($1, $2) on conflict (name) do update set record = excluded.record"})
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
@@ -30,10 +31,10 @@ func selectRows(q *mirror.Query) (sink.Query, error) {
 	}
 	sql := fmt.Sprintf("select 0, %s from %s t", columns, only(q.Table))
 	if q.NullIn != nil {
-		sql += " where t." + sink.Quote(q.NullIn.Name) + " is not distinct from null" // IS NULL also matches a row of NULLs
+		sql += " where t." + pgtable.Quote(q.NullIn.Name) + " is not distinct from null" // IS NULL also matches a row of NULLs
 		var order []string
 		for _, name := range q.Table.Key {
-			order = append(order, "t."+sink.Quote(name)+" desc")
+			order = append(order, "t."+pgtable.Quote(name)+" desc")
 		}
 		if order != nil {
 			sql += " order by " + strings.Join(order, ", ")

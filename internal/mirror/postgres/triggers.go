@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
 )
@@ -15,7 +16,7 @@ func (d *dialect) SuspendTriggers(ctx context.Context, s *sink.Session, tables [
 	for i, t := range tables {
 		oids[i], accesses[i] = t.ID.Mark, sink.Access{Table: quoteName(t.Name), Commands: sink.UpdatesAndDeletes}
 	}
-	s.Queue(sink.Query{Params: []sink.Param{sink.Text("{" + strings.Join(oids, ",") + "}")}, SQL: `
+	s.Queue(sink.Query{Params: []pgtable.Param{pgtable.Text("{" + strings.Join(oids, ",") + "}")}, SQL: `
 		select set_config('session_replication_role', 'replica', true)
 		from (select $1::oid[] || array(select relid::oid from unnest($1::oid[]) o, pg_partition_tree(o)) oids) t
 		where current_setting('session_replication_role') <> 'replica' and (
@@ -27,5 +28,5 @@ func (d *dialect) SuspendTriggers(ctx context.Context, s *sink.Session, tables [
 	}
 	return addHint(err, "42501", "the target has foreign keys or triggers, which must not act on mirrored rows; as a "+
 		"superuser, run: GRANT SET ON PARAMETER session_replication_role TO %s (in PostgreSQL 14: "+
-		"ALTER ROLE %[1]s SET session_replication_role = replica)", sink.Quote(d.User()))
+		"ALTER ROLE %[1]s SET session_replication_role = replica)", pgtable.Quote(d.User()))
 }

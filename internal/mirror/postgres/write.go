@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
@@ -33,7 +34,7 @@ func encodeRows(r *mirror.Rows, f func(column int, value []byte)) error {
 				if v, err = codecs[i].encode(v); err != nil {
 					if errors.Is(err, errNUL) && r.Table != nil {
 						err = fmt.Errorf("%w; in the target, run: ALTER TABLE %s ALTER %s TYPE bytea USING convert_to(%[3]s::text, 'UTF8')",
-							err, quoteName(r.Table.Name), sink.Quote(r.Columns[i].Name))
+							err, quoteName(r.Table.Name), pgtable.Quote(r.Columns[i].Name))
 					}
 					return &mirror.ValueError{Row: n, Column: i, Reason: err.Error()}
 				}
@@ -46,8 +47,8 @@ func encodeRows(r *mirror.Rows, f func(column int, value []byte)) error {
 
 // rowParams returns one text array per column, and a FROM item named n that has them as the columns c0, c1 and so on,
 // followed by their position i.
-func rowParams(r *mirror.Rows) (from string, params []sink.Param, err error) {
-	arrays := make([]sink.TextArray, len(r.Columns))
+func rowParams(r *mirror.Rows) (from string, params []pgtable.Param, err error) {
+	arrays := make([]pgtable.TextArray, len(r.Columns))
 	err = encodeRows(r, func(i int, v []byte) {
 		if a := &arrays[i]; v == nil {
 			a.AddNull()
@@ -73,7 +74,7 @@ func expandFrom(columns []mirror.Field, first int, template, separator string) s
 	var parts []string
 	for i := first; i < len(columns); i++ {
 		c := columns[i]
-		parts = append(parts, strings.NewReplacer("{name}", sink.Quote(c.Name), "{index}", fmt.Sprint(i), "{number}", fmt.Sprint(i+1),
+		parts = append(parts, strings.NewReplacer("{name}", pgtable.Quote(c.Name), "{index}", fmt.Sprint(i), "{number}", fmt.Sprint(i+1),
 			"{value}", fmt.Sprintf("n.c%d::%s", i, columnTypeOf(c.Column).Cast),
 			"{stored}", fmt.Sprintf("n.c%d::%s", i, c.Type)).Replace(template))
 	}

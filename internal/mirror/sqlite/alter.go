@@ -11,6 +11,7 @@ import (
 	driver "modernc.org/sqlite"
 	lib "modernc.org/sqlite/lib"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
@@ -19,7 +20,7 @@ import (
 func (dialect) CreateTable(ctx context.Context, s *sink.Session, t *mirror.Table) error {
 	var items []string
 	for _, c := range t.Columns {
-		item := strings.TrimSpace(sink.Quote(c.Name) + " " + c.Type)
+		item := strings.TrimSpace(sqlitetable.Quote(c.Name) + " " + c.Type)
 		if c.NotNull {
 			item += " not null"
 		}
@@ -29,7 +30,7 @@ func (dialect) CreateTable(ctx context.Context, s *sink.Session, t *mirror.Table
 		items = append(items, "primary key ("+quoteAll(t.Key)+")")
 	}
 	const create = "create table %s ( /* made by Gesta: %s */\n  %s\n)"
-	return s.Exec(ctx, fmt.Sprintf(create, sink.Quote(t.Name.Table), rand.Text(), strings.Join(items, ",\n  ")))
+	return s.Exec(ctx, fmt.Sprintf(create, sqlitetable.Quote(t.Name.Table), rand.Text(), strings.Join(items, ",\n  ")))
 }
 
 // Alter applies one step.
@@ -37,19 +38,19 @@ func (d dialect) Alter(ctx context.Context, s *sink.Session, t *mirror.Table, st
 	if err := s.RestoreTriggers(ctx); err != nil { // so that they follow a rename
 		return err
 	}
-	ddl, table, column := t.Detail.(*tableDDL), sink.Quote(t.Name.Table), sink.Quote(step.Column)
+	ddl, table, column := t.Detail.(*tableDDL), sqlitetable.Quote(t.Name.Table), sqlitetable.Quote(step.Column)
 	if ddl.option("strict") >= 0 {
-		step.Type = sink.StrictTypes[sink.AffinityOf(step.Type)]
+		step.Type = sqlitetable.StrictTypes[sqlitetable.AffinityOf(step.Type)]
 	}
 	switch step.Op {
 	case mirror.AddColumn:
 		return s.Exec(ctx, "alter table "+table+" add column "+column+" "+step.Type)
 	case mirror.RenameColumn:
-		return s.Exec(ctx, "alter table "+table+" rename column "+column+" to "+sink.Quote(step.To))
+		return s.Exec(ctx, "alter table "+table+" rename column "+column+" to "+sqlitetable.Quote(step.To))
 	case mirror.RetypeColumn:
 		// SQLite parses text and rounds to 15 digits without an error.
-		from, to := sink.AffinityOf(t.Column(step.Column).Type), sink.AffinityOf(step.Type)
-		if step.Exact && from != to && to != sink.Blob && (from == sink.Text || from == sink.Float || to == sink.Float) {
+		from, to := sqlitetable.AffinityOf(t.Column(step.Column).Type), sqlitetable.AffinityOf(step.Type)
+		if step.Exact && from != to && to != sqlitetable.Blob && (from == sqlitetable.Text || from == sqlitetable.Float || to == sqlitetable.Float) {
 			return mirror.ErrConversion
 		}
 		err := copyTable(ctx, s, t, ddl.withType(step.Column, step.Type), "")
@@ -71,7 +72,7 @@ func (d dialect) Alter(ctx context.Context, s *sink.Session, t *mirror.Table, st
 	case mirror.DropTable:
 		return s.Exec(ctx, "drop table "+table)
 	case mirror.RenameTable:
-		return s.Exec(ctx, "alter table "+table+" rename to "+sink.Quote(step.Name.Table))
+		return s.Exec(ctx, "alter table "+table+" rename to "+sqlitetable.Quote(step.Name.Table))
 	}
 	return fmt.Errorf("schema change %d: %w", step.Op, errors.ErrUnsupported)
 }
@@ -84,7 +85,7 @@ func dropColumn(ctx context.Context, s *sink.Session, t *mirror.Table, column st
 		return err
 	}
 	for _, index := range indexes {
-		if err := s.Exec(ctx, "drop index "+sink.Quote(index[0])); err != nil {
+		if err := s.Exec(ctx, "drop index "+sqlitetable.Quote(index[0])); err != nil {
 			return err
 		}
 	}
@@ -93,7 +94,7 @@ func dropColumn(ctx context.Context, s *sink.Session, t *mirror.Table, column st
 			return err
 		}
 	}
-	return s.Exec(ctx, "alter table "+sink.Quote(t.Name.Table)+" drop column "+sink.Quote(column))
+	return s.Exec(ctx, "alter table "+sqlitetable.Quote(t.Name.Table)+" drop column "+sqlitetable.Quote(column))
 }
 
 // copyTable replaces a table by one with the given definition, which starts at the opening parenthesis. It keeps the
@@ -109,14 +110,14 @@ func copyTable(ctx context.Context, s *sink.Session, t *mirror.Table, definition
 		if c.Name == reset && !c.Generated {
 			names, values = append(names, c.Name), append(values, "null")
 		} else if !c.Generated {
-			names, values = append(names, c.Name), append(values, sink.Quote(c.Name))
+			names, values = append(names, c.Name), append(values, sqlitetable.Quote(c.Name))
 		}
 	}
 	// The legacy behavior leaves views and other triggers alone, which refer to the missing table during the rename.
 	if err := s.Exec(ctx, "savepoint copy", "pragma legacy_alter_table = on"); err != nil {
 		return err
 	}
-	table := sink.Quote(t.Name.Table)
+	table := sqlitetable.Quote(t.Name.Table)
 	err = s.Exec(ctx, append([]string{
 		"create table gesta_copy " + definition,
 		fmt.Sprintf("insert or abort into gesta_copy (%s) select %s from %s", quoteAll(names), strings.Join(values, ", "), table),

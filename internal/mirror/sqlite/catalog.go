@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
@@ -15,7 +16,7 @@ import (
 
 // columnDetail is the Detail of a mirror.Column.
 type columnDetail struct {
-	affinity sink.Affinity
+	affinity sqlitetable.Affinity
 	// key is set if the column is part of the primary key.
 	key bool
 }
@@ -78,9 +79,9 @@ func (dialect) Describe(ctx context.Context, s *sink.Session, name mirror.Name) 
 		return nil, err
 	}
 	for _, row := range columns {
-		stores := sink.AffinityOf(row[1])
+		stores := sqlitetable.AffinityOf(row[1])
 		if row[1] == untyped || row[1] == "any" && ddl.option("strict") >= 0 {
-			stores = sink.Blob
+			stores = sqlitetable.Blob
 		}
 		t.Columns = append(t.Columns, &mirror.Column{Name: row[0], Type: row[1], NotNull: row[2] == "1", Generated: row[3] == "1",
 			Detail: columnDetail{affinity: stores, key: row[4] == "1"}})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
@@ -35,7 +36,7 @@ func (dialect) ColumnTypes(_ context.Context, _ *sink.Session, def *tabledef.Tab
 		case t.Kind == tabledef.Int && t.Unsigned && t.Bits >= 64:
 			declared = untyped
 		case t.Kind == tabledef.Decimal && t.Precision > 0 && t.Scale >= 0 &&
-			(t.Precision <= sink.ExactDigits || t.Scale == 0 && t.Precision <= integerDigits):
+			(t.Precision <= sqlitetable.ExactDigits || t.Scale == 0 && t.Precision <= integerDigits):
 			declared = fmt.Sprintf("decimal(%d,%d)", t.Precision, t.Scale)
 		}
 		types[i] = declared

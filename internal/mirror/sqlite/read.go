@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
@@ -12,15 +13,15 @@ import (
 // Read reads the rows that q selects.
 func (dialect) Read(ctx context.Context, s *sink.Session, q *mirror.Query, yield func(int, tabledef.Row) error) error {
 	// The unary plus hides the declared type, by which the driver would parse times.
-	query := "select 1" + joinFields(q.Columns, 1, ", +%[1]s", "") + " from " + sink.Quote(q.Table.Name.Table)
+	query := "select 1" + joinFields(q.Columns, 1, ", +%[1]s", "") + " from " + sqlitetable.Quote(q.Table.Name.Table)
 	switch {
 	case q.Keys != nil:
 		query += " where " + matching(q.Keys.Columns)
 	case q.NullIn != nil:
-		query += " where " + sink.Quote(q.NullIn.Name) + " is null"
+		query += " where " + sqlitetable.Quote(q.NullIn.Name) + " is null"
 		separator := " order by "
 		for _, name := range q.Table.Key {
-			query, separator = query+separator+sink.Quote(name)+" desc", ", "
+			query, separator = query+separator+sqlitetable.Quote(name)+" desc", ", "
 		}
 		query += " limit 1"
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
@@ -31,7 +32,7 @@ func (dialect) SuspendTriggers(ctx context.Context, s *sink.Session, _ []*mirror
 	}
 	for _, trigger := range triggers {
 		if interferes(sqllex.SQLite.Scan(trigger[1]), mirrored(trigger[2]), mirrored) {
-			if err := s.Exec(ctx, "drop trigger "+sink.Quote(trigger[0])); err != nil {
+			if err := s.Exec(ctx, "drop trigger "+sqlitetable.Quote(trigger[0])); err != nil {
 				return err
 			}
 			s.Suspended = append(s.Suspended, trigger[1])

@@ -8,10 +8,10 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/connector/sqltext"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
-	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
 // bind converts a value to a statement argument that the field's column stores without loss.
@@ -32,21 +32,21 @@ func bind(f mirror.Field, v tabledef.Value) (any, error) {
 		return hex.AppendDecode([]byte{}, digits)
 	case tabledef.Float:
 		// SQLite would store NaN as NULL.
-		if n, err := strconv.ParseFloat(string(value), 64); err == nil && column != sink.Text && !math.IsNaN(n) {
+		if n, err := strconv.ParseFloat(string(value), 64); err == nil && column != sqlitetable.Text && !math.IsNaN(n) {
 			return n, nil
 		}
 	case tabledef.Decimal:
 		// Without a fixed scale, 7.0 and 7.00 are different streams, and deleting one must not delete the other's row.
-		if detail.key && column == sink.Blob && f.Source.Precision == 0 && len(sqltext.TrimFraction(value)) < len(value) {
+		if detail.key && column == sqlitetable.Blob && f.Source.Precision == 0 && len(sqltext.TrimFraction(value)) < len(value) {
 			return string(value), nil
 		}
 		fallthrough
 	case tabledef.Bool, tabledef.Int, tabledef.Year:
-		if n := exactNumber(value, column); n != nil && column != sink.Text {
+		if n := exactNumber(value, column); n != nil && column != sqlitetable.Text {
 			return n, nil
 		}
 	}
-	if column == sink.Text || column == sink.Blob || !sink.Numeric.Match(value) {
+	if column == sqlitetable.Text || column == sqlitetable.Blob || !sqlitetable.Numeric.Match(value) {
 		return string(value), nil
 	}
 	if n := exactNumber(value, column); n != nil && (f.Source.Kind == tabledef.JSON || bytes.Equal(textOf(n), value)) {
@@ -57,12 +57,12 @@ func bind(f mirror.Field, v tabledef.Value) (any, error) {
 
 // exactNumber returns a number as an int64, or as a float64 that SQLite displays with the same digits. If neither is
 // possible in a column with the given affinity, it returns nil.
-func exactNumber(digits []byte, column sink.Affinity) any {
+func exactNumber(digits []byte, column sqlitetable.Affinity) any {
 	s := string(sqltext.TrimFraction(digits))
-	if n, err := strconv.ParseInt(s, 10, 64); err == nil && column != sink.Float {
+	if n, err := strconv.ParseInt(s, 10, 64); err == nil && column != sqlitetable.Float {
 		return n
 	}
-	if !sqltext.IsNumber(digits) || len(sqltext.Significant(s)) > sink.ExactDigits {
+	if !sqltext.IsNumber(digits) || len(sqltext.Significant(s)) > sqlitetable.ExactDigits {
 		return nil
 	}
 	if n, exact := sqltext.ExactFloat(s, 64); exact {

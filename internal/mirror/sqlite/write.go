@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
@@ -14,7 +15,7 @@ import (
 func joinFields(fields []mirror.Field, first int, format, separator string) string {
 	parts := make([]string, len(fields))
 	for i, f := range fields {
-		parts[i] = fmt.Sprintf(format, sink.Quote(f.Name), first+i)
+		parts[i] = fmt.Sprintf(format, sqlitetable.Quote(f.Name), first+i)
 	}
 	return strings.Join(parts, separator)
 }
@@ -88,7 +89,7 @@ func conflictPolicy(t *mirror.Table) string {
 }
 
 func insertInto(r *mirror.Rows) string {
-	return fmt.Sprintf("insert%s into %s (%s) values (%s)", conflictPolicy(r.Table), sink.Quote(r.Table.Name.Table),
+	return fmt.Sprintf("insert%s into %s (%s) values (%s)", conflictPolicy(r.Table), sqlitetable.Quote(r.Table.Name.Table),
 		joinFields(r.Columns, 1, "%[1]s", ", "), joinFields(r.Columns, 1, "?%[2]d", ", "))
 }
 
@@ -97,7 +98,7 @@ func (d dialect) Clear(ctx context.Context, s *sink.Session, t *mirror.Table) er
 	if err := d.SuspendTriggers(ctx, s, nil); err != nil {
 		return err
 	}
-	return s.Exec(ctx, "delete from "+sink.Quote(t.Name.Table))
+	return s.Exec(ctx, "delete from "+sqlitetable.Quote(t.Name.Table))
 }
 
 // Insert inserts rows.
@@ -117,13 +118,13 @@ func (d dialect) Update(ctx context.Context, s *sink.Session, r *mirror.Rows) er
 	if r.Keys == len(r.Columns) {
 		return nil
 	}
-	return d.writeRows(ctx, s, r, fmt.Sprintf("update%s %s set %s where %s", conflictPolicy(r.Table), sink.Quote(r.Table.Name.Table),
+	return d.writeRows(ctx, s, r, fmt.Sprintf("update%s %s set %s where %s", conflictPolicy(r.Table), sqlitetable.Quote(r.Table.Name.Table),
 		joinFields(r.Columns[r.Keys:], r.Keys+1, "%[1]s = ?%[2]d", ", "), matching(r.Columns[:r.Keys])), mayWrite)
 }
 
 // Delete deletes rows by key.
 func (d dialect) Delete(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
-	return d.writeRows(ctx, s, r, "delete from "+sink.Quote(r.Table.Name.Table)+" where "+matching(r.Columns), mayNotFit)
+	return d.writeRows(ctx, s, r, "delete from "+sqlitetable.Quote(r.Table.Name.Table)+" where "+matching(r.Columns), mayNotFit)
 }
 
 // DeleteOne deletes one matching row for each given row.
@@ -133,7 +134,7 @@ func (d dialect) DeleteOne(ctx context.Context, s *sink.Session, r *mirror.Rows)
 		return fmt.Errorf("table %s has no key, and its columns hide rowid, _rowid_ and oid; add a key to the source table", r.Table.Name)
 	}
 	return d.writeRows(ctx, s, r, fmt.Sprintf("delete from %s where (%s) = (select %[2]s from %[1]s where %[3]s limit 1)",
-		sink.Quote(r.Table.Name.Table), id, matching(r.Columns)), mayNotFit)
+		sqlitetable.Quote(r.Table.Name.Table), id, matching(r.Columns)), mayNotFit)
 }
 
 // rowIdentity returns the columns that identify a row, or "" if there are none.
@@ -153,7 +154,7 @@ func rowIdentity(t *mirror.Table) string {
 func quoteAll(names []string) string {
 	parts := make([]string, len(names))
 	for i, name := range names {
-		parts[i] = sink.Quote(name)
+		parts[i] = sqlitetable.Quote(name)
 	}
 	return strings.Join(parts, ", ")
 }

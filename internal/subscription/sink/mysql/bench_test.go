@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/test/servers"
 )
@@ -25,7 +26,7 @@ func benchUpsert(b *testing.B, kind string) {
 	defer server.Stop()
 	db := connect(b, server.URL)
 	const batch, keys, rounds = 1000, 50_000, 21
-	collation := BinaryCollation[kind == "mariadb"]
+	collation := mysqltable.BinaryCollation[kind == "mariadb"]
 	for _, table := range []string{"each_row", "together"} {
 		db.exec("create table " + table + " (id varchar(768) character set utf8mb4 collate " + collation + " primary key, paid_at datetime(6), total decimal(65,2))")
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
@@ -40,7 +41,7 @@ func ReadServerCatalog(ctx context.Context, s *Session) (*ServerCatalog, error) 
 }
 
 // MaxBytes returns the maximum size of a value in a row or an index, or 0 for a large object.
-func (c *ServerCatalog) MaxBytes(t *SQLType) int {
+func (c *ServerCatalog) MaxBytes(t *mysqltable.SQLType) int {
 	switch {
 	case t.Name == "char" || t.Name == "varchar":
 		return max(1, t.Size(0)*cmp.Or(c.collations[t.Collation], 4))
@@ -89,7 +90,7 @@ func (c *ServerCatalog) ColumnTypes(def *tabledef.Table) ([]string, error) {
 }
 
 // LargeObject returns the text or blob type that holds size bytes of the string type t.
-func LargeObject(t *SQLType, size int) *SQLType {
+func LargeObject(t *mysqltable.SQLType, size int) *mysqltable.SQLType {
 	name := "text"
 	if t.Kind() == tabledef.Bytes {
 		name = "blob"
@@ -99,7 +100,7 @@ func LargeObject(t *SQLType, size int) *SQLType {
 	} else if size >= 1<<16 {
 		name = "medium" + name
 	}
-	return &SQLType{Name: name, Collation: t.Collation}
+	return &mysqltable.SQLType{Name: name, Collation: t.Collation}
 }
 
 // mariaDBSince holds the MariaDB versions that introduced the types that MySQL lacks or defines differently.
@@ -110,13 +111,13 @@ var largerText = map[string]string{"tinytext": "text", "text": "mediumtext", "me
 
 // nativeType returns the source's own type, or nil if this server lacks it. same is false if the character set may
 // differ, so that values may be larger than in the source.
-func (c *ServerCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type, key bool) (t *SQLType, same bool) {
-	t = ParseType(source.Native)
+func (c *ServerCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type, key bool) (t *mysqltable.SQLType, same bool) {
+	t = mysqltable.ParseType(source.Native)
 	sameEngine := c.MariaDB == (engine == tabledef.MariaDB)
 	if engine == tabledef.Postgres || t.Kind() == "" || source.Kind == tabledef.JSONText || key && t.IsOpaque() {
 		return nil, false
 	}
-	if !c.MariaDB && t.Name == "decimal" && t.Size(1) > maxScale { // MariaDB allows 38 fractional digits
+	if !c.MariaDB && t.Name == "decimal" && t.Size(1) > mysqltable.MaxScale { // MariaDB allows 38 fractional digits
 		return nil, false
 	}
 	if since, special := mariaDBSince[t.Name]; special {
@@ -132,7 +133,7 @@ func (c *ServerCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type
 			t.Labels = source.Labels
 		}
 		if HasDuplicates(t.Labels) { // no collation distinguishes them
-			return &SQLType{Name: "text", Collation: BinaryCollation[c.MariaDB]}, false
+			return &mysqltable.SQLType{Name: "text", Collation: mysqltable.BinaryCollation[c.MariaDB]}, false
 		}
 	} else if t.Kind() != tabledef.Text {
 		t.Collation = ""
@@ -148,18 +149,20 @@ func (c *ServerCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type
 	if !key && t.Kind() == tabledef.Text && strings.HasSuffix(t.Collation, "_ci") {
 		t.Collation = "utf8mb4_unicode_520_ci"
 	} else {
-		t.Collation = BinaryCollation[c.MariaDB]
+		t.Collation = mysqltable.BinaryCollation[c.MariaDB]
 	}
 	return t, false
 }
 
 // portableType returns the type for a kind of values, or nil if the kind is unknown.
-func (c *ServerCatalog) portableType(t *tabledef.Type, key bool) *SQLType {
-	sized := func(name string, sizes ...int) *SQLType { return &SQLType{Name: name, Sizes: sizes} }
-	textual := func(name string, sizes ...int) *SQLType {
-		return &SQLType{Name: name, Sizes: sizes, Collation: BinaryCollation[c.MariaDB]}
+func (c *ServerCatalog) portableType(t *tabledef.Type, key bool) *mysqltable.SQLType {
+	sized := func(name string, sizes ...int) *mysqltable.SQLType {
+		return &mysqltable.SQLType{Name: name, Sizes: sizes}
 	}
-	fractional := func(name string) *SQLType {
+	textual := func(name string, sizes ...int) *mysqltable.SQLType {
+		return &mysqltable.SQLType{Name: name, Sizes: sizes, Collation: mysqltable.BinaryCollation[c.MariaDB]}
+	}
+	fractional := func(name string) *mysqltable.SQLType {
 		if t.Scale <= 0 {
 			return sized(name)
 		}
@@ -175,11 +178,11 @@ func (c *ServerCatalog) portableType(t *tabledef.Type, key bool) *SQLType {
 		} else if t.Bits > 0 && t.Bits <= 32 {
 			name = "int"
 		}
-		return &SQLType{Name: name, Unsigned: t.Unsigned}
+		return &mysqltable.SQLType{Name: name, Unsigned: t.Unsigned}
 	case tabledef.Year:
 		return sized("year")
 	case tabledef.Decimal:
-		if digits := max(t.Precision, t.Precision-t.Scale, t.Scale); t.Precision > 0 && digits <= MaxDigits && t.Scale <= maxScale {
+		if digits := max(t.Precision, t.Precision-t.Scale, t.Scale); t.Precision > 0 && digits <= mysqltable.MaxDigits && t.Scale <= mysqltable.MaxScale {
 			return sized("decimal", digits, max(t.Scale, 0))
 		}
 	case tabledef.Float: // the server displays only six digits of a float

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -16,7 +17,7 @@ const CursorsTable, deletedTable = "gesta_cursors", "gesta_deleted"
 // even CREATE TABLE IF NOT EXISTS.
 func (d *Dialect) createInternalTables(ctx context.Context, s *Session) error {
 	rows, err := s.Select(ctx, fmt.Sprintf(`select table_name from information_schema.tables
-		where table_schema = %s and table_name in ('%s', '%s')`, Text(d.Database), CursorsTable, deletedTable))
+		where table_schema = %s and table_name in ('%s', '%s')`, mysqltable.Text(d.Database), CursorsTable, deletedTable))
 	if err != nil {
 		return err
 	}
@@ -32,20 +33,20 @@ func (d *Dialect) createInternalTables(ctx context.Context, s *Session) error {
 func (d *Dialect) InternalDDL(have []string, mariaDB bool) (all []string) {
 	if !slices.Contains(have, CursorsTable) {
 		all = append(all, d.InternalTableDDL(CursorsTable, mariaDB, `subscription varchar(255) not null, shard bigint not null,
-			lane bigint not null, counter bigint unsigned not null default 0, `+Quote("cursor")+` longblob not null,
+			lane bigint not null, counter bigint unsigned not null default 0, `+mysqltable.Quote("cursor")+` longblob not null,
 			paused boolean not null default false, table_name text, mark varchar(64),
 			primary key (subscription, shard, lane)`))
 	}
 	if d.plan.Version != "" && !slices.Contains(have, deletedTable) {
 		all = append(all, d.InternalTableDDL(deletedTable, mariaDB, `mark varchar(255) not null, hash binary(32) not null,
-			`+Quote("key")+` longtext not null, version text not null, primary key (mark, hash)`))
+			`+mysqltable.Quote("key")+` longtext not null, version text not null, primary key (mark, hash)`))
 	}
 	return all
 }
 
 // InternalTableDDL returns the CREATE statement for an internal table.
 func (d *Dialect) InternalTableDDL(name string, mariaDB bool, columns string) string {
-	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", d.Qualified(name), columns, TableOptions, BinaryCollation[mariaDB])
+	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", d.Qualified(name), columns, TableOptions, mysqltable.BinaryCollation[mariaDB])
 }
 
 // LoadCheckpoint creates the internal tables and the lane's row if they are missing, and waits for the row's lock.

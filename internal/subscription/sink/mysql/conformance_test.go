@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
@@ -37,7 +38,7 @@ func TestRebuildKeepsForeignKeys(t *testing.T) {
 	forEachServer(t, func(t *testing.T, d *database) {
 		db, all := d.suite(t), []event{{"", "a", `{"total": 1}`}, {"", "b", `{"total": 4.5}`}}
 		db.Worker(orders, "o").Advance(all...)
-		db.Exec("create table items (of_order varchar(768) collate "+BinaryCollation[d.mariaDB]+
+		db.Exec("create table items (of_order varchar(768) collate "+mysqltable.BinaryCollation[d.mariaDB]+
 			" primary key, foreign key (of_order) references orders (id))",
 			"insert into items values ('a')", "update orders set total = 2")
 		if notes, err := db.Sink(orders).Rebuildable(t.Context()); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "items") {

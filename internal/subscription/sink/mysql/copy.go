@@ -3,6 +3,7 @@ package mysql
 import (
 	"fmt"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -32,7 +33,7 @@ func (d *Dialect) copyType(key bool, origin sqlsink.Origin, mariaDB bool) string
 		}
 		return of
 	}
-	t, limit := ParseType(of), MaxKeyBytes/len(d.plan.Keys)
+	t, limit := mysqltable.ParseType(of), MaxKeyBytes/len(d.plan.Keys)
 	switch size := server.MaxBytes(t); {
 	case size > 0 && size <= limit:
 		return of

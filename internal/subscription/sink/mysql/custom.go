@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -18,7 +19,7 @@ type call []string
 func splitAtPlaceholders(statement string) (c call) {
 	statement = strings.TrimRight(statement, "; \t\r\n")
 	from := 0
-	for _, t := range Syntax.Scan(statement) {
+	for _, t := range mysqltable.Syntax.Scan(statement) {
 		if t.Raw == "?" {
 			c, from = append(c, statement[from:t.Start]), t.End
 		}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -22,19 +24,16 @@ type numberSize struct {
 	large bool
 }
 
-// MaxDigits and maxScale limit the precision and the scale of a decimal.
-const MaxDigits, maxScale = 65, 30
-
 func (z *numberSize) add(v filter.Result) {
 	s := v.Text
 	if strings.ContainsAny(s, "eE") {
-		if s = sqlsink.Integer(v); s == v.Text {
-			z.scale = maxScale
+		if s = sqltable.Integer(v); s == v.Text {
+			z.scale = mysqltable.MaxScale
 			return
 		}
 	}
 	s, fraction, _ := strings.Cut(s, ".")
-	z.scale = max(z.scale, min(len(fraction), maxScale))
+	z.scale = max(z.scale, min(len(fraction), mysqltable.MaxScale))
 	if len(s) > len(strconv.Itoa(math.MaxInt64))-1 {
 		z.large = true
 	}
@@ -48,7 +47,7 @@ func (z numberSize) String() string {
 	if scale == 1 { // monetary amounts need two, even if the first value has one
 		scale = 2
 	}
-	return fmt.Sprintf("decimal(%d,%d)", MaxDigits, scale)
+	return fmt.Sprintf("decimal(%d,%d)", mysqltable.MaxDigits, scale)
 }
 
 // width returns the Field.Width of the column for such values.
@@ -72,7 +71,7 @@ func numberType(n *sqlsink.Need) string {
 			return ""
 		}
 		// grow in steps, because altering a large table is slow
-		size.scale = max(size.scale, min(2*columnOf(n.Has).typ.Size(1), maxScale))
+		size.scale = max(size.scale, min(2*columnOf(n.Has).typ.Size(1), mysqltable.MaxScale))
 	}
 	return size.String()
 }
@@ -122,7 +121,7 @@ var typeAliases = map[string]string{"integer": "int", "bool": "tinyint", "boolea
 
 // SameType ignores the display widths of integers, and the sizes of a type that is declared without any.
 func (*Dialect) SameType(declared string, f *sqlsink.Field) bool {
-	want, has := ParseType(strings.Replace(strings.ToLower(declared), "character varying", "varchar", 1)), ParseType(f.Type)
+	want, has := mysqltable.ParseType(strings.Replace(strings.ToLower(declared), "character varying", "varchar", 1)), mysqltable.ParseType(f.Type)
 	want.Name = cmp.Or(typeAliases[want.Name], want.Name)
 	sized := len(want.Sizes) > 0 && (want.Kind() != tabledef.Int || want.Name == "bit")
 	return (want.Name == has.Name || want.Name == "json" && f.Document) && want.Unsigned == has.Unsigned &&
@@ -131,14 +130,11 @@ func (*Dialect) SameType(declared string, f *sqlsink.Field) bool {
 
 // textKey returns the type of a key column for strings.
 func (d *Dialect) textKey(mariaDB bool) string {
-	return fmt.Sprintf("varchar(%d) character set utf8mb4 collate %s", MaxKeyBytes/4/len(d.plan.Keys), BinaryCollation[mariaDB])
+	return fmt.Sprintf("varchar(%d) character set utf8mb4 collate %s", MaxKeyBytes/4/len(d.plan.Keys), mysqltable.BinaryCollation[mariaDB])
 }
 
 // MaxKeyBytes is the maximum size of an index key.
 const MaxKeyBytes = 3072
-
-// BinaryCollation holds the collation that distinguishes all strings. The map key is true for MariaDB.
-var BinaryCollation = map[bool]string{false: "utf8mb4_0900_bin", true: "utf8mb4_nopad_bin"}
 
 // TableOptions follows the columns in every CREATE TABLE statement.
 const TableOptions = " engine=InnoDB default charset=utf8mb4"
@@ -146,7 +142,7 @@ const TableOptions = " engine=InnoDB default charset=utf8mb4"
 // columnSQL returns a column's definition. A converted column keeps NOT NULL.
 func columnSQL(c sqlsink.Definition) string {
 	c.Key = c.Key || c.Existing != nil && columnOf(c.Existing).notNull
-	return c.String() + " comment " + Text(c.Comment)
+	return c.String() + " comment " + mysqltable.Text(c.Comment)
 }
 
 // addColumns returns the statements that create a table, or that add the missing ones among the columns.
@@ -162,11 +158,11 @@ func addColumns(t *sqlsink.Table, columns []sqlsink.Definition) []string {
 		return nil
 	case !t.Exists:
 		return []string{fmt.Sprintf("create table if not exists %s (%s, %s)%s comment=%s", t.Quoted, strings.Join(added, ", "),
-			sqlsink.PrimaryKey(columns), TableOptions, Text(commentOf(rand.Text(), len(added))))}
+			sqlsink.PrimaryKey(columns), TableOptions, mysqltable.Text(commentOf(rand.Text(), len(added))))}
 	}
 	return []string{"alter table " + t.Quoted + " add column " + strings.Join(added, ", add column "),
 		// separate, because ADD COLUMN is instant only on its own
-		"alter table " + t.Quoted + " comment=" + Text(commentOf(t.Mark, t.Detail.(*table).createdColumns+len(added)))}
+		"alter table " + t.Quoted + " comment=" + mysqltable.Text(commentOf(t.Mark, t.Detail.(*table).createdColumns+len(added)))}
 }
 
 // ChangeTable creates a table, or adds and converts its columns. Another worker may do the same concurrently. A copy

@@ -11,6 +11,7 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -93,7 +94,7 @@ func (d *Dialect) hint(e *driver.MySQLError) string {
 		if d.plan.AllowDrop || strings.Contains(e.Message, "DROP") { // the message names the missing privilege
 			privileges += ", DROP"
 		}
-		return fmt.Sprintf("; to grant access, run: GRANT %s ON %s.* TO %s", privileges, Quote(d.Database), Text(d.Pool.User))
+		return fmt.Sprintf("; to grant access, run: GRANT %s ON %s.* TO %s", privileges, mysqltable.Quote(d.Database), mysqltable.Text(d.Pool.User))
 	case 1665:
 		return "; set the server's binlog_format to ROW or MIXED"
 	}

@@ -8,6 +8,7 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -19,7 +20,7 @@ func (d *Dialect) ForeignKeys(ctx context.Context, s *Session) (target string, a
 		select constraint_name, table_name, referenced_table_name, delete_rule not in ('RESTRICT', 'NO ACTION'),
 			update_rule not in ('RESTRICT', 'NO ACTION') and not unique_constraint_name <=> 'PRIMARY'
 		from information_schema.referential_constraints
-		where constraint_schema = `+Text(d.Database)+" and unique_constraint_schema = "+Text(d.Database))
+		where constraint_schema = `+mysqltable.Text(d.Database)+" and unique_constraint_schema = "+mysqltable.Text(d.Database))
 	if err != nil || len(results[0]) == 0 {
 		return "", nil, err
 	}

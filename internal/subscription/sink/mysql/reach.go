@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -18,10 +19,10 @@ func (d *Dialect) Check(ctx context.Context, s *Session, t *sqlsink.Table, missi
 		where := " where " + fields[0].Quoted + " = 0"
 		all = append(all, "insert into "+t.Quoted+" ("+sqlsink.List(fields)+") values ("+sqlsink.Join(fields, "null", ", ")+")",
 			"update "+t.Quoted+" set "+sqlsink.Join(fields, "{} = null", ", ")+where, "delete from "+t.Quoted+where)
-	} else if found, err := s.Select(ctx, "select 1 from information_schema.schemata where schema_name = "+Text(d.Database)); err != nil {
+	} else if found, err := s.Select(ctx, "select 1 from information_schema.schemata where schema_name = "+mysqltable.Text(d.Database)); err != nil {
 		return err
 	} else if len(found) == 0 {
-		return d.configFailure("database %s does not exist, or user %s cannot access it", Quote(d.Database), Text(d.Pool.User))
+		return d.configFailure("database %s does not exist, or user %s cannot access it", mysqltable.Quote(d.Database), mysqltable.Text(d.Pool.User))
 	}
 	return s.PrepareAll(ctx, all)
 }
@@ -36,7 +37,7 @@ func (s *Session) PrepareAll(ctx context.Context, statements []string) error {
 func (s *Session) prepare(ctx context.Context, statements []string) (failed int, err error) {
 	script := "select 1"
 	for _, statement := range statements {
-		script += "; set @gesta = " + Text(statement) + "; prepare gesta from @gesta; deallocate prepare gesta; select 1"
+		script += "; set @gesta = " + mysqltable.Text(statement) + "; prepare gesta from @gesta; deallocate prepare gesta; select 1"
 	}
 	results, err := s.Query(ctx, script)
 	return min(max(len(results), 1), len(statements)) - 1, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -25,7 +26,7 @@ func (d *Dialect) RelationQuery(table string) string {
 
 // BlockLive begins a transaction and locks the live checkpoints.
 func (d *Dialect) BlockLive(ctx context.Context, s *Session, r *subscription.Replacement) (blocked bool, err error) {
-	_, err = s.Query(ctx, begin+d.SelectLanes()+" where subscription = "+Text(r.Live)+" order by shard, lane for update")
+	_, err = s.Query(ctx, begin+d.SelectLanes()+" where subscription = "+mysqltable.Text(r.Live)+" order by shard, lane for update")
 	if hasNumber(err, 1205) {
 		return false, nil // another node holds the locks
 	}

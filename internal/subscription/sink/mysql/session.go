@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -194,7 +195,7 @@ func (s *Session) GetLock(ctx context.Context, name string) (locked bool, err er
 	if s.userLock != "" {
 		return true, nil
 	}
-	s.userLock = Text(name)
+	s.userLock = mysqltable.Text(name)
 	results, err := s.Query(ctx, "select get_lock("+s.userLock+", @@lock_wait_timeout)")
 	if err == nil && results[0][0][0].String != "1" {
 		s.userLock = ""

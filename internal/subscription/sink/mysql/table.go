@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -20,7 +22,7 @@ const MaxNameLength = 64
 var syntax = &sqlsink.Syntax{
 	Dialect: sqllex.MySQL, MaxName: MaxNameLength, FoldsCase: true, Denied: []string{"1044", "1142"},
 	Forbids: func(name string) bool { return strings.HasSuffix(name, " ") },
-	Text:    Text, Bytes: "x'%x'", Hex: "hex(%s)", IgnoreDuplicate: "on duplicate key update lane = lane", Mark: "mark",
+	Text:    mysqltable.Text, Bytes: "x'%x'", Hex: "hex(%s)", IgnoreDuplicate: "on duplicate key update lane = lane", Mark: "mark",
 	Delete: "delete t from %s as t", Update: "update %s as t join %s as n on %s set %s where %s",
 	Assign: "t.{} = n.{}", Differs: "not (cast(t.{} as binary) <=> cast(n.{} as binary))", ShowKey: "t.{}",
 }
@@ -40,7 +42,7 @@ type table struct {
 // column holds the rules for the values of a column.
 type column struct {
 	name      string
-	typ       SQLType
+	typ       mysqltable.SQLType
 	class     class
 	precision int // fractional second digits of a time column
 	// folds is set if the collation treats some different strings as equal.
@@ -64,12 +66,14 @@ func columnOf(f *sqlsink.Field) *column {
 func (c *column) jsonNull() bool { return c.class == document && c.notNull }
 
 // Qualified returns the quoted name of a table in the target table's database.
-func (d *Dialect) Qualified(name string) string { return Quote(d.Database) + "." + Quote(name) }
+func (d *Dialect) Qualified(name string) string {
+	return mysqltable.Quote(d.Database) + "." + mysqltable.Quote(name)
+}
 
 // Quote returns a table's qualified name as SQL.
 func (d *Dialect) Quote(table string) string {
 	database, name := sqlsink.SplitName(table)
-	return Quote(cmp.Or(database, d.Database)) + "." + Quote(name)
+	return mysqltable.Quote(cmp.Or(database, d.Database)) + "." + mysqltable.Quote(name)
 }
 
 // target returns the quoted, qualified name of the target table.
@@ -78,7 +82,7 @@ func (d *Dialect) target() string { return d.Quote(d.plan.Table) }
 // where returns the WHERE clause that selects a table by two columns of information_schema.
 func (d *Dialect) where(table, schemaColumn, nameColumn string) string {
 	database, name := sqlsink.SplitName(table)
-	return fmt.Sprintf(" where %s = %s and %s = %s", schemaColumn, Text(cmp.Or(database, d.Database)), nameColumn, Text(name))
+	return fmt.Sprintf(" where %s = %s and %s = %s", schemaColumn, mysqltable.Text(cmp.Or(database, d.Database)), nameColumn, mysqltable.Text(name))
 }
 
 // The comments that identify managed tables and columns.
@@ -131,7 +135,7 @@ func (d *Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsi
 	}, "; "))
 	t := syntax.NewTable(name, d.Quote(name))
 	if err == nil && len(results[1]) > 0 {
-		t.Guard = "(" + checksum + ") = " + Text(results[0][0][0].String)
+		t.Guard = "(" + checksum + ") = " + mysqltable.Text(results[0][0][0].String)
 		parseTable(t, results[1:])
 	}
 	return t, err
@@ -146,8 +150,8 @@ func parseTable(t *sqlsink.Table, results []Result) {
 	}
 	commented := 0
 	for _, row := range results[1].strings() {
-		c := &column{name: row[0], typ: *ParseType(row[2]), class: classes[row[1]], precision: atoi(row[3]), notNull: row[8] == "1"}
-		c.folds = row[4] != "" && row[4] != BinaryCollation[false] && row[4] != BinaryCollation[true]
+		c := &column{name: row[0], typ: *mysqltable.ParseType(row[2]), class: classes[row[1]], precision: atoi(row[3]), notNull: row[8] == "1"}
+		c.folds = row[4] != "" && row[4] != mysqltable.BinaryCollation[false] && row[4] != mysqltable.BinaryCollation[true]
 		f := &sqlsink.Field{Name: c.name, Type: row[2], Comment: row[7], Required: row[5] == "1", Generated: row[6] == "1", Detail: c}
 		if columnComment.MatchString(f.Comment) {
 			commented++
@@ -169,11 +173,16 @@ func parseTable(t *sqlsink.Table, results []Result) {
 	}
 	for _, row := range results[4].strings() {
 		// MariaDB implements the json type with the constraint json_valid(column).
-		check := slices.DeleteFunc(Syntax.Scan(row[0]), func(t sqllex.Token) bool { return t.Is("(", ")") })
+		check := slices.DeleteFunc(mysqltable.Syntax.Scan(row[0]), func(t sqllex.Token) bool { return t.Is("(", ")") })
 		if len(check) != 2 || !check[0].Is("json_valid") {
 			t.Strict = true
 		} else if f := t.Find(check[1].Text); f != nil && !f.Document {
 			f.Type, f.Document, columnOf(f).class, columnOf(f).textual = "json", true, document, true
 		}
 	}
+}
+
+func atoi(s string) int {
+	n, _ := strconv.Atoi(s)
+	return n
 }

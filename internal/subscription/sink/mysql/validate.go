@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -33,7 +34,7 @@ func (d *Dialect) CheckTable(ctx context.Context, s *Session, t *sqlsink.Table) 
 	}
 	bodies := map[string]string{}
 	for name, body := range more.triggers {
-		bodies["trigger "+Quote(name)] = body
+		bodies["trigger "+mysqltable.Quote(name)] = body
 	}
 	return d.checkTransactional(ctx, s, bodies)
 }
@@ -60,7 +61,7 @@ func (d *Dialect) checkTransactional(ctx context.Context, s *Session, statements
 		return nil
 	}
 	rows, err := s.Select(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
-		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, Text(d.Database), storageEngine))
+		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, mysqltable.Text(d.Database), storageEngine))
 	for _, row := range rows {
 		names := func(t sqllex.Token) bool { return t.IsName() && strings.EqualFold(t.Text, row[0]) }
 		for _, who := range slices.Sorted(maps.Keys(statements)) {

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -69,7 +71,7 @@ func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
 	}
 	if c.class == document {
 		if c.textual && v.Kind == filter.Text && isDocument(v.Text) {
-			return appendText(dst, v.Text), nil
+			return mysqltable.AppendText(dst, v.Text), nil
 		}
 		return c.writeDocument(dst, v.AppendJSON(nil))
 	}
@@ -80,27 +82,27 @@ func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
 	case c.class == integer:
 		return append(dst, s...), nil
 	case c.class == binary, v.Kind == filter.Bytes:
-		return appendBytes(dst, []byte(s)), nil
+		return mysqltable.AppendBytes(dst, []byte(s)), nil
 	}
-	return appendText(dst, s), nil
+	return mysqltable.AppendText(dst, s), nil
 }
 
 // writeDocument appends a JSON document. MySQL's json type needs an expression for numbers that its parser would
 // change.
 func (c *column) writeDocument(dst, doc []byte) ([]byte, error) {
 	if c.typ.Name == "json" {
-		for _, token := range JSONTokens(doc) {
-			if first := token[0]; first != '-' && (first < '0' || first > '9') || parsesExactly(token) {
+		for _, token := range mysqltable.JSONTokens(doc) {
+			if first := token[0]; first != '-' && (first < '0' || first > '9') || mysqltable.ParsesExactly(token) {
 				continue
 			}
-			dst, err := AppendJSON(dst, doc)
+			dst, err := mysqltable.AppendJSON(dst, doc)
 			if err != nil {
 				return nil, sqlsink.MappingFailure(c.name, err)
 			}
 			return dst, nil
 		}
 	}
-	return appendText(dst, string(doc)), nil
+	return mysqltable.AppendText(dst, string(doc)), nil
 }
 
 // isDocument reports whether s is JSON that cannot be mistaken for an ordinary string.
@@ -119,12 +121,12 @@ func (c *column) format(v filter.Result) (string, error) {
 	case integer, decimal, float:
 		return c.formatNumber(v)
 	case instant:
-		t, err := sqlsink.ParseTimestamp(s)
-		return t.Date + " " + cmp.Or(t.Clock, "00:00:00") + sqlsink.Fraction(t.Fraction+"000000", c.precision) + t.Era, err
+		t, err := sqltable.ParseTimestamp(s)
+		return t.Date + " " + cmp.Or(t.Clock, "00:00:00") + sqltable.Fraction(t.Fraction+"000000", c.precision) + t.Era, err
 	case date:
-		return sqlsink.ParseDate(s)
+		return sqltable.ParseDate(s)
 	case clock:
-		return sqlsink.ParseClock(s, c.precision, false)
+		return sqltable.ParseClock(s, c.precision, false)
 	case enum:
 		return s, c.checkLabels(s)
 	case set:
@@ -150,7 +152,7 @@ func (c *column) format(v filter.Result) (string, error) {
 		return strings.ToLower(s), nil
 	case plain:
 		if c.typ.Name == "varchar" {
-			return s, sqlsink.CheckSpaces(s, c.typ.Size(0))
+			return s, sqltable.CheckSpaces(s, c.typ.Size(0))
 		}
 		if limit := maxTextBytes[c.typ.Name]; limit > 0 && len(s) > limit && strings.HasSuffix(s, " ") {
 			return "", fmt.Errorf("the string, including its trailing spaces, exceeds the column's limit of %d bytes", limit)
@@ -170,12 +172,12 @@ func (c *column) formatNumber(v filter.Result) (string, error) {
 	case c.typ.Name == "year" && v.Text == "0000":
 		return "0", nil
 	}
-	n, err := sqlsink.ParseNumber(v)
+	n, err := sqltable.ParseNumber(v)
 	if err != nil {
 		return "", err
 	}
 	if c.class == integer {
-		s := sqlsink.Integer(v)
+		s := sqltable.Integer(v)
 		if !wholeDigit.MatchString(s) {
 			return "", errNotInteger
 		} else if c.typ.Name == "year" && len(s) <= 2 && s != "0" {
@@ -240,7 +242,7 @@ func (c *column) key(v filter.Result) (string, error) {
 func (c *column) keyFromServer(s string) string {
 	switch c.class {
 	case decimal:
-		return sqlsink.ShortDecimal(s)
+		return sqltable.ShortDecimal(s)
 	case binary:
 		return `\x` + hex.EncodeToString([]byte(s))
 	}
@@ -256,5 +258,5 @@ func (c *column) appendKey(dst []byte, s string) []byte {
 	case c.class == binary:
 		return append(append(append(dst, "x'"...), strings.TrimPrefix(s, `\x`)...), '\'')
 	}
-	return appendText(dst, s)
+	return mysqltable.AppendText(dst, s)
 }

@@ -7,13 +7,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // hash returns a key's digest as a literal. Long keys do not fit in an index.
 func hash(key string) string {
 	sum := sha256.Sum256([]byte(key))
-	return string(appendBytes(nil, sum[:]))
+	return string(mysqltable.AppendBytes(nil, sum[:]))
 }
 
 // Versions reads the versions of existing and deleted rows. It takes a lock that serializes workers until the
@@ -31,7 +32,7 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	}
 	results, err := w.session.Query(ctx, strings.Join([]string{
 		fmt.Sprintf(turn, deletedTableName, mark, hash("")),
-		fmt.Sprintf("select %s, %s from %s where %s", sqlsink.List(w.Keys), Quote(w.Plan.Version), w.Table.Quoted, in(w.Keys, keys)),
+		fmt.Sprintf("select %s, %s from %s where %s", sqlsink.List(w.Keys), mysqltable.Quote(w.Plan.Version), w.Table.Quoted, in(w.Keys, keys)),
 		fmt.Sprintf("select `key`, version from %s where mark = %s and hash in (%s)",
 			deletedTableName, mark, strings.Join(hashes, ", ")),
 	}, "; "))
@@ -60,7 +61,7 @@ func (w *writer) recordDeletions(changes []*sqlsink.Change) {
 			w.session.Script.Add(fmt.Sprintf("delete from %s where mark = %s and hash = %s", deletedTableName, mark, hash(key)))
 		} else {
 			w.session.Script.Add(fmt.Sprintf("insert into %s values (%s, %s, %s, %s) on duplicate key update version = values(version)",
-				deletedTableName, mark, hash(key), Text(key), Text(c.Version.String())))
+				deletedTableName, mark, hash(key), mysqltable.Text(key), mysqltable.Text(c.Version.String())))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -258,7 +259,7 @@ func exactly(columns []*sqlsink.Field, key []string) string {
 	condition := in(columns, [][]string{key})
 	for i, f := range columns {
 		if folds(f) {
-			condition += fmt.Sprintf(" and cast(convert(%s using utf8mb4) as binary) = cast(%s as binary)", f.Quoted, Text(key[i]))
+			condition += fmt.Sprintf(" and cast(convert(%s using utf8mb4) as binary) = cast(%s as binary)", f.Quoted, mysqltable.Text(key[i]))
 		}
 	}
 	return condition
@@ -287,7 +288,7 @@ func (w *writer) checkCollisions(ctx context.Context, changes []*sqlsink.Change)
 	for _, c := range written {
 		if !existing[sqlsink.MapKey(c.Key)] {
 			const why = "key %.200q collides with another row's key under the column's collation; change the collation to %s"
-			return sqlsink.MappingFailure(w.Keys[0].Name, fmt.Errorf(why, c.Key, BinaryCollation[w.session.Info.MariaDB]))
+			return sqlsink.MappingFailure(w.Keys[0].Name, fmt.Errorf(why, c.Key, mysqltable.BinaryCollation[w.session.Info.MariaDB]))
 		}
 	}
 	return nil

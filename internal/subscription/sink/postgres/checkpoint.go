@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -34,7 +35,7 @@ func (d *Dialect) InternalDDL(have *pgconn.Result) (all []Query) {
 func (d *Dialect) InternalTablesQuery() Query {
 	return Query{SQL: `select to_regclass($1), to_regclass($2), (select 1 from pg_attribute join pg_class c on c.oid = attrelid
 		where c.oid = to_regclass($2) and attname = 'table_oid' and atttypid = 'oid'::regtype and pg_has_role(relowner, 'usage'))`,
-		Params: []Param{Text(d.qualified(internalTables[0].name)), Text(d.qualified(internalTables[1].name))}}
+		Params: []pgtable.Param{pgtable.Text(d.qualified(internalTables[0].name)), pgtable.Text(d.qualified(internalTables[1].name))}}
 }
 
 // convertDeleted converts the gesta_deleted of an older release. Every release can use either type, so it gives up on any
@@ -46,7 +47,7 @@ const convertDeleted = "begin set local lock_timeout = '100ms'; alter table %s a
 func (d *Dialect) createInternalTables(ctx context.Context, s *Session) error {
 	results, err := s.Run(ctx, d.InternalTablesQuery())
 	if err == nil && d.Plan.Version != "" && results[0].Rows[0][2] != nil {
-		_, err = s.Run(ctx, Query{SQL: "do " + Literal(fmt.Sprintf(convertDeleted, d.qualified(internalTables[1].name)))})
+		_, err = s.Run(ctx, Query{SQL: "do " + pgtable.Literal(fmt.Sprintf(convertDeleted, d.qualified(internalTables[1].name)))})
 	}
 	if err != nil || len(d.InternalDDL(results[0])) == 0 {
 		return err
@@ -88,7 +89,7 @@ func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, 
 	results, err := s.send(ctx, Begin(), RowSecurityActive(*cmp.Or(accesses, new([]Access))),
 		Query{SQL: d.SelectLanes() + d.WhereLane(lane) + forUpdate},
 		// a separate query, so that it runs after the lock is granted
-		Query{SQL: "select to_regclass($1)::oid::text", Params: []Param{Text(d.target())}})
+		Query{SQL: "select to_regclass($1)::oid::text", Params: []pgtable.Param{pgtable.Text(d.target())}})
 	if hasCode(err, "42P01") {
 		return nil, subscription.ErrCheckpointConflict // the checkpoint table was dropped
 	} else if err != nil {
@@ -114,7 +115,7 @@ func TableID(oid []byte) sqlsink.TableID {
 // table has been replaced since the row was locked.
 func (d *Dialect) SaveCheckpoint(ctx context.Context, s *Session, lane subscription.Lane, locked *sqlsink.Checkpoint,
 	next []byte) error {
-	unreplaced := fmt.Sprintf("coalesce(to_regclass(%s)::oid::text, '') = %s", Literal(d.target()), Literal(locked.Current.Mark))
+	unreplaced := fmt.Sprintf("coalesce(to_regclass(%s)::oid::text, '') = %s", pgtable.Literal(d.target()), pgtable.Literal(locked.Current.Mark))
 	return d.Save(ctx, s, lane, locked, next, d.target(), unreplaced)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -43,7 +44,7 @@ func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.
 			return nil, &failedQuery{&pgconn.PgError{Code: "08P01", Message: mismatch}, statement}
 		}
 		for _, oid := range stringsOf(parsed[3*i]) {
-			queries = append(queries, Query{SQL: describeType, Params: []Param{Text(oid[0])}})
+			queries = append(queries, Query{SQL: describeType, Params: []pgtable.Param{pgtable.Text(oid[0])}})
 		}
 		named := accessesOf(statement.SQL)
 		accesses = append(accesses, named...)
@@ -66,7 +67,7 @@ func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.
 			params[i], types = append(params[i], parseParameter(types[0])), types[1:]
 		}
 	}
-	return &sqlsink.Table{Guard: version + " = " + Literal(string(types[0].Rows[0][0])), Detail: params}, nil
+	return &sqlsink.Table{Guard: version + " = " + pgtable.Literal(string(types[0].Rows[0][0])), Detail: params}, nil
 }
 
 // parseParameter reads the result of describeType.
@@ -86,13 +87,13 @@ func (d *Dialect) Call(ctx context.Context, s *Session, w *sqlsink.Work) error {
 	}
 	s.Queue(advisoryLock("gesta statements " + w.Lane.Subscription))
 	for _, call := range w.Calls {
-		q := Query{SQL: call.SQL, custom: call.Statement, Params: make([]Param, len(call.Args))}
+		q := Query{SQL: call.SQL, custom: call.Statement, Params: make([]pgtable.Param, len(call.Args))}
 		for i, arg := range call.Args {
 			value, null, err := w.Table.Detail.([][]column)[call.Number][i].write(arg)
 			if err != nil {
 				return err
 			} else if !null {
-				q.Params[i].value = []byte(value)
+				q.Params[i].Value = []byte(value)
 			}
 		}
 		s.Queue(q)
@@ -101,4 +102,6 @@ func (d *Dialect) Call(ctx context.Context, s *Session, w *sqlsink.Work) error {
 }
 
 // advisoryLock returns a statement that takes a lock until the transaction ends.
-func advisoryLock(name string) Query { return Query{SQL: fmt.Sprintf(syntax.Lock, Literal(name))} }
+func advisoryLock(name string) Query {
+	return Query{SQL: fmt.Sprintf(syntax.Lock, pgtable.Literal(name))}
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -98,12 +99,12 @@ func (d *Dialect) ChangeTable(ctx context.Context, s *Session, t *sqlsink.Table,
 	var added, all, comments []string
 	for _, c := range columns {
 		if c.Existing != nil {
-			all = append(all, portableFormats, "do "+Literal(fmt.Sprintf(retypeColumn, t.Quoted, c.Quoted, c.Type)))
+			all = append(all, portableFormats, "do "+pgtable.Literal(fmt.Sprintf(retypeColumn, t.Quoted, c.Quoted, c.Type)))
 		} else {
 			added = append(added, c.String())
 		}
 		if c.Comment != "" {
-			comments = append(comments, fmt.Sprintf("comment on column %s.%s is %s", t.Quoted, c.Quoted, Literal(c.Comment)))
+			comments = append(comments, fmt.Sprintf("comment on column %s.%s is %s", t.Quoted, c.Quoted, pgtable.Literal(c.Comment)))
 		}
 	}
 	if !t.Exists {

@@ -10,6 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -89,15 +91,15 @@ func (c *column) scalar(of class, v filter.Result) (string, error) {
 	}
 	switch of {
 	case integer:
-		_, err := sqlsink.ParseNumber(v)
-		return sqlsink.Integer(v), err
+		_, err := sqltable.ParseNumber(v)
+		return sqltable.Integer(v), err
 	case decimal, float4, float8, money:
 		return c.localize(s), c.checkNumber(of, v)
 	case instant, zonedInstant, date:
 		if s == "infinity" || s == "-infinity" {
 			return s, nil
 		} else if of == date {
-			return sqlsink.ParseDate(s)
+			return sqltable.ParseDate(s)
 		}
 		written, err := c.timestamp(v)
 		if err != nil && of == zonedInstant && inNamedZone.MatchString(s) {
@@ -105,13 +107,13 @@ func (c *column) scalar(of class, v filter.Result) (string, error) {
 		}
 		return written, err
 	case clock, zonedClock:
-		return sqlsink.ParseClock(s, c.precision(), of == zonedClock)
+		return sqltable.ParseClock(s, c.precision(), of == zonedClock)
 	case varchar:
 		if c.modifier >= typmodHeader {
-			return s, sqlsink.CheckSpaces(s, c.modifier-typmodHeader)
+			return s, sqltable.CheckSpaces(s, c.modifier-typmodHeader)
 		}
 	case identifierName, singleByte:
-		if len(s) > MaxNameLength || of == singleByte && len(s) > 1 && !octalByte.MatchString(s) {
+		if len(s) > pgtable.MaxNameLength || of == singleByte && len(s) > 1 && !octalByte.MatchString(s) {
 			return "", errTruncated
 		}
 	case bytea:
@@ -136,7 +138,7 @@ var (
 
 // checkNumber rejects a value that a numeric, floating-point or money column would change.
 func (c *column) checkNumber(of class, v filter.Result) error {
-	n, err := sqlsink.ParseNumber(v)
+	n, err := sqltable.ParseNumber(v)
 	switch {
 	case err != nil && nonFinite.MatchString(v.Text):
 		return nil
@@ -162,10 +164,10 @@ func (c *column) localize(s string) string {
 	if c.class != money && c.element != money || c.decimalPoint == "." {
 		return s
 	}
-	if _, err := sqlsink.ParseNumber(filter.Result{Kind: filter.Number, Text: s}); err != nil {
+	if _, err := sqltable.ParseNumber(filter.Result{Kind: filter.Number, Text: s}); err != nil {
 		return s
 	}
-	return strings.Replace(sqlsink.ShortDecimal(s), ".", cmp.Or(c.decimalPoint, "?"), 1) // the server rejects "?"
+	return strings.Replace(sqltable.ShortDecimal(s), ".", cmp.Or(c.decimalPoint, "?"), 1) // the server rejects "?"
 }
 
 func isCurrency(r rune) bool {
@@ -188,7 +190,7 @@ func (c *column) checkFormattedMoney(s string) error {
 	if m == nil {
 		return nil
 	}
-	fraction, err := sqlsink.ParseNumber(filter.Result{Kind: filter.Number, Text: "0." + m[2]})
+	fraction, err := sqltable.ParseNumber(filter.Result{Kind: filter.Number, Text: "0." + m[2]})
 	return cmp.Or(err, fraction.CheckScale(c.modifier))
 }
 
@@ -203,16 +205,16 @@ func (c *column) precision() int {
 // timestamp returns the text of a timestamp. It includes the zone Z, which the server ignores for a column without one.
 // The text of a key is stored in gesta_deleted, so the format must not change.
 func (c *column) timestamp(v filter.Result) (string, error) {
-	t, err := sqlsink.ParseTimestamp(v.Text)
+	t, err := sqltable.ParseTimestamp(v.Text)
 	if err != nil || t.Clock == "" {
 		return v.Text, err
 	}
-	fraction, zone := sqlsink.Fraction(t.Fraction, c.precision()), ""
+	fraction, zone := sqltable.Fraction(t.Fraction, c.precision()), ""
 	if t.UTC {
 		zone = "Z"
 	}
 	if t.UTC && v.Kind != filter.Time {
-		fraction = sqlsink.ShortDecimal(fraction)
+		fraction = sqltable.ShortDecimal(fraction)
 	}
 	return t.Date + "T" + t.Clock + fraction + zone + t.Era, nil
 }
@@ -226,7 +228,7 @@ func (c *column) key(v filter.Result) (string, error) {
 	case c.class == integer:
 		return s, sqlsink.CheckIntegerKey(c.name, s)
 	case c.class == decimal:
-		s = sqlsink.ShortDecimal(s)
+		s = sqltable.ShortDecimal(s)
 	case c.class == uuid:
 		s = strings.ToLower(s)
 	}
@@ -314,7 +316,7 @@ func (c *column) encodeElements(literal string, arrays int) (_ string, err error
 // rejected only if the element type has a scale, a precision or a length.
 func (c *column) encodeElement(text string) (string, error) {
 	s, err := c.scalar(c.element, filter.Result{Kind: filter.Text, Text: text})
-	if c.modifier < 0 && sqlsink.IsUnknownNotation(err) {
+	if c.modifier < 0 && sqltable.IsUnknownNotation(err) {
 		return text, nil
 	}
 	return s, err

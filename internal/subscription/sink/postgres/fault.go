@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -104,7 +105,7 @@ func (d *Dialect) AddGrantHint(err error) error {
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) && dbErr.Code == "42501" {
 		schema, _ := sqlsink.SplitName(d.Plan.Table)
-		dbErr.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", Quote(cmp.Or(schema, "public")), Quote(d.pool.user))
+		dbErr.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", pgtable.Quote(cmp.Or(schema, "public")), pgtable.Quote(d.pool.user))
 	}
 	return err
 }
@@ -130,9 +131,9 @@ func (d *Dialect) Diagnose(ctx context.Context, s *Session, w *sqlsink.Work, f *
 		if err != nil || null {
 			continue
 		}
-		read := Query{SQL: "select jsonb_populate_record(null::" + d.target() + ", jsonb_build_object($1::text, $2::text))", Params: []Param{Text(field.Name), Text(written)}}
+		read := Query{SQL: "select jsonb_populate_record(null::" + d.target() + ", jsonb_build_object($1::text, $2::text))", Params: []pgtable.Param{pgtable.Text(field.Name), pgtable.Text(written)}}
 		if field.Document {
-			read = Query{SQL: "select $1::text::" + field.Type, Params: []Param{Text(written)}}
+			read = Query{SQL: "select $1::text::" + field.Type, Params: []pgtable.Param{pgtable.Text(written)}}
 		}
 		if _, err := s.Run(ctx, read); hasCode(err, f.Code) {
 			f.Column = field.Name

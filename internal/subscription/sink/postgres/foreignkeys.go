@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -14,7 +15,7 @@ var _ sqlsink.ForeignKeyEnforcer[*Session] = (*Dialect)(nil)
 
 // ForeignKeys returns the foreign keys of all schemas.
 func (d *Dialect) ForeignKeys(ctx context.Context, s *Session) (target string, all []sqlsink.ForeignKey, _ error) {
-	results, err := s.send(ctx, nil, Query{SQL: "select to_regclass($1)::text", Params: []Param{Text(d.target())}}, Query{SQL: `
+	results, err := s.send(ctx, nil, Query{SQL: "select to_regclass($1)::text", Params: []pgtable.Param{pgtable.Text(d.target())}}, Query{SQL: `
 		select conname, conrelid::regclass::text, confrelid::regclass::text, confdeltype not in ('a', 'r'),
 			(select bool_and(attnotnull) from pg_attribute where attrelid = conrelid and attnum = any(conkey)),
 			confupdtype not in ('a', 'r') and not (select indisprimary from pg_index where indexrelid = conindid)
@@ -41,7 +42,7 @@ func (*Dialect) ViolatedForeignKey(err error) string {
 // SuspendForeignKeys sets session_replication_role, unless that would change which of the user's triggers and rules
 // fire. Deferrable unique and exclusion constraints are implemented as triggers, so they count too.
 func (d *Dialect) SuspendForeignKeys(ctx context.Context, s *Session) error {
-	result, err := s.Flush(ctx, Query{Params: []Param{Text(d.target())}, SQL: `
+	result, err := s.Flush(ctx, Query{Params: []pgtable.Param{pgtable.Text(d.target())}, SQL: `
 		select set_config('session_replication_role', 'replica', true)
 		from (select $1::regclass::oid || array(select relid::oid from pg_partition_tree($1::regclass)) oids) t
 		where not exists (select from pg_trigger where tgrelid = any(oids) and tgenabled in ('O', 'R')
@@ -50,7 +51,7 @@ func (d *Dialect) SuspendForeignKeys(ctx context.Context, s *Session) error {
 	switch {
 	case hasCode(err, "42501"):
 		return sqlsink.CannotSuspendError(fmt.Sprintf("it lacks the privilege; as a superuser of PostgreSQL 15 or later, run: "+
-			"GRANT SET ON PARAMETER session_replication_role TO %s", Quote(d.pool.user)))
+			"GRANT SET ON PARAMETER session_replication_role TO %s", pgtable.Quote(d.pool.user)))
 	case err == nil && len(result.Rows) == 0:
 		return sqlsink.CannotSuspendError("that would also suspend the triggers, rules or deferrable constraints of " + d.target() +
 			"; make the constraints NOT DEFERRABLE, and disable the others or set them to ENABLE ALWAYS")

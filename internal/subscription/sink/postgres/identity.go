@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -14,7 +15,7 @@ import (
 
 // checkIdentities fails if a row of t has another value in an identity column among others than the row of the same
 // key in from, which must have the alias n. If there is such a column, it sends the queued statements.
-func checkIdentities(ctx context.Context, s *Session, t *sqlsink.Table, keys, others []*sqlsink.Field, from func() (string, []Param)) error {
+func checkIdentities(ctx context.Context, s *Session, t *sqlsink.Table, keys, others []*sqlsink.Field, from func() (string, []pgtable.Param)) error {
 	for _, f := range others {
 		if !f.Identity {
 			continue

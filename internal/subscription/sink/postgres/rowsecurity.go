@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -27,7 +28,7 @@ func accessesOf(statement string) (all []Access) {
 	writes, _ := syntax.Writes(statement)
 	for _, w := range writes {
 		for i, part := range w.Table {
-			w.Table[i] = Quote(part)
+			w.Table[i] = pgtable.Quote(part)
 		}
 		commands := map[string]string{"update": updates, "delete": deletes, "merge": UpdatesAndDeletes}[w.Verb]
 		all = append(all, Access{strings.Join(w.Table, "."), commands})
@@ -55,13 +56,13 @@ func (d *Dialect) CheckTable(ctx context.Context, s *Session, t *sqlsink.Table) 
 	return nil
 }
 
-func accessParams(all []Access) []Param {
-	var tables, commands TextArray
+func accessParams(all []Access) []pgtable.Param {
+	var tables, commands pgtable.TextArray
 	for _, a := range all {
 		tables.Add(a.Table)
 		commands.Add(a.Commands)
 	}
-	return []Param{tables.Param(), commands.Param()}
+	return []pgtable.Param{tables.Param(), commands.Param()}
 }
 
 // RowSecurityActive returns a query that has a row if any of the tables needs CheckRowSecurity. It is cheap enough for

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -18,7 +18,7 @@ import (
 // Query is a statement with its parameters.
 type Query struct {
 	SQL    string
-	Params []Param
+	Params []pgtable.Param
 	// custom is nil for a generated statement.
 	custom *sqlsink.Statement
 	// parse is set if the statement must not run. Its result then has a row with the OID of each parameter's type.
@@ -29,67 +29,12 @@ type Query struct {
 func (q Query) Encode() (values [][]byte, oids []uint32, formats []int16) {
 	values, oids, formats = make([][]byte, len(q.Params)), make([]uint32, len(q.Params)), make([]int16, len(q.Params))
 	for i, p := range q.Params {
-		values[i], oids[i] = p.value, p.oid
-		if p.binary {
+		values[i], oids[i] = p.Value, p.OID
+		if p.Binary {
 			formats[i] = 1
 		}
 	}
 	return values, oids, formats
-}
-
-// Param is an encoded parameter value and its type. With OID 0, the server infers the type.
-type Param struct {
-	value  []byte
-	oid    uint32
-	binary bool
-}
-
-// The OIDs of parameter types.
-const (
-	oidText, oidTexts = 25, 1009
-)
-
-// Text returns a parameter of type text.
-func Text(s string) Param { return Param{value: []byte(s), oid: oidText} }
-
-// TextArray builds a text[] parameter in binary format. Elements may be NULL.
-type TextArray struct {
-	values []byte
-	count  int
-}
-
-// Add appends an element.
-func (t *TextArray) Add(s string) {
-	t.values = append(binary.BigEndian.AppendUint32(t.values, uint32(len(s))), s...)
-	t.count++
-}
-
-// AddBytes is like Add for a byte slice.
-func (t *TextArray) AddBytes(b []byte) {
-	t.values = append(binary.BigEndian.AppendUint32(t.values, uint32(len(b))), b...)
-	t.count++
-}
-
-// AddNull appends NULL.
-func (t *TextArray) AddNull() {
-	t.values = binary.BigEndian.AppendUint32(t.values, ^uint32(0))
-	t.count++
-}
-
-// Param returns the array as a parameter.
-func (t *TextArray) Param() Param {
-	head := make([]byte, 0, 20+len(t.values))
-	dimensions := 1
-	if t.count == 0 {
-		dimensions = 0
-	}
-	for _, n := range []int{dimensions, 1, oidText} {
-		head = binary.BigEndian.AppendUint32(head, uint32(n))
-	}
-	if t.count > 0 {
-		head = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(head, uint32(t.count)), 1)
-	}
-	return Param{value: append(head, t.values...), oid: oidTexts, binary: true}
 }
 
 // Session is a connection that runs one transaction at a time.

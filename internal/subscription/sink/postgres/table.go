@@ -8,17 +8,15 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// MaxNameLength is the maximum length of an identifier, in bytes. The server silently truncates longer ones.
-const MaxNameLength = 63
-
 // syntax holds the rules of PostgreSQL. A merge compares text, because json has no equality operator.
 var syntax = &sqlsink.Syntax{
-	Dialect: sqllex.Postgres, MaxName: MaxNameLength, InBytes: true, Denied: []string{"42501"},
+	Dialect: sqllex.Postgres, MaxName: pgtable.MaxNameLength, InBytes: true, Denied: []string{"42501"},
 	Forbids: func(name string) bool { return slices.Contains(systemColumns, name) },
-	Text:    Literal, Bytes: "decode('%x', 'hex')", Hex: "encode(%s, 'hex')", IgnoreDuplicate: "on conflict do nothing",
+	Text:    pgtable.Literal, Bytes: "decode('%x', 'hex')", Hex: "encode(%s, 'hex')", IgnoreDuplicate: "on conflict do nothing",
 	Lock: "select pg_advisory_xact_lock(hashtextextended(%s, 0))", Mark: "table_oid", MarkIsOID: true,
 	Delete: "delete from %s as t", Update: "update %[1]s as t set %[4]s from %[2]s as n where %[3]s and (%[5]s)",
 	Overriding: "overriding system value", Assign: "{} = n.{}", Differs: "t.{}::text is distinct from n.{}::text", ShowKey: "t.{}",
@@ -54,20 +52,12 @@ func columnOf(f *sqlsink.Field) *column {
 	return &column{name: f.Name, cast: "text", modifier: -1}
 }
 
-// Quote returns a quoted identifier.
-func Quote(name string) string { return syntax.Quote(name) }
-
-var escapeLiteral = strings.NewReplacer(`\`, `\\`, `'`, `''`)
-
-// Literal returns a string literal.
-func Literal(s string) string { return "E'" + escapeLiteral.Replace(s) + "'" }
-
 // inSchemaOf returns the quoted name of a table in the same schema as another.
 func inSchemaOf(other, name string) string {
 	if schema, _ := sqlsink.SplitName(other); schema != "" {
-		return Quote(schema) + "." + Quote(name)
+		return pgtable.Quote(schema) + "." + pgtable.Quote(name)
 	}
-	return Quote(name)
+	return pgtable.Quote(name)
 }
 
 // qualified returns the quoted name of a table in the target table's schema.
@@ -154,9 +144,9 @@ func versionOf(oids ...string) string {
 // Describe reads a table from the catalog. It reads the version first, so that the guard detects any later change.
 func (d *Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsink.Table, error) {
 	t := syntax.NewTable(name, d.Quote(name))
-	names := []Param{Text(t.Quoted), Text(t.Quoted)}
+	names := []pgtable.Param{pgtable.Text(t.Quoted), pgtable.Text(t.Quoted)}
 	if d.Plan.Live != "" {
-		names[1] = Text(d.Quote(d.Plan.Live))
+		names[1] = pgtable.Text(d.Quote(d.Plan.Live))
 	}
 	results, err := s.send(ctx, nil, Query{SQL: "select " + fmt.Sprintf(schemaVersion, "array[to_regclass($1)::oid]"), Params: names[:1]},
 		Query{SQL: describe, Params: names})
@@ -179,7 +169,7 @@ func (d *Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsi
 			Document: c.class == document, Array: c.class == array, Number: c.class == integer || c.class == decimal, Detail: &c})
 	}
 	if t.Exists {
-		t.Guard = versionOf(t.Mark) + " = " + Literal(string(results[0].Rows[0][0]))
+		t.Guard = versionOf(t.Mark) + " = " + pgtable.Literal(string(results[0].Rows[0][0]))
 	}
 	return t, nil
 }

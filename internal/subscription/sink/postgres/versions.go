@@ -5,17 +5,18 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // Versions reads the versions of existing and deleted rows. It takes a lock that serializes workers until the
 // transaction ends.
 func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sqlsink.Version, error) {
-	var names TextArray
+	var names pgtable.TextArray
 	for _, key := range keys {
 		names.Add(sqlsink.KeyText(key))
 	}
-	version := "t." + Quote(w.Plan.Version) + "::text"
+	version := "t." + pgtable.Quote(w.Plan.Version) + "::text"
 	if f := w.Table.Find(w.Plan.Version); f != nil && (columnOf(f).class == instant || columnOf(f).class == zonedInstant) {
 		version = "(extract(epoch from t." + f.Quoted + ") * 1000000)::text"
 	}
@@ -28,7 +29,7 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	existing := fmt.Sprintf("select %s, %s from %s as t join %s on %s", strings.Join(key, ", "), version, w.Table.Quoted, from, sqlsink.Same(w.Keys))
 	deleted := "select key, version::text from " + w.dialect.qualified(internalTables[1].name) + " where table_oid = $1::oid and key = any($2)"
 	results, err := w.session.send(ctx, []Query{advisoryLock("gesta " + w.Table.Quoted)},
-		Query{SQL: existing, Params: params}, Query{SQL: deleted, Params: []Param{Text(w.Table.Mark), names.Param()}})
+		Query{SQL: existing, Params: params}, Query{SQL: deleted, Params: []pgtable.Param{pgtable.Text(w.Table.Mark), names.Param()}})
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +42,7 @@ func (w *writer) recordDeletions(changes []*sqlsink.Change) []Query {
 	if w.Plan.Version == "" || !w.Table.Exists {
 		return nil
 	}
-	var gone, versions, back TextArray
+	var gone, versions, back pgtable.TextArray
 	for _, c := range changes {
 		if c.Write {
 			back.Add(sqlsink.KeyText(c.Key))
@@ -52,8 +53,8 @@ func (w *writer) recordDeletions(changes []*sqlsink.Change) []Query {
 	}
 	deleted := w.dialect.qualified(internalTables[1].name)
 	return []Query{
-		{SQL: "delete from " + deleted + " where table_oid = $1::oid and key = any($2)", Params: []Param{Text(w.Table.Mark), back.Param()}},
+		{SQL: "delete from " + deleted + " where table_oid = $1::oid and key = any($2)", Params: []pgtable.Param{pgtable.Text(w.Table.Mark), back.Param()}},
 		{SQL: "insert into " + deleted + " select $1::oid, k, v::numeric from unnest($2, $3) as u(k, v) on conflict (table_oid, key) do update set version = excluded.version",
-			Params: []Param{Text(w.Table.Mark), gone.Param(), versions.Param()}},
+			Params: []pgtable.Param{pgtable.Text(w.Table.Mark), gone.Param(), versions.Param()}},
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -85,11 +86,11 @@ func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 // rows holds the values for one statement, as one array per column.
 type rows struct {
 	columns []*sqlsink.Field // key columns first
-	values  []TextArray
+	values  []pgtable.TextArray
 }
 
 func newRows(columns []*sqlsink.Field, keys [][]string) *rows {
-	s := &rows{columns: columns, values: make([]TextArray, len(columns))}
+	s := &rows{columns: columns, values: make([]pgtable.TextArray, len(columns))}
 	for _, key := range keys {
 		s.addKey(key)
 	}
@@ -123,7 +124,7 @@ func encode(shape *sqlsink.Shape) (*rows, error) {
 
 // fromClause returns a subquery n that exposes the values under their column names. It also exposes the uncast
 // strings, under the names from rawColumn.
-func (s *rows) fromClause() (from string, params []Param) {
+func (s *rows) fromClause() (from string, params []pgtable.Param) {
 	var cast, names, unnest []string
 	for i, c := range s.columns {
 		raw := s.rawColumn(i)
@@ -140,7 +141,7 @@ func (s *rows) rawColumn(i int) string {
 	for slices.ContainsFunc(s.columns, func(f *sqlsink.Field) bool { return f.Name == name }) {
 		name += "_"
 	}
-	return Quote(name)
+	return pgtable.Quote(name)
 }
 
 // checkCollisions returns a query that fails with SQLSTATE 21000 if several keys denote the same row, which only the

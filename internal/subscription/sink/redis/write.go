@@ -8,6 +8,7 @@ import (
 
 	redigo "github.com/gomodule/redigo/redis"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -23,7 +24,7 @@ func (s *Sink) writeEvents(ctx context.Context, t *transaction, lane subscriptio
 		return err
 	}
 	prefix := s.shadow + s.prefix
-	keys, err := batch.Key(func(_ int, key filter.Result) (string, error) { return prefix + sqlsink.Integer(key), nil })
+	keys, err := batch.Key(func(_ int, key filter.Result) (string, error) { return prefix + sqltable.Integer(key), nil })
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -50,7 +51,7 @@ func copyDefinitions(ctx context.Context, s *Session, live string, shadow *sqlsi
 	for i := 0; i < len(rows) && err == nil; i++ {
 		tokens, kind := syntax.Scan(rows[i][0]), "table "
 		if i > 0 {
-			kind = "index " + Quote(fmt.Sprint(shadow.Name, "_index_", i)) + " on "
+			kind = "index " + sqlitetable.Quote(fmt.Sprint(shadow.Name, "_index_", i)) + " on "
 		}
 		if tokens.At(1).Is("unique") {
 			kind = "unique " + kind
@@ -66,7 +67,7 @@ func (*Dialect) RelationQuery(table string) string {
 		coalesce((select 'is a virtual table' from pragma_table_list where type = 'virtual' and name = t.name),
 			(select 'is referenced by a foreign key of ' || s.name from sqlite_schema s, pragma_foreign_key_list(s.name) k
 				where s.type = 'table' and k."table" = t.name collate nocase))
-		from sqlite_schema t where type in ('table', 'view') and name = ` + literal(table) + " collate nocase"
+		from sqlite_schema t where type in ('table', 'view') and name = ` + sqlitetable.Literal(table) + " collate nocase"
 }
 
 // BlockLive makes the live subscription's batches wait. It cannot use the file's lock, which the rebuild needs to catch

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -18,7 +19,7 @@ import (
 // syntax holds the rules of SQLite.
 var syntax = &sqlsink.Syntax{
 	Dialect: sqllex.SQLite, Embedded: true, FoldsCase: true,
-	Text: literal, Bytes: "x'%x'", Hex: "hex(%s)", IgnoreDuplicate: "on conflict do nothing", Mark: "mark",
+	Text: sqlitetable.Literal, Bytes: "x'%x'", Hex: "hex(%s)", IgnoreDuplicate: "on conflict do nothing", Mark: "mark",
 	Delete: "delete from %s as t", Update: "update %[1]s as t set %[4]s from %[2]s as n where %[3]s and (%[5]s)",
 	Assign: "{} = n.{}", Differs: "t.{} is not n.{}", ShowKey: "quote(t.{})",
 }
@@ -26,7 +27,7 @@ var syntax = &sqlsink.Syntax{
 // column holds the rules for the values of a column.
 type column struct {
 	name     string
-	affinity Affinity
+	affinity sqlitetable.Affinity
 	// converts is set if the column stores numeric text as a number.
 	converts bool
 	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
@@ -41,13 +42,8 @@ func columnOf(f *sqlsink.Field) *column {
 	return &column{name: f.Name}
 }
 
-// Quote returns a quoted identifier.
-func Quote(name string) string { return syntax.Quote(name) }
-
 // Quote returns a table's name as SQL.
-func (*Dialect) Quote(table string) string { return Quote(table) }
-
-func literal(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
+func (*Dialect) Quote(table string) string { return sqlitetable.Quote(table) }
 
 // MarkPattern matches the mark in a managed table's definition.
 var MarkPattern = regexp.MustCompile(`/\* made by Gesta: (\w+) \*/`)
@@ -67,12 +63,12 @@ func identify(ctx context.Context, s *Session, name string) (id sqlsink.TableID,
 
 // Describe reads a table from the schema. Its Detail is the table's option " strict", or "".
 func (*Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsink.Table, error) {
-	t := syntax.NewTable(name, Quote(name))
+	t := syntax.NewTable(name, sqlitetable.Quote(name))
 	id, definition, err := identify(ctx, s, name)
 	if err != nil || !id.Exists {
 		return t, err
 	}
-	version := "(select count(*) || max(iif(type = 'trigger', '', sql)) from sqlite_schema where type <> 'index' and tbl_name = " + literal(name) + " collate nocase)"
+	version := "(select count(*) || max(iif(type = 'trigger', '', sql)) from sqlite_schema where type <> 'index' and tbl_name = " + sqlitetable.Literal(name) + " collate nocase)"
 	rows, err := s.query(ctx, `select name, type, "notnull" and dflt_value is null and hidden = 0, hidden > 1,
 		"notnull" and lower(type) in ('json', 'jsonb'), (select iif(strict, ' strict', '') from pragma_table_list(?1)), `+version+`,
 		exists (select 1 from sqlite_schema where type = 'trigger' and tbl_name = ?1 collate nocase)
@@ -81,10 +77,10 @@ func (*Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsink
 		return nil, err
 	}
 	for _, row := range rows {
-		c := &column{name: row[0], affinity: AffinityOf(cmp.Or(row[1], "blob")), jsonNull: row[4] == "1"}
-		c.converts = c.affinity != Text && c.affinity != Blob && !(strings.EqualFold(row[1], "any") && row[5] != "")
+		c := &column{name: row[0], affinity: sqlitetable.AffinityOf(cmp.Or(row[1], "blob")), jsonNull: row[4] == "1"}
+		c.converts = c.affinity != sqlitetable.Text && c.affinity != sqlitetable.Blob && !(strings.EqualFold(row[1], "any") && row[5] != "")
 		t.Add(&sqlsink.Field{Name: c.name, Type: row[1], Required: row[2] == "1", Generated: row[3] == "1", Number: c.converts, Detail: c})
-		t.Detail, t.Guard, t.Strict = row[5], version+" = "+literal(row[6]), row[7] == "1"
+		t.Detail, t.Guard, t.Strict = row[5], version+" = "+sqlitetable.Literal(row[6]), row[7] == "1"
 	}
 	t.TableID, t.Managed = id, id.Mark != ""
 	t.Strict = t.Strict || slices.ContainsFunc(syntax.Scan(definition), func(t sqllex.Token) bool { return t.Is("check") })
@@ -102,7 +98,7 @@ func (*Dialect) Define(n *sqlsink.Need) (typ, comment string) {
 	case n.Has != nil:
 		return "", ""
 	case n.Type != "":
-		typ = StrictTypes[AffinityOf(n.Type)]
+		typ = sqlitetable.StrictTypes[sqlitetable.AffinityOf(n.Type)]
 	case n.Integer:
 		typ = "integer"
 	case n.Kind == filter.Text, n.Kind == filter.Time, n.Kind == filter.JSON:
@@ -116,8 +112,8 @@ func (*Dialect) Define(n *sqlsink.Need) (typ, comment string) {
 
 // SameType compares affinities, which are all that a type determines. A key is text unless it has another affinity.
 func (d *Dialect) SameType(declared string, f *sqlsink.Field) bool {
-	want, has := AffinityOf(declared), columnOf(f).affinity
-	return want == has || want == AnyAffinity && has == Text && slices.Contains(d.plan.KeyNames(), f.Name)
+	want, has := sqlitetable.AffinityOf(declared), columnOf(f).affinity
+	return want == has || want == sqlitetable.AnyAffinity && has == sqlitetable.Text && slices.Contains(d.plan.KeyNames(), f.Name)
 }
 
 // ChangeTable creates a table or adds columns. It records them in gesta_columns, so that they are not recreated if the
@@ -126,7 +122,7 @@ func (*Dialect) ChangeTable(ctx context.Context, s *Session, t *sqlsink.Table, c
 	mark := cmp.Or(t.Mark, rand.Text())
 	var all, definitions []string
 	for _, c := range columns {
-		all = append(all, fmt.Sprintf("insert into gesta_columns values (%s, %s) on conflict do nothing", literal(mark), literal(c.Name)))
+		all = append(all, fmt.Sprintf("insert into gesta_columns values (%s, %s) on conflict do nothing", sqlitetable.Literal(mark), sqlitetable.Literal(c.Name)))
 		if definitions = append(definitions, c.String()); t.Exists {
 			all = append(all, "alter table "+t.Quoted+" add column "+c.String())
 		}
@@ -154,9 +150,9 @@ func (d *Dialect) Check(ctx context.Context, s *Session, t *sqlsink.Table, missi
 	w := &writer{d, sqlsink.NewRows(d.plan, t, d.plan.ColumnNames()), s}
 	for i, k := range d.plan.Keys {
 		a := columnOf(w.Keys[i]).affinity
-		if w.Keys[i].Detail != nil && !t.Managed && a != Text && a != Blob && !(a == Integer && (k.Integer || k.Type != "")) {
+		if w.Keys[i].Detail != nil && !t.Managed && a != sqlitetable.Text && a != sqlitetable.Blob && !(a == sqlitetable.Integer && (k.Integer || k.Type != "")) {
 			return &subscription.Failure{Fault: subscription.FaultSink, Table: t.Name, Column: k.Name, Message: fmt.Sprintf(
-				"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", Quote(k.Name))}
+				"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", sqlitetable.Quote(k.Name))}
 		}
 	}
 	update, insert := w.upsert(w.Trial(filter.Text))

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -53,7 +54,7 @@ func (f *Files) OpenDialect(s *resource.Subscription) (*Dialect, error) {
 		return nil, err
 	}
 	created := func(context.Context, *Session) error { return nil } // by Session.Begin
-	return &Dialect{sqlsink.NewCursors(syntax, Quote, created), f, of, plan}, nil
+	return &Dialect{sqlsink.NewCursors(syntax, sqlitetable.Quote, created), f, of, plan}, nil
 }
 
 // Peek returns the lane's row without creating or writing anything. If the file does not exist, the row is empty.

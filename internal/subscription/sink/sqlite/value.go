@@ -2,50 +2,15 @@ package sqlite
 
 import (
 	"errors"
-	"regexp"
-	"slices"
 	"strconv"
-	"strings"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/connector/sqltext"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
-
-// Affinity is a column's SQLite type affinity.
-type Affinity uint8
-
-// The affinities.
-const (
-	AnyAffinity Affinity = iota // ANY, NUMERIC and similar types
-	Integer
-	Float
-	Text
-	Blob
-)
-
-// AffinityOf returns the affinity of a declared type, following SQLite's rules.
-func AffinityOf(declared string) Affinity {
-	declared = strings.ToUpper(declared)
-	has := func(parts ...string) bool {
-		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(declared, part) })
-	}
-	switch {
-	case has("INT"):
-		return Integer
-	case has("CHAR", "CLOB", "TEXT"):
-		return Text
-	case has("BLOB"):
-		return Blob
-	case has("REAL", "FLOA", "DOUB"):
-		return Float
-	}
-	return AnyAffinity
-}
-
-// StrictTypes maps each affinity to the type that is used in STRICT tables.
-var StrictTypes = map[Affinity]string{AnyAffinity: "any", Integer: "integer", Float: "real", Text: "text", Blob: "blob"}
 
 // sortableTimeLayout is a fixed-width time layout that sorts as text and that SQLite's date functions accept.
 const sortableTimeLayout = "2006-01-02T15:04:05.000000Z"
@@ -66,39 +31,36 @@ func (c *column) write(v filter.Result) (any, error) {
 	case filter.Bytes:
 		return []byte(v.Text), nil
 	case filter.Bool:
-		if c.affinity != Text {
+		if c.affinity != sqlitetable.Text {
 			return v.Text == "true", nil
 		}
 	case filter.Time:
-		return sqlsink.FormatTime(v.Text, sortableTimeLayout), nil
+		return sqltable.FormatTime(v.Text, sortableTimeLayout), nil
 	case filter.Number:
-		if c.converts || c.affinity == AnyAffinity && v.Computed { // as text, a long result would not sort as a number
+		if c.converts || c.affinity == sqlitetable.AnyAffinity && v.Computed { // as text, a long result would not sort as a number
 			return c.convert(v)
-		} else if c.affinity == AnyAffinity {
+		} else if c.affinity == sqlitetable.AnyAffinity {
 			return number(v.Text), nil
 		}
 	case filter.Text:
-		if c.converts && Numeric.MatchString(v.Text) {
+		if c.converts && sqlitetable.Numeric.MatchString(v.Text) {
 			return c.convert(v)
 		}
 	}
 	return v.Text, nil
 }
 
-// Numeric matches the text that a column with numeric affinity converts to a number.
-var Numeric = regexp.MustCompile(`^\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$`)
-
 var errNotInteger = errors.New("the column requires an integer of at most 64 bits; use round(x) in the expression to round a fraction")
 
 // convert returns the number to store in a column that converts numeric text. It fails if the value would change.
 func (c *column) convert(v filter.Result) (any, error) {
-	n, err := sqlsink.ParseNumber(v)
+	n, err := sqltable.ParseNumber(v)
 	if err != nil {
 		return nil, sqlsink.MappingFailure(c.name, err)
 	}
-	if whole, ok := n.Int64(); ok && c.affinity != Float {
+	if whole, ok := n.Int64(); ok && c.affinity != sqlitetable.Float {
 		return whole, nil
-	} else if c.affinity == Integer {
+	} else if c.affinity == sqlitetable.Integer {
 		return nil, sqlsink.MappingFailure(c.name, errNotInteger)
 	}
 	f, err := n.Float(64, v.Computed)
@@ -119,9 +81,6 @@ func number(digits string) any {
 	return digits
 }
 
-// ExactDigits is the number of decimal digits that a float64 always preserves.
-const ExactDigits = 15
-
 // key returns the text of a key value. An integer column accepts only canonical integers, because 007 would collide
 // with 7.
 func (c *column) key(v filter.Result) (string, error) {
@@ -130,11 +89,11 @@ func (c *column) key(v filter.Result) (string, error) {
 	case nil:
 		return "", err
 	case string:
-		if c.affinity != Integer {
+		if c.affinity != sqlitetable.Integer {
 			return value, nil
 		}
 	case int64:
-		if s := strconv.FormatInt(value, 10); c.affinity != Integer || v.Kind == filter.Number || s == v.Text {
+		if s := strconv.FormatInt(value, 10); c.affinity != sqlitetable.Integer || v.Kind == filter.Number || s == v.Text {
 			return s, nil
 		}
 	case []byte:

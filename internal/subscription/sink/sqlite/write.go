@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -190,7 +191,7 @@ func (w *writer) put(ctx context.Context, s *sqlsink.Shape, c *sqlsink.Change, u
 // Versions reads the versions of existing and deleted rows.
 func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sqlsink.Version, error) {
 	var existing, missing, deleted [][]string
-	err := w.lookUp(ctx, "select "+Quote(w.Plan.Version)+" from "+w.Table.Quoted+where(w.Keys), keys, func(i int, rows [][]string) {
+	err := w.lookUp(ctx, "select "+sqlitetable.Quote(w.Plan.Version)+" from "+w.Table.Quoted+where(w.Keys), keys, func(i int, rows [][]string) {
 		if len(rows) > 0 {
 			existing = append(existing, slices.Concat(keys[i], rows[0]))
 		} else {

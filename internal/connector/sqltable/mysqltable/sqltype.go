@@ -1,4 +1,4 @@
-package mysql
+package mysqltable
 
 import (
 	"strconv"
@@ -43,11 +43,6 @@ var typeKinds = func() map[string]tabledef.Kind {
 	return all
 }()
 
-func atoi(s string) int {
-	n, _ := strconv.Atoi(s)
-	return n
-}
-
 // ParseType parses a type, and ignores the attributes that do not affect values.
 func ParseType(s string) *SQLType {
 	tokens := Syntax.Scan(s)
@@ -57,7 +52,8 @@ func ParseType(s string) *SQLType {
 		if a.Kind == sqllex.String {
 			t.Labels = append(t.Labels, a.Text)
 		} else if a.Kind == sqllex.Word {
-			t.Sizes = append(t.Sizes, atoi(a.Text))
+			size, _ := strconv.Atoi(a.Text)
+			t.Sizes = append(t.Sizes, size)
 		}
 	}
 	t.Unsigned, t.Zerofill = tokens.Find("unsigned") < len(tokens), tokens.Find("zerofill") < len(tokens)
@@ -113,3 +109,9 @@ func (t *SQLType) IsOpaque() bool {
 func (t *SQLType) Folds() bool {
 	return t.Kind() == tabledef.Text && t.Collation != BinaryCollation[false] && t.Collation != BinaryCollation[true]
 }
+
+// MaxDigits and MaxScale limit the precision and the scale of a decimal.
+const MaxDigits, MaxScale = 65, 30
+
+// BinaryCollation holds the collation that distinguishes all strings. The map key is true for MariaDB.
+var BinaryCollation = map[bool]string{false: "utf8mb4_0900_bin", true: "utf8mb4_nopad_bin"}

@@ -1,4 +1,4 @@
-package sqlsink
+package sqltable
 
 import (
 	"cmp"
@@ -129,4 +129,14 @@ func Fraction(digits string, precision int) string {
 		return ""
 	}
 	return "." + digits
+}
+
+// FormatTime reformats an RFC 3339 time in UTC, truncated to microseconds as databases store it. It returns other
+// strings unchanged.
+func FormatTime(s, layout string) string {
+	t, err := time.Parse(time.RFC3339Nano, s)
+	if err != nil {
+		return s
+	}
+	return t.UTC().Truncate(time.Microsecond).Format(layout)
 }

@@ -1,4 +1,4 @@
-package mysql
+package mysqltable
 
 import (
 	"bytes"
@@ -67,7 +67,7 @@ func AppendJSON(dst, doc []byte) ([]byte, error) {
 			path[top].index, path[top].key = path[top].index+1, nil
 		case c == '"' && top >= 0 && path[top].key == nil:
 			path[top].key = token
-		case c != '"' && !parsesExactly(token):
+		case c != '"' && !ParsesExactly(token):
 			literal, ok := numberLiteral(string(token))
 			if !ok {
 				return nil, fmt.Errorf("type json cannot store the number %.40s exactly"+remedy, token)
@@ -93,8 +93,8 @@ func jsonPath(steps []jsonStep) []byte {
 	return path
 }
 
-// parsesExactly reports whether MySQL's JSON parser is certain to preserve the digits of a number.
-func parsesExactly(number []byte) bool {
+// ParsesExactly reports whether MySQL's JSON parser is certain to preserve the digits of a number.
+func ParsesExactly(number []byte) bool {
 	const doubleDigits = 15
 	if bytes.ContainsAny(number, "eE") {
 		return false
@@ -117,7 +117,7 @@ func hasTrailingZeros(number string) bool {
 // numberLiteral returns a double or decimal literal with the value of a number, if there is one.
 func numberLiteral(number string) (literal string, ok bool) {
 	whole, fraction, _ := strings.Cut(strings.TrimPrefix(number, "-"), ".")
-	decimal := sqltext.IsDecimal([]byte(number)) && len(whole)+len(fraction) <= MaxDigits && len(fraction) <= maxScale
+	decimal := sqltext.IsDecimal([]byte(number)) && len(whole)+len(fraction) <= MaxDigits && len(fraction) <= MaxScale
 	if f, exact := sqltext.ExactFloat(number, 64); exact && !(decimal && (fraction == "" || hasTrailingZeros(number))) {
 		return strconv.FormatFloat(f, 'e', -1, 64), true
 	}

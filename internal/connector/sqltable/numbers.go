@@ -1,9 +1,10 @@
-package sqlsink
+package sqltable
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/big"
 	"strconv"
 	"strings"
 
@@ -105,4 +106,25 @@ func (d Decimal) Float(bits int, computed bool) (float64, error) {
 			"use round(x, places) or double(x) in the expression, or change the column's type", bits)
 	}
 	return f, nil
+}
+
+// Integer formats an integral JSON number, such as 1.0 or 1e2, as a plain integer. It returns other values unchanged.
+func Integer(v filter.Result) string {
+	if v.Kind != filter.Number || len(v.Text) > 40 || !strings.ContainsAny(v.Text, ".eE") {
+		return v.Text
+	}
+	f, _, err := big.ParseFloat(v.Text, 10, 256, big.ToNearestEven)
+	if err != nil || !f.IsInt() || f.MantExp(nil) > 64 {
+		return v.Text
+	}
+	return f.Text('f', 0)
+}
+
+// ShortDecimal removes trailing zeros from a fraction, so that 1.50 and 1.5 are the same key.
+func ShortDecimal(s string) string {
+	whole, fraction, ok := strings.Cut(s, ".")
+	if !ok || strings.ContainsAny(s, "eE") {
+		return s
+	}
+	return strings.TrimSuffix(whole+"."+strings.TrimRight(fraction, "0"), ".")
 }

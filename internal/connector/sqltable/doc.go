@@ -1,0 +1,2 @@
+// Package sqltable holds the SQL types and values that sinks and mirrors share.
+package sqltable

@@ -1,0 +1,2 @@
+// Package pgtable holds the PostgreSQL types and values that sinks and mirrors share.
+package pgtable
