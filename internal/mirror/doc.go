@@ -1,6 +1,7 @@
 // Package mirror implements the SQL sink that keeps copies of captured tables. It makes all decisions, and the
 // subpackages postgres, mysql and sqlite provide the SQL by implementing Dialect. Package mirrortest checks that they
-// behave alike. Connections, checkpoints and fencing are those of package sqlsink. Start with Sink.Commit in sink.go.
+// behave alike. Connections, checkpoints and fencing are those of package sqlsink, and tables and values those of
+// package sqltable. Start with Sink.Commit in sink.go.
 //
 // # Writing a batch
 //

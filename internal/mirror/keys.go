@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltext"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
@@ -44,7 +45,7 @@ func keyValue(t *tabledef.Type, text string) tabledef.Value {
 			return tabledef.Value(text)
 		}
 	}
-	return Quote([]byte(text))
+	return sqltext.Quote([]byte(text))
 }
 
 // possibleKey reports whether the source could have written key under the layout's definition. A key from before a

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsonscan"
 	"github.com/gesta-db/gesta/api/jsonwalk"
+	"github.com/gesta-db/gesta/internal/connector/sqltext"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
@@ -158,7 +159,7 @@ func (b *binding) resolve(event []byte, entry string, row tabledef.Row) error {
 		case b.def.Columns[i].Type.Kind != tabledef.Array:
 			row[b.fields[i]] = tabledef.Value("null")
 		case b.target[b.fields[i]].Array: // any other column stores the list
-			row[b.fields[i]] = Quote([]byte(text))
+			row[b.fields[i]] = sqltext.Quote([]byte(text))
 		}
 	}
 	return nil

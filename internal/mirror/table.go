@@ -1,65 +1,18 @@
 package mirror
 
 import (
-	"slices"
-
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // Name is the unquoted name of a target table.
-type Name struct {
-	Schema string `json:"schema,omitempty"`
-	Table  string `json:"table"`
-}
+type Name = sqltable.Name
 
-// String returns the name for messages.
-func (n Name) String() string {
-	if n.Schema == "" {
-		return n.Table
-	}
-	return n.Schema + "." + n.Table
-}
+// Table is the catalog's description of a target table.
+type Table = sqltable.Table
 
-// Table is the catalog's description of a target table. It is immutable.
-type Table struct {
-	Name    Name
-	ID      sqlsink.TableID
-	Columns []*Column
-	// Key lists the columns of the primary key.
-	Key []string
-	// Unique lists the columns of each other unique index or exclusion constraint. The entry is nil for an index that
-	// cannot serve as a key, such as a partial one.
-	Unique [][]string
-	// Detail is for the dialect's own use.
-	Detail any
-}
-
-// Column is the catalog's description of a target column. It is immutable.
-type Column struct {
-	Name string
-	// Type is the SQL type. It should be spelled as by ColumnTypes, which avoids needless conversions.
-	Type    string
-	NotNull bool
-	// Generated is set if the database computes the value. The engine never writes such a column.
-	Generated bool
-	// Identity is set if an insert can set the value but an update cannot.
-	Identity bool
-	// Array is set if the type is a PostgreSQL array.
-	Array bool
-	// Labels is not nil if the type, or its element type, is an enum that AddLabels can extend.
-	Labels []string
-	// Detail is for the dialect's own use.
-	Detail any
-}
-
-// Column returns the column with exactly the given name, or nil.
-func (t *Table) Column(name string) *Column {
-	if i := slices.IndexFunc(t.Columns, func(c *Column) bool { return c.Name == name }); i >= 0 {
-		return t.Columns[i]
-	}
-	return nil
-}
+// Column is a column of a Table. Its Type should be spelled as by ColumnTypes, which avoids needless conversions.
+type Column = sqltable.Column
 
 // Field is a target column together with the format of its values.
 type Field struct {
@@ -70,6 +23,15 @@ type Field struct {
 	// If Source is nil, values are in a lossless format of the dialect's choice, in which only NULL is nil. The engine
 	// only passes such values from Read to a write.
 	Source *tabledef.Type
+}
+
+// ColumnsOf returns the target columns of fields.
+func ColumnsOf(fields []Field) []*Column {
+	columns := make([]*Column, len(fields))
+	for i, f := range fields {
+		columns[i] = f.Column
+	}
+	return columns
 }
 
 // Rows is a set of rows of one table. If it has key columns, the keys are distinct.

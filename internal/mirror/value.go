@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
@@ -12,11 +11,6 @@ func Text(v tabledef.Value) []byte {
 		return v
 	}
 	return jsonwalk.Unquote(v)
-}
-
-// Quote returns text as a JSON string.
-func Quote(text []byte) tabledef.Value {
-	return jsonquote.AppendUnvalidated(make([]byte, 0, len(text)+2), text)
 }
 
 // unchanged stands for a value that an event omits because the target already has it. No JSON value is empty.

@@ -242,23 +242,23 @@ var plan = map[string]rule{
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
 	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/pgtable"}},
 	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/connector/mysql", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/mysqltable"}},
-	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/sqlitetable"}},
+	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/sqlitetable"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/redis":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable"}},
 	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
-	"internal/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/event/tabledef"}},
-	"internal/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/event/tabledef"}},
+	"internal/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/event/tabledef", "internal/connector/sqltable", "internal/connector/sqltext"}},
+	"internal/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/connector/sqltable", "internal/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/event/tabledef"}},
 	// Each dialect of a mirror builds on the sink for the same database.
-	"internal/mirror/postgres": {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/subscription/sink/postgres", "internal/mirror", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/connector/sqltable/pgtable"}},
-	"internal/mirror/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mysql", "internal/mirror", "internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/connector/sqltable/mysqltable"}},
-	"internal/mirror/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlite", "internal/mirror", "internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/connector/sqltable/sqlitetable"}},
+	"internal/mirror/postgres": {layer: layerServers, imports: []string{"internal/subscription/sink/postgres", "internal/mirror", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/connector/sqltable/pgtable", "internal/connector/sqltable"}},
+	"internal/mirror/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mysql", "internal/mirror", "internal/connector/sqltext", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/connector/sqltable/mysqltable", "internal/connector/sqltable"}},
+	"internal/mirror/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlite", "internal/mirror", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/connector/sqltable/sqlitetable", "internal/connector/sqltable"}},
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
 	"internal/connector/sqltext": {layer: layerServers, imports: []string{"internal/event/tabledef"}},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
 	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription", "internal/resource"}},
 	// sqlsink is the sink for any SQL database. It links no driver.
-	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable"}},
 	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
 	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/source", "internal/resource"}},
 	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/connector/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
@@ -276,10 +276,10 @@ var plan = map[string]rule{
 	// in-memory Kafka for tests
 	"internal/connector/kafka/kafkatest":      {layer: layerServers, imports: []string{"internal/connector/kafka"}},
 	"internal/source/backed/writer":           {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/source/backed", "internal/source", "internal/event", "internal/resource"}},
-	"internal/connector/sqltable":             {layer: layerServers, imports: []string{"internal/filter"}},
-	"internal/connector/sqltable/pgtable":     {layer: layerServers, imports: []string{}},
-	"internal/connector/sqltable/mysqltable":  {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef"}},
-	"internal/connector/sqltable/sqlitetable": {layer: layerServers, imports: []string{}},
+	"internal/connector/sqltable":             {layer: layerServers, imports: []string{"internal/filter", "internal/connector/sqltext", "internal/event/tabledef"}},
+	"internal/connector/sqltable/pgtable":     {layer: layerServers, imports: []string{"internal/connector/sqltable", "internal/connector/sqltext", "internal/event/tabledef", "internal/filter"}},
+	"internal/connector/sqltable/mysqltable":  {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef", "internal/connector/sqltable", "internal/filter"}},
+	"internal/connector/sqltable/sqlitetable": {layer: layerServers, imports: []string{"internal/connector/sqltable", "internal/connector/sqltext", "internal/event/tabledef", "internal/filter"}},
 	"internal/connector/mysql":                {layer: layerServers}, // shared by the MySQL and MariaDB sink and source
 
 	// otlp implements the gateway's Tracer and exports spans.

@@ -128,3 +128,17 @@ func ShortDecimal(s string) string {
 	}
 	return strings.TrimSuffix(whole+"."+strings.TrimRight(fraction, "0"), ".")
 }
+
+// CheckIntegerKey rejects a key that is not an integer in canonical form.
+func CheckIntegerKey(s string) error {
+	if n, err := strconv.ParseInt(s, 10, 64); err == nil && strconv.FormatInt(n, 10) == s {
+		return nil
+	}
+	if n, err := strconv.ParseUint(s, 10, 64); err == nil && strconv.FormatUint(n, 10) == s {
+		return nil
+	}
+	return ErrIntegerKey
+}
+
+// ErrIntegerKey reports a key that an integer column would make equal to another.
+var ErrIntegerKey = errors.New("the key is not an integer in canonical form (for example, 007 would collide with 7)")

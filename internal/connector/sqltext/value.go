@@ -20,8 +20,11 @@ const (
 	TimestampLayout = DateLayout + " 00:00:00"
 )
 
+// characters is text in either representation. Encoders use strings, and drivers return bytes.
+type characters interface{ ~string | ~[]byte }
+
 // Matches reports whether text starts with layout, in which 0 stands for any digit.
-func Matches(text []byte, layout string) bool {
+func Matches[T characters](text T, layout string) bool {
 	if len(text) < len(layout) {
 		return false
 	}
@@ -35,24 +38,38 @@ func Matches(text []byte, layout string) bool {
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-func allDigits(text []byte) bool {
-	for _, c := range text {
-		if !isDigit(c) {
+func allDigits[T characters](text T) bool {
+	for i := range len(text) {
+		if !isDigit(text[i]) {
 			return false
 		}
 	}
 	return len(text) > 0
 }
 
+// cutPoint splits text at its first decimal point.
+func cutPoint[T characters](text T) (whole, fraction T, found bool) {
+	for i := range len(text) {
+		if text[i] == '.' {
+			return text[:i], text[i+1:], true
+		}
+	}
+	return text, fraction, false
+}
+
 // Fraction splits text at its decimal point, and removes the trailing zeros of the fraction. ok is false if the
 // fraction does not consist of digits.
-func Fraction(text []byte) (whole, fraction []byte, ok bool) {
-	whole, fraction, found := bytes.Cut(text, []byte("."))
-	return whole, bytes.TrimRight(fraction, "0"), !found || allDigits(fraction)
+func Fraction[T characters](text T) (whole, fraction T, ok bool) {
+	whole, fraction, found := cutPoint(text)
+	ok = !found || allDigits(fraction)
+	for len(fraction) > 0 && fraction[len(fraction)-1] == '0' {
+		fraction = fraction[:len(fraction)-1]
+	}
+	return whole, fraction, ok
 }
 
 // TrimFraction removes the trailing zeros of a number or a time.
-func TrimFraction(text []byte) []byte {
+func TrimFraction[T characters](text T) T {
 	switch whole, fraction, ok := Fraction(text); {
 	case !ok:
 		return text
@@ -64,14 +81,17 @@ func TrimFraction(text []byte) []byte {
 }
 
 // IsDecimal reports whether text is a number without an exponent.
-func IsDecimal(text []byte) bool {
-	whole, _, ok := Fraction(bytes.TrimPrefix(text, []byte("-")))
+func IsDecimal[T characters](text T) bool {
+	if len(text) > 0 && text[0] == '-' {
+		text = text[1:]
+	}
+	whole, _, ok := Fraction(text)
 	return ok && allDigits(whole)
 }
 
 // IsNumber reports whether text is a JSON number.
-func IsNumber(text []byte) bool {
-	return len(text) > 0 && (text[0] == '-' || isDigit(text[0])) && isDigit(text[len(text)-1]) && json.Valid(text)
+func IsNumber[T characters](text T) bool {
+	return len(text) > 0 && (text[0] == '-' || isDigit(text[0])) && isDigit(text[len(text)-1]) && json.Valid([]byte(text))
 }
 
 // Significant returns the digits of a number without its leading and trailing zeros.
@@ -89,7 +109,7 @@ func ExactFloat(number string, bits int) (f float64, exact bool) {
 }
 
 // IsTimestamp reports whether text is a timestamp as FromValue returns it.
-func IsTimestamp(text []byte) bool {
+func IsTimestamp[T characters](text T) bool {
 	whole, _, ok := Fraction(text)
 	return ok && len(whole) == len(TimestampLayout) && Matches(whole, TimestampLayout)
 }
@@ -128,15 +148,16 @@ func FromValue(t *tabledef.Type, v tabledef.Value) []byte {
 }
 
 // PadFraction returns a time or a number with at least the given number of fractional digits.
-func PadFraction(text []byte, digits int) []byte {
-	_, fraction, found := bytes.Cut(text, []byte("."))
+func PadFraction[T characters](text T, digits int) T {
+	_, fraction, found := cutPoint(text)
 	if len(fraction) >= digits {
 		return text
 	}
-	if text = bytes.Clone(text); !found {
-		text = append(text, '.')
+	padding := strings.Repeat("0", digits-len(fraction))
+	if !found {
+		padding = "." + padding
 	}
-	return append(text, strings.Repeat("0", digits-len(fraction))...)
+	return T(string(text) + padding)
 }
 
 // ToValue is the inverse of FromValue. Text that is not a value of the type becomes a JSON string. The result may share
@@ -171,7 +192,7 @@ func ToValue(engine tabledef.Engine, t *tabledef.Type, text []byte) tabledef.Val
 			text = rfc3339(t, sourceFraction(engine, t, text))
 		}
 	}
-	return jsonquote.AppendUnvalidated(make([]byte, 0, len(text)+2), text)
+	return Quote(text)
 }
 
 // sourceFraction returns a time with the fractional digits that the source engine writes.
@@ -194,11 +215,13 @@ func rfc3339(t *tabledef.Type, text []byte) []byte {
 	return text
 }
 
+var errNotHex = errors.New("the value is not binary data in hexadecimal format")
+
 // HexDigits returns the digits of a binary value, given its text.
-func HexDigits(text []byte) ([]byte, error) {
-	digits, ok := bytes.CutPrefix(text, []byte(`\x`))
-	if !ok || len(digits)%2 != 0 || len(bytes.TrimLeft(digits, "0123456789abcdefABCDEF")) > 0 {
-		return nil, errors.New("the value is not binary data in hexadecimal format")
+func HexDigits(text string) (string, error) {
+	digits, ok := strings.CutPrefix(text, `\x`)
+	if !ok || len(digits)%2 != 0 || len(strings.TrimLeft(digits, "0123456789abcdefABCDEF")) > 0 {
+		return "", errNotHex
 	}
 	return digits, nil
 }
@@ -206,4 +229,9 @@ func HexDigits(text []byte) ([]byte, error) {
 // BytesValue returns binary data in the format of row events.
 func BytesValue(data []byte) tabledef.Value {
 	return append(hex.AppendEncode(append(make([]byte, 0, 2*len(data)+5), `"\\x`...), data), '"')
+}
+
+// Quote returns text as a JSON string.
+func Quote(text []byte) tabledef.Value {
+	return jsonquote.AppendUnvalidated(make([]byte, 0, len(text)+2), text)
 }

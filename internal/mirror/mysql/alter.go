@@ -58,7 +58,7 @@ func nullability(notNull bool) string {
 	return " null"
 }
 
-// keyClause returns the definition of the index for a key. wide is set if that is a prefixIndex.
+// keyClause returns the definition of the index for a key. wide is set if that is a mysqltable.PrefixIndex.
 func keyClause(c *sink.ServerCatalog, names []string, typeOf func(name string) string) (clause string, wide bool) {
 	parts, total := make([]string, len(names)), 0
 	for i, name := range names {
@@ -68,7 +68,7 @@ func keyClause(c *sink.ServerCatalog, names []string, typeOf func(name string) s
 	if !wide && total <= sink.MaxKeyBytes {
 		return "primary key (" + strings.Join(parts, ", ") + ")", false
 	}
-	return "index " + prefixIndex + " " + prefixes(c, names, typeOf), true
+	return "index " + mysqltable.PrefixIndex + " " + prefixes(c, names, typeOf), true
 }
 
 // prefixes returns the column list of an index that covers as much of the columns as fits.
@@ -92,7 +92,7 @@ func typeIn(t *mirror.Table, step mirror.Step) func(string) string {
 		if name == step.Column {
 			return step.Type
 		}
-		return findColumn(t, name).Type
+		return t.ColumnFold(name).Type
 	}
 }
 
@@ -130,7 +130,7 @@ func (d *dialect) applyStep(ctx context.Context, s *sink.Session, t *mirror.Tabl
 	case mirror.RenameColumn:
 		return d.alter(ctx, s, t, "rename column "+column+" to "+mysqltable.Quote(step.To))
 	case mirror.RetypeColumn:
-		if step.Exact && mayRound(typeOf(findColumn(t, step.Column)).SQLType, mysqltable.ParseType(step.Type)) {
+		if step.Exact && mayRound(mysqltable.TypeOf(t.ColumnFold(step.Column)).SQLType, mysqltable.ParseType(step.Type)) {
 			return mirror.ErrConversion
 		}
 		return d.retype(ctx, s, t, step)
@@ -163,8 +163,8 @@ func (d *dialect) alter(ctx context.Context, s *sink.Session, t *mirror.Table, c
 }
 
 func dropKeyClause(t *mirror.Table) string {
-	if detailOf(t).prefixKey {
-		return "drop index " + prefixIndex
+	if mysqltable.DetailOf(t).PrefixKey {
+		return "drop index " + mysqltable.PrefixIndex
 	}
 	return "drop primary key"
 }
@@ -172,7 +172,7 @@ func dropKeyClause(t *mirror.Table) string {
 func (d *dialect) dropKey(ctx context.Context, s *sink.Session, t *mirror.Table) error {
 	clauses := []string{dropKeyClause(t)}
 	for _, name := range t.Key {
-		if typeOf(findColumn(t, name)).autoIncrement { // the server requires an index on it
+		if mysqltable.TypeOf(t.ColumnFold(name)).AutoIncrement { // the server requires an index on it
 			clauses = append(clauses, "add index ("+mysqltable.Quote(name)+")")
 		}
 	}
@@ -220,7 +220,7 @@ func (d *dialect) retype(ctx context.Context, s *sink.Session, t *mirror.Table, 
 	}
 	var rekey []string
 	if slices.Contains(t.Key, step.Column) {
-		if key, wide := keyClause(d.server.Load(), t.Key, typeIn(t, step)); wide || detailOf(t).prefixKey {
+		if key, wide := keyClause(d.server.Load(), t.Key, typeIn(t, step)); wide || mysqltable.DetailOf(t).PrefixKey {
 			rekey = []string{dropKeyClause(t), "add " + key}
 		}
 	}
@@ -248,7 +248,7 @@ func (d *dialect) retype(ctx context.Context, s *sink.Session, t *mirror.Table, 
 // are not unique, because different values can have the same prefix.
 func (d *dialect) shortenIndexes(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) (clauses []string, err error) {
 	results, err := s.Query(ctx, "select index_name, column_name from information_schema.statistics"+d.whereName(t.Name)+
-		" and index_type = 'BTREE' and index_name not in ('PRIMARY', '"+prefixIndex+"') order by seq_in_index")
+		" and index_type = 'BTREE' and index_name not in ('PRIMARY', '"+mysqltable.PrefixIndex+"') order by seq_in_index")
 	if err != nil {
 		return nil, err
 	}
@@ -300,7 +300,7 @@ func (d *dialect) setAll(ctx context.Context, s *sink.Session, t *mirror.Table, 
 	}
 	set := []string{mysqltable.Quote(column) + " = " + literal}
 	for _, c := range t.Columns {
-		if name := typeOf(c).Name; c.Name != column && !c.Generated && (name == "timestamp" || name == "datetime") {
+		if name := mysqltable.TypeOf(c).Name; c.Name != column && !c.Generated && (name == "timestamp" || name == "datetime") {
 			set = append(set, mysqltable.Quote(c.Name)+" = "+mysqltable.Quote(c.Name)) // prevents ON UPDATE CURRENT_TIMESTAMP
 		}
 	}
@@ -313,7 +313,7 @@ func (d *dialect) setAll(ctx context.Context, s *sink.Session, t *mirror.Table, 
 
 // replaceColumn drops a column and adds it again, with the step's type and the given attributes.
 func (d *dialect) replaceColumn(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step, attributes string) error {
-	column, i, position := mysqltable.Quote(step.Column), slices.Index(t.Columns, findColumn(t, step.Column)), " first"
+	column, i, position := mysqltable.Quote(step.Column), slices.Index(t.Columns, t.ColumnFold(step.Column)), " first"
 	if i > 0 {
 		position = " after " + mysqltable.Quote(t.Columns[i-1].Name)
 	}
@@ -349,24 +349,17 @@ func (d *dialect) columnDefinition(ctx context.Context, s *sink.Session, t *mirr
 		return nil, err
 	}
 	create := results[0][0][1].String
-	items, rest := scanDefinition(create).Group()
+	items, rest := mysqltable.Syntax.Scan(create).Group()
 	for len(items) > 0 {
 		n := items.Find(",")
 		if items[0].Kind == sqllex.Quoted && items[0].Text == name {
 			def := parseColumn(create[:slices.Concat(items[n:], rest).At(0).Start], items[:n])
-			def.generated = findColumn(t, name).Generated
+			def.generated = t.ColumnFold(name).Generated
 			return def, nil
 		}
 		items = items[min(n+1, len(items)):]
 	}
 	return nil, fmt.Errorf("table %s has no column %s", t.Name, mysqltable.Quote(name))
-}
-
-// scanDefinition splits a definition from the catalog into tokens, without its versioned comments.
-func scanDefinition(sql string) sqllex.Tokens {
-	lexer := sqllex.MySQL
-	lexer.Executable = false
-	return lexer.Scan(sql)
 }
 
 // parseColumn splits the column definition at the end of create. Versioned comments, such as that for INVISIBLE, stay

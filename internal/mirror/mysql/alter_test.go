@@ -58,7 +58,7 @@ func TestMirrorRetypesAcrossLimits(t *testing.T) {
 			for _, column := range []string{"id", "a", "u"} {
 				x.must(x.alter("t", mirror.Step{Op: mirror.RetypeColumn, Column: column, Type: to + text}))
 			}
-			if table := x.describe("t"); len(table.Key) != 1 || detailOf(table).exactKey != (to == "varchar(20)") {
+			if table := x.describe("t"); len(table.Key) != 1 || mysqltable.DetailOf(table).ExactKey != (to == "varchar(20)") {
 				t.Errorf("%s: key %q, %+v", to, table.Key, table.Detail)
 			}
 		}

@@ -2,6 +2,8 @@
 // subscription/sink/mysql provides the connections, the checkpoints and the type mapping. Start with Open in
 // dialect.go.
 //
+// Package connector/sqltable/mysqltable reads the catalog, encodes the values and generates the row statements.
+//
 // Mirrors have their own connection pool, on which foreign keys are disabled. Each schema change is one atomic
 // statement (alter.go), and a user-level lock excludes other leaders while DDL has ended the transaction. A value is
 // converted according to the actual type of its column, and rejected if the server would round or truncate it. Triggers

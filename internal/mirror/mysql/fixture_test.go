@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -101,7 +102,7 @@ func (x *target) existing(table string, columns ...string) *mirror.Rows {
 	r := &mirror.Rows{Table: x.describe(table), Engine: x.engine()}
 	for _, name := range columns {
 		c := r.Table.Column(name)
-		r.Columns = append(r.Columns, mirror.Field{Column: c, Source: &tabledef.Type{Kind: typeOf(c).Kind(), Native: c.Type}})
+		r.Columns = append(r.Columns, mirror.Field{Column: c, Source: &tabledef.Type{Kind: mysqltable.TypeOf(c).Kind(), Native: c.Type}})
 	}
 	r.Keys = len(r.Table.Key)
 	return r

@@ -17,17 +17,6 @@ import (
 // maxConditions limits the rows that one WHERE clause names.
 const maxConditions = 250
 
-// appendMatch appends the condition that the fields have exactly the first values of a row.
-func appendMatch(dst []byte, fields []mirror.Field, row literalRow) []byte {
-	for i, f := range fields {
-		if i > 0 {
-			dst = append(dst, " and "...)
-		}
-		dst = appendEqual(dst, f.Column, row.values[i])
-	}
-	return dst
-}
-
 // groups splits rows so that a statement that repeats their first n values four times fits in a packet. It yields the
 // index of each group's first row.
 func groups(s *sink.Session, rows []literalRow, n int) iter.Seq2[int, []literalRow] {
@@ -53,22 +42,6 @@ func groups(s *sink.Session, rows []literalRow, n int) iter.Seq2[int, []literalR
 	}
 }
 
-// anyKey returns the condition that a row has one of the given keys.
-func anyKey(key []mirror.Field, rows []literalRow) string {
-	var condition []byte
-	if t := typeOf(key[0].Column); len(key) == 1 && key[0].NotNull && t.Name != "json" && !t.needsExactComparison() && !t.IsOpaque() {
-		condition = append(condition, mysqltable.Quote(key[0].Name)+" in ("...)
-		for _, row := range rows {
-			condition = append(append(condition, row.values[0]...), ',')
-		}
-		return string(condition[:len(condition)-1]) + ")"
-	}
-	for _, row := range rows {
-		condition = appendMatch(append(condition, " or "...), key, row)
-	}
-	return string(condition[len(" or "):])
-}
-
 // rowReader reads columns of a table.
 type rowReader struct {
 	session *sink.Session
@@ -87,7 +60,7 @@ func (r *rowReader) read(ctx context.Context, index, clauses string, yield func(
 	var position int
 	into := []any{&position}
 	for i, f := range r.fields {
-		expressions, into = append(expressions, selectExpression(f.Column)), append(into, &cells[i])
+		expressions, into = append(expressions, mysqltable.SelectExpression(f.Column)), append(into, &cells[i])
 	}
 	found, err := r.session.Stream(ctx, "select "+strings.Join(expressions, ", ")+" from "+r.table+clauses)
 	if err != nil {
@@ -99,7 +72,7 @@ func (r *rowReader) read(ctx context.Context, index, clauses string, yield func(
 			return err
 		}
 		for i, f := range r.fields {
-			row[i] = decode(r.engine, f, cells[i])
+			row[i] = mysqltable.TypeOf(f.Column).Decode(r.engine, f.Source, cells[i])
 		}
 		if err := yield(position, row); err != nil {
 			return err
@@ -112,10 +85,11 @@ func (r *rowReader) read(ctx context.Context, index, clauses string, yield func(
 func (r *rowReader) lookup(ctx context.Context, key []mirror.Field, keys []literalRow, yield func(int, tabledef.Row) error) error {
 	for start, group := range groups(r.session, keys, len(key)) {
 		index := []byte("case")
-		for i, row := range group {
-			index = fmt.Appendf(appendMatch(append(index, " when "...), key, row), " then %d", start+i)
+		match := statements(nil, key, len(key), group)
+		for i := range group {
+			index = fmt.Appendf(match.AppendMatch(append(index, " when "...), i), " then %d", start+i)
 		}
-		if err := r.read(ctx, string(index)+" end", " where "+anyKey(key, group)+r.lock, yield); err != nil {
+		if err := r.read(ctx, string(index)+" end", " where "+match.AnyKey()+r.lock, yield); err != nil {
 			return err
 		}
 	}

@@ -129,7 +129,7 @@ func (w *write) effect(t *mirror.Table, source func(string) *mirror.Column) *eff
 	}
 	for _, c := range t.Columns {
 		value, given := values[c]
-		if e.inserts && typeOf(c).autoIncrement && (!given || len(value) == 1 && value[0].Is("null", "default", "0")) {
+		if e.inserts && mysqltable.TypeOf(c).AutoIncrement && (!given || len(value) == 1 && value[0].Is("null", "default", "0")) {
 			e.sequence = c
 			return e
 		}
@@ -161,11 +161,11 @@ func bindingOf(c *mirror.Column, value sqllex.Tokens, source func(string) *mirro
 
 // storesExactly reports whether the column compares equal to the bound value after that has been inserted.
 func (b binding) storesExactly() bool {
-	to := typeOf(b.column)
+	to := mysqltable.TypeOf(b.column)
 	if b.source == nil {
 		return to.Kind() == tabledef.Int && b.constant[0] != '\'' || to.Name == "varchar"
 	}
-	from := typeOf(b.source).Kind()
+	from := mysqltable.TypeOf(b.source).Kind()
 	return b.source.Type == b.column.Type && from != tabledef.JSON || from == tabledef.Int && to.Kind() == from ||
 		from == tabledef.Text && to.Name == "varchar"
 }
@@ -179,16 +179,16 @@ func insertedValues(t *mirror.Table, s sqllex.Tokens) map[*mirror.Column]sqllex.
 			if !a.At(1).Is("=") {
 				return nil
 			}
-			values[findColumn(t, a[0].Text)] = a[2:]
+			values[t.ColumnFold(a[0].Text)] = a[2:]
 		}
 		return values
 	}
-	columns := slices.DeleteFunc(slices.Clone(t.Columns), func(c *mirror.Column) bool { return typeOf(c).invisible })
+	columns := slices.DeleteFunc(slices.Clone(t.Columns), func(c *mirror.Column) bool { return mysqltable.TypeOf(c).Invisible })
 	if s.At(0).Is("(") {
 		list, rest := s.Group()
 		columns, s = nil, rest[min(1, len(rest)):]
 		for _, name := range list.Split(",") {
-			columns = append(columns, findColumn(t, name.At(len(name)-1).Text))
+			columns = append(columns, t.ColumnFold(name.At(len(name)-1).Text))
 		}
 	}
 	list, rest := s.Group()
@@ -215,9 +215,9 @@ func requiredValues(t *mirror.Table, s sqllex.Tokens) map[*mirror.Column]sqllex.
 			term = term[2:]
 		}
 		if n := len(term); n > 2 && term[0].IsName() && term[1].Is("=") {
-			values[findColumn(t, term[0].Text)] = term[2:]
+			values[t.ColumnFold(term[0].Text)] = term[2:]
 		} else if n > 2 && term[n-1].IsName() && term[n-2].Is("=") {
-			values[findColumn(t, term[n-1].Text)] = term[:n-2]
+			values[t.ColumnFold(term[n-1].Text)] = term[:n-2]
 		}
 	}
 	return values

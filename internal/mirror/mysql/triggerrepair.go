@@ -39,7 +39,7 @@ func (w *rowWriter) update(ctx context.Context, rows []literalRow) error {
 	if err != nil || len(changed) == 0 {
 		return err
 	}
-	if !detailOf(w.table).transactional {
+	if !mysqltable.DetailOf(w.table).Transactional {
 		return w.requireUnchangedBy(ctx, "update", changed)
 	}
 	others := slices.DeleteFunc(storedFields(w.table), func(f mirror.Field) bool { return fieldIndex(w.fields, f.Name) >= 0 })
@@ -87,14 +87,15 @@ func (w *rowWriter) changedBy(ctx context.Context, event string, rows []literalR
 	}
 	for _, group := range groups(w.session, rows, len(w.fields)) {
 		index := []byte("case")
-		for i, row := range group {
-			index = append(appendMatch(append(index, " when "...), w.fields[:w.keys], row), " then if(true"...)
+		match := w.statements(group)
+		for i := range group {
+			index = append(match.AppendMatch(append(index, " when "...), i), " then if(true"...)
 			for _, k := range checked {
-				index = appendEqual(append(index, " and "...), w.fields[k].Column, row.values[k])
+				index = match.AppendEqual(append(index, " and "...), i, k)
 			}
 			index = fmt.Appendf(index, ", -1, %d)", i)
 		}
-		err := w.reader(nil).read(ctx, string(index)+" end", " where "+anyKey(w.fields[:w.keys], group), func(i int, _ tabledef.Row) error {
+		err := w.reader(nil).read(ctx, string(index)+" end", " where "+match.AnyKey(), func(i int, _ tabledef.Row) error {
 			if i >= 0 {
 				changed = append(changed, group[i])
 			}
@@ -235,7 +236,7 @@ func (w *rowWriter) clearInChunks(ctx context.Context) error {
 		return w.triggerFailure(w.table, w.triggers.effects[0].trigger, "writes to another mirrored table, and the table has no primary key")
 	}
 	for _, name := range w.table.Key {
-		w.fields = append(w.fields, mirror.Field{Column: findColumn(w.table, name)})
+		w.fields = append(w.fields, mirror.Field{Column: w.table.ColumnFold(name)})
 	}
 	w.fields, w.keys = withFormats(w.fields), len(w.fields)
 	r := w.reader(w.fields)

@@ -276,12 +276,12 @@ func (a *analysis) addEffect(ctx context.Context, plan *triggerPlan, t *mirror.T
 		if slices.ContainsFunc(plan.assignments, func(a assignment) bool { return strings.EqualFold(a.column, column) }) {
 			return nil
 		}
-		return findColumn(t, column)
+		return t.ColumnFold(column)
 	})
 	switch {
 	case len(a.triggersOn(name)) > 0:
 		problem += ", which has triggers too"
-	case !detailOf(t).transactional || !detailOf(other).transactional:
+	case !mysqltable.DetailOf(t).Transactional || !mysqltable.DetailOf(other).Transactional:
 		problem += ", and one of the two is not an InnoDB table"
 	case e == nil:
 		problem += " with a statement that cannot be reverted"

@@ -33,7 +33,7 @@ func typed(kind tabledef.Kind, native string, values ...string) typeCase {
 	case tabledef.Time, tabledef.Duration, tabledef.Timestamp, tabledef.TimestampTZ:
 		c.Scale = t.Size(0)
 	case tabledef.Float:
-		c.Bits = floatBits(&mysqltable.SQLType{Name: strings.Replace(t.Name, "real", "float", 1)})
+		c.Bits = (&mysqltable.SQLType{Name: strings.Replace(t.Name, "real", "float", 1)}).FloatBits()
 	}
 	return c
 }

@@ -62,7 +62,7 @@ func leadingKey(r *mirror.Rows) int {
 // foldsLikeSource reports whether the keys that the table treats as equal are also equal in the source.
 func foldsLikeSource(r *mirror.Rows, keys int) bool {
 	return !slices.ContainsFunc(r.Columns[:keys], func(f mirror.Field) bool {
-		t := typeOf(f.Column)
+		t := mysqltable.TypeOf(f.Column)
 		return t.Folds() && (r.Engine == tabledef.Postgres || f.Source == nil || mysqltable.ParseType(f.Source.Native).Collation != t.Collation)
 	})
 }
@@ -78,12 +78,12 @@ func (d *dialect) Update(ctx context.Context, s *sink.Session, r *mirror.Rows) e
 // Upsert inserts or updates rows. It uses one statement for both if the server's notion of a duplicate key is the
 // source's.
 func (d *dialect) Upsert(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
-	direct := detailOf(r.Table).exactKey && foldsLikeSource(r, r.Keys)
+	direct := mysqltable.DetailOf(r.Table).ExactKey && foldsLikeSource(r, r.Keys)
 	return d.writeRows(ctx, s, r, func(w *rowWriter, ctx context.Context, rows []literalRow) error {
 		if !direct || len(w.triggers.names) > 0 || slices.ContainsFunc(rows, isLenient) {
 			return w.lookupAndWrite(ctx, rows)
 		}
-		return w.insertAll(ctx, rows, " on duplicate key update "+w.joinFields("%[1]s = values(%[1]s)"))
+		return w.insertAll(ctx, rows, mysqltable.Overwrite(mirror.ColumnsOf(w.fields), nil))
 	}, inserting)
 }
 
@@ -94,8 +94,8 @@ func (d *dialect) Delete(ctx context.Context, s *sink.Session, r *mirror.Rows) e
 	if !r.Exact && foldsLikeSource(r, byKey.Keys) {
 		byKey.Columns = slices.Clone(r.Columns)
 		for i, f := range r.Columns {
-			column, detail := *f.Column, *typeOf(f.Column)
-			detail.collated = true
+			column, detail := *f.Column, *mysqltable.TypeOf(f.Column)
+			detail.Collated = true
 			column.Detail, byKey.Columns[i].Column = &detail, &column
 		}
 	}
@@ -105,9 +105,8 @@ func (d *dialect) Delete(ctx context.Context, s *sink.Session, r *mirror.Rows) e
 // DeleteOne deletes one matching row for each given row.
 func (d *dialect) DeleteOne(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
 	return d.writeRows(ctx, s, r, func(w *rowWriter, ctx context.Context, rows []literalRow) error {
-		return w.runEach(ctx, rows, func(row literalRow) string {
-			return "delete from " + w.name() + " where " + string(appendMatch(nil, w.fields, row)) + " limit 1"
-		})
+		whole := statements(w.table, w.fields, len(w.fields), rows)
+		return w.runEach(ctx, len(rows), func(row int) string { return whole.DeleteRow(row) + " limit 1" })
 	}, deleting)
 }
 
@@ -129,7 +128,7 @@ func (d *dialect) withWriter(ctx context.Context, s *sink.Session, t *mirror.Tab
 	if err != nil {
 		return err
 	}
-	if !detailOf(t).transactional {
+	if !mysqltable.DetailOf(t).Transactional {
 		if len(t.Key) == 0 && len(t.Unique) == 0 {
 			return fmt.Errorf("table %s has neither transactions nor a key, so a retry could duplicate rows; "+
 				"run ALTER TABLE %s ENGINE = InnoDB", t.Name, d.Qualified(t.Name.Table))
@@ -193,13 +192,8 @@ func (w *rowWriter) reader(fields []mirror.Field) *rowReader {
 	return &rowReader{session: w.session, table: w.name(), fields: fields}
 }
 
-// joinFields formats the quoted name of each field, and joins the results with commas.
-func (w *rowWriter) joinFields(format string) string {
-	parts := make([]string, len(w.fields))
-	for i, f := range w.fields {
-		parts[i] = fmt.Sprintf(format, mysqltable.Quote(f.Name))
-	}
-	return strings.Join(parts, ", ")
+func (w *rowWriter) statements(rows []literalRow) *mysqltable.Rows {
+	return statements(w.table, w.fields, w.keys, rows)
 }
 
 func isLenient(row literalRow) bool { return row.lenient }
@@ -230,9 +224,9 @@ func (w *rowWriter) run(ctx context.Context, statement string, rows []literalRow
 }
 
 // runEach executes one statement for each row, in few packets.
-func (w *rowWriter) runEach(ctx context.Context, rows []literalRow, statement func(literalRow) string) error {
+func (w *rowWriter) runEach(ctx context.Context, rows int, statement func(row int) string) error {
 	queue := sink.Script{Limit: w.session.Script.Limit}
-	for _, row := range rows {
+	for row := range rows {
 		queue.Add(statement(row))
 		if err := queue.Send(ctx, w.session); err != nil {
 			return err
@@ -242,60 +236,38 @@ func (w *rowWriter) runEach(ctx context.Context, rows []literalRow, statement fu
 	return queue.Send(ctx, w.session)
 }
 
-// insertAll inserts rows with statements that fit in a packet and end with tail.
-func (w *rowWriter) insertAll(ctx context.Context, rows []literalRow, tail string) error {
-	head := "insert into " + w.name() + " (" + w.joinFields("%s") + ") values "
-	var statement []byte
-	for len(rows) > 0 {
-		statement = append(statement[:0], head...)
-		n := 0
-		for ; n < len(rows); n++ {
-			before := len(statement)
-			statement = append(statement, '(')
-			for i, v := range rows[n].values {
-				if i > 0 {
-					statement = append(statement, ',')
-				}
-				statement = append(statement, v...)
-			}
-			if statement = append(statement, "),"...); n > 0 && len(statement)+len(tail) > w.session.Script.Limit {
-				statement = statement[:before]
-				break
-			}
-		}
-		if err := w.run(ctx, string(statement[:len(statement)-1])+tail, rows[:n]); err != nil {
-			return err
-		}
-		rows = rows[n:]
-	}
-	return nil
+// insertAll inserts rows with statements that fit in a packet. If onDuplicate has assignments, they are upserts.
+func (w *rowWriter) insertAll(ctx context.Context, rows []literalRow, onDuplicate string) error {
+	return w.statements(rows).Insert(onDuplicate, w.session.Script.Limit, func(i mysqltable.Insertion) error {
+		return w.run(ctx, i.SQL, rows[i.Start:i.End])
+	})
 }
 
 // updateAll sets the fields of each row that exists.
 func (w *rowWriter) updateAll(ctx context.Context, rows []literalRow) error {
-	statement := func(row literalRow) string {
-		s, first := []byte("update "+w.name()+" set "), w.keys
-		if row.lenient || w.keys == len(w.fields) { // the expected warnings include those for the key
+	r := w.statements(rows)
+	statement := func(row int) string {
+		first := w.keys
+		if rows[row].lenient || w.keys == len(w.fields) { // the expected warnings include those for the key
 			first = 0
 		}
-		for i := first; i < len(w.fields); i++ {
-			s = append(append(append(s, mysqltable.Quote(w.fields[i].Name)+" = "...), row.values[i]...), ',')
-		}
-		return string(appendMatch(append(s[:len(s)-1], " where "...), w.fields[:w.keys], row))
+		update, _ := r.Update(row, first, nil) // the values are literals already
+		return update
 	}
+	var strict []int
 	for i, row := range rows {
-		if row.lenient {
-			if err := w.run(ctx, statement(row), rows[i:i+1]); err != nil {
-				return err
-			}
+		if !row.lenient {
+			strict = append(strict, i)
+		} else if err := w.run(ctx, statement(i), rows[i:i+1]); err != nil {
+			return err
 		}
 	}
-	return w.runEach(ctx, slices.DeleteFunc(slices.Clone(rows), isLenient), statement)
+	return w.runEach(ctx, len(strict), func(i int) string { return statement(strict[i]) })
 }
 
 func (w *rowWriter) delete(ctx context.Context, rows []literalRow) error {
 	for _, group := range groups(w.session, rows, w.keys) {
-		if err := w.session.Run(ctx, "delete from "+w.name()+" where "+anyKey(w.fields[:w.keys], group)); err != nil {
+		if err := w.session.Run(ctx, w.statements(group).Delete()); err != nil {
 			return err
 		}
 	}

@@ -42,7 +42,7 @@ func (d *dialect) CreateTable(ctx context.Context, s *sink.Session, t *mirror.Ta
 	if len(t.Key) > 0 {
 		parts = append(parts, "primary key ("+quoteAll(t.Key)+")")
 	}
-	err := exec(ctx, s, fmt.Sprintf("create table %s (%s)", quoteName(t.Name), strings.Join(parts, ", ")))
+	err := exec(ctx, s, fmt.Sprintf("create table %s (%s)", pgtable.QuoteName(t.Name), strings.Join(parts, ", ")))
 	return addHint(err, "42501", "create the schema if it is missing, then run: GRANT USAGE, CREATE ON SCHEMA %s TO %s",
 		pgtable.Quote(t.Name.Schema), pgtable.Quote(d.User()))
 }
@@ -51,11 +51,11 @@ func (d *dialect) CreateTable(ctx context.Context, s *sink.Session, t *mirror.Ta
 func (d *dialect) Alter(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
 	return addHint(alterMirrored(ctx, s, t, step), "42501",
 		"to let the mirror follow schema changes, make role %s the owner of table %s and its enum types",
-		pgtable.Quote(d.User()), quoteName(t.Name))
+		pgtable.Quote(d.User()), pgtable.QuoteName(t.Name))
 }
 
 func alterMirrored(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
-	table, column := "alter table "+quoteName(t.Name), pgtable.Quote(step.Column)
+	table, column := "alter table "+pgtable.QuoteName(t.Name), pgtable.Quote(step.Column)
 	alterColumn := table + " alter column " + column
 	switch step.Op {
 	case mirror.AddColumn:
@@ -91,11 +91,11 @@ func alterMirrored(ctx context.Context, s *sink.Session, t *mirror.Table, step m
 		return exec(ctx, s, table+" add primary key ("+quoteAll(step.Names)+")")
 	case mirror.AddLabels:
 		for _, label := range step.Names {
-			s.Queue(addLabel(columnTypeOf(t.Column(step.Column)).Base, label, ""))
+			s.Queue(addLabel(pgtable.TypeOf(t.Column(step.Column)).Base, label, ""))
 		}
 		return nil
 	case mirror.DropTable:
-		return dependentsHint(exec(ctx, s, "drop table "+quoteName(t.Name)))
+		return dependentsHint(exec(ctx, s, "drop table "+pgtable.QuoteName(t.Name)))
 	case mirror.RenameTable:
 		return renameTable(ctx, s, t.Name, step.Name)
 	}
@@ -108,11 +108,11 @@ func renameTable(ctx context.Context, s *sink.Session, from, to mirror.Name) err
 		if err := ensureSchema(ctx, s, to.Schema); err != nil {
 			return err
 		}
-		s.Queue(sink.Query{SQL: "alter table " + quoteName(from) + " rename to gesta_renaming"},
+		s.Queue(sink.Query{SQL: "alter table " + pgtable.QuoteName(from) + " rename to gesta_renaming"},
 			sink.Query{SQL: "alter table " + pgtable.Quote(from.Schema) + ".gesta_renaming set schema " + pgtable.Quote(to.Schema)})
 		from = mirror.Name{Schema: to.Schema, Table: "gesta_renaming"}
 	}
-	return exec(ctx, s, "alter table "+quoteName(from)+" rename to "+pgtable.Quote(to.Table))
+	return exec(ctx, s, "alter table "+pgtable.QuoteName(from)+" rename to "+pgtable.Quote(to.Table))
 }
 
 // checkConversion returns ErrConversion if an exact step would change a value, as converting it back shows.
@@ -122,7 +122,7 @@ func checkConversion(ctx context.Context, s *sink.Session, t *mirror.Table, step
 	}
 	s.Queue(sink.Query{SQL: "savepoint exact"})
 	changed, err := s.Flush(ctx, sink.Query{SQL: fmt.Sprintf("select from %s where %s::text::%s::text::%s::text <> %[2]s::text limit 1",
-		quoteName(t.Name), pgtable.Quote(step.Column), step.Type, t.Column(step.Column).Type)})
+		pgtable.QuoteName(t.Name), pgtable.Quote(step.Column), step.Type, t.Column(step.Column).Type)})
 	if invalidValue(err) || err == nil && len(changed.Rows) > 0 {
 		s.Queue(sink.Query{SQL: "rollback to savepoint exact"})
 		return mirror.ErrConversion

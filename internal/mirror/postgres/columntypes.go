@@ -52,7 +52,7 @@ func (d *dialect) nativeType(ctx context.Context, s *sink.Session, t *tabledef.T
 			name.Schema = parts[0]
 		}
 		if usable, err := ensureEnum(ctx, s, name, element.Labels); usable || err != nil {
-			return quoteName(name) + suffix, err
+			return pgtable.QuoteName(name) + suffix, err
 		}
 		return "text" + suffix, nil
 	}
@@ -69,7 +69,7 @@ func (d *dialect) nativeType(ctx context.Context, s *sink.Session, t *tabledef.T
 // ensureEnum queues the statements that create an enum type or add its missing labels in the source's order. usable is
 // false if another kind of type has the name.
 func ensureEnum(ctx context.Context, s *sink.Session, name mirror.Name, labels []string) (usable bool, err error) {
-	enum := quoteName(name)
+	enum := pgtable.QuoteName(name)
 	result, err := s.Flush(ctx, sink.Query{Params: []pgtable.Param{pgtable.Text(enum)}, SQL: `
 		select typtype = 'e', to_json(array(select enumlabel from pg_enum where enumtypid = t.oid order by enumsortorder))
 		from pg_type t where oid = to_regtype($1)`})

@@ -84,8 +84,6 @@ func (d *dialect) Naming(*sink.Session) mirror.Naming {
 	return mirror.Naming{DefaultSchema: *d.schema.Load(), MaxBytes: pgtable.MaxNameLength}
 }
 
-func quoteName(n mirror.Name) string { return pgtable.Quote(n.Schema) + "." + pgtable.Quote(n.Table) }
-
 func texts(all []string) pgtable.Param {
 	var a pgtable.TextArray
 	for _, s := range all {

@@ -7,19 +7,20 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
 )
 
-// verbatimTypes store any text that codec.encode accepts without changing its meaning.
+// verbatimTypes store any text that the encoder accepts without changing its meaning.
 var verbatimTypes = []string{"text", "character varying", "bpchar", "bytea", "json", "jsonb"}
 
 // changeCondition returns a SQL condition that is true if the field's column would change a value, as a template for
-// expand. It returns "" if the column stores each value either exactly or not at all, as every column that the mirror
+// Expand. It returns "" if the column stores each value either exactly or not at all, as every column that the mirror
 // creates does.
 func changeCondition(f mirror.Field, engine tabledef.Engine) string {
-	t, source, array := columnTypeOf(f.Column), f.Source, ""
+	t, source, array := pgtable.TypeOf(f.Column), f.Source, ""
 	switch {
 	case source == nil, f.Labels != nil, slices.Contains(verbatimTypes, t.Base):
 		return ""
@@ -31,13 +32,13 @@ func changeCondition(f mirror.Field, engine tabledef.Engine) string {
 		source, array = source.Element, "[]"
 	}
 	differsAs := func(via, typ string) string {
-		return fmt.Sprintf("{stored}::%s%s::%s%[2]s <> n.c{index}::%[3]s%[2]s", via, array, typ)
+		return fmt.Sprintf("{stored}::%s%s::%s%[2]s <> {text}::%[3]s%[2]s", via, array, typ)
 	}
 	if t.Base == "name" || t.Base == `"char"` { // these truncate their input
 		return differsAs("text", "text")
 	}
 	if source.IsMoney() && (t.Base == "money" || t.Base == "numeric") {
-		return "" // the codec checks the scale
+		return "" // the encoder checks the scale
 	}
 	switch source.Kind {
 	case tabledef.Int, tabledef.Year, tabledef.Decimal, tabledef.Float:
@@ -50,30 +51,31 @@ func changeCondition(f mirror.Field, engine tabledef.Engine) string {
 		}
 	case tabledef.Time, tabledef.Duration:
 		if t.Base == "interval" && t.Modifier >= 0 || t.Base == "time with time zone" {
-			return "{stored} <> n.c{index}::" + t.Base + array
+			return "{stored} <> {text}::" + t.Base + array
 		}
 	case tabledef.Text, tabledef.Enum, tabledef.Set, tabledef.Other, tabledef.JSON, tabledef.JSONText:
 		// For some types, such as boolean and inet, the output differs from a cast to text.
 		if array == "" && source.Padded {
-			return "rtrim(n.c{index}) not in ({stored}::text, format('%s', {stored}))"
+			return "rtrim({text}) not in ({stored}::text, format('%s', {stored}))"
 		} else if array == "" {
-			return "n.c{index} not in ({stored}::text, format('%s', {stored}))"
+			return "{text} not in ({stored}::text, format('%s', {stored}))"
 		}
-		return differsAs("text", "text") + " and format('%s', {stored})::text[] <> n.c{index}::text[]"
+		return differsAs("text", "text") + " and format('%s', {stored})::text[] <> {text}::text[]"
 	}
 	return ""
 }
 
-// roundsNumbers reports whether a column can round a number that codec.encode accepts.
-func roundsNumbers(t *columnType, source *tabledef.Type) bool {
+// roundsNumbers reports whether a column can round a number that the encoder accepts.
+func roundsNumbers(t *pgtable.Type, source *tabledef.Type) bool {
 	float := source.Kind == tabledef.Float
 	switch t.Base {
 	case "real":
 		return !float || source.Bits > 32
 	case "double precision":
 		return !float
-	case "numeric": // the codec checks neither exponents nor a negative scale
-		return t.Modifier >= 0 && (float || scalarCodec(t, source, "").maxFraction < 0)
+	case "numeric": // the encoder checks neither exponents nor a negative scale
+		scale, limited := t.Scale()
+		return limited && (float || scale < 0)
 	}
 	return false
 }
@@ -87,13 +89,13 @@ func checkExact(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
 			continue
 		}
 		column := columnOf(r, i)
-		from, params, err := rowParams(column)
+		sent, err := encode(column)
 		if err != nil {
 			return nil // the write reports it for the right column
 		}
-		changed, err := s.Flush(ctx, sink.Query{Params: params, SQL: fmt.Sprintf(
-			"select i - 1 from %s where case when n.c0 is not null then %s end order by i limit 1",
-			from, expand(column.Columns, condition, ""))})
+		changed, err := s.Flush(ctx, sink.Query{Params: sent.Params(), SQL: fmt.Sprintf(
+			"select i - 1 from %s where case when %s is not null then %s end order by i limit 1",
+			sent.From(), sent.List("{text}"), sent.List(condition))})
 		if err != nil {
 			return diagnose(ctx, s, r, err)
 		}

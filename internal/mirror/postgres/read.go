@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
@@ -15,21 +16,21 @@ import (
 
 // selectRows returns the statement for q. Its first column is the index of the row's key.
 func selectRows(q *mirror.Query) (sink.Query, error) {
-	columns := expand(q.Columns, "t.{name}", ", ")
+	columns := sqltable.Join(mirror.ColumnsOf(q.Columns), "t.{}", ", ")
 	if q.Keys != nil {
-		from, params, err := rowParams(q.Keys)
-		match := sameKey(q.Keys)
+		sent, err := encode(q.Keys)
+		match := sent.SameKey()
 		if q.Keys.Exact {
 			match = fmt.Sprintf(`row(%s)::text collate "C" = row(%s)::text collate "C"`,
-				expand(q.Keys.Columns, "t.{name}", ", "), expand(q.Keys.Columns, "{stored}", ", "))
+				sent.List("t.{name}"), sent.List("{stored}"))
 		}
-		sql := fmt.Sprintf("select n.i - 1, %s from %s join %s t on %s", columns, from, only(q.Table), match)
+		sql := fmt.Sprintf("select n.i - 1, %s from %s join %s t on %s", columns, sent.From(), pgtable.Only(q.Table), match)
 		if q.Lock {
 			sql += " for no key update of t"
 		}
-		return sink.Query{SQL: sql, Params: params}, err
+		return sink.Query{SQL: sql, Params: sent.Params()}, err
 	}
-	sql := fmt.Sprintf("select 0, %s from %s t", columns, only(q.Table))
+	sql := fmt.Sprintf("select 0, %s from %s t", columns, pgtable.Only(q.Table))
 	if q.NullIn != nil {
 		sql += " where t." + pgtable.Quote(q.NullIn.Name) + " is not distinct from null" // IS NULL also matches a row of NULLs
 		var order []string
@@ -54,9 +55,9 @@ func (*dialect) Read(ctx context.Context, s *sink.Session, q *mirror.Query, yiel
 	if err != nil {
 		return err
 	}
-	codecs := make([]*codec, len(q.Columns))
+	decoders := make([]*pgtable.Decoder, len(q.Columns))
 	for i, f := range q.Columns {
-		codecs[i] = newCodec(f, q.Engine)
+		decoders[i] = pgtable.TypeOf(f.Column).Decoder(q.Engine, f.Source)
 	}
 	values, oids, formats := statement.Encode()
 	result := conn.ExecParams(ctx, statement.SQL, values, oids, formats, nil)
@@ -64,7 +65,7 @@ func (*dialect) Read(ctx context.Context, s *sink.Session, q *mirror.Query, yiel
 	for err == nil && result.NextRow() {
 		for i, v := range result.Values()[1:] {
 			if row[i] = nil; v != nil {
-				row[i] = codecs[i].decode(v)
+				row[i] = decoders[i].Decode(v)
 			}
 		}
 		index, _ := strconv.Atoi(string(result.Values()[0]))

@@ -14,7 +14,7 @@ import (
 func (d *dialect) SuspendTriggers(ctx context.Context, s *sink.Session, tables []*mirror.Table) error {
 	oids, accesses := make([]string, len(tables)), make([]sink.Access, len(tables))
 	for i, t := range tables {
-		oids[i], accesses[i] = t.ID.Mark, sink.Access{Table: quoteName(t.Name), Commands: sink.UpdatesAndDeletes}
+		oids[i], accesses[i] = t.ID.Mark, sink.Access{Table: pgtable.QuoteName(t.Name), Commands: sink.UpdatesAndDeletes}
 	}
 	s.Queue(sink.Query{Params: []pgtable.Param{pgtable.Text("{" + strings.Join(oids, ",") + "}")}, SQL: `
 		select set_config('session_replication_role', 'replica', true)

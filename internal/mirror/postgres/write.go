@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
@@ -21,75 +21,44 @@ import (
 // minCopyRows is the number of rows from which COPY outweighs its additional round trips.
 const minCopyRows = 64
 
-// encodeRows calls f for each value of r in the text format, row by row. NULL is nil.
-func encodeRows(r *mirror.Rows, f func(column int, value []byte)) error {
-	codecs := make([]*codec, len(r.Columns))
-	for i, field := range r.Columns {
-		codecs[i] = newCodec(field, r.Engine)
-	}
+// encodeRows calls add for each value of r in the text format, row by row.
+func encodeRows(r *mirror.Rows, add func(column int, text string, null bool)) error {
 	for n, row := range r.Values {
 		for i, v := range row {
-			if v != nil {
-				var err error
-				if v, err = codecs[i].encode(v); err != nil {
-					if errors.Is(err, errNUL) && r.Table != nil {
-						err = fmt.Errorf("%w; in the target, run: ALTER TABLE %s ALTER %s TYPE bytea USING convert_to(%[3]s::text, 'UTF8')",
-							err, quoteName(r.Table.Name), pgtable.Quote(r.Columns[i].Name))
-					}
-					return &mirror.ValueError{Row: n, Column: i, Reason: err.Error()}
-				}
+			f := r.Columns[i]
+			if v == nil || f.Source == nil {
+				add(i, string(v), v == nil)
+				continue
 			}
-			f(i, v)
+			text, null, err := pgtable.TypeOf(f.Column).Encode(sqltable.Captured(r.Engine, f.Source, v))
+			if err != nil {
+				if errors.Is(err, pgtable.ErrNUL) && r.Table != nil {
+					err = fmt.Errorf("%w; in the target, run: ALTER TABLE %s ALTER %s TYPE bytea "+
+						"USING convert_to(%[3]s::text, 'UTF8')", err, r.Table.Quoted, f.Quoted)
+				}
+				return &mirror.ValueError{Row: n, Column: i, Reason: err.Error()}
+			}
+			add(i, text, null)
 		}
 	}
 	return nil
 }
 
-// rowParams returns one text array per column, and a FROM item named n that has them as the columns c0, c1 and so on,
-// followed by their position i.
-func rowParams(r *mirror.Rows) (from string, params []pgtable.Param, err error) {
-	arrays := make([]pgtable.TextArray, len(r.Columns))
-	err = encodeRows(r, func(i int, v []byte) {
-		if a := &arrays[i]; v == nil {
-			a.AddNull()
-		} else {
-			a.AddBytes(v)
-		}
-	})
-	for i := range arrays {
-		params = append(params, arrays[i].Param())
-	}
-	return fmt.Sprintf("unnest(%s) with ordinality n(%s, i)", expand(r.Columns, "${number}", ", "),
-		expand(r.Columns, "c{index}", ", ")), params, err
+// encode returns r as the parameters of a statement.
+func encode(r *mirror.Rows) (*pgtable.Rows, error) {
+	sent := pgtable.NewRows(r.Table, mirror.ColumnsOf(r.Columns), r.Keys)
+	sent.Only = true
+	sent.Domains = true
+	return sent, encodeRows(r, sent.Add)
 }
 
-// expand joins one copy of a template per column. {value} is the column's value in the FROM item of rowParams, and
-// {stored} is that value as the column would store it.
-func expand(columns []mirror.Field, template, separator string) string {
-	return expandFrom(columns, 0, template, separator)
-}
-
-// expandFrom is like expand, but leaves out the columns before first.
-func expandFrom(columns []mirror.Field, first int, template, separator string) string {
-	var parts []string
-	for i := first; i < len(columns); i++ {
-		c := columns[i]
-		parts = append(parts, strings.NewReplacer("{name}", pgtable.Quote(c.Name), "{index}", fmt.Sprint(i), "{number}", fmt.Sprint(i+1),
-			"{value}", fmt.Sprintf("n.c%d::%s", i, columnTypeOf(c.Column).Cast),
-			"{stored}", fmt.Sprintf("n.c%d::%s", i, c.Type)).Replace(template))
-	}
-	return strings.Join(parts, separator)
-}
-
-func sameKey(r *mirror.Rows) string { return expand(r.Columns[:r.Keys], "t.{name} = {value}", " and ") }
-
-// execRows runs a statement that reads r from the FROM item that it is given.
-func execRows(ctx context.Context, s *sink.Session, r *mirror.Rows, statement func(from string) string) error {
-	from, params, err := rowParams(r)
+// execRows runs a statement that has r as its parameters.
+func execRows(ctx context.Context, s *sink.Session, r *mirror.Rows, statement func(sent *pgtable.Rows) string) error {
+	sent, err := encode(r)
 	if err != nil {
 		return err
 	}
-	_, err = s.Flush(ctx, sink.Query{SQL: statement(from), Params: params})
+	_, err = s.Flush(ctx, sink.Query{SQL: statement(sent), Params: sent.Params()})
 	return diagnose(ctx, s, r, err)
 }
 
@@ -112,9 +81,9 @@ func diagnose(ctx context.Context, s *sink.Session, r *mirror.Rows, err error) e
 		all := column.Values
 		fails := func(last int) bool {
 			column.Values = all[:last+1]
-			from, params, _ := rowParams(column) // the values were encoded before
-			_, err := s.Run(ctx, textFormats, sink.Query{Params: params,
-				SQL: "select count(" + expand(column.Columns, "{stored}", "") + ") from " + from})
+			sent, _ := encode(column) // the values were encoded before
+			_, err := s.Run(ctx, textFormats, sink.Query{Params: sent.Params(),
+				SQL: "select count(" + sent.List("{stored}") + ") from " + sent.From()})
 			return invalidValue(err) && errors.As(err, &cause)
 		}
 		if fails(len(all) - 1) {
@@ -132,13 +101,8 @@ const staleRowHint = "if the source satisfies this constraint, the other row is 
 // Clear uses DELETE, because TRUNCATE fails on a table that a foreign key refers to, and makes the table appear empty
 // to concurrent transactions.
 func (*dialect) Clear(_ context.Context, s *sink.Session, t *mirror.Table) error {
-	s.Queue(sink.Query{SQL: "delete from " + only(t)})
+	s.Queue(sink.Query{SQL: "delete from " + pgtable.Only(t)})
 	return nil
-}
-
-func insertStatement(r *mirror.Rows, from string) string {
-	return fmt.Sprintf("insert into %s (%s) overriding system value select %s from %s", quoteName(r.Table.Name),
-		expand(r.Columns, "{name}", ", "), expand(r.Columns, "{value}", ", "), from)
 }
 
 // Insert implements mirror.Data.
@@ -147,7 +111,7 @@ func (*dialect) Insert(ctx context.Context, s *sink.Session, r *mirror.Rows) err
 		return err
 	}
 	if len(r.Values) < minCopyRows {
-		return execRows(ctx, s, r, func(from string) string { return insertStatement(r, from) })
+		return execRows(ctx, s, r, (*pgtable.Rows).Insert)
 	}
 	return diagnose(ctx, s, r, copyRows(ctx, s, r))
 }
@@ -163,12 +127,12 @@ func copyRows(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
 		}
 	}
 	data := make([]byte, 0, size)
-	err := encodeRows(r, func(column int, v []byte) {
-		if v == nil {
+	err := encodeRows(r, func(column int, v string, null bool) {
+		if null {
 			data = append(data, `\N`...)
 		}
 		start := 0
-		for i, b := range v {
+		for i, b := range []byte(v) {
 			if copyEscapes[b] != 0 {
 				data, start = append(append(data, v[start:i]...), '\\', copyEscapes[b]), i+1
 			}
@@ -183,7 +147,7 @@ func copyRows(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
 	conn, err := s.Direct(ctx)
 	if err == nil {
 		_, err = conn.CopyFrom(ctx, bytes.NewReader(data),
-			fmt.Sprintf("copy %s (%s) from stdin", quoteName(r.Table.Name), expand(r.Columns, "{name}", ", ")))
+			fmt.Sprintf("copy %s (%s) from stdin", r.Table.Quoted, sqltable.List(mirror.ColumnsOf(r.Columns))))
 	}
 	return err
 }
@@ -199,13 +163,9 @@ func (*dialect) Upsert(ctx context.Context, s *sink.Session, r *mirror.Rows) err
 		}
 	}
 	// The key is set as well, because equal keys can be spelled differently.
-	settable := slices.DeleteFunc(slices.Clone(r.Columns), func(f mirror.Field) bool { return f.Identity })
-	action := "nothing"
-	if len(settable) > 0 {
-		action = "update set " + expand(settable, "{name} = excluded.{name}", ", ")
-	}
-	return execRows(ctx, s, r, func(from string) string {
-		return fmt.Sprintf("%s on conflict (%s) do %s", insertStatement(r, from), expand(r.Columns[:r.Keys], "{name}", ", "), action)
+	set := sqltable.Updatable(mirror.ColumnsOf(r.Columns))
+	return execRows(ctx, s, r, func(sent *pgtable.Rows) string {
+		return sent.Upsert(set, nil, false)
 	})
 }
 
@@ -214,13 +174,13 @@ func (*dialect) Upsert(ctx context.Context, s *sink.Session, r *mirror.Rows) err
 func copyIfNew(ctx context.Context, s *sink.Session, r *mirror.Rows) (done bool, err error) {
 	ends := &mirror.Rows{Engine: r.Engine, Columns: r.Columns[:r.Keys], Keys: r.Keys,
 		Values: []tabledef.Row{r.Values[0][:r.Keys], r.Values[len(r.Values)-1][:r.Keys]}}
-	from, params, err := rowParams(ends)
+	sent, err := encode(ends)
 	if err != nil {
 		return false, nil // the upsert reports it for the right row
 	}
 	s.Queue(sink.Query{SQL: "savepoint copy"})
-	found, err := s.Flush(ctx, sink.Query{Params: params, SQL: fmt.Sprintf(
-		"select from %s, lateral (select from %s t where %s limit 1) t", from, only(r.Table), sameKey(ends))})
+	found, err := s.Flush(ctx, sink.Query{Params: sent.Params(), SQL: fmt.Sprintf(
+		"select from %s, lateral (select from %s t where %s limit 1) t", sent.From(), pgtable.Only(r.Table), sent.SameKey())})
 	if err != nil {
 		return false, err
 	}
@@ -240,34 +200,25 @@ func (*dialect) Update(ctx context.Context, s *sink.Session, r *mirror.Rows) err
 	if err := checkExact(ctx, s, r); err != nil {
 		return err
 	}
-	return execRows(ctx, s, r, func(from string) string {
-		return fmt.Sprintf("update %s t set %s from %s where %s", only(r.Table),
-			expandFrom(r.Columns, r.Keys, "{name} = {value}", ", "), from, cmp.Or(sameKey(r), "true"))
+	return execRows(ctx, s, r, func(sent *pgtable.Rows) string {
+		return sent.Update(mirror.ColumnsOf(r.Columns[r.Keys:]), nil)
 	})
 }
 
 // Delete implements mirror.Data.
 func (d *dialect) Delete(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
-	statement := func(where string) func(string) string {
-		return func(from string) string {
-			return fmt.Sprintf("delete from %s t using %s where %s", only(r.Table), from, where)
-		}
-	}
-	if !r.Exact {
-		return execRows(ctx, s, r, statement(sameKey(r)))
-	}
-	indexed := statement(sameKey(r) + " and " + expand(r.Columns, `t.{name}::text = {stored}::text collate "C"`, " and "))
+	statement := func(sent *pgtable.Rows) string { return sent.Delete(r.Exact) }
 	unchecked := func(f mirror.Field) bool { return f.Source.Kind == tabledef.Other || f.Source.Kind == tabledef.Array }
-	if !slices.ContainsFunc(r.Columns, unchecked) {
-		return execRows(ctx, s, r, indexed)
+	if !r.Exact || !slices.ContainsFunc(r.Columns, unchecked) {
+		return execRows(ctx, s, r, statement)
 	}
 	// After a change of type, only the server knows whether a former key is a valid value. If it is not, no row has it.
-	from, params, err := rowParams(r)
+	sent, err := encode(r)
 	if err != nil {
 		return err
 	}
 	s.Queue(sink.Query{SQL: "savepoint keys"})
-	_, err = s.Flush(ctx, sink.Query{SQL: indexed(from), Params: params})
+	_, err = s.Flush(ctx, sink.Query{SQL: statement(sent), Params: sent.Params()})
 	if err != nil && !invalidValue(err) {
 		return err
 	} else if err != nil {
@@ -288,7 +239,7 @@ func (d *dialect) Delete(ctx context.Context, s *sink.Session, r *mirror.Rows) e
 
 // DeleteOne compares rows as text, because some types have no equality operator. It scans the table once.
 func (*dialect) DeleteOne(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
-	return execRows(ctx, s, r, func(from string) string {
+	return execRows(ctx, s, r, func(sent *pgtable.Rows) string {
 		return fmt.Sprintf(`
 			with wanted as materialized (select row(%s)::text collate "C" as content, count(*) as copies from %s group by 1),
 			found as materialized (
@@ -297,6 +248,6 @@ func (*dialect) DeleteOne(ctx context.Context, s *sink.Session, r *mirror.Rows) 
 			delete from %[3]s t using found f
 			where t.ctid = any(array(select place from found where copy <= copies))
 				and t.tableoid = f.relation and t.ctid = f.place and f.copy <= f.copies`,
-			expand(r.Columns, "{stored}", ", "), from, only(r.Table), expand(r.Columns, "t.{name}", ", "))
+			sent.List("{stored}"), sent.From(), pgtable.Only(r.Table), sent.List("t.{name}"))
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror"
@@ -13,10 +14,12 @@ import (
 // Read reads the rows that q selects.
 func (dialect) Read(ctx context.Context, s *sink.Session, q *mirror.Query, yield func(int, tabledef.Row) error) error {
 	// The unary plus hides the declared type, by which the driver would parse times.
-	query := "select 1" + joinFields(q.Columns, 1, ", +%[1]s", "") + " from " + sqlitetable.Quote(q.Table.Name.Table)
+	query := "select 1" + sqltable.Join(mirror.ColumnsOf(q.Columns), ", +{}", "") + " from " + q.Table.Quoted
+	var byKey *sqlitetable.Rows
 	switch {
 	case q.Keys != nil:
-		query += " where " + matching(q.Keys.Columns)
+		byKey = statements(q.Keys, len(q.Keys.Columns))
+		query += byKey.Where()
 	case q.NullIn != nil:
 		query += " where " + sqlitetable.Quote(q.NullIn.Name) + " is null"
 		separator := " order by "
@@ -42,7 +45,7 @@ func (dialect) Read(ctx context.Context, s *sink.Session, q *mirror.Query, yield
 	}
 	args := make([]any, len(q.Keys.Columns))
 	for index = range q.Keys.Values {
-		if bindRow(q.Keys, index, args) != nil {
+		if bindRow(q.Keys, byKey, index, args) != nil {
 			continue // no row has a key that cannot be stored
 		}
 		if err := eachRow(context.WithoutCancel(ctx), prepared, args, convert); err != nil {
@@ -88,7 +91,7 @@ func queryStrings(ctx context.Context, s *sink.Session, query string, args ...an
 	err = eachRow(ctx, statement, args, func(row []any) error {
 		cells := make([]string, len(row))
 		for i, cell := range row {
-			cells[i] = string(textOf(cell))
+			cells[i] = string(sqlitetable.TextOf(cell))
 		}
 		rows = append(rows, cells)
 		return nil

@@ -10,30 +10,17 @@ import (
 	sink "github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 )
 
-// joinFields formats each field and joins the results. In format, %[1]s is the quoted name and %[2]d the position,
-// starting at first.
-func joinFields(fields []mirror.Field, first int, format, separator string) string {
-	parts := make([]string, len(fields))
-	for i, f := range fields {
-		parts[i] = fmt.Sprintf(format, sqlitetable.Quote(f.Name), first+i)
-	}
-	return strings.Join(parts, separator)
-}
-
-// matching returns the condition that the fields equal the first parameters exactly. The comparison with the column's
-// own collation can use an index.
-func matching(fields []mirror.Field) string {
-	if len(fields) == 0 {
-		return "1"
-	}
-	names, parameters := joinFields(fields, 1, "%[1]s", ", "), joinFields(fields, 1, "?%[2]d", ", ")
-	return fmt.Sprintf("(%s) is (%s) and (%s) is (%[2]s)", names, parameters, joinFields(fields, 1, "%[1]s collate binary", ", "))
+// statements returns the generator of SQL for r, in which the first keys columns identify a row.
+func statements(r *mirror.Rows, keys int) *sqlitetable.Rows {
+	return &sqlitetable.Rows{Table: r.Table, Columns: mirror.ColumnsOf(r.Columns), Keys: keys,
+		Exact: true, Abort: r.Table.Detail.(*tableDDL).has("conflict")}
 }
 
 // bindRow converts the i-th row to statement arguments.
-func bindRow(r *mirror.Rows, i int, args []any) (err error) {
+func bindRow(r *mirror.Rows, to *sqlitetable.Rows, i int, args []any) (err error) {
 	for k := range args {
-		if args[k], err = bind(r.Columns[k], r.Values[i][k]); err != nil {
+		args[to.Argument(k)], err = bind(r.Engine, r.Columns[k], r.Values[i][k])
+		if err != nil {
 			return &mirror.ValueError{Row: i, Column: k, Reason: err.Error()}
 		}
 	}
@@ -50,7 +37,8 @@ const (
 )
 
 // writeRows executes a statement once for each row.
-func (d dialect) writeRows(ctx context.Context, s *sink.Session, r *mirror.Rows, statement string, mode rowMode) error {
+func (d dialect) writeRows(ctx context.Context, s *sink.Session, r *mirror.Rows, to *sqlitetable.Rows,
+	statement string, mode rowMode) error {
 	if err := d.SuspendTriggers(ctx, s, nil); err != nil {
 		return err
 	}
@@ -63,7 +51,7 @@ func (d dialect) writeRows(ctx context.Context, s *sink.Session, r *mirror.Rows,
 	ctx = context.WithoutCancel(ctx)
 	args := make([]any, len(r.Columns))
 	for i := range r.Values {
-		if err := bindRow(r, i, args); err != nil && mode == mayNotFit {
+		if err := bindRow(r, to, i, args); err != nil && mode == mayNotFit {
 			continue
 		} else if err != nil {
 			return err
@@ -80,19 +68,6 @@ func (d dialect) writeRows(ctx context.Context, s *sink.Session, r *mirror.Rows,
 	return nil
 }
 
-// conflictPolicy returns the clause that overrides a table's ON CONFLICT clauses, which could drop rows silently.
-func conflictPolicy(t *mirror.Table) string {
-	if t.Detail.(*tableDDL).has("conflict") {
-		return " or abort"
-	}
-	return ""
-}
-
-func insertInto(r *mirror.Rows) string {
-	return fmt.Sprintf("insert%s into %s (%s) values (%s)", conflictPolicy(r.Table), sqlitetable.Quote(r.Table.Name.Table),
-		joinFields(r.Columns, 1, "%[1]s", ", "), joinFields(r.Columns, 1, "?%[2]d", ", "))
-}
-
 // Clear deletes all rows.
 func (d dialect) Clear(ctx context.Context, s *sink.Session, t *mirror.Table) error {
 	if err := d.SuspendTriggers(ctx, s, nil); err != nil {
@@ -103,14 +78,15 @@ func (d dialect) Clear(ctx context.Context, s *sink.Session, t *mirror.Table) er
 
 // Insert inserts rows.
 func (d dialect) Insert(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
-	return d.writeRows(ctx, s, r, insertInto(r), mustWrite)
+	to := statements(r, 0)
+	return d.writeRows(ctx, s, r, to, to.Insert(), mustWrite)
 }
 
 // Upsert inserts or updates rows.
 func (d dialect) Upsert(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
-	set := r.Columns[min(r.Keys, len(r.Columns)-1):] // at least one column
-	return d.writeRows(ctx, s, r, fmt.Sprintf("%s on conflict do update set %s where %s", insertInto(r),
-		joinFields(set, 1, "%[1]s = excluded.%[1]s", ", "), matching(r.Columns[:r.Keys])), mustWrite)
+	to := statements(r, r.Keys)
+	set := to.Columns[min(r.Keys, len(r.Columns)-1):] // at least one column
+	return d.writeRows(ctx, s, r, to, to.Upsert(set), mustWrite)
 }
 
 // Update updates the rows that exist.
@@ -118,13 +94,14 @@ func (d dialect) Update(ctx context.Context, s *sink.Session, r *mirror.Rows) er
 	if r.Keys == len(r.Columns) {
 		return nil
 	}
-	return d.writeRows(ctx, s, r, fmt.Sprintf("update%s %s set %s where %s", conflictPolicy(r.Table), sqlitetable.Quote(r.Table.Name.Table),
-		joinFields(r.Columns[r.Keys:], r.Keys+1, "%[1]s = ?%[2]d", ", "), matching(r.Columns[:r.Keys])), mayWrite)
+	to := statements(r, r.Keys)
+	return d.writeRows(ctx, s, r, to, to.Update(), mayWrite)
 }
 
 // Delete deletes rows by key.
 func (d dialect) Delete(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
-	return d.writeRows(ctx, s, r, "delete from "+sqlitetable.Quote(r.Table.Name.Table)+" where "+matching(r.Columns), mayNotFit)
+	to := statements(r, len(r.Columns))
+	return d.writeRows(ctx, s, r, to, to.Delete(), mayNotFit)
 }
 
 // DeleteOne deletes one matching row for each given row.
@@ -133,8 +110,9 @@ func (d dialect) DeleteOne(ctx context.Context, s *sink.Session, r *mirror.Rows)
 	if id == "" {
 		return fmt.Errorf("table %s has no key, and its columns hide rowid, _rowid_ and oid; add a key to the source table", r.Table.Name)
 	}
-	return d.writeRows(ctx, s, r, fmt.Sprintf("delete from %s where (%s) = (select %[2]s from %[1]s where %[3]s limit 1)",
-		sqlitetable.Quote(r.Table.Name.Table), id, matching(r.Columns)), mayNotFit)
+	to := statements(r, len(r.Columns))
+	const deleteOne = "delete from %s where (%s) = (select %[2]s from %[1]s%[3]s limit 1)"
+	return d.writeRows(ctx, s, r, to, fmt.Sprintf(deleteOne, r.Table.Quoted, id, to.Where()), mayNotFit)
 }
 
 // rowIdentity returns the columns that identify a row, or "" if there are none.

@@ -48,9 +48,9 @@ type jsonStep struct {
 	key []byte
 }
 
-// AppendJSON appends an expression of MySQL's json type. MySQL's JSON parser converts every fraction to a double, and
+// appendJSON appends an expression of MySQL's json type. MySQL's JSON parser converts every fraction to a double, and
 // not always to the nearest one. Numbers that it could change are therefore inserted as SQL literals.
-func AppendJSON(dst, doc []byte) ([]byte, error) {
+func appendJSON(dst, doc []byte) ([]byte, error) {
 	const remedy = "; alter the target column to longtext"
 	var path []jsonStep
 	var assignments []byte
@@ -67,7 +67,7 @@ func AppendJSON(dst, doc []byte) ([]byte, error) {
 			path[top].index, path[top].key = path[top].index+1, nil
 		case c == '"' && top >= 0 && path[top].key == nil:
 			path[top].key = token
-		case c != '"' && !ParsesExactly(token):
+		case c != '"' && !parsesExactly(token):
 			literal, ok := numberLiteral(string(token))
 			if !ok {
 				return nil, fmt.Errorf("type json cannot store the number %.40s exactly"+remedy, token)
@@ -93,8 +93,8 @@ func jsonPath(steps []jsonStep) []byte {
 	return path
 }
 
-// ParsesExactly reports whether MySQL's JSON parser is certain to preserve the digits of a number.
-func ParsesExactly(number []byte) bool {
+// parsesExactly reports whether MySQL's JSON parser is certain to preserve the digits of a number.
+func parsesExactly(number []byte) bool {
 	const doubleDigits = 15
 	if bytes.ContainsAny(number, "eE") {
 		return false
@@ -122,4 +122,15 @@ func numberLiteral(number string) (literal string, ok bool) {
 		return strconv.FormatFloat(f, 'e', -1, 64), true
 	}
 	return number, decimal
+}
+
+// hasInexactNumber reports whether MySQL's JSON parser could change a number in a document.
+func hasInexactNumber(doc []byte) bool {
+	for _, token := range JSONTokens(doc) {
+		isNumber := token[0] == '-' || ('0' <= token[0] && token[0] <= '9')
+		if isNumber && !parsesExactly(token) {
+			return true
+		}
+	}
+	return false
 }

@@ -10,8 +10,8 @@ import (
 // Quote returns a quoted identifier.
 func Quote(name string) string { return sqllex.MySQL.Quote(name) }
 
-// AppendText appends a string literal that has the same meaning with and without NO_BACKSLASH_ESCAPES.
-func AppendText(dst []byte, s string) []byte {
+// appendText appends a string literal that has the same meaning with and without NO_BACKSLASH_ESCAPES.
+func appendText(dst []byte, s string) []byte {
 	if strings.ContainsAny(s, "\\\x00\x1a") {
 		dst = hex.AppendEncode(append(dst, "_utf8mb4 x'"...), []byte(s))
 		return append(dst, '\'')
@@ -20,14 +20,14 @@ func AppendText(dst []byte, s string) []byte {
 	return append(dst, '\'')
 }
 
-// Text returns a string literal, as AppendText writes it.
-func Text(s string) string { return string(AppendText(nil, s)) }
+// Text returns a string literal, as appendText writes it.
+func Text(s string) string { return string(appendText(nil, s)) }
 
 // AppendString appends a string literal for a session in which backslashes are escape characters.
-func AppendString(dst, s []byte) []byte {
+func AppendString[T string | []byte](dst []byte, s T) []byte {
 	dst, from := append(dst, '\''), 0
-	for i, c := range s {
-		if c == '\'' || c == '\\' {
+	for i := range len(s) {
+		if c := s[i]; c == '\'' || c == '\\' {
 			dst, from = append(append(dst, s[from:i]...), c), i // doubles the character
 		}
 	}

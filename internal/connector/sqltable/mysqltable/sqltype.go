@@ -115,3 +115,11 @@ const MaxDigits, MaxScale = 65, 30
 
 // BinaryCollation holds the collation that distinguishes all strings. The map key is true for MariaDB.
 var BinaryCollation = map[bool]string{false: "utf8mb4_0900_bin", true: "utf8mb4_nopad_bin"}
+
+// FloatBits returns the size of a floating-point type.
+func (t *SQLType) FloatBits() int {
+	if t.Name == "float" {
+		return 32
+	}
+	return 64
+}

@@ -1,2 +1,4 @@
-// Package pgtable holds the PostgreSQL types and values that sinks and mirrors share.
+// Package pgtable is the table layer for PostgreSQL; see package sqltable.
+//
+// Each column is sent as a text array that the server casts to the column's type, which preserves all digits.
 package pgtable

@@ -29,12 +29,6 @@ func (t *TextArray) Add(s string) {
 	t.count++
 }
 
-// AddBytes is like Add for a byte slice.
-func (t *TextArray) AddBytes(b []byte) {
-	t.values = append(binary.BigEndian.AppendUint32(t.values, uint32(len(b))), b...)
-	t.count++
-}
-
 // AddNull appends NULL.
 func (t *TextArray) AddNull() {
 	t.values = binary.BigEndian.AppendUint32(t.values, ^uint32(0))

@@ -40,8 +40,8 @@ func AffinityOf(declared string) Affinity {
 // StrictTypes maps each affinity to the type that is used in STRICT tables.
 var StrictTypes = map[Affinity]string{AnyAffinity: "any", Integer: "integer", Float: "real", Text: "text", Blob: "blob"}
 
-// Numeric matches the text that a column with numeric affinity converts to a number.
-var Numeric = regexp.MustCompile(`^\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$`)
+// numeric matches the text that a column with numeric affinity converts to a number.
+var numeric = regexp.MustCompile(`^\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$`)
 
 // ExactDigits is the number of decimal digits that a float64 always preserves.
 const ExactDigits = 15

@@ -1,2 +1,4 @@
-// Package sqlitetable holds the SQLite types and values that sinks and mirrors share.
+// Package sqlitetable is the table layer for SQLite; see package sqltable.
+//
+// Values are the arguments of a statement that runs once for each row. Their form depends on the column's affinity.
 package sqlitetable

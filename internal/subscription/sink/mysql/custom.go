@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
@@ -32,31 +31,12 @@ func (c call) bind(args []filter.Result) (string, error) {
 	dst := []byte(c[0])
 	for i, arg := range args {
 		var err error
-		if dst, err = appendValue(dst, arg); err != nil {
-			return "", err
+		if dst, err = mysqltable.AppendUntyped(dst, arg); err != nil {
+			return "", sqlsink.MappingFailure("", err)
 		}
 		dst = append(dst, c[i+1]...)
 	}
 	return string(dst), nil
-}
-
-// jsonNumber matches a JSON number.
-var jsonNumber = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
-
-// appendValue appends a literal of the value's own type, because the target type is unknown.
-func appendValue(dst []byte, v filter.Result) ([]byte, error) {
-	switch {
-	case v.Kind == filter.Bool:
-		return append(dst, v.Text...), nil
-	case v.Kind == filter.Number && jsonNumber.MatchString(v.Text):
-		if v.Text[0] == '-' { // after a minus sign, it would start a comment
-			return append(append(append(dst, '('), v.Text...), ')'), nil
-		}
-		return append(dst, v.Text...), nil
-	case v.Kind == filter.Time:
-		return (&column{class: instant, precision: 6}).write(dst, v)
-	}
-	return (&column{}).write(dst, v)
 }
 
 // DescribeStatements has the server validate the custom statements. Each must be a single statement with one parameter

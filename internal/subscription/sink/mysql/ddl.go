@@ -71,7 +71,7 @@ func numberType(n *sqlsink.Need) string {
 			return ""
 		}
 		// grow in steps, because altering a large table is slow
-		size.scale = max(size.scale, min(2*columnOf(n.Has).typ.Size(1), mysqltable.MaxScale))
+		size.scale = max(size.scale, min(2*mysqltable.TypeOf(n.Has).Size(1), mysqltable.MaxScale))
 	}
 	return size.String()
 }
@@ -141,7 +141,7 @@ const TableOptions = " engine=InnoDB default charset=utf8mb4"
 
 // columnSQL returns a column's definition. A converted column keeps NOT NULL.
 func columnSQL(c sqlsink.Definition) string {
-	c.Key = c.Key || c.Existing != nil && columnOf(c.Existing).notNull
+	c.Key = c.Key || c.Existing != nil && c.Existing.NotNull
 	return c.String() + " comment " + mysqltable.Text(c.Comment)
 }
 
@@ -162,7 +162,7 @@ func addColumns(t *sqlsink.Table, columns []sqlsink.Definition) []string {
 	}
 	return []string{"alter table " + t.Quoted + " add column " + strings.Join(added, ", add column "),
 		// separate, because ADD COLUMN is instant only on its own
-		"alter table " + t.Quoted + " comment=" + mysqltable.Text(commentOf(t.Mark, t.Detail.(*table).createdColumns+len(added)))}
+		"alter table " + t.Quoted + " comment=" + mysqltable.Text(commentOf(t.Mark, createdColumns(t)+len(added)))}
 }
 
 // ChangeTable creates a table, or adds and converts its columns. Another worker may do the same concurrently. A copy

@@ -2,6 +2,8 @@
 // maps events to row changes. Start with Pools.Open in txsink.go. The other exported names are for package
 // mirror/mysql, which shares the connections, the checkpoints and the type mapping.
 //
+// Package connector/sqltable/mysqltable reads the catalog, encodes the values and generates the row statements.
+//
 // # Guarantees
 //
 //   - If COMMIT gets no response, the outcome is unknown. Load then waits for the old session's lock.

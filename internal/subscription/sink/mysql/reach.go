@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -17,8 +18,8 @@ func (d *Dialect) Check(ctx context.Context, s *Session, t *sqlsink.Table, missi
 		}
 		fields := sqlsink.NewRows(d.plan, t, d.plan.ColumnNames()).Trial(filter.Null).Fields
 		where := " where " + fields[0].Quoted + " = 0"
-		all = append(all, "insert into "+t.Quoted+" ("+sqlsink.List(fields)+") values ("+sqlsink.Join(fields, "null", ", ")+")",
-			"update "+t.Quoted+" set "+sqlsink.Join(fields, "{} = null", ", ")+where, "delete from "+t.Quoted+where)
+		all = append(all, "insert into "+t.Quoted+" ("+sqltable.List(fields)+") values ("+sqltable.Join(fields, "null", ", ")+")",
+			"update "+t.Quoted+" set "+sqltable.Join(fields, "{} = null", ", ")+where, "delete from "+t.Quoted+where)
 	} else if found, err := s.Select(ctx, "select 1 from information_schema.schemata where schema_name = "+mysqltable.Text(d.Database)); err != nil {
 		return err
 	} else if len(found) == 0 {

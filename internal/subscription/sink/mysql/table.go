@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -26,44 +26,6 @@ var syntax = &sqlsink.Syntax{
 	Delete: "delete t from %s as t", Update: "update %s as t join %s as n on %s set %s where %s",
 	Assign: "t.{} = n.{}", Differs: "not (cast(t.{} as binary) <=> cast(n.{} as binary))", ShowKey: "t.{}",
 }
-
-// table is the Detail of a sqlsink.Table.
-type table struct {
-	view   bool
-	engine string
-	// createdColumns is the number of columns that this package has created. The table is managed until one is dropped.
-	createdColumns int
-	// unique maps the name of each unique index to its columns.
-	unique map[string][]string
-	// triggers maps trigger names to their bodies.
-	triggers map[string]string
-}
-
-// column holds the rules for the values of a column.
-type column struct {
-	name      string
-	typ       mysqltable.SQLType
-	class     class
-	precision int // fractional second digits of a time column
-	// folds is set if the collation treats some different strings as equal.
-	folds bool
-	// notNull is set if the column does not accept NULL, even if it has a default.
-	notNull bool
-	// textual is set for a JSON column that is stored as text, as in MariaDB. Values captured from such columns arrive
-	// as strings.
-	textual bool
-}
-
-// columnOf returns the rules for a field, which are those of text if the table lacks it.
-func columnOf(f *sqlsink.Field) *column {
-	if c, exists := f.Detail.(*column); exists {
-		return c
-	}
-	return &column{name: f.Name}
-}
-
-// jsonNull reports whether c is a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
-func (c *column) jsonNull() bool { return c.class == document && c.notNull }
 
 // Qualified returns the quoted name of a table in the target table's database.
 func (d *Dialect) Qualified(name string) string {
@@ -82,7 +44,7 @@ func (d *Dialect) target() string { return d.Quote(d.plan.Table) }
 // where returns the WHERE clause that selects a table by two columns of information_schema.
 func (d *Dialect) where(table, schemaColumn, nameColumn string) string {
 	database, name := sqlsink.SplitName(table)
-	return fmt.Sprintf(" where %s = %s and %s = %s", schemaColumn, mysqltable.Text(cmp.Or(database, d.Database)), nameColumn, mysqltable.Text(name))
+	return mysqltable.Where(cmp.Or(database, d.Database), name, schemaColumn, nameColumn)
 }
 
 // The comments that identify managed tables and columns.
@@ -107,79 +69,59 @@ func markIn(comment string) string {
 	return ""
 }
 
-// Describe reads a table from the catalog. It first reads a checksum of the columns, so that the guard detects any later
-// change.
-func (d *Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsink.Table, error) {
-	at := func(schema, table string) string { return d.where(name, schema, table) }
-	usual := at("table_schema", "table_name")
-	checks := "select check_clause from information_schema.check_constraints" + at("constraint_schema", "table_name")
-	if !s.Info.MariaDB {
-		checks = `select check_clause from information_schema.table_constraints t
-			join information_schema.check_constraints c using (constraint_schema, constraint_name)` +
-			at("t.table_schema", "t.table_name") + " and t.constraint_type = 'CHECK' and t.enforced = 'YES'"
+// createdColumns returns the number of columns that this package has created. The table is managed until one is dropped.
+func createdColumns(t *sqlsink.Table) int {
+	if at := tableComment.FindStringSubmatch(t.Comment); at != nil {
+		return atoi(at[2])
 	}
-	checksum := `select sum(crc32(concat_ws(' ', hex(column_name), hex(column_type), hex(collation_name), hex(is_nullable),
-		hex(extra), hex(column_comment)))) from information_schema.columns` + usual
-	results, err := s.Query(ctx, strings.Join([]string{
-		checksum,
-		"select table_type <> 'BASE TABLE', coalesce(engine, ''), table_comment from information_schema.tables" + usual,
-		`select column_name, data_type, column_type, coalesce(datetime_precision, 0), coalesce(collation_name, ''),
-			is_nullable = 'NO' and column_default is null and extra not like '%auto_increment%',
-			coalesce(generation_expression, '') <> '', column_comment, is_nullable = 'NO'
-			from information_schema.columns` + usual + " order by ordinal_position",
-		`select index_name, concat(coalesce(column_name, ''), coalesce(concat(' ', sub_part), ''))
-			from information_schema.statistics` + usual + " and non_unique = 0 order by index_name, seq_in_index",
-		"select trigger_name, action_statement from information_schema.triggers" +
-			at("event_object_schema", "event_object_table"),
-		checks,
-	}, "; "))
+	return 0
+}
+
+// Catalog returns the reader of the server's catalog.
+func (d *Dialect) Catalog(s *Session) mysqltable.Catalog {
+	query := func(ctx context.Context, statements string) (all [][][]string, _ error) {
+		results, err := s.Query(ctx, statements)
+		for _, r := range results {
+			all = append(all, r.strings())
+		}
+		return all, err
+	}
+	return mysqltable.Catalog{Query: query, MariaDB: s.Info.MariaDB, Database: d.Database}
+}
+
+// Describe reads a table from the catalog.
+func (d *Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsink.Table, error) {
+	catalog := d.Catalog(s)
+	catalog.Constraints = true
+	database, table := sqlsink.SplitName(name)
+	found, err := catalog.Describe(ctx, sqltable.Name{Schema: database, Table: table})
 	t := syntax.NewTable(name, d.Quote(name))
-	if err == nil && len(results[1]) > 0 {
-		t.Guard = "(" + checksum + ") = " + mysqltable.Text(results[0][0][0].String)
-		parseTable(t, results[1:])
+	if found != nil {
+		t.Table = *found
+		applyComments(t)
 	}
 	return t, err
 }
 
-func parseTable(t *sqlsink.Table, results []Result) {
-	own := results[0].strings()[0]
-	more := &table{view: own[0] == "1", engine: own[1], triggers: map[string]string{}, unique: map[string][]string{}}
-	t.Exists, t.Detail = true, more
-	if at := tableComment.FindStringSubmatch(own[2]); at != nil {
-		t.Mark, more.createdColumns = at[1], atoi(at[2])
-	}
+// applyComments completes a table from the comments that this package has written, and marks its JSON columns.
+func applyComments(t *sqlsink.Table) {
 	commented := 0
-	for _, row := range results[1].strings() {
-		c := &column{name: row[0], typ: *mysqltable.ParseType(row[2]), class: classes[row[1]], precision: atoi(row[3]), notNull: row[8] == "1"}
-		c.folds = row[4] != "" && row[4] != mysqltable.BinaryCollation[false] && row[4] != mysqltable.BinaryCollation[true]
-		f := &sqlsink.Field{Name: c.name, Type: row[2], Comment: row[7], Required: row[5] == "1", Generated: row[6] == "1", Detail: c}
+	for _, f := range t.Columns {
 		if columnComment.MatchString(f.Comment) {
 			commented++
 		}
-		if f.Comment == jsonComment {
-			c.class = document
-		} else if f.Comment == numberComment {
-			f.Width = numberSize{c.typ.Size(1), c.class != integer}.width()
-		}
-		f.Document, f.Number = c.class == document, c.class == integer || c.class == decimal
-		t.Add(f)
-	}
-	t.Managed, t.Strict = t.Mark != "" && commented >= more.createdColumns, len(results[3]) > 0
-	for _, row := range results[2].strings() {
-		more.unique[row[0]] = append(more.unique[row[0]], row[1])
-	}
-	for _, row := range results[3].strings() {
-		more.triggers[row[0]] = row[1]
-	}
-	for _, row := range results[4].strings() {
-		// MariaDB implements the json type with the constraint json_valid(column).
-		check := slices.DeleteFunc(mysqltable.Syntax.Scan(row[0]), func(t sqllex.Token) bool { return t.Is("(", ")") })
-		if len(check) != 2 || !check[0].Is("json_valid") {
-			t.Strict = true
-		} else if f := t.Find(check[1].Text); f != nil && !f.Document {
-			f.Type, f.Document, columnOf(f).class, columnOf(f).textual = "json", true, document, true
+		switch typ := mysqltable.TypeOf(f); {
+		case f.Comment == jsonComment:
+			mysqltable.StoreDocuments(f, false)
+		case typ.CheckedJSON && !f.Document:
+			f.Type = "json"
+			mysqltable.StoreDocuments(f, true)
+		case f.Comment == numberComment:
+			f.Width = numberSize{typ.Size(1), !typ.IsInteger()}.width()
 		}
 	}
+	t.Mark = markIn(t.Comment)
+	t.Managed = t.Mark != "" && commented >= createdColumns(t)
 }
 
 func atoi(s string) int {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -16,24 +17,24 @@ import (
 // CheckTable rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
 // exactly once.
 func (d *Dialect) CheckTable(ctx context.Context, s *Session, t *sqlsink.Table) error {
-	more, keys := t.Detail.(*table), d.plan.KeyNames()
+	more, keys := mysqltable.DetailOf(&t.Table), d.plan.KeyNames()
 	switch {
-	case more.view:
+	case more.TableType != "BASE TABLE":
 		return d.configFailure("%s is a view; specify the underlying table", t.Quoted)
-	case more.engine != storageEngine:
-		return d.configFailure("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB", t.Quoted, more.engine)
+	case more.Engine != storageEngine:
+		return d.configFailure("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB", t.Quoted, more.Engine)
 	}
 	for _, key := range keys {
-		if f := t.Find(key); f != nil && (columnOf(f).class == float || columnOf(f).typ.Name == "bit") {
+		if f := t.Find(key); f != nil && (mysqltable.TypeOf(f).Kind() == tabledef.Float || mysqltable.TypeOf(f).Name == "bit") {
 			return d.configFailure("key column %s has type %s, which does not compare values exactly; use another column or type", f.Quoted, f.Type)
 		}
 	}
-	if !slices.ContainsFunc(slices.Collect(maps.Values(more.unique)), func(index []string) bool { return sameNames(index, keys) }) {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(more.Unique)), func(index []string) bool { return sameNames(index, keys) }) {
 		return d.configFailure("%s has no unique index on exactly the key columns %s; run: ALTER TABLE %[1]s ADD PRIMARY KEY (%[2]s)",
 			t.Quoted, strings.Join(keys, ", "))
 	}
 	bodies := map[string]string{}
-	for name, body := range more.triggers {
+	for name, body := range more.Triggers {
 		bodies["trigger "+mysqltable.Quote(name)] = body
 	}
 	return d.checkTransactional(ctx, s, bodies)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -24,7 +25,7 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	for i, key := range keys {
 		hashes[i] = hash(sqlsink.KeyText(key))
 	}
-	deletedTableName, mark := w.dialect.Qualified(deletedTable), w.dialect.VersionMark(w.Table.Quoted, w.Table.TableID)
+	deletedTableName, mark := w.dialect.Qualified(deletedTable), w.dialect.VersionMark(w.Table.Quoted, w.Table.ID)
 	// locks until the transaction ends
 	turn := "insert into %s values (%s, %s, '', '') on duplicate key update version = version"
 	if err := w.session.sendQueued(ctx); err != nil {
@@ -32,7 +33,7 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	}
 	results, err := w.session.Query(ctx, strings.Join([]string{
 		fmt.Sprintf(turn, deletedTableName, mark, hash("")),
-		fmt.Sprintf("select %s, %s from %s where %s", sqlsink.List(w.Keys), mysqltable.Quote(w.Plan.Version), w.Table.Quoted, in(w.Keys, keys)),
+		fmt.Sprintf("select %s, %s from %s where %s", sqltable.List(w.Keys), mysqltable.Quote(w.Plan.Version), w.Table.Quoted, w.keyRows(w.Keys, keys).AnyKey()),
 		fmt.Sprintf("select `key`, version from %s where mark = %s and hash in (%s)",
 			deletedTableName, mark, strings.Join(hashes, ", ")),
 	}, "; "))
@@ -54,7 +55,7 @@ func (w *writer) recordDeletions(changes []*sqlsink.Change) {
 	if w.Plan.Version == "" {
 		return
 	}
-	deletedTableName, mark := w.dialect.Qualified(deletedTable), w.dialect.VersionMark(w.Table.Quoted, w.Table.TableID)
+	deletedTableName, mark := w.dialect.Qualified(deletedTable), w.dialect.VersionMark(w.Table.Quoted, w.Table.ID)
 	for _, c := range changes {
 		key := sqlsink.KeyText(c.Key)
 		if c.Write {

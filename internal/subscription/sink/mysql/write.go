@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -27,12 +28,13 @@ func (d *Dialect) Writer(_ context.Context, s *Session, r *sqlsink.Rows) (sqlsin
 
 // EncodeKey returns the canonical text of a key value.
 func (*writer) EncodeKey(f *sqlsink.Field, value filter.Result) (string, error) {
-	return columnOf(f).key(value)
+	key, err := mysqltable.TypeOf(f).EncodeKey(sqltable.Mapped(value))
+	return key, sqlsink.ValueFailure(f, err)
 }
 
 // Find returns the keys of the rows that have one of the given keys.
 func (w *writer) Find(ctx context.Context, keys [][]string) ([][]string, error) {
-	return w.session.Select(ctx, w.SelectKeys()+"where "+in(w.Keys, keys))
+	return w.session.Select(ctx, w.SelectKeys()+"where "+w.keyRows(w.Keys, keys).AnyKey())
 }
 
 // DeleteMatching queues the statements that delete the rows with the given values.
@@ -49,11 +51,12 @@ func (w *writer) DeleteSiblings(_ context.Context, parents []sqlsink.Parent) err
 		for i, key := range p.Keep {
 			keep[i] = key[n:]
 		}
-		statement := "delete from " + w.Table.Quoted + " where " + exactly(w.Keys[:n], p.Key) + " and not (" + in(w.Keys[n:], keep) + ")"
-		if err := w.fits(len(statement)); err != nil {
+		parent := w.keyRows(w.Keys[:n], [][]string{p.Key})
+		parent.Compare = exactly
+		statement := parent.Delete() + " and not (" + w.keyRows(w.Keys[n:], keep).AnyKey() + ")"
+		if err := w.queue(statement, len(statement)); err != nil {
 			return err
 		}
-		w.session.Script.Add(statement)
 	}
 	return nil
 }
@@ -71,26 +74,35 @@ func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 	return w.checkCollisions(ctx, changes)
 }
 
-// appendRow appends a parenthesized list of a key and the values that a shape selects from others.
-func appendRow(dst []byte, fields []*sqlsink.Field, key []string, at []int, others []filter.Result) (_ []byte, err error) {
-	dst = append(dst, '(')
-	for i, part := range key {
-		dst = append(columnOf(fields[i]).appendKey(dst, part), ',')
-	}
-	for i, k := range at {
-		if dst, err = columnOf(fields[len(key)+i]).write(dst, others[k]); err != nil {
-			return nil, err
+// rows returns the rows of a shape.
+func (w *writer) rows(s *sqlsink.Shape) *mysqltable.Rows {
+	literal := func(dst []byte, row, column int) ([]byte, error) {
+		c := s.Changes[row]
+		f := s.Fields[column]
+		if column < len(c.Key) {
+			return mysqltable.TypeOf(f).AppendKey(dst, c.Key[column]), nil
 		}
-		dst = append(dst, ',')
+		dst, err := mysqltable.TypeOf(f).Append(dst, sqltable.Mapped(c.Values[s.At[column-len(c.Key)]]))
+		return dst, sqlsink.ValueFailure(f, err)
 	}
-	dst[len(dst)-1] = ')'
-	return dst, nil
+	return &mysqltable.Rows{Table: &w.Table.Table, Columns: s.Fields, Keys: len(w.Keys),
+		Len: len(s.Changes), Literal: literal}
 }
 
-// fits rejects a row that exceeds the server's packet limit on its own.
-func (w *writer) fits(bytes int) error {
+// keyRows returns rows that consist of a key.
+func (w *writer) keyRows(columns []*sqlsink.Field, keys [][]string) *mysqltable.Rows {
+	literal := func(dst []byte, row, column int) ([]byte, error) {
+		return mysqltable.TypeOf(columns[column]).AppendKey(dst, keys[row][column]), nil
+	}
+	return &mysqltable.Rows{Table: &w.Table.Table, Columns: columns, Keys: len(columns),
+		Len: len(keys), Literal: literal, Tuples: true}
+}
+
+// queue queues a statement, unless its largest row, which has the given size, exceeds the server's packet limit.
+func (w *writer) queue(statement string, bytes int) error {
 	const others = 64 << 10 // reserved for the other statements
 	if bytes+others < w.session.Info.maxPacket {
+		w.session.Script.Add(statement)
 		return nil
 	}
 	return &subscription.Failure{Fault: subscription.FaultEvent, Code: "1153", Message: fmt.Sprintf(
@@ -99,11 +111,7 @@ func (w *writer) fits(bytes int) error {
 
 // upsert writes rows with multi-row INSERT ... ON DUPLICATE KEY UPDATE statements.
 func (w *writer) upsert(s *sqlsink.Shape) error {
-	change := w.sameRow()
-	if set := s.Set("{} = values({})", "{} = default"); set != "" {
-		change += ", " + set
-	}
-	return w.insert(s, " on duplicate key update "+change)
+	return w.insert(s, sqltable.JoinAssignments(w.sameRow(), mysqltable.Overwrite(s.Others(), s.Reset)))
 }
 
 // sameRow returns an assignment that leaves the key unchanged, but fails with error 1690 if the conflicting row has a
@@ -119,32 +127,10 @@ func (w *writer) sameRow() string {
 	return fmt.Sprintf("%[1]s = if(%[2]s or 9223372036854775807 + length(values(%[1]s)) + 1 > 0, %[3]s, %[3]s)", name, strings.Join(same, " and "), was)
 }
 
-func (w *writer) insert(s *sqlsink.Shape, tail string) error {
-	if len(s.Changes) == 0 {
-		return nil
-	}
-	head := fmt.Sprintf("insert into %s (%s) values ", w.Table.Quoted, sqlsink.List(s.Fields))
-	now := []byte(head)
-	for _, c := range s.Changes {
-		begin := len(now)
-		if begin > len(head) {
-			now = append(now, ',')
-		}
-		var err error
-		if now, err = appendRow(now, s.Fields, c.Key, s.At, c.Values); err != nil {
-			return err
-		}
-		if err := w.fits(len(now) - begin); err != nil {
-			return err
-		}
-		if len(now) > w.session.Script.Limit && begin > len(head) { // move the last row to a new statement
-			last := string(now[begin+1:])
-			w.session.Script.Add(string(now[:begin]) + tail)
-			now = append(append(now[:0], head...), last...)
-		}
-	}
-	w.session.Script.Add(string(now) + tail)
-	return nil
+func (w *writer) insert(s *sqlsink.Shape, onDuplicate string) error {
+	return w.rows(s).Insert(onDuplicate, w.session.Script.Limit, func(i mysqltable.Insertion) error {
+		return w.queue(i.SQL, i.Largest)
+	})
 }
 
 // write writes the rows of a shape. An upsert is unsafe if the insert would be checked against constraints that the
@@ -152,8 +138,8 @@ func (w *writer) insert(s *sqlsink.Shape, tail string) error {
 // the keys are looked up first and missing rows are written with a plain INSERT.
 func (w *writer) write(ctx context.Context, s *sqlsink.Shape) error {
 	var unique map[string][]string
-	if more, exists := w.Table.Detail.(*table); exists {
-		unique = more.unique
+	if more, exists := w.Table.Detail.(*mysqltable.Detail); exists {
+		unique = more.Unique
 	}
 	if !s.UpdateFirst && len(unique) <= 1 {
 		return w.upsert(s)
@@ -180,24 +166,19 @@ func (w *writer) write(ctx context.Context, s *sqlsink.Shape) error {
 }
 
 // update writes one UPDATE statement per row.
-func (w *writer) update(s *sqlsink.Shape) (err error) {
-	others := s.Others()
-	if len(others)+len(s.Reset) == 0 {
+func (w *writer) update(s *sqlsink.Shape) error {
+	if len(s.At)+len(s.Reset) == 0 {
 		return nil
 	}
-	for _, c := range s.Changes {
-		set := []byte("update " + w.Table.Quoted + " set " + sqlsink.Join(s.Reset, "{} = default,", ""))
-		for i, at := range s.At {
-			set = append(append(set, others[i].Quoted...), " = "...)
-			if set, err = columnOf(others[i]).write(set, c.Values[at]); err != nil {
-				return err
-			}
-			set = append(set, ',')
-		}
-		if err := w.fits(len(set)); err != nil {
+	r := w.rows(s)
+	for row := range r.Len {
+		statement, err := r.Update(row, r.Keys, s.Reset)
+		if err != nil {
 			return err
 		}
-		w.session.Script.Add(string(set[:len(set)-1]) + " where " + in(w.Keys, [][]string{c.Key}))
+		if err := w.queue(statement, len(statement)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -210,7 +191,7 @@ func (w *writer) lock(ctx context.Context, changes []*sqlsink.Change) (map[strin
 		for i, c := range part {
 			keys[i] = c.Key
 		}
-		found, err := w.session.Select(ctx, w.SelectKeys()+"where "+in(w.Keys, keys)+" for update")
+		found, err := w.session.Select(ctx, w.SelectKeys()+"where "+w.keyRows(w.Keys, keys).AnyKey()+" for update")
 		if err != nil {
 			return nil, err
 		}
@@ -222,55 +203,39 @@ func (w *writer) lock(ctx context.Context, changes []*sqlsink.Change) (map[strin
 	return existing, nil
 }
 
-// in returns a condition that matches any of the keys. A single key uses equality, because MariaDB uses no index for a
-// one-element list.
-func in(columns []*sqlsink.Field, keys [][]string) string {
-	var parts []string
-	if len(keys) == 1 {
-		for i, part := range keys[0] {
-			parts = append(parts, columns[i].Quoted+" = "+string(columnOf(columns[i]).appendKey(nil, part)))
-		}
-		return strings.Join(parts, " and ")
-	}
-	for _, key := range keys {
-		row, _ := appendRow(nil, columns, key, nil, nil) // only other values can be invalid
-		parts = append(parts, string(row))
-	}
-	return "(" + sqlsink.List(columns) + ") in (" + strings.Join(parts, ",") + ")"
-}
-
 // maxKeysPerQuery limits the number of keys in one condition.
 const maxKeysPerQuery = 1000
 
 func (w *writer) delete(columns []*sqlsink.Field, keys [][]string) {
 	for part := range slices.Chunk(keys, maxKeysPerQuery) {
+		r := w.keyRows(columns, part)
+		r.Compare = exactly
 		if !slices.ContainsFunc(columns, folds) {
-			w.session.Script.Add("delete from " + w.Table.Quoted + " where " + in(columns, part))
+			w.session.Script.Add(r.Delete())
 			continue
 		}
-		for _, key := range part {
-			w.session.Script.Add("delete from " + w.Table.Quoted + " where " + exactly(columns, key))
+		for row := range part {
+			w.session.Script.Add(r.DeleteRow(row))
 		}
 	}
 }
 
-// exactly returns a condition that matches a key, but not the keys that equal it only under the collation.
-func exactly(columns []*sqlsink.Field, key []string) string {
-	condition := in(columns, [][]string{key})
-	for i, f := range columns {
-		if folds(f) {
-			condition += fmt.Sprintf(" and cast(convert(%s using utf8mb4) as binary) = cast(%s as binary)", f.Quoted, mysqltable.Text(key[i]))
-		}
+// exactly returns the comparison that matches a key, but not the keys that equal it only under the collation.
+func exactly(t *mysqltable.Type) mysqltable.Comparison {
+	switch t.Collation {
+	case "", mysqltable.BinaryCollation[false], mysqltable.BinaryCollation[true]:
+		return mysqltable.Collated
 	}
-	return condition
+	return mysqltable.Spelled
 }
 
-func folds(f *sqlsink.Field) bool { return columnOf(f).folds }
+// folds reports whether a column's collation treats some different strings as equal.
+func folds(f *sqlsink.Field) bool { return exactly(mysqltable.TypeOf(f)) != mysqltable.Collated }
 
 // canonicalize converts the key in the leading columns of a result row to its canonical text.
 func (w *writer) canonicalize(row []string) {
 	for i, f := range w.Keys {
-		row[i] = columnOf(f).keyFromServer(row[i])
+		row[i] = mysqltable.TypeOf(f).KeyFromServer(row[i])
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -19,8 +20,6 @@ select oid, not exists (select from unnest($1) name where to_regclass(name) = l.
 		where relhasrules and not coalesce(reloptions && '{security_invoker=true,security_invoker=on,security_invoker=1}', false)),
 	oid::regclass
 from locked l order by 1`
-
-const describeType = "select " + typeColumns + ", t.typtype = 'd' from pg_type t" + JoinBaseType + " where t.oid = $1::oid"
 
 // DescribeStatements has the server parse the custom statements, which shows their parameters and the tables that they
 // write. The Detail holds the rules for each statement's parameters.
@@ -44,7 +43,7 @@ func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.
 			return nil, &failedQuery{&pgconn.PgError{Code: "08P01", Message: mismatch}, statement}
 		}
 		for _, oid := range stringsOf(parsed[3*i]) {
-			queries = append(queries, Query{SQL: describeType, Params: []pgtable.Param{pgtable.Text(oid[0])}})
+			queries = append(queries, Query{SQL: pgtable.DescribeParameter, Params: []pgtable.Param{pgtable.Text(oid[0])}})
 		}
 		named := accessesOf(statement.SQL)
 		accesses = append(accesses, named...)
@@ -61,23 +60,22 @@ func (d *Dialect) DescribeStatements(ctx context.Context, s *Session) (*sqlsink.
 	if err != nil {
 		return nil, err
 	}
-	params := make([][]column, len(d.Plan.Statements))
+	params := make([][]pgtable.Type, len(d.Plan.Statements))
 	for i, statement := range d.Plan.Statements {
 		for range statement.Args() {
-			params[i], types = append(params[i], parseParameter(types[0])), types[1:]
+			var param pgtable.Type
+			for _, row := range types[0].Rows {
+				param, err = pgtable.ParseParameter(row[0])
+			}
+			if err != nil {
+				return nil, err
+			}
+			params[i] = append(params[i], param)
+			types = types[1:]
 		}
 	}
-	return &sqlsink.Table{Guard: version + " = " + pgtable.Literal(string(types[0].Rows[0][0])), Detail: params}, nil
-}
-
-// parseParameter reads the result of describeType.
-func parseParameter(r *pgconn.Result) (c column) {
-	for _, row := range r.Rows {
-		if c = parseType(row); c.class == document && string(row[len(row)-1]) == "t" {
-			c.class = plain // a domain over a JSON type receives the value's text unchanged
-		}
-	}
-	return c
+	guard := version + " = " + pgtable.Literal(string(types[0].Rows[0][0]))
+	return &sqlsink.Table{Table: sqltable.Table{Guard: guard, Detail: params}}, nil
 }
 
 // Call queues the custom statements, with each argument encoded for its parameter type.
@@ -89,9 +87,9 @@ func (d *Dialect) Call(ctx context.Context, s *Session, w *sqlsink.Work) error {
 	for _, call := range w.Calls {
 		q := Query{SQL: call.SQL, custom: call.Statement, Params: make([]pgtable.Param, len(call.Args))}
 		for i, arg := range call.Args {
-			value, null, err := w.Table.Detail.([][]column)[call.Number][i].write(arg)
+			value, null, err := w.Table.Detail.([][]pgtable.Type)[call.Number][i].Encode(sqltable.Mapped(arg))
 			if err != nil {
-				return err
+				return sqlsink.MappingFailure("", err)
 			} else if !null {
 				q.Params[i].Value = []byte(value)
 			}

@@ -75,7 +75,7 @@ func (*Dialect) SameType(declared string, f *sqlsink.Field) bool {
 	return canonicalType(declared) == canonicalType(f.Type)
 }
 
-// managedComment marks tables that this package created. describe matches its prefix.
+// managedComment marks tables that this package created. Describe matches its prefix.
 const managedComment = "Made by Gesta, which adds columns as events bring them until one is removed"
 
 // portableFormats makes conversions from and to text independent of the server's settings.
@@ -154,6 +154,7 @@ func (d *Dialect) Check(ctx context.Context, s *Session, t *sqlsink.Table, missi
 	}
 	w := &writer{d, sqlsink.NewRows(d.Plan, t, d.Plan.ColumnNames()), s}
 	shape := w.Trial(filter.Null)
-	_, err = s.send(ctx, w.upsert(shape, newRows(shape.Fields, nil)), w.delete(newRows(w.Keys, nil)))
+	empty := pgtable.NewRows(&t.Table, shape.Fields, len(w.Keys))
+	_, err = s.send(ctx, w.upsert(shape, empty), w.delete(w.keyRows(w.Keys, nil)))
 	return err
 }

@@ -2,6 +2,8 @@
 // events to row changes. Start with Pools.Open in txsink.go. The other exported names are for package mirror/postgres,
 // which shares the connections, the checkpoints and the type mapping.
 //
+// Package connector/sqltable/pgtable reads the catalog, encodes the values and generates the row statements.
+//
 // # Guarantees
 //
 //   - Only the command tag COMMIT is a success. Without a response, the outcome is unknown, and Load waits for the old

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -127,7 +128,7 @@ func (d *Dialect) Diagnose(ctx context.Context, s *Session, w *sqlsink.Work, f *
 		if field == nil {
 			continue
 		}
-		written, null, err := columnOf(field).write(value)
+		written, null, err := pgtable.TypeOf(field).Encode(sqltable.Mapped(value))
 		if err != nil || null {
 			continue
 		}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
@@ -139,45 +138,6 @@ func TestFormattedValuesAreExact(t *testing.T) {
 		{"time[]", `{12:00:00+02}`, ""},
 	} {
 		wantStored(t, db, fmt.Sprint("t", i), c.typ, c.value, c.want)
-	}
-}
-
-func TestFormattedMoneyInOtherLocales(t *testing.T) {
-	for _, c := range []struct {
-		separator, amount string
-		scale             int
-		exact             bool
-	}{
-		{".", "1.005 €", 2, true}, {".", "1.000,50 €", 2, true}, {".", "1.000,505 €", 2, false}, {".", "kr.50", 2, true},
-		{"\u202f", "1\u202f000,005 €", 2, false}, {",", "￥1,005", 0, true}, {",", "￥1,005.5", 0, false},
-		{",", "Rs.1005", 2, true}, {",", "KD 1.005", 3, true},
-	} {
-		to := column{modifier: c.scale, groupSeparator: c.separator}
-		if _, err := to.scalar(money, filter.Result{Kind: filter.Text, Text: c.amount}); (err == nil) != c.exact {
-			t.Errorf("%s: got %v, want exact = %t", c.amount, err, c.exact)
-		}
-	}
-}
-
-func TestMoneyUsesTheServersDecimalPoint(t *testing.T) {
-	german := column{class: money, modifier: 2, groupSeparator: ".", decimalPoint: ","}
-	list := german
-	list.class, list.element, list.arrays, list.delimiter = array, money, 1, ","
-	for _, c := range []struct {
-		to    column
-		value filter.Result
-		want  string
-	}{
-		{german, filter.Result{Kind: filter.Number, Text: "-19.990"}, "-19,99"},
-		{german, filter.Result{Kind: filter.Text, Text: "1.005 €"}, "1.005 €"},
-		{german, filter.Result{Kind: filter.Number, Text: "1.5", Verbatim: true}, "1,5"},
-		{column{class: money, groupSeparator: "."}, filter.Result{Kind: filter.Number, Text: "19.00"}, "19"},
-		{list, filter.Result{Kind: filter.JSON, Text: "[1.5]"}, `{"1,5"}`},
-		{list, filter.Result{Kind: filter.Text, Text: "{1.5,2}"}, `{"1,5",2}`},
-	} {
-		if got, _, err := c.to.write(c.value); err != nil || got != c.want {
-			t.Errorf("%s: got %s, %v; want %s", c.value.Text, got, err, c.want)
-		}
 	}
 }
 

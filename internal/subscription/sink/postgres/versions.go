@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -17,19 +16,16 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 		names.Add(sqlsink.KeyText(key))
 	}
 	version := "t." + pgtable.Quote(w.Plan.Version) + "::text"
-	if f := w.Table.Find(w.Plan.Version); f != nil && (columnOf(f).class == instant || columnOf(f).class == zonedInstant) {
+	if f := w.Table.Find(w.Plan.Version); f != nil && pgtable.TypeOf(f).IsTimestamp() {
 		version = "(extract(epoch from t." + f.Quoted + ") * 1000000)::text"
 	}
-	sent := newRows(w.Keys, keys)
-	from, params := sent.fromClause()
-	var key []string
-	for i := range w.Keys {
-		key = append(key, "n."+sent.rawColumn(i))
-	}
-	existing := fmt.Sprintf("select %s, %s from %s as t join %s on %s", strings.Join(key, ", "), version, w.Table.Quoted, from, sqlsink.Same(w.Keys))
+	sent := w.keyRows(w.Keys, keys)
+	existing := fmt.Sprintf("select %s, %s from %s as t join %s on %s",
+		sent.List("{text}"), version, w.Table.Quoted, sent.From(), sent.SameKey())
 	deleted := "select key, version::text from " + w.dialect.qualified(internalTables[1].name) + " where table_oid = $1::oid and key = any($2)"
 	results, err := w.session.send(ctx, []Query{advisoryLock("gesta " + w.Table.Quoted)},
-		Query{SQL: existing, Params: params}, Query{SQL: deleted, Params: []pgtable.Param{pgtable.Text(w.Table.Mark), names.Param()}})
+		Query{SQL: existing, Params: sent.Params()},
+		Query{SQL: deleted, Params: []pgtable.Param{pgtable.Text(w.Table.Mark), names.Param()}})
 	if err != nil {
 		return nil, err
 	}

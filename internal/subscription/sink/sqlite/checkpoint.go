@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -27,7 +28,7 @@ func (d *Dialect) LoadCheckpoint(ctx context.Context, s *Session, lane subscript
 	}
 	r, err := sqlsink.ParseCheckpoint(rows)
 	if err == nil && d.plan.Table != "" {
-		r.Current, _, err = identify(ctx, s, d.plan.Table)
+		r.Current, _, err = sqlitetable.Identify(ctx, s.query, d.plan.Table)
 	}
 	return r, err
 }

@@ -3,6 +3,8 @@ package sqlite
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
+	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -13,12 +15,12 @@ func (*Dialect) DescribeStatements(context.Context, *Session) (*sqlsink.Table, e
 
 // Call runs the custom statements. The file's lock excludes the other lanes.
 func (d *Dialect) Call(ctx context.Context, s *Session, w *sqlsink.Work) (err error) {
-	plain := &column{}
+	plain := &sqlitetable.Type{}
 	for _, call := range w.Calls {
 		args := make([]any, len(call.Args))
 		for i, arg := range call.Args {
-			if args[i], err = plain.write(arg); err != nil {
-				return err
+			if args[i], err = plain.Encode(sqltable.Mapped(arg)); err != nil {
+				return sqlsink.MappingFailure("", err)
 			}
 		}
 		if _, err := d.run(ctx, s, call.SQL, args...); err != nil {

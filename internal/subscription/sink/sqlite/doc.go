@@ -2,6 +2,8 @@
 // events to row changes. Start with Files.Open in txsink.go. Dialect, Session and the SQL helpers are exported for
 // package mirror/sqlite.
 //
+// Package connector/sqltable/sqlitetable reads the catalog, encodes the values and generates the row statements.
+//
 // # Guarantees
 //
 //   - A batch first takes the file's write lock, so it never interleaves with another worker or program.

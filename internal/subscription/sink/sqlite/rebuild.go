@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -31,17 +32,21 @@ func (d *Dialect) CopyTable(ctx context.Context, s *Session, name string, shadow
 		comment = "/* made by Gesta: " + mark + " */ "
 		all = append(all, fmt.Sprintf("insert into gesta_columns select '%s', name from gesta_columns where mark = '%s'", mark, live.Mark))
 	}
-	for _, f := range live.Fields {
+	for _, f := range live.Columns {
 		part := f.Quoted + " " + f.Type
 		if slices.Contains(keys, f) {
 			part += " not null"
-		} else if columnOf(f).jsonNull {
+		} else if sqlitetable.TypeOf(f).JSONNull {
 			part += " not null default 'null'" // stores a null as the live table does
 		}
 		parts = append(parts, part)
 	}
+	options := ""
+	if live.Detail.(sqlitetable.Detail).StrictTypes {
+		options = " strict"
+	}
 	return s.Exec(ctx, append(all, fmt.Sprintf("create table %s (%s%s, primary key (%s))%s",
-		shadow.Quoted, comment, strings.Join(parts, ", "), sqlsink.List(keys), live.Detail))...)
+		shadow.Quoted, comment, strings.Join(parts, ", "), sqltable.List(keys), options))...)
 }
 
 // copyDefinitions creates a shadow table and its indexes from the live table's definitions.

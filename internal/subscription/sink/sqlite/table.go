@@ -5,11 +5,11 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -24,67 +24,19 @@ var syntax = &sqlsink.Syntax{
 	Assign: "{} = n.{}", Differs: "t.{} is not n.{}", ShowKey: "quote(t.{})",
 }
 
-// column holds the rules for the values of a column.
-type column struct {
-	name     string
-	affinity sqlitetable.Affinity
-	// converts is set if the column stores numeric text as a number.
-	converts bool
-	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
-	jsonNull bool
-}
-
-// columnOf returns the rules for a field, which are those of the type any if the table lacks it.
-func columnOf(f *sqlsink.Field) *column {
-	if c, exists := f.Detail.(*column); exists {
-		return c
-	}
-	return &column{name: f.Name}
-}
-
 // Quote returns a table's name as SQL.
 func (*Dialect) Quote(table string) string { return sqlitetable.Quote(table) }
 
-// MarkPattern matches the mark in a managed table's definition.
-var MarkPattern = regexp.MustCompile(`/\* made by Gesta: (\w+) \*/`)
-
-// identify returns a table's ID and its definition.
-func identify(ctx context.Context, s *Session, name string) (id sqlsink.TableID, definition string, _ error) {
-	rows, err := s.query(ctx, "select sql from sqlite_schema where type in ('table', 'view') and name = ? collate nocase", name)
-	if err != nil || len(rows) == 0 {
-		return id, "", err
-	}
-	if at := MarkPattern.FindStringSubmatch(rows[0][0]); at != nil {
-		id.Mark = at[1]
-	}
-	id.Exists = true
-	return id, rows[0][0], nil
-}
-
-// Describe reads a table from the schema. Its Detail is the table's option " strict", or "".
+// Describe reads a table from the schema.
 func (*Dialect) Describe(ctx context.Context, s *Session, name string) (*sqlsink.Table, error) {
 	t := syntax.NewTable(name, sqlitetable.Quote(name))
-	id, definition, err := identify(ctx, s, name)
-	if err != nil || !id.Exists {
+	found, err := sqlitetable.Describe(ctx, s.query, sqltable.Name{Table: name})
+	if err != nil || found == nil {
 		return t, err
 	}
-	version := "(select count(*) || max(iif(type = 'trigger', '', sql)) from sqlite_schema where type <> 'index' and tbl_name = " + sqlitetable.Literal(name) + " collate nocase)"
-	rows, err := s.query(ctx, `select name, type, "notnull" and dflt_value is null and hidden = 0, hidden > 1,
-		"notnull" and lower(type) in ('json', 'jsonb'), (select iif(strict, ' strict', '') from pragma_table_list(?1)), `+version+`,
-		exists (select 1 from sqlite_schema where type = 'trigger' and tbl_name = ?1 collate nocase)
-		from pragma_table_xinfo(?1) where hidden <> 1`, name)
-	if err != nil {
-		return nil, err
-	}
-	for _, row := range rows {
-		c := &column{name: row[0], affinity: sqlitetable.AffinityOf(cmp.Or(row[1], "blob")), jsonNull: row[4] == "1"}
-		c.converts = c.affinity != sqlitetable.Text && c.affinity != sqlitetable.Blob && !(strings.EqualFold(row[1], "any") && row[5] != "")
-		t.Add(&sqlsink.Field{Name: c.name, Type: row[1], Required: row[2] == "1", Generated: row[3] == "1", Number: c.converts, Detail: c})
-		t.Detail, t.Guard, t.Strict = row[5], version+" = "+sqlitetable.Literal(row[6]), row[7] == "1"
-	}
-	t.TableID, t.Managed = id, id.Mark != ""
-	t.Strict = t.Strict || slices.ContainsFunc(syntax.Scan(definition), func(t sqllex.Token) bool { return t.Is("check") })
-	rows, err = s.query(ctx, "select name from gesta_columns where mark = ? except select name from pragma_table_xinfo(?)", t.Mark, name)
+	t.Table = *found
+	t.Managed = t.Mark != ""
+	rows, err := s.query(ctx, "select name from gesta_columns where mark = ? except select name from pragma_table_xinfo(?)", t.Mark, name)
 	t.Dropped = slices.Concat(rows...)
 	return t, err
 }
@@ -112,7 +64,7 @@ func (*Dialect) Define(n *sqlsink.Need) (typ, comment string) {
 
 // SameType compares affinities, which are all that a type determines. A key is text unless it has another affinity.
 func (d *Dialect) SameType(declared string, f *sqlsink.Field) bool {
-	want, has := sqlitetable.AffinityOf(declared), columnOf(f).affinity
+	want, has := sqlitetable.AffinityOf(declared), sqlitetable.TypeOf(f).Affinity
 	return want == has || want == sqlitetable.AnyAffinity && has == sqlitetable.Text && slices.Contains(d.plan.KeyNames(), f.Name)
 }
 
@@ -149,14 +101,14 @@ func (d *Dialect) Check(ctx context.Context, s *Session, t *sqlsink.Table, missi
 	}
 	w := &writer{d, sqlsink.NewRows(d.plan, t, d.plan.ColumnNames()), s}
 	for i, k := range d.plan.Keys {
-		a := columnOf(w.Keys[i]).affinity
+		a := sqlitetable.TypeOf(w.Keys[i]).Affinity
 		if w.Keys[i].Detail != nil && !t.Managed && a != sqlitetable.Text && a != sqlitetable.Blob && !(a == sqlitetable.Integer && (k.Integer || k.Type != "")) {
 			return &subscription.Failure{Fault: subscription.FaultSink, Table: t.Name, Column: k.Name, Message: fmt.Sprintf(
 				"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", sqlitetable.Quote(k.Name))}
 		}
 	}
 	update, insert := w.upsert(w.Trial(filter.Text))
-	for _, text := range []string{update, insert, w.remove()} {
+	for _, text := range []string{update, insert, w.byKey(w.Keys).Delete()} {
 		if _, err := s.Tx.PrepareContext(ctx, text); err != nil {
 			return err
 		}

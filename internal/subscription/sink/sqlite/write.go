@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/sqlitetable"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -72,22 +73,20 @@ func anyOf(key []string) []any {
 	return all
 }
 
-// where returns a clause that compares the columns with parameters.
-func where(columns []*sqlsink.Field) string {
-	return " where " + sqlsink.Join(columns, "{} = ?", " and ")
+// byKey returns the generator of statements whose arguments are the given key.
+func (w *writer) byKey(key []*sqlsink.Field) *sqlitetable.Rows {
+	return &sqlitetable.Rows{Table: &w.Table.Table, Columns: key, Keys: len(key)}
 }
-
-// remove returns the statement that deletes a row.
-func (w *writer) remove() string { return "delete from " + w.Table.Quoted + where(w.Keys) }
 
 // EncodeKey returns the canonical text of a key value.
 func (*writer) EncodeKey(f *sqlsink.Field, value filter.Result) (string, error) {
-	return columnOf(f).key(value)
+	key, err := sqlitetable.TypeOf(f).EncodeKey(sqltable.Mapped(value))
+	return key, sqlsink.ValueFailure(f, err)
 }
 
 // Find returns the keys of the rows that have one of the given keys.
 func (w *writer) Find(ctx context.Context, keys [][]string) (all [][]string, err error) {
-	err = w.lookUp(ctx, w.SelectKeys()+where(w.Keys), keys, func(_ int, rows [][]string) { all = append(all, rows...) })
+	err = w.lookUp(ctx, w.SelectKeys()+w.byKey(w.Keys).Where(), keys, func(_ int, rows [][]string) { all = append(all, rows...) })
 	return all, err
 }
 
@@ -97,8 +96,8 @@ const clearBatchSize = 500
 // DeleteMatching deletes the rows with the given values.
 func (w *writer) DeleteMatching(ctx context.Context, columns []*sqlsink.Field, keys [][]string) error {
 	for part := range slices.Chunk(keys, clearBatchSize) {
-		one := "(" + sqlsink.Join(columns, "?", ", ") + ")"
-		text := fmt.Sprintf("delete from %s where (%s) in (values %s)", w.Table.Quoted, sqlsink.List(columns), strings.Repeat(one+", ", len(part)-1)+one)
+		one := "(" + sqltable.Join(columns, "?", ", ") + ")"
+		text := fmt.Sprintf("delete from %s where (%s) in (values %s)", w.Table.Quoted, sqltable.List(columns), strings.Repeat(one+", ", len(part)-1)+one)
 		if _, err := w.session.Tx.ExecContext(ctx, text, anyOf(slices.Concat(part...))...); err != nil {
 			return failure(err, true)
 		}
@@ -114,7 +113,7 @@ func (w *writer) DeleteSiblings(ctx context.Context, parents []sqlsink.Parent) e
 		keys = append(keys, p.Key)
 	}
 	n := len(keys[0])
-	query := "select " + sqlsink.Join(w.Keys[n:], "cast({} as text)", ", ") + " from " + w.Table.Quoted + where(w.Keys[:n])
+	query := "select " + sqltable.Join(w.Keys[n:], "cast({} as text)", ", ") + " from " + w.Table.Quoted + w.byKey(w.Keys[:n]).Where()
 	err := w.lookUp(ctx, query, keys, func(i int, rows [][]string) {
 		for _, row := range rows {
 			key := slices.Concat(keys[i], row)
@@ -130,7 +129,7 @@ func (w *writer) DeleteSiblings(ctx context.Context, parents []sqlsink.Parent) e
 }
 
 func (w *writer) delete(ctx context.Context, keys [][]string) (err error) {
-	for i, remove := 0, w.remove(); i < len(keys) && err == nil; i++ {
+	for i, remove := 0, w.byKey(w.Keys).Delete(); i < len(keys) && err == nil; i++ {
 		_, err = w.run(ctx, remove, anyOf(keys[i])...)
 	}
 	return err
@@ -155,24 +154,16 @@ func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 
 // upsert returns the statements that write a shape. Their arguments are the values followed by the key.
 func (w *writer) upsert(s *sqlsink.Shape) (update, insert string) {
-	set := s.Others()
-	all, conflict, change := slices.Concat(set, w.Keys), "nothing", sqlsink.Join(w.Keys, "{} = {}", ", ")
-	if len(set) > 0 {
-		change = sqlsink.Join(set, "{} = ?", ", ")
-	}
-	if assignments := s.Set("{} = excluded.{}", "{} = excluded.{}"); assignments != "" {
-		conflict = "update set " + assignments
-	}
-	return "update " + w.Table.Quoted + " set " + change + where(w.Keys), fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s",
-		w.Table.Quoted, sqlsink.List(all), sqlsink.Join(all, "?", ", "), sqlsink.List(w.Keys), conflict)
+	r := &sqlitetable.Rows{Table: &w.Table.Table, Columns: s.Fields, Keys: len(w.Keys)}
+	return r.Update(), r.Upsert(slices.Concat(s.Others(), s.Reset))
 }
 
 // put updates a row if it exists and inserts it otherwise.
 func (w *writer) put(ctx context.Context, s *sqlsink.Shape, c *sqlsink.Change, update, insert string) (err error) {
 	args := make([]any, len(s.At), len(s.Fields))
 	for i, f := range s.Others() {
-		if args[i], err = columnOf(f).write(c.Values[s.At[i]]); err != nil {
-			return err
+		if args[i], err = sqlitetable.TypeOf(f).Encode(sqltable.Mapped(c.Values[s.At[i]])); err != nil {
+			return sqlsink.ValueFailure(f, err)
 		}
 	}
 	if args = append(args, anyOf(c.Key)...); s.UpdateFirst && len(s.Reset) == 0 { // only an insert can supply a default
@@ -191,7 +182,7 @@ func (w *writer) put(ctx context.Context, s *sqlsink.Shape, c *sqlsink.Change, u
 // Versions reads the versions of existing and deleted rows.
 func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sqlsink.Version, error) {
 	var existing, missing, deleted [][]string
-	err := w.lookUp(ctx, "select "+sqlitetable.Quote(w.Plan.Version)+" from "+w.Table.Quoted+where(w.Keys), keys, func(i int, rows [][]string) {
+	err := w.lookUp(ctx, "select "+sqlitetable.Quote(w.Plan.Version)+" from "+w.Table.Quoted+w.byKey(w.Keys).Where(), keys, func(i int, rows [][]string) {
 		if len(rows) > 0 {
 			existing = append(existing, slices.Concat(keys[i], rows[0]))
 		} else {
@@ -205,7 +196,7 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	return sqlsink.ParseVersions(existing, deleted), err
 }
 
-func (w *writer) mark() string { return w.dialect.VersionMark(w.Table.Name, w.Table.TableID) }
+func (w *writer) mark() string { return w.dialect.VersionMark(w.Table.Name, w.Table.ID) }
 
 // recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.
 func (w *writer) recordDeletions(ctx context.Context, changes []*sqlsink.Change) (err error) {

@@ -2,15 +2,12 @@ package sqlsink
 
 import (
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// TableID distinguishes a table from an earlier one with the same name. The zero value means that there is no table.
-type TableID struct {
-	Exists bool
-	// Mark is an OID or a random identifier. It is empty if the table is known only by name.
-	Mark string
-}
+// TableID distinguishes a table from an earlier one with the same name.
+type TableID = sqltable.ID
 
 // Checkpoint is a lane's row, locked by the current transaction.
 type Checkpoint struct {

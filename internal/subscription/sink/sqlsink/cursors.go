@@ -50,7 +50,7 @@ func ParseCheckpoint(rows [][]string) (_ *Checkpoint, err error) {
 		return nil, subscription.ErrCheckpointConflict
 	}
 	row := rows[0]
-	r := &Checkpoint{Stored: TableID{IsTrue(row[6]), row[7]}, Saved: IsTrue(row[8]), label: row[9]}
+	r := &Checkpoint{Stored: TableID{Exists: IsTrue(row[6]), Mark: row[7]}, Saved: IsTrue(row[8]), label: row[9]}
 	r.Paused = IsTrue(row[5])
 	if r.Counter, err = strconv.ParseUint(row[3], 10, 64); err == nil && row[4] != "" {
 		r.Cursor, err = hex.DecodeString(row[4])

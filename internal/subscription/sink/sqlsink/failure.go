@@ -30,3 +30,11 @@ func MissingTableFailure(table, target string) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultSink, Table: table,
 		Message: "table " + target + " does not exist; create it, or remove no_create"}
 }
+
+// ValueFailure returns the failure for an error from encoding a column's value, or nil if err is nil.
+func ValueFailure(f *Field, err error) error {
+	if err == nil {
+		return nil
+	}
+	return MappingFailure(f.Name, err)
+}

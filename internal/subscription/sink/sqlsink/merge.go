@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -20,7 +21,7 @@ type Merge struct {
 // planMerge determines the columns to copy.
 func (s *Sink[S]) planMerge(live, shadow *Table) *Merge {
 	m, r := &Merge{Live: live, Shadow: shadow}, NewRows(s.plan, shadow, s.plan.ColumnNames())
-	for _, f := range shadow.Fields {
+	for _, f := range shadow.Columns {
 		has := live.Find(f.Name)
 		switch {
 		case slices.Contains(r.Keys, f):
@@ -48,13 +49,13 @@ func (s *Sink[S]) extendLive(ctx context.Context, c S) error {
 // statements returns the statements that make the rows of the live table equal to those of the shadow table.
 func (m *Merge) statements(x *Syntax) []string {
 	live, shadow, same, columns := m.Live.Quoted, m.Shadow.Quoted, Same(m.Keys), slices.Concat(m.Keys, m.Others)
-	insert := fmt.Sprintf("insert into %s (%s) %s select %s from %s as n", live, List(columns), x.Overriding, Join(columns, "n.{}", ", "), shadow)
+	insert := fmt.Sprintf("insert into %s (%s) %s select %s from %s as n", live, sqltable.List(columns), x.Overriding, sqltable.Join(columns, "n.{}", ", "), shadow)
 	if len(m.Keys) == 0 {
 		return []string{"delete from " + live, insert}
 	}
 	all := []string{fmt.Sprintf(x.Delete+" where not exists (select 1 from %s as n where %s)", live, shadow, same)}
-	if set := Updatable(m.Others); len(set) > 0 {
-		all = append(all, fmt.Sprintf(x.Update, live, shadow, same, Join(set, x.Assign, ", "), Join(set, x.Differs, " or ")))
+	if set := sqltable.Updatable(m.Others); len(set) > 0 {
+		all = append(all, fmt.Sprintf(x.Update, live, shadow, same, sqltable.Join(set, x.Assign, ", "), sqltable.Join(set, x.Differs, " or ")))
 	}
 	return append(all, fmt.Sprintf("%s where not exists (select 1 from %s as t where %s)", insert, live, same))
 }
@@ -104,12 +105,12 @@ func (s *Sink[S]) switchOver(ctx context.Context, c S, p progress) (done bool, e
 	var id TableID
 	t, label := s.cursors, s.label(s.plan.Live)
 	if !s.plan.Custom() {
-		id = m.Live.TableID
+		id = m.Live.ID
 	}
 	if s.plan.Version != "" {
 		live := t.VersionMark(label, id)
 		all = append(all, fmt.Sprintf("delete from %s where %s = %s", t.deleted, s.syntax.Mark, live),
-			t.moveVersions(t.VersionMark(s.label(m.Shadow.Name), m.Shadow.TableID), live))
+			t.moveVersions(t.VersionMark(s.label(m.Shadow.Name), m.Shadow.ID), live))
 	}
 	for lane, row := range p.rows {
 		if lane.Subscription == p.Rebuilt && len(row.Cursor) > 0 {

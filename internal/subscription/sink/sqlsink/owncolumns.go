@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -62,7 +63,7 @@ func (s *Sink[S]) startRecording(ctx context.Context, c S, lane subscription.Lan
 		if err != nil {
 			return err
 		}
-		for _, f := range t.Fields {
+		for _, f := range t.Columns {
 			names = append(names, f.Name)
 		}
 	}
@@ -73,5 +74,5 @@ func (s *Sink[S]) startRecording(ctx context.Context, c S, lane subscription.Lan
 func (s *Sink[S]) ownColumns(ctx context.Context, c S, w *Work) ([]*Field, error) {
 	names, err := s.recordedColumns(ctx, c, w.Lane.Subscription)
 	written := w.Table.named(append(names, w.Batch.Columns...))
-	return slices.DeleteFunc(Updatable(w.Table.Fields), func(f *Field) bool { return f.Generated || !slices.Contains(written, f) }), err
+	return slices.DeleteFunc(sqltable.Updatable(w.Table.Columns), func(f *Field) bool { return f.Generated || !slices.Contains(written, f) }), err
 }

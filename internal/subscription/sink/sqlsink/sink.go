@@ -251,7 +251,7 @@ func (s *Sink[S]) diagnose(ctx context.Context, c S, w *Work, err error) error {
 			if f != nil && f.Fault == subscription.FaultEvent && errs.AsPanic(err) == nil { // the guard may be the cause
 				return failed
 			}
-		case now.TableID != w.Table.TableID:
+		case now.ID != w.Table.ID:
 			return subscription.ErrCheckpointConflict // Load decides how to continue
 		case !reflect.DeepEqual(now, w.Table):
 			s.known.Store(nil)

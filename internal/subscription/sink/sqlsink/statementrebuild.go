@@ -81,7 +81,7 @@ func (s *Sink[S]) inspectStatementTable(ctx context.Context, c S, table string, 
 	case r.referencedBy != "":
 		return "is referenced by a foreign key of " + r.referencedBy, nil
 	}
-	for _, f := range t.Fields {
+	for _, f := range t.Columns {
 		if indexOfTable(tables, f.Name) >= 0 {
 			return "has a column with the same name as table " + f.Name, nil
 		}

@@ -2,63 +2,37 @@ package sqlsink
 
 import (
 	"slices"
-	"strings"
 
+	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// Table is the catalog's description of a table. It is immutable once read.
+// Table is a target table, which need not exist. It is immutable once read.
 type Table struct {
-	// Name has the form of Plan.Table, and Quoted is its SQL.
-	Name, Quoted string
-	TableID
-	Fields []*Field
+	sqltable.Table
+	// Name has the form of Plan.Table.
+	Name string
 	// Managed is set if the sink created the table and adds new columns to it, other than those in Dropped.
 	Managed bool
 	Dropped []string
-	// Strict is set if constraints or triggers check inserted rows beyond their column types.
-	Strict bool
-	// Guard is a SQL condition that becomes false when the table is altered, or "".
-	Guard string
-	// Detail holds whatever else the dialect has read.
-	Detail any
 
 	syntax *Syntax
 }
 
 // Field is a column of a Table.
-type Field struct {
-	Name, Quoted, Type, Comment string
-	// Required is set if an insert must supply a value. Generated is set if the database computes it. Identity is set
-	// if an insert can override the value, but an update cannot set it.
-	Required, Generated, Identity bool
-	// Width ranks the types of a column that is widened on demand. It is 0 for all other columns.
-	Width int
-	// Document, Array and Number are set if the column stores JSON documents, PostgreSQL arrays or numbers.
-	Document, Array, Number bool
-	// Detail holds the dialect's rules for values. It is nil if the table lacks the column.
-	Detail any
-}
+type Field = sqltable.Column
 
 // NewTable returns the description of a table that does not exist, for a dialect to complete.
 func (x *Syntax) NewTable(name, quoted string) *Table {
-	return &Table{Name: name, Quoted: quoted, syntax: x}
-}
-
-// Add appends a column.
-func (t *Table) Add(f *Field) {
-	f.Quoted = t.syntax.Quote(f.Name)
-	t.Fields = append(t.Fields, f)
+	return &Table{Table: sqltable.Table{Quoted: quoted}, Name: name, syntax: x}
 }
 
 // Find returns the named column, or nil.
 func (t *Table) Find(name string) *Field {
-	for _, f := range t.Fields {
-		if f.Name == name || t.syntax.FoldsCase && strings.EqualFold(f.Name, name) {
-			return f
-		}
+	if t.syntax.FoldsCase {
+		return t.ColumnFold(name)
 	}
-	return nil
+	return t.Column(name)
 }
 
 // named returns the columns with the given names. A missing one gets a placeholder, so that the database reports it.
@@ -72,25 +46,8 @@ func (t *Table) named(names []string) []*Field {
 	return fields
 }
 
-// Join substitutes each quoted column name for {} in format and joins the results.
-func Join(fields []*Field, format, between string) string {
-	parts := make([]string, len(fields))
-	for i, f := range fields {
-		parts[i] = strings.ReplaceAll(format, "{}", f.Quoted)
-	}
-	return strings.Join(parts, between)
-}
-
-// List returns the quoted column names, separated by commas.
-func List(fields []*Field) string { return Join(fields, "{}", ", ") }
-
 // Same returns the condition that the rows t and n are equal in the given columns.
-func Same(fields []*Field) string { return Join(fields, "t.{} = n.{}", " and ") }
-
-// Updatable returns the columns that an UPDATE can set.
-func Updatable(fields []*Field) []*Field {
-	return slices.DeleteFunc(slices.Clone(fields), func(f *Field) bool { return f.Identity })
-}
+func Same(fields []*Field) string { return sqltable.Join(fields, "t.{} = n.{}", " and ") }
 
 // Rows identifies the columns of a table that a batch writes.
 type Rows struct {
@@ -109,7 +66,7 @@ func NewRows(p *Plan, t *Table, columns []string) *Rows {
 
 // SelectKeys returns the start of a query for the keys of the table t.
 func (r *Rows) SelectKeys() string {
-	return "select " + Join(r.Keys, r.Table.syntax.ShowKey, ", ") + " from " + r.Table.Quoted + " as t "
+	return "select " + sqltable.Join(r.Keys, r.Table.syntax.ShowKey, ", ") + " from " + r.Table.Quoted + " as t "
 }
 
 // Shape is a group of changes that set the same columns and can be written by one statement.
@@ -128,12 +85,6 @@ type Shape struct {
 // Others returns the columns that are not part of the key.
 func (s *Shape) Others() []*Field { return s.Fields[len(s.Fields)-len(s.At):] }
 
-// Set returns the assignments of an update, or "" if there are none. value and reset are the formats for Join of the
-// columns in Others and in Reset.
-func (s *Shape) Set(value, reset string) string {
-	return strings.Trim(Join(Updatable(s.Others()), value, ", ")+", "+Join(s.Reset, reset, ", "), ", ")
-}
-
 // omits reports whether a value is not written, because its column is generated, is a key column whose name differs in
 // case, or is not created until it has a value.
 func (r *Rows) omits(f *Field, kind filter.Kind) bool {
@@ -147,7 +98,7 @@ func (r *Rows) newShape(at []int) *Shape {
 		s.Fields = append(s.Fields, r.Columns[i])
 	}
 	s.Reset = slices.DeleteFunc(slices.Clone(r.replaced), func(f *Field) bool { return slices.Contains(s.Fields, f) })
-	s.UpdateFirst = r.Table.Strict || slices.ContainsFunc(r.Table.Fields, func(f *Field) bool {
+	s.UpdateFirst = r.Table.Strict || slices.ContainsFunc(r.Table.Columns, func(f *Field) bool {
 		return f.Required && !f.Generated && !slices.Contains(s.Fields, f)
 	})
 	return s
