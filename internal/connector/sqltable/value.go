@@ -65,10 +65,7 @@ func (v *Value) HasSurrogate() bool {
 
 // IsList reports whether v is a JSON list.
 func (v *Value) IsList() bool {
-	if v.IsCaptured() {
-		return v.Text[0] == '['
-	}
-	return v.Kind == filter.JSON && !v.IsObject()
+	return v.Kind == filter.JSON && strings.HasPrefix(v.Text, "[")
 }
 
 // Elements iterates over the elements of a list. They have the list's Source.
