@@ -150,7 +150,15 @@ func (s *Store) loadTables(f *file) (tables []*table, err error) {
 		tables = append(tables, t)
 		return json.Unmarshal(row.Column(2).Bytes(), &t.progress)
 	})
-	return tables, err
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range tables { // earlier releases did not create this index, and results do not depend on it
+		if err := t.indexNumericKeys(f, t.name()); err != nil {
+			s.o.Logger.Warn("cannot index the numeric keys of a view; retrying at the next start", "view", t.def.Name, "error", err)
+		}
+	}
+	return tables, nil
 }
 
 // install makes f the store's file, and starts its goroutines.

@@ -173,7 +173,15 @@ func (t *table) create(f *file) error {
 	if err != nil {
 		return err
 	}
+	if err := t.indexNumericKeys(f, t.internal("")); err != nil {
+		return err
+	}
 	return f.exec(`insert into "@tables" values (?, '{}', '{}')`, t.id)
+}
+
+// indexNumericKeys creates the index for joins of the key to integers, unless the table with the quoted name has it.
+func (t *table) indexNumericKeys(f *file, name string) error {
+	return f.conn.Exec("create index if not exists " + t.internal(" numeric key") + " on " + name + sqlite.NumericKeyIndex)
 }
 
 func (t *table) drop(f *file) error {

@@ -24,6 +24,10 @@ const (
 // The warnings about a statement.
 const (
 	WarnMismatchedComparison WarningCode = "mismatched_comparison"
+	WarnNonNumericOperand    WarningCode = "non_numeric_operand"
+	WarnLocalTime            WarningCode = "local_time"
+	WarnUnindexedJoin        WarningCode = "unindexed_join"
+	WarnUntypedStatement     WarningCode = "untyped_statement"
 )
 
 // Warningf returns a warning with a formatted message.

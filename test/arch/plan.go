@@ -194,7 +194,8 @@ var plan = map[string]rule{
 	"internal/view/feed": {layer: layerServices, imports: []string{"internal/event"}},
 	"internal/view": {layer: layerServices, imports: []string{"internal/view/feed", "internal/view/sqlite", "internal/event", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"}},
-	"internal/view/query":    {layer: layerServices, imports: []string{"internal/view", "internal/view/sqlite", "internal/authz", "internal/event", "internal/gateway", "internal/router"}},
+	"internal/view/typing":   {layer: layerServices, imports: []string{"internal/view/sqlite"}},
+	"internal/view/query":    {layer: layerServices, imports: []string{"internal/view", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"}},
 	"internal/node/viewnode": {layer: layerTop, imports: []string{"internal/node", "internal/view", "internal/view/query"}},
 	"views":                  {layer: layerTop, imports: []string{".", "internal/node/viewnode"}}, // views for an embedded node
 
@@ -428,6 +429,8 @@ var restrictedImports = map[string][]string{
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/readbench", "bench/viewbench"},
+	"github.com/sqlc-dev/meyer":       {"internal/view/typing"},
+	"github.com/cockroachdb/apd":      {"internal/view/sqlite"},
 	"modernc.org":                     {"internal/view/sqlite", "internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"test/sim"},
 	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "test/testkit", "test/testcluster", "test/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},

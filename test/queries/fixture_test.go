@@ -3,6 +3,7 @@ package queries
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,9 +74,18 @@ func (f *fixture) put(topic, key, data string) string {
 
 func (f *fixture) query(sql string, params ...any) *client.QueryResult {
 	f.t.Helper()
-	result, err := f.Query(f.t.Context(), client.Query{SQL: sql, Params: params})
+	return f.run(client.Query{SQL: sql, Params: params})
+}
+
+// run returns the result of a query, whose types must have been inferred.
+func (f *fixture) run(q client.Query) *client.QueryResult {
+	f.t.Helper()
+	result, err := f.Query(f.t.Context(), q)
 	if err != nil {
-		f.t.Fatalf("%s: %v", sql, err)
+		f.t.Fatalf("%s: %v", q.SQL, err)
+	}
+	if slices.Contains(result.WarningCodes, "untyped_statement") {
+		f.t.Errorf("%s: %q", q.SQL, result.Warnings)
 	}
 	return result
 }

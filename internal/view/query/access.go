@@ -25,7 +25,7 @@ var (
 func authorize(a sqlite.Access) error {
 	table := strings.ToLower(a.Table)
 	switch {
-	case slices.Contains(deniedFunctions, strings.ToLower(a.Function)):
+	case slices.Contains(deniedFunctions, strings.ToLower(a.Function)), isInternalFunction(a.Function):
 		return errInvalid("the function %s is not available", a.Function)
 	case a.Function != "", table == eventsName, slices.Contains(tableFunctions, table):
 		return nil
@@ -39,12 +39,17 @@ func errInternalTable(name string) error {
 
 // isRewritten reports whether a table is one that only rewritten statements use.
 func isRewritten(table string) bool {
-	return strings.EqualFold(table, typesName) || strings.EqualFold(table, countsName)
+	return strings.EqualFold(table, countsName)
 }
+
+func isInternalFunction(name string) bool { return strings.HasPrefix(name, sqlite.InternalPrefix) }
 
 // authorizeCompiled is the authorizer for a statement whose views are known and permitted. A table without a column may be
 // a common table expression.
 func (x *execution) authorizeCompiled(a sqlite.Access) error {
+	if isInternalFunction(a.Function) {
+		return nil
+	}
 	if a.Table != "" && (a.Column == "" || isRewritten(a.Table) || slices.Contains(x.statement.views, x.catalog.Owner(a.Table))) {
 		return nil
 	}
@@ -234,6 +239,7 @@ func (x *execution) knownNames(c *conn, s *statement, kind string) (names []stri
 			names = append(names, row.Column(0).Text())
 			return nil
 		})
+		names = slices.DeleteFunc(names, isInternalFunction)
 	}
 	slices.Sort(names)
 	return names

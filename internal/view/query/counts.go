@@ -31,7 +31,10 @@ var (
 	// recordedPushed applies to the query plan.
 	recordedPushed = regexp.MustCompile(`recorded[<>=]`)
 	// countsFunctions lists functions that neither aggregate nor return something else for each row.
-	countsFunctions = []string{"count", "strftime", "date", "datetime", "substr", "now", "like", "glob", "lower", "upper"}
+	countsFunctions = []string{
+		"count", "strftime", "date", "datetime", "substr", "now", "like", "glob", "lower", "upper",
+		"from_zone", sqlite.InternalPrefix + "timestamp",
+	}
 )
 
 // countable reports whether a statement's text allows it to count hours instead of events. If so, it returns the number of
@@ -98,7 +101,7 @@ func (x *execution) countByHour() {
 	}) != nil || bounds != 0 {
 		return
 	}
-	sql := applyEdits(s.sql, edits, func(c edit) string { return c.text })
+	sql := applyEdits(s.sql, edits)
 	if stmt := x.prepareVariant(sql, x.authorizeCompiled); stmt != nil {
 		x.stmt.Close()
 		x.stmt, s.sql, s.countsByType = stmt, sql, byType

@@ -48,7 +48,7 @@ type Engine struct {
 	turns, long, live chan struct{}
 
 	mu         sync.RWMutex
-	statements map[string]*statement
+	statements map[statementKey]*statement
 }
 
 // New returns an Engine, which the caller must close before the views.
@@ -57,7 +57,7 @@ func New(o Options) *Engine {
 		o.Limits = DefaultLimits()
 	}
 	e := &Engine{
-		Options: o, statements: map[string]*statement{},
+		Options: o, statements: map[statementKey]*statement{},
 		turns: make(chan struct{}, o.Limits.Turns), long: make(chan struct{}, o.Limits.Long), live: make(chan struct{}, o.Limits.Live),
 	}
 	e.pool = newPool(e)

@@ -48,8 +48,7 @@ func (e *Engine) openConn(catalog *view.Catalog) (*conn, error) {
 	c := &conn{Conn: db, catalog: catalog, prepared: map[string]*sqlite.Stmt{}}
 	c.begin, err = db.Prepare("pragma schema_version")
 	events := eventsTable{c}
-	err = errors.Join(err, db.AddTable(eventsName, eventColumns, events), db.AddTable(typesName, typeColumns, events),
-		db.AddTable(countsName, countColumns, countsTable{events}))
+	err = errors.Join(err, db.AddTable(eventsName, eventColumns, events), db.AddTable(countsName, countColumns, countsTable{events}))
 	if err != nil {
 		_ = db.Close()
 		return nil, err

@@ -169,7 +169,7 @@ func (p *plan) selection(values []sqlite.Value) (s *selection, ok bool) {
 		case kind == sqlite.Integer && c.column == revisionColumn:
 			s.revision.narrow(c.operator, v.Int())
 		case kind == sqlite.Text && c.column == recordedColumn:
-			if t, ok := sqlite.ParseTimestamp(v.Text()); ok {
+			if t, ok := sqlite.ParseTimeOperand(v.Text()); ok {
 				s.recorded.narrow(c.operator, int64(t.Sub(time.Unix(0, 0)))) // Sub saturates
 			}
 		case kind == sqlite.Text && utf8.Valid(v.Bytes()):

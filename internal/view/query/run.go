@@ -45,7 +45,7 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err := x.compile(wait); err != nil {
 		return err
 	}
-	args, err := arguments(x.statement.parameters, x.params)
+	args, err := arguments(x.statement.parameters, x.params, argument)
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (x *execution) readRows(args []any) (part *gestav1.QueryResponse, err error
 		if more, err := x.stmt.Step(); !more {
 			return part, err
 		}
-		row, rowSize, err := readRow(x.stmt, x.statement.columns)
+		row, rowSize, err := x.readRow()
 		if err != nil {
 			return nil, err
 		}
@@ -246,5 +246,10 @@ func (x *execution) warnings() (warnings []view.Warning) {
 		warnings = append(warnings, view.Warningf(view.WarnMismatchedComparison,
 			"a %s was compared with a value that is not one, so the result may be wrong; write the value like %s", kind, example))
 	}
+	if x.conn.NonNumeric() {
+		warnings = append(warnings, view.Warningf(view.WarnNonNumericOperand,
+			"decimal arithmetic used a value that is not a number, which counts as its leading digits or as 0"))
+	}
+	warnings = append(warnings, x.statement.warnings...)
 	return append(warnings, x.events.warnings()...)
 }

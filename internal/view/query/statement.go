@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ const (
 // views.
 type statement struct {
 	catalog *view.Catalog
-	// sql is the text to run; see rewrite.go and counts.go.
+	// sql is the text to run; see types.go and counts.go.
 	sql        string
 	columns    []*gestav1.Column
 	parameters []string
@@ -31,6 +32,30 @@ type statement struct {
 	events     bool
 	// countsByType means that a count depends on the types of events, so that they must be migrated.
 	countsByType bool
+	// computed reports for each column whether it may have computed decimals.
+	computed []bool
+	warnings []view.Warning
+}
+
+// statementKey has the parts of a request that a statement depends on.
+type statementKey struct {
+	sql        string
+	parameters string // see appendSignature
+	typed      bool
+}
+
+// appendSignature appends the names and types of the parameters.
+func appendSignature(b []byte, params []*gestav1.Parameter) []byte {
+	for _, p := range params {
+		b = binary.AppendUvarint(b, uint64(len(p.GetName())))
+		b = append(b, p.GetName()...)
+		b = append(b, byte(parameterType(p.GetValue())))
+	}
+	return b
+}
+
+func (s *statement) warn(code view.WarningCode, message string) {
+	s.warnings = append(s.warnings, view.Warning{Code: code, Message: strings.ToValidUTF8(message, "\uFFFD")})
 }
 
 func (s *statement) addView(t *view.Table) {
@@ -41,15 +66,16 @@ func (s *statement) addView(t *view.Table) {
 
 // compile sets x.statement. It returns errRestart if a missing table or column may exist now.
 func (x *execution) compile(wait context.Context) error {
+	signature := appendSignature(make([]byte, 0, 64), x.params)
 	x.mu.RLock()
-	s := x.statements[x.sql]
+	s := x.statements[statementKey{x.sql, string(signature), x.typed}]
 	x.mu.RUnlock()
 	if s == nil || s.catalog != x.catalog || slices.ContainsFunc(s.views, func(t *view.Table) bool { return !x.mayRead(t.Topic) }) {
 		var err error
 		if s, err = x.analyze(wait); err != nil {
 			return x.resolve(wait, err)
 		}
-		x.remember(s)
+		x.remember(statementKey{x.sql, string(signature), x.typed}, s)
 	}
 	if x.statement = s; x.follow && s.events {
 		return errLiveEvents()
@@ -57,8 +83,9 @@ func (x *execution) compile(wait context.Context) error {
 	return nil
 }
 
-func (x *execution) remember(s *statement) {
-	if len(x.sql) > maxCachedBytes || len(s.columns) > maxCachedBytes/64 || len(s.parameters) > maxCachedBytes/16 {
+func (x *execution) remember(key statementKey, s *statement) {
+	long := len(x.sql) > maxCachedBytes || len(s.sql) > 4*maxCachedBytes
+	if long || len(s.columns) > maxCachedBytes/64 || len(s.parameters) > maxCachedBytes/16 {
 		return
 	}
 	x.mu.Lock()
@@ -66,7 +93,7 @@ func (x *execution) remember(s *statement) {
 	if len(x.statements) >= maxCachedStatements {
 		clear(x.statements)
 	}
-	x.statements[x.sql] = s
+	x.statements[key] = s
 }
 
 // resolve waits for a definition that provides the name that a statement misses. It returns err if there is none.
@@ -110,7 +137,10 @@ func (x *execution) analyze(wait context.Context) (s *statement, err error) {
 		column := &gestav1.Column{Name: strings.ToValidUTF8(c.Name, "\uFFFD"), Type: c.Type, KeyOf: keyOf(x.catalog.Owner(c.Table), c.Origin)}
 		s.columns = append(s.columns, column)
 	}
-	x.addTypes()
+	s.computed = make([]bool, len(s.columns))
+	if err := x.addTypes(); err != nil {
+		return nil, err
+	}
 	x.countByHour()
 	return s, context.Cause(x.ctx)
 }

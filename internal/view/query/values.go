@@ -19,15 +19,15 @@ func errParams(format string, args ...any) error {
 	return errs.New(errs.Invalid, format, args...).With("field", "params")
 }
 
-// arguments returns the value for each of a statement's parameters, whose names are given with their prefixes.
-func arguments(names []string, params []*gestav1.Parameter) ([]any, error) {
+// arguments converts the value for each of a statement's parameters, whose names are given with their prefixes.
+func arguments[T any](names []string, params []*gestav1.Parameter, convert func(*gestav1.Value) (T, error)) ([]T, error) {
 	if slices.ContainsFunc(params, func(p *gestav1.Parameter) bool { return p.GetName() != "" }) {
-		return namedArguments(names, params)
+		return namedArguments(names, params, convert)
 	}
 	if len(params) != len(names) {
 		return nil, errParams("wrong number of parameters: the statement has %d, and the request has %d", len(names), len(params))
 	}
-	args := make([]any, len(names))
+	args := make([]T, len(names))
 	for i, name := range names {
 		at := i
 		// SQLite takes $2 for a name and numbers it by its first use, but the caller means the second value.
@@ -37,14 +37,14 @@ func arguments(names []string, params []*gestav1.Parameter) ([]any, error) {
 			}
 		}
 		var err error
-		if args[i], err = argument(params[at].GetValue()); err != nil {
+		if args[i], err = convert(params[at].GetValue()); err != nil {
 			return nil, errParams("parameter %d %w", at+1, err)
 		}
 	}
 	return args, nil
 }
 
-func namedArguments(names []string, params []*gestav1.Parameter) ([]any, error) {
+func namedArguments[T any](names []string, params []*gestav1.Parameter, convert func(*gestav1.Value) (T, error)) ([]T, error) {
 	known, used := make([]string, len(names)), map[string]bool{}
 	for i, name := range names {
 		if name == "" || name[0] == '?' {
@@ -52,7 +52,7 @@ func namedArguments(names []string, params []*gestav1.Parameter) ([]any, error) 
 		}
 		known[i], used[name[1:]] = name[1:], true
 	}
-	values := map[string]any{}
+	values := map[string]T{}
 	for _, p := range params {
 		name := p.GetName()
 		_, repeated := values[name]
@@ -65,11 +65,11 @@ func namedArguments(names []string, params []*gestav1.Parameter) ([]any, error) 
 			return nil, errParams("the statement has no parameter %.60q%s", name, suggest.DidYouMean(name, known))
 		}
 		var err error
-		if values[name], err = argument(p.GetValue()); err != nil {
+		if values[name], err = convert(p.GetValue()); err != nil {
 			return nil, errParams("parameter %.60q %w", name, err)
 		}
 	}
-	args := make([]any, len(names))
+	args := make([]T, len(names))
 	for i, name := range known {
 		var ok bool
 		if args[i], ok = values[name]; !ok {
@@ -115,11 +115,12 @@ func argument(v *gestav1.Value) (any, error) {
 const cellBytes = 32
 
 // readRow copies the current row, and returns its approximate size.
-func readRow(s *sqlite.Stmt, columns []*gestav1.Column) (*gestav1.Row, int, error) {
+func (x *execution) readRow() (*gestav1.Row, int, error) {
+	columns := x.statement.columns
 	cells := make([]gestav1.Value, len(columns))
 	row, size := &gestav1.Row{Values: make([]*gestav1.Value, len(columns))}, cellBytes*(len(columns)+1)
 	for i, column := range columns {
-		v, cell := s.Column(i), &cells[i]
+		v, cell := x.stmt.Column(i), &cells[i]
 		row.Values[i] = cell
 		switch kind := v.Kind(); kind {
 		case sqlite.Integer:
@@ -141,7 +142,7 @@ func readRow(s *sqlite.Stmt, columns []*gestav1.Column) (*gestav1.Row, int, erro
 			if kind == sqlite.Blob || !utf8.Valid(b) {
 				cell.Kind = &gestav1.Value_Blob{Blob: slices.Clone(b)}
 			} else {
-				setText(cell, column.Type, b)
+				x.setText(cell, i, b)
 			}
 		}
 	}
@@ -149,17 +150,27 @@ func readRow(s *sqlite.Stmt, columns []*gestav1.Column) (*gestav1.Row, int, erro
 }
 
 // setText sets a cell to a value of its column's type, unless the text does not fit, as can happen in a UNION.
-func setText(cell *gestav1.Value, columnType string, b []byte) {
+func (x *execution) setText(cell *gestav1.Value, column int, b []byte) {
 	text := string(b)
-	switch columnType {
+	if x.statement.computed[column] && !x.typed {
+		switch n := sqlite.Plain(text).(type) {
+		case int64:
+			cell.Kind = &gestav1.Value_Integer{Integer: n}
+			return
+		case float64:
+			cell.Kind = &gestav1.Value_Real{Real: n}
+			return
+		}
+	}
+	switch x.statement.columns[column].Type {
 	case "timestamp":
-		if t, ok := sqlite.ParseTimestamp(text); ok && len(text) == sqlite.TimestampBytes && t.Year() > 0 {
+		if t, ok := sqlite.ParseTimeOperand(text); ok && (x.typed || len(text) == sqlite.TimestampBytes) && t.Year() > 0 {
 			cell.Kind = &gestav1.Value_Timestamp{Timestamp: timestamppb.New(t)}
 			return
 		}
 	case "decimal":
-		if d, ok := sqlite.Decimal(text); ok && d == text {
-			cell.Kind = &gestav1.Value_Decimal{Decimal: text}
+		if d, ok := sqlite.Decimal(text); ok && (x.typed || d == text) {
+			cell.Kind = &gestav1.Value_Decimal{Decimal: d}
 			return
 		}
 	case "json":

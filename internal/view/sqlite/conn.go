@@ -49,6 +49,10 @@ type Conn struct {
 	sandbox  *sandbox
 	tables   []virtualTable
 
+	operands   [2]number // see Result.operand
+	nonNumeric bool      // see NonNumeric
+	zones      map[string]*time.Location
+
 	cursorAt uintptr // the address of cursor
 	cursor   Cursor  // the cursor that was used last
 }

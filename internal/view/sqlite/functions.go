@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"math/big"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -22,6 +20,9 @@ type function struct {
 	takesNull bool
 }
 
+// InternalPrefix starts the names of the functions that only rewritten statements may call.
+const InternalPrefix = "@"
+
 const hasTagIndex = 0
 
 // functions lists the scalar functions of every connection.
@@ -29,12 +30,36 @@ var functions = [...]function{
 	hasTagIndex: {"has_tag", 2, hasTag, false},
 	{"now", 0, now, false},
 	{"search_terms", 1, searchTerms, true},
+	{"at_zone", 2, atZone, false},
+	{"from_zone", 2, fromZone, false},
+
+	{InternalPrefix + "+", 2, binaryFunction(unrounded.Add, false), false},
+	{InternalPrefix + "-", 2, binaryFunction(unrounded.Sub, false), false},
+	{InternalPrefix + "*", 2, binaryFunction(unrounded.Mul, false), false},
+	{InternalPrefix + "/", 2, binaryFunction(divide, false), false},
+	{InternalPrefix + "%", 2, binaryFunction(wide.Rem, false), false},
+	{InternalPrefix + "mod", 2, binaryFunction(wide.Rem, true), false},
+	{InternalPrefix + "floor", 1, unaryFunction(wide.Floor), false},
+	{InternalPrefix + "ceil", 1, unaryFunction(wide.Ceil), false},
+	{InternalPrefix + "ceiling", 1, unaryFunction(wide.Ceil), false},
+	{InternalPrefix + "trunc", 1, unaryFunction(truncate), false},
+	{InternalPrefix + "abs", 1, absDecimal, false},
+	{InternalPrefix + "round", 1, roundDecimal, false},
+	{InternalPrefix + "round", 2, roundDecimal, false},
+	{InternalPrefix + "cast", 1, castDecimal, false},
+	{InternalPrefix + "cast", 2, castDecimal, false},
+	{InternalPrefix + "decimal", 1, toDecimal, false},
+	{InternalPrefix + "plain", 1, toPlain, false},
+	{InternalPrefix + "digits", 1, toDigits, false},
+	{InternalPrefix + "number", 1, toNumber, false},
+	{InternalPrefix + "boolean", 1, toBoolean, false},
+	{InternalPrefix + "timestamp", 1, toTimestamp, false},
 }
 
 var collations = []struct {
 	name    string
 	compare func(a, b string) (order int, valid bool)
-}{{"timestamp", compareTimestamps}, {"decimal", compareDecimals}}
+}{{"timestamp", compareTimestamps}, {"decimal", compareDecimals}, {TimeOrText, compareTimeOrText}}
 
 func (c *Conn) registerFunctions() (err error) {
 	const flags = lib.SQLITE_UTF8 | lib.SQLITE_DETERMINISTIC | lib.SQLITE_INNOCUOUS
@@ -53,10 +78,12 @@ func (c *Conn) registerFunctions() (err error) {
 			return lib.Xsqlite3_create_collation_v2(c.tls, c.db, name, lib.SQLITE_UTF8, uintptr(i), callback(onCompare), 0)
 		})
 	}
-	register("decimal_sum", func(name uintptr) int32 {
-		return lib.Xsqlite3_create_window_function(c.tls, c.db, name, 1, flags, 0,
-			callback(onSumStep), callback(onSumFinal), callback(onSumValue), callback(onSumInverse), 0)
-	})
+	for i, aggregate := range aggregates {
+		register(aggregate, func(name uintptr) int32 {
+			return lib.Xsqlite3_create_window_function(c.tls, c.db, name, 1, flags, uintptr(i),
+				callback(onSumStep), callback(onSumFinal), callback(onSumValue), callback(onSumInverse), 0)
+		})
+	}
 	return err
 }
 
@@ -138,72 +165,18 @@ func searchTerms(r Result, args arguments) {
 	r.Text(`"` + strings.Join(words, `" "`) + `"*`)
 }
 
-// decimalSum is the state of decimal_sum: the number total × 10^-scale.
-type decimalSum struct {
-	total big.Int
-	scale int
-	count int
-}
-
-func (s *decimalSum) add(d decimal, sign int) {
-	shift := func(n *big.Int, digits int) {
-		if digits > 0 {
-			n.Mul(n, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(digits)), nil))
-		}
-	}
-	var term big.Int
-	term.SetString(d.whole+d.fraction, 10)
-	_, low := d.powers()
-	shift(&s.total, -low-s.scale)
-	s.scale = max(s.scale, -low)
-	shift(&term, s.scale+low)
-	if d.negative != (sign < 0) {
-		term.Neg(&term)
-	}
-	s.total.Add(&s.total, &term)
-	s.count += sign
-}
-
-func onSumStep(tls *libc.TLS, ctx uintptr, _ int32, argv uintptr)    { addToSum(tls, ctx, argv, 1) }
-func onSumInverse(tls *libc.TLS, ctx uintptr, _ int32, argv uintptr) { addToSum(tls, ctx, argv, -1) }
-
-func addToSum(tls *libc.TLS, ctx, argv uintptr, sign int) {
-	c, v := connOf(tls), Value{tls, *at[uintptr](argv)}
+// toBoolean converts the text 'true' or 'false' to 1 or 0, and returns other values as toPlain does.
+func toBoolean(r Result, args arguments) {
 	var text string
-	switch v.Kind() {
-	case Null:
-		return
-	case Real:
-		text = strconv.FormatFloat(v.Float(), 'g', -1, 64)
+	if args.at(0).Kind() == Text {
+		text = borrow(args.at(0).Bytes())
+	}
+	switch {
+	case strings.EqualFold(text, "true"):
+		r.Int(1)
+	case strings.EqualFold(text, "false"):
+		r.Int(0)
 	default:
-		text = borrow(v.Bytes())
+		toPlain(r, args)
 	}
-	d, ok := parseDecimal(text)
-	if !ok {
-		Result{c, ctx}.fail("decimal_sum: %.40q is not a number", text)
-		return
-	}
-	key := lib.Xsqlite3_aggregate_context(tls, ctx, 1)
-	if key == 0 {
-		return // SQLite has recorded that it is out of memory
-	}
-	sum, ok := c.objects[key].(*decimalSum)
-	if !ok {
-		sum = &decimalSum{}
-		c.objects[key] = sum
-	}
-	sum.add(d, sign)
-}
-
-func onSumValue(tls *libc.TLS, ctx uintptr) {
-	c := connOf(tls)
-	if sum, ok := c.objects[lib.Xsqlite3_aggregate_context(tls, ctx, 0)].(*decimalSum); ok && sum.count > 0 {
-		d := decimal{negative: sum.total.Sign() < 0, whole: new(big.Int).Abs(&sum.total).String(), exponent: -sum.scale}
-		Result{c, ctx}.Text(d.String())
-	}
-}
-
-func onSumFinal(tls *libc.TLS, ctx uintptr) {
-	onSumValue(tls, ctx)
-	delete(connOf(tls).objects, lib.Xsqlite3_aggregate_context(tls, ctx, 0))
 }

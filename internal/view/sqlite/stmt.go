@@ -115,6 +115,7 @@ func (s *Stmt) bindBytes(i int32, v string, bind func(*libc.TLS, uintptr, int32,
 func (s *Stmt) Step() (bool, error) {
 	if !s.running {
 		s.running, s.c.now, s.c.mismatch, s.c.cause = true, "", "", nil
+		s.c.nonNumeric = false
 	}
 	rc := lib.Xsqlite3_step(s.c.tls, s.p)
 	if rc == lib.SQLITE_ROW || rc == lib.SQLITE_DONE {

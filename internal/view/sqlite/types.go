@@ -23,6 +23,10 @@ func Declaration(columnType string) string {
 	return columnType
 }
 
+// NumericKeyIndex follows the table's name in the definition of the index by which a view's key is joined to an integer.
+// It has no entries for keys that are not numbers.
+const NumericKeyIndex = "(cast(key as numeric)) where key = cast(key as numeric)"
+
 // TypeOf returns the column type for the type name in a Declaration.
 func TypeOf(declared string) string { return strings.TrimSuffix(strings.ToLower(declared), "_text") }
 
@@ -69,8 +73,8 @@ func ParseTimestamp(s string) (time.Time, bool) {
 
 // compareTimestamps is the collation "timestamp". Text that is not a time sorts after all times, and valid is false.
 func compareTimestamps(a, b string) (order int, valid bool) {
-	x, okA := ParseTimestamp(a)
-	y, okB := ParseTimestamp(b)
+	x, okA := ParseTimeOperand(a)
+	y, okB := ParseTimeOperand(b)
 	if okA && okB {
 		return x.Compare(y), true
 	}
@@ -98,7 +102,7 @@ type decimal struct {
 }
 
 func parseDecimal(s string) (d decimal, ok bool) {
-	if s == "" || len(s) > 2*maxDecimalDigits+3 {
+	if s == "" || len(s) > 2*maxDecimalDigits+3+len(realMark) {
 		return d, false
 	}
 	if d.negative = s[0] == '-'; d.negative || s[0] == '+' {

@@ -1,0 +1,150 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/typing"
+)
+
+// addTypes replaces x.stmt, which has been authorized, with the statement that package typing makes of it. That is
+// authorized again.
+func (x *execution) addTypes() error {
+	s := x.statement
+	types, paramsErr := arguments(s.parameters, x.params, func(v *gestav1.Value) (typing.Type, error) {
+		return parameterType(v), nil
+	})
+	edited, err := typing.Rewrite(x.sql, typing.Options{Table: x.describeTable, Parameters: types, Typed: x.typed})
+	var refusal *typing.Refusal
+	switch {
+	case errors.As(err, &refusal): // it may explain paramsErr, as for :total::numeric
+		return errInvalid("%s", strings.ToValidUTF8(refusal.Message, "\uFFFD")).With("sql_offset", strconv.Itoa(refusal.Offset))
+	case paramsErr != nil:
+		return paramsErr
+	case err == nil:
+		err = x.useEdited(edited)
+	}
+	switch {
+	case err == nil || x.ctx.Err() != nil:
+		return context.Cause(x.ctx)
+	case x.Views.Catalog() != x.catalog:
+		return errRestart
+	case x.typed:
+		return errInvalid("the types of the statement cannot be inferred, because %v; simplify it, or run it without typed", err)
+	}
+	s.warn(view.WarnUntypedStatement, fmt.Sprintf("the types of the statement could not be inferred, because %v, "+
+		"so expressions on decimals and timestamps may be wrong; simplify it", err))
+	return nil
+}
+
+func (x *execution) useEdited(edited *typing.Statement) error {
+	s := x.statement
+	if len(edited.Columns) > 0 && len(edited.Columns) != len(s.columns) {
+		return errors.New("its columns could not be determined")
+	}
+	if edited.SQL != s.sql {
+		stmt := x.prepareVariant(edited.SQL, x.authorizeCompiled)
+		if stmt == nil || !slices.Equal(stmt.Parameters(), s.parameters) {
+			stmt.Close()
+			return typing.ErrTooComplex
+		}
+		x.stmt.Close()
+		x.stmt = stmt
+		s.sql = edited.SQL
+	}
+	for i, c := range edited.Columns {
+		s.computed[i] = c.Computed
+		switch column := s.columns[i]; {
+		case x.typed && (isInferred(c.Type) || isInferred(typing.TypeNamed(column.Type))):
+			column.Type = c.Type.Name()
+		case column.Type == "":
+			column.Type = c.Declared.Name()
+		}
+	}
+	if edited.LocalTime {
+		s.warn(view.WarnLocalTime, "the modifier 'localtime' depends on the node's time zone; use at_zone(x, 'Europe/Paris')")
+	}
+	if edited.ScansKeys {
+		s.warn(view.WarnUnindexedJoin, "a join of events.key to an integer column cannot look up the stream; "+
+			"write key = cast(x as text)")
+	}
+	return nil
+}
+
+// isInferred reports whether a typed query reports a type for expressions too. Values of the others need no conversion.
+func isInferred(t typing.Type) bool {
+	return t == typing.Decimal || t == typing.Timestamp || t == typing.Boolean
+}
+
+// describeTable implements typing.Options.Table.
+func (x *execution) describeTable(name string) (columns []typing.TableColumn, err error) {
+	add := func(name, columnType string, indexed bool, key typing.Key) {
+		c := typing.TableColumn{Name: name, Type: typing.TypeNamed(columnType), Indexed: indexed}
+		if name == "key" && key != typing.NoKey {
+			c.Type = typing.Text
+			c.Key = key
+		}
+		columns = append(columns, c)
+	}
+	if t := x.catalog.Tables[name]; t != nil {
+		for _, c := range t.Columns {
+			indexed := c.Name == "key" || slices.ContainsFunc(t.Indexes, func(index []string) bool { return index[0] == c.Name })
+			add(c.Name, c.Type, indexed, typing.NumericKey)
+		}
+		return columns, nil
+	}
+	if name == eventsName {
+		for _, c := range eventColumns {
+			add(c.Name, c.Type, c.Name == "key", typing.TextKey)
+		}
+		return columns, nil
+	}
+	stmt := x.prepareVariant("select * from "+sqlite.Quote(name), x.authorizeCompiled)
+	if stmt == nil {
+		return nil, fmt.Errorf("the table %.60q is unknown", name)
+	}
+	defer stmt.Close()
+	key := typing.NoKey
+	hidden := []string{"json", "root"}
+	if !slices.Contains(tableFunctions, name) { // a full-text table
+		key = typing.TextKey
+		hidden = []string{name, "rank"}
+	}
+	for _, c := range stmt.Columns() {
+		add(c.Name, c.Type, false, key)
+	}
+	for _, name := range hidden {
+		columns = append(columns, typing.TableColumn{Name: name, Hidden: true})
+	}
+	return columns, nil
+}
+
+func parameterType(v *gestav1.Value) typing.Type {
+	switch v := v.GetKind().(type) {
+	case *gestav1.Value_Text, *gestav1.Value_Blob:
+		return typing.Text
+	case *gestav1.Value_Integer:
+		return typing.Integer
+	case *gestav1.Value_Real:
+		return typing.Real
+	case *gestav1.Value_Boolean:
+		return typing.Boolean
+	case *gestav1.Value_Timestamp:
+		return typing.Timestamp
+	case *gestav1.Value_Decimal:
+		return typing.Decimal
+	case *gestav1.Value_Json:
+		if strings.HasPrefix(strings.TrimSpace(v.Json), "[") {
+			return typing.List
+		}
+		return typing.JSON
+	}
+	return typing.Null
+}

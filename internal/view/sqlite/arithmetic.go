@@ -1,0 +1,365 @@
+package sqlite
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/cockroachdb/apd/v3"
+	"modernc.org/libc"
+	lib "modernc.org/sqlite/lib"
+)
+
+// A computed decimal is text that ends with one of these marks. Both are valid exponents, so the collation ignores them,
+// and a stored decimal has none. The mark records which kind of number SQLite's own arithmetic would have returned.
+const (
+	integerMark = "e+0"
+	realMark    = "e-0"
+)
+
+// Computed returns the computed decimal with the given digits.
+func Computed(digits string, isReal bool) string {
+	if isReal {
+		return digits + realMark
+	}
+	return digits + integerMark
+}
+
+// cutMark returns a decimal without its mark, and reports whether it had one.
+func cutMark(text string) (digits string, computed bool) {
+	if digits, ok := strings.CutSuffix(text, realMark); ok {
+		return digits, true
+	}
+	return strings.CutSuffix(text, integerMark)
+}
+
+// Plain returns a computed decimal as an int64 or the nearest float64. It returns nil for other text.
+func Plain(text string) any {
+	digits, computed := cutMark(text)
+	if !computed {
+		return nil
+	}
+	if strings.HasSuffix(text, integerMark) {
+		whole, fraction, _ := strings.Cut(digits, ".")
+		if n, err := strconv.ParseInt(whole, 10, 64); err == nil && strings.Trim(fraction, "0") == "" {
+			return n
+		}
+	}
+	if f, err := strconv.ParseFloat(digits, 64); err == nil || math.IsInf(f, 0) {
+		return f
+	}
+	return nil
+}
+
+// The operands have at most maxDecimalDigits on each side of the point, so the operations of these contexts cannot fail.
+var (
+	// unrounded adds, subtracts and multiplies.
+	unrounded = &apd.BaseContext
+	// wide is for the exact operations that require a precision. Both it and quotient round halves away from zero.
+	wide     = apd.BaseContext.WithPrecision(3 * maxDecimalDigits)
+	quotient = apd.BaseContext.WithPrecision(34)
+)
+
+// number is an operand or a result of exact arithmetic.
+type number struct {
+	apd.Decimal
+	isReal bool
+}
+
+// set converts a value that is not NULL. It reports false if that is not a number, in which case n has its numeric prefix.
+func (n *number) set(v Value) bool {
+	kind := v.Kind()
+	if kind == Integer {
+		n.SetInt64(v.Int())
+		n.isReal = false
+		return true
+	}
+	if kind != Real && n.parse(strings.TrimSpace(borrow(v.Bytes()))) {
+		return true
+	}
+	f := v.Float()
+	if math.IsInf(f, 0) {
+		n.SetFinite(int64(math.Copysign(1, f)), maxDecimalDigits-1) // as SQLite writes infinity
+	} else {
+		n.parse(strconv.FormatFloat(f, 'f', -1, 64))
+	}
+	n.isReal = kind == Real
+	return kind == Real
+}
+
+func (n *number) parse(text string) bool {
+	digits, computed := cutMark(text)
+	d, ok := parseDecimal(digits)
+	if !ok {
+		return false
+	}
+	const uint64Digits = 19
+	if len(d.whole)+len(d.fraction) <= uint64Digits {
+		small, _ := strconv.ParseUint(d.whole+d.fraction, 10, 64)
+		n.Coeff.SetUint64(small)
+	} else {
+		n.Coeff.SetString(d.whole+d.fraction, 10)
+	}
+	n.Negative = d.negative
+	n.Exponent = int32(d.exponent - len(d.fraction))
+	n.isReal = n.Exponent != 0
+	if computed {
+		n.isReal = strings.HasSuffix(text, realMark)
+	}
+	return true
+}
+
+func (n *number) digits() string {
+	if n.IsZero() {
+		n.Negative = false
+		n.Exponent = min(n.Exponent, 0)
+	}
+	return n.Text('f')
+}
+
+// round gives n a number of decimal places, which may be negative.
+func (n *number) round(places int64) {
+	places = min(max(places, -maxDecimalDigits-1), maxDecimalDigits)
+	_, _ = wide.Quantize(&n.Decimal, &n.Decimal, int32(-places))
+}
+
+// divide is like apd.Context.Quo, but keeps no more trailing zeros than x has decimal places.
+func divide(d, x, y *apd.Decimal) (apd.Condition, error) {
+	exponent := min(x.Exponent, 0)
+	condition, err := quotient.Quo(d, x, y)
+	if err != nil {
+		return condition, err
+	}
+	d.Reduce(d)
+	if d.Exponent > exponent {
+		return wide.Quantize(d, d, exponent)
+	}
+	return condition, nil
+}
+
+func truncate(d, x *apd.Decimal) (apd.Condition, error) {
+	if x.Negative {
+		return wide.Ceil(d, x)
+	}
+	return wide.Floor(d, x)
+}
+
+// NonNumeric reports whether the latest statement used a value that is not a number in decimal arithmetic.
+func (c *Conn) NonNumeric() bool { return c.nonNumeric }
+
+// operand converts argument i, which must be 0 or 1. The connection owns the result, to avoid an allocation for each row.
+func (r Result) operand(args arguments, i int) *number {
+	n := &r.c.operands[i]
+	if !n.set(args.at(i)) {
+		r.c.nonNumeric = true
+	}
+	return n
+}
+
+func (r Result) computed(n *number) {
+	digits := n.digits()
+	if len(digits) > maxDecimalDigits {
+		if _, ok := parseDecimal(digits); !ok {
+			r.fail("a decimal result has more than %d digits before or after the point; round intermediate results, "+
+				"or use cast(x as real)", maxDecimalDigits)
+			return
+		}
+	}
+	r.Text(Computed(digits, n.isReal))
+}
+
+// binaryFunction returns the function for an operator. As in SQLite, division by zero is NULL.
+func binaryFunction(operation func(d, x, y *apd.Decimal) (apd.Condition, error), alwaysReal bool) func(Result, arguments) {
+	return func(r Result, args arguments) {
+		x, y := r.operand(args, 0), r.operand(args, 1)
+		result := number{isReal: alwaysReal || x.isReal || y.isReal}
+		if _, err := operation(&result.Decimal, &x.Decimal, &y.Decimal); err == nil {
+			r.computed(&result)
+		}
+	}
+}
+
+func unaryFunction(operation func(d, x *apd.Decimal) (apd.Condition, error)) func(Result, arguments) {
+	return func(r Result, args arguments) {
+		x := r.operand(args, 0)
+		result := number{isReal: x.isReal}
+		_, _ = operation(&result.Decimal, &x.Decimal)
+		r.computed(&result)
+	}
+}
+
+// isStoredText reports whether plain SQLite would have received text, and not a number.
+func isStoredText(v Value) bool {
+	if v.Kind() != Text {
+		return false
+	}
+	_, computed := cutMark(borrow(v.Bytes()))
+	return !computed
+}
+
+func absDecimal(r Result, args arguments) {
+	x := r.operand(args, 0)
+	x.Negative = false
+	x.isReal = x.isReal || isStoredText(args.at(0))
+	r.computed(x)
+}
+
+func roundDecimal(r Result, args arguments) {
+	var places int64
+	if len(args.values) > 1 {
+		places = args.at(1).Int()
+	}
+	x := r.operand(args, 0)
+	x.round(places)
+	x.isReal = true
+	r.computed(x)
+}
+
+// castDecimal takes a value and, optionally, a number of decimal places.
+func castDecimal(r Result, args arguments) {
+	x := r.operand(args, 0)
+	if isStoredText(args.at(0)) {
+		var fraction apd.Decimal
+		x.Modf(nil, &fraction)
+		x.isReal = !fraction.IsZero()
+	}
+	if len(args.values) > 1 {
+		x.round(args.at(1).Int())
+	}
+	r.computed(x)
+}
+
+// toDecimal converts a number to a computed decimal, and returns other values unchanged.
+func toDecimal(r Result, args arguments) {
+	if kind := args.at(0).Kind(); kind == Integer || kind == Real {
+		r.computed(r.operand(args, 0))
+		return
+	}
+	r.value(args.at(0))
+}
+
+// toPlain reverses toDecimal.
+func toPlain(r Result, args arguments) {
+	v := args.at(0)
+	var plain any
+	if v.Kind() == Text {
+		plain = Plain(borrow(v.Bytes()))
+	}
+	switch n := plain.(type) {
+	case int64:
+		r.Int(n)
+	case float64:
+		r.float(n)
+	default:
+		r.value(v)
+	}
+}
+
+func toDigits(r Result, args arguments) {
+	digits, _ := cutMark(args.at(0).Text())
+	r.Text(digits)
+}
+
+// toNumber converts a decimal for a comparison with a numeric column, whose index can then be used. It does not round a
+// fraction to an integer, unless the number is too large for a float64 to have one.
+func toNumber(r Result, args arguments) {
+	var x number
+	if !x.set(args.at(0)) {
+		r.c.mismatch = "decimal"
+		r.value(args.at(0))
+		return
+	}
+	if n, err := x.Int64(); err == nil {
+		r.Int(n)
+		return
+	}
+	f, _ := x.Float64() // an overflow yields an infinity
+	if f == math.Trunc(f) && math.Abs(f) < 1<<52 {
+		f = math.Nextafter(f, math.Inf(x.Cmp(apd.New(int64(f), 0))))
+	}
+	r.float(f)
+}
+
+func (r Result) float(f float64) { lib.Xsqlite3_result_double(r.c.tls, r.p, f) }
+func (r Result) value(v Value)   { lib.Xsqlite3_result_value(r.c.tls, r.p, v.p) }
+
+// The aggregates, which are also window functions.
+const (
+	decimalSumAggregate = iota
+	sumAggregate
+	totalAggregate
+	avgAggregate
+)
+
+var aggregates = [...]string{
+	decimalSumAggregate: "decimal_sum",
+	sumAggregate:        InternalPrefix + "sum",
+	totalAggregate:      InternalPrefix + "total",
+	avgAggregate:        InternalPrefix + "avg",
+}
+
+// decimalSum is the state of an aggregate.
+type decimalSum struct {
+	number
+	count int64
+}
+
+func onSumStep(tls *libc.TLS, ctx uintptr, _ int32, argv uintptr)    { addToSum(tls, ctx, argv, 1) }
+func onSumInverse(tls *libc.TLS, ctx uintptr, _ int32, argv uintptr) { addToSum(tls, ctx, argv, -1) }
+
+func addToSum(tls *libc.TLS, ctx, argv uintptr, sign int64) {
+	c := connOf(tls)
+	v := Value{tls, *at[uintptr](argv)}
+	if v.Kind() == Null {
+		return
+	}
+	term := &c.operands[0]
+	if !term.set(v) {
+		if lib.Xsqlite3_user_data(tls, ctx) == decimalSumAggregate {
+			Result{c, ctx}.fail("decimal_sum: %.40q is not a number", v.Bytes())
+			return
+		}
+		c.nonNumeric = true
+		term.isReal = true
+	}
+	key := lib.Xsqlite3_aggregate_context(tls, ctx, 1)
+	if key == 0 {
+		return // SQLite has recorded that it is out of memory
+	}
+	sum, ok := c.objects[key].(*decimalSum)
+	if !ok {
+		sum = &decimalSum{}
+		c.objects[key] = sum
+	}
+	term.Negative = term.Negative != (sign < 0)
+	_, _ = unrounded.Add(&sum.Decimal, &sum.Decimal, &term.Decimal)
+	sum.isReal = sum.isReal || term.isReal
+	sum.count += sign
+}
+
+func onSumValue(tls *libc.TLS, ctx uintptr) {
+	r := Result{connOf(tls), ctx}
+	sum, ok := r.c.objects[lib.Xsqlite3_aggregate_context(tls, ctx, 0)].(*decimalSum)
+	if !ok {
+		sum = &decimalSum{}
+	}
+	switch aggregate := lib.Xsqlite3_user_data(tls, ctx); {
+	case aggregate == totalAggregate:
+		sum.isReal = true
+		r.computed(&sum.number)
+	case sum.count == 0:
+	case aggregate == decimalSumAggregate:
+		r.Text(sum.digits())
+	case aggregate == sumAggregate:
+		r.computed(&sum.number)
+	default:
+		mean := number{isReal: true}
+		_, _ = divide(&mean.Decimal, &sum.Decimal, apd.New(sum.count, 0))
+		r.computed(&mean)
+	}
+}
+
+func onSumFinal(tls *libc.TLS, ctx uintptr) {
+	onSumValue(tls, ctx)
+	delete(connOf(tls).objects, lib.Xsqlite3_aggregate_context(tls, ctx, 0))
+}

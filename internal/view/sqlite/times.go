@@ -1,0 +1,111 @@
+package sqlite
+
+import (
+	"regexp"
+	"strings"
+	"time"
+	_ "time/tzdata" // for systems without a time zone database
+)
+
+// ParseTimeOperand is like ParseTimestamp, but also accepts a year, and a date with an hour. A statement may compare a
+// timestamp with these, whereas a view does not store them.
+func ParseTimeOperand(s string) (time.Time, bool) {
+	switch len(s) {
+	case len("2006"):
+		s += "-01"
+	case len("2006-01-02T15"):
+		s += ":00"
+	}
+	return ParseTimestamp(s)
+}
+
+// TimeOrText names the collation for text that need not be a time. It compares a time as its stored form, and other text
+// as it is.
+const TimeOrText = InternalPrefix + "time"
+
+func compareTimeOrText(a, b string) (order int, valid bool) {
+	stored := func(s string) string {
+		if t, ok := ParseTimeOperand(s); ok && len(s) >= len(time.DateOnly) {
+			return Timestamp(t)
+		}
+		return s
+	}
+	return strings.Compare(stored(a), stored(b)), true
+}
+
+// timeArgument fails the function if v is not a time.
+func (r Result) timeArgument(v Value) (time.Time, bool) {
+	if v.Kind() == Text {
+		if t, ok := ParseTimeOperand(borrow(v.Bytes())); ok {
+			return t, true
+		}
+	}
+	r.fail("%.40q is not a time; write it like '2026-03-01 09:00:00', or use datetime(x, 'unixepoch') for seconds", v.Bytes())
+	return time.Time{}, false
+}
+
+// zoneName excludes the files of the time zone database that are not zones, such as localtime.
+var zoneName = regexp.MustCompile(`^[A-Z][\w+-]{1,30}(/[A-Z][\w+-]{1,30}){0,2}$`)
+
+// maxCachedZones exceeds the number of zones. A file system that ignores case accepts many more names.
+const maxCachedZones = 1024
+
+// zoneArgument fails the function, and returns nil, if v is not the name of a time zone.
+func (r Result) zoneArgument(v Value) *time.Location {
+	if zone := r.c.zones[string(v.Bytes())]; zone != nil {
+		return zone
+	}
+	name := v.Text()
+	var zone *time.Location
+	if zoneName.MatchString(name) && name != "Local" {
+		zone, _ = time.LoadLocation(name)
+	}
+	if zone == nil {
+		r.fail("unknown time zone %.60q; use an IANA name such as 'America/New_York' or 'UTC'", name)
+		return nil
+	}
+	if r.c.zones == nil || len(r.c.zones) >= maxCachedZones {
+		r.c.zones = map[string]*time.Location{}
+	}
+	r.c.zones[name] = zone
+	return zone
+}
+
+func toTimestamp(r Result, args arguments) {
+	if t, ok := r.timeArgument(args.at(0)); ok {
+		r.Text(Timestamp(t))
+	}
+}
+
+// atZone returns the local time of an instant.
+func atZone(r Result, args arguments) {
+	t, ok := r.timeArgument(args.at(0))
+	if zone := r.zoneArgument(args.at(1)); ok && zone != nil {
+		r.Text(t.In(zone).Format("2006-01-02 15:04:05.999999999"))
+	}
+}
+
+// fromZone returns the instant of a local time. A repeated or skipped time takes the later of its two readings, which
+// time.Date does not guarantee.
+func fromZone(r Result, args arguments) {
+	local, ok := r.timeArgument(args.at(0))
+	zone := r.zoneArgument(args.at(1))
+	if !ok || zone == nil {
+		return
+	}
+	offsetAt := func(t time.Time) time.Duration {
+		_, seconds := t.In(zone).Zone()
+		return time.Duration(seconds) * time.Second
+	}
+	const day = 24 * time.Hour
+	offset := offsetAt(local.Add(day))
+	if offsetAt(local.Add(-offset)) != offset {
+		offset = offsetAt(local.Add(-day))
+	}
+	t := local.Add(-offset)
+	if t.Year() < 0 || t.Year() > 9999 {
+		r.fail("from_zone: the result is not between the years 0 and 9999")
+		return
+	}
+	r.Text(Timestamp(t))
+}

@@ -1,0 +1,72 @@
+package typing
+
+import (
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+)
+
+// castAlternatives lists types that SQLite would take for numeric, with what to write instead.
+var castAlternatives = map[string]string{
+	"time":     "time(x)",
+	"timetz":   "time(x)",
+	"interval": "a modifier, as in datetime(x, '+7 days')",
+	"json":     "json(x)",
+	"jsonb":    "json(x)",
+	"uuid":     "cast(x as text)",
+}
+
+func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
+	x := r.expr(e.X, s)
+	var target ast.TypeName
+	if e.Type != nil {
+		target = *e.Type
+	}
+	name, _, _ := strings.Cut(fold(target.Name), " ")
+	if alternative := castAlternatives[name]; alternative != "" {
+		r.refuse(e.Span, "there is no cast to %s; use %s", name, alternative)
+	}
+	v := r.compose(e, traits{typ: affinityOf(fold(target.Name)), affinity: true}, x)
+	switch {
+	case name == "date":
+		return v.replace(dateText, "date("+x.plain().sql+")")
+	case name == "timestamp", name == "timestamptz", name == "datetime":
+		v = v.replace(Timestamp, call("timestamp", x.plain().sql))
+		v.declared = Timestamp
+	case name == "boolean", name == "bool":
+		return v.replace(Boolean, "cast("+call("boolean", x.sql)+" as numeric)")
+	case name == "decimal", name == "numeric" && (x.typ == Decimal || len(target.Args) > 0):
+		r.refuseTime(x)
+		args := []string{x.operand()}
+		if len(target.Args) == 2 {
+			args = append(args, target.Args[1])
+		}
+		v.sql = call("cast", args...)
+		v.traits = computedDecimal
+	case v.typ.isNumber(): // SQLite reads the digits of a computed decimal itself
+	case x.computed && r.Typed:
+		return r.compose(e, v.traits, x.replace(Text, call("digits", x.sql)))
+	case x.declared != Unknown: // the text of a typed call keeps its collation, like that of a column
+		v = v.withCollation(x.declared.Name())
+		v.collation = x.declared.Name()
+	default:
+		return r.compose(e, v.traits, x.plain())
+	}
+	return v
+}
+
+// affinityOf returns the result type of SQLite's own cast to a type name.
+func affinityOf(name string) Type {
+	has := func(part string) bool { return strings.Contains(name, part) }
+	switch {
+	case has("int"):
+		return Integer
+	case has("char"), has("clob"), has("text"):
+		return Text
+	case has("blob"):
+		return Unknown
+	case has("real"), has("floa"), has("doub"):
+		return Real
+	}
+	return number
+}

@@ -1,0 +1,247 @@
+package typing
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sqlc-dev/meyer/ast"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// compare converts the operands of a comparison of the first value with each of the others. If equality is set, their
+// order does not matter.
+func compare(values []value, equality bool) {
+	var written, collation string
+	for _, v := range values {
+		written = cmp.Or(written, v.collation)
+	}
+	switch {
+	case slices.ContainsFunc(values, func(v value) bool { return v.collated && v.collation != "" }):
+		convert(values, Unknown) // the author has chosen the collation
+	case anyIs(values, Timestamp):
+		collation = compareTimestamps(values)
+	case anyIs(values, Decimal):
+		collation = compareDecimals(values, equality)
+	case anyIs(values, dateText), anyIs(values, timeText):
+		collation = compareTimeTexts(values)
+	case anyIs(values, Boolean):
+		compareBooleans(values)
+	case equality:
+		compareKeys(values)
+	}
+	first := values[0]
+	spreads := slices.ContainsFunc(values, func(v value) bool { return v.spreads })
+	hasCollation := first.collated && first.typ.Name() == collation
+	if spreads || (collation != "" && (!hasCollation || written != "")) {
+		values[0] = first.withCollation(cmp.Or(collation, written, "binary"))
+	}
+}
+
+// searchedColumn returns the operand with which all others are compared, if it is a column and so may have an index.
+func searchedColumn(values []value, types ...Type) (value, bool) {
+	if len(values) > 2 {
+		values = values[:1]
+	}
+	for _, v := range values {
+		if v.column != nil && slices.Contains(types, v.typ) {
+			return v, true
+		}
+	}
+	return value{}, false
+}
+
+func compareTimestamps(values []value) (collation string) {
+	c, ok := searchedColumn(values, Text, Unknown)
+	if ok && c.affinity && every(values, func(v value) bool { return v.typ != Timestamp || v.parameter }) {
+		return ""
+	}
+	for i, v := range values {
+		if v.typ.isNumber() || v.typ == Unknown {
+			values[i] = v.text() // so that the collation sees a number, and warns
+		}
+	}
+	return Timestamp.Name()
+}
+
+func compareDecimals(values []value, equality bool) (collation string) {
+	if _, ok := searchedColumn(values, Integer, Real); ok {
+		for i, v := range values {
+			if v.typ == Decimal {
+				values[i] = v.replace(number, call("number", v.sql))
+			}
+		}
+		return ""
+	}
+	c, ok := searchedColumn(values, Text)
+	if ok && equality && c.indexed {
+		convert(values, Unknown)
+		return ""
+	}
+	convert(values, Decimal)
+	return Decimal.Name()
+}
+
+func compareTimeTexts(values []value) (collation string) {
+	isDate := func(v value) bool {
+		text, ok := v.stringLiteral()
+		return v.typ == dateText || (ok && len(text) <= len(time.DateOnly))
+	}
+	c, ok := searchedColumn(values, Text, Unknown)
+	if (ok && c.affinity) || every(values, isDate) {
+		return ""
+	}
+	return sqlite.TimeOrText
+}
+
+func compareBooleans(values []value) {
+	for i, v := range values {
+		if (v.typ == Text || v.typ == Unknown) && !v.affinity {
+			values[i] = v.replace(Unknown, call("boolean", v.sql))
+		}
+	}
+}
+
+// compareKeys converts the numbers that are compared with a text column.
+func compareKeys(values []value) {
+	at := slices.IndexFunc(values, func(v value) bool { return v.typ == Text && (v.column != nil || v.key != NoKey) })
+	if at < 0 {
+		return
+	}
+	isKey := values[at].key != NoKey
+	for i, v := range values {
+		// SQLite converts a value without an affinity itself, but only after a virtual table has ignored it.
+		if v.isUntyped() && (v.column != nil || v.affinity || isKey || (at > 0 && len(values) > 2)) {
+			values[i] = v.text()
+		}
+	}
+}
+
+// isUntyped reports whether v may be a number to which SQLite does not convert the text of a column.
+func (v value) isUntyped() bool { return v.typ == Unknown || (v.typ.isNumber() && !v.affinity) }
+
+// row is an operand of a comparison: a single value, a row value or a subquery.
+type row struct {
+	fields []value
+	// render returns the operand after its fields have been converted.
+	render func() value
+}
+
+func (r *rewriter) row(e ast.Expr, s *scope) row {
+	var fields []value
+	switch inner := unparen(e).(type) {
+	case *ast.VectorExpr:
+		fields = r.exprs(s, inner.List...)
+		return row{fields, func() value { return r.compose(e, traits{}, fields...) }}
+	case *ast.SubqueryExpr:
+		rows := r.query(inner.Select, s.inside(), nil)
+		if len(rows.columns) != 1 {
+			return subqueryRow(rows)
+		}
+		fields = []value{r.compose(e, rows.columns[0].traits, value{edit: rows.edit})}
+	default:
+		fields = r.exprs(s, e)
+	}
+	return row{fields, func() value { return fields[0] }}
+}
+
+// subqueryRow converts the columns of a subquery from the outside, so that its own clauses are not affected.
+func subqueryRow(rows relation) row {
+	var names []string
+	var fields []value
+	for i, c := range rows.columns {
+		names = append(names, sqlite.Quote("@"+strconv.Itoa(i)))
+		field := value{edit: edit{sql: names[i]}, traits: c.traits, column: c}
+		field.spreads = c.spreads
+		field.collation = c.collation
+		fields = append(fields, field)
+	}
+	return row{fields, func() value {
+		var list []string
+		for _, f := range fields {
+			list = append(list, f.sql)
+		}
+		v := value{edit: rows.edit}
+		if !slices.Equal(list, names) {
+			v.sql = fmt.Sprintf(`with "@rows"(%s) as (%s) select %s from "@rows"`,
+				strings.Join(names, ", "), v.sql, strings.Join(list, ", "))
+		}
+		return v
+	}}
+}
+
+// compareRows returns the edited operands of a comparison; see compare.
+func (r *rewriter) compareRows(equality bool, s *scope, operands ...ast.Expr) []value {
+	var rows []row
+	for _, e := range operands {
+		rows = append(rows, r.row(e, s))
+	}
+	return r.compareFields(equality, rows...)
+}
+
+func (r *rewriter) compareFields(equality bool, rows ...row) []value {
+	if slices.ContainsFunc(rows, func(o row) bool { return len(o.fields) != len(rows[0].fields) }) {
+		r.fail(errWidth)
+		return nil
+	}
+	values := make([]value, len(rows))
+	for field := range rows[0].fields {
+		for i, o := range rows {
+			values[i] = o.fields[field]
+		}
+		compare(values, equality)
+		for i, o := range rows {
+			o.fields[field] = values[i]
+		}
+	}
+	for i, o := range rows {
+		values[i] = o.render()
+	}
+	return values
+}
+
+func (r *rewriter) in(e *ast.InExpr, s *scope) value {
+	rows := []row{r.row(e.X, s)}
+	query := e.Select
+	if len(e.List) == 1 {
+		if inner, ok := unparen(e.List[0]).(*ast.SubqueryExpr); ok { // SQLite ignores the second parentheses
+			query = inner.Select
+		}
+	}
+	switch {
+	case query != nil:
+		rows = append(rows, subqueryRow(r.query(query, s.inside(), nil)))
+	case e.Table != nil:
+		rows = append(rows, r.tableRow(e, s))
+	default:
+		for _, item := range e.List {
+			o := r.row(item, s)
+			if anyIs(o.fields, List) && !anyIs(rows[0].fields, JSON) {
+				r.refuse(spanOf(item), "a list parameter is a single JSON value; write in (select value from json_each(%.60s))",
+					r.original(spanOf(item)).sql)
+			}
+			for i := range o.fields {
+				o.fields[i].affinity = false // as SQLite treats the items of a list
+			}
+			rows = append(rows, o)
+		}
+	}
+	return r.compose(e, condition, r.compareFields(true, rows...)...)
+}
+
+// tableRow returns the right operand of "x in table".
+func (r *rewriter) tableRow(e *ast.InExpr, s *scope) row {
+	table := r.splice(ast.Span{Start: e.Table.Pos(), Stop: e.End()}, editsOf(r.plainExprs(s, e.Args...))...)
+	table.sql = "select * from " + table.sql
+	columns := slices.DeleteFunc(r.table(e.Table, s.inside()).columns, func(c *column) bool { return c.hidden })
+	inner := subqueryRow(relation{table, columns})
+	return row{inner.fields, func() value {
+		v := inner.render()
+		v.sql = "(" + v.sql + ")"
+		return v
+	}}
+}

@@ -1,0 +1,237 @@
+package typing
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+var (
+	condition       = traits{typ: Boolean}
+	computedDecimal = traits{typ: Decimal, computed: true}
+)
+
+// expr infers the type of an expression and edits it. An absent expression yields an empty edit.
+func (r *rewriter) expr(e ast.Expr, s *scope) value {
+	if e == nil || !r.spend(nodeWork) {
+		return value{}
+	}
+	switch e := e.(type) {
+	case *ast.Literal:
+		return r.literal(e)
+	case *ast.BindParam:
+		return r.parameter(e)
+	case *ast.Ident, *ast.QualifiedRef:
+		return r.reference(e, s)
+	case *ast.ParenExpr:
+		v := r.expr(e.X, s)
+		v.edit = r.splice(e.Span, v.edit)
+		return v
+	case *ast.UnaryExpr:
+		return r.unary(e, s)
+	case *ast.BinaryExpr:
+		return r.binary(e, s)
+	case *ast.IsExpr:
+		return r.is(e, s)
+	case *ast.BetweenExpr:
+		return r.compose(e, condition, r.compareRows(false, s, e.X, e.Lo, e.Hi)...)
+	case *ast.InExpr:
+		return r.in(e, s)
+	case *ast.NullCheckExpr:
+		return r.compose(e, condition, r.expr(e.X, s))
+	case *ast.LikeExpr:
+		return r.compose(e, condition, r.plainExprs(s, e.X, e.Y, e.Escape)...)
+	case *ast.CaseExpr:
+		return r.caseExpr(e, s)
+	case *ast.CastExpr:
+		return r.cast(e, s)
+	case *ast.CollateExpr:
+		return r.collate(e, s)
+	case *ast.FuncCall:
+		return r.function(e, s)
+	case *ast.ExistsExpr:
+		return r.compose(e, condition, value{edit: r.query(e.Select, s.inside(), nil).edit})
+	case *ast.SubqueryExpr:
+		rows := r.query(e.Select, s.inside(), nil)
+		if len(rows.columns) == 0 {
+			return value{}
+		}
+		return r.compose(e, rows.columns[0].traits, value{edit: rows.edit})
+	}
+	r.fail(fmt.Errorf("the expression at offset %d is not supported", e.Pos()))
+	return value{}
+}
+
+func (r *rewriter) exprs(s *scope, list ...ast.Expr) []value {
+	values := make([]value, len(list))
+	for i, e := range list {
+		values[i] = r.expr(e, s)
+	}
+	return values
+}
+
+func (r *rewriter) plainExprs(s *scope, list ...ast.Expr) []value {
+	values := r.exprs(s, list...)
+	convert(values, Unknown)
+	return values
+}
+
+func unparen(e ast.Expr) ast.Expr {
+	for {
+		p, ok := e.(*ast.ParenExpr)
+		if !ok {
+			return e
+		}
+		e = p.X
+	}
+}
+
+var literalTypes = map[ast.LiteralKind]Type{
+	ast.LitNull: Null, ast.LitInteger: Integer, ast.LitFloat: Real, ast.LitString: Text,
+	ast.LitCurrentDate: dateText, ast.LitCurrentTime: Text, ast.LitCurrentTimestamp: timeText,
+}
+
+func (r *rewriter) literal(e *ast.Literal) value {
+	v := r.compose(e, traits{typ: literalTypes[e.Kind]})
+	v.literal = e
+	written := strings.ReplaceAll(e.Raw, "_", "")
+	if digits, ok := sqlite.Decimal(written); ok {
+		if _, err := strconv.ParseInt(written, 10, 64); err != nil {
+			v.typ = Real
+		}
+		v.exact = "'" + sqlite.Computed(digits, v.typ == Real) + "'"
+	}
+	return v
+}
+
+func (r *rewriter) parameter(e *ast.BindParam) value {
+	if name, _, ok := strings.Cut(e.Raw, "::"); ok {
+		r.refuse(e.Span, "casts with :: are not supported; write %.60[1]s alone, or a cast such as cast(%.60[1]s as decimal)", name)
+	}
+	v := r.compose(e, traits{})
+	v.parameter = true
+	if e.Number >= 1 && e.Number <= len(r.Parameters) {
+		v.typ = r.Parameters[e.Number-1]
+	}
+	v.stored = v.typ == Decimal
+	return v
+}
+
+func (r *rewriter) unary(e *ast.UnaryExpr, s *scope) value {
+	x := r.expr(e.X, s)
+	switch e.Op {
+	case ast.OpNot:
+		return r.compose(e, condition, x.plain())
+	case ast.OpBitNot:
+		return r.compose(e, traits{typ: Integer}, x.plain())
+	case ast.OpPlus:
+		v := r.compose(e, traits{typ: x.typ, computed: x.computed, stored: x.stored}, x)
+		v.exact = x.exact
+		return v
+	}
+	zero := value{traits: traits{typ: Integer}, exact: "0"}
+	return r.arithmetic(e, "-", zero, x)
+}
+
+func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
+	result := Integer
+	switch e.Op {
+	case ast.OpEq:
+		return r.equality(e, s, nil)
+	case ast.OpNe, ast.OpLt, ast.OpLe, ast.OpGt, ast.OpGe:
+		return r.compose(e, condition, r.compareRows(e.Op == ast.OpNe, s, e.X, e.Y)...)
+	case ast.OpAdd, ast.OpSub, ast.OpMul, ast.OpDiv, ast.OpMod:
+		return r.arithmetic(e, e.Op.String(), r.expr(e.X, s), r.expr(e.Y, s))
+	case ast.OpAnd, ast.OpOr:
+		result = Boolean
+	case ast.OpConcat:
+		result = Text
+	case ast.OpPtr:
+		result = JSON
+	case ast.OpPtr2:
+		result = Unknown
+	}
+	return r.compose(e, traits{typ: result}, r.plainExprs(s, e.X, e.Y)...)
+}
+
+// operand returns v as an argument of an exact function, which converts numbers itself.
+func (v value) operand() string { return cmp.Or(v.exact, v.sql) }
+
+func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
+	r.refuseTime(x)
+	r.refuseTime(y)
+	isExact := func(v value) bool { return v.exact != "" || v.fits(Integer) }
+	v := r.compose(e, traits{typ: number}, x, y)
+	switch {
+	case x.typ == Decimal || y.typ == Decimal:
+		v.traits = computedDecimal
+		v.sql = call(operator, x.operand(), y.operand())
+	case x.fits(Integer) && y.fits(Integer):
+		v.typ = Integer
+	case isExact(x) && isExact(y):
+		// In total * (1 - 0.07), the factor must not pass through floating point.
+		v.typ = Real
+		v.exact = call(operator, x.operand(), y.operand())
+		r.spend(len(v.exact))
+	}
+	return v
+}
+
+// refuseTime refuses a time as a number, because SQLite would use its year.
+func (r *rewriter) refuseTime(v value) {
+	if v.typ.isTime() {
+		r.refuse(v.span, "arithmetic on a time is not supported; use unixepoch(x) for seconds, julianday(x) for days, "+
+			"or datetime(x, '+7 days')")
+	}
+}
+
+func (r *rewriter) is(e *ast.IsExpr, s *scope) value {
+	switch fold(r.original(spanOf(unparen(e.Y))).sql) {
+	case "null", "true", "false":
+		return r.compose(e, condition, r.expr(e.X, s).plain())
+	}
+	return r.compose(e, condition, r.compareRows(true, s, e.X, e.Y)...)
+}
+
+func (r *rewriter) caseExpr(e *ast.CaseExpr, s *scope) value {
+	tests := []ast.Expr{e.Operand}
+	var results []value
+	for _, w := range e.Whens {
+		tests = append(tests, w.When)
+		results = append(results, r.expr(w.Then, s))
+	}
+	if e.Else != nil {
+		results = append(results, r.expr(e.Else, s))
+	}
+	t := choose(results)
+	if e.Operand == nil {
+		return r.compose(e, t, append(r.plainExprs(s, tests...), results...)...)
+	}
+	return r.compose(e, t, append(r.compareRows(true, s, tests...), results...)...)
+}
+
+func (r *rewriter) collate(e *ast.CollateExpr, s *scope) value {
+	x := r.expr(e.X, s)
+	name := fold(e.Name.Name)
+	t := TypeNamed(name)
+	if t.hasCollation() {
+		operand := []value{x}
+		v := r.compose(e, convert(operand, t), operand...)
+		v.collated = true
+		v.spreads = true
+		return v
+	}
+	x = x.plain()
+	v := r.compose(e, traits{typ: x.typ, affinity: x.affinity}, x)
+	if v.typ.hasCollation() {
+		v.typ = Text
+	}
+	v.collated = true
+	v.collation = name
+	return v
+}

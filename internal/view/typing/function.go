@@ -1,0 +1,166 @@
+package typing
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// resultTypes has the functions whose result type does not depend on their arguments.
+var resultTypes = func() map[string]Type {
+	types := map[string]Type{}
+	for t, names := range map[Type]string{
+		Integer: "count length octet_length instr unicode sign random row_number rank dense_rank ntile json_array_length",
+		Real:    "avg total round mod julianday pow power sqrt exp ln log log2 log10 percent_rank cume_dist",
+		number:  "sum abs floor ceil ceiling trunc unixepoch",
+		Boolean: "has_tag json_valid like glob",
+		Text: "lower upper trim ltrim rtrim replace substr substring printf format concat concat_ws group_concat " +
+			"string_agg hex quote char typeof strftime time timediff json_type",
+		JSON: "json json_array json_object json_group_array json_group_object json_insert json_replace json_set " +
+			"json_remove json_patch json_quote",
+		dateText:  "date",
+		timeText:  "datetime at_zone",
+		Timestamp: "now from_zone",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			types[name] = t
+		}
+	}
+	return types
+}()
+
+// exactFunctions lists the functions that have an internal counterpart for decimals.
+var exactFunctions = []string{"sum", "total", "avg", "abs", "round", "floor", "ceil", "ceiling", "trunc", "mod"}
+
+func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
+	name := fold(e.Name.Name)
+	args := r.exprs(s, e.Args...)
+	parts := []value{{edit: r.expr(e.Filter, s).plain().edit}}
+	for _, term := range e.OrderBy {
+		parts = append(parts, r.expr(term.Expr, s).ordered())
+	}
+	if e.Over != nil {
+		parts = append(parts, value{edit: r.window(e.Over, s)})
+	}
+	r.checkModifiers(name, args)
+	t := traits{typ: resultTypes[name]}
+	if t.typ == Timestamp {
+		t.declared = Timestamp
+	}
+	switch {
+	case len(args) == 0, name == "count":
+	case name == "nullif":
+		return r.nullif(e, args)
+	case name == "decimal_sum":
+		r.refuseTime(args[0])
+		t = traits{typ: Decimal, declared: Decimal, stored: true}
+	case name == "min", name == "max":
+		t = extreme(e, args)
+	case slices.Contains(exactFunctions, name):
+		r.refuseTime(args[0])
+		if args[0].typ == Decimal || (name == "mod" && anyIs(args, Decimal)) {
+			t = computedDecimal
+			parts = append(parts, value{edit: edit{e.Name.Span, sqlite.Quote(sqlite.InternalPrefix + name)}})
+		} else if t.typ == number && args[0].fits(Integer) {
+			t.typ = Integer
+		}
+	default:
+		t = passOn(name, args, t)
+	}
+	if e.Distinct && len(args) > 0 {
+		args[0] = args[0].ordered()
+	}
+	return r.compose(e, t, append(args, parts...)...)
+}
+
+// returnsArgument reports whether a function may return argument i of n unchanged.
+func returnsArgument(name string, i, n int) bool {
+	switch name {
+	case "coalesce", "ifnull":
+		return true
+	case "iif", "if":
+		return i%2 == 1 || i == n-1
+	case "lag", "lead", "first_value", "last_value", "nth_value", "likely", "unlikely", "likelihood":
+		return i != 1
+	}
+	return false
+}
+
+// passOn converts the arguments of a function. It returns the traits of those that the function returns, or else t.
+func passOn(name string, args []value, t traits) traits {
+	var returned []value
+	var indexes []int
+	for i, v := range args {
+		if returnsArgument(name, i, len(args)) {
+			returned = append(returned, v)
+			indexes = append(indexes, i)
+		} else {
+			args[i] = v.plain()
+		}
+	}
+	if len(returned) > 0 {
+		t = choose(returned)
+	}
+	for i, at := range indexes {
+		args[at] = returned[i]
+	}
+	return t
+}
+
+// extreme converts the arguments of min or max, which compare by the first collation that they find.
+func extreme(e *ast.FuncCall, args []value) traits {
+	t := choose(args)
+	_, inParentheses := e.Args[0].(*ast.ParenExpr)
+	c := args[0].column
+	ofColumn := len(args) == 1 && c != nil && c.source.isTable && !inParentheses && !e.Distinct
+	if ofColumn && t.typ.hasCollation() {
+		t.declared = t.typ
+	}
+	for i, v := range args {
+		args[i] = v.ordered()
+	}
+	return t
+}
+
+func (r *rewriter) nullif(e *ast.FuncCall, args []value) value {
+	first := args[0]
+	if first.typ == Boolean {
+		compareBooleans(args)
+	}
+	v := r.compose(e, extreme(e, args), args...)
+	if first.typ != Decimal {
+		v = v.plain()
+	}
+	v.traits = traits{typ: first.typ, computed: first.computed, stored: first.stored}
+	return v
+}
+
+// firstModifier has the index of the first modifier among the arguments of each date function.
+var firstModifier = map[string]int{"date": 1, "time": 1, "datetime": 1, "julianday": 1, "unixepoch": 1, "strftime": 2}
+
+// knownModifier matches the modifiers of SQLite's date functions, which return NULL for any other.
+var knownModifier = regexp.MustCompile(`^(` +
+	`[-+\d][-+\d.e]*\s+(second|minute|hour|day|month|year)s?|` +
+	`[-+]?\d\d:\d\d.*|[-+]\d{4,5}-\d\d-\d\d(\s.*)?|(start|end) of (day|month|year)|weekday \s*[-+]?0*[0-6](\.0*)?\s*|` +
+	`ceiling|floor|unixepoch|julianday|auto|localtime|utc|subsec|subsecond)$`)
+
+func (r *rewriter) checkModifiers(function string, args []value) {
+	first, ok := firstModifier[function]
+	if !ok || len(args) < first {
+		return
+	}
+	for _, v := range args[first:] {
+		text, isLiteral := v.stringLiteral()
+		switch modifier := fold(text); {
+		case modifier == "localtime":
+			r.result.LocalTime = true
+		case isLiteral && !knownModifier.MatchString(modifier):
+			r.refuse(v.span, "unknown date modifier %.60q; use one such as '+7 days', '-3 months', 'start of month' or "+
+				"'weekday 1', or at_zone(x, 'Europe/Paris') for a time zone", text)
+		}
+	}
+}

@@ -1,0 +1,191 @@
+package typing
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+	"github.com/sqlc-dev/meyer/lexer"
+	"github.com/sqlc-dev/meyer/token"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// filter describes the ON or WHERE clause of which an equality is a conjunct.
+type filter struct {
+	// unindexed is the right side of a left join, if the clause offers no index to search it by.
+	unindexed *source
+}
+
+func conjuncts(list []ast.Expr, e ast.Expr) []ast.Expr {
+	if and, ok := unparen(e).(*ast.BinaryExpr); ok && and.Op == ast.OpAnd {
+		return conjuncts(conjuncts(list, and.X), and.Y)
+	}
+	return append(list, unparen(e))
+}
+
+// filter edits an ON or WHERE clause. For a left join, right is its right side.
+func (r *rewriter) filter(clause ast.Expr, s *scope, right *source) (edits []edit) {
+	terms := conjuncts(nil, clause)
+	isIndexed := func(e ast.Expr) bool {
+		c, _ := r.resolve(unparen(e), s)
+		return c != nil && c.source == right && c.indexed
+	}
+	usesIndex := func(term ast.Expr) bool {
+		eq, ok := term.(*ast.BinaryExpr)
+		return ok && eq.Op == ast.OpEq && (isIndexed(eq.X) || isIndexed(eq.Y))
+	}
+	f := &filter{}
+	if right != nil && !slices.ContainsFunc(terms, usesIndex) {
+		f.unindexed = right
+	}
+	for _, term := range terms {
+		if eq, ok := term.(*ast.BinaryExpr); ok && eq.Op == ast.OpEq {
+			edits = append(edits, r.equality(eq, s, f).edit)
+		} else {
+			edits = append(edits, r.expr(term, s).plain().edit)
+		}
+	}
+	return edits
+}
+
+// equality edits x = y. The filter is nil unless it is a conjunct.
+func (r *rewriter) equality(e *ast.BinaryExpr, s *scope, f *filter) value {
+	x, y := r.row(e.X, s), r.row(e.Y, s)
+	if len(x.fields) == 1 && len(y.fields) == 1 {
+		if sql := r.joinKey(x.fields[0], y.fields[0], f); sql != "" {
+			return value{edit: edit{e.Span, sql}, traits: condition}
+		}
+	}
+	return r.compose(e, condition, r.compareFields(true, x, y)...)
+}
+
+// joinKey returns a condition that equates a text column and a column of numbers, and can use the index of either. It
+// returns "" for other operands.
+func (r *rewriter) joinKey(key, n value, f *filter) string {
+	if key.typ != Text {
+		key, n = n, key
+	}
+	if key.typ != Text || key.column == nil || n.column == nil {
+		return ""
+	}
+	switch {
+	case n.isUntyped() && f != nil && f.unindexed == n.column.source && !f.unindexed.ref.HasArgs:
+		return key.sql + " = " + f.unindexed.addText(n.column)
+	case n.isUntyped():
+		// The plus removes the affinity of the cast, which would rule out an automatic index on a subquery's expression.
+		return fmt.Sprintf("(%[1]s = +cast(%[2]s as text) and %[2]s in (%[1]s, cast(%[1]s as numeric)))", key.sql, n.sql)
+	case n.typ != Integer || f == nil:
+	case key.key == NumericKey:
+		return fmt.Sprintf("(%[1]s = %[2]s and %[1]s = cast(%[1]s as numeric) and cast(%[1]s as numeric) = %[2]s)", key.sql, n.sql)
+	case key.key == TextKey && key.indexed:
+		r.result.ScansKeys = true
+	}
+	return ""
+}
+
+// addText adds a hidden column with the text of c, and returns its name. SQLite builds an automatic index only for
+// equality with a column, and without one, a left join would scan its right side for every row.
+func (src *source) addText(c *column) string {
+	name := sqlite.Quote(fmt.Sprintf("@text %d %d", src.ref.Pos(), len(src.added)))
+	src.added = append(src.added, "cast("+sqlite.Quote(c.name)+" as text) as "+name)
+	return name
+}
+
+// joinByName merges the columns that USING or NATURAL equates. If they need a conversion, it returns the edits that
+// turn the join into one with ON.
+func (r *rewriter) joinByName(ref *ast.TableRef, left, right []*source) []edit {
+	var pairs [][2]*column
+	for _, src := range right {
+		for _, c := range src.columns {
+			named := slices.ContainsFunc(ref.Using, func(name *ast.Ident) bool { return fold(name.Name) == c.folded })
+			natural := joins(ref, ast.JoinNatural) && !c.hidden
+			if c.merged || !(named || natural) {
+				continue
+			}
+			if other := r.find(left, "", c.folded); other != nil && (named || !other.hidden) {
+				pairs = append(pairs, [2]*column{other, c})
+			}
+		}
+	}
+	f := &filter{}
+	if !slices.ContainsFunc(pairs, func(p [2]*column) bool { return p[1].indexed }) {
+		f.unindexed = leftJoined(ref, right)
+	}
+	explicit := slices.ContainsFunc(pairs, func(p [2]*column) bool {
+		return p[0].typ != p[1].typ || p[0].shared != nil || (p[0].typ.hasCollation() && joins(ref, ast.JoinRight))
+	})
+	var terms []string
+	for _, p := range pairs {
+		p[1].merged = true
+		if explicit {
+			terms = append(terms, r.equate(ref, p[0], p[1], f))
+		}
+	}
+	if !explicit {
+		return nil
+	}
+	on := insertion(ref.End(), "on "+strings.Join(terms, " and "))
+	on.span.Start = r.endOfTable(ref)
+	words := slices.DeleteFunc(slices.Clone(ref.Join.Words), func(w string) bool {
+		return fold(w) == "natural" || fold(w) == "join"
+	})
+	return []edit{{ref.Join.Span, strings.Join(append(words, "join"), " ")}, on}
+}
+
+// equate returns the condition for a column of USING, and records what its unqualified name means.
+func (r *rewriter) equate(ref *ast.TableRef, left, right *column, f *filter) string {
+	operands := []value{left.qualified(), right.qualified()}
+	if left.shared != nil {
+		operands[0] = *left.shared
+	}
+	shared := operands[0]
+	switch {
+	case joins(ref, ast.JoinLeft) && joins(ref, ast.JoinRight):
+		both := slices.Clone(operands)
+		shared = value{traits: choose(both)}
+		shared.sql = "coalesce(" + both[0].sql + ", " + both[1].sql + ")"
+	case joins(ref, ast.JoinRight):
+		shared = operands[1]
+	}
+	if anyIs(operands, Decimal) && shared.typ.isNumber() {
+		shared = shared.decimal()
+	}
+	left.shared = &shared
+	if sql := r.joinKey(operands[0], operands[1], f); sql != "" {
+		return sql
+	}
+	compare(operands, true)
+	return operands[0].sql + " = " + operands[1].sql
+}
+
+func joins(ref *ast.TableRef, t ast.JoinType) bool { return ref.Join != nil && ref.Join.Type&t != 0 }
+
+// leftJoined returns the only source of a FROM item that is the right side of a left join, or nil.
+func leftJoined(ref *ast.TableRef, sources []*source) *source {
+	if len(sources) != 1 || !joins(ref, ast.JoinLeft) {
+		return nil
+	}
+	return sources[0]
+}
+
+// endOfTable returns the offset of a FROM item's ON or USING, or else of its end.
+func (r *rewriter) endOfTable(ref *ast.TableRef) int {
+	var end int
+	switch {
+	case ref.On != nil:
+		end = ref.On.Pos()
+	case len(ref.Using) > 0:
+		end = ref.Using[0].Pos()
+	default:
+		return ref.End()
+	}
+	r.spend(nameWork * (end - ref.Pos()))
+	for _, t := range slices.Backward(lexer.Lex(r.sql[ref.Pos():end])) {
+		if t.Kind == token.ON || t.Kind == token.USING {
+			return ref.Pos() + t.Pos
+		}
+	}
+	return end
+}

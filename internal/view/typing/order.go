@@ -1,0 +1,115 @@
+package typing
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+)
+
+// uncollate removes the parentheses and the COLLATE clauses around an expression.
+func uncollate(e ast.Expr) ast.Expr {
+	if c, ok := unparen(e).(*ast.CollateExpr); ok {
+		return uncollate(c.X)
+	}
+	return unparen(e)
+}
+
+// orderBy edits a term of ORDER BY. A result column already has its collation.
+func (r *rewriter) orderBy(term ast.Expr, cores []*core) edit {
+	e := uncollate(term)
+	for _, c := range cores {
+		i := r.outputIndex(e, c, len(cores) > 1)
+		switch {
+		case i < 0:
+			continue
+		case c.outputs[i].computed: // COLLATE has no effect on a number
+			return edit{spanOf(term), strconv.Itoa(i + 1)}
+		case len(cores) > 1: // the term may no longer equal the column's expression
+			return edit{spanOf(e), strconv.Itoa(i + 1)}
+		}
+		return edit{}
+	}
+	if len(cores) > 1 {
+		return edit{} // SQLite finds the column, unless it has been edited
+	}
+	return r.expr(term, &cores[0].scope).ordered().edit
+}
+
+// outputIndex returns the result column that a term of ORDER BY names, or -1.
+func (r *rewriter) outputIndex(e ast.Expr, c *core, byExpression bool) int {
+	if n, err := strconv.Atoi(r.original(spanOf(e)).sql); err == nil && n >= 1 && n <= len(c.outputs) {
+		return n - 1
+	}
+	if c.node == nil || !r.spend(nameWork*len(c.outputs)) {
+		return -1
+	}
+	if name, ok := e.(*ast.Ident); ok {
+		for i, o := range c.outputs {
+			if (o.node.Alias != nil || o.starred != nil) && fold(o.name) == fold(name.Name) {
+				return i
+			}
+		}
+	}
+	if !byExpression {
+		return -1
+	}
+	named, _ := r.resolve(e, &c.scope)
+	signature := r.signature(e, &c.scope)
+	return slices.IndexFunc(c.outputs, func(o *output) bool {
+		if o.starred != nil {
+			return o.starred == named
+		}
+		return r.signature(uncollate(o.node.Expr), &c.scope) == signature
+	})
+}
+
+// signature returns a string that is equal for expressions that differ only in their layout and in qualifiers.
+func (r *rewriter) signature(e ast.Expr, s *scope) string {
+	var edits []edit
+	ast.Walk(e, func(n ast.Node) bool {
+		inner, _ := n.(ast.Expr)
+		if c, _ := r.resolve(inner, s); c != nil {
+			edits = append(edits, edit{spanOf(n), fmt.Sprintf("%p", c)})
+			return false
+		}
+		if l, ok := n.(*ast.Literal); ok && l.Kind == ast.LitString {
+			edits = append(edits, edit{l.Span, fmt.Sprintf("'%x'", l.Value)})
+		}
+		return r.spend(nodeWork)
+	})
+	return strings.Join(strings.Fields(fold(r.splice(spanOf(e), edits...).sql)), "")
+}
+
+// window edits the definition of a window.
+func (r *rewriter) window(w *ast.WindowDef, s *scope) edit {
+	var edits []edit
+	ranged := w.Name != nil && s.ranged[fold(w.Name.Name)]
+	for _, bound := range []*ast.FrameBound{w.StartBound, w.EndBound} {
+		if bound != nil && bound.Expr != nil {
+			ranged = ranged || w.Frame == ast.FrameRange
+		}
+	}
+	if ranged && w.Base != nil && s.ranged != nil {
+		s.ranged[fold(w.Base.Name)] = true
+	}
+	for _, e := range w.Partition {
+		edits = append(edits, r.expr(e, s).ordered().edit)
+	}
+	for _, term := range w.OrderBy {
+		v := r.expr(term.Expr, s)
+		switch {
+		case !ranged:
+		case v.typ.isTime():
+			r.refuse(v.span, "RANGE with an offset cannot order by a time; order by unixepoch(x), with the offset in seconds")
+		case v.stored:
+			r.refuse(v.span, "RANGE with an offset cannot order by a decimal; order by cast(x as real)")
+		default:
+			v = v.plain()
+		}
+		edits = append(edits, v.ordered().edit)
+	}
+	return r.splice(w.Span, edits...)
+}

@@ -1,0 +1,200 @@
+// Package typing infers the types of a statement's expressions, and edits those that SQLite would get wrong.
+//
+// Decimals and timestamps are stored as text with a collation, which SQLite loses in any expression. The edited statement
+// calls exact functions for arithmetic, and names the collation wherever values are compared. All other text is copied, so
+// typed columns stay bare and keep their indexes. In the edited statement:
+//
+//   - A decimal is always text. A computed one ends with a mark (see sqlite.Computed), from which the number that plain
+//     SQLite would have returned is restored for results and functions that expect it.
+//   - Every decimal or timestamp column of a subquery has its collation.
+//   - Parameters keep their order, and only column references are repeated.
+//
+// The package does no I/O and decides nothing about access. Its caller compiles and authorizes both statements.
+package typing
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+	"github.com/sqlc-dev/meyer/parser"
+)
+
+// Options describes the context of a statement.
+type Options struct {
+	// Table returns the columns of a table or a table-valued function, whose name is in lower case.
+	Table func(name string) ([]TableColumn, error)
+	// Parameters has the type of each parameter, in SQLite's numbering.
+	Parameters []Type
+	// Typed is set if the caller receives computed decimals as decimals.
+	Typed bool
+}
+
+// TableColumn describes a column of a table.
+type TableColumn struct {
+	Name string
+	Type Type
+	// Hidden means that * omits the column.
+	Hidden bool
+	// Indexed means that an index starts with the column.
+	Indexed bool
+	Key     Key
+}
+
+// Key describes how a column of stream keys can be searched.
+type Key byte
+
+// The kinds of key columns.
+const (
+	NoKey Key = iota
+	// TextKey is searched by its text only.
+	TextKey
+	// NumericKey also has the index that sqlite.NumericKeyIndex defines.
+	NumericKey
+)
+
+// Statement is the result of Rewrite.
+type Statement struct {
+	SQL string
+	// Columns is empty for EXPLAIN.
+	Columns []Column
+	// LocalTime reports that the statement depends on the node's time zone.
+	LocalTime bool
+	// ScansKeys reports that a TextKey is joined to an integer column.
+	ScansKeys bool
+}
+
+// Column describes a column of a result.
+type Column struct {
+	Type Type
+	// Declared is the type that the column has without Options.Typed, unless SQLite reports one itself.
+	Declared Type
+	// Computed means that values may have the mark of a computed decimal.
+	Computed bool
+}
+
+// Refusal is the error for an expression that cannot have the right result. Its message names an alternative.
+type Refusal struct {
+	Offset  int
+	Message string
+}
+
+func (r *Refusal) Error() string { return r.Message }
+
+// The work budget limits a statement to a fraction of a second. Its unit is one copied byte.
+const (
+	workBudget = 64 << 20
+	nodeWork   = 1024
+	columnWork = 256
+	nameWork   = 8
+)
+
+// ErrTooComplex is returned if inference exceeds its work budget.
+var ErrTooComplex = errors.New("it is too complex")
+
+// rewriter is the state of one call of Rewrite. After the first error, its methods return placeholders.
+type rewriter struct {
+	Options
+	sql    string
+	result Statement
+	work   int
+	err    error
+}
+
+// Rewrite edits a query that SQLite has accepted. Any error but a *Refusal means that its types are unknown.
+func Rewrite(sql string, o Options) (*Statement, error) {
+	parsed, err := parser.ParseStatement(sql)
+	if err != nil {
+		return nil, fmt.Errorf("it could not be parsed: %w", err)
+	}
+	explain, explained := parsed.(*ast.ExplainStmt)
+	if explained {
+		parsed = explain.Stmt
+	}
+	query, ok := parsed.(*ast.SelectStmt)
+	if !ok {
+		return nil, errors.New("it is not a SELECT statement")
+	}
+	r := &rewriter{Options: o, sql: sql}
+	rows := r.query(query, environment{}, nil)
+	r.result.SQL = r.splice(ast.Span{Stop: len(sql)}, rows.edit).sql
+	if r.err != nil {
+		return nil, r.err
+	}
+	if !explained {
+		for _, c := range rows.columns {
+			r.result.Columns = append(r.result.Columns, Column{Type: c.typ, Declared: c.declared, Computed: c.computed})
+		}
+	}
+	return &r.result, nil
+}
+
+func (r *rewriter) fail(err error) {
+	if r.err == nil {
+		r.err = err
+	}
+}
+
+func (r *rewriter) refuse(at ast.Span, format string, args ...any) {
+	r.fail(&Refusal{at.Start, fmt.Sprintf(format, args...)})
+}
+
+// spend charges the budget, and reports whether inference may continue.
+func (r *rewriter) spend(work int) bool {
+	r.work += work
+	if r.work > workBudget {
+		r.fail(ErrTooComplex)
+	}
+	return r.err == nil
+}
+
+// edit is the new text of a span of the statement.
+type edit struct {
+	span ast.Span
+	sql  string
+}
+
+func spanOf(n ast.Node) ast.Span { return ast.Span{Start: n.Pos(), Stop: n.End()} }
+
+func insertion(at int, sql string) edit { return edit{ast.Span{Start: at, Stop: at}, sql} }
+
+func (r *rewriter) original(span ast.Span) edit { return edit{span, r.sql[span.Start:span.Stop]} }
+
+func (r *rewriter) unchanged(e edit) bool { return e == r.original(e.span) }
+
+// splice applies edits that lie within a span. Insertions at the same offset keep their order.
+func (r *rewriter) splice(span ast.Span, edits ...edit) edit {
+	edits = slices.DeleteFunc(slices.Clone(edits), r.unchanged)
+	if len(edits) == 0 {
+		return r.original(span)
+	}
+	slices.SortStableFunc(edits, func(a, b edit) int { return a.span.Start - b.span.Start })
+	var b strings.Builder
+	end := span.Start
+	for _, e := range edits {
+		if e.span.Start < end || e.span.Stop > span.Stop {
+			r.fail(fmt.Errorf("two edits overlap at offset %d", e.span.Start))
+		}
+		if !r.spend(e.span.Start - end + len(e.sql)) {
+			return r.original(span)
+		}
+		b.WriteString(r.sql[end:e.span.Start])
+		b.WriteString(" " + e.sql + " ") // the spaces keep tokens apart
+		end = e.span.Stop
+	}
+	b.WriteString(r.sql[end:span.Stop])
+	r.spend(span.Stop - end)
+	return edit{span, b.String()}
+}
+
+// fold returns the form in which SQLite compares a name. It ignores the case of ASCII letters only.
+func fold(name string) string {
+	return strings.Map(func(c rune) rune {
+		if 'A' <= c && c <= 'Z' {
+			return c + 'a' - 'A'
+		}
+		return c
+	}, name)
+}

@@ -1,0 +1,245 @@
+package typing
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// Type is the type of an expression.
+type Type byte
+
+// The types.
+const (
+	// Unknown is the type of an expression whose values may be text or numbers.
+	Unknown Type = iota
+	Null
+	Text
+	Integer
+	Real
+	Boolean
+	Decimal
+	Timestamp
+	JSON
+	// List is a parameter whose value is a JSON array.
+	List
+
+	// number is an integer or a real.
+	number
+	// dateText is text such as 2026-03-01, and timeText is text that is usually a time, in any form.
+	dateText
+	timeText
+)
+
+var typeNames = map[Type]string{
+	Text: "text", Integer: "integer", Real: "real", Boolean: "boolean", Decimal: "decimal", Timestamp: "timestamp", JSON: "json",
+}
+
+// TypeNamed returns the type of a view's column.
+func TypeNamed(name string) Type {
+	for t, n := range typeNames {
+		if n == name {
+			return t
+		}
+	}
+	return Unknown
+}
+
+// Name returns the name of a column type, or "" if no column can have the type.
+func (t Type) Name() string { return typeNames[t] }
+
+func (t Type) isNumber() bool     { return t == Integer || t == Real || t == Boolean || t == number }
+func (t Type) isTime() bool       { return t == Timestamp || t == dateText || t == timeText }
+func (t Type) hasCollation() bool { return t == Decimal || t == Timestamp }
+
+// traits is what is known about an expression, and also about a subquery's column that returns it.
+type traits struct {
+	typ      Type
+	declared Type // see Column
+	// A decimal may have computed values, stored ones, or both.
+	computed, stored bool
+	// affinity means that SQLite converts the other operand of a comparison, as it does for a column or a cast.
+	affinity bool
+	indexed  bool
+	key      Key
+}
+
+// value is an edited expression.
+type value struct {
+	edit
+	traits
+	// column is set for a column reference, literal for a literal, and parameter for a parameter.
+	column    *column
+	literal   *ast.Literal
+	parameter bool
+	// exact is SQL for the value as a decimal, if it is a numeric literal or arithmetic on them.
+	exact string
+	// collated means that the expression has the collation of its type.
+	collated bool
+	// spreads means that it contains a COLLATE for a type, which SQLite applies to all enclosing expressions too.
+	spreads bool
+	// collation is the one that the statement's author has named in the expression.
+	collation string
+}
+
+// call returns a call of one of the internal functions of package sqlite.
+func call(name string, args ...string) string {
+	return sqlite.Quote(sqlite.InternalPrefix+name) + "(" + strings.Join(args, ", ") + ")"
+}
+
+// replace returns an expression that is computed from v and takes its place.
+func (v value) replace(t Type, sql string) value {
+	return value{edit: edit{v.span, sql}, traits: traits{typ: t}, spreads: v.spreads, collation: v.collation}
+}
+
+// decimal converts v to a decimal. The method plain reverses this.
+func (v value) decimal() value {
+	if v.typ == Decimal {
+		return v
+	}
+	d := v.replace(Decimal, v.sql)
+	d.computed = v.typ.isNumber() || v.typ == Unknown
+	d.stored = !v.typ.isNumber() && v.typ != Null
+	if d.computed {
+		d.sql = cmp.Or(v.exact, call("decimal", v.sql))
+	}
+	return d
+}
+
+// plain returns v as SQLite's own functions and operators expect it: a computed decimal becomes a number.
+func (v value) plain() value {
+	switch {
+	case !v.computed:
+		return v
+	case v.stored:
+		return v.replace(Unknown, call("plain", v.sql))
+	}
+	return v.replace(number, call("plain", v.sql))
+}
+
+func (v value) text() value { return v.replace(Text, "cast("+v.sql+" as text)") }
+
+func (v value) withCollation(name string) value {
+	v.sql = "((" + v.sql + ") collate " + sqlite.Quote(name) + ")"
+	v.spreads = true
+	return v
+}
+
+// ordered gives v the collation by which it must be sorted and grouped.
+func (v value) ordered() value {
+	switch {
+	case v.collated:
+		return v
+	case v.typ.hasCollation():
+		v = v.withCollation(v.typ.Name())
+	case v.spreads:
+		v = v.withCollation(cmp.Or(v.collation, "binary"))
+	}
+	v.collated = true
+	return v
+}
+
+// stringLiteral returns the value of a string literal.
+func (v value) stringLiteral() (string, bool) {
+	if v.literal == nil || v.literal.Kind != ast.LitString {
+		return "", false
+	}
+	return v.literal.Value, true
+}
+
+// fits reports whether v can be one of the alternatives of an expression of type t.
+func (v value) fits(t Type) bool {
+	if v.typ == t || v.typ == Null {
+		return true
+	}
+	text, _ := v.stringLiteral()
+	undecided := v.typ == Unknown || (v.typ == Text && v.parameter)
+	switch t {
+	case Decimal:
+		_, valid := sqlite.Decimal(text)
+		return valid || undecided || v.typ.isNumber()
+	case Timestamp:
+		_, valid := sqlite.ParseTimeOperand(text)
+		return valid || v.typ.isTime()
+	case Boolean:
+		return v.sql == "0" || v.sql == "1"
+	case Integer:
+		return v.typ == Boolean
+	case number:
+		return v.typ.isNumber()
+	}
+	return false
+}
+
+func anyIs(values []value, t Type) bool {
+	return slices.ContainsFunc(values, func(v value) bool { return v.typ == t })
+}
+
+func every(values []value, test func(value) bool) bool {
+	return !slices.ContainsFunc(values, func(v value) bool { return !test(v) })
+}
+
+// commonType returns the type of an expression that returns one of several values.
+func commonType(values []value) Type {
+	for _, t := range []Type{Null, Decimal, Timestamp, dateText, timeText, Boolean, Integer, Real, Text, JSON} {
+		if anyIs(values, t) && every(values, func(v value) bool { return v.fits(t) }) {
+			return t
+		}
+	}
+	switch {
+	case every(values, func(v value) bool { return v.fits(number) }):
+		return number
+	case slices.ContainsFunc(values, func(v value) bool { return v.typ.isTime() }):
+		return timeText // as in coalesce(shipped, '')
+	}
+	return Unknown
+}
+
+// convert converts the alternatives of an expression to its type t, and returns its traits.
+func convert(values []value, t Type) traits {
+	common := traits{typ: t}
+	for i, v := range values {
+		switch {
+		case t == Decimal:
+			v = v.decimal()
+			common.computed = common.computed || v.computed
+			common.stored = common.stored || v.stored
+		case t == Timestamp && v.typ != t:
+			v = v.replace(t, v.sql)
+		default:
+			v = v.plain()
+		}
+		values[i] = v
+	}
+	return common
+}
+
+// choose converts the alternatives of CASE or a function such as coalesce, and returns the traits of the result.
+func choose(values []value) traits {
+	if slices.ContainsFunc(values, func(v value) bool { return v.stored }) {
+		return convert(values, Decimal) // even coalesce(total, 'none') must not compare its numbers as text
+	}
+	return convert(values, commonType(values))
+}
+
+// compose returns the expression n with edited operands.
+func (r *rewriter) compose(n ast.Node, t traits, operands ...value) value {
+	v := value{edit: r.splice(spanOf(n), editsOf(operands)...), traits: t}
+	for _, o := range operands {
+		v.spreads = v.spreads || o.spreads
+		v.collation = cmp.Or(v.collation, o.collation)
+	}
+	return v
+}
+
+func editsOf(values []value) []edit {
+	edits := make([]edit, len(values))
+	for i, v := range values {
+		edits[i] = v.edit
+	}
+	return edits
+}

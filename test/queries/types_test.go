@@ -1,0 +1,253 @@
+package queries
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
+)
+
+// Orders refer to their customers by an integer, and by two untyped columns, of which only ref has an index.
+const shopViews = `
+{kind: view, name: customers, topic: customer, columns: {name: data.name}}
+---
+kind: view
+name: orders
+topic: order
+columns:
+  customer: {value: data.customer, type: integer}
+  ref: data.ref
+  buyer: data.ref
+  quantity: {value: data.quantity, type: integer}
+  total: {value: data.total, type: decimal}
+  discount: {value: data.discount, type: decimal}
+  placed: {value: data.placed, type: timestamp}
+  shipped: {value: data.shipped, type: timestamp}
+  paid: {value: data.paid, type: boolean}
+indexes: [[customer], [ref], [total], [placed]]
+`
+
+func startShop(t *testing.T) *fixture {
+	f := start(t)
+	f.apply(shopViews)
+	for key, name := range map[string]string{"1": "ann", "007": "bob", "x": "cid"} {
+		f.put("customer", key, `{"name": "`+name+`"}`)
+	}
+	f.put("order", "a", `{"customer": 1, "ref": 1, "quantity": 2, "total": 9.50, "discount": 0.25, "paid": true,
+		"placed": "2026-03-01T02:00:00Z", "shipped": "2026-03-02T08:00:00Z"}`)
+	f.put("order", "b", `{"customer": 7, "ref": "1", "quantity": 100, "total": 100, "paid": false, "placed": "2026-03-02T13:00:00Z"}`)
+	f.put("order", "c", `{"customer": 0, "ref": "x", "quantity": 3, "total": 20.99, "placed": "2025-12-31T23:00:00Z"}`)
+	f.query("select 1 from orders, customers")
+	return f
+}
+
+func TestResultTypes(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		short := strings.NewReplacer("client.", "", "time.", "", " +0000 UTC", "")
+		for _, c := range []struct{ expr, plain, typed string }{
+			{"total / 8", "float64 12.5", "Decimal 12.5"},
+			{"total / 4", "int64 25", "Decimal 25"},
+			{"total / 4.0", "float64 25", "Decimal 25"},
+			{"total / 3", "float64 33.333333333333336", "Decimal 33.33333333333333333333333333333333"},
+			{"coalesce(total / 0, total % 0, 0 / (total - total))", "<nil> <nil>", "<nil> <nil>"},
+			{"total * (1 - 0.07)", "float64 93", "Decimal 93.00"},
+			{"total + 9223372036854775807", "float64 9.223372036854776e+18", "Decimal 9223372036854775907"},
+			{"round(total * -0.10495, 2)", "float64 -10.5", "Decimal -10.50"},
+			{"cast(total as decimal(10, 2))", "int64 100", "Decimal 100.00"},
+			{"cast(total as real) / 8", "float64 12.5", "float64 12.5"},
+			{"cast(total * 1.10 as text)", "string 110.0", "string 110.00"},
+			{"coalesce(discount, 0)", "int64 0", "Decimal 0"},
+			{"coalesce(total, total * 2)", "string 100", "Decimal 100"},
+			{"coalesce(discount, total * 2)", "int64 200", "Decimal 200"},
+			{"coalesce(discount, 'none')", "string none", "string none"},
+			{"nullif(customer, total)", "int64 7", "int64 7"},
+			{"json_array(coalesce(discount, 0), sum(total), total)", `string [0,100,"100"]`, `string [0,100,"100"]`},
+			{"total < 9e999", "int64 1", "bool true"},
+			{"coalesce(shipped, placed)", "string 2026-03-02T13:00:00.000000000Z", "Time 2026-03-02 13:00:00"},
+			{"coalesce(shipped, '2030-01-01')", "string 2030-01-01", "Time 2030-01-01 00:00:00"},
+			{"cast(placed as date)", "string 2026-03-02", "string 2026-03-02"},
+			{"at_zone(placed, 'Asia/Kolkata')", "string 2026-03-02 18:30:00", "string 2026-03-02 18:30:00"},
+			{"from_zone('2026-11-01 01:30', 'America/New_York')", "Time 2026-11-01 06:30:00", "Time 2026-11-01 06:30:00"},
+			{"from_zone('2026-03-08 02:30', 'America/New_York')", "Time 2026-03-08 07:30:00", "Time 2026-03-08 07:30:00"},
+		} {
+			for typed, want := range map[bool]string{false: c.plain, true: c.typed} {
+				result := f.run(client.Query{SQL: "select " + c.expr + " from orders where key = 'b'", Typed: typed})
+				got := short.Replace(fmt.Sprintf("%T %[1]v", result.Rows[0][0]))
+				if got != want || result.Typed != typed || result.Columns[0].Name != c.expr || len(result.Warnings) > 0 {
+					t.Errorf("%s, typed %t: got %s, want %s; the result is %+v", c.expr, typed, got, want, result)
+				}
+			}
+		}
+	})
+}
+
+// These are the parts of SQLite's dialect that the comparison with PostgreSQL cannot cover.
+func TestTypesInSQLiteDialect(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for _, c := range [][2]string{
+			{"select total * 2 as t from orders where t > 20 order by -t", "200;41.98"},
+			{"select-total total from orders where total > 10 order by total collate nocase", "-100;-20.99"},
+			{`select "total * 2" from (select total * 2 from orders) order by 1`, "19;41.98;200"},
+			{`select "total:1" / 8 from (select key as total, total from orders) where total = 'b'`, "12.5"},
+			{"select o.total*2 from orders o union select 19 order by total * 2 desc", "200;41.98;19"},
+			{"select quantity q from orders where q / 2 = 1 union select discount from orders where paid order by q", "0.25;2;3"},
+			{"select sum(total) from orders union all select 'sum'", "130.49;sum"},
+			{"select iif(total + 0 > 10, '10', '9') from orders order by 1", "10;10;9"},
+			{"select key from orders where iif(total + 0 > 50, 'high', 'low') = 'HIGH' collate nocase", "b"},
+			{"select key from orders where cast(coalesce(total, 0) as text) collate decimal > 50", "b"},
+			{"select cast(max(total) as text) > 50 from orders", "1"},
+			{"select group_concat(key order by total + 0) from orders", "a,c,b"},
+			{"select key from orders where total - 100 is false", "b"},
+			{"with a as (select * from b), b(n) as (values (9.5)), c as (select x from y) select key from orders where total + 0 in a", "a"},
+			{"select key from orders where total + 0 in ((select quantity from orders))", "b"},
+			{"select key from orders where total in (select value from json_each('[9.5, \"100.0\"]')) order by 1", "a;b"},
+			{"select count(*) over (order by total + 0 range 12 preceding) from orders", "1;2;1"},
+			{"select key from orders where paid = 'true' or paid in ('FALSE') order by 1", "a;b"},
+			{"select key from orders where coalesce(shipped, placed) between '2026' and '2026-03-02T09'", "a"},
+			{"select key from orders where coalesce(shipped, '') < '2026-03-02 09:00' order by 1", "a;b;c"},
+			{"select key from orders where datetime(placed) > '2026-03-02T14:00:00+02:00'", "b"},
+			{"select key from orders where date(placed) in ('2026-03', 'none', '2026-03-02 00:00')", "b"},
+			{"select date('2026-03-04', 'Start of month', '+1.0 DAYS', 'weekday 3', '-01:00', '+0001-00-00')", "2027-03-03"},
+
+			{"select o.key, name from orders o join customers c on c.key = o.ref order by 1", "a,ann;b,ann;c,cid"},
+			{"select o.key, name from orders o join customers c on o.customer = c.key order by 1", "a,ann;b,bob"},
+			{"select name, count(o.rowid) from customers c left join orders o on buyer = c.key group by 1", "ann,2;bob,0;cid,1"},
+			{"select * from (select key from customers) left join (select buyer from orders) on buyer = key order by 1", "007,<nil>;1,1;1,1;x,x"},
+			{"select key, name from customers join (select ref as key from orders where paid) using (key)", "1,ann"},
+			{"select key, n from customers natural left join (select buyer as key, 5 n from orders where paid) order by 1", "007,<nil>;1,5;x,<nil>"},
+			{"select j.total / 8 from (orders o join customers c on c.key = customer) j where name = 'bob'", "12.5"},
+			{"select name from customers where key in (select ref from orders where paid)", "ann"},
+			{"select name from customers where key = (select ref from orders where paid)", "ann"},
+			{"select name from customers where key in (select value from json_each('[1]'))", "ann"},
+			{"select name from customers c, orders where paid and c.key <> ref order by 1", "bob;cid"},
+			{"select o.key from orders o, customers c where name = 'ann' and ref in (c.key, 'x') order by 1", "a;b;c"},
+		} {
+			result := f.query(c[0])
+			if got := format(result.Rows); got != c[1] || len(result.Warnings) > 0 {
+				t.Errorf("%s\n got %s %q\nwant %s", c[0], got, result.Warnings, c[1])
+			}
+		}
+	})
+}
+
+func TestCachedStatementFollowsParameterTypes(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for range 2 {
+			f.want("12,12.5", "select $2 / 8, $1 / 8", client.Decimal("100"), 100)
+			f.want("12.5,12", "select $2 / 8, $1 / 8", 100, client.Decimal("100"))
+			for _, limit := range []any{"50", 50, 50.5, client.Decimal("50.00")} {
+				f.want("b", "select key from orders group by 1 having sum(total) > ?", limit)
+			}
+			for _, paid := range []any{true, 1, "true"} {
+				f.want("a", "select key from orders where paid = ?", paid)
+			}
+		}
+	})
+}
+
+func TestTypesKeepIndexes(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t) // without rows, the plans do not depend on statistics
+		f.apply(shopViews)
+		plan := func(want, sql string, params ...any) {
+			t.Helper()
+			got := format(f.query("explain query plan "+sql, params...).Rows)
+			if !strings.Contains(got, want) || strings.Contains(got, "TEMP B-TREE") {
+				t.Errorf("%s\n got %s\nwant %s", sql, got, want)
+			}
+		}
+		plan("(total>? AND total<?)", "select * from orders where total between 1 and ? order by total", 2.5)
+		plan("(total=?)", "select * from orders where total in (1, 2.5)")
+		plan("(total>?)", "select * from orders where (select avg(total) from orders) < total")
+		plan("SEARCH orders", "select max(total) from orders")
+		plan("(total)", "select total, sum(total) from orders group by total")
+		plan("(customer=?)", "select * from orders where customer = ?", client.Decimal("7"))
+		plan("(placed>?)", "select * from orders where placed > from_zone('2026-03-01', 'UTC')")
+		plan("(ref>?)", "select * from orders where ref > ?", time.Now())
+		plan("(<expr>=?)", "select * from orders o left join customers c on c.key = o.customer")
+		plan("(customer=?)", "select * from customers c left join orders o on c.key = o.customer")
+		plan("(key=?)", "select * from orders o left join customers c on c.key = o.ref")
+		plan("(ref=?)", "select * from customers c left join orders o on c.key = o.ref")
+		plan("AUTOMATIC", "select * from customers c left join orders o on c.key = o.buyer")
+		plan("AUTOMATIC", "select * from customers left join (select ref, count(*) from orders group by 1) on key = ref")
+		plan("AUTOMATIC", "select * from orders left join (select lower(key) k from customers limit 99) on k = ref")
+		plan("key=?, recorded<?", "select * from events where key = 7 and now() > recorded")
+	})
+}
+
+func TestRefusals(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		// A caret marks the expected position.
+		for _, c := range [][2]string{
+			{"^shipped - placed", "unixepoch"},
+			{"^current_date - 7", "'+7 days'"},
+			{"avg(^coalesce(shipped, placed))", "unixepoch"},
+			{"^cast(placed as time)", "time(x)"},
+			{"^cast('1 day' as interval)", "modifier"},
+			{"^cast('{}' as json)", "json(x)"},
+			{"count(*) over (order by ^placed range 1 preceding)", "unixepoch"},
+			{"(select count(*) over (w range 1 preceding) from orders window w as (order by ^total))", "real"},
+			{"date(placed, ^'+1 week')", "'+7 days'"},
+			{"^$1::numeric", "cast($1 as"},
+			{"key in (^?1)", "json_each(?1)"},
+			{"at_zone(placed, 'Local')", "IANA"},
+			{"from_zone(placed, 'Europe/Pariss')", "IANA"},
+			{"cast('soon' as timestamp)", "not a time"},
+			{"total * 1e900 * 1e900", "1000 digits"},
+			{`"@+"(1, 2)`, "not available"},
+		} {
+			marked := "select json('[1]') in (?1), " + c[0] + " from orders"
+			e := f.fail(client.CodeInvalid, client.Query{SQL: strings.Replace(marked, "^", "", 1), Params: []any{[]int{1}}})
+			offset := strings.IndexByte(marked, '^')
+			if !strings.Contains(e.Message, c[1]) || (offset >= 0 && e.Details["sql_offset"] != strconv.Itoa(offset)) {
+				t.Errorf("%s: got %q at %s", marked, e.Message, e.Details["sql_offset"])
+			}
+		}
+	})
+}
+
+func TestStatementWarnings(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for _, c := range [][2]string{
+			{"select total + key from orders", "non_numeric_operand"},
+			{"select total + '1' from orders", ""},
+			{"select sum(total) > 'many' from orders", "mismatched_comparison"},
+			{"select coalesce(shipped, placed) > 1700000000 from orders", "mismatched_comparison"},
+			{"select date(now(), 'localtime')", "local_time"},
+			{"select 1 from orders o join events e on e.key = o.customer", "unindexed_join"},
+			{"select 1 from orders o join events e on e.key = cast(o.customer as text)", ""},
+		} {
+			for range 2 {
+				if got := strings.Join(f.query(c[0]).WarningCodes, " "); got != c[1] {
+					t.Errorf("%s: got %q, want %q", c[0], got, c[1])
+				}
+			}
+		}
+	})
+}
+
+func TestFallbackWithoutTypes(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for name, sql := range map[string]string{
+			"the edit is too deep": "select total" + strings.Repeat(" + 0", 900) + " from orders where key = 'b'",
+			"the budget runs out":  "select " + strings.Repeat("(", 1000) + "total + 0 /*" + strings.Repeat(" ", 90_000) + "*/" + strings.Repeat(")", 1000) + " from orders where key = 'b'",
+			"a name is unresolved": "select 100 window unused as (order by missing)",
+		} {
+			result := must(f.Query(t.Context(), client.Query{SQL: sql}))(t)
+			if format(result.Rows) != "100" || fmt.Sprint(result.WarningCodes) != "[untyped_statement]" {
+				t.Errorf("%s: got %v, %q", name, result.Rows, result.Warnings)
+			}
+			f.fail(client.CodeInvalid, client.Query{SQL: sql, Typed: true})
+		}
+	})
+}
