@@ -74,6 +74,13 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 			k.recycle()
 			return res, nil
 		}
+		if k.implicit && isUnknownField(err) {
+			l.client.pauseImplicitFields()
+			k.removeImplicitFields()
+			k.state = callNew
+			k.err = nil
+			continue
+		}
 		tried.failed(err)
 		if !err.retryable() || l.client.wrongServer(err, tried.n) {
 			return Result{}, l.failure(k, tried.finalError(err))

@@ -13,6 +13,7 @@ type call struct {
 	into        *Outcome           // receives a command's outcome before done is signaled
 	transaction *TransactionResult // replaces into if request is a TransactRequest
 	query       bool               // request is a QueryRequest
+	implicit    bool               // an older node accepts request after removeImplicitFields
 	done        chan struct{}      // signals the caller of lane.do that the call has completed
 	pending     *Pending           // set for calls made with Start; nil for synchronous calls
 	expires     time.Time          // when sweep abandons the call; zero if the caller's context has a deadline

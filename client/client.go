@@ -95,9 +95,13 @@ type Client struct {
 	calls         callPool
 	shortQueries  shortQueries
 	closeOnce     sync.Once
+
+	cluster          string                    // see clusterKey
+	fieldsRejectedAt atomic.Pointer[time.Time] // when a node last rejected an implicit field
 }
 
-// New returns a client that connects on first use. It returns [CodeInvalid] for invalid options.
+// New returns a client that connects on first use. It returns [CodeInvalid] for invalid options. If
+// GESTA_REHEARSAL is set, the only valid address is that in GESTA_ADDR, and no other node is discovered.
 func New(o Options) (*Client, error) {
 	if len(o.Addrs) == 0 {
 		o.Addrs = []string{DefaultAddr}
@@ -149,6 +153,7 @@ func (o Options) GoString() string { return o.String() }
 // newWithConns returns a client that uses conns[i] for o.Addrs[i], and starts its background goroutines.
 func newWithConns(o Options, affinity *clusterAffinity, tokens *tokenCache, conns []Conn) *Client {
 	c := &Client{opts: o, affinity: affinity, tokens: tokens, refreshing: make(chan struct{}, 1)}
+	c.cluster = clusterKey(c)
 	// This context lasts until Close, because the shared streams outlive any one caller's context.
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	for i, conn := range conns {
@@ -191,6 +196,9 @@ func checkOptions(o Options) error {
 		return &Error{Code: CodeInvalid, Message: "Token and TokenSource are mutually exclusive"}
 	}
 	for _, addr := range o.Addrs {
+		if err := checkRehearsalAddr(addr); err != nil {
+			return err
+		}
 		host, _, err := net.SplitHostPort(addr)
 		if err != nil {
 			return &Error{Code: CodeInvalid, Message: "invalid address " + addr + " (expected HOST:PORT): " + err.Error(), cause: err}

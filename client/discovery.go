@@ -61,6 +61,9 @@ func (c *Client) busy() bool {
 // refreshCluster fetches the cluster's status and updates the nodes and routes. It returns true if it should be retried
 // soon, because a leader is unknown or not yet reachable.
 func (c *Client) refreshCluster() (again bool) {
+	if rehearsing() {
+		return false
+	}
 	c.refreshing <- struct{}{}
 	defer func() { <-c.refreshing }()
 	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, internalCall{}, true), discoveryTimeout)

@@ -82,6 +82,13 @@
 // A snapshot that would change the state is skipped until the next one is due. Warnings go to [Service.Logger] or
 // [Options.Logger], or else to the default logger.
 //
+// # Deployments
+//
+// A handler declares the fields of each command, so that the server can choose a build that drops none. They come from
+// the Protobuf descriptor, or from the struct as encoding/json reads it. An interface, or a nested type with its own
+// unmarshaler, accepts any value. A command that has its own unmarshaler declares no fields, and the handler warns of it.
+// See [Command.Strict], [Entity.Strict] and [Entity.AllowUnreadable].
+//
 // # Read models
 //
 // [Client.Query] runs SQL over the views that the server maintains, and sees every earlier write. [Client.Watch] follows

@@ -85,9 +85,12 @@ type Entity[S, C, E any] struct {
 	// one entity. The limits apply per node. 0 selects the server's defaults of 1,024, 65,536 and 4,096.
 	Concurrency, Queue, EntityQueue uint32
 
-	// Strict refuses a value that would not be read back identically, instead of warning once. [Options.Strict] and
-	// [Service.Strict] have the same effect.
+	// Strict refuses a value that would not be read back identically, and a command with a field that no attached build
+	// declares, instead of warning. [Options.Strict] and [Service.Strict] have the same effect.
 	Strict bool
+	// AllowUnreadable lets this build attach although it cannot read some stored events, as after a rollback. Only the
+	// entities with such events fail.
+	AllowUnreadable bool
 
 	lazy lazyModel[S, C, E]
 }

@@ -22,7 +22,9 @@ import (
 type model[S, C, E any] struct {
 	*Entity[S, C, E]
 	commands     map[string]*valueCodec
-	names        map[reflect.Type]string // command names by Go type
+	fields       map[string]*commandFields // by command; nil if they cannot be listed
+	unlisted     []string                  // the JSON commands whose fields cannot be listed
+	names        map[reflect.Type]string   // command names by Go type
 	events       map[string]map[uint32]*valueCodec
 	emitted      map[reflect.Type]emitted
 	state        valueCodec
@@ -88,12 +90,17 @@ func (m *model[S, C, E]) invalid(format string, values ...any) error {
 }
 
 func (m *model[S, C, E]) addCommands() error {
+	m.fields = map[string]*commandFields{}
 	for _, name := range slices.Sorted(maps.Keys(m.Commands)) {
 		f, err := codecOf(reflect.TypeOf(m.Commands[name]))
 		if err != nil {
 			return m.invalid("command %s: %w", name, err)
 		}
 		m.commands[name] = &f
+		m.fields[name] = commandFieldsOf(&f)
+		if m.fields[name] == nil && f.content == typeJSON {
+			m.unlisted = append(m.unlisted, name)
+		}
 		if _, duplicate := m.names[f.typ]; duplicate {
 			m.names[f.typ] = "" // the type is ambiguous
 		} else {
@@ -263,6 +270,7 @@ func (m *model[S, C, E]) readState(typ string, version uint32, contentType strin
 func (m *model[S, C, E]) describe() *gestav1.EntityKind {
 	k := &gestav1.EntityKind{
 		Name: m.Kind, NewLife: m.NewLife, CheckReplay: m.CheckReplay, Sends: m.Sends,
+		Strict: m.Strict, AllowUnreadable: m.AllowUnreadable,
 		Concurrency: m.Concurrency, Queue: m.Queue, EntityQueue: m.EntityQueue,
 		State: &gestav1.StateType{Name: m.stateType(), Version: m.StateVersion, Reads: slices.Sorted(maps.Keys(m.OldStates))},
 	}
@@ -282,6 +290,9 @@ func (m *model[S, C, E]) describe() *gestav1.EntityKind {
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.commands)) {
 		c := &gestav1.CommandType{Name: name, Type: m.commands[name].name()}
+		if fields := m.fields[name]; fields != nil {
+			c.Fields = fields.declared
+		}
 		if reply, ok := m.Replies[name].(proto.Message); ok {
 			c.ReplyType = string(reply.ProtoReflect().Descriptor().FullName())
 		}

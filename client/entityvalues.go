@@ -100,7 +100,7 @@ func (d *Entity[S, C, E]) command(key string, command C, policy valuePolicy) (Co
 		return Command{}, &Error{Code: CodeInvalid, Message: fmt.Sprintf("%v is not registered as exactly one command of %s", t, m.Kind)}
 	}
 	p, change, err := m.commands[name].payload(command, "data", true, m.policy(policy))
-	c := Command{Kind: m.Kind, Key: key, Name: name, Payload: p}
+	c := Command{Kind: m.Kind, Key: key, Name: name, Payload: p, definedVersion: &m.StateVersion}
 	if change != nil {
 		c.changed = &changedPayload{data: p.Data, change: change}
 	}
@@ -129,9 +129,10 @@ func (d *Entity[S, C, E]) Send(ctx context.Context, c *Client, key string, comma
 	return c.Execute(ctx, call)
 }
 
-// State returns an entity's decoded state and its revision. It returns the same errors as [Client.State].
+// State returns an entity's decoded state and its revision. It prefers a build that writes d.StateVersion.
+// It returns the same errors as [Client.State].
 func (d *Entity[S, C, E]) State(ctx context.Context, c *Client, key string, opts ...StateOption) (s S, revision uint64, err error) {
-	r, err := c.State(ctx, d.Kind, key, opts...)
+	r, err := c.statePreferring(ctx, d.Kind, key, d.StateVersion, opts)
 	if err != nil {
 		return s, 0, err
 	}

@@ -32,12 +32,15 @@ type Command struct {
 	// Metadata is passed to the handler and stored with the events.
 	Metadata map[string]string
 	// Strict makes the command fail with [CodeUnavailable] instead of being decided by a build of the handler that would
-	// drop a field of Payload. A server that predates it returns [CodeUnsupported].
+	// drop a field of Payload. A server that predates it returns [CodeUnsupported]. It is implied, where the server
+	// supports it, while this process serves the command with all fields of Payload, using the same [Options.Addrs].
 	Strict bool
 	// StateVersion, if not nil, is the preferred version of the state that ReturnState requests; see [InStateVersion].
+	// For a command from [Entity.Command], the default is the version of the entity.
 	StateVersion *uint32
 
-	changed *changedPayload
+	changed        *changedPayload
+	definedVersion *uint32 // the state version of the Entity that encoded the command
 }
 
 // Outcome is the result of a command. Everything that it describes is on stable storage.
@@ -77,6 +80,7 @@ func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) 
 		return Outcome{}, err
 	}
 	k := c.calls.get()
+	k.implicit = c.addImplicitFields(&command)
 	if err := k.encodeCommand(ctx, &command); err != nil {
 		return Outcome{}, err
 	}

@@ -93,6 +93,11 @@ func (s *Service) hello() (*gestav1.Hello, error) {
 		if err != nil {
 			return nil, err
 		}
+		described.Strict = described.Strict || s.Strict
+		if _, unlisted := k.commandFields(); len(unlisted) > 0 {
+			warningLogger(s.Logger).Warn("cannot list the fields of commands, so a deployment can drop one unnoticed; "+
+				"use structs without their own UnmarshalJSON", "kind", k.kindName(), "commands", unlisted)
+		}
 		h.Kinds = append(h.Kinds, described)
 	}
 	var err error
@@ -120,6 +125,8 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 	if err != nil {
 		return encodingError(err)
 	}
+	build := c.addLocalBuild(s.Kinds)
+	defer build.remove()
 	var n *node
 	var token *secret
 	var refused authFailures
@@ -138,7 +145,7 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 		n, token = c.nodes.current(), c.tokens.ensure(ctx)
 		ctx, cancel := context.WithCancel(ctx)
 		context.AfterFunc(ctx, c.health.watch(n, cancel))
-		return attachTo(ctx, n, first)
+		return attachTo(ctx, n, first, build)
 	})
 }
 

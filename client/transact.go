@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -72,9 +73,12 @@ func (c *Client) Transact(ctx context.Context, t Transaction) (TransactionResult
 		default:
 			r.Commands[i] = command.toWire(nil, traceparent)
 			r.Commands[i].StateVersion = nil
+			r.Commands[i].Strict = command.Strict || c.impliesStrict(command)
 		}
 	}
 	k := c.calls.get()
+	explicit := slices.ContainsFunc(t.Commands, func(one Command) bool { return one.Strict })
+	k.implicit = !explicit && slices.ContainsFunc(r.Commands, func(one wire.ExecuteRequest) bool { return one.Strict })
 	if k.request, k.transaction = r.Append(k.request[:0]), out; len(k.request) > maxRequest {
 		return TransactionResult{}, tooLarge(len(k.request))
 	}

@@ -13,6 +13,7 @@ import (
 type Kind interface {
 	kindName() string
 	describe() (*gestav1.EntityKind, error)
+	commandFields() (fields map[string]*commandFields, unlisted []string)
 	bind(c *cache) (kindWorker, error)
 	descriptors(add func(proto.Message))
 }
@@ -25,6 +26,12 @@ func (d *Entity[S, C, E]) describe() (*gestav1.EntityKind, error) {
 		return nil, err
 	}
 	return m.describe(), nil
+}
+
+// commandFields returns the fields of each command, and the JSON commands that cannot list them. describe must have
+// succeeded.
+func (d *Entity[S, C, E]) commandFields() (fields map[string]*commandFields, unlisted []string) {
+	return d.lazy.model.fields, d.lazy.model.unlisted
 }
 
 // bind returns a worker for the entity kind that caches its copies in c.

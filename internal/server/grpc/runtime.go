@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -54,6 +55,10 @@ func (srv *Server) runtimeService() *grpc.ServiceDesc {
 	desc.Streams = []grpc.StreamDesc{{StreamName: "Attach", ClientStreams: true, ServerStreams: true, Handler: func(_ any, stream grpc.ServerStream) error {
 		if srv.attach == nil {
 			return errs.New(errs.Unsupported, "entities are not available on this node, because it was started without an entity runtime")
+		}
+		// Older nodes silently ignore the command fields in a Hello. An SDK needs to know that this one does not.
+		if err := stream.SetHeader(metadata.Pairs("gesta-routing", "fields")); err != nil {
+			return err
 		}
 		srv.streams.Add(1)
 		defer srv.streams.Add(-1)
