@@ -64,6 +64,8 @@ const (
 	TimersStalled            Code = "timers_stalled"
 	TimersPaused             Code = "timers_paused"
 	HandlerFailing           Code = "handler_failing"
+	CommandFieldDropped      Code = "command_field_dropped"
+	RollbackLimited          Code = "rollback_limited"
 	CommandsMissing          Code = "commands_missing"
 	SchemaViolated           Code = "schema_violated"
 	StaleSnapshots           Code = "stale_snapshots"
@@ -132,6 +134,8 @@ var catalog = map[Code]Definition{
 	TimersStalled:            {"shard", Error, "correct the cause; overdue timers then fire"},
 	TimersPaused:             {"cluster", Warning, "run gesta timers resume"},
 	HandlerFailing:           {"entity", Error, "see the handler's log, and correct it or roll it back"},
+	CommandFieldDropped:      {"entity", Warning, "deploy a build that declares the field, or stop sending it; set the kind option strict to make such commands fail"},
+	RollbackLimited:          {"entity", Warning, "keep a build attached that reads these events; deploy a build that reads an event before one that writes it"},
 	CommandsMissing:          {"entity", Warning, "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"},
 	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
 	StaleSnapshots:           {"entity", Warning, "increase the state version of SUBJECT, and deploy that build"},
