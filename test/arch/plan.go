@@ -126,7 +126,8 @@ var plan = map[string]rule{
 	"internal/node/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica", "internal/resource"}},
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
-	"internal/entity": {layer: layerServices, imports: []string{"internal/event/action", "internal/event", "internal/schema"}},
+	"internal/entity/fields": {layer: layerModel},
+	"internal/entity":        {layer: layerServices, imports: []string{"internal/entity/fields", "internal/event/action", "internal/event", "internal/schema"}},
 
 	// Resource definitions are independent of cluster state and of delivery.
 	"internal/resource": {layer: layerModel, imports: []string{"internal/authz", "internal/event"}},

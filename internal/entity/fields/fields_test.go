@@ -1,0 +1,103 @@
+package fields
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+)
+
+// transmit returns a set as another node receives it.
+func transmit(t *testing.T, s *Set) (received *Set) {
+	t.Helper()
+	encoded, err := json.Marshal(s)
+	if err == nil {
+		err = json.Unmarshal(encoded, &received)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return received
+}
+
+func parse(t *testing.T, paths string, ignoreCase bool) *Set {
+	t.Helper()
+	s, err := Parse(strings.Fields(paths), ignoreCase)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return transmit(t, s)
+}
+
+func TestScanJSON(t *testing.T) {
+	for _, c := range []struct{ paths, data, want string }{
+		{"", `{}`, ""},
+		{"", ``, ""},
+		{"", `{"a":null}`, "a"},
+		{"a", ` { "a" : {"any":[{"thing":1}]} } `, ""},
+		{"a", `{"\u0061":1}`, ""},
+		{"a", `{"A":1}`, "A"},
+		{"a", `{"b":`, ""},
+		{"a a.b", `{"a":{"b":1,"c":2},"d":3}`, "a.c"},
+		{"a.b", `{"a":null}`, ""},
+		{"items[].sku", `{"items":[{"sku":1},{"sku":2,"gift":true}]}`, "items[].gift"},
+		{"[][].x", `[[{"x":1}],[{"y":1}]]`, "[][].y"},
+		{"a.b a[].c", `{"a":[{"b":1}]}`, "a[].b"},
+		{"*", `{"a":{"b":1}}`, ""},
+		{"* a.b", `{"z":1,"a":{"c":1}}`, "a.c"},
+		{"byID.*.n", `{"byID":{"x":{"n":1},"y":{"m":1}}}`, "byID.y.m"},
+		{`a\.b \* c\[\] \\`, `{"a.b":1,"*":1,"c[]":1,"\\":1,"z":1}`, "z"},
+	} {
+		got := parse(t, c.paths, false).ScanJSON([]byte(c.data))
+		if got.First != c.want || (got.Bytes > 0) != (c.want != "") {
+			t.Errorf("paths %q drop %+v of %s, want %q", c.paths, got, c.data, c.want)
+		}
+	}
+	if got := parse(t, "Äb.c", true).ScanJSON([]byte(`{"äB":{"C":1,"d":1}}`)); got.First != "äB.d" {
+		t.Errorf("without regard to case, %+v is dropped", got)
+	}
+}
+
+func TestMoreFieldsDropFewerBytes(t *testing.T) {
+	data := []byte(`{"a":{"b":1,"c":1,"d":1}}`)
+	previous := len(data)
+	for _, paths := range []string{"", "a.b", "a.b a.c", "a"} {
+		got := parse(t, paths, false).ScanJSON(data).Bytes
+		if got >= previous {
+			t.Errorf("paths %q drop %d bytes, and fewer paths %d", paths, got, previous)
+		}
+		previous = got
+	}
+}
+
+func TestInvalidPaths(t *testing.T) {
+	for _, paths := range [][]string{
+		{""}, {"a..b"}, {"a."}, {"a[0]"}, {"a]"}, {"a[]b"}, {`a\`}, {strings.Repeat("a", maxPathBytes+1)},
+		{strings.Repeat("[]", maxDepth+1)}, slices.Repeat([]string{"a"}, maxPaths+1),
+	} {
+		if _, err := Parse(paths, false); err == nil {
+			t.Errorf("%d paths like %.20q were accepted", len(paths), paths[0])
+		}
+	}
+}
+
+func TestMessages(t *testing.T) {
+	command := &gestav1.TransactionCommand{Metadata: map[string]string{"a": "b"}, Payload: &gestav1.Payload{Type: "t"}}
+	m := &gestav1.TransactRequest{Id: "x", Commands: []*gestav1.TransactionCommand{command}}
+	s := transmit(t, FromMessage(m.ProtoReflect().Descriptor()))
+	for _, want := range []string{"", "#2.#4.#15"} {
+		data, err := proto.Marshal(m)
+		if got := s.ScanProtobuf(data); err != nil || got.First != want {
+			t.Errorf("dropped %+v, want %q: %v", got, want, err)
+		}
+		command.Payload.ProtoReflect().SetUnknown([]byte{15 << 3, 1})
+	}
+	text := `{"as_json":true,"commands":[{"expectedRevision":1,"metadata":{"a":"b"},"payload":{"new":1}}]}`
+	if got := s.ScanJSON([]byte(text)); got.First != "commands[].payload.new" {
+		t.Errorf("dropped %+v", got)
+	}
+}
