@@ -22,7 +22,6 @@ func (s *Server) checkKeyCompaction(ctx context.Context, all []*resource.Declara
 		}
 		service := ""
 		if s.HandlerService != nil {
-			s.refreshHandlers()
 			service = s.HandlerService(d.Name)
 		}
 		keyless, err := s.newestOf(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(d.Name)})

@@ -59,13 +59,6 @@ func evidenceOf(v *eventwire.View) evidence {
 	return causedEvents
 }
 
-// refreshHandlers updates what HandlerService and SnapshotType report.
-func (s *Server) refreshHandlers() {
-	if s.RefreshHandlers != nil {
-		s.RefreshHandlers()
-	}
-}
-
 // handlerEvidence returns evidence if a handler for the topic is attached to any node.
 func (s *Server) handlerEvidence(topic string) evidence {
 	if s.HandlerService == nil {

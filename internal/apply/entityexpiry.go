@@ -147,7 +147,6 @@ func (m *expiryMonitor) check(ctx context.Context, now time.Time) {
 	if len(topics) == 0 {
 		return
 	}
-	m.server.refreshHandlers()
 	for _, t := range topics {
 		m.observe(t, m.server.handlerEvidence(t.name))
 	}

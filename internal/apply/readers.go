@@ -75,7 +75,6 @@ func (l *readerList) of(ctx context.Context, topic string) []topicReader {
 // resourcesOf returns a topic's views, subscriptions and derived topics, without reading the log.
 func (l *readerList) resourcesOf(topic string) (readers []topicReader) {
 	if l.declared == nil {
-		l.server.refreshHandlers()
 		l.declared = l.server.declaredReadersAfter(l.effects)
 	}
 	for _, d := range l.declared.resources {

@@ -78,8 +78,6 @@ type Options struct {
 	// AllowExtendedSchema returns an error unless all nodes can compile every JSON Schema that this one can. It may be
 	// nil.
 	AllowExtendedSchema func(ctx context.Context) error
-	// RefreshHandlers updates what HandlerService and SnapshotType report. It may be nil.
-	RefreshHandlers func()
 	// HandlerService returns the service that has a handler for an entity kind, or "" if there is none. It may be nil.
 	HandlerService func(kind string) string
 	// SnapshotType returns the snapshot type and version that a kind's newest handler writes, or "" if they are

@@ -23,6 +23,10 @@ type Health struct {
 	Load        Load          `json:"load"`
 	// Serving lists the entity kinds that the node's handlers serve.
 	Serving []ServiceHandlers `json:"serving,omitempty"`
+	// HandlerOrigin and HandlerRevision identify the node's detailed report on its handlers, which the other nodes
+	// fetch. Older nodes leave them empty.
+	HandlerOrigin   string `json:"handler_origin,omitempty"`
+	HandlerRevision uint64 `json:"handler_revision,omitempty"`
 	// Stopping is set when the node is shutting down and accepts no new work.
 	Stopping bool          `json:"stopping,omitempty"`
 	Shards   []ShardHealth `json:"shards,omitempty"` // the meta group is number 0
@@ -97,13 +101,14 @@ type ReplicaHealth struct {
 // such as readiness, disk space and start time.
 func (h *Host) Health(base Health) []byte {
 	own := h.collectHealth()
-	own.Ready, own.Reasons, own.Disk, own.Started, own.Serving, own.Load = base.Ready, base.Reasons, base.Disk, base.Started, base.Serving, base.Load
+	own.Ready, own.Reasons, own.Disk, own.Started, own.Load = base.Ready, base.Reasons, base.Disk, base.Started, base.Load
+	own.HandlerOrigin, own.HandlerRevision = base.HandlerOrigin, base.HandlerRevision
 	own.Stopping = h.life.stopping.Load()
 	// On a single node, these are already among the readiness reasons.
 	if _, err := h.roster.openedMeta(); err == nil && !h.roster.IsSingleNode() {
 		own.Reasons = append(own.Reasons, h.replicaSet.groupProblems()...)
 	}
-	h.healthTracker.recordOwn(own)
+	own = h.healthTracker.recordOwn(own)
 	b, err := json.Marshal(own)
 	if err != nil {
 		return nil

@@ -93,10 +93,20 @@ type Link struct {
 	RoundTrip, ClockOffset time.Duration
 }
 
-// recordOwn records this node's own health report.
-func (t *healthTracker) recordOwn(own Health) {
+// recordOwn completes this node's own health report with the handlers from SetServing, records it and returns it.
+func (t *healthTracker) recordOwn(own Health) Health {
 	t.mu.Lock()
+	own.Serving = t.ownHealth.Serving
 	t.ownHealth = own
+	t.mu.Unlock()
+	t.recomputeFromReports()
+	return own
+}
+
+// SetServing records the handlers that are attached to this node. It must be called whenever they change.
+func (t *healthTracker) SetServing(serving []ServiceHandlers) {
+	t.mu.Lock()
+	t.ownHealth.Serving = serving
 	t.mu.Unlock()
 	t.recomputeFromReports()
 }

@@ -14,6 +14,7 @@ import (
 // actor simulates a handler process.
 type actor struct {
 	w         *simulation
+	core      *Core
 	a         *Attachment
 	sessions  map[string]*sessionState
 	tasks     []*Task
@@ -43,7 +44,7 @@ func (w *simulation) checkHandlers() {
 	for _, h := range w.handlers {
 		for key, s := range h.sessions {
 			var e *entity
-			if k := w.core.entities.kinds[kindOf(key)]; k != nil {
+			if k := h.core.entities.kinds[kindOf(key)]; k != nil {
 				e = k.entities[key]
 			}
 			if _, busy := h.inFlight[key]; !busy && (e == nil || !e.broken && (e.binding == nil || e.binding.attachment != h.a || e.session != s.session)) {
@@ -59,13 +60,20 @@ func (w *simulation) checkHandlers() {
 }
 
 func (w *simulation) attach() *actor {
-	build := uint32(2)
 	if w.builds && w.chance(50) {
-		build = 1
+		return w.attachBuild(1)
 	}
+	return w.attachBuild(2)
+}
+
+func (w *simulation) attachBuild(build uint32) *actor {
 	h := &actor{w: w, build: build, sessions: map[string]*sessionState{}, partial: map[uint64]*Task{}, inFlight: map[string]inFlightTask{}, stateless: w.rand.IntN(4) == 0}
 	hello := &Hello{Service: "things", Process: fmt.Sprint("p", w.rand.IntN(3)), Credit: 1 + w.rand.IntN(5), Kinds: []KindConfig{h.kind(testKind), h.kind("others")}}
-	a, err := w.core.Attach(hello)
+	h.core = w.core
+	if w.cluster != nil {
+		w.placeInCluster(h, hello)
+	}
+	a, err := h.core.Attach(hello)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -96,12 +104,12 @@ func (h *actor) kind(name string) KindConfig {
 	}
 }
 
-func (h *actor) detach() { h.end(h.w.core.Detach) }
+func (h *actor) detach() { h.end(h.core.Detach) }
 
 // crash disconnects the handler unexpectedly.
 func (h *actor) crash() {
 	h.w.counts["crashes"]++
-	h.end(h.w.core.Lost)
+	h.end(h.core.Lost)
 }
 
 func (h *actor) end(how func(*Attachment, string)) {
@@ -150,7 +158,7 @@ func (h *actor) receive(f *Frame) {
 		h.begin(&own)
 	}
 	if parts {
-		h.w.core.Sent(h.a)
+		h.core.Sent(h.a)
 	}
 }
 
@@ -178,11 +186,11 @@ func (h *actor) work() bool {
 	}
 	t := h.tasks[i]
 	h.tasks = append(h.tasks[:i], h.tasks[i+1:]...)
-	defer h.w.core.Grant(h.a, max(1, len(t.Commands)))
+	defer h.core.Grant(h.a, max(1, len(t.Commands)))
 	if h.inFlight[t.Key].id == t.ID {
 		delete(h.inFlight, t.Key)
 	}
-	h.w.core.Result(h.a, h.result(t))
+	h.core.Result(h.a, h.result(t))
 	h.answered = append(h.answered, t.ID)
 	return true
 }
@@ -197,9 +205,9 @@ func (h *actor) result(t *Task) *Result {
 		delete(h.sessions, t.Key)
 		return &Result{TaskID: t.ID, Decisions: make([]Decision, len(t.Commands)+1)}
 	case w.chance(1) && len(h.answered) > 0:
-		w.core.Result(h.a, &Result{TaskID: h.answered[w.rand.IntN(len(h.answered))]})
+		h.core.Result(h.a, &Result{TaskID: h.answered[w.rand.IntN(len(h.answered))]})
 	case w.chance(1):
-		w.core.Result(h.a, &Result{TaskID: 1 << 40})
+		h.core.Result(h.a, &Result{TaskID: 1 << 40})
 	}
 	s := h.copy(t)
 	if s == nil {
@@ -267,6 +275,9 @@ func (h *actor) copy(t *Task) *sessionState {
 
 func (h *actor) decide(t *Task, s *sessionState, c *Command) Decision {
 	w := h.w
+	if w.cluster != nil {
+		w.checkFields(h, c)
+	}
 	if w.chance(1) {
 		return Decision{Verdict: Later, After: time.Duration(w.rand.IntN(1000)) * time.Millisecond}
 	}

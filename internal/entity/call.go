@@ -12,7 +12,8 @@ import (
 
 // Request is what a caller asks of an entity. Every protocol decodes into it, and it travels as a whole to the node that
 // runs the entity. Its fields are those of gesta.v1.ExecuteRequest, with these rules:
-//   - Command is empty for a state query.
+//   - Command is empty for a state query. With Strict, such a query accepts only StateVersion, and does not wait for a
+//     build that fits it.
 //   - If ID is empty, the command gets a generated ID and is not deduplicated.
 //   - Metadata is sorted by name and has no duplicate names.
 type Request = wire.ExecuteRequest
@@ -38,6 +39,8 @@ type Call struct {
 	Background bool
 	// Forwarded is true if the call came from another node. It is not forwarded again.
 	Forwarded bool
+	// Unreadable lists the events that earlier attempts have found, which a build must read in order to serve the call.
+	Unreadable Unreadable
 	// Crashes is the number of handler processes that the command has crashed on other nodes.
 	Crashes int
 	// Received is the arrival time, and Deadline is when the caller stops waiting.
@@ -69,6 +72,11 @@ func (c *Call) isCanceled() bool {
 	default:
 		return c.canceled.Load()
 	}
+}
+
+// hasWaitedForHandler reports whether the call may no longer wait for a suitable handler to attach.
+func (c *Call) hasWaitedForHandler(now time.Time) bool {
+	return now.Sub(c.Received) >= handlerWaitTimeout || (!c.Deadline.IsZero() && now.After(c.Deadline))
 }
 
 // presentedTime returns the arrival time on the clock of handlers and timers.

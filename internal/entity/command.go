@@ -16,6 +16,7 @@ const (
 	phaseInTask               // sent to the handler
 	phaseDecided              // waiting until the state that it was decided on is stored
 	phaseDelayed              // waiting for a retry that the handler requested
+	phaseUnfit                // waiting for a build that fits it; err states why none does
 	phaseEnded                // removed from the core
 )
 
@@ -31,6 +32,9 @@ type command struct {
 	digest     [32]byte // hash of the name and payload; zero until it is needed
 	duplicates []*Call  // retries with the same ID that wait for this command's outcome
 	next       *command // link in the entity's queue, task or decided list
+
+	unreadable Unreadable // those of the call, and those that loads have found since
+	placement  placement  // the latest choice of its handler
 
 	prevPending, nextPending *command // links in commandTable.pending
 
@@ -67,8 +71,8 @@ func (cmd *command) expiryError(now time.Time) error {
 		return errs.New(errs.UnknownOutcome, "deadline exceeded while storing the command's result; it may have been committed; retry with the same ID")
 	case cmd.phase == phaseInTask && late:
 		return errs.New(errs.UnknownOutcome, "deadline exceeded while the handler was executing the command; it may still be committed; retry with the same ID")
-	case cmd.phase == phaseQueued && (cmd.entity.awaitsHandler || len(cmd.entity.kind.bindings) == 0) && (late || now.Sub(cmd.call.Received) >= handlerWaitTimeout):
-		return errNoHandler(cmd.entity.kind, cmd.entity.key, cmd.entity.requiredVersions)
+	case cmd.phase == phaseQueued && (cmd.entity.awaitsHandler || len(cmd.entity.kind.bindings) == 0) && cmd.call.hasWaitedForHandler(now):
+		return errNoHandler(cmd.entity.kind, cmd.entity.key)
 	case late && cmd.delayedBy != "":
 		return errRetryTimeout(cmd.delayedBy)
 	case late:

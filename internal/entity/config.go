@@ -31,15 +31,16 @@ type Config struct {
 	// Redispatch forwards a call that failed with ReasonMoved to the node that now serves its entity, and reports
 	// whether it did. If it is nil or returns false, the caller gets the error.
 	Redispatch func(*Call) bool
-	// Owner reports whether this node runs an entity and, if not, which node does. It is nil on a single node.
+	// Owner reports whether this node runs an entity and, if not, which node does, provided that all builds fit
+	// equally. It is nil on a single node.
 	Owner func(kind, key string) (local bool, node uint64)
 	// SendToPeer sends a request without blocking. For a Call, it calls decided once the result is set, at the latest
 	// soon after the deadline. It is required with Owner.
 	SendToPeer func(q PeerRequest, decided func(*Call))
 }
 
-// ReasonMoved is the value of the error detail "reason" when this node has no handler for a call's kind but another
-// node has. The call was not executed, and the gateway routes it again.
+// ReasonMoved is the value of the error detail "reason" when another node has a handler that fits a call better than any
+// on this node. The call was not executed, and the gateway routes it again.
 const ReasonMoved = "moved"
 
 // ReasonHandlerLost is the value of the error detail "reason" for a command that is delayed after crashes which may have
@@ -81,11 +82,14 @@ const (
 	maxRetryDelay = time.Minute // longest delay that a handler can request
 )
 
-// env is the context that all components of a Core share: the configuration, the current time and the ID sequence.
+// env is the context that all components of a Core share: the configuration, the current time, the ID sequence and the
+// handlers of the cluster.
 type env struct {
 	cfg    Config
 	now    time.Time // set by Core.At
 	lastID uint64    // the ID that newID returned last
+
+	directory *directory
 }
 
 // newID returns a number that is unique within the core. It identifies a task, session, attachment, failure streak or

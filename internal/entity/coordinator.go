@@ -33,17 +33,21 @@ func (c *coordinator) begin(tx *transaction) {
 	c.attempt(tx)
 }
 
-// attempt starts to reserve a transaction's entities, once all of them have a handler.
+// attempt starts to reserve a transaction's entities, once all of them have a handler that fits.
 func (c *coordinator) attempt(tx *transaction) {
 	tx.id = ReservationID{Coordinator: c.cfg.IDPrefix, Attempt: c.newID()}
 	tx.next, tx.failed, tx.failure, tx.rejected = 0, len(tx.Commands), nil, false
 	for i := range tx.participants {
 		p := &tx.participants[i]
-		if p.local = true; c.cfg.Owner != nil {
-			p.local, p.node = c.cfg.Owner(p.kind, p.key)
+		p.node = c.defaultOwner(p.kind, p.key)
+		p.profile = 0
+		f := c.directory.fleet(p.kind)
+		if f != noFleet && (tx.attempts > 0 || !f.leavesNoChoice(p.node)) { // an owner may have declined the last attempt
+			p.route(f)
 		}
-		if k := c.entities.kinds[p.kind]; p.local && (k == nil || len(k.bindings) == 0) {
-			tx.fail(p.commands[0], errNoHandler(&kind{name: p.kind}, p.key, nil), false)
+		p.local = p.node == localNode
+		if p.local && f == noFleet {
+			tx.fail(p.commands[0], errNoHandler(&kind{name: p.kind}, p.key), false)
 		}
 	}
 	switch {

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -30,7 +31,7 @@ func New(cfg Config) *Core {
 	if cfg.Listener == nil {
 		cfg.Listener = &Listener{}
 	}
-	env := &env{cfg: cfg}
+	env := &env{cfg: cfg, directory: newDirectory(cfg.IDPrefix)}
 	out := &output{env: env}
 	faults := &faultReporter{env: env, out: out}
 	breakers := &circuitBreakers{env: env, faults: faults}
@@ -68,6 +69,9 @@ func (c *Core) Take() Step {
 	clear(c.out.progress)
 	c.out.progress = c.out.progress[:0]
 	c.drainIfIdle()
+	if c.crashes.reportOutdated.Load() {
+		c.publishReport()
+	}
 	return c.out.take()
 }
 
@@ -119,6 +123,7 @@ func (c *Core) Sent(a *Attachment) { c.out.resumeParts(a) }
 func (c *Core) Tick() {
 	c.exec.requeueDelayed()
 	c.redirectWaiting()
+	c.exec.expireUnfit()
 	c.exec.expire()
 	c.exec.expireLeases()
 	c.coordinator.resumeDelayed()
@@ -126,6 +131,7 @@ func (c *Core) Tick() {
 	c.checkTimeouts()
 	c.entities.evictIdle()
 	for _, k := range c.entities.kinds {
+		k.folds = slices.DeleteFunc(k.folds, func(f *fold) bool { return f.finished })
 		c.exec.resumeDeferred(k)
 		c.exec.nextTrial(k)
 		if k.faultLog.n > 0 && c.now.Sub(k.faultLog.since) >= logWindow {
@@ -145,8 +151,8 @@ func (c *Core) redirectWaiting() {
 			continue
 		}
 		err := errs.New(errs.Unavailable, "the handlers for entity kind %s have moved to other nodes; the command was not executed; retry", k.name).With("reason", ReasonMoved)
-		waiting, folds := k.waiting, k.folds
-		k.waiting, k.folds = nil, nil
+		waiting := k.waiting
+		k.waiting = nil
 		for _, e := range waiting {
 			e.awaitsHandler = false
 			for cmd := e.queue.first; cmd != nil; cmd = cmd.next {
@@ -155,8 +161,10 @@ func (c *Core) redirectWaiting() {
 			}
 			c.exec.failQueued(e, err)
 		}
-		for _, f := range folds {
-			c.folds.end(f, nil, err)
+		for _, f := range k.folds {
+			if f.unfit == nil {
+				c.folds.end(f, nil, err)
+			}
 		}
 	}
 }

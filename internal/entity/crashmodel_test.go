@@ -14,9 +14,9 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// fleet simulates single-threaded handler processes, their supervisor and callers, in virtual time. Healthy and poison
+// crashFleet simulates single-threaded handler processes, their supervisor and callers, in virtual time. Healthy and poison
 // commands have the same name.
-type fleet struct {
+type crashFleet struct {
 	*harness
 	random    *rand.Rand
 	decide    time.Duration // the longest time that a healthy command takes
@@ -55,8 +55,8 @@ const (
 )
 
 // newFleet returns a fleet with that many callers of healthy commands.
-func newFleet(t *testing.T, seed uint64, callers int) *fleet {
-	f := &fleet{harness: newHarness(t, &gestav1.EntityKind{}), random: rand.New(rand.NewPCG(seed, 0))}
+func newFleet(t *testing.T, seed uint64, callers int) *crashFleet {
+	f := &crashFleet{harness: newHarness(t, &gestav1.EntityKind{}), random: rand.New(rand.NewPCG(seed, 0))}
 	f.processes = []*fleetProcess{{Attachment: f.att}}
 	for range 2 + f.random.IntN(5) {
 		f.start()
@@ -68,20 +68,20 @@ func newFleet(t *testing.T, seed uint64, callers int) *fleet {
 	return f
 }
 
-func (f *fleet) upTo(d time.Duration) time.Duration {
+func (f *crashFleet) upTo(d time.Duration) time.Duration {
 	return time.Duration(f.random.Int64N(int64(d) + 1))
 }
 
-func (f *fleet) after(d time.Duration, do func()) {
+func (f *crashFleet) after(d time.Duration, do func()) {
 	f.due = append(f.due, fleetEvent{f.now.Add(d), do})
 }
 
-func (f *fleet) start() {
+func (f *crashFleet) start() {
 	f.processes = append(f.processes, &fleetProcess{Attachment: f.attach(&gestav1.EntityKind{})})
 }
 
 // stop ends a process, which the node notices after a delay. The supervisor replaces it.
-func (f *fleet) stop(p *fleetProcess, noticed time.Duration) {
+func (f *crashFleet) stop(p *fleetProcess, noticed time.Duration) {
 	if p.stopped {
 		return
 	}
@@ -93,7 +93,7 @@ func (f *fleet) stop(p *fleetProcess, noticed time.Duration) {
 }
 
 // run advances the time.
-func (f *fleet) run(d time.Duration) {
+func (f *crashFleet) run(d time.Duration) {
 	for end := f.now.Add(d); f.now.Before(end); {
 		if f.now = f.now.Add(fleetStep); f.now.UnixNano()%int64(TickInterval) == 0 {
 			f.wait(0)
@@ -126,7 +126,7 @@ func (f *fleet) run(d time.Duration) {
 
 // call checks a caller's last outcome, and sends its next command. Every outcome is an error, because the handler
 // rejects all commands.
-func (f *fleet) call(c *fleetCaller) {
+func (f *crashFleet) call(c *fleetCaller) {
 	if c.call != nil && c.call.Err != nil {
 		switch e := errs.As(c.call.Err); {
 		case e.Code == errs.Rejected:
@@ -148,7 +148,7 @@ func (f *fleet) call(c *fleetCaller) {
 }
 
 // work lets a process execute its tasks in order.
-func (f *fleet) work(p *fleetProcess) {
+func (f *crashFleet) work(p *fleetProcess) {
 	for !p.stopped && len(p.queue) > 0 {
 		t := p.queue[0]
 		poisoned := slices.ContainsFunc(t.Commands, func(c *Command) bool { return c.Payload != nil && len(c.Payload.Data) > 0 })
@@ -172,7 +172,7 @@ func (f *fleet) work(p *fleetProcess) {
 }
 
 // disrupt stops three or more processes, up to all, for reasons that no command has caused.
-func (f *fleet) disrupt() {
+func (f *crashFleet) disrupt() {
 	var interval, noticed time.Duration
 	switch f.random.IntN(4) {
 	case 0: // a signal to all of them, or a host that fails
@@ -191,7 +191,7 @@ func (f *fleet) disrupt() {
 }
 
 // expectServed checks that every healthy caller is served within a period.
-func (f *fleet) expectServed(within time.Duration) {
+func (f *crashFleet) expectServed(within time.Duration) {
 	for _, c := range f.callers {
 		c.served = 0
 	}

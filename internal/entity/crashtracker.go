@@ -15,6 +15,8 @@ type crashTracker struct {
 	mu       sync.Mutex
 	records  map[crashSubject]*crashRecord
 	kinds    map[string]*kindCrashes // by name
+
+	reportOutdated atomic.Bool // the quarantines in this node's Report may have changed
 }
 
 // crashSubject is the key of a crash record. It identifies a group of requests that run the same code or data: those of
@@ -26,9 +28,20 @@ type crashSubject struct{ kind, key, command string }
 // its first loss can be a strike for them.
 type crashRecord struct {
 	evidence
-	lastSole requestID              // the request that was charged last, if it was the only candidate
-	builds   []string               // builds of the crashed processes
-	requests map[[32]byte]*evidence // for an entity: its requests, by content digest
+	lastSole   requestID              // the request that was charged last, if it was the only candidate
+	builds     []string               // builds of the crashed processes
+	requests   map[[32]byte]*evidence // for an entity: its requests, by content digest
+	redeployed bool                   // a handler has attached since the last crash
+}
+
+// addBuilds records a crash of the given builds.
+func (r *crashRecord) addBuilds(builds ...string) {
+	r.redeployed = false
+	for _, build := range builds {
+		if !slices.Contains(r.builds, build) {
+			r.builds = append(r.builds, build)
+		}
+	}
 }
 
 // requestID identifies a command or a fold by its entity and its content, because a retry may use a new ID.
@@ -50,6 +63,8 @@ type evidence struct {
 	last       time.Time   // time of the last loss
 	strikes    []time.Time // the losses that have no other explanation
 	noisyUntil time.Time   // a process has crashed without it, so no loss is a strike until then
+	witnessed  bool        // a loss happened on this node
+	origin     string      // the Report.Origin of the node from which it was copied, if any
 }
 
 // warrantsQuarantine reports whether the strikes suffice for a quarantine.
@@ -104,11 +119,16 @@ func (t *crashTracker) add(c *crash) (sole evidence) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.prune(c.at)
+	t.reportOutdated.Store(true)
 	alone, involved := len(c.candidates) == 1 && !c.known, map[*evidence]bool{}
 	// involve reports whether this crash is new evidence: the candidate was sent after the subject's last loss.
 	involve := func(e *evidence, by *candidate) bool {
 		fresh := !involved[e] && (e.losses == 0 || by.admitted.After(e.last))
 		involved[e] = involved[e] || fresh
+		if fresh {
+			e.witnessed = true
+			e.origin = ""
+		}
 		return fresh
 	}
 	for i := range c.candidates {
@@ -122,9 +142,7 @@ func (t *crashTracker) add(c *crash) (sole evidence) {
 			groups = append(groups, t.record(by.nameSubject(), c.at))
 		}
 		for _, r := range groups {
-			if !slices.Contains(r.builds, c.build) {
-				r.builds = append(r.builds, c.build)
-			}
+			r.addBuilds(c.build)
 			if involve(&r.evidence, by) && r.lastSole != by.requestID && own.losses <= 2 {
 				if r.addLoss(c.at, alone && own.losses == 1); alone {
 					r.lastSole = by.requestID
@@ -166,9 +184,13 @@ func (t *crashTracker) discountOthers(c *crash, involved map[*evidence]bool, exp
 
 // raise records the crash count with which another node has forwarded a request (see crashStats.forwarded). A count of
 // 1 is a strike, unless several requests arrive with it together: they were probably lost in the same crash.
-func (t *crashTracker) raise(id requestID, n int, now time.Time) {
+// The attached builds stand for the crashed ones, unless those are known.
+func (t *crashTracker) raise(id requestID, n int, attached []string, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if r := t.record(id.entity, now); len(r.builds) == 0 {
+		r.addBuilds(attached...)
+	}
 	switch e, k := t.request(id, now), t.kind(id.entity.kind); {
 	case n >= maxStrikes:
 		for len(e.strikes) < min(n, maxDoublings) {
@@ -280,10 +302,14 @@ func (t *crashTracker) clear(entity crashSubject, name string, digest func() [32
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if name != "" {
-		delete(t.records, crashSubject{kind: entity.kind, command: name})
+	named := crashSubject{kind: entity.kind, command: name}
+	if r := t.records[named]; name != "" && r != nil {
+		t.noteRemoval(&r.evidence)
+		delete(t.records, named)
 	}
 	if r := t.records[entity]; r != nil {
+		t.noteRemoval(&r.evidence)
+		t.noteRemoval(r.requests[digest()])
 		delete(r.requests, digest())
 		if r.evidence = (evidence{}); len(r.requests) == 0 {
 			delete(t.records, entity)
@@ -292,16 +318,23 @@ func (t *crashTracker) clear(entity crashSubject, name string, digest func() [32
 	t.nonEmpty.Store(len(t.records) > 0)
 }
 
-// clearReplacedBuilds deletes the crash records of a kind that involve only builds which are no longer attached,
-// because the new code may have fixed the cause.
-func (t *crashTracker) clearReplacedBuilds(k *kind) {
+// clearReplacedBuilds is called when a kind's handlers change, with the builds that are now attached to any node. It
+// deletes the records whose builds have all left, provided that a handler has attached since their last crash, because
+// the new code may have fixed the cause. joined is true if this change is an attachment.
+func (t *crashTracker) clearReplacedBuilds(kind string, attached []string, joined bool) {
 	if !t.nonEmpty.Load() {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for subj, r := range t.records {
-		if subj.kind == k.name && !slices.ContainsFunc(k.bindings, func(o *binding) bool { return slices.Contains(r.builds, o.attachment.hello.Build) }) {
+		if subj.kind != kind {
+			continue
+		}
+		r.redeployed = r.redeployed || joined
+		remains := slices.ContainsFunc(attached, func(build string) bool { return slices.Contains(r.builds, build) })
+		if r.redeployed && len(attached) > 0 && !remains {
+			t.reportOutdated.Store(true)
 			delete(t.records, subj)
 		}
 	}

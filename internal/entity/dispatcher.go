@@ -65,6 +65,7 @@ type Dispatcher struct {
 
 	versions versionIndex
 	configs  sync.Map // kind name → current *KindConfig
+	writers  sync.Map // stateVersion → the newest *KindConfig that writes it
 }
 
 // inbox collects the calls and completed I/O that other goroutines pass to the dispatcher's loop.
@@ -87,7 +88,10 @@ const numReaders = 8
 // Open starts a dispatcher that stores events in log. Close stops it.
 func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 	d := &Dispatcher{cfg: cfg, log: log, clock: cl, core: New(cfg), wake: make(chan struct{}, 1), stop: make(chan struct{}), reads: make(chan func(), 1024)}
-	d.core.configured = func(k *KindConfig) { d.configs.Store(k.Name, k) }
+	d.core.configured = func(k *KindConfig) {
+		d.configs.Store(k.Name, k)
+		d.writers.Store(stateVersion{k.Name, k.Version}, k)
+	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.submitters = newSubmitters(defaultSubmitters(), log, d.committed)
 	for _, s := range d.submitters {

@@ -1,7 +1,7 @@
 // Package entity is the entity runtime. It sends commands to handlers and commits their decisions to the log.
 //
 // The gateway routes each command to a node and calls [Dispatcher.Execute]. The packages under handler connect handler
-// processes. This package does not know how handlers are reached, how the log is stored, which node owns an entity, or
+// processes. This package does not know how handlers are reached, how the log is stored, how nodes communicate, or
 // what commands mean.
 //
 // # Terms
@@ -14,6 +14,7 @@
 //   - A call is a caller's request: a command, or a state query, which has an empty command name.
 //   - An attachment is one connected handler. It begins with a [Hello], which declares the handler's kinds. A binding
 //     pairs an attachment with one of those kinds. A draining handler gets no new work.
+//   - A profile is what a build declares for a kind, and a fleet is the kind's processes on all nodes.
 //   - A task is one request to a handler about one entity: events to fold, then commands to decide. The handler answers
 //     with a result. A frame is a batch of tasks and notices for one handler.
 //   - Credit is flow control: the number of further commands that a handler has agreed to receive. A concurrency slot
@@ -40,7 +41,9 @@
 //
 // # Guarantees
 //
-//   - Commands for one entity are decided sequentially, in order of arrival. Different entities run in parallel.
+//   - Commands for one entity are decided sequentially, in order of arrival unless they need different builds.
+//     Different entities run in parallel.
+//   - A strict command is never sent to a build that would drop one of its fields.
 //   - Every response is consistent with the log. An accepted command is answered once its commit is stored. A
 //     rejection, a reply without events or a state is returned once the state that it was based on is stored and
 //     known to have been current.
@@ -66,11 +69,12 @@
 //   - API: call.go, config.go, listener.go (metrics), stats.go, dispatcher.go, attached.go (calls from a handler).
 //   - Handlers: handlerconfig.go (the configuration that a handler declares), handlerpool.go, attachment.go,
 //     capabilities.go, placement.go (choosing a handler for an entity), timeout.go (unresponsive handlers).
+//   - Routing: profile.go, requirements.go, fleet.go, directory.go, report.go (between nodes), unfit.go.
 //   - Commands: executor.go, load.go, longhistory.go, task.go, result.go, commitbuilder.go, submitter.go (passing
 //     commits to the log), respond.go (answering callers), recovery.go (after a failed commit), rejection.go,
 //     tombstone.go.
 //   - Transactions: transaction.go, coordinator.go, participant.go (building the commit), reservation.go (the owner).
 //   - Past states: foldrunner.go, foldcache.go, snapshotcheck.go.
-//   - Failing handlers: faultreporter.go, breaker.go, crashtracker.go, quarantine.go.
+//   - Failing handlers: faultreporter.go, breaker.go, crashtracker.go, quarantine.go, sharedquarantine.go.
 //   - Compatibility of a handler with stored events: eventversions.go, compaction.go, migrate.go, json.go.
 package entity

@@ -22,14 +22,13 @@ type entity struct {
 	session      uint64   // ID of the session, or 0 if there is none
 	staleSession uint64   // equals session if that lacks events from other writers
 	// revision is the session's revision, including decisions that are not stored yet.
-	revision         uint64
-	durable          position.Position // position of the newest event known to be stored
-	snapshotAt       uint64            // revision of the newest stored or pending snapshot
-	deleted          bool              // the event at revision is a tombstone
-	tombstone        []byte            // ID of the event that deleted the entity
-	requiredVersions []eventVersion    // event versions in the stream that some handlers cannot read
-	cachedState      *event.State      // the state at revision, cached for a stateless handler
-	cachedBytes      int64             // size of cachedState
+	revision    uint64
+	durable     position.Position // position of the newest event known to be stored
+	snapshotAt  uint64            // revision of the newest stored or pending snapshot
+	deleted     bool              // the event at revision is a tombstone
+	tombstone   []byte            // ID of the event that deleted the entity
+	cachedState *event.State      // the state at revision, cached for a stateless handler
+	cachedBytes int64             // size of cachedState
 
 	queue              commandQueue   // commands waiting to be sent
 	task               *activeTask    // the task in flight
@@ -86,10 +85,6 @@ func (e *entity) awaitHandler() {
 	e.awaitsHandler = true
 	e.kind.waiting = append(e.kind.waiting, e)
 }
-
-// invalidatePlacement makes the entity choose its handler again before its next task, because the current one does not
-// support its next command or cannot read its events.
-func (e *entity) invalidatePlacement() { e.epoch = 0 }
 
 // markDecided appends a command to the entity's decided queue, where it waits until it is safe to answer, and records
 // the entity's revision after the decision.

@@ -23,7 +23,7 @@ type entityTable struct {
 func (t *entityTable) kind(name string) *kind {
 	k := t.kinds[name]
 	if k == nil {
-		k = &kind{name: name, topic: []byte(name), entities: map[string]*entity{}}
+		k = &kind{name: name, topic: []byte(name), entities: map[string]*entity{}, fleet: t.directory.fleet(name)}
 		t.kinds[name] = k
 	}
 	return k
@@ -45,22 +45,6 @@ func (t *entityTable) newEntity(k *kind, key string) *entity {
 	t.count++
 	t.bytes += e.size()
 	return e
-}
-
-// bindingFor returns the handler that must receive an entity's next command, or nil if none is suitable. It chooses
-// again if the kind's handlers have changed. An entity that moves to another handler loses its session and cached
-// state.
-func (t *entityTable) bindingFor(e *entity) *binding {
-	if e.binding != nil && e.epoch == e.kind.epoch && !e.binding.attachment.detached {
-		return e.binding
-	}
-	b := e.kind.choose(e.hash, requirements{e.queue.first.call.Command, e.requiredVersions})
-	if b != e.binding {
-		t.dropSession(e)
-		t.cacheState(e, nil)
-	}
-	e.binding, e.epoch = b, e.kind.epoch
-	return b
 }
 
 // cacheState caches an entity's state for a stateless handler. nil clears the cache.

@@ -2,6 +2,7 @@ package entity
 
 import (
 	"context"
+	"strings"
 	"sync"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -10,7 +11,8 @@ import (
 )
 
 // Before a handler may serve a kind, the event versions in the kind's topic are compared with those that its build
-// reads. An unreadable event that a handler produced indicates a faulty deployment, so the build is rejected. An
+// reads. An unreadable event that a handler produced indicates a faulty deployment, so the build is rejected,
+// unless it is an old replica that restarts during a rollout, or has AllowUnreadable for a rollback. An
 // unreadable event that was appended directly says nothing about the build, and blocks only its own entity.
 
 // versionIndex caches the event types and versions that occur in each kind's topic, so that attaching a handler scans
@@ -87,6 +89,24 @@ func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello)
 		return nil
 	}
 	unreadable := formatVersions(missing)
-	return errs.New(errs.Unsupported, "entity kind %s has events that the handler (build %q of %s) cannot read: %s; declare their versions and handle them in fold, add them to the ignored events, or run a build that reads them", k.Name, h.Build, h.Service, unreadable).
+	if k.AllowUnreadable || d.core.directory.isRestart(newProfile(k), missing, d.clock.Now()) {
+		k.unreadable = unreadable
+		return nil
+	}
+	return errs.New(errs.Unsupported, "entity kind %s has events that the handler (build %q of %s) cannot read: %s; declare their versions and handle them in fold, add them to the ignored events, or run a build that reads them; to roll back and let the entities with such events fail, set the kind option allow_unreadable", k.Name, h.Build, h.Service, unreadable).
 		With("kind", k.Name).With("unreadable", unreadable)
+}
+
+// warnRollbackLimits logs the events that attached builds cannot read, and sends a new handler the same warning.
+func (p *handlerPool) warnRollbackLimits(b *binding) {
+	const remedy = "entities with such events fail unless a build that reads them is attached; " +
+		"deploy a build that reads an event before one that writes it"
+	limits := strings.Join(b.kind.fleet.rollbackLimits(), "; ")
+	if limits == "" {
+		return
+	}
+	a := b.attachment
+	p.cfg.Logger.Warn("a rollback is limited; "+remedy, "kind", b.kind.name, "limits", limits, "process", a.name)
+	a.frame.Warnings = append(a.frame.Warnings, "a rollback of entity kind "+b.kind.name+" is limited: "+limits+"; "+remedy)
+	p.out.markDirty(a)
 }

@@ -19,6 +19,7 @@ type executor struct {
 	folds    *foldRunner
 
 	delayed []*command     // commands whose handler asked for a later retry
+	unfit   []*command     // commands that wait for a build that fits them, oldest first
 	holders []*reservation // includes all reservations that block an entity
 }
 
@@ -43,9 +44,9 @@ func (x *executor) execute(call *Call) {
 		x.out.complete(call, errs.New(errs.Busy, "%d commands are queued for entity %s/%s; the command was not executed; retry later", e.numCommands, k.name, e.key).With("limit", "entity_queue"))
 		return
 	}
-	cmd := &command{call: call, entity: e}
+	cmd := &command{call: call, entity: e, unreadable: call.Unreadable}
 	if call.Crashes > 0 {
-		x.crashes.raise(requestID{e.crashSubject(), cmd.contentDigest()}, call.Crashes, x.now)
+		x.crashes.raise(requestID{e.crashSubject(), cmd.contentDigest()}, call.Crashes, k.fleet.builds(), x.now)
 	}
 	if call.ID != "" && call.Command != "" && call.Part == nil {
 		cmd.digest = event.RequestDigest(call.Command, &call.Payload)
@@ -84,9 +85,8 @@ func (x *executor) advance(e *entity) {
 	if inTransaction && !e.mayStart() {
 		return
 	}
-	b := x.entities.bindingFor(e)
+	b := x.place(e)
 	if b == nil {
-		x.awaitHandler(e)
 		return
 	}
 	if err := x.breakers.check(e, b); err != nil {
@@ -118,18 +118,6 @@ func (x *executor) advance(e *entity) {
 		x.reloadReserved(e, b)
 	}
 	// Otherwise, wait until the decided commands are stored, because a load sees only stored events.
-}
-
-// awaitHandler handles an entity for which no handler is suitable. It fails the next command if handlers are attached
-// but none supports it, and otherwise makes the entity wait.
-func (x *executor) awaitHandler(e *entity) {
-	if first := e.queue.first; len(e.kind.bindings) > 0 && !e.kind.supports(first.call.Command) {
-		e.queue.pop()
-		x.commands.end(first, Outcome{}, errNoCommand(e.kind, first.call.Command))
-		x.advance(e)
-		return
-	}
-	e.awaitHandler()
 }
 
 // failQueued fails all commands in an entity's queue with err. Commands that are in a task or already decided are not

@@ -11,15 +11,16 @@ import (
 // fold is a job that has a handler compute an entity's state at one revision from stored events. It is either a read,
 // for a caller, or a check, which verifies a stored snapshot. It uses no session and writes nothing.
 type fold struct {
-	call             *Call
-	kind             *kind
-	binding          *binding // the handler of the current attempt
-	revision         uint64   // the revision whose state is computed
-	fromEvents       bool     // start from the first event, not from a snapshot
-	finished         bool
-	trial            *trial         // set if it may have crashed a handler and has been admitted
-	awaitsHandler    bool           // waiting for a suitable handler
-	requiredVersions []eventVersion // event versions that some handlers cannot read
+	call          *Call
+	kind          *kind
+	binding       *binding // the handler of the current attempt
+	revision      uint64   // the revision whose state is computed
+	fromEvents    bool     // start from the first event, not from a snapshot
+	finished      bool
+	trial         *trial     // set if it may have crashed a handler and has been admitted
+	awaitsHandler bool       // waiting for a suitable handler
+	unfit         error      // why no build fits, if that is what it waits for
+	unreadable    Unreadable // those of the call, and those that its loads have found
 
 	// Fields of a check (snapshotcheck.go).
 	want  *event.State                // the snapshot to reproduce
@@ -49,6 +50,9 @@ type foldRunner struct {
 	cache  foldCache
 }
 
+// currentRevision makes a read look up the entity's newest revision first.
+const currentRevision = 0
+
 // query starts a past-state read: a fold that answers call with the entity's state at revision at. It fails the call if
 // the kind's queue is full.
 func (fr *foldRunner) query(call *Call, at uint64) {
@@ -57,7 +61,7 @@ func (fr *foldRunner) query(call *Call, at uint64) {
 		fr.out.complete(call, errs.New(errs.Busy, "cannot compute the entity's state: %d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
 		return
 	}
-	f := &fold{call: call, kind: k, revision: at, fromEvents: call.FromEvents}
+	f := &fold{call: call, kind: k, revision: at, fromEvents: call.FromEvents, unreadable: call.Unreadable}
 	k.queued++
 	fr.active[f] = true
 	fr.start(f)
@@ -69,9 +73,13 @@ func (fr *foldRunner) start(f *fold) {
 	if f.finished {
 		return
 	}
-	b := f.kind.choose(hashOf(f.call.Key), requirements{events: f.requiredVersions})
+	chosen, err := f.kind.choose(hashOf(f.call.Key), requirements{f.call, f.unreadable}, nil)
+	b := chosen.binding
 	f.awaitsHandler = b == nil
+	f.unfit = err
 	switch {
+	case isMoved(err), err != nil && f.call.isExactRead():
+		fr.end(f, nil, err)
 	case f.awaitsHandler:
 		f.kind.folds = append(f.kind.folds, f)
 	case !fr.admitSuspect(f, b):
@@ -92,6 +100,8 @@ func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
 	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), MaxRevision: f.revision, Accept: b.conf.States, MaxBytes: maxPartBytes}
 	f.binding, f.cacheEntry, f.cachedStart = b, nil, foldedState{}
 	switch {
+	case f.revision == currentRevision:
+		spec.MaxBytes = 1 // only the head is needed
 	case f.seeksEarlySnapshot():
 		spec.MaxBytes = 1 // only the snapshot is needed
 	case f.want != nil:
@@ -132,6 +142,11 @@ func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 // follow.
 func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	f, got := l.fold, &l.Result
+	if f.revision == currentRevision {
+		l.release()
+		fr.foundHead(f, l)
+		return true
+	}
 	restart := !fr.applyCache(f, l)
 	if l.Err == nil && !l.binding.conf.AllowRecreate && hasEventsAfterTombstone(l) {
 		got.Deleted, got.Events, got.More = true, nil, false
@@ -163,7 +178,7 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	case unreadable != nil && f.early:
 		fr.end(f, nil, nil)
 	case unreadable != nil:
-		f.requiredVersions = append(f.requiredVersions, unreadable...)
+		f.unreadable.add(unreadable...)
 		fr.start(f)
 	case unverified:
 		fr.verify(f, got)
@@ -179,6 +194,19 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	}
 	fr.abortParts(l)
 	return true
+}
+
+// foundHead continues a read of the current state at the revision that load l found.
+func (fr *foldRunner) foundHead(f *fold, l *LoadRequest) {
+	switch {
+	case l.Err != nil:
+		fr.end(f, nil, l.Err)
+	case l.Result.Head.Revision == 0:
+		fr.end(f, nil, errs.New(errs.NotFound, "entity %s/%s has no events", f.kind.name, f.call.Key))
+	default:
+		f.revision = l.Result.Head.Revision
+		fr.start(f)
+	}
 }
 
 // abortParts sends an empty final part for a multipart load that its fold has abandoned, because the handler keeps its
@@ -239,10 +267,12 @@ func (fr *foldRunner) processResult(t *activeTask, r *Result) {
 // expire fails the folds whose deadline has passed or that have waited too long for a handler.
 func (fr *foldRunner) expire() {
 	for f := range fr.active {
-		if !f.call.Deadline.IsZero() && fr.now.After(f.call.Deadline) {
+		if f.unfit != nil && f.call.hasWaitedForHandler(fr.now) {
+			fr.end(f, nil, f.unfit)
+		} else if !f.call.Deadline.IsZero() && fr.now.After(f.call.Deadline) {
 			fr.end(f, nil, errs.New(errs.Unavailable, "deadline exceeded while computing the state of %s/%s; retry", f.call.Kind, f.call.Key))
 		} else if f.awaitsHandler && fr.now.Sub(f.call.Received) >= handlerWaitTimeout {
-			fr.end(f, nil, errNoHandler(f.kind, f.call.Key, f.requiredVersions))
+			fr.end(f, nil, errNoHandler(f.kind, f.call.Key))
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/entity/fields"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/schema"
 )
@@ -69,6 +70,8 @@ type KindConfig struct {
 	Timeout          time.Duration // how long the handler may take for a task
 	AllowRecreate    bool          // a command may recreate a deleted entity
 	CheckReplay      bool          // verify a snapshot before commands are decided on it
+	Strict           bool          // commands fail rather than lose a field
+	AllowUnreadable  bool          // the handler may attach although it cannot read some stored events
 	Concurrency      int           // maximum tasks and loads in flight
 	Queue            int           // maximum unfinished calls for the kind
 	EntityQueue      int           // maximum unfinished commands for one entity
@@ -76,15 +79,19 @@ type KindConfig struct {
 	Schema *schema.Set
 
 	migrations func() Migrations // Config.Migrations
+	unreadable string            // the stored events that the handler could not read when it attached
 }
 
 // CommandType names the Protobuf messages of a command and its reply. The names are empty for other encodings.
-type CommandType struct{ Type, ReplyType string }
+type CommandType struct {
+	Type, ReplyType string
+	Fields          *fields.Set // the fields that the handler reads; nil if it does not declare them
+}
 
 // EventType lists the readable versions of an event and names its Protobuf message.
 type EventType struct {
-	Versions []uint32
-	Type     string
+	Versions []uint32 `json:"versions"`
+	Type     string   `json:"-"`
 }
 
 // producesState reports whether s is not nil and has the state type and version that the handler produces.
@@ -144,14 +151,13 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 		return nil, err
 	}
 	for i, k := range m.Kinds {
-		c, err := readKind(k, "hello.kinds["+strconv.Itoa(i)+"]")
+		c, err := readKind(k, types, "hello.kinds["+strconv.Itoa(i)+"]")
 		if err != nil {
 			return nil, err
 		}
 		if slices.ContainsFunc(h.Kinds, func(o KindConfig) bool { return o.Name == c.Name }) {
 			return nil, invalidField("hello.kinds", "contains duplicate kind %q", c.Name)
 		}
-		c.Schema = types
 		h.Kinds = append(h.Kinds, *c)
 	}
 	return h, nil
@@ -159,11 +165,12 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 
 // readKind validates the declaration of one kind in a Hello message and fills in its defaults. field is its path, for
 // errors.
-func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
+func readKind(m *gestav1.EntityKind, types *schema.Set, field string) (*KindConfig, error) {
 	if err := event.CheckTopic(m.GetName()); err != nil {
 		return nil, invalidField(field+".name", "%v", err)
 	}
 	k := &KindConfig{Name: m.Name, State: m.GetState().GetName(), Version: m.GetState().GetVersion(),
+		Strict: m.Strict, AllowUnreadable: m.AllowUnreadable, Schema: types,
 		AllowRecreate: m.NewLife, CheckReplay: m.CheckReplay, IncompleteState: m.GetState().GetIncomplete(), SnapshotInterval: defaultSnapshotInterval}
 	k.States = event.SnapshotSelector{Type: k.State, Versions: append([]uint32{k.Version}, m.GetState().GetReads()...)}
 	if len(k.State) > maxTextBytes || len(k.States.Versions) > maxNames+1 || k.State == event.Tombstone {
@@ -194,14 +201,18 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 	if len(m.Commands) > maxNames || len(m.Events) > maxNames {
 		return invalidField(field, "has %d commands and %d events; the maximum is %d of each", len(m.Commands), len(m.Events), maxNames)
 	}
-	for _, c := range m.Commands {
+	for i, c := range m.Commands {
 		if k.Commands == nil {
 			k.Commands = map[string]CommandType{}
 		}
 		if _, twice := k.Commands[c.GetName()]; twice || c.GetName() == "" || len(c.GetName()) > maxTextBytes {
 			return invalidField(field+".commands", "contains %.80q, which is duplicated, empty or too long", c.GetName())
 		}
-		k.Commands[c.Name] = CommandType{Type: c.Type, ReplyType: c.ReplyType}
+		declared, err := k.readFields(c)
+		if err != nil {
+			return invalidField(field+".commands["+strconv.Itoa(i)+"].fields", "%v", err)
+		}
+		k.Commands[c.Name] = CommandType{Type: c.Type, ReplyType: c.ReplyType, Fields: declared}
 	}
 	for _, e := range m.Events {
 		if k.Events == nil {
@@ -217,6 +228,18 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 		k.Events[e.Name] = t
 	}
 	return k.readIgnored(m.Ignored, field+".ignored")
+}
+
+// readFields returns the fields that a command declares, or nil. Those of a described Protobuf message come from its
+// descriptor, because a binary payload has no names.
+func (k *KindConfig) readFields(c *gestav1.CommandType) (*fields.Set, error) {
+	if c.Fields == nil {
+		return nil, nil
+	}
+	if message, described := k.Schema.Message(c.Type); described {
+		return fields.FromMessage(message.Descriptor()), nil
+	}
+	return fields.Parse(c.Fields.Paths, c.Fields.IgnoreCase)
 }
 
 // readIgnored validates the event types that the handler skips, and copies them into k. k.Events must already be set.

@@ -45,12 +45,13 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		}
 		k.service = h.Service
 		k.attached++
-		b := &binding{attachment: a, kind: k, conf: &h.Kinds[i]}
+		b := &binding{attachment: a, kind: k, conf: &h.Kinds[i], profile: newProfile(&h.Kinds[i])}
+		b.process = process{ID: mix(hashOf(p.cfg.IDPrefix) + a.id), Build: h.Build, Profile: b.profile.ID, Unreadable: b.conf.unreadable}
 		a.bindings = append(a.bindings, b)
 		k.bindings = append(k.bindings, b)
 		k.crashedAt, k.failedTrials = time.Time{}, 0
-		p.crashes.clearReplacedBuilds(k)
 		p.rebalance(k)
+		p.warnRollbackLimits(b)
 	}
 	p.attachments = append(p.attachments, a)
 	p.cfg.Logger.Info("handler attached", "service", h.Service, "build", h.Build, "process", a.name, "kinds", len(h.Kinds))
@@ -264,7 +265,14 @@ func (p *handlerPool) rebalance(k *kind) {
 		k.conf = k.bindings[n-1].conf
 		p.configured(k.conf)
 	}
+	p.updateFleet(k)
+	p.resumeWaiting(k)
+}
+
+// resumeWaiting is called when a kind's handlers change on any node. It resumes the work that was waiting for one.
+func (p *handlerPool) resumeWaiting(k *kind) {
 	p.notifyMissingCommands(k)
+	p.exec.resumeUnfit(k)
 	waiting := k.waiting
 	k.waiting = nil
 	for _, e := range waiting {
@@ -343,8 +351,9 @@ func (p *handlerPool) scheduleBinding(b *binding) {
 	}
 }
 
-// notifyAttached reports the number of attached handlers to the listener.
+// notifyAttached reports the number of attached handlers to the listener, and the handlers to the other nodes.
 func (p *handlerPool) notifyAttached() {
+	p.publishReport()
 	if notify := p.cfg.Listener.Attached; notify != nil {
 		notify(len(p.attachments))
 	}

@@ -1,6 +1,8 @@
 package entity
 
 import (
+	"slices"
+
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/event"
@@ -31,6 +33,13 @@ func (b *binding) encodePayload(call *Call, typ string) (*event.Payload, error) 
 	return &event.Payload{ContentType: typeProtobuf, Type: typ, Data: data}, err
 }
 
+// stateVersion identifies one version of a kind's state. Its descriptors may name the same field differently than those
+// of another version.
+type stateVersion struct {
+	kind    string
+	version uint32
+}
+
 // ConvertToJSON converts the reply and the state in a call's outcome to JSON, if they are Protobuf messages for which
 // the kind's newest handler has sent descriptors. It leaves other payloads unchanged.
 func (d *Dispatcher) ConvertToJSON(call *Call) {
@@ -48,6 +57,9 @@ func (d *Dispatcher) ConvertToJSON(call *Call) {
 		o.Reply = &reply
 	}
 	if o.State != nil {
+		if writer, ok := d.writers.Load(stateVersion{call.Kind, o.State.Version}); ok {
+			kind = writer.(*KindConfig)
+		}
 		o.State = &event.State{Version: o.State.Version, Payload: payloadAsJSON(kind.Schema, o.State.Payload)}
 	}
 }
@@ -86,13 +98,16 @@ func (d *Dispatcher) DescribedEvents(kind string) (all []*gestav1.DescribedEvent
 	return all
 }
 
-// StateAsJSON returns a state as JSON. It returns false unless the state is JSON or a Protobuf message that the kind's
-// newest handler has described.
+// StateAsJSON returns a state as JSON. It returns false unless the state is JSON or a Protobuf message that a handler
+// on this node has described: one that writes its version or, if no node has such a handler, the newest.
 func (d *Dispatcher) StateAsJSON(kind string, s *event.State) (*event.State, bool) {
 	if isJSON(s.ContentType) {
 		return s, true
 	}
-	k, ok := d.configs.Load(kind)
+	k, ok := d.writers.Load(stateVersion{kind, s.Version})
+	if !ok && !slices.Contains(d.Deployment(kind).StateVersions, s.Version) {
+		k, ok = d.configs.Load(kind)
+	}
 	if !ok {
 		return nil, false
 	}

@@ -16,6 +16,7 @@ type kind struct {
 	servedSince time.Time          // when the service began serving it on this node
 	conf        *KindConfig        // from the newest binding; nil before the first
 	bindings    []*binding         // one for each attachment that is not draining
+	fleet       *fleet             // the handlers on all nodes
 	attached    int                // number of attachments, including draining ones
 	epoch       uint64             // incremented when handlers change, so that entities choose theirs again
 	entities    map[string]*entity // by key
@@ -42,6 +43,8 @@ type binding struct {
 	attachment *Attachment
 	kind       *kind
 	conf       *KindConfig
+	profile    *profile
+	process    process   // its entry in the fleet
 	waiting    []*entity // entities waiting for credit or a concurrency slot
 	folds      []*fold   // likewise for folds
 	background []*fold   // likewise for the folds of calls with Background
@@ -82,15 +85,15 @@ func (k *kind) concurrency() int {
 }
 
 // admit returns an error if a new call cannot be queued, because the kind's queue is full or none of its attached
-// handlers supports the command.
+// handlers supports the command. A strict command waits for one that does.
 func (k *kind) admit(call *Call) error {
 	switch {
 	case k.queued >= k.queueLimit():
 		return errs.New(errs.Busy, "%d commands are queued for entity kind %s; the command was not executed; retry later", k.queued, k.name).With("limit", "queue")
-	case call.Command == "" || len(k.bindings) == 0 || k.supports(call.Command):
+	case call.Strict || len(k.bindings) == 0 || k.fleet.supports(call.Command):
 		return nil
 	}
-	return errNoCommand(k, call.Command)
+	return k.fleet.errNoCommand(call)
 }
 
 // hasCapacity reports whether a new task may be started: the handler has credit left, and the kind has a free

@@ -22,6 +22,11 @@ type Listener struct {
 	// MissingCommands is called with the names of the commands that pending timers or actions use and that no attached
 	// handler of a kind supports, whenever those may have changed. commands is empty if there are none.
 	MissingCommands func(kind, commands string)
+	// FieldDropped is called when a command is sent to a build that does not read all its fields, with the first such
+	// field. It must not retain command without copying it.
+	FieldDropped func(kind, command, field, build string)
+	// Reported is called with the kinds that this node serves, whenever they or its Report may have changed.
+	Reported func([]Serving)
 	// Attached is called with the number of handlers whenever one attaches, detaches or starts draining.
 	Attached func(n int)
 }

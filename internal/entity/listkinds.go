@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
@@ -34,9 +36,25 @@ func (p *handlerPool) servedKinds() (kinds []*gestav1.ServedKind) {
 		for _, b := range a.bindings {
 			kinds = append(kinds, &gestav1.ServedKind{Name: b.kind.name, Handlers: []*gestav1.AttachedHandler{{
 				Service: a.hello.Service, Process: a.name, Build: a.hello.Build, State: state,
-				Commands: slices.Sorted(maps.Keys(b.conf.Commands)),
+				Commands:     slices.Sorted(maps.Keys(b.conf.Commands)),
+				StateVersion: proto.Uint32(b.conf.Version), StateReads: b.conf.otherStateVersions(), Events: b.conf.eventTypes(),
 			}}})
 		}
 	}
 	return kinds
+}
+
+// otherStateVersions returns the state versions that the handler reads but does not write, in ascending order.
+func (k *KindConfig) otherStateVersions() []uint32 {
+	versions := slices.Compact(slices.Sorted(slices.Values(k.States.Versions)))
+	return slices.DeleteFunc(versions, func(v uint32) bool { return v == k.Version })
+}
+
+// eventTypes returns the events that the handler reads, ordered by name.
+func (k *KindConfig) eventTypes() (types []*gestav1.EventType) {
+	for _, name := range slices.Sorted(maps.Keys(k.Events)) {
+		e := k.Events[name]
+		types = append(types, &gestav1.EventType{Name: name, Versions: slices.Sorted(slices.Values(e.Versions)), Type: e.Type})
+	}
+	return types
 }

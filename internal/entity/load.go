@@ -114,7 +114,6 @@ func (x *executor) loaded(l *LoadRequest) {
 		notify(e.kind.name, l.events, x.now.Sub(l.startedAt))
 	}
 	got := &l.Result
-	e.requiredVersions = nil // the next load may start after them
 	e.revision, e.durable, e.deleted, e.tombstone = got.Revision, got.Position, got.Deleted, tombstoneID(got)
 	if l.taskID == 0 && l.warmSession == 0 || got.Deleted {
 		e.snapshotAt = got.Base
@@ -128,8 +127,12 @@ func (x *executor) reassignUnreadable(l *LoadRequest, unreadable []eventVersion)
 	e := l.entity
 	l.release()
 	x.out.evictLoaded(l)
-	e.requiredVersions, e.barrier = append(e.requiredVersions, unreadable...), l.Barrier
-	e.invalidatePlacement()
+	x.entities.dropSession(e)
+	e.barrier = l.Barrier
+	for cmd := e.queue.first; cmd != nil; cmd = cmd.next {
+		cmd.unreadable.add(unreadable...)
+		cmd.placement = placement{}
+	}
 	x.advance(e)
 }
 
@@ -138,7 +141,7 @@ func (x *executor) reassignUnreadable(l *LoadRequest, unreadable []eventVersion)
 func (x *executor) verifySnapshot(e *entity, l *LoadRequest) {
 	e.verifying = true
 	call := &Call{
-		Request:  Request{Kind: e.kind.name, Key: e.key},
+		Request:  Request{Kind: e.kind.name, Key: e.key, StateVersion: &l.binding.conf.Version},
 		Received: x.now, Deadline: x.now.Add(l.binding.conf.Timeout),
 	}
 	x.folds.recompute(call, &fold{kind: e.kind, revision: l.Result.Base, want: l.Result.Snapshot}, func(same bool, err error) {

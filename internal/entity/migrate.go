@@ -34,7 +34,7 @@ func (d *Dispatcher) migrate(l *LoadRequest) error {
 		migrated, err := migrations.MigrateFor(recorded, &v, conf.accepts)
 		if err != nil {
 			return errs.New(errs.Unavailable, "%w; the command was not executed; fix the migration in the schema", err).
-				With("reason", "unreadable").With("kind", conf.Name)
+				With("reason", ReasonUnreadable).With("kind", conf.Name)
 		}
 		l.Result.Events[i] = migrated
 	}

@@ -87,7 +87,7 @@ func (p *handlerPool) notifyMissingCommands(k *kind) {
 		missing = append(missing, b.missing...)
 	}
 	slices.Sort(missing)
-	notify(k.name, joinTruncated(slices.DeleteFunc(slices.Compact(missing), k.supports)))
+	notify(k.name, joinTruncated(slices.DeleteFunc(slices.Compact(missing), k.fleet.supports)))
 }
 
 // warnMissingCommands logs that a process lacks commands of a kind that are in use, and sends it the same warning.

@@ -40,6 +40,7 @@ type participant struct {
 
 	local       bool
 	node        uint64       // the owner, unless local is set
+	profile     uint64       // see Part.Profile
 	reservation *reservation // if local is set, once the entity is reserved
 	sent        bool         // the owner has a command and needs a release
 	startedAt   time.Time
@@ -96,6 +97,38 @@ func (tx *transaction) fail(i int, err error, rejected bool) {
 // commits may have failed and been retried. A retry reuses their event IDs, so the shard would not detect it.
 func (p participant) lostBase() bool { return p.speculative && p.reservation.resolved }
 
+// route replaces the default owner in p.node with that of a build that fits all the participant's commands. They need
+// one session, since each is decided on the uncommitted events of the earlier ones. If no build fits, the attempt fails.
+func (p *participant) route(f *fleet) {
+	var calls []*Call
+	for _, index := range p.commands {
+		call := p.tx.Commands[index]
+		if !call.Strict && !f.supports(call.Command) {
+			break // the owner reports that, unless an earlier command fails
+		}
+		calls = append(calls, call)
+	}
+	if len(calls) == 0 {
+		return
+	}
+	if best := f.route(p.node, calls...); best != nil {
+		p.node = best.node
+		if len(calls) > 1 && !best.assumed {
+			p.profile = best.Profile
+		}
+		return
+	}
+	for i, call := range calls {
+		if f.route(p.node, call) == nil {
+			p.tx.fail(p.commands[i], f.errUnfit(call.requirements()), false)
+			return
+		}
+	}
+	err := errNoFittingBuild(calls[0], "fits all the transaction's commands for %s/%s; nothing was executed; "+
+		"start a build that declares all of them with their fields", p.kind, p.key)
+	p.tx.fail(p.commands[0], err, false)
+}
+
 // nextCall returns the call for the participant's next command. Its ID contains the command's index, so the IDs of its
 // events differ from those of the entity's other commands.
 func (p *participant) nextCall() *Call {
@@ -104,9 +137,10 @@ func (p *participant) nextCall() *Call {
 		Call
 		part Part
 	})
-	both.part = Part{Reservation: p.tx.id, Continues: p.answered > 0, Holds: p.index > 0, Retry: p.tx.attempts > 0, participant: p}
+	both.part = Part{Reservation: p.tx.id, Continues: p.answered > 0, Holds: p.index > 0, Retry: p.tx.attempts > 0, Profile: p.profile, participant: p}
 	both.Call = Call{
 		Request: c.Request, Received: c.Received, Deadline: c.Deadline, ClockShift: c.ClockShift, Part: &both.part,
+		Unreadable: c.Unreadable,
 	}
 	both.ID = p.tx.ID + "/" + strconv.Itoa(i)
 	return &both.Call
@@ -120,6 +154,10 @@ func (p *participant) record(call *Call) {
 	switch {
 	case errs.CodeOf(call.Err) == errs.UnknownOutcome: // an owner never commits a part
 		p.failure = errs.New(errs.Unavailable, "the handler for %s did not decide the command in time; nothing was written; retry later", p.kind)
+	case isMoved(call.Err):
+		for _, index := range p.commands {
+			p.tx.Commands[index].Unreadable.Learn(errs.As(call.Err).Details)
+		}
 	case part.Commit == nil:
 	case p.answered > 1 && part.Commit.Checked(0).Expect.Revision != p.tx.results[p.commands[p.answered-2]].Revision:
 		p.failure, p.rejected = errRetry(), false // the entity was reloaded between its commands

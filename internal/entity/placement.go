@@ -2,7 +2,6 @@ package entity
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"sort"
 	"strconv"
@@ -12,32 +11,107 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
-// During a rolling deployment, the builds of a service support different commands and events, so each entity must be
-// routed to a build that can serve it. The checks run where they are free: for a command when it is added to a task,
-// and for events when they are loaded.
+// During a rolling deployment, the builds of a service support different commands, fields and events, so each call must
+// be routed to a build that fits it. The gateway chooses a node (Core.Owner), which checks again when it chooses one of
+// its handlers. Events are checked when they are loaded.
 
-// requirements lists the capabilities that a handler must have to serve an entity's next task.
-type requirements struct {
-	command string         // the command to support, if any
-	events  []eventVersion // the event versions to read
+// placement is the choice of a handler for a call.
+type placement struct {
+	binding *binding
+	loss    loss
+	fleet   *fleet // the choice is valid for as long as this is the kind's fleet
 }
 
-// choose selects the handler for an entity's key hash by rendezvous hashing, so that a joining or leaving handler moves
-// only its own keys. It considers handlers that meet the requirements n, and prefers responsive ones. It returns nil if
-// there is none.
-func (k *kind) choose(hash uint64, n requirements) *binding {
-	var best *binding
-	var bestScore uint64
-	for _, b := range k.bindings {
-		if !b.conf.meets(n) {
-			continue
-		}
-		n := mix(hash ^ b.attachment.hash)
-		if best == nil || best.attachment.unresponsive && !b.attachment.unresponsive || best.attachment.unresponsive == b.attachment.unresponsive && n > bestScore {
-			best, bestScore = b, n
+// choose selects the local handler for a call. hash is that of the entity's key, and current is its handler, if it has
+// one that it may keep. choose returns an error if no build fits, or with ReasonMoved if one on another node fits
+// better. It returns neither a handler nor an error if the call must wait because this node has no handler.
+func (k *kind) choose(hash uint64, n requirements, current *binding) (placement, error) {
+	f := k.fleet.visibleTo(n.call)
+	if current != nil && len(f.profiles) == 1 {
+		if lost := f.loss(current.profile, n); lost != lossUnfit {
+			return placement{current, lost, k.fleet}, nil
 		}
 	}
-	return best
+	var best *binding
+	bestRank := rank{loss: lossUnfit}
+	least := lossUnfit
+	for _, p := range f.profiles {
+		r := rank{loss: f.loss(p, n), otherVersion: n.call.prefersOtherVersion(p)}
+		least = min(least, r.loss)
+		for _, b := range k.bindings {
+			r.unresponsive = b.attachment.unresponsive
+			r.moves = b != current
+			r.score = ^mix(hash ^ b.attachment.hash)
+			if b.profile.ID == p.ID && r.beats(bestRank) {
+				best, bestRank = b, r
+			}
+		}
+	}
+	switch {
+	case best != nil && bestRank.loss == least:
+		return placement{best, least, k.fleet}, nil
+	case least == lossUnfit && (len(f.processes) > 0 || n.call.isExactRead()):
+		return placement{}, f.errUnfit(n)
+	case len(k.bindings) == 0:
+		return placement{}, nil
+	}
+	return placement{}, errMoved(n)
+}
+
+// choose is like kind.choose, for a queued command. It stores the result, so that the payload is usually scanned once.
+func (cmd *command) choose(current *binding) (b *binding, err error) {
+	e := cmd.entity
+	if current == nil || cmd.placement.binding != current || cmd.placement.fleet != e.kind.fleet {
+		cmd.placement, err = e.kind.choose(e.hash, cmd.requirements(), current)
+	}
+	return cmd.placement.binding, err
+}
+
+// requirements returns the command's requirements, including the events that loads of its entity have found.
+func (cmd *command) requirements() requirements { return requirements{cmd.call, cmd.unreadable} }
+
+// place returns the handler for an entity's next command. If it returns nil, it has made the entity wait, or has taken
+// the command out of the queue and continued with the next. An entity that moves to another handler loses its session
+// and cached state.
+func (x *executor) place(e *entity) *binding {
+	cmd := e.queue.first
+	current := e.binding
+	if e.epoch != e.kind.epoch || (current != nil && current.attachment.detached) {
+		current = nil
+	}
+	b, err := cmd.choose(current)
+	switch {
+	case err != nil:
+		x.decline(e.queue.pop(), err)
+		x.advance(e)
+		return nil
+	case b == e.binding:
+	case cmd.call.Command == "" && current != nil && e.session != 0 && cmd.call.prefersOtherVersion(current.profile):
+		x.folds.query(cmd.call, currentRevision) // leaves the session intact
+		x.commands.drop(e.queue.pop())
+		x.advance(e)
+		return nil
+	default:
+		x.entities.dropSession(e)
+		x.entities.cacheState(e, nil)
+	}
+	e.binding = b
+	e.epoch = e.kind.epoch
+	if b == nil {
+		e.awaitHandler()
+	}
+	return b
+}
+
+// reportDropped notifies the listener if the handler that receives a command does not read all its fields.
+func (x *executor) reportDropped(cmd *command) {
+	chosen := &cmd.placement
+	if chosen.loss == 0 || x.cfg.Listener.FieldDropped == nil {
+		return
+	}
+	if dropped, declared := chosen.binding.profile.dropped(cmd.call); declared {
+		x.cfg.Listener.FieldDropped(cmd.entity.kind.name, cmd.call.Command, dropped.First, chosen.binding.process.Build)
+	}
 }
 
 // hashOf returns a hash that is stable across nodes and restarts, because it determines the placement of keys.
@@ -54,12 +128,6 @@ func mix(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
-}
-
-// meets reports whether the handler supports the command in n and can load all of its event versions.
-func (k *KindConfig) meets(n requirements) bool {
-	_, supported := k.command(n.command)
-	return supported && !slices.ContainsFunc(n.events, func(v eventVersion) bool { return !k.canLoad([]byte(v.typ), v.version) })
 }
 
 // canLoad reports whether the handler folds or skips events of a type and version, either as stored or after a schema
@@ -121,38 +189,11 @@ func joinTruncated(texts []string) string {
 	return strings.Join(texts, ", ")
 }
 
-// supports reports whether any handler of the kind supports a command.
-func (k *kind) supports(command string) bool {
-	for _, b := range k.bindings {
-		if _, ok := b.conf.command(command); ok {
-			return true
-		}
-	}
-	return false
-}
-
-// errNoCommand returns the error for a command that no handler of the kind supports. It lists the supported commands.
-func errNoCommand(k *kind, command string) error {
-	names := map[string]bool{}
-	for _, b := range k.bindings {
-		for name := range b.conf.Commands {
-			names[name] = true
-		}
-	}
-	return errs.New(errs.Invalid, "entity kind %s does not support command %.80q; supported commands: %s", k.name, command, joinTruncated(slices.Sorted(maps.Keys(names)))).
-		With("field", "command")
-}
-
-// errNoHandler returns the error for a call that gave up waiting for a handler. It names the cause: none is attached,
-// none reads the event versions in requires, or the last process is protected from a suspect.
-func errNoHandler(k *kind, key string, requires []eventVersion) error {
+// errNoHandler returns the error for a call that gave up waiting for a handler. It names the cause: none is attached, or
+// the last process is protected from a suspect.
+func errNoHandler(k *kind, key string) error {
 	if len(k.bindings) == 0 {
 		return errs.New(errs.Unavailable, "no handler is attached for entity kind %s; nothing was executed; start a handler to run commands or compute states (see docs/concepts/entities-and-snapshots.md)", k.name).With("reason", "no_handler").With("kind", k.name)
 	}
-	if len(requires) == 0 {
-		return errLastProcessProtected(k.name, key)
-	}
-	unreadable := formatVersions(requires)
-	return errs.New(errs.Unavailable, "no attached handler can read all events of entity %s/%s: %s; the command was not executed; start a build that reads them or, if they were written by mistake, add them to the handler's ignored events", k.name, key, unreadable).
-		With("reason", "unreadable").With("kind", k.name).With("unreadable", unreadable)
+	return errLastProcessProtected(k.name, key)
 }

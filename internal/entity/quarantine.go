@@ -387,7 +387,7 @@ func (d *Dispatcher) CrashCount(call *Call) int {
 
 // RecordCrashes records the crash count that another node has reported for a call's command.
 func (d *Dispatcher) RecordCrashes(call *Call, crashes int) {
-	d.core.crashes.raise(requestOf(call), crashes, d.clock.Now())
+	d.core.crashes.raise(requestOf(call), crashes, d.core.directory.fleet(call.Kind).builds(), d.clock.Now())
 }
 
 // ForgetCrashes deletes the evidence against a call's command, which a handler on another node has answered.

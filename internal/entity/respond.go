@@ -51,7 +51,7 @@ type Confirmation struct {
 	event.Lookup
 	Err error // set by the reader
 
-	entity   *entity
+	entity   *entity    // nil if it only looks for a duplicate; see lookUpUnfit
 	revision uint64     // the revision on which the commands were decided
 	commands []*command // in the order of Lookup.IDs
 }
@@ -80,6 +80,10 @@ func (x *executor) requestConfirm(e *entity) {
 // which they were decided, or if the entity's next commit, which expected the same revision, was accepted.
 func (x *executor) confirmed(q *Confirmation) {
 	e := q.entity
+	if e == nil {
+		x.lookedUpUnfit(q)
+		return
+	}
 	e.confirm = nil
 	defer x.advance(e)
 	if e.broken {

@@ -20,14 +20,21 @@ var (
 // callers. Each event records the state on which it was decided; see world.check and world.checkResponse.
 func TestSimulation(t *testing.T) {
 	testkit.Slow(t, "checks many random cases")
-	simulate(t, false, "acked", "resets", "loads", "warm", "lost", "foreign", "folds", "gift", "failed loads", "failed confirmations", "carried", "carried between", "compacted", "trimmed", "overtaken", "idle", "result", "failure", string(errs.UnknownOutcome), string(errs.Unavailable), string(errs.Rejected), string(errs.Gone))
+	simulate(t, nil, "acked", "resets", "loads", "warm", "lost", "foreign", "folds", "gift", "failed loads", "failed confirmations", "carried", "carried between", "compacted", "trimmed", "overtaken", "idle", "result", "failure", string(errs.UnknownOutcome), string(errs.Unavailable), string(errs.Rejected), string(errs.Gone))
 }
 
-// simulate runs the seeds, and asserts that they covered the named cases.
-func simulate(t *testing.T, withTransactions bool, cases ...string) {
+// TestSimulationOfCluster attaches the builds to separate nodes, whose reports to each other are delayed.
+func TestSimulationOfCluster(t *testing.T) {
+	testkit.Slow(t, "checks many random cases")
+	simulate(t, (*simulation).enableCluster, "acked", "gift", "rerouted", "learned", "kept fields", "dropped fields",
+		"exact states", ReasonNoFittingBuild, ReasonUnreadable)
+}
+
+// simulate runs the seeds, and asserts that they covered the named cases. extend, if not nil, adds to each simulation.
+func simulate(t *testing.T, extend func(*simulation), cases ...string) {
 	sum := map[string]int{}
 	n := uint64(*seeds)
-	if withTransactions {
+	if extend != nil {
 		n /= 3
 	}
 	for s := uint64(1); s <= n; s++ {
@@ -38,8 +45,8 @@ func simulate(t *testing.T, withTransactions bool, cases ...string) {
 			w := newSimulation(t, s)
 			w.deletes, w.noRecreate, w.checks, w.builds = s%3 == 0, s%6 == 0, s%4 == 0, s%5 < 3
 			w.foldsOnce, w.singleCommand, w.compacts = s%4 == 2, s%8 < 3, s%7 < 4
-			if withTransactions {
-				w.enableTransactions()
+			if extend != nil {
+				extend(w)
 			}
 			w.run(1500)
 			for k, n := range w.counts {
@@ -75,6 +82,9 @@ func (w *simulation) run(steps int) {
 		w.applyStep()
 	}
 	w.attach().stateless = false
+	if w.cluster != nil {
+		w.healCluster()
+	}
 	w.applyStep()
 	for range 200 {
 		for _, q := range w.retry {
@@ -106,21 +116,30 @@ func (w *simulation) checkIdle() {
 		w.advance(Lease)
 		w.settle()
 	}
-	if st := w.core.Stats(); len(w.calls) > 0 || st.Pending != 0 || st.InFlight != 0 {
-		w.t.Fatalf("%d calls have no answer; %+v", len(w.calls), st)
+	for _, core := range w.nodes {
+		if st := core.Stats(); len(w.calls) > 0 || st.Pending != 0 || st.InFlight != 0 {
+			w.t.Fatalf("%d calls have no answer; %+v", len(w.calls), st)
+		}
 	}
 	w.advance(time.Minute)
-	w.handlers[0].detach()
+	for len(w.handlers) > 0 {
+		w.handlers[0].detach()
+	}
 	w.applyStep()
-	if st := w.core.Stats(); !reflect.DeepEqual(st, Stats{}) || len(w.core.entities.kinds) != 0 || len(w.core.commands.byID) != 0 {
-		w.t.Fatalf("left behind: %+v, %d kinds, %d ids", st, len(w.core.entities.kinds), len(w.core.commands.byID))
+	for _, core := range w.nodes {
+		if st := core.Stats(); !reflect.DeepEqual(st, Stats{}) || len(core.entities.kinds) != 0 || len(core.commands.byID) != 0 {
+			w.t.Fatalf("left behind: %+v, %d kinds, %d ids", st, len(core.entities.kinds), len(core.commands.byID))
+		}
 	}
 }
 
 func (w *simulation) advance(by time.Duration) {
 	w.now = w.now.Add(by)
-	w.core.At(w.now)
-	if w.core.Tick(); w.tx != nil {
+	for _, core := range w.nodes {
+		core.At(w.now)
+		core.Tick()
+	}
+	if w.tx != nil {
 		w.tx.remote.At(w.now)
 		w.tx.remote.Tick()
 	}
@@ -134,6 +153,8 @@ func (w *simulation) settle() {
 		case w.stepLog():
 		case w.tx != nil && len(w.tx.messages) > 0:
 			w.deliverMessage()
+		case w.cluster != nil && len(w.cluster.moved) > 0:
+			w.routeMoved()
 		default:
 			busy := false
 			for _, h := range w.handlers {
@@ -168,10 +189,8 @@ func (w *simulation) stepLog() bool {
 func (w *simulation) outcome() {
 	call := w.outcomes[0]
 	w.outcomes = w.outcomes[1:]
-	if remote, ok := call.Shard.(*Core); ok {
-		remote.Committed(call)
-	} else if call.User != (*write)(nil) {
-		w.core.Committed(call)
+	if core, ok := call.Shard.(*Core); ok {
+		core.Committed(call)
 	}
 }
 
@@ -192,6 +211,8 @@ func (w *simulation) step() {
 	switch n := w.rand.IntN(100); {
 	case n < 17 && w.tx != nil:
 		w.stepTransactions()
+	case n < 12 && w.cluster != nil:
+		w.stepCluster()
 	case n < 20:
 		w.sendCommand()
 	case n < 45:
@@ -244,6 +265,7 @@ func (w *simulation) churnHandlers() {
 	case w.chance(10):
 		w.handlers[w.rand.IntN(len(w.handlers))].crash()
 	case w.chance(15):
-		w.core.Drain(w.handlers[w.rand.IntN(len(w.handlers))].a, "drains")
+		h := w.handlers[w.rand.IntN(len(w.handlers))]
+		h.core.Drain(h.a, "drains")
 	}
 }

@@ -101,6 +101,10 @@ type simulation struct {
 
 	tx *transactions // nil if the workload has none
 
+	nodes   []*Core       // starts with core; the others exist only with cluster
+	readers map[any]*Core // the node of each load and confirmation
+	cluster *simCluster   // may be nil
+
 	handlers []*actor
 	calls    map[*Call]*request
 	retry    []*request
@@ -152,6 +156,8 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		Loaded: func(string, int, time.Duration) { w.counts["loads"]++ }, Evicted: func(_, reason string) { w.counts[reason]++ },
 	}})
 	w.core.At(w.now)
+	w.nodes = []*Core{w.core}
+	w.readers = map[any]*Core{}
 	return w
 }
 
@@ -164,14 +170,21 @@ func (w *simulation) stream(key string) *stream {
 	return s
 }
 
-// applyStep carries out the core's pending Step.
+// applyStep carries out the pending Step of each node.
 func (w *simulation) applyStep() {
-	s := w.core.Take()
+	for _, core := range w.nodes {
+		w.applyStepOf(core)
+	}
+}
+
+func (w *simulation) applyStepOf(core *Core) {
+	s := core.Take()
 	if w.tx != nil {
 		w.applyRemoteStep()
 		w.finishTransactions(s.Finished)
 	}
 	for _, call := range s.Commits {
+		call.Shard = core
 		w.validate(call)
 	}
 	w.release(0)
@@ -183,13 +196,19 @@ func (w *simulation) applyStep() {
 			}
 		}
 	}
+	for _, l := range s.Loads {
+		w.readers[l] = core
+	}
+	for _, q := range s.Confirms {
+		w.readers[q] = core
+	}
 	w.loads = append(w.loads, s.Loads...)
 	w.confirms = append(w.confirms, s.Confirms...)
 	for _, call := range s.Done {
 		w.done(call)
 	}
-	if len(w.core.out.step.Loads) > 0 {
-		w.applyStep() // sending parts has triggered further loads
+	if len(core.out.step.Loads) > 0 {
+		w.applyStepOf(core) // sending parts has triggered further loads
 	}
 }
 
@@ -375,7 +394,7 @@ func (w *simulation) load(l *LoadRequest) {
 	if w.chance(3) {
 		w.counts["failed loads"]++
 		l.Result, l.Err = event.LoadResult{}, errs.New(errs.Unavailable, "the log cannot be read")
-		w.core.Loaded(l)
+		w.readers[l].Loaded(l)
 		return
 	}
 	s := w.stream(string(l.Spec.Key))
@@ -414,7 +433,7 @@ func (w *simulation) load(l *LoadRequest) {
 			w.counts["overtaken"]++
 		}
 		l.Result, l.Err = event.LoadResult{}, errs.New(errs.Trimmed, "the events before revision %d are gone", s.compacted+1)
-		w.core.Loaded(l)
+		w.readers[l].Loaded(l)
 		return
 	}
 	for got.Revision < upTo {
@@ -434,14 +453,14 @@ func (w *simulation) load(l *LoadRequest) {
 		got.Position = position.Position{Shard: 1, History: 1, Offset: s.records[got.Revision-1].offset}
 	}
 	l.Result, l.Err = got, nil
-	w.core.Loaded(l)
+	w.readers[l].Loaded(l)
 }
 
 func (w *simulation) confirm(q *Confirmation) {
 	if w.chance(3) {
 		w.counts["failed confirmations"]++
 		q.Err = errs.New(errs.Unavailable, "the log cannot be asked")
-		w.core.Confirmed(q)
+		w.readers[q].Confirmed(q)
 		return
 	}
 	key := string(q.Key)
@@ -457,7 +476,7 @@ func (w *simulation) confirm(q *Confirmation) {
 			q.Results = append(q.Results, event.CommandResult{Index: i, Outcome: *o, Digest: digest})
 		}
 	}
-	w.core.Confirmed(q)
+	w.readers[q].Confirmed(q)
 }
 
 // appendExternal appends an event from an external writer.
@@ -526,6 +545,10 @@ func (w *simulation) send(q *request) {
 		q = nil
 	}
 	w.calls[call] = q
+	if w.cluster != nil {
+		w.sendToCluster(call)
+		return
+	}
 	if n := len(w.stream(call.Key).records); q == nil && n > 0 && w.chance(50) {
 		w.counts["folds"]++
 		w.core.Fold(call, 1+uint64(w.rand.IntN(n)))
@@ -538,6 +561,13 @@ func (w *simulation) done(call *Call) {
 	if call.Part != nil {
 		call.Done(call)
 		return
+	}
+	if w.cluster != nil && isMoved(call.Err) && w.now.Before(call.Deadline) {
+		w.reroute(call)
+		return
+	}
+	if w.cluster != nil {
+		w.checkRouting(call)
 	}
 	q, ok := w.calls[call]
 	if !ok {

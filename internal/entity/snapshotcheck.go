@@ -95,8 +95,8 @@ func (m *foldCacheEntry) record(revision uint64, same, early bool) {
 // calls done with whether the result equals the snapshot. A snapshot that cannot be recomputed counts as equal.
 func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, err error)) {
 	check.call = &Call{
-		Request:  Request{Kind: call.Kind, Key: call.Key},
-		Received: call.Received, Deadline: call.Deadline,
+		Request:  Request{Kind: call.Kind, Key: call.Key, StateVersion: call.StateVersion, Strict: call.Strict},
+		Received: call.Received, Deadline: call.Deadline, Forwarded: call.Forwarded,
 	}
 	check.done = func(o *Outcome, err error) {
 		switch {
@@ -121,7 +121,7 @@ func (f *fold) inconclusive(err error) bool {
 		return true
 	}
 	reason := e.Details["reason"]
-	return f.early && (e.Code == errs.NotFound || e.Code == errs.Gone || reason == "handler_failed" || reason == "unreadable")
+	return f.early && (e.Code == errs.NotFound || e.Code == errs.Gone || reason == "handler_failed" || reason == ReasonUnreadable)
 }
 
 // seeksEarlySnapshot reports whether the fold checks a snapshot near the start of the stream and has yet to load that

@@ -34,14 +34,22 @@ func (c *Core) Stats() Stats {
 	for _, k := range c.entities.kinds {
 		s.Pending += k.queued
 		s.InFlight += k.inFlight
+	}
+	s.Serving = c.entities.serving()
+	return s
+}
+
+// serving describes the kinds that have a handler on this node.
+func (t *entityTable) serving() (kinds []Serving) {
+	for _, k := range t.kinds {
 		if k.attached > 0 {
-			s.Serving = append(s.Serving, Serving{
+			kinds = append(kinds, Serving{
 				Kind: k.name, Service: k.service, Processes: len(k.bindings), Since: k.servedSince, AllowsRecreate: k.conf.AllowRecreate,
 				State: k.conf.State, Version: k.conf.Version, ReadableVersions: k.commonStateVersions(),
 			})
 		}
 	}
-	return s
+	return kinds
 }
 
 // commonStateVersions returns the versions of the newest handler's state type that all of the kind's handlers can load

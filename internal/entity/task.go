@@ -108,11 +108,10 @@ func (x *executor) fillTask(e *entity, b *binding, t *Task, active *activeTask) 
 		if !x.crashes.mayJoin(cmd, active, b) {
 			return
 		}
-		commandType, ok := b.conf.command(cmd.call.Command)
-		if !ok {
-			e.invalidatePlacement()
-			return
+		if chosen, _ := cmd.choose(b); chosen != b {
+			return // executor.place handles it
 		}
+		commandType, _ := b.conf.command(cmd.call.Command)
 		e.queue.pop()
 		payload, err := b.encodePayload(cmd.call, commandType.Type)
 		if precheckErr := e.precheck(b, cmd); precheckErr != nil {
@@ -130,6 +129,7 @@ func (x *executor) fillTask(e *entity, b *binding, t *Task, active *activeTask) 
 			t.WantState = true
 			return
 		}
+		x.reportDropped(cmd)
 		t.Commands = append(t.Commands, x.handlerCommand(cmd, b, payload))
 		size += len(cmd.call.Payload.Data)
 	}

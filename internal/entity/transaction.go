@@ -85,6 +85,8 @@ type Part struct {
 	Holds bool
 	// Retry is set after the first attempt.
 	Retry bool
+	// Profile, if not 0, identifies the build that must decide the command, because it fits all of the entity's.
+	Profile uint64
 
 	// Commit is the result. It has either the entity's stream and actions, or a guard on the entity. It accompanies an
 	// error that depends on the entity's state, and is nil for any other error.

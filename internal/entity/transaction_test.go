@@ -263,7 +263,7 @@ func (w *simulation) checkTransactionsIdle() {
 
 // TestTransactionSimulation is TestSimulation with transactions among the single commands.
 func TestTransactionSimulation(t *testing.T) {
-	simulate(t, true, "transaction ", "transaction rejected", "transaction gone", "transaction internal", "transaction unavailable", "transaction unknown_outcome",
+	simulate(t, (*simulation).enableTransactions, "transaction ", "transaction rejected", "transaction gone", "transaction internal", "transaction unavailable", "transaction unknown_outcome",
 		"transaction conflicts", "transaction duplicates", "lost releases", "coordinator crashes", "carried between")
 }
 

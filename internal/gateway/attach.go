@@ -55,5 +55,9 @@ func (es *entityService) attach(ctx context.Context, hello *entity.Hello, h enti
 			return nil, err
 		}
 	}
-	return es.dispatcher.Attach(ctx, hello, h)
+	a, err := es.dispatcher.Attach(ctx, hello, h)
+	if err == nil && es.router.reports != nil {
+		es.router.reports.push(ctx)
+	}
+	return a, err
 }

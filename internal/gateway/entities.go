@@ -37,6 +37,8 @@ type EntityOptions struct {
 	Nodes     Nodes     // nil if there are no other nodes
 	// OtherMembers returns the replica IDs of the other members by node ID. It may be nil if there are none.
 	OtherMembers func() map[string]uint64
+	// LivePeers describes the other nodes that accept work. If it is nil, routing ignores their builds.
+	LivePeers func() []PeerHealth
 
 	// The next four functions configure the dispatcher. See the fields of entity.Config with the same names.
 	EveryState      func() bool

@@ -21,14 +21,19 @@ import (
 )
 
 // Commands for an entity on another node are forwarded at most one hop: the receiving node decides them, regardless of
-// which node it considers the owner. If two nodes briefly decide for the same entity, the expected revision lets only
-// one of the commits succeed.
+// which node it considers the owner, or declines them if a build on another node fits better. If two nodes decide for
+// the same entity, the expected revision lets only one of the commits succeed.
 
-// stateMethods has the peer methods that fetch an entity's state, by StateQuery.Background. Only views set that, so all
-// members then have the method.
-var stateMethods = map[bool]peer.Method[*gestav1.StateRequest, *gestav1.StateResponse]{
-	false: peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.state"),
-	true:  peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.background_state"),
+// stateMode has the fields of a StateQuery that a gesta.v1.StateRequest lacks.
+type stateMode struct{ background, exact bool }
+
+// stateMethods has the peer methods that fetch an entity's state. Only views set background, so all members then have
+// that method. Earlier releases lack those for exact reads.
+var stateMethods = map[stateMode]peer.Method[*gestav1.StateRequest, *gestav1.StateResponse]{
+	{}:                              peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.state"),
+	{background: true}:              peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.background_state"),
+	{exact: true}:                   peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.exact_state"),
+	{background: true, exact: true}: peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.exact_background_state"),
 }
 
 // Nodes sends requests to other nodes.
@@ -59,6 +64,7 @@ type entityRouter struct {
 	dispatcher *entity.Dispatcher // runs this node's entities; nil if entities are disabled
 	placement  Placement          // may be nil
 	nodes      Nodes              // may be nil
+	reports    *reportExchange    // nil without other nodes
 	admission  *admission
 	limits     *limits.Limits
 	clock      clock.Clock
@@ -83,6 +89,9 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 		c.Owner, c.SendToPeer = er.placement.EntityOwner, er.sendToOwner
 	}
 	er.dispatcher = entity.Open(c, log, er.clock)
+	if er.clustered() && o.LivePeers != nil {
+		er.reports = newReportExchange(er.dispatcher, er.nodes, o.LivePeers, er.clock)
+	}
 }
 
 // testClockOffset returns how far the test clock is ahead.
@@ -93,12 +102,15 @@ func (er *entityRouter) testClockOffset() time.Duration {
 	return er.clockShift()
 }
 
-// owner returns the node that runs an entity, and whether that is this node.
-func (er *entityRouter) owner(kind, key string) (local bool, node uint64) {
-	if !er.clustered() {
+// owner returns the node that must serve a call, and whether that is this node.
+func (er *entityRouter) owner(c *entity.Call) (local bool, node uint64) {
+	switch {
+	case !er.clustered():
 		return true, 0
+	case er.reports == nil:
+		return er.placement.EntityOwner(c.Kind, c.Key)
 	}
-	return er.placement.EntityOwner(kind, key)
+	return er.dispatcher.Owner(c)
 }
 
 // clustered reports whether entities can run on other nodes.
@@ -107,15 +119,16 @@ func (er *entityRouter) clustered() bool { return er.placement != nil && er.node
 // servedRemotely reports whether another node runs the entities of a kind. Handlers that have left this node are not
 // counted.
 func (er *entityRouter) servedRemotely(kind string) bool {
-	local, _ := er.owner(kind, "")
+	local, _ := er.placement.EntityOwner(kind, "")
 	return !local
 }
 
-// redispatch reroutes a command whose local handler has left. It reports whether it accepted the command.
+// redispatch reroutes a command that no local handler fits. It reports whether it accepted the command.
 func (er *entityRouter) redispatch(c *entity.Call) bool {
 	if er.admission.draining.Load() || c.Command == "" || !er.clock.Now().Before(c.Deadline) {
 		return false
 	}
+	c.Unreadable.Learn(errs.As(c.Err).Details)
 	c.Err = nil
 	er.retries.put(c, redispatchDelay, er.dispatch)
 	return true
@@ -194,7 +207,7 @@ func (er *entityRouter) dispatch(calls []*entity.Call) {
 			localCalls = append(localCalls, c)
 			continue
 		}
-		if local, node := er.owner(c.Kind, c.Key); local {
+		if local, node := er.owner(c); local {
 			localCalls = append(localCalls, c)
 		} else {
 			er.forwardCommand(node, c)
@@ -235,7 +248,12 @@ func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err er
 		c.Crashes = n
 		er.dispatcher.RecordCrashes(c, n)
 	}
+	delay := forwardRetryInterval
 	if e := r.GetError(); isRedirect(e) {
+		learned := c.Unreadable.Learn(e.GetDetails())
+		if learned {
+			delay = redispatchDelay
+		}
 		err = errs.New(errs.Unavailable, "%s", e.GetMessage())
 	}
 	switch {
@@ -244,15 +262,15 @@ func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err er
 			er.dispatcher.ForgetCrashes(c)
 		}
 		completeFromReply(c, r)
-	case errs.CodeOf(err) == errs.Unavailable && er.clock.Now().Add(forwardRetryInterval).Before(c.Deadline) && !er.admission.draining.Load():
-		er.retries.put(c, forwardRetryInterval, er.dispatch)
+	case errs.CodeOf(err) == errs.Unavailable && er.clock.Now().Add(delay).Before(c.Deadline) && !er.admission.draining.Load():
+		er.retries.put(c, delay, er.dispatch)
 	default:
 		c.Err = err
 		c.Done(c)
 	}
 }
 
-// isRedirect reports whether a node declined a command because it no longer has a handler or is shutting down.
+// isRedirect reports whether a node declined a command because it has no handler that fits or is shutting down.
 func isRedirect(e *gestav1.Error) bool {
 	reason := e.GetDetails()["reason"]
 	return errs.Code(e.GetCode()) == errs.Unavailable && (reason == entity.ReasonMoved || reason == "draining")
@@ -261,15 +279,18 @@ func isRedirect(e *gestav1.Error) bool {
 // ServePeers registers the handlers for other nodes' requests about entities.
 func (es *entityService) ServePeers(mux *peer.Mux) {
 	er := es.router
-	for background, method := range stateMethods {
+	for mode, method := range stateMethods {
 		method.Handle(mux, func(ctx context.Context, q *gestav1.StateRequest) (*gestav1.StateResponse, error) {
-			return er.servePeerState(ctx, q, background)
+			return er.servePeerState(ctx, q, mode)
 		})
 	}
 	methodDecide.Handle(mux, es.servePeerDecide)
 	methodRelease.Handle(mux, er.servePeerRelease)
 	methodReplyAsJSON.Handle(mux, er.servePeerReplyAsJSON)
 	methodKinds.Handle(mux, er.servePeerKinds)
+	if er.reports != nil {
+		er.reports.servePeers(mux)
+	}
 }
 
 // remoteState fetches an entity's state from the node that runs the entity.
@@ -281,7 +302,10 @@ func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *Sta
 	if query.Revision > 0 {
 		q.Moment = &gestav1.StateRequest_Revision{Revision: query.Revision}
 	}
-	r, err := stateMethods[query.Background].Send(ctx, peer.To(er.nodes, node), q)
+	r, err := stateMethods[stateMode{query.Background, query.Exact}].Send(ctx, peer.To(er.nodes, node), q)
+	if query.Exact && errs.CodeOf(err) == errs.Unsupported { // fold checks the version
+		r, err = stateMethods[stateMode{background: query.Background}].Send(ctx, peer.To(er.nodes, node), q)
+	}
 	if err != nil {
 		if errs.CodeOf(err) == errs.UnknownOutcome { // a state query writes nothing
 			err = errs.New(errs.Unavailable, "the node that owns %s/%s did not respond; retry", query.Kind, query.Key)
@@ -293,14 +317,17 @@ func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *Sta
 }
 
 // servePeerState answers the request that remoteState sends.
-func (er *entityRouter) servePeerState(ctx context.Context, q *gestav1.StateRequest, background bool) (*gestav1.StateResponse, error) {
+func (er *entityRouter) servePeerState(ctx context.Context, q *gestav1.StateRequest, mode stateMode) (*gestav1.StateResponse, error) {
 	if er.dispatcher == nil {
 		return nil, errNoEntities()
 	}
-	o, err := er.foldLocal(ctx, &StateQuery{
+	query := &StateQuery{
 		Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(),
-		FromEvents: q.GetFromEvents(), Background: background, StateVersion: q.StateVersion,
-	})
+		FromEvents: q.GetFromEvents(), Background: mode.background, StateVersion: q.StateVersion, Exact: mode.exact,
+	}
+	c := query.call()
+	c.Forwarded = true
+	o, err := er.foldLocal(ctx, c, query.Revision)
 	if err != nil {
 		return nil, err
 	}
@@ -324,34 +351,41 @@ func (er *entityRouter) executeLocal(calls []*entity.Call) {
 // fold asks the entity's owner for the state at q.Revision, or the latest state if that is 0. If the entity moves in
 // the meantime, fold retries on the new owner.
 func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outcome, err error) {
+	var unreadable entity.Unreadable
 	for {
-		if local, node := er.owner(q.Kind, q.Key); local {
-			o, err = er.foldLocal(ctx, q)
+		c := q.call()
+		c.Unreadable = unreadable
+		if local, node := er.owner(c); local {
+			o, err = er.foldLocal(ctx, c, q.Revision)
 		} else {
 			o, err = er.remoteState(ctx, node, q)
 		}
-		if err == nil || errs.As(err).Details["reason"] != entity.ReasonMoved {
+		if err == nil {
+			return o, q.checkVersion(o.State)
+		}
+		details := errs.As(err).Details
+		if details["reason"] != entity.ReasonMoved {
 			return o, err
 		}
-		if retry.Sleep(ctx, forwardRetryInterval) != nil {
+		learned := unreadable.Learn(details)
+		if !learned && retry.Sleep(ctx, forwardRetryInterval) != nil {
 			return o, err
 		}
 	}
 }
 
-// foldLocal asks this node's dispatcher for the state that q selects and waits for the result.
-func (er *entityRouter) foldLocal(ctx context.Context, q *StateQuery) (entity.Outcome, error) {
+// foldLocal passes a query for the state at a revision, or for the latest state if that is 0, to this node's dispatcher
+// and waits for the result.
+func (er *entityRouter) foldLocal(ctx context.Context, c *entity.Call, revision uint64) (entity.Outcome, error) {
 	done, now := make(chan struct{}), er.clock.Now()
-	c := &entity.Call{
-		Request:    entity.Request{Kind: q.Kind, Key: q.Key, AsJSON: q.JSON, StateVersion: q.StateVersion},
-		FromEvents: q.FromEvents, Background: q.Background, Received: now, Deadline: now.Add(DefaultTimeout),
-		Done: func(*entity.Call) { close(done) },
-	}
+	c.Received = now
+	c.Deadline = now.Add(DefaultTimeout)
+	c.Done = func(*entity.Call) { close(done) }
 	if d, ok := ctx.Deadline(); ok {
 		c.Deadline = InnerDeadline(now, d)
 	}
-	if q.Revision > 0 {
-		er.dispatcher.Fold(c, q.Revision)
+	if revision > 0 {
+		er.dispatcher.Fold(c, revision)
 	} else {
 		er.dispatcher.Execute([]*entity.Call{c})
 	}

@@ -21,6 +21,27 @@ type StateQuery struct {
 	JSON, FromEvents, Background bool
 	// StateVersion, if not nil, is the preferred version of the state.
 	StateVersion *uint32
+	// Exact requires StateVersion, which must not be nil. Unless a build of that version can read the entity, the query
+	// fails at once with entity.ReasonNoFittingBuild or entity.ReasonUnreadable.
+	Exact bool
+}
+
+// call returns a call for one attempt of the query.
+func (q *StateQuery) call() *entity.Call {
+	return &entity.Call{
+		Request:    entity.Request{Kind: q.Kind, Key: q.Key, AsJSON: q.JSON, StateVersion: q.StateVersion, Strict: q.Exact},
+		FromEvents: q.FromEvents, Background: q.Background,
+	}
+}
+
+// checkVersion returns an error if an exact query got another version, as it can from a node of an earlier release.
+func (q *StateQuery) checkVersion(s *event.State) error {
+	if !q.Exact || s == nil || s.Version == *q.StateVersion {
+		return nil
+	}
+	return errs.New(errs.Unavailable, "a handler of entity kind %s returned state version %d instead of %d; "+
+		"upgrade all nodes, and check that the handler declares the version that it writes", q.Kind, s.Version, *q.StateVersion).
+		With("reason", entity.ReasonNoFittingBuild).With("kind", q.Kind)
 }
 
 // State returns an entity's current state, or its state at a revision or starting point.

@@ -50,8 +50,10 @@ func (h handlersServer) ListKinds(ctx context.Context, q *gestav1.ListKindsReque
 		}
 	}
 	list := &gestav1.ListKindsResponse{UnreachableNodes: unreachable}
+	limits := h.router.RollbackLimits()
 	for _, name := range slices.Sorted(maps.Keys(merged)) {
 		k := merged[name]
+		k.RollbackLimits = limits[name]
 		slices.Sort(k.Commands)
 		k.Commands = slices.Compact(k.Commands)
 		slices.SortFunc(k.Handlers, func(a, b *gestav1.AttachedHandler) int {

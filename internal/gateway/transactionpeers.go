@@ -26,6 +26,7 @@ type decideRequest struct {
 	Continues   bool                 `json:"continues"`
 	Holds       bool                 `json:"holds"`
 	Retry       bool                 `json:"retry"`
+	Profile     uint64               `json:"profile,omitempty"`
 	Command     []byte               `json:"command"` // a gesta.v1.ExecuteRequest
 }
 
@@ -63,12 +64,14 @@ func (er *entityRouter) decideRemotely(send peer.Sender, c *entity.Call) error {
 	if err != nil {
 		return err
 	}
-	r, err := methodDecide.Send(ctx, send, decideRequest{Reservation: c.Part.Reservation, Continues: c.Part.Continues, Holds: c.Part.Holds, Retry: c.Part.Retry, Command: command})
+	r, err := methodDecide.Send(ctx, send, decideRequest{Reservation: c.Part.Reservation, Continues: c.Part.Continues, Holds: c.Part.Holds, Retry: c.Part.Retry, Profile: c.Part.Profile, Command: command})
 	reply := &gestav1.ExecuteReply{}
 	if err == nil {
 		err = proto.Unmarshal(r.Reply, reply)
 	}
-	if code := errs.CodeOf(err); code == errs.Unavailable || code == errs.UnknownOutcome || isRedirect(reply.GetError()) {
+	// An error with ReasonMoved is passed on unchanged, because its details guide the next attempt.
+	draining := isRedirect(reply.GetError()) && reply.GetError().GetDetails()["reason"] != entity.ReasonMoved
+	if code := errs.CodeOf(err); code == errs.Unavailable || code == errs.UnknownOutcome || draining {
 		return errs.New(errs.Unavailable, "the node that owns %s/%s is not available; nothing was written; retry", c.Kind, c.Key).With("reason", entity.ReasonMoved)
 	}
 	if c.Part.NeedsStates = r.NeedsStates; err == nil && len(r.Commit) > 0 {
@@ -94,7 +97,7 @@ func (es *entityService) servePeerDecide(ctx context.Context, q decideRequest) (
 	}
 	done := make(chan struct{})
 	c.Done = func(*entity.Call) { close(done) }
-	c.Part = &entity.Part{Reservation: q.Reservation, Continues: q.Continues, Holds: q.Holds, Retry: q.Retry}
+	c.Part = &entity.Part{Reservation: q.Reservation, Continues: q.Continues, Holds: q.Holds, Retry: q.Retry, Profile: q.Profile}
 	if d, ok := ctx.Deadline(); ok {
 		c.Deadline = d
 	}
@@ -127,7 +130,7 @@ func (er *entityRouter) replyAsJSON(ctx context.Context, c *entity.Call, reply *
 	q := (&entity.Request{Kind: c.Kind, Command: c.Command, Payload: *reply}).Append(nil)
 	var p *gestav1.Payload
 	var err error
-	if local, node := er.owner(c.Kind, c.Key); local {
+	if local, node := er.owner(c); local {
 		p, err = er.servePeerReplyAsJSON(ctx, q)
 	} else {
 		p, err = methodReplyAsJSON.Send(ctx, peer.To(er.nodes, node), q)

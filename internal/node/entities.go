@@ -84,12 +84,10 @@ func (n *Node) entityListener() *entity.Listener {
 	missing := new(missingCommands)
 	l.MissingCommands = missing.record
 	n.health.Register(missing.problems)
-	if count := l.Attached; n.engine.peers != nil {
-		l.Attached = func(handlers int) {
-			count(handlers)
-			n.engine.peers.transport.BroadcastHealth()
-		}
-	}
+	dropped := new(droppedFields)
+	l.FieldDropped = dropped.record
+	n.health.Register(dropped.problems)
+	l.Reported = n.reportHandlers
 	return l
 }
 

@@ -267,7 +267,7 @@ func (n *Node) openGateway(o *options) {
 		},
 		Entities: &gateway.EntityOptions{
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
-			Placement: n.engine.host, Nodes: n.engine.entityPeers(), OtherMembers: n.engine.otherReplicas,
+			Placement: n.engine.host, Nodes: n.engine.entityPeers(), OtherMembers: n.engine.otherReplicas, LivePeers: n.livePeers,
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Compaction: n.policies.Compaction,
 			Migrations: func() entity.Migrations { return n.engine.schemas.View() },
@@ -287,6 +287,7 @@ func (n *Node) openGateway(o *options) {
 		},
 	})
 	n.states = gateway.SinkStates{Gateway: n.gateway, Caller: subscriptionCaller, ClusterWrites: n.engine.host.WrittenState}
+	n.health.Register(n.rollbackProblems)
 	gestav1.RegisterClusterServer(n.gateway.Admin(), n.clusterAdmin())
 	gestav1.RegisterAccessServer(n.gateway.Admin(), n.authn)
 	n.authn.ServePeers(&n.engine.mux)
@@ -316,9 +317,7 @@ func (n *Node) localHealth() cluster.Health {
 		}
 	}
 	n.gateway.EvictConflictingHandlers()
-	for _, s := range n.gateway.EntityStats().Serving {
-		h.Serving = append(h.Serving, cluster.ServiceHandlers(s))
-	}
+	h.HandlerOrigin, h.HandlerRevision = n.gateway.HandlerRevision()
 	d := n.disk.disk()
 	h.Disk = cluster.Disk{Free: d.Free, MinFree: d.Floor, Total: d.Total}
 	return h

@@ -42,7 +42,7 @@ func newPeers(mux *peer.Mux, c *Config, f *datadir.Dir, opts *options, m *metric
 		ConfirmedAddr: func(id uint64) (string, bool) { return p.host.ConfirmedAddr(id) },
 		Handler:       p, Listener: m.peerListener(p.name), TLS: opts.certificates.peers(), AllowPlaintext: c.prefersTLS(), Limits: &c.Limits, Logger: opts.log.With("part", "peers"), Clock: opts.clock, Dial: opts.network.Dial,
 		Level:         func() uint32 { return p.host.FeatureLevel() },
-		OnHealth:      func(from uint64, health []byte, at time.Time) { p.host.RecordReport(from, health, at) },
+		OnHealth:      p.recordHealth,
 		Admit:         func(from transport.Peer) error { return p.host.Admit(from.Node, from.Incarnation) },
 		CompileFilter: p.where, Migrator: p.latest,
 		Authenticate: func(ctx context.Context, state *tls.ConnectionState) error { return p.auth.Check(ctx, state) },
@@ -89,6 +89,8 @@ func (s peerServer) Serve(l net.Listener) error { return s.transport.Serve(l) }
 func (s peerServer) Open(g *gateway.Gateway) {
 	s.gateway.Store(g)
 	g.ServePeers(s.mux)
+	g.RefreshPeers()
+	s.transport.BroadcastHealth() // the other nodes can now fetch the report on this one's handlers
 }
 
 // Close closes the transport, which ends the peers' pending calls.
@@ -108,7 +110,21 @@ func (p *peers) Health() []byte {
 			p.host.RecordLink(s.Incarnation, cluster.Link{Connected: s.Connected, Addr: s.Addr, Reason: s.Reason, RoundTrip: s.RoundTrip, ClockOffset: s.ClockOffset})
 		}
 	}
+	p.refreshHandlers() // a node may have become unresponsive
 	return p.host.Health(p.health.load())
+}
+
+// recordHealth records another node's health report.
+func (p *peers) recordHealth(from uint64, health []byte, at time.Time) {
+	p.host.RecordReport(from, health, at)
+	p.refreshHandlers()
+}
+
+// refreshHandlers updates what the gateway knows about the handlers of other nodes.
+func (p *peers) refreshHandlers() {
+	if gw := p.gateway.Load(); gw != nil {
+		gw.RefreshPeers()
+	}
 }
 
 // rejections describes the peer connections that this node has recently rejected. p may be nil.

@@ -58,10 +58,9 @@ func (n *Node) serveResources(o *options) {
 				UnavailableShards: silent, MinRetention: n.config.Limits.IDWindow,
 			}, err
 		},
-		RefreshHandlers: n.refreshHandlers,
-		SnapshotType:    n.engine.host.WrittenState,
-		HandlerService:  func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
-		RemoveSource:    func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },
+		SnapshotType:   n.engine.host.WrittenState,
+		HandlerService: func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
+		RemoveSource:   func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },
 	})
 	gestav1.RegisterResourcesServer(n.gateway.Admin(), server)
 	gestav1.RegisterFlowsServer(n.gateway.Admin(), declaration.NewFlows(n.engine.host.Meta(), n.engine.host.Meta().TopicNames))
@@ -69,9 +68,6 @@ func (n *Node) serveResources(o *options) {
 	n.resources = server
 	n.health.Register(server.Problems)
 }
-
-// refreshHandlers updates the host's record of this node's handlers, because a standalone node sends no health reports.
-func (n *Node) refreshHandlers() { n.engine.host.Health(n.localHealth()) }
 
 // resourceNodes provides access to the other nodes by their node IDs.
 type resourceNodes struct{ otherNodes }

@@ -6,7 +6,6 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/action/actionadmin"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/retention/holders"
 	"github.com/gesta-db/gesta/internal/router"
@@ -39,12 +38,8 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 	})
 	server := retention.NewServer(here, n.engine.callOthers)
 	server.ServePeers(&n.engine.mux)
-	readableStates := func(kind string) *event.SnapshotSelector {
-		n.refreshHandlers()
-		return host.ReadableStates(kind)
-	}
 	topics := &retention.Topics{
-		Meta: group, Router: n.engine.router, Policies: n.policies, Server: server, Reads: readableStates, FlushBackups: n.backups.Flush,
+		Meta: group, Router: n.engine.router, Policies: n.policies, Server: server, Reads: host.ReadableStates, FlushBackups: n.backups.Flush,
 		CheckDeletion: func(ctx context.Context, log *router.Shard, topic string) error {
 			return n.sources.CheckTopicDeletion(ctx, log, topic)
 		},

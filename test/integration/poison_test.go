@@ -52,9 +52,8 @@ func attachCrashingHandler(t *testing.T, n *testcluster.Node, ended *atomic.Int3
 	}
 }
 
-// TestPoisonAcrossNodes repeatedly sends a command that crashes its handler, through every node. It is quarantined after
-// two crashes, and the other handlers must keep serving. A third may crash if the second crash moves the entity to a node
-// that has not seen the command, which depends on the nodes' random IDs.
+// TestPoisonAcrossNodes repeatedly sends a command that crashes its handler, through every node. Only two handlers may
+// crash in the whole cluster, and the others must keep serving.
 func TestPoisonAcrossNodes(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
 	testcluster.Run(t, func(t *testing.T) {
@@ -73,7 +72,7 @@ func TestPoisonAcrossNodes(t *testing.T) {
 			if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
 				t.Errorf("%+v", e)
 			}
-			if n := ended.Load(); n < 2 || n > 3 || n == 3 && i == 0 {
+			if n := ended.Load(); n != 2 {
 				t.Fatalf("%d handlers crashed in %d calls", n, i+1)
 			}
 			if _, err := a.Send(testcluster.Context(t), from, fmt.Sprint("bob", i), deposit{1}, ""); err != nil {

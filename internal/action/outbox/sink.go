@@ -93,7 +93,8 @@ func failure(err error) *subscription.Failure {
 		f.Message += "; replay the action to continue with a new chain, or abandon it"
 	case e.Code == errs.Invalid, e.Code == errs.TooLarge, e.Code == errs.Unsupported, reason == "handler_fault", reason == "handler_failed":
 		f.Fault = subscription.FaultEvent
-	case reason == "handler_timeout", reason == "circuit_breaker", reason == "unreadable": // other pairs show whose fault it is
+	case reason == "handler_timeout", reason == "circuit_breaker", reason == entity.ReasonUnreadable, reason == entity.ReasonNoFittingBuild:
+		// other pairs show whose fault it is
 	case e.Code == errs.Unavailable:
 		f.Fault, f.Partial = subscription.FaultSink, true
 	}

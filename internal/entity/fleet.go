@@ -1,0 +1,190 @@
+package entity
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// localNode stands for this node where a replica ID is expected.
+const localNode = 0
+
+// fleet is an immutable list of the processes that serve a kind in the whole cluster, excluding draining ones.
+type fleet struct {
+	processes  []process
+	profiles   []*profile // distinct
+	migrations func() Migrations
+	// hasLegacyNodes is set while a member runs a release that does not route by profile.
+	hasLegacyNodes bool
+	Deployment
+}
+
+// process is a handler of a kind on some node. Its JSON form is part of the peer protocol.
+type process struct {
+	ID      uint64 `json:"id"` // a hash that identifies the attachment in the cluster
+	Build   string `json:"build"`
+	Profile uint64 `json:"profile"`
+	// Unreadable describes the stored events that the build could not read when it attached.
+	Unreadable string `json:"unreadable,omitempty"`
+
+	node uint64
+	// assumed is set if it stands for the handlers of a node without a Report. Only its state version is known.
+	assumed bool
+}
+
+// Deployment summarizes the builds that are attached for a kind in the whole cluster. It is zero if there are none.
+type Deployment struct {
+	// StateVersions lists the distinct versions that the builds write, in ascending order. It must not be modified.
+	StateVersions []uint32
+	// Profiles is a fingerprint of the builds' distinct declarations. It is the same on all nodes and after a restart.
+	Profiles uint64
+	// LastAttach increases whenever a handler attaches.
+	LastAttach uint64
+}
+
+// add adds a process with its profile to a fleet that is being built.
+func (f *fleet) add(proc process, p *profile) {
+	f.processes = append(f.processes, proc)
+	if f.hasProfile(p.ID) {
+		return
+	}
+	f.profiles = append(f.profiles, p)
+	f.Profiles += p.ID
+	if at, found := slices.BinarySearch(f.StateVersions, p.Version); !found {
+		f.StateVersions = slices.Insert(f.StateVersions, at, p.Version)
+	}
+}
+
+// hasProfile reports whether any process has the profile with an ID.
+func (f *fleet) hasProfile(id uint64) bool {
+	return slices.ContainsFunc(f.profiles, func(p *profile) bool { return p.ID == id })
+}
+
+// hasNode reports whether any process is attached to a node.
+func (f *fleet) hasNode(node uint64) bool {
+	return slices.ContainsFunc(f.processes, func(p process) bool { return p.node == node })
+}
+
+// supports reports whether any build accepts a command.
+func (f *fleet) supports(command string) bool {
+	return slices.ContainsFunc(f.profiles, func(p *profile) bool { return p.supports(command) })
+}
+
+// builds returns the distinct names of the known builds.
+func (f *fleet) builds() (names []string) {
+	for _, p := range f.processes {
+		if !p.assumed && !slices.Contains(names, p.Build) {
+			names = append(names, p.Build)
+		}
+	}
+	return names
+}
+
+// leavesNoChoice reports whether no node can serve a call better than the entity's default owner.
+func (f *fleet) leavesNoChoice(owner uint64) bool {
+	return len(f.profiles) == 0 || (len(f.profiles) == 1 && !f.hasLegacyNodes && f.hasNode(owner))
+}
+
+// rank orders the candidates for a call. Its fields are in order of importance, and lower values are better.
+type rank struct {
+	loss         loss
+	unresponsive bool
+	otherVersion bool   // it does not write the state version that the caller prefers
+	moves        bool   // the entity would leave its current handler, or its default owner
+	score        uint64 // for rendezvous hashing, so that a joining or leaving handler moves only its own keys
+}
+
+// beats reports whether r fits and is better than o.
+func (r rank) beats(o rank) bool {
+	switch {
+	case r.loss != o.loss || r.loss == lossUnfit:
+		return r.loss < o.loss
+	case r.unresponsive != o.unresponsive:
+		return o.unresponsive
+	case r.otherVersion != o.otherVersion:
+		return o.otherVersion
+	case r.moves != o.moves:
+		return o.moves
+	}
+	return r.score < o.score
+}
+
+// route returns the process that best fits all the given calls for one entity, or nil if none fits. Among equals it
+// prefers those of the entity's default owner.
+func (f *fleet) route(owner uint64, calls ...*Call) (best *process) {
+	hash := hashOf(calls[0].Key)
+	bestRank := rank{loss: lossUnfit}
+	for _, p := range f.profiles {
+		r := rank{loss: f.totalLoss(p, calls), otherVersion: calls[0].prefersOtherVersion(p)}
+		for i := range f.processes {
+			candidate := &f.processes[i]
+			r.moves = candidate.node != owner
+			r.score = mix(hash ^ candidate.ID)
+			if candidate.Profile == p.ID && r.beats(bestRank) {
+				best, bestRank = candidate, r
+			}
+		}
+	}
+	return best
+}
+
+// totalLoss returns the sum of a profile's losses for several calls.
+func (f *fleet) totalLoss(p *profile, calls []*Call) (total loss) {
+	for _, call := range calls {
+		one := f.loss(p, call.requirements())
+		if one == lossUnfit {
+			return lossUnfit
+		}
+		total += one
+	}
+	return total
+}
+
+// visibleTo returns the part of the fleet that can serve a call. A node of an earlier release would send a declined
+// call to the same node again, so a forwarded call is confined to this node's handlers while there is such a member.
+func (f *fleet) visibleTo(call *Call) *fleet {
+	if !f.hasLegacyNodes || !call.Forwarded {
+		return f
+	}
+	local := &fleet{migrations: f.migrations}
+	for _, p := range f.profiles {
+		for _, proc := range f.processes {
+			if proc.node == localNode && proc.Profile == p.ID {
+				local.add(proc, p)
+			}
+		}
+	}
+	return local
+}
+
+// rollbackLimits describes the events that attached builds cannot read: those that are stored, and those that another
+// build may write.
+func (f *fleet) rollbackLimits() (limits []string) {
+	for _, p := range f.processes {
+		if p.Unreadable != "" {
+			limits = append(limits, fmt.Sprintf("%s cannot read stored events: %s", f.describe(p.Profile), p.Unreadable))
+		}
+	}
+	for _, reader := range f.profiles {
+		for _, writer := range f.profiles {
+			if missing := reader.unreadable(writer.eventVersions(), f.migrations); missing != nil {
+				limits = append(limits, fmt.Sprintf("%s cannot read %s, which %s may write",
+					f.describe(reader.ID), formatVersions(missing), f.describe(writer.ID)))
+			}
+		}
+	}
+	slices.Sort(limits)
+	return slices.Compact(limits)
+}
+
+// describe names the builds that have a profile, for a message.
+func (f *fleet) describe(profile uint64) string {
+	var names []string
+	for _, p := range f.processes {
+		if p.Profile == profile {
+			names = append(names, cmp.Or(p.Build, "(unnamed)"))
+		}
+	}
+	slices.Sort(names)
+	return "build " + joinTruncated(slices.Compact(names))
+}

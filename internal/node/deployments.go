@@ -1,0 +1,85 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
+	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/health"
+)
+
+// reportHandlers passes a change of this node's handlers to the cluster host and to the other nodes.
+func (n *Node) reportHandlers(kinds []entity.Serving) {
+	var serving []cluster.ServiceHandlers
+	for _, s := range kinds {
+		serving = append(serving, cluster.ServiceHandlers(s))
+	}
+	n.engine.host.SetServing(serving)
+	if n.engine.peers != nil {
+		n.engine.peers.transport.BroadcastHealth()
+	}
+}
+
+// livePeers implements gateway.EntityOptions.LivePeers.
+func (n *Node) livePeers() (live []gateway.PeerHealth) {
+	for _, other := range n.engine.host.Nodes() {
+		h := &other.Health
+		if other.Self || other.Unresponsive || h.Stopping || h.Started.IsZero() {
+			continue
+		}
+		versions := map[string]uint32{}
+		for _, s := range h.Serving {
+			if s.Processes > 0 {
+				versions[s.Kind] = s.Version
+			}
+		}
+		live = append(live, gateway.PeerHealth{
+			Node: other.Member.Replica, Origin: h.HandlerOrigin, Revision: h.HandlerRevision, StateVersions: versions,
+		})
+	}
+	return live
+}
+
+// rollbackProblems reports the kinds with an attached build that cannot read all events.
+func (n *Node) rollbackProblems() (problems []health.Problem) {
+	for kind, limits := range n.gateway.RollbackLimits() {
+		cause := "not every attached build of " + kind + " can serve all its entities: " + strings.Join(limits, "; ")
+		problems = append(problems, health.Problem{Code: health.RollbackLimited, Subject: kind, Cause: cause})
+	}
+	return problems
+}
+
+// droppedFieldWindow is how long a dropped field is reported.
+const droppedFieldWindow = 10 * time.Minute
+
+// droppedFields holds the last command of each kind that lost a field on this node.
+type droppedFields struct{ byKind sync.Map }
+
+type droppedField struct {
+	command, field, build string
+	at                    time.Time
+}
+
+func (d *droppedFields) record(kind, command, field, build string) {
+	d.byKind.Store(kind, droppedField{strings.Clone(command), field, build, time.Now()})
+}
+
+func (d *droppedFields) problems() (problems []health.Problem) {
+	for key, value := range d.byKind.Range {
+		kind, last := key.(string), value.(droppedField)
+		if time.Since(last.at) >= droppedFieldWindow {
+			continue
+		}
+		subject := sensitive.Subject{Topics: []string{kind}, Read: last.at} // the name comes from the caller's data
+		field := sensitive.Mark(subject, "a field", fmt.Sprintf("the field %.200q", last.field))
+		cause := fmt.Sprintf("command %s of %s was decided without %s, which build %q does not declare",
+			last.command, kind, field, last.build)
+		problems = append(problems, health.Problem{Code: health.CommandFieldDropped, Subject: kind, Cause: cause})
+	}
+	return problems
+}
