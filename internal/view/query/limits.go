@@ -84,6 +84,16 @@ func (e *Engine) limitError(err error) error {
 	return err
 }
 
+// reserveResult counts a part of a result toward the memory limit until release is called. The part is in memory twice, as
+// rows and as an encoded message.
+func (e *Engine) reserveResult(size int) (release func(), err error) {
+	bytes := 2 * int64(size)
+	if bytes <= reserveBytes {
+		return func() {}, nil
+	}
+	return sqlite.ReserveMemory(bytes, e.Limits.Memory)
+}
+
 // spill decides whether temporary files may grow to total bytes, of which own belong to one query.
 func (e *Engine) spill(total, own int64) error {
 	if own <= reserveBytes {

@@ -169,6 +169,11 @@ func (x *execution) sendPart(part *gestav1.QueryResponse, size int) error {
 	if err := x.checkAccess(); err != nil {
 		return err
 	}
+	free, err := x.reserveResult(size)
+	if err != nil {
+		return err
+	}
+	defer free()
 	defer x.pause()()
 	released := make(chan struct{})
 	stop := context.AfterFunc(x.ctx, func() {
@@ -178,7 +183,7 @@ func (x *execution) sendPart(part *gestav1.QueryResponse, size int) error {
 		}
 	})
 	x.sent = true
-	err := x.send(part)
+	err = x.send(part)
 	if !stop() {
 		<-released
 		return context.Cause(x.ctx)

@@ -2,10 +2,7 @@ package sqlite
 
 import (
 	"errors"
-	"fmt"
 	"os"
-	"sync/atomic"
-	"unsafe"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -17,7 +14,7 @@ type Limits struct {
 	ValueBytes int32
 	// TextWork limits the product of the lengths of two arguments, for the functions whose time depends on it.
 	TextWork int64
-	// Memory limits the memory of all sandboxed connections in the process. Other connections are neither counted nor
+	// Memory limits the real memory of all sandboxed connections in the process. Others are neither counted nor
 	// refused. A statement that has allocated less than MemoryReserve is not refused either, so that the statement that
 	// exhausts the budget is the one that fails.
 	Memory, MemoryReserve int64
@@ -104,83 +101,3 @@ func onAuthorize(tls *libc.TLS, _ uintptr, action int32, first, second, _, _ uin
 	}
 	return lib.SQLITE_DENY
 }
-
-// SQLite's own heap limit applies to the whole process, so it would fail the writers of views and SQLite sinks too. This
-// allocator counts only the blocks of sandboxed connections. It must be installed before any package opens a database.
-var errAllocator = installAllocator()
-
-// sandboxMemory is the size of all blocks that sandboxed connections have allocated.
-var sandboxMemory atomic.Int64
-
-// blockHeader precedes each block. The flag is needed because connections pass cached pages to each other.
-type blockHeader struct {
-	size    int32
-	counted bool
-}
-
-const headerBytes = 8
-
-func installAllocator() error {
-	tls := libc.NewTLS()
-	defer tls.Close()
-	const size = int(unsafe.Sizeof(lib.Tsqlite3_mem_methods{}))
-	methods := tls.Alloc(size + 8)
-	defer tls.Free(size + 8)
-	*at[lib.Tsqlite3_mem_methods](methods) = lib.Tsqlite3_mem_methods{
-		FxMalloc: callback(onMalloc), FxFree: callback(onFree), FxRealloc: callback(onRealloc), FxSize: callback(onSize),
-		FxRoundup: callback(onRoundup), FxInit: callback(succeed), FxShutdown: callback(onShutdown),
-	}
-	if rc := lib.Xsqlite3_config(tls, lib.SQLITE_CONFIG_MALLOC, libc.VaList(methods+uintptr(size), methods)); rc != lib.SQLITE_OK {
-		return fmt.Errorf("cannot limit the memory of queries (SQLite error %d): open other SQLite databases in main, not during package initialization", rc)
-	}
-	return nil
-}
-
-func onMalloc(tls *libc.TLS, size int32) uintptr { return onRealloc(tls, 0, size) }
-
-func onRealloc(tls *libc.TLS, p uintptr, size int32) uintptr {
-	var old blockHeader
-	if p != 0 {
-		p -= headerBytes
-		old = *at[blockHeader](p)
-	}
-	c := connOf(tls)
-	counted := c != nil && c.sandbox != nil
-	if growth := int64(size - old.size); counted && growth > 0 {
-		box := c.sandbox
-		if box.allocated+growth > box.MemoryReserve && (sandboxMemory.Load()+growth > box.Memory || c.interrupted()) {
-			return 0
-		}
-	}
-	if p = libc.Xrealloc(tls, p, libc.Tsize_t(size)+headerBytes); p == 0 {
-		return 0
-	}
-	header := blockHeader{size, counted}
-	*at[blockHeader](p) = header
-	count(c, header.countedBytes()-old.countedBytes())
-	return p + headerBytes
-}
-
-func onFree(tls *libc.TLS, p uintptr) {
-	if header := at[blockHeader](p - headerBytes); header.counted {
-		count(connOf(tls), -int64(header.size))
-	}
-	libc.Xfree(tls, p-headerBytes)
-}
-
-func (h blockHeader) countedBytes() int64 { return int64(h.size * libc.Bool32(h.counted)) }
-
-func count(c *Conn, bytes int64) {
-	if bytes == 0 {
-		return
-	}
-	sandboxMemory.Add(bytes)
-	if c != nil && c.sandbox != nil {
-		c.sandbox.allocated += bytes
-	}
-}
-
-func onSize(_ *libc.TLS, p uintptr) int32     { return at[blockHeader](p - headerBytes).size }
-func onRoundup(_ *libc.TLS, size int32) int32 { return (size + 7) &^ 7 }
-func onShutdown(*libc.TLS, uintptr)           {}
-func succeed(*libc.TLS, uintptr) int32        { return lib.SQLITE_OK }
