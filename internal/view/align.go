@@ -1,8 +1,12 @@
 package view
 
 import (
+	"context"
+	"errors"
 	"math"
 	"slices"
+
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Tables with different runners are rarely at one offset while appends continue. A query that waits for that therefore
@@ -69,14 +73,48 @@ func (n *Snapshot) needsOnlyAlignment() bool {
 			if c := t.progress.Cursors[shard]; !c.Built || c.Dirty || l.cause != nil || t.dropped || n.foremost(shard) < n.marks[shard].Offset {
 				return false
 			}
-			// Stopping anywhere else could show half of a commit.
-			if !slices.ContainsFunc(n.tables, func(other *table) bool {
-				c := other.progress.Cursors[shard]
-				return c.Offset == n.foremost(shard) && (c.atCommitEnd || c.Offset == 0)
-			}) {
+		}
+	}
+	return true
+}
+
+// isAligned reports whether the query's tables are built, and at one offset in each shard.
+func (n *Snapshot) isAligned() bool {
+	for _, t := range n.tables {
+		for shard := range t.lanes {
+			if c := t.progress.Cursors[shard]; !c.Built || c.Offset != n.foremost(shard) {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// endAtCommit moves the end of a batch to the end of its last commit. A read of some topics can stop among a commit's events
+// of other topics, and a statement that reads those up to the table's offset would see half of the commit.
+func (r *runner) endAtCommit(ctx context.Context, b *batch, removal uint64) error {
+	if b.last {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	last := b.records[len(b.records)-1].Offset
+	from := r.point(cursor{History: b.end.History, Offset: last - 1})
+	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: r.shard, From: from, Commits: true}
+	found := false
+	err := r.scan(ctx, spec, removal, func(next event.Batch) (more bool, err error) {
+		if len(next.Commits) == 0 {
+			return true, nil
+		}
+		found = next.Commits[0] == last
+		b.end.Offset = next.Position.Offset
+		if len(next.Commits) > 1 {
+			b.end.Offset = next.Commits[1] - 1
+		}
+		return false, nil
+	})
+	if err == nil && !found {
+		return errors.New("an event was removed while the view was reading it")
+	}
+	return err
 }

@@ -266,7 +266,10 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 	if err != nil {
 		return false, err
 	}
-	if b.atCommitEnd = b.last || b.end.Offset >= ceiling; b.end.Offset > ceiling {
+	if err := r.endAtCommit(ctx, b, end.Removal); err != nil {
+		return false, err
+	}
+	if b.end.Offset > ceiling {
 		b.records = slices.DeleteFunc(b.records, func(e record) bool { return e.Offset > ceiling })
 		b.end.Offset, b.last = ceiling, false
 	}
@@ -300,7 +303,7 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	}
 	u := &update{t: m.table, advance: func(c *cursor) {
 		if c.History = b.end.History; b.end.Offset > c.Offset {
-			c.Offset, c.atCommitEnd = b.end.Offset, b.atCommitEnd
+			c.Offset = b.end.Offset
 		}
 	}}
 	if len(records) == 0 {
@@ -350,8 +353,6 @@ type batch struct {
 	commits int
 	end     position.Position
 	last    bool // end is the end of the log
-	// atCommitEnd is set if end is known not to be inside a commit, among its events of other topics.
-	atCommitEnd bool
 }
 
 // add copies events out of a reader's buffer.

@@ -77,6 +77,10 @@ type Request struct {
 // Snapshot is the state of the views that a read transaction sees.
 type Snapshot struct {
 	Catalog *Catalog
+	// Aligned is set if the views are built, and exactly at Position. Only a stale snapshot can lack it.
+	Aligned bool
+	// MissingTopics lists the topics of the views that are empty because their topic does not exist.
+	MissingTopics []string
 	// Position has, for each shard of the views, the position that all of them have reached.
 	Position position.List
 	Warnings []Warning
@@ -245,7 +249,11 @@ func (n *Snapshot) begin(r *Request) error {
 	if err := r.Begin(n.Catalog); err != nil {
 		return err
 	}
+	n.Aligned = !r.Stale || n.isAligned()
 	for _, t := range n.tables {
+		if len(t.lanes) == 0 {
+			n.MissingTopics = append(n.MissingTopics, t.plan.topic)
+		}
 		for _, l := range t.lanes {
 			if !r.Stale && !l.runner.eager.Swap(true) {
 				signal(l.runner.wake)

@@ -84,7 +84,7 @@ type progress struct {
 	observations
 }
 
-// cursor is how far a table has processed a shard.
+// cursor is how far a table has processed a shard. Its offset is never inside a commit.
 type cursor struct {
 	History uint64 `json:"history"`
 	Offset  uint64 `json:"offset"`
@@ -96,8 +96,6 @@ type cursor struct {
 	Dirty bool `json:"dirty"`
 	// Built is set once the table has reached the end of the shard.
 	Built bool `json:"built"`
-
-	atCommitEnd bool // see batch; it is not stored
 }
 
 func (p progress) clone() progress {

@@ -115,9 +115,6 @@ func TestTransfersBetweenViewsKeepTheirTotal(t *testing.T) {
 		members[0].apply(`{kind: view, name: debits, topic: debit, per_event: true, columns: {amount: data.amount}}
 ---
 {kind: view, name: credits, topic: credit, per_event: true, columns: {amount: data.amount}}`)
-		for _, topic := range []string{"debit", "credit"} { // a query of events misses a topic that is created while it runs
-			must(members[0].CreateTopic(t.Context(), topic))(t)
-		}
 		var writers, readers sync.WaitGroup
 		done := make(chan struct{})
 		for i, m := range members {
@@ -138,6 +135,8 @@ func TestTransfersBetweenViewsKeepTheirTotal(t *testing.T) {
 					for _, sql := range []string{
 						"select cast((select total(amount) from debits) + (select total(amount) from credits) as integer)",
 						"select (select count(*) from events where topic = 'debit') - (select count(*) from events where topic = 'credit')",
+						"select (select count(*) from debits) - (select count(*) from events where topic = 'credit')",
+						"select (select count(*) from events) - 2 * (select count(*) from credits)",
 					} {
 						if total := m.number(&gestav1.QueryRequest{Sql: sql}); total != 0 {
 							t.Errorf("%s on %s returned %d", sql, m.node.ID(), total)

@@ -128,7 +128,8 @@ func (q *request) run(ctx context.Context, send func(*gestav1.QueryResponse) err
 			q.Views.Corrupted(wait, x.catalog.Path, err)
 			err = errs.New(errs.Unavailable, "this node is rebuilding its views (%v); retry, or use another node", err)
 		}
-		if retry := errs.CodeOf(err) == errs.Unavailable && q.Views.Catalog() != x.catalog; !retry || x.sent || wait.Err() != nil {
+		retry := errors.Is(err, errRestart) || (errs.CodeOf(err) == errs.Unavailable && q.Views.Catalog() != x.catalog)
+		if !retry || x.sent || wait.Err() != nil {
 			return x, err
 		}
 	}

@@ -53,6 +53,9 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 		return err
 	}
 	defer x.limitTime().Stop()
+	if err := x.checkMissingTopics(); err != nil {
+		return err
+	}
 	last, err := x.readRows(args)
 	if err != nil {
 		return x.convertError(err)

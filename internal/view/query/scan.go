@@ -2,7 +2,6 @@ package query
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"io"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view"
 )
 
@@ -21,19 +19,15 @@ const maxOpenReads = 128
 // eventSource is the state that the cursors of one query share.
 type eventSource struct {
 	// ends holds the position up to which each shard is read, so that all cursors see the same commits.
-	ends      map[uint32]shardEnd
+	ends map[uint32]shardEnd
+	// allEnds and refreshErr are the result of fixTopics.
+	allEnds    map[uint32]foundEnd
+	refreshErr error
+
 	permitted map[string]bool // by topic
-	refreshed bool
 	openReads int
 
 	unmigrated, unconverted failures
-}
-
-type shardEnd struct {
-	position.Position
-	log *router.Shard
-	// local means that this node has the replica, which has reached the position. Another node's may not have.
-	local bool
 }
 
 type failures struct {
@@ -83,12 +77,8 @@ func (x *execution) permits(topic []byte) bool {
 
 // scans returns the scans that cover a selection. They have not been opened.
 func (x *execution) scans(s *selection) (scans []*scan, err error) {
-	_, known := x.Topic(s.topic)
-	// Another node may just have created a topic or a shard.
-	if !x.events.refreshed && !x.stale && !known && (x.after == nil || s.topic != nil) {
-		if err := x.refresh(); err != nil {
-			return nil, err
-		}
+	if err := x.prepareMetadata(s); err != nil {
+		return nil, err
 	}
 	add := func(shard uint32, scope event.Scope, topic []byte) {
 		spec := event.ReadSpec{Scope: scope, Shard: shard, Topic: topic, Key: s.key, Types: s.types, Tags: s.tags, Backwards: s.backwards}
@@ -118,59 +108,6 @@ func (x *execution) scans(s *selection) (scans []*scan, err error) {
 		}
 	}
 	return scans, nil
-}
-
-// leaderTimeout is how long a query waits for a leader, as a read does.
-const leaderTimeout = 5 * time.Second
-
-func (x *execution) refresh() error {
-	defer x.pause()()
-	ctx, cancel := context.WithTimeout(x.ctx, leaderTimeout)
-	defer cancel()
-	x.events.refreshed = true
-	return x.Meta.Refresh(ctx)
-}
-
-// endOf returns the end of a shard as of its first use in the query, with the query's consistency.
-func (x *execution) endOf(shard uint32) (end shardEnd, err error) {
-	if end, ok := x.events.ends[shard]; ok {
-		return end, nil
-	}
-	defer x.pause()()
-	if end.log, err = x.Log.Shard(shard); err != nil {
-		return end, err
-	}
-	end.local = end.log.IsLocal()
-	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: shard, Stale: x.stale || x.after != nil, ReportEnd: true}
-	if after, ok := x.after.In(shard); ok { // this read validates the position, and waits for it
-		spec.From = event.Point{Kind: event.AtPosition, Position: after}
-		reader, err := end.log.Read(x.ctx, spec)
-		switch code := errs.CodeOf(err); {
-		case err == nil:
-			reader.Close()
-		case code == errs.Invalid:
-			return end, errs.As(err).With("field", "after")
-		case code != errs.Trimmed:
-			return end, err
-		}
-		spec.Stale = end.local
-	}
-	spec.From = event.Point{Kind: event.End}
-	reader, err := end.log.Read(x.ctx, spec)
-	if err != nil {
-		return end, err
-	}
-	defer reader.Close()
-	b, err := reader.Next(x.ctx)
-	if err != nil {
-		return end, err
-	}
-	if x.events.ends == nil {
-		x.events.ends = map[uint32]shardEnd{}
-	}
-	end.Position = b.Position
-	x.events.ends[shard] = end
-	return end, nil
 }
 
 // scan reads a selection from one shard.

@@ -1,0 +1,196 @@
+package sqlite
+
+import (
+	"encoding/json"
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+// TokenizerVersion identifies the terms that Tokenizer produces. FTS5 deletes a row by tokenizing it again, so an index
+// is valid for one version only. Raise the number with any change to the rules in this file.
+const TokenizerVersion = "1/" + unicode.Version + "/" + norm.Version
+
+// maxTermBytes is the length at which a term is truncated.
+const maxTermBytes = 2048
+
+// class is the role of a character in a text.
+type class int
+
+const (
+	separator class = iota
+	letter
+	// unspaced is a letter of a script that has no spaces between words. Each is a term, so that a word is a phrase,
+	// which is found anywhere in a sentence without a dictionary.
+	unspaced
+	// mark is part of the spelling of the preceding letter, such as a vowel sign.
+	mark
+	// accent is ignored.
+	accent
+)
+
+var (
+	unspacedScripts = []*unicode.RangeTable{
+		unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Bopomofo, unicode.Yi,
+		unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar,
+	}
+	// optionalMarks has the marks that people omit when they type. Inherited has those that several scripts share.
+	optionalMarks = []*unicode.RangeTable{
+		unicode.Inherited, unicode.Cyrillic, unicode.Hebrew, unicode.Arabic, unicode.Syriac, unicode.Variation_Selector,
+	}
+	// plainLetters has the usual substitutes for the lowercase letters that Unicode does not decompose.
+	plainLetters = map[rune]string{
+		'ß': "ss", 'æ': "ae", 'œ': "oe", 'þ': "th", 'ð': "d", 'đ': "d", 'ħ': "h", 'ł': "l", 'ø': "o", 'ŧ': "t",
+		'ŋ': "n", 'ĸ': "q", 'ə': "e", 'ǝ': "e", 'ɛ': "e", 'ɔ': "o", 'ƀ': "b", 'ɓ': "b", 'ƈ': "c", 'ɖ': "d",
+		'ɗ': "d", 'ƒ': "f", 'ǥ': "g", 'ɠ': "g", 'ɨ': "i", 'ƙ': "k", 'ƚ': "l", 'ɲ': "n", 'ʉ': "u", 'ʋ': "v",
+		'ƴ': "y", 'ƶ': "z", 'ґ': "г",
+		'\u0671': "\u0627", // alef wasla
+		'\u0629': "\u0647", // teh marbuta
+		'\u0649': "\u064a", // alef maksura
+		'\u06cc': "\u064a", // Persian yeh
+		'\u06a9': "\u0643", // Persian kaf
+	}
+)
+
+// nuktaClass is the combining class of the dot that Indic scripts add to the letters of loanwords.
+const nuktaClass = 7
+
+func classify(r rune) class {
+	switch r {
+	case '\u00ad', '\u200d', '\u2060', '\u0640': // soft hyphen, joiners, tatweel
+		return accent
+	case '\u3099', '\u309a': // the voicing marks of kana
+		return mark
+	case 'ー', '〆':
+		return unspaced
+	case '\u02bb', '\u02bc': // letters that are typed as an apostrophe
+		return separator
+	}
+	switch {
+	case unicode.IsLetter(r), unicode.IsNumber(r), unicode.Is(unicode.Co, r):
+		if r >= 'ก' && !unicode.IsDigit(r) && unicode.In(r, unspacedScripts...) { // Thai is the first of them
+			return unspaced
+		}
+		return letter
+	case !unicode.IsMark(r):
+		return separator
+	case unicode.In(r, optionalMarks...), norm.NFD.PropertiesString(string(r)).CCC() == nuktaClass:
+		return accent
+	}
+	return mark
+}
+
+// token is a normalized term, and the bytes of the text that it stands for.
+type token struct {
+	term       []byte
+	start, end int
+}
+
+// tokens returns the tokens of a text, whose JSON escapes it decodes if escaped is set. Each term is valid until the next.
+func tokens(text string, escaped bool) iter.Seq[token] {
+	return func(yield func(token) bool) {
+		s := splitter{yield: yield}
+		var decomposed []byte
+		for start := 0; start < len(text) && !s.stopped; {
+			r, size := utf8.DecodeRuneInString(text[start:])
+			if r == '\\' && escaped {
+				r, size = decodeEscape(text[start:])
+			}
+			end := start + size
+			if kind := classify(r); r < utf8.RuneSelf || kind == separator { // ™ must not become part of a word
+				s.add(r, kind, start, end)
+			} else {
+				decomposed = norm.NFKD.AppendString(decomposed[:0], string(r))
+				for _, part := range string(decomposed) {
+					s.add(part, classify(part), start, end)
+				}
+			}
+			start = end
+		}
+		s.flush()
+	}
+}
+
+// splitter collects characters into tokens.
+type splitter struct {
+	yield   func(token) bool
+	stopped bool
+	token
+	kind class // of the token's first character, or separator between tokens
+}
+
+func (s *splitter) add(r rune, kind class, start, end int) {
+	continues := kind == mark || kind == accent || (kind == letter && s.kind == letter)
+	if !continues {
+		s.flush()
+		s.kind = kind
+		s.start = max(start, s.end) // one character can decompose into several tokens, which must not overlap
+	}
+	if s.kind == separator {
+		return
+	}
+	s.end = end
+	if kind != accent && len(s.term) < maxTermBytes {
+		s.term = appendFolded(s.term, r)
+	}
+}
+
+func (s *splitter) flush() {
+	if len(s.term) > 0 && !s.stopped {
+		s.stopped = !s.yield(token{norm.NFC.Bytes(s.term), s.start, s.end})
+	}
+	s.term = s.term[:0]
+}
+
+func appendFolded(term []byte, r rune) []byte {
+	r = unicode.ToLower(unicode.ToUpper(r)) // σ and ς have the same capital, and so do i and ı
+	if r < utf8.RuneSelf {
+		return append(term, byte(r))
+	}
+	if plain, ok := plainLetters[r]; ok {
+		return append(term, plain...)
+	}
+	return utf8.AppendRune(term, r)
+}
+
+// hasJSONEscapes reports whether a text is JSON with escapes in its strings.
+func hasJSONEscapes(text []byte) bool { return slices.Contains(text, '\\') && json.Valid(text) }
+
+// decodeEscape decodes the valid JSON escape at the start of a text. The short ones all stand for separators.
+func decodeEscape(text string) (r rune, size int) {
+	const unitBytes = len(`\u0000`)
+	unit := func(escape string) rune {
+		n, _ := strconv.ParseUint(escape[2:unitBytes], 16, 16)
+		return rune(n)
+	}
+	if text[1] != 'u' {
+		return ' ', 2
+	}
+	r = unit(text)
+	if rest := text[unitBytes:]; utf16.IsSurrogate(r) && strings.HasPrefix(rest, `\u`) {
+		if pair := utf16.DecodeRune(r, unit(rest)); pair != utf8.RuneError {
+			return pair, 2 * unitBytes
+		}
+	}
+	return r, unitBytes
+}
+
+// splitWords returns the parts of a text between its separators, unchanged.
+func splitWords(text string) (words []string) {
+	start, end := 0, -1
+	for t := range tokens(text, false) {
+		if t.start != end {
+			start = t.start
+			words = append(words, "")
+		}
+		end = t.end
+		words[len(words)-1] = text[start:end]
+	}
+	return words
+}
