@@ -55,6 +55,9 @@ type file struct {
 	// Store.mu guards both.
 	residue bool
 	drops   int
+	// upgrading is set until the first attempt to replace the full-text indexes of an earlier release has ended. Store.mu
+	// guards it.
+	upgrading bool
 
 	mu         sync.Mutex // guards the connection; it is locked before Store.mu
 	conn       *sqlite.Conn
@@ -80,7 +83,7 @@ func (s *Store) openFile(ctx context.Context, path string, create bool) (f *file
 	}
 	var matches int64
 	if err == nil {
-		matches, err = f.integer(`select count(*) from "@file" where identity = ?`, identity)
+		matches, err = f.integer(`select count(*) from "@file" where identity in (?, ?)`, identity, identity+tokenizerSuffix)
 	}
 	if errors.Is(err, sqlite.ErrStatement) || err == nil && matches != 1 {
 		err = errForeign
@@ -165,9 +168,11 @@ func (s *Store) loadTables(f *file) (tables []*table, err error) {
 func (s *Store) install(f *file, tables []*table) {
 	s.publish(func() {
 		s.file = f
+		f.upgrading = len(tables) > 0
 		s.setTables(tables)
 	})
 	f.spawn(func(ctx context.Context) { s.wipe(ctx, f) })
+	f.spawn(func(ctx context.Context) { s.upgradeSearch(ctx, f, tables) })
 }
 
 // closeFile closes the store's file, if it has one, and ends the queries that read it.
@@ -248,6 +253,16 @@ func (f *file) transact(write, commit func() error) (err error) {
 }
 
 func (f *file) commit() error { return f.exec("commit") }
+
+// commitCatalog commits a change that open connections must not miss. Queries open new ones for a new catalog.
+func (s *Store) commitCatalog(f *file) (err error) {
+	s.publish(func() {
+		err = f.commit()
+		catalog := *s.Catalog()
+		s.catalog.Store(&catalog)
+	})
+	return err
+}
 
 // logBytes returns the size of the write-ahead log.
 func (f *file) logBytes() int64 {

@@ -2,11 +2,60 @@ package view
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
+	"strings"
+	"time"
 
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
+
+const (
+	tokenizerOption = "tokenize = " + sqlite.Tokenizer
+	// tokenizerSuffix is added to the identity of a file with its first full-text index. A release with another tokenizer
+	// could neither search nor delete its terms, and replaces the file.
+	tokenizerSuffix = " tokenizer " + sqlite.TokenizerVersion
+	markTokenizer   = `update "@file" set identity = replace(identity, '` + tokenizerSuffix + `', '') || '` + tokenizerSuffix + `'`
+)
+
+// upgradeSearch replaces the full-text indexes that an earlier release built with SQLite's own tokenizer. It reads only the
+// rows, so it needs no handler. After a failure, the old indexes serve queries until a retry succeeds.
+func (s *Store) upgradeSearch(ctx context.Context, f *file, tables []*table) {
+	backoff := retry.Backoff{Min: time.Second, Max: time.Minute}
+	for ctx.Err() == nil {
+		var err error
+		for i := 0; i < len(tables) && err == nil; i++ {
+			err = s.upgradeSearchOf(f, tables[i])
+		}
+		s.publish(func() { f.upgrading = false })
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		s.o.Logger.Warn("cannot rebuild the full-text indexes; retrying", "file", f.path, "error", err)
+		_ = backoff.Wait(ctx)
+	}
+}
+
+func (s *Store) upgradeSearchOf(f *file, t *table) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t.dropped || len(t.def.Spec.Search) == 0 {
+		return nil
+	}
+	name, search := t.names(&t.def)
+	current, err := f.integer("select instr(sql, ?) from sqlite_schema where name = ?", tokenizerOption, unquote(search))
+	if err != nil || current > 0 {
+		return err
+	}
+	if err := s.o.CheckSpace(); err != nil {
+		return err
+	}
+	f.closeStatements()
+	ddl := strings.Join(t.replaceSearch(name, search, t.def.Spec.Search), ";")
+	return f.transact(func() error { return f.conn.Exec(ddl) }, func() error { return s.commitCatalog(f) })
+}
 
 // FTS5's secure-delete misses two copies of a term. An unfinished merge keeps the pages of the inputs that it has
 // exhausted. And the table NAME_search_idx separates pages by a prefix of each page's first term, which may be the whole

@@ -22,7 +22,8 @@ var (
 	errOverdue  = errs.New(errs.Unavailable, "the query was ended so that deleted data can leave the file of the views; retry")
 )
 
-// Catalog describes the tables that queries can read. It is immutable, and is replaced when the schema or the file changes.
+// Catalog describes the tables that queries can read. It is immutable, and is replaced when the schema, the planner's
+// statistics or the file change.
 type Catalog struct {
 	// Path is the database file, or "" if there are no views. A file that replaces another has a new name.
 	Path string
@@ -116,6 +117,11 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 				if !waited && !r.Stale {
 					waited = true
 					n.setWaiting(true)
+				}
+				if s.file.upgrading {
+					return func() error {
+						return errUnavailable(t.def.Name, "the full-text indexes are being rebuilt after an upgrade")
+					}
 				}
 				return func() error { return errUnavailable(t.def.Name, t.reason()) }
 			}
@@ -220,6 +226,9 @@ func (n *Snapshot) lagging(targets map[uint32]feed.Mark, stale bool) (lagging *t
 	for _, t := range n.tables {
 		if t.foreign || targets != nil && !s.isValid(t) {
 			signal(s.wake)
+			return t
+		}
+		if !stale && s.file.upgrading && len(t.def.Spec.Search) > 0 {
 			return t
 		}
 		for shard, l := range t.lanes {

@@ -243,15 +243,21 @@ func (t *table) replaceSearch(name, search string, columns []string) (ddl []stri
 		return fmt.Sprintf("create trigger %s after %s on %s when %s begin insert into %s values (%s.rowid); end",
 			t.internal(" "+operation), operation, name, when, t.internal(" unindexed"), row)
 	}
+	return append(ddl,
+		markTokenizer,
+		CreateSearch(search, columns),
+		"insert into "+search+" ("+search+", rank) values ('secure-delete', 1)",
+		copyToSearch(name, search, columns),
+		trigger("insert", "1", "new"), trigger("update", strings.Join(differs, " or "), "new"), trigger("delete", "1", "old"))
+}
+
+// CreateSearch returns the statement that creates an empty full-text table with a quoted name.
+func CreateSearch(search string, columns []string) string {
 	declared := quoteAll(columns)
 	if !slices.Contains(columns, "key") {
 		declared += ", key unindexed"
 	}
-	return append(ddl,
-		"create virtual table "+search+" using fts5("+declared+", tokenize = 'unicode61 remove_diacritics 2')",
-		"insert into "+search+" ("+search+", rank) values ('secure-delete', 1)",
-		copyToSearch(name, search, columns),
-		trigger("insert", "1", "new"), trigger("update", strings.Join(differs, " or "), "new"), trigger("delete", "1", "old"))
+	return "create virtual table " + search + " using fts5(" + declared + ", " + tokenizerOption + ")"
 }
 
 // copyToSearch returns the statement that adds all rows to the full-text table.
@@ -287,3 +293,6 @@ func quoteAll(names []string) string {
 	}
 	return strings.Join(quoted, ", ")
 }
+
+// unquote reverses sqlite.Quote for the name of a table, which contains no quotes.
+func unquote(name string) string { return strings.Trim(name, `"`) }

@@ -147,7 +147,7 @@ func createEmpty(t *view.Table) string {
 	}
 	sql := "create table " + quoted(t.Name) + "(" + quoted(columnNames(t)...) + ");"
 	if len(t.Search) > 0 {
-		sql += "create virtual table " + quoted(t.Name+"_search") + " using fts5(" + quoted(t.Search...) + ", key unindexed)"
+		sql += view.CreateSearch(quoted(t.Name+"_search"), t.Search)
 	}
 	return sql
 }

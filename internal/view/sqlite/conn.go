@@ -103,7 +103,7 @@ func open(path string, flags int32, vfs uintptr, box *sandbox) (*Conn, error) {
 		c.SetBusyTimeout(busyTimeout)
 		lib.Xsqlite3_progress_handler(c.tls, c.db, progressInterval, callback(onProgress), 0)
 		// Without this, a misspelled column in double quotes would be a string.
-		err = errors.Join(c.configure(lib.SQLITE_DBCONFIG_DQS_DML, 0), c.registerFunctions())
+		err = errors.Join(c.configure(lib.SQLITE_DBCONFIG_DQS_DML, 0), c.registerFunctions(), c.registerTokenizer())
 	}
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
@@ -252,6 +252,9 @@ func slice[T any](address uintptr, n int32) []T {
 
 // callback returns a function pointer for SQLite. f must be a declared function, not a closure.
 func callback[F any](f F) uintptr { return *(*uintptr)(unsafe.Pointer(&f)) }
+
+// callable returns the function for one of SQLite's function pointers.
+func callable[F any](pointer uintptr) F { return *(*F)(unsafe.Pointer(&pointer)) }
 
 // borrow returns b as a string that is valid only as long as b is unchanged.
 func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"strings"
 	"time"
-	"unicode"
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
@@ -155,9 +154,7 @@ const maxSearchBytes = 1024
 // text without words, match nothing.
 func searchTerms(r Result, args arguments) {
 	text := args.at(0).Bytes()
-	words := strings.FieldsFunc(strings.ToValidUTF8(string(text[:min(len(text), maxSearchBytes)]), ""), func(c rune) bool {
-		return !unicode.In(c, unicode.Letter, unicode.Number, unicode.Mark, unicode.Co)
-	})
+	words := splitWords(strings.ToValidUTF8(string(text[:min(len(text), maxSearchBytes)]), ""))
 	if len(words) == 0 {
 		r.Text(`""`)
 		return

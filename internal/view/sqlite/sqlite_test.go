@@ -184,7 +184,7 @@ func TestDecimalsMatchExactArithmetic(t *testing.T) {
 }
 
 func TestSearchTermsAcceptAnyText(t *testing.T) {
-	c := openMemory(t, `create virtual table s using fts5(title, tokenize = 'unicode61 remove_diacritics 2');
+	c := openMemory(t, `create virtual table s using fts5(title, tokenize = gesta);
 		insert into s values ('Les Misérables'), ('War AND Peace'), ('O''Brien')`)
 	for typed, want := range map[string]string{
 		"MISER": "1", `"war" AND (pea`: "2", "o'brien": "3", "": "", `" * - ^ : \x00`: "", "title:war": "", "les NOT war": "", "\u0301": "",
