@@ -63,6 +63,8 @@ type file struct {
 	conn       *sqlite.Conn
 	statements map[string]*sqlite.Stmt
 	lastID     int64 // the highest table ID; only reconciliation uses it
+	// hasStatistics is set once the table sqlite_stat1 exists.
+	hasStatistics bool
 }
 
 // openFile opens a database, or creates it if create is set.
@@ -87,6 +89,10 @@ func (s *Store) openFile(ctx context.Context, path string, create bool) (f *file
 	}
 	if errors.Is(err, sqlite.ErrStatement) || err == nil && matches != 1 {
 		err = errForeign
+	}
+	if err == nil {
+		matches, err = f.integer("select count(*) from sqlite_schema where name = 'sqlite_stat1'")
+		f.hasStatistics = matches > 0
 	}
 	if err == nil {
 		f.info, err = os.Stat(path)
@@ -173,6 +179,7 @@ func (s *Store) install(f *file, tables []*table) {
 	})
 	f.spawn(func(ctx context.Context) { s.wipe(ctx, f) })
 	f.spawn(func(ctx context.Context) { s.upgradeSearch(ctx, f, tables) })
+	f.spawn(func(ctx context.Context) { s.maintainStatistics(ctx, f) })
 }
 
 // closeFile closes the store's file, if it has one, and ends the queries that read it.

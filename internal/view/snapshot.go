@@ -275,10 +275,15 @@ func (n *Snapshot) begin(r *Request) error {
 		}
 	}
 	n.Position = positionOf(n.tables...)
+	n.register()
+	return nil
+}
+
+// register lets the store interrupt the reader, until Release.
+func (n *Snapshot) register() {
 	n.store.readersMu.Lock()
 	defer n.store.readersMu.Unlock()
 	n.store.readers[n] = struct{}{}
-	return nil
 }
 
 // positionOf returns the position that all the tables have reached. The caller holds the read lock.

@@ -29,7 +29,9 @@ type table struct {
 	foreign  bool   // the table was built from another history of a shard
 	usage    usage
 
-	upserts map[string]string // SQL by change.missing; file.mu guards it
+	// file.mu guards these fields.
+	upserts    map[string]string // SQL by change.missing
+	statistics *statistics
 }
 
 // lane is the volatile state of a table in one shard. Store.mu guards its fields.
@@ -108,7 +110,7 @@ func (s *Store) newTable(id int64, d definition) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &table{id: id, plan: p, def: d, lanes: map[uint32]*lane{}, upserts: map[string]string{}}
+	t := &table{id: id, plan: p, def: d, lanes: map[uint32]*lane{}, upserts: map[string]string{}, statistics: &statistics{}}
 	t.progress.Cursors = map[uint32]cursor{}
 	for _, shard := range d.Topic.Shards {
 		t.lanes[shard] = &lane{stall: s.o.Health.NewProgress()}
@@ -216,6 +218,9 @@ func (t *table) alter(f *file, from, to *definition) error {
 		ddl = append(ddl, t.replaceSearch(name, search, to.Spec.Search)...)
 	}
 	if err := f.conn.Exec(strings.Join(ddl, ";")); err != nil {
+		return err
+	}
+	if err := t.resetStatistics(f, was, name); err != nil {
 		return err
 	}
 	encoded, err := json.Marshal(to)

@@ -87,9 +87,11 @@ func (r *runner) write(u *update) (err error) {
 	if u.write == nil || t.dropped {
 		return nil
 	}
+	before := f.conn.TotalChanges()
 	if err := u.write(); err != nil {
 		return err
 	}
+	t.statistics.written += f.conn.TotalChanges() - before
 	if err := t.indexChanges(f); err != nil {
 		return err
 	}

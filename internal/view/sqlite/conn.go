@@ -90,6 +90,9 @@ func Open(path string) (*Conn, error) {
 	return open(path, lib.SQLITE_OPEN_READWRITE|lib.SQLITE_OPEN_CREATE, 0, nil)
 }
 
+// OpenReadOnly opens an existing database file for reading.
+func OpenReadOnly(path string) (*Conn, error) { return open(path, lib.SQLITE_OPEN_READONLY, 0, nil) }
+
 func open(path string, flags int32, vfs uintptr, box *sandbox) (*Conn, error) {
 	c := &Conn{tls: libc.NewTLS(), objects: map[uintptr]any{}, sandbox: box}
 	updateConns(func(m map[*libc.TLS]*Conn) { m[c.tls] = c })
@@ -169,6 +172,9 @@ func (c *Conn) InTransaction() bool { return lib.Xsqlite3_get_autocommit(c.tls, 
 
 // Changes returns the number of rows that the last INSERT, UPDATE or DELETE changed.
 func (c *Conn) Changes() int64 { return lib.Xsqlite3_changes64(c.tls, c.db) }
+
+// TotalChanges returns the number of rows that the connection has changed since it was opened.
+func (c *Conn) TotalChanges() int64 { return lib.Xsqlite3_total_changes64(c.tls, c.db) }
 
 // LastInsertRowID returns the rowid of the last inserted row.
 func (c *Conn) LastInsertRowID() int64 { return lib.Xsqlite3_last_insert_rowid(c.tls, c.db) }

@@ -1,0 +1,222 @@
+package view
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// The planner chooses indexes and the order of joins from the counts in sqlite_stat1. ANALYZE would occupy the writer, and
+// would store samples of values, which outlive their erasure. The counts are therefore taken on a read connection.
+
+const (
+	statisticsInterval      = 250 * time.Millisecond
+	statisticsRetryInterval = time.Minute
+	// minPlannedRows is the size of the largest table from which statistics are saved. Until then, any plan is fast, and
+	// the planner's defaults show the plans of large tables.
+	minPlannedRows = 1000
+	// minCountedRows is the size that a smaller table is assumed to have, because it can grow quickly.
+	minCountedRows = 16
+	// minDistinct is the number of values that a column is assumed to have at least. With fewer, the planner would scan
+	// the table even for a rare value.
+	minDistinct = 3
+	// maxDrift is the factor by which a count may change before it is saved again, which recompiles all statements.
+	maxDrift = 1.25
+)
+
+// indexCounts has, by the name of an index, the number of its entries, followed by the average number of entries that
+// share each prefix of its columns.
+type indexCounts map[string][]int64
+
+// rows returns the number of rows in the table.
+func (c indexCounts) rows() (rows int64) {
+	for _, counts := range c {
+		rows = max(rows, counts[0])
+	}
+	return rows
+}
+
+func (c indexCounts) resembles(other indexCounts) bool {
+	isClose := func(a, b int64) bool { return float64(max(a, b)) <= maxDrift*float64(min(a, b)) }
+	return maps.EqualFunc(c, other, func(a, b []int64) bool { return slices.EqualFunc(a, b, isClose) })
+}
+
+// statistics is the state of a table's counts.
+type statistics struct {
+	counted indexCounts // nil if the table has not been counted since it was opened or altered
+	saved   indexCounts
+	written int64 // the rows that have changed since the last count
+	seen    int64 // written at the previous check
+}
+
+// isDue reports whether the table must be counted: after writes to half of its rows, or to a tenth once they pause. The
+// cost of counting is thus proportional to that of the writes.
+func (s *statistics) isDue() bool {
+	threshold := s.counted.rows() / 2
+	if s.written == s.seen {
+		threshold = s.counted.rows() / 10
+	}
+	return s.counted == nil || s.written > max(threshold, minPlannedRows/10)
+}
+
+// maintainStatistics keeps the planner's statistics up to date until ctx is done.
+func (s *Store) maintainStatistics(ctx context.Context, f *file) {
+	for retry.Sleep(ctx, statisticsInterval) == nil {
+		var tables []*table
+		s.inspect(func() {
+			tables = slices.DeleteFunc(slices.Clone(s.tables), func(t *table) bool { return !t.built() })
+		})
+		var err error
+		for i := 0; i < len(tables) && err == nil; i++ {
+			err = s.countIfDue(ctx, f, tables[i])
+		}
+		if err == nil {
+			err = s.saveStatistics(f, tables)
+		}
+		if err != nil && ctx.Err() == nil {
+			s.o.Logger.Warn("cannot update the statistics of the views; retrying", "file", f.path, "error", err)
+			_ = retry.Sleep(ctx, statisticsRetryInterval)
+		}
+	}
+}
+
+func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
+	f.mu.Lock()
+	stats := t.statistics
+	due := !t.dropped && stats.isDue()
+	written := stats.written
+	stats.seen = written
+	name := t.name()
+	f.mu.Unlock()
+	if !due {
+		return nil
+	}
+	counts, err := s.countIndexes(ctx, f.path, name)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t.dropped || t.statistics != stats { // the name or the indexes have changed meanwhile
+		return nil
+	}
+	stats.counted = counts
+	stats.written -= written
+	return err
+}
+
+// countIndexes counts the indexes of the table with a quoted name. Like a query, it is ended if it delays an erasure.
+func (s *Store) countIndexes(ctx context.Context, path, table string) (indexCounts, error) {
+	conn, err := sqlite.OpenReadOnly(path)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	conn.InterruptOn(ctx.Done())
+	reader := &Snapshot{store: s, interrupt: cancel}
+	reader.register()
+	defer reader.Release()
+
+	definitions := map[string]string{}
+	err = conn.Query("select name, sql from sqlite_schema where type = 'index' and tbl_name = ?", func(row *sqlite.Stmt) error {
+		definitions[row.Column(0).Text()] = row.Column(1).Text()
+		return nil
+	}, unquote(table))
+	if err != nil {
+		return nil, err
+	}
+	all := indexCounts{}
+	for index, sql := range definitions {
+		if all[index], err = countIndex(conn, table, sql); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// countIndex returns the counts of the index that a statement in table.go has created.
+func countIndex(conn *sqlite.Conn, table, definition string) ([]int64, error) {
+	_, definition, _ = strings.Cut(definition, table)
+	_, definition, _ = strings.Cut(definition, "(")
+	list, condition, isPartial := strings.Cut(definition, " where ")
+	columns := strings.Split(strings.TrimSuffix(list, ")"), ", ")
+	entries := table
+	if isPartial {
+		entries += " where " + condition
+	}
+	sql := "select count(*) from " + entries
+	for i := range columns {
+		sql += "; select count(*) from (select distinct " + strings.Join(columns[:i+1], ", ") + " from " + entries + ")"
+	}
+	var counts []int64
+	err := conn.Query(sql, func(row *sqlite.Stmt) error {
+		counts = append(counts, row.Column(0).Int())
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i := 1; i < len(counts); i++ {
+		distinct := max(counts[i], minDistinct)
+		counts[i] = max((counts[0]+distinct/2)/distinct, 1)
+	}
+	counts[0] = max(counts[0], minCountedRows)
+	return counts, nil
+}
+
+// saveStatistics saves the counts that have changed.
+func (s *Store) saveStatistics(f *file, tables []*table) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	changed := slices.DeleteFunc(tables, func(t *table) bool {
+		return t.dropped || t.statistics.counted == nil || t.statistics.counted.resembles(t.statistics.saved)
+	})
+	isLarge := func(t *table) bool { return t.statistics.counted.rows() >= minPlannedRows }
+	if len(changed) == 0 || (!f.hasStatistics && !slices.ContainsFunc(changed, isLarge)) {
+		return nil
+	}
+	err := f.transact(func() error { return f.writeStatistics(changed) }, func() error { return s.commitCatalog(f) })
+	if err != nil {
+		return err
+	}
+	f.hasStatistics = true
+	for _, t := range changed {
+		t.statistics.saved = t.statistics.counted
+	}
+	return nil
+}
+
+func (f *file) writeStatistics(tables []*table) error {
+	// This analyzes nothing, but creates sqlite_stat1 if it is missing, and loads it into the writer's planner.
+	const reload = "analyze sqlite_schema"
+	if err := f.conn.Exec(reload); err != nil {
+		return err
+	}
+	for _, t := range tables {
+		name := unquote(t.name())
+		if err := f.exec("delete from sqlite_stat1 where tbl = ?", name); err != nil {
+			return err
+		}
+		for index, counts := range t.statistics.counted {
+			list := strings.Trim(fmt.Sprint(counts), "[]")
+			if err := f.exec("insert into sqlite_stat1 values (?, ?, ?)", name, index, list); err != nil {
+				return err
+			}
+		}
+	}
+	return f.conn.Exec(reload)
+}
+
+// resetStatistics has an altered table counted again. Until then, its saved counts follow it to its new name.
+func (t *table) resetStatistics(f *file, was, name string) error {
+	t.statistics = &statistics{}
+	if !f.hasStatistics {
+		return nil
+	}
+	return f.exec("update sqlite_stat1 set tbl = ? where tbl = ?", unquote(name), unquote(was))
+}
