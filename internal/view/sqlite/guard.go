@@ -17,7 +17,7 @@ var ErrTextWork = errors.New("the arguments are too long")
 
 // quadratic lists the built-in functions whose time can be the product of the lengths of their first two arguments. SQLite
 // cannot interrupt a function, so a single call with long arguments could occupy a CPU for days.
-var quadratic = []struct {
+var quadratic = [...]struct {
 	name  string
 	arity int
 }{
@@ -25,46 +25,91 @@ var quadratic = []struct {
 	{"json_patch", 2}, {"jsonb_patch", 2},
 }
 
-// builtins returns SQLite's definitions of those functions. Its API does not expose them, but a compiled call refers to one.
-var builtins = sync.OnceValues(func() (definitions []*lib.TFuncDef, err error) {
+// guarded is the user data of a function's replacement.
+type guarded struct {
+	// wildcards is first, because the planner expects the user data of GLOB to start with them.
+	wildcards [3]byte
+	builtin   uintptr // SQLite's own definition
+}
+
+// guards has an element for each of quadratic. It is global so that its address is stable.
+var guards [len(quadratic)]guarded
+
+var initGuards = sync.OnceValue(func() error {
 	c, err := Open(Memory)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer c.Close()
-	for _, f := range quadratic {
-		s, err := c.Prepare("select " + Quote(f.name) + "(?" + strings.Repeat(", ?", f.arity-1) + ")")
+	for i, f := range quadratic {
+		builtin, err := c.definitionOf(f.name, f.arity)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		program := s.program()
-		i := slices.IndexFunc(program, func(op lib.TOp) bool { return op.Fopcode == lib.OP_Function })
-		if i < 0 {
-			return nil, fmt.Errorf("cannot find SQLite's function %s", f.name)
-		}
-		context := at[lib.Tsqlite3_context](*(*uintptr)(unsafe.Pointer(&program[i].Fp4)))
-		definitions = append(definitions, at[lib.TFuncDef](context.FpFunc))
+		guards[i] = guarded{[3]byte{'*', '?', '['}, builtin}
 	}
-	return definitions, nil
+	return nil
 })
+
+// definitionOf returns the address of a function's definition. SQLite's API does not expose it, but a compiled call
+// refers to it.
+func (c *Conn) definitionOf(name string, arity int) (uintptr, error) {
+	s, err := c.Prepare("select " + Quote(name) + "(?" + strings.Repeat(", ?", arity-1) + ")")
+	if err != nil {
+		return 0, err
+	}
+	defer s.Close()
+	program := s.program()
+	i := slices.IndexFunc(program, func(op lib.TOp) bool { return op.Fopcode == lib.OP_Function })
+	if i < 0 {
+		return 0, fmt.Errorf("cannot find SQLite's function %s", name)
+	}
+	return at[lib.Tsqlite3_context](*(*uintptr)(unsafe.Pointer(&program[i].Fp4))).FpFunc, nil
+}
 
 // guardFunctions replaces the quadratic functions with one that checks the arguments first.
 func (c *Conn) guardFunctions() error {
-	definitions, err := builtins()
-	for _, d := range definitions {
+	if err := initGuards(); err != nil {
+		return err
+	}
+	for i := range guards {
+		d := at[lib.TFuncDef](guards[i].builtin)
 		flags := lib.SQLITE_UTF8 | lib.SQLITE_DETERMINISTIC | int32(d.FfuncFlags&(lib.SQLITE_SUBTYPE|lib.SQLITE_RESULT_SUBTYPE))
-		err = errors.Join(err, c.check(lib.Xsqlite3_create_function_v2(c.tls, c.db, d.FzName, int32(d.FnArg), flags,
-			uintptr(unsafe.Pointer(d)), callback(onGuardedFunction), 0, 0, 0)))
+		rc := lib.Xsqlite3_create_function_v2(c.tls, c.db, d.FzName, int32(d.FnArg), flags,
+			uintptr(unsafe.Pointer(&guards[i])), callback(onGuardedFunction), 0, 0, 0)
+		if err := c.check(rc); err != nil {
+			return err
+		}
+	}
+	// The planner turns a prefix into a range of an index only for a function with these flags, which the API cannot set.
+	glob, err := c.definitionOf("glob", 2)
+	if err == nil {
+		at[lib.TFuncDef](glob).FfuncFlags |= lib.SQLITE_FUNC_LIKE | lib.SQLITE_FUNC_CASE
 	}
 	return err
 }
 
+// planWithParameters sets whether the planner may use the values of parameters, at the cost of compiling the statement for
+// each execution. That is worthwhile only for the pattern of GLOB, so onAuthorize enables it for the rest of a compilation
+// that finds one. Unlike SQLITE_DBCONFIG_ENABLE_QPSG, this does not invalidate the other statements.
+func (c *Conn) planWithParameters(enabled bool) {
+	db := at[lib.Tsqlite3](c.db)
+	if enabled {
+		db.Fflags &^= lib.SQLITE_EnableQPSG
+	} else {
+		db.Fflags |= lib.SQLITE_EnableQPSG
+	}
+}
+
 func onGuardedFunction(tls *libc.TLS, ctx uintptr, argc int32, argv uintptr) {
-	c, context, definition := connOf(tls), at[lib.Tsqlite3_context](ctx), lib.Xsqlite3_user_data(tls, ctx)
+	c := connOf(tls)
 	if (Result{c, ctx}).interrupt() {
 		return
 	}
-	builtin, work := at[lib.TFuncDef](definition), int64(1)
+	context := at[lib.Tsqlite3_context](ctx)
+	definition := at[guarded](lib.Xsqlite3_user_data(tls, ctx)).builtin
+	builtin := at[lib.TFuncDef](definition)
+	work := int64(1)
 	for _, arg := range slice[uintptr](argv, 2) {
 		if kind := (Value{tls, arg}).Kind(); kind == Text || kind == Blob {
 			work *= int64(lib.Xsqlite3_value_bytes(tls, arg))
@@ -77,6 +122,6 @@ func onGuardedFunction(tls *libc.TLS, ctx uintptr, argc int32, argv uintptr) {
 	}
 	guard := context.FpFunc
 	context.FpFunc = definition // the function reads its options from there
-	(*(*func(*libc.TLS, uintptr, int32, uintptr))(unsafe.Pointer(&builtin.FxSFunc)))(tls, ctx, argc, argv)
+	callable[func(*libc.TLS, uintptr, int32, uintptr)](builtin.FxSFunc)(tls, ctx, argc, argv)
 	context.FpFunc = guard
 }

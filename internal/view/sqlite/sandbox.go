@@ -65,8 +65,7 @@ func OpenSandbox(path string, limits Limits) (*Conn, error) {
 	*at[[2]uintptr](c.scratch) = [2]uintptr{fts5, 0}
 	lib.Xsqlite3_drop_modules(c.tls, c.db, c.scratch)
 	lib.Xsqlite3_set_authorizer(c.tls, c.db, callback(onAuthorize), 0)
-	// With the planner's stability guarantee, a statement is not compiled again for each value of a parameter.
-	if err := errors.Join(c.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 1), c.configure(lib.SQLITE_DBCONFIG_ENABLE_QPSG, 1), c.guardFunctions()); err != nil {
+	if err := errors.Join(c.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 1), c.guardFunctions()); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
@@ -81,6 +80,9 @@ func (c *Conn) Authorize(authorize func(Access) error) {
 
 func onAuthorize(tls *libc.TLS, _ uintptr, action int32, first, second, _, _ uintptr) int32 {
 	c := connOf(tls)
+	if action == lib.SQLITE_FUNCTION && libc.GoString(second) == "glob" {
+		c.planWithParameters(true)
+	}
 	authorize := c.sandbox.authorize
 	var err error
 	switch {

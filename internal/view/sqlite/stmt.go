@@ -48,6 +48,7 @@ func (c *Conn) prepare(sql string) (s *Stmt, rest string, err error) {
 	out := c.tls.Alloc(16)
 	defer c.tls.Free(16)
 	c.cause = nil
+	c.planWithParameters(false)
 	if err := c.check(lib.Xsqlite3_prepare_v3(c.tls, c.db, text, -1, lib.SQLITE_PREPARE_PERSISTENT, out, out+8)); err != nil {
 		return nil, "", err
 	}
@@ -116,6 +117,7 @@ func (s *Stmt) Step() (bool, error) {
 	if !s.running {
 		s.running, s.c.now, s.c.mismatch, s.c.cause = true, "", "", nil
 		s.c.nonNumeric = false
+		s.c.planWithParameters(false) // the first step may compile the statement again
 	}
 	rc := lib.Xsqlite3_step(s.c.tls, s.p)
 	if rc == lib.SQLITE_ROW || rc == lib.SQLITE_DONE {
