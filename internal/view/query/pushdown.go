@@ -3,6 +3,7 @@ package query
 import (
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -46,6 +47,9 @@ func (eventsTable) Plan(constraints []sqlite.Constraint, order []sqlite.Order) s
 	p := sqlite.Plan{Rows: assumedEvents}
 	var steps []string
 	for _, push := range pushdowns {
+		if push.column == revisionColumn && !slices.Contains(steps, "key=?") {
+			continue
+		}
 		for _, c := range constraints {
 			if c.Operator != push.operator || push.column >= 0 && (c.Column != push.column || !comparesAsStored(c)) {
 				continue
@@ -70,11 +74,11 @@ func (eventsTable) Plan(constraints []sqlite.Constraint, order []sqlite.Order) s
 	return p
 }
 
-// comparesAsStored reports whether a constraint uses its column's own collation.
+// comparesAsStored reports whether a constraint uses its column's own type and collation.
 func comparesAsStored(c sqlite.Constraint) bool {
 	switch eventColumns[c.Column].Type {
 	case "text":
-		return c.Collation == "binary"
+		return c.Collation == "binary" && !c.Numeric
 	case "timestamp":
 		return c.Collation == "timestamp"
 	}
@@ -139,6 +143,24 @@ func (s *span) narrow(operator sqlite.Operator, n int64) {
 	}
 }
 
+// narrowByValue applies a comparison with a number, or with the text of an integer.
+func (s *span) narrowByValue(operator sqlite.Operator, v sqlite.Value) {
+	switch v.Kind() {
+	case sqlite.Integer:
+		s.narrow(operator, v.Int())
+	case sqlite.Real:
+		round := math.Floor
+		if operator == sqlite.Less || operator == sqlite.GreaterOrEqual {
+			round = math.Ceil
+		}
+		s.narrow(operator, int64(round(min(max(v.Float(), -1), 1<<62))))
+	case sqlite.Text:
+		if n, err := strconv.ParseInt(v.Text(), 10, 64); err == nil {
+			s.narrow(operator, n)
+		}
+	}
+}
+
 // selection describes a superset of the events that a cursor must return.
 type selection struct {
 	topic, key                 []byte // nil selects all
@@ -152,8 +174,8 @@ type selection struct {
 // defaultFirstRead keeps a lookup from reading a whole batch of events.
 const defaultFirstRead = 64
 
-// selection applies the values of the plan's conditions. It reports false if no event can match. It ignores a value of
-// another type than its column, because the outcome of that comparison depends on where the value comes from.
+// selection applies the values of the plan's conditions. It reports false if no event can match. It ignores a value that
+// cannot be converted to the type of its column.
 func (p *plan) selection(values []sqlite.Value) (s *selection, ok bool) {
 	s = &selection{offset: everything, recorded: everything, revision: everything, backwards: p.descending, firstRead: defaultFirstRead}
 	for i, c := range p.conditions {
@@ -164,15 +186,15 @@ func (p *plan) selection(values []sqlite.Value) (s *selection, ok bool) {
 			}
 		case kind == sqlite.Null:
 			return nil, false
-		case kind == sqlite.Integer && c.column == offsetColumn:
-			s.offset.narrow(c.operator, v.Int())
-		case kind == sqlite.Integer && c.column == revisionColumn:
-			s.revision.narrow(c.operator, v.Int())
+		case c.column == offsetColumn:
+			s.offset.narrowByValue(c.operator, v)
+		case c.column == revisionColumn:
+			s.revision.narrowByValue(c.operator, v)
 		case kind == sqlite.Text && c.column == recordedColumn:
 			if t, ok := sqlite.ParseTimeOperand(v.Text()); ok {
 				s.recorded.narrow(c.operator, int64(t.Sub(time.Unix(0, 0)))) // Sub saturates
 			}
-		case kind == sqlite.Text && utf8.Valid(v.Bytes()):
+		case kind != sqlite.Blob && utf8.Valid(v.Bytes()):
 			s.setText(c.column, append([]byte{}, v.Bytes()...))
 		}
 	}

@@ -37,7 +37,9 @@ type Constraint struct {
 	Column    int
 	Operator  Operator
 	Collation string // in lower case
-	index     int
+	// Numeric is set for an equality that may convert the column's text to a number.
+	Numeric bool
+	index   int
 }
 
 // Order is a term of ORDER BY.
@@ -134,7 +136,8 @@ func onBestIndex(tls *libc.TLS, table, p uintptr) int32 {
 	for i, c := range slice[lib.Tsqlite3_index_constraint](info.FaConstraint, info.FnConstraint) {
 		if c.Fusable != 0 {
 			collation := strings.ToLower(libc.GoString(lib.Xsqlite3_vtab_collation(tls, p, int32(i))))
-			constraints = append(constraints, Constraint{int(c.FiColumn), Operator(c.Fop), collation, i})
+			numeric := Operator(c.Fop) == Equal && hasNumericOperand(p, c)
+			constraints = append(constraints, Constraint{int(c.FiColumn), Operator(c.Fop), collation, numeric, i})
 		}
 	}
 	var order []Order
