@@ -159,7 +159,7 @@ func (c *Conn) checkProgress() bool {
 	if c.checks++; c.checks%yieldInterval == 0 && c.progress != nil {
 		c.progress()
 	}
-	return c.interrupted()
+	return c.interrupted() || errors.Is(c.cause, ErrMemory) // a JSON aggregate would continue to its last row
 }
 
 // SetBusyTimeout sets how long a statement or checkpoint waits for another connection. The default is 5 seconds.

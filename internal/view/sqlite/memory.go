@@ -99,6 +99,7 @@ func (c *Conn) charge(size int32, footprint int64) (ok bool) {
 	total := sandboxMemory.Add(footprint)
 	if box.allocated+int64(size) > box.MemoryReserve && (total > box.Memory || c.interrupted()) {
 		sandboxMemory.Add(-footprint)
+		c.cause = ErrMemory
 		return false
 	}
 	box.allocated += int64(size)
