@@ -14,8 +14,12 @@ import (
 func describe(revision string) string { return cmp.Or(revision, "the working tree") }
 
 // build returns the gesta binary of a git revision, or of the working tree if revision is empty. Binaries of revisions
-// are cached in bin/bench under their abbreviated commit hash. Those of the compatibility tests are not optimized.
+// are cached in bin/bench under their abbreviated commit hash. Those of the compatibility tests are not optimized. An
+// absolute path is a binary that has been built already.
 func build(ctx context.Context, root, scratch, revision string) (string, error) {
+	if filepath.IsAbs(revision) {
+		return revision, nil
+	}
 	if revision == "" {
 		binary := filepath.Join(scratch, "gesta")
 		return binary, compile(ctx, root, binary, "")

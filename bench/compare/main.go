@@ -36,8 +36,8 @@ type options struct {
 
 func main() {
 	var o options
-	flag.StringVar(&o.base, "base", lastRelease, "the git `revision` to compare with")
-	flag.StringVar(&o.candidate, "candidate", "", "the git `revision` to test (default: the working tree)")
+	flag.StringVar(&o.base, "base", lastRelease, "the git `revision` to compare with, or the absolute path of a binary")
+	flag.StringVar(&o.candidate, "candidate", "", "the git `revision` to test, or the absolute path of a binary (default: the working tree)")
 	flag.StringVar(&o.only, "only", "", "measure only the paths that match this `regexp`")
 	flag.DurationVar(&o.budget, "budget", 270*time.Second, "the time limit for measuring; builds are not counted")
 	flag.BoolVar(&o.short, "short", false, "smoke test: take one small sample of each path and report only failures")

@@ -33,6 +33,8 @@ var paths = []path{
 	{"past-state", "states/s", 1, pastStates},
 	{"subscription", "events/s", 1, deliveries},
 	{"derived-topic", "events/s", 1, derivedEvents},
+	{"lookup-key", "queries/s", 1, lookups("key", 1)},
+	{"lookup-index", "queries/s", 1, lookups("member", loansPerMember)},
 }
 
 // size returns a workload size, reduced in short mode.

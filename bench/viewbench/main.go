@@ -36,6 +36,7 @@ func main() {
 	large := flag.String("large", "", "`address` of an empty server, for the whole data set")
 	small := flag.String("small", "", "`address` of an empty server, for a tenth of it")
 	url := flag.String("postgres", "", "`URL` of an empty PostgreSQL database")
+	pagila := flag.String("pagila", "", "`file` with Pagila's data: measure only its reports, with additional indexes on the second server")
 	rows := flag.Int("rows", 0, "number of rows in the view")
 	events := flag.Int("events", 0, "number of events in the log")
 	rounds := flag.Int("rounds", 1, "number of rounds")
@@ -45,8 +46,10 @@ func main() {
 	flag.DurationVar(&b.measure, "measure", time.Second, "duration of the longest measurements")
 	flag.Parse()
 	ctx := context.Background()
-	err := b.load(ctx, *large, *small, *url, *rows, *events)
-	if err == nil {
+	var err error
+	if *pagila != "" {
+		err = b.runReports(ctx, *pagila, *large, *small, *url, *rounds)
+	} else if err = b.load(ctx, *large, *small, *url, *rows, *events); err == nil {
 		err = b.run(ctx, *rounds)
 	}
 	if err != nil {

@@ -36,7 +36,8 @@ func parts() []part {
 		{report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
 		{report.Mirror, (*bench).mirror}, {report.CaptureKafka, (*bench).captureKafka},
 		{report.ChiefOfState, (*bench).chiefOfState},
-		{report.Filters, (*bench).filters}, {report.Views, (*bench).views}, {report.Library, (*bench).library}, {report.Conditions, (*bench).conditions},
+		{report.Filters, (*bench).filters}, {report.Views, (*bench).views}, {report.Pagila, (*bench).reports},
+		{report.Library, (*bench).library}, {report.Conditions, (*bench).conditions},
 		{report.Schemas, (*bench).schemas}, {report.Keep, (*bench).keep}, {report.Growth, (*bench).growth}, {report.Restart, (*bench).restarts},
 	}
 }

@@ -27,6 +27,7 @@ type config struct {
 	tools   string // directory of the peers' servers
 	dir     string // data directory, on the disk to be measured
 	out     string // output directory
+	pagila  string // path of Pagila's data
 	rounds  int
 	warmup  time.Duration
 	measure time.Duration
@@ -80,6 +81,7 @@ func parse(args []string) (config, error) {
 	set.StringVar(&c.dir, "dir", "bin/bench", "data `directory`, on the disk to measure")
 	set.StringVar(&c.out, "out", "docs", "output `directory` for benchmarks.md, .json and the charts; a quick run writes to bin/bench")
 	set.StringVar(&c.only, "only", "", "comma-separated `parts` to measure: "+strings.Join(partNames(), ", ")+"; other parts keep their previous results")
+	set.StringVar(&c.pagila, "pagila", "", "`file` for the pagila part: pagila-data.sql from github.com/devrimgunduz/pagila, optionally gzipped")
 	set.IntVar(&c.rounds, "rounds", 5, "number of rounds")
 	set.DurationVar(&c.warmup, "warmup", 700*time.Millisecond, "warm-up time before each measurement")
 	set.DurationVar(&c.measure, "measure", 2500*time.Millisecond, "duration of each measurement")

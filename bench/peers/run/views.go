@@ -19,15 +19,26 @@ import (
 func (b *bench) views(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rows, %d events, %d rounds", b.viewRows, b.viewEvents, b.rounds)
 	return b.section(ctx, report.Views, settings, func(ctx context.Context, s *section) error {
-		if err := s.try(ctx, "queries", s.queries); err != nil {
+		if err := s.try(ctx, "queries", func(ctx context.Context) error { return s.queries(ctx, "") }); err != nil {
 			return err
 		}
 		return s.try(ctx, "appends without views", s.appendsAgainstRelease)
 	})
 }
 
-// queries starts the servers for bench/viewbench, which loads and measures them.
-func (s *section) queries(ctx context.Context) error {
+// reports keeps its previous results without Pagila's data, which is not part of the repository.
+func (b *bench) reports(ctx context.Context) error {
+	if b.pagila == "" {
+		fmt.Fprintln(os.Stderr, "skipping the reports on Pagila; pass its data with --pagila")
+		return nil
+	}
+	return b.section(ctx, report.Pagila, fmt.Sprintf("%d rounds", b.rounds), func(ctx context.Context, s *section) error {
+		return s.try(ctx, "reports", func(ctx context.Context) error { return s.queries(ctx, b.pagila) })
+	})
+}
+
+// queries starts the servers for bench/viewbench, which loads and measures them. With a file, it measures Pagila.
+func (s *section) queries(ctx context.Context, pagila string) error {
 	dir, done, err := s.tempDir()
 	if err != nil {
 		return err
@@ -47,7 +58,7 @@ func (s *section) queries(ctx context.Context) error {
 		return s.withServer(ctx, func(ctx context.Context, small *gesta.Server) error {
 			cmd := exec.CommandContext(ctx, filepath.Join(s.tools, "viewbench"), "-large", large.GRPC, "-pid", fmt.Sprint(large.Pid()),
 				"-small", small.GRPC, "-postgres", url, "-dir", dir, "-rows", fmt.Sprint(s.viewRows), "-events", fmt.Sprint(s.viewEvents),
-				"-rounds", fmt.Sprint(s.rounds), "-warmup", s.warmup.String(), "-measure", s.bench.measure.String())
+				"-rounds", fmt.Sprint(s.rounds), "-warmup", s.warmup.String(), "-measure", s.bench.measure.String(), "-pagila", pagila)
 			s.printProgress("loading", s.Settings)
 			return errors.Join(s.recordOutput(cmd), exitError(large), exitError(small))
 		})

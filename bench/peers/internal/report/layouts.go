@@ -154,6 +154,7 @@ var layouts = []sectionLayout{
 			{key: "sse deliver", workload: "fan-out of one event to 1,000 followers", unit: "ms"},
 		}},
 	viewsLayout,
+	pagilaLayout,
 	libraryLayout,
 	conditionsLayout,
 	{Schemas, "Schema validation",
