@@ -107,6 +107,7 @@ func TestPlanOfEventsListsOnlyWhatNarrowsTheRead(t *testing.T) {
 			}
 		}
 		f.wantPlan("INDEX 0:all", "select * from events where revision = 2")
+		f.wantPlan("count by hour", "select type, count(*) from events where recorded > '2020-01-01' group by 1")
 	})
 }
 

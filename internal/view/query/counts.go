@@ -71,6 +71,9 @@ func (x *execution) countByHour() {
 		return
 	}
 	tokens := sqllex.SQLite.Scan(s.sql)
+	for tokens.At(0).Is("explain", "query", "plan") { // EXPLAIN must describe the statement that would run
+		tokens = tokens[1:]
+	}
 	bounds, ok := countable(tokens)
 	if !ok {
 		return
@@ -84,7 +87,7 @@ func (x *execution) countByHour() {
 		}
 	}
 	byType := false
-	plan := x.prepareVariant("explain query plan "+s.sql, func(a sqlite.Access) error {
+	plan := x.prepareVariant("explain query plan "+s.sql[tokens[0].Start:], func(a sqlite.Access) error {
 		byType = byType || a.Column == "type"
 		if slices.Contains(countsFunctions, a.Function) || a.Table == eventsName && slices.Contains([]string{"", "topic", "type", "recorded"}, a.Column) {
 			return nil
@@ -110,6 +113,13 @@ func (x *execution) countByHour() {
 
 // countsTable is the table of counts on one connection.
 type countsTable struct{ eventsTable }
+
+// Plan implements sqlite.Table.
+func (t countsTable) Plan(constraints []sqlite.Constraint, order []sqlite.Order) sqlite.Plan {
+	p := t.eventsTable.Plan(constraints, order)
+	p.Description += ", count by hour"
+	return p
+}
 
 // Open implements sqlite.Table.
 func (t countsTable) Open() sqlite.Cursor {
