@@ -33,8 +33,8 @@ test("a result keeps its digits and its text, and its keys link to their streams
   await shows(page.getByRole("status").filter({ hasText: "loans" }), /\b1\b/); // the warning about the value "unknown"
   await checkScreen(page, "sql");
 
-  await run(page, "select key as id, member, isbn, fine, null from loans order by key limit 1");
-  await expectTexts(cells(page), ["a/b&c", markup, "9007199254740993", "2.50", "NULL"]);
+  await run(page, "select key as id, member, isbn, fine, fine * 2, fine > 1, null from loans order by key limit 1");
+  await expectTexts(cells(page), ["a/b&c", markup, "9007199254740993", "2.50", "5.00", "true", "NULL"]);
   await link(page, "a/b&c").click();
   await shows(page.getByRole("heading", { level: 1 }), /a\/b&c/);
   await page.goBack();

@@ -23,7 +23,7 @@ const maxRows = 1000;
 /** Runs a query, and returns its first rows. */
 export async function runQuery(sql: string, signal: AbortSignal): Promise<QueryResult> {
   const started = performance.now();
-  const response = await request("post", "/v1/query", JSON.stringify({ sql }), { signal });
+  const response = await request("post", "/v1/query", JSON.stringify({ sql, typed: true }), { signal });
   const text = await response.text().catch(() => Promise.reject(new Error("The query failed while its result was being sent. Add a limit to it.")));
   const milliseconds = performance.now() - started;
   const parts = new Map(members(text).map((member) => [member.name, member.text]));
