@@ -1,0 +1,36 @@
+package view_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+func TestExistingViewGetsTheIndexOfNumericKeys(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply("{kind: view, name: v, topic: t}")
+		c.put("t", "007", "Set", "1")
+		c.put("t", "7up", "Set", "1")
+		n.want("v", "select count(*) from v", "2")
+		names, _, err := n.query(t.Context(), view.Request{Views: []string{"v"}}, "select name from sqlite_schema where name like '%numeric key'")
+		if err != nil || len(names) != 1 {
+			t.Fatalf("got the indexes %q, %v", names, err)
+		}
+		index := sqlite.Quote(names[0])
+		sql := "select key from v indexed by " + index + " where key = cast(key as numeric) and cast(key as numeric) = 7"
+		n.want("v", sql, "007")
+		path := n.store.Catalog().Path
+		n.Crash()
+		db, err := sqlite.Open(path)
+		c.must(err)
+		c.must(errors.Join(db.Exec("drop index "+index), db.Close()))
+		n.Start()
+		n.want("v", sql, "007")
+		if n.store.Catalog().Path != path {
+			t.Error("the view was rebuilt")
+		}
+	})
+}
