@@ -251,3 +251,26 @@ func TestFallbackWithoutTypes(t *testing.T) {
 		}
 	})
 }
+
+func TestOversizedStatements(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for _, sql := range []string{
+			"select " + strings.Repeat("(", 5000) + "1" + strings.Repeat(")", 5000),
+			"select 1" + strings.Repeat("+1", 5000),
+			"select 1" + strings.Repeat(" union select 1", 501),
+		} {
+			if e := f.fail(client.CodeInvalid, client.Query{SQL: sql}); !strings.Contains(e.Message, "split it") {
+				t.Errorf("%.40s: %v", sql, e)
+			}
+		}
+		doubling := "with c0(n) as (select total from orders where key = 'b')"
+		for i := range 30 {
+			doubling += fmt.Sprintf(", c%d(n) as (select n + n from c%d)", i+1, i)
+		}
+		doubling += " select n from c30"
+		f.wantLimit("query_statement", doubling)
+		f.want("107374182400", strings.ReplaceAll(doubling, " as ", " as materialized "))
+		f.want("b", "select key from orders where total in (100"+strings.Repeat(", 1", 10_000)+")")
+	})
+}

@@ -189,6 +189,9 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 	if kind == "table" && hint == "" && !x.mayRead("") {
 		hint = "; a view is visible only to callers who may read its topic"
 	}
+	if sizePattern.MatchString(e.Message) {
+		hint = sizeHint
+	}
 	message := e.Message
 	if hint != "" {
 		message, _, _ = strings.Cut(message, " - should this be ")

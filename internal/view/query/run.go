@@ -218,6 +218,8 @@ func (x *execution) convertError(err error) error {
 		return errInvalid("a query must be a SELECT, WITH, VALUES or EXPLAIN statement that only reads; to change data, append events or send commands")
 	case errors.Is(err, sqlite.ErrStatement) && errors.As(err, &e):
 		return errInvalid("%.1000s", strings.ToValidUTF8(e.Message, "\uFFFD"))
+	case errors.Is(err, sqlite.ErrTooComplex):
+		return errTooComplex()
 	case errors.Is(err, sqlite.ErrBusy):
 		return errs.New(errs.Unavailable, "the views are locked (%v); retry", err)
 	}

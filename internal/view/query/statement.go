@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -145,10 +146,24 @@ func (x *execution) analyze(wait context.Context) (s *statement, err error) {
 	return s, context.Cause(x.ctx)
 }
 
+// maxCompileBytes limits the memory, and with it the time, that compiling takes. A statement of the maximum length needs a
+// fraction of it, unless its subqueries multiply.
+const maxCompileBytes = 32 * limits.MiB
+
+// sizePattern matches SQLite's messages about its own limits on a statement, which suggest no remedy.
+var sizePattern = regexp.MustCompile(`^(Recursion limit|Expression tree is too large|too many terms in|VIEWs and/or subqueries)`)
+
+const sizeHint = "; the statement is too large or too deeply nested, so split it, or pass a list as one parameter to json_each"
+
+func errTooComplex() error {
+	return errLimit("query_statement", "the statement takes more than %d MiB to compile; nest fewer subqueries, "+
+		"or declare common table expressions AS MATERIALIZED", maxCompileBytes/limits.MiB)
+}
+
 // prepareQuery compiles a statement that returns rows and changes nothing.
 func prepareQuery(c *conn, sql string, authorize func(sqlite.Access) error) (*sqlite.Stmt, error) {
 	c.Authorize(authorize)
-	s, err := c.Prepare(sql)
+	s, err := c.PrepareWithin(sql, maxCompileBytes)
 	if err == nil && (!s.ReadOnly() || len(s.Columns()) == 0) { // the authorizer is not asked about VACUUM, for example
 		s.Close()
 		return nil, sqlite.ErrNotQuery

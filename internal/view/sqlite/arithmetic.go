@@ -117,7 +117,7 @@ func (n *number) digits() string {
 	return n.Text('f')
 }
 
-// round gives n a number of decimal places, which may be negative.
+// round rounds or pads n to a number of decimal places, which may be negative.
 func (n *number) round(places int64) {
 	places = min(max(places, -maxDecimalDigits-1), maxDecimalDigits)
 	_, _ = wide.Quantize(&n.Decimal, &n.Decimal, int32(-places))

@@ -52,6 +52,7 @@ type Conn struct {
 	operands   [2]number // see Result.operand
 	nonNumeric bool      // see NonNumeric
 	zones      map[string]*time.Location
+	compiling  compileLimit
 
 	cursorAt uintptr // the address of cursor
 	cursor   Cursor  // the cursor that was used last
@@ -145,7 +146,7 @@ func (c *Conn) interrupted() bool {
 	case <-c.done:
 		return true
 	default:
-		return false
+		return c.checkCompileLimit()
 	}
 }
 

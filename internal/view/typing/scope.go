@@ -163,7 +163,7 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 
 var rowIDs = []string{"rowid", "oid", "_rowid_"}
 
-// addColumns gives a source the columns of a subquery. Like SQLite, it numbers repeated names.
+// addColumns adds the columns of a subquery to a source. Like SQLite, it numbers repeated names.
 func (r *rewriter) addColumns(src *source, columns []*column) {
 	if !r.spend(columnWork * len(columns)) {
 		return

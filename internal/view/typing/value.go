@@ -129,7 +129,7 @@ func (v value) withCollation(name string) value {
 	return v
 }
 
-// ordered gives v the collation by which it must be sorted and grouped.
+// ordered returns v with the collation by which it must be sorted and grouped.
 func (v value) ordered() value {
 	switch {
 	case v.collated:
