@@ -25,10 +25,10 @@ func TestValuesKeepTheirTypes(t *testing.T) {
 		if result := f.query(sql); !reflect.DeepEqual(result.Rows, [][]any{want}) || result.Position == "" {
 			t.Errorf("got %#v", result)
 		}
-		a := must(testcluster.HTTPClient(t).Post("http://"+f.node.HTTPAddr()+"/v1/query", "application/json", strings.NewReader(`{"sql": "`+sql+`"}`)))(t)
+		a := must(testcluster.HTTPClient(t).Post("http://"+f.node.HTTPAddr()+"/v1/query", "application/json", strings.NewReader(`{"sql": "`+sql+`", "typed": true}`)))(t)
 		defer a.Body.Close()
 		body := string(must(io.ReadAll(a.Body))(t))
-		if !strings.Contains(body, `{"name":"key","type":"text","key_of":"loan"}`) ||
+		if !strings.Contains(body, `{"name":"key","type":"text","key_of":"loan"}`) || !strings.Contains(body, `"typed":true`) ||
 			!strings.Contains(body, `[["l-1","2020-02-29T23:30:00Z","9.50",true,{"a":[1]},9007199254740993,1.5,{"base64":"/w=="}`) {
 			t.Errorf("got %s", body)
 		}
