@@ -46,7 +46,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	case v.typ.isNumber(): // SQLite reads the digits of a computed decimal itself
 	case x.computed && r.Typed:
 		return r.compose(e, v.traits, x.replace(Text, call("digits", x.sql)))
-	case x.declared != Unknown: // the text of a typed call keeps its collation, like that of a column
+	case x.declared != Unknown && !x.computed: // the text of a typed call keeps its collation, like that of a column
 		v = v.withCollation(x.declared.Name())
 		v.collation = x.declared.Name()
 	default:

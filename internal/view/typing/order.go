@@ -66,21 +66,28 @@ func (r *rewriter) outputIndex(e ast.Expr, c *core, byExpression bool) int {
 	})
 }
 
-// signature returns a string that is equal for expressions that differ only in their layout and in qualifiers.
-func (r *rewriter) signature(e ast.Expr, s *scope) string {
+// signature returns a string that is equal for expressions that differ only in layout, parentheses and qualifiers.
+func (r *rewriter) signature(n ast.Node, s *scope) string {
+	if !r.spend(columnWork) {
+		return ""
+	}
+	switch n := n.(type) {
+	case *ast.ParenExpr:
+		return r.signature(n.X, s)
+	case *ast.Literal:
+		if n.Kind == ast.LitString {
+			return fmt.Sprintf("'%x'", n.Value)
+		}
+	case ast.Expr:
+		if c, _ := r.resolve(n, s); c != nil {
+			return fmt.Sprintf("%p", c)
+		}
+	}
 	var edits []edit
-	ast.Walk(e, func(n ast.Node) bool {
-		inner, _ := n.(ast.Expr)
-		if c, _ := r.resolve(inner, s); c != nil {
-			edits = append(edits, edit{spanOf(n), fmt.Sprintf("%p", c)})
-			return false
-		}
-		if l, ok := n.(*ast.Literal); ok && l.Kind == ast.LitString {
-			edits = append(edits, edit{l.Span, fmt.Sprintf("'%x'", l.Value)})
-		}
-		return r.spend(nodeWork)
-	})
-	return strings.Join(strings.Fields(fold(r.splice(spanOf(e), edits...).sql)), "")
+	for _, child := range n.Children() {
+		edits = append(edits, edit{spanOf(child), "(" + r.signature(child, s) + ")"})
+	}
+	return strings.Join(strings.Fields(fold(r.splice(spanOf(n), edits...).sql)), "")
 }
 
 // window edits the definition of a window.

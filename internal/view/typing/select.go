@@ -75,6 +75,14 @@ func (r *rewriter) query(q *ast.SelectStmt, env environment, self *commonTable) 
 	if r.err != nil {
 		return relation{}
 	}
+	// SQLite declares the types of a statement's first SELECT, but those of a subquery's last.
+	declaring := cores[len(cores)-1]
+	if q == r.root {
+		declaring = cores[0]
+	}
+	for i, c := range columns {
+		c.declared = declaring.outputs[i].inferred.declared
+	}
 	var edits []edit
 	for _, c := range cores {
 		edits = append(edits, r.clauses(c, cores)...)
@@ -161,7 +169,6 @@ func (r *rewriter) unite(cores []*core) (columns []*column) {
 		if !every(values, func(v value) bool { return v.traits == col.traits }) {
 			col.traits = convert(values, commonType(values))
 			col.affinity = every(values, func(v value) bool { return v.affinity })
-			col.declared = o.inferred.declared
 		}
 		col.indexed = col.indexed && len(cores) == 1 && first.keepsIndexes()
 		for j, c := range cores {

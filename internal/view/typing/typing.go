@@ -98,6 +98,7 @@ var ErrTooComplex = errors.New("it is too complex")
 type rewriter struct {
 	Options
 	sql    string
+	root   *ast.SelectStmt
 	result Statement
 	work   int
 	err    error
@@ -117,7 +118,7 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 	if !ok {
 		return nil, errors.New("it is not a SELECT statement")
 	}
-	r := &rewriter{Options: o, sql: sql}
+	r := &rewriter{Options: o, sql: sql, root: query}
 	rows := r.query(query, environment{}, nil)
 	r.result.SQL = r.splice(ast.Span{Stop: len(sql)}, rows.edit).sql
 	if r.err != nil {
@@ -191,10 +192,11 @@ func (r *rewriter) splice(span ast.Span, edits ...edit) edit {
 
 // fold returns the form in which SQLite compares a name. It ignores the case of ASCII letters only.
 func fold(name string) string {
-	return strings.Map(func(c rune) rune {
+	b := []byte(name)
+	for i, c := range b {
 		if 'A' <= c && c <= 'Z' {
-			return c + 'a' - 'A'
+			b[i] += 'a' - 'A'
 		}
-		return c
-	}, name)
+	}
+	return string(b)
 }
