@@ -28,6 +28,7 @@ def models(**fields_by_name: dict[str, Any]) -> dict[str, type[BaseModel]]:
 
 AMOUNT, ID, OWNER = {"amount": (int, ...)}, {"id": (str, ...)}, {"owner": (str, ...), "limit": (int, 0)}
 NAME, TO = {"name": (str, ...)}, {"to": (str, ...)}
+Amount = models(Amount=AMOUNT)["Amount"]
 COMMANDS = models(
     Open=OWNER,
     Deposit=AMOUNT,
@@ -38,6 +39,12 @@ COMMANDS = models(
     Close={},
     DepositEach={"amounts": (list[int], ...)},
     Crash={"where": (str, Field(alias="in"))},
+    Annotate={
+        "note": (str, Field(alias="note.text")),
+        "labels": (dict[str, str], ...),
+        "limits": (dict[str, Amount], ...),
+        "lines": (list[Amount], ...),
+    },
     Transfer=TO | AMOUNT,
     Schedule=NAME | AMOUNT | {"after_ms": (int, ...), "to": (str, "")},
     Unschedule={"names": (list[str], ...)},
@@ -69,6 +76,8 @@ def decide(account: Account, command: Any, ctx: Context) -> Decision[Any]:
     name = ctx.command
     if name == "DepositEach":
         return Decision([EVENTS["Deposited"](amount=amount) for amount in command.amounts])
+    if name == "Annotate":
+        return Decision(reply=command.note)
     if name == "Crash":
         if command.where == "decide":
             raise RuntimeError("crashed in decide")

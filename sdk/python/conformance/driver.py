@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from gestadb import TLS, Append, AsyncClient, Batch, Client, Event, GestaError, Park, RecordedEvent, RetryAfter
+from gestadb import TLS, Append, AsyncClient, Batch, Client, Command, Event, GestaError, Park, RecordedEvent, RetryAfter
 
 from account import accounts
 
@@ -66,8 +66,12 @@ def unary(db: Any, call: Call) -> tuple[Any, Callable[[Any], Any]]:
         case "set_cursor":
             return db.set_cursor(call["name"], call["position"], expect=call.get("expect")), lambda _: {}
         case "execute":
-            outcome = db.execute(accounts, key, call.get("data"), name=call["command"], id=id, expect=expect)
+            options = {"id": id, "expect": expect, "return_state": call.get("return_state", False)}
+            outcome = db.execute(accounts, key, call.get("data"), name=call["command"], **options)
             return outcome, lambda r: {"revision": r.revision, "reply": r.reply, "repeated": r.repeated}
+        case "transact":
+            commands = [Command(accounts, c["key"], c["data"], name=c["command"]) for c in call["commands"]]
+            return db.transact(commands), lambda _: {}
         case "state":
             return db.state(accounts, key), dataclasses.asdict
         case "delete_entity":
@@ -106,7 +110,7 @@ def run_sync(clients: dict[str, tuple[Client, threading.Event]], call: Call) -> 
         result = {}
         match call["op"]:
             case "connect":
-                pass
+                result = {"features": ["routing"]}
             case "release":
                 gate.set()
             case "read":
@@ -133,7 +137,7 @@ async def run_async(clients: dict[str, tuple[AsyncClient, asyncio.Event]], call:
         result, count = {}, 0
         match call["op"]:
             case "connect":
-                pass
+                result = {"features": ["routing"]}
             case "release":
                 gate.set()
             case "read":

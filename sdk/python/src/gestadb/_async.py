@@ -853,11 +853,13 @@ class AsyncClient(BaseClient[AsyncReader]):
         async def attach(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
             outbox: asyncio.Queue[bytes | None] = asyncio.Queue()
             handler = _handler.Handler(served, outbox.put_nowait)
-            async for frame in _stream(attempt, _handler.METHOD, outbox.get, lambda: handler.poll(stopping())):
+            frames = _stream(attempt, _handler.METHOD, outbox.get, lambda: handler.poll(stopping()), handler.opened)
+            async for frame in frames:
                 policy.responded()
                 handler.receive(frame)
 
-        await self._reconnect(f"handler {served.name}", attach, stop, handler=True)
+        with self._implicit.serving(served):
+            await self._reconnect(f"handler {served.name}", attach, stop, handler=True)
 
     async def _call(self, call: Call[T], send: Callable[[Attempt, str, bytes, float], Awaitable[bytes]] = _unary) -> T:
         self._tasks.enter()

@@ -14,6 +14,7 @@ from gestadb._credentials import TLS, Token
 from gestadb._errors import check_seconds, invalid, unsigned, utf8
 from gestadb._findings import Rules
 from gestadb._handler import AnyEntity
+from gestadb._implicit import ImplicitFields
 from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
 from gestadb._query import METHOD as QUERY_METHOD
 from gestadb._query import Query, QueryResult
@@ -89,6 +90,7 @@ class BaseClient(ABC, Generic[R]):
         self._rules = Rules(strict, reveal_hidden)
         driver = self._new_driver()
         self._cluster = driver.cluster = Cluster(driver, addrs, token, tls)
+        self._implicit = ImplicitFields(self._cluster.seeds)
         self._timeout = self._limit(timeout)
 
     @abstractmethod
@@ -272,6 +274,9 @@ class BaseClient(ABC, Generic[R]):
         request = entities_pb2.ExecuteRequest(id=id, return_state=return_state, as_json=True)
         rules = rules_for(entity, self._rules)
         set_command(request, entity, key, command, name, expect, metadata, rules)
+        self._implicit.set_strict(request)
+        if return_state:
+            self._implicit.set_state_version(request, entity)
 
         def parse(response: bytes) -> "Outcome[Any]":  # quoted, because it would be evaluated for each command
             outcome = Outcome(entities_pb2.ExecuteResponse.FromString(response), _state_decoder(entity), rules.strict)
@@ -279,13 +284,16 @@ class BaseClient(ABC, Generic[R]):
 
         data, limit = request.SerializeToString(), self._limit(timeout)
         stream = None if return_state else COMMANDS  # a stream pauses while the server reserves memory for states
-        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [id], stream)
+        call = Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [id], stream)
+        return self._implicit.with_fallback(call, request)
 
     def _transact(
         self, commands: Iterable[Command[Any]], id: str | None, timeout: float | None
     ) -> Call[TransactionResult]:
         request = entities_pb2.TransactRequest(id=utf8("id", id) or new_id(), as_json=True)
         rules = add_commands(request, commands, self._rules)
+        for command in request.commands:
+            self._implicit.set_strict(command)
 
         def parse(response: bytes) -> TransactionResult:
             result = transaction_result(response, rules)
@@ -293,7 +301,8 @@ class BaseClient(ABC, Generic[R]):
             return written_to(result, ((c.kind, c.key) for c in wrote or request.commands))
 
         data, limit = request.SerializeToString(), self._limit(timeout)
-        return Call(self._cluster, limit, "idempotent", TRANSACT, data, parse, [request.id], COMMANDS)
+        call = Call(self._cluster, limit, "idempotent", TRANSACT, data, parse, [request.id], COMMANDS)
+        return self._implicit.with_fallback(call, request)
 
     def _state(
         self,
@@ -306,6 +315,7 @@ class BaseClient(ABC, Generic[R]):
         request = entities_pb2.StateRequest(
             kind=_kind(entity), key=string("key", key), as_json=True, from_events=from_events
         )
+        self._implicit.set_state_version(request, entity)
         if isinstance(at, int) and is_revision(at):
             request.revision = unsigned("at", at, 64)
         elif at is not None:
@@ -316,7 +326,8 @@ class BaseClient(ABC, Generic[R]):
             return StateResult(_state_decoder(entity)(snapshot_of(found.state)), found.revision, found.position)
 
         data = request.SerializeToString()
-        return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Entities/State", data, parse)
+        call = Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Entities/State", data, parse)
+        return self._implicit.with_fallback(call, request)
 
     def _delete_entity(
         self,

@@ -122,6 +122,8 @@ class Cluster:
         self._tls = replace(tls, ca=tls.ca or ca) if tls else None
         self.tokens = TokenCache(token) if token else None
         seeds = [addr.strip() for addr in (addrs.split(",") if isinstance(addrs, str) else addrs)]
+        self.seeds = frozenset(seeds)
+        self._rehearsal_addr = env("GESTA_ADDR", "") if env("GESTA_REHEARSAL") else None
         for addr in seeds or [""]:
             if problem := self._check_addr(addr):
                 raise invalid("addrs", problem)
@@ -141,6 +143,9 @@ class Cluster:
         host, _, port = addr.rpartition(":")
         if not host or "/" in host or not (port.isascii() and port.isdigit() and 0 < int(port) < 65536):
             return f"invalid address {addr!r}: expected HOST:PORT"
+        if self._rehearsal_addr not in (None, addr):  # a candidate build must not serve a real cluster
+            remedy = f"use the address in GESTA_ADDR ({self._rehearsal_addr!r})"
+            return f"refusing to connect to {addr} during a rehearsal (GESTA_REHEARSAL is set); {remedy}"
         if self.tokens and not self._tls and not is_loopback(addr):
             return f"refusing to send a token to {addr} without TLS; pass tls or set GESTA_TLS_CA"
         return None
@@ -163,7 +168,7 @@ class Cluster:
     def choose(self) -> Node:
         """Return the node for a caller's next attempt, and keep discovery running."""
         self._last_used = time.monotonic()
-        if not self._discovering:
+        if not self._discovering and self._rehearsal_addr is None:
             with self._lock:
                 start, self._discovering = not self._discovering, True
             if start:

@@ -86,8 +86,11 @@ class Entity(Generic[S, C, E]):
     `commands` and `events` map stored names to classes. An event with schema versions maps to {version: class}.
     `sends` lists the kinds that its actions may address, including its own for timers.
 
-    `strict` refuses a value that a reader would not get back, instead of logging a warning. `reveal_hidden` stores and
-    returns excluded fields, and returns secrets and subclasses' fields in replies. A client can also set them.
+    `strict` refuses a value that a reader would not get back, and a command with a field that no attached build
+    declares, instead of warning. `reveal_hidden` stores and returns excluded fields, and returns secrets and
+    subclasses' fields in replies. A client can also set them.
+
+    `allow_unreadable` lets this build attach although it cannot read some stored events, as after a rollback.
     """
 
     def __init__(
@@ -116,6 +119,7 @@ class Entity(Generic[S, C, E]):
         entity_queue: int | None = None,
         strict: bool = False,
         reveal_hidden: bool = False,
+        allow_unreadable: bool = False,
     ) -> None:
         self.kind = kind
         self._rules = Rules(strict, reveal_hidden)
@@ -144,6 +148,7 @@ class Entity(Generic[S, C, E]):
             concurrency=concurrency,
             queue=queue,
             entity_queue=entity_queue,
+            allow_unreadable=allow_unreadable,
         )
         for name, duration, seconds in (("idle", self._kind.idle, idle), ("timeout", self._kind.timeout, timeout)):
             if seconds is not None:

@@ -10,6 +10,7 @@ from typing import Any, TypeAlias, cast
 from gestadb._backup import Backup, clone
 from gestadb._entity import INCOMPLETE, TOMBSTONE, Context, Entity
 from gestadb._errors import USER_ERRORS, GestaError, Rejected, RetryAfter, describe, invalid, truncate, utf8
+from gestadb._fields import Fields, command_fields
 from gestadb._findings import DEFAULT, Rules
 from gestadb._pb import entities_pb2, event_pb2
 from gestadb._pb import runtime_pb2 as pb
@@ -21,6 +22,7 @@ AnyEntity: TypeAlias = Entity[Any, Any, Any]
 
 METHOD = "/gesta.v1.Runtime/Attach"
 PROTOCOL_VERSION = 1
+ROUTING_HEADER = "gesta-routing"  # with it, a node confirms that it records command fields
 CREDIT = 1024
 STARTUP_TIMEOUT = 60.0
 RESTART_DELAY = 5.0  # after a failure of a handler that serves in the background
@@ -49,12 +51,34 @@ class Service:
         self.name, self.cache_size = name, cache_size
         self.accepted = False  # by any server, at any time
         self._refusal: BaseException | None = None
-        kinds = [entity._kind for entity in entities]
+        self.fields: dict[tuple[str, str], Fields] = {}  # by kind and command
+        self.on_older_node = False  # the latest node ignored the fields, so no strict command would arrive
+        kinds = [self._describe(entity) for entity in self.entities.values()]
         name, build, process = utf8("service", name), utf8("build", build), utf8("process", process)
         hello = pb.Hello(
             service=name, build=build, process=process, protocol=PROTOCOL_VERSION, credit=CREDIT, kinds=kinds
         )
         self.hello = pb.HandlerFrame(hello=hello).SerializeToString()
+
+    def _describe(self, entity: AnyEntity) -> pb.EntityKind:
+        """Return the declaration of a kind, and record the fields of its commands."""
+        kind = pb.EntityKind(strict=entity._rules.strict)
+        kind.MergeFrom(entity._kind)
+        registered = [*entity._command_classes.values(), *entity._emitted]
+        for command in kind.commands:
+            cls = entity._command_classes[command.name]
+            fields = command_fields(cls, registered)
+            if fields:
+                self.fields[kind.name, command.name] = fields
+                command.fields.CopyFrom(pb.CommandFields(paths=fields.paths))
+            elif cls not in (bytes, bytearray):
+                log.warning(
+                    "cannot list the fields of the command %s of %s, so a deployment can drop one unnoticed; "
+                    "use a dataclass, or a model without its own __init__ or a validator of its raw input",
+                    command.name,
+                    kind.name,
+                )
+        return kind
 
     def failed(self, error: BaseException) -> bool:
         """Record the failure of a handler that serves in the background, and report whether to attach it again."""
@@ -148,12 +172,17 @@ class Handler:
         self._deadline: float | None = None  # set while draining
         self._finished = False
         self.attached = False
+        self._routed = False
         send(service.hello)
+
+    def opened(self, headers: Iterable[tuple[str, str | bytes]] | None) -> None:
+        self._routed = any(name == ROUTING_HEADER for name, _ in headers or ())
 
     def receive(self, data: bytes) -> None:
         self._idle_since = None
         frame = pb.ServerFrame.FromString(data)
         if frame.HasField("welcome"):
+            self._service.on_older_node = not self._routed
             self.attached = self._service.accepted = True
             log.info("handler attached to node %s as %s", frame.welcome.node_id, frame.welcome.process)
         for evict in frame.evicts:

@@ -88,7 +88,19 @@ class Call(Policy, Generic[T]):
     on which the call may be batched with others.
     """
 
-    __slots__ = ("_ids", "_kind", "_last", "_parse", "_timeout", "_unknown", "deadline", "method", "request", "stream")
+    __slots__ = (
+        "_ids",
+        "_kind",
+        "_last",
+        "_parse",
+        "_timeout",
+        "_unknown",
+        "deadline",
+        "fallback",
+        "method",
+        "request",
+        "stream",
+    )
 
     def __init__(
         self,
@@ -107,6 +119,7 @@ class Call(Policy, Generic[T]):
         super().__init__(cluster)
         self.method, self.request, self._kind, self._parse, self._ids = method, request, kind, parse, ids
         self.stream = stream
+        self.fallback: Callable[[], bytes | None] | None = None  # returns the request for an older node
         self._timeout = min(timeout, MAX_TIMEOUT)
         self.deadline = time.monotonic() + self._timeout
         self._last: GestaError | None = None  # the last attempt that is known to have failed
@@ -123,6 +136,11 @@ class Call(Policy, Generic[T]):
         error = failure.error
         if self.renew_token(failure):
             return 0
+        if self.fallback and error.code == "unsupported" and "field" in error.details:
+            request = self.fallback()
+            if request is not None:
+                self.request = request
+                return 0
         if self._kind != "read" and failure.sent and not failure.answered and error.code not in _NOT_HANDLED:
             error = GestaError("unknown_outcome", f"no response; the write may have been committed: {error.message}")
         if error.code == "unknown_outcome":

@@ -836,7 +836,7 @@ class Client(BaseClient[Reader]):
             outbox: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
             handler = _handler.Handler(served, outbox.put)
             frames = self._threads.frames(
-                attempt, _handler.METHOD, iter(outbox.get, None), lambda: handler.poll(stopping())
+                attempt, _handler.METHOD, iter(outbox.get, None), lambda: handler.poll(stopping()), handler.opened
             )
             try:
                 with contextlib.closing(frames):
@@ -846,7 +846,8 @@ class Client(BaseClient[Reader]):
             finally:
                 outbox.put(None)
 
-        self._reconnect(f"handler {served.name}", attach, stopping, handler=True)
+        with self._implicit.serving(served):
+            self._reconnect(f"handler {served.name}", attach, stopping, handler=True)
 
     def _call(self, call: Call[T], send: Callable[[Attempt, str, bytes, float], bytes] = _unary) -> T:
         self._cluster.check_process()
