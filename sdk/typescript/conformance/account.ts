@@ -1,4 +1,4 @@
-// The kind "account" of the conformance scripts. It is the bank example with more commands: DepositEach, Crash, and those for actions.
+// The kind "account" of the conformance scripts. It is the bank example with more commands: DepositEach, Crash, Annotate, and those for actions.
 
 import { actionFailure, cancel, entity, type EntityEvent, type EventInput, reject, send, timer } from "gestadb";
 import { z } from "zod";
@@ -27,6 +27,7 @@ const commands = {
   Close: nothing,
   DepositEach: z.object({ amounts: z.array(z.int()) }),
   Crash: z.object({ in: z.string() }),
+  Annotate: z.object({ "note.text": z.string(), labels: z.record(z.string(), z.string()), limits: z.record(z.string(), amount), lines: z.array(amount) }),
   Transfer: amount.extend({ to: z.string() }),
   TransferFailed: actionFailure,
   Schedule: amount.extend({ name: z.string(), after_ms: z.int(), to: z.string().optional() }),
@@ -59,6 +60,7 @@ export const accounts = entity({
   fold,
   decide(account, { type, data }, { key, now }) {
     if (type === "DepositEach") return { events: data.amounts.map((amount) => ({ type: "Deposited" as const, data: { amount } })) };
+    if (type === "Annotate") return { reply: data["note.text"] };
     if (type === "Crash") {
       if (data.in === "decide") throw new Error("crashed in decide");
       return { events: [{ type: "Deposited", data: { amount: 1 } }, { type: "Crashed" }] };

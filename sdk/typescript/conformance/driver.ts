@@ -38,6 +38,8 @@ interface Call {
   concurrency?: number;
   command: string;
   data: unknown;
+  return_state?: boolean;
+  commands: Call[];
   service: string;
 }
 
@@ -83,7 +85,10 @@ function subscribe({ db, released }: Session, { id, name, concurrency }: Call) {
 }
 
 async function run(call: Call): Promise<unknown> {
-  if (call.op === "connect") return void sessions.set(call.client, connect(call));
+  if (call.op === "connect") {
+    sessions.set(call.client, connect(call));
+    return { features: ["routing"] };
+  }
   const session = sessions.get(call.client);
   if (!session) throw new Error(`unknown client ${call.client}`);
   const { db } = session;
@@ -112,7 +117,9 @@ async function run(call: Call): Promise<unknown> {
       return subscribe(session, call);
     case "execute":
       // The command is known only at run time, where the entity's schemas validate it.
-      return db.execute(accounts, key, { type: call.command, data: call.data } as never, { id, expect: call.expect as number | undefined });
+      return db.execute(accounts, key, { type: call.command, data: call.data } as never, { id, expect: call.expect as number | undefined, returnState: call.return_state });
+    case "transact":
+      return db.transact(call.commands.map((one) => ({ entity: accounts.kind, key: one.key, command: { type: one.command, data: one.data } })));
     case "state":
       return db.state(accounts, key);
     case "delete_entity":

@@ -321,7 +321,9 @@ export class Client {
     const name = checkString(command.type, "command.type");
     const payload = encodeCommand(entity, command, "data", this.#cluster.settings);
     // Adding members after a spread is very slow in Node.js 20.
-    const request = Object.assign(entityWrite(entity, key, options), { command: name, payload, returnState: Boolean(options.returnState), asJson: typeof entity === "string" });
+    const request = Object.assign(entityWrite(entity, key, options), { command: name, payload, returnState: Boolean(options.returnState), asJson: typeof entity === "string", strict: false });
+    request.strict = this.#cluster.implicit.isStrict(request);
+    if (request.returnState) Object.assign(request, this.#preferredVersion(entity));
     // On a stream, the server cannot withdraw a canceled command, and one that waits for its state can block the others.
     const batch = options.signal || request.returnState ? undefined : Entities.method.executeStream;
     const response = await this.#write(Entities.method.execute, request, options, [request.id], batch);
@@ -344,7 +346,8 @@ export class Client {
   async transact(commands: readonly TransactionCommand[], options: TransactOptions = {}): Promise<TransactionResult> {
     checkMembers(options, [...callOptions, "id"], "options");
     const id = checkString(options.id ?? "", "id") || randomUUID();
-    const request = { id, commands: encodeCommands(commands, this.#cluster.settings), asJson: commands.some(({ entity }) => typeof entity === "string") };
+    const encoded = encodeCommands(commands, this.#cluster.settings).map((one) => Object.assign(one, { strict: this.#cluster.implicit.isStrict(one) }));
+    const request = { id, commands: encoded, asJson: commands.some(({ entity }) => typeof entity === "string") };
     const { results, position, repeated } = await this.#call(Entities.method.transact, request, options, { ids: [id] });
     const streams = request.commands.map(({ kind, key }) => ({ topic: kind, key }));
     const written = streams.filter((_, i) => results[i]?.events);
@@ -367,11 +370,18 @@ export class Client {
       key: checkString(key, "key"),
       fromEvents: Boolean(options.fromEvents),
       asJson: typeof entity === "string",
+      ...this.#preferredVersion(entity),
       ...(typeof at === "number" && { moment: { case: "revision" as const, value: BigInt(checkInteger(at, "at")) } }),
       ...(typeof at !== "number" && at !== undefined && { moment: { case: "at" as const, value: startingPoint(at, "at") } }),
     };
     const { state, revision, position } = await this.#call(Entities.method.state, request, options);
     return { state: state && stateOf(entity, state), revision: toNumber(revision, "revision"), position };
+  }
+
+  /** Returns the request field that asks for a state in the version of a definition. */
+  #preferredVersion(entity: AnyEntity | string): { stateVersion?: number } {
+    if (typeof entity === "string" || !this.#cluster.implicit.enabled) return {};
+    return { stateVersion: modelOf(entity).definition.stateVersion ?? 0 };
   }
 
   /** Deletes an entity by appending a tombstone. Its events remain, and later commands fail with `gone`. */

@@ -3,6 +3,7 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { Connection, type Headers, reachable } from "./connection.js";
 import { Cluster as ClusterService, type ClusterStatusResponse, ClusterStatusResponseSchema } from "./gen/gesta/v1/cluster_pb.js";
 import { Node, StatusResponseSchema } from "./gen/gesta/v1/node_pb.js";
+import { ImplicitFields } from "./implicit.js";
 import { hostOf, isLoopback, type Settings } from "./options.js";
 import { CLUSTER_HEADER } from "./status.js";
 import { Tokens } from "./tokens.js";
@@ -25,6 +26,7 @@ const EMPTY = new Uint8Array();
 export class Cluster {
   readonly tokens: Tokens;
   readonly settings: Settings;
+  readonly implicit: ImplicitFields;
 
   readonly #closing = new AbortController();
   readonly #seeds: Connection[];
@@ -39,6 +41,7 @@ export class Cluster {
 
   constructor(settings: Settings) {
     this.settings = settings;
+    this.implicit = new ImplicitFields(settings.addresses);
     this.tokens = new Tokens(settings);
     this.#seeds = settings.addresses.map((address) => this.#connection(address));
     this.#current = this.#seeds[0] as Connection;
@@ -112,6 +115,7 @@ export class Cluster {
 
   /** Refreshes the view through a connected node, in the background, if that is due. */
   discover(node: Connection): void {
+    if (this.settings.rehearsal) return;
     const interval = this.#stale ? DISCOVERY_RETRY_MS : DISCOVERY_INTERVAL_MS;
     if (this.#refreshing || performance.now() - this.#refreshedAt < interval) return;
     this.#refreshing = true;

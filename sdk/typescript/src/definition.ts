@@ -77,8 +77,13 @@ export interface EntityDefinition<S extends Schema, C extends CommandSchemas, E 
   initial: () => NoInfer<Output<S>>;
   commands: C;
   events: E;
-  /** Refuses a value that would not be read back as it is, instead of warning once. So does a strict client. */
+  /**
+   * Refuses a value that would not be read back as it is, and a command with a field that no attached build declares,
+   * instead of warning. So does a strict client.
+   */
   strict?: boolean;
+  /** Lets this build attach although it cannot read some stored events, as after a rollback. Only their entities fail. */
+  allowUnreadable?: boolean;
   /** The kinds that its actions may address. A kind that sets timers for itself must list its own name. */
   sends?: readonly string[];
   /** Decides a command. It must be synchronous and pure, and must not modify the state. */

@@ -23,7 +23,7 @@ export const INCOMPLETE_STATE = ":incomplete";
 
 const definitionMembers = [
   ...["kind", "state", "initial", "commands", "events", "sends", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],
-  ...["snapshotEvery", "idleMs", "timeoutMs", "newLife", "checkReplay", "concurrency", "queue", "entityQueue", "strict"],
+  ...["snapshotEvery", "idleMs", "timeoutMs", "newLife", "checkReplay", "concurrency", "queue", "entityQueue", "strict", "allowUnreadable"],
 ];
 const eventMembers = ["type", "data", "version", "id", "time", "source", "metadata", "tags"];
 
@@ -106,6 +106,8 @@ export class Model {
       ...(d.idleMs !== undefined && { idle: durationFromMs(checkInteger(d.idleMs, "idleMs", 1000)) }),
       ...(d.timeoutMs !== undefined && { timeout: durationFromMs(checkInteger(d.timeoutMs, "timeoutMs", 1, 300_000)) }),
       sends: [...new Set(checkStrings(d.sends, "sends"))].sort(),
+      strict: this.#strict,
+      allowUnreadable: checkFlag(d.allowUnreadable, "allowUnreadable"),
       newLife: Boolean(d.newLife),
       checkReplay: Boolean(d.checkReplay),
       concurrency: uint32(d.concurrency, "concurrency"),

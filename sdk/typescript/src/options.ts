@@ -56,6 +56,8 @@ export interface Settings {
   timeoutMs: number;
   logger: Logger;
   strict: boolean;
+  /** Whether `gesta entities rehearse` has started this process, which must then not reach a real cluster. */
+  rehearsal: boolean;
 }
 
 export const defaults: Pick<Settings, "timeoutMs" | "logger" | "strict"> = {
@@ -79,7 +81,11 @@ export function resolveOptions(options: ClientOptions): Settings {
   const address = options.address ?? environment("GESTA_ADDR") ?? "127.0.0.1:7070";
   const addresses = (typeof address === "string" ? address.split(",") : checkStrings(address, "address")).map((a) => a.trim());
   if (addresses.length === 0) throw invalid("address", "must not be empty");
+  const rehearsal = Boolean(process.env.GESTA_REHEARSAL);
   for (const a of addresses) {
+    if (rehearsal && a !== environment("GESTA_ADDR")) {
+      throw invalid("address", `refusing to connect to ${a} during a rehearsal (GESTA_REHEARSAL is set); use the address in GESTA_ADDR`);
+    }
     if (hostOf(a) === undefined) throw invalid("address", `expected HOST:PORT, got ${JSON.stringify(a)}`);
     if ((token || tokenFile) && !tls && !isLoopback(a)) throw invalid("tls", `refusing to send a token in plain text to ${a}; use TLS`);
   }
@@ -91,6 +97,7 @@ export function resolveOptions(options: ClientOptions): Settings {
     timeoutMs: checkTimeout(options.timeoutMs ?? defaults.timeoutMs),
     logger: options.logger ? guarded(options.logger) : defaults.logger,
     strict: checkFlag(options.strict, "strict"),
+    rehearsal,
   };
 }
 

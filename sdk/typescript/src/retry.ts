@@ -96,7 +96,7 @@ async function tokenRenewed(cluster: Cluster, failure: Failure, used: string | u
 }
 
 /**
- * Makes a unary call and retries it, with the same bytes, until it succeeds, fails permanently or times out. `decode` can
+ * Makes a unary call and retries it, with the same IDs, until it succeeds, fails permanently or times out. `decode` can
  * fail an attempt by throwing a Failure.
  */
 export async function unary<T>(cluster: Cluster, method: DescMethod, request: Uint8Array, decode: (response: Uint8Array) => T, options: CallOptions, write?: Write): Promise<T> {
@@ -127,6 +127,12 @@ export async function unary<T>(cluster: Cluster, method: DescMethod, request: Ui
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
       failure = error;
+    }
+    const unknownField = failure.error.code === "unsupported" && "field" in failure.error.details;
+    const forOlderNode = unknownField && cluster.implicit.remove(method.input, request);
+    if (forOlderNode) {
+      request = forOlderNode;
+      continue;
     }
     attempts.record(failure, failure.origin !== "server" && remaining() < margin);
     if (interruption(cluster, signal)) continue;

@@ -1,14 +1,16 @@
-import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { clone, create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 
 import type { Cluster } from "./cluster.js";
-import { checkInteger, checkMembers, checkString } from "./codec.js";
+import { checkInteger, checkMembers, checkString, type Schema } from "./codec.js";
 import { type AnyEntity, modelOf } from "./entity.js";
 import { GestaError, invalid, messageOf } from "./errors.js";
 import { MAX_UINT32 } from "./events.js";
-import { HandlerFrameSchema, ResultSchema, Runtime, type ServerFrame, ServerFrameSchema } from "./gen/gesta/v1/runtime_pb.js";
+import { commandFields, type Fields } from "./fields.js";
+import { CommandFieldsSchema, type EntityKind, EntityKindSchema, HandlerFrameSchema, ResultSchema, Runtime, type ServerFrame, ServerFrameSchema } from "./gen/gesta/v1/runtime_pb.js";
+import type { LocalBuild } from "./implicit.js";
 import { decodeMessage, encodeMessage } from "./messages.js";
 import type { Model } from "./model.js";
-import { checkTimeout, type Logger } from "./options.js";
+import { checkTimeout, type Logger, type Settings } from "./options.js";
 import { FieldWriter } from "./protobuf.js";
 import { asFailure, Reconnector } from "./retry.js";
 import { type Failure, unavailable } from "./status.js";
@@ -45,6 +47,8 @@ export interface Serving extends AsyncDisposable {
 }
 
 const PROTOCOL_VERSION = 1;
+/** The response header with which a node confirms that it records command fields. */
+const ROUTING_HEADER = "gesta-routing";
 const STARTUP_TIMEOUT_MS = 60_000;
 /** How long a handler that serves in the background waits after a failure. */
 const RESTART_DELAY_MS = 5000;
@@ -68,6 +72,7 @@ export async function serve(cluster: Cluster, entities: readonly AnyEntity[], op
     if (models.has(model.kind)) throw invalid("entities", `the kind ${model.kind} is listed twice`);
     models.set(model.kind, model);
   }
+  const build: LocalBuild = { fields: new Map(), onOlderNode: false };
   const hello = encodeFrame({
     hello: {
       protocol: PROTOCOL_VERSION,
@@ -75,30 +80,53 @@ export async function serve(cluster: Cluster, entities: readonly AnyEntity[], op
       build: checkString(options.build ?? "", "build"),
       process: checkString(options.process ?? "", "process"),
       credit: checkInteger(options.credit ?? 1024, "credit", 1, MAX_UINT32),
-      kinds: [...models.values()].map((model) => model.description),
+      kinds: [...models.values()].map((model) => describe(model, cluster.settings, build)),
     },
   });
   const cacheBytes = checkInteger(options.cacheBytes ?? 64 << 20, "cacheBytes");
   const { logger, strict } = cluster.settings;
   const reconnector = new Reconnector(cluster, `the handler of ${options.service}`, stop);
-  while (!stop.aborted) {
-    let attachment: Attachment | undefined;
-    let failure: Failure | undefined;
-    try {
-      const stream = await reconnector.open(Runtime.method.attach, hello, cluster.closed);
-      attachment = new Attachment(stream, new Worker(models, cacheBytes, logger, strict), logger);
-      await attachment.run(stop, (nodeId) => {
-        reconnector.responded();
-        options.onAttach?.(nodeId);
-      });
-    } catch (error) {
-      failure = asFailure(error);
-      if (attachment?.welcomed && failure.error.code === "internal") failure = unavailable(failure.message, "lost");
+  await cluster.implicit.serving(build, async () => {
+    while (!stop.aborted) {
+      let attachment: Attachment | undefined;
+      let failure: Failure | undefined;
+      try {
+        const stream = await reconnector.open(Runtime.method.attach, hello, cluster.closed);
+        attachment = new Attachment(stream, new Worker(models, cacheBytes, logger, strict), logger);
+        await attachment.run(stop, (nodeId) => {
+          reconnector.responded();
+          build.onOlderNode = !stream.headers?.get(ROUTING_HEADER).length;
+          options.onAttach?.(nodeId);
+        });
+      } catch (error) {
+        failure = asFailure(error);
+        if (attachment?.welcomed && failure.error.code === "internal") failure = unavailable(failure.message, "lost");
+      }
+      if (stop.aborted as boolean) return;
+      if (!failure) cluster.tokens.expire(); // the server drains a handler whose token is about to expire
+      await reconnector.recover(failure, { anyCluster: true });
     }
-    if (stop.aborted as boolean) return;
-    if (!failure) cluster.tokens.expire(); // the server drains a handler whose token is about to expire
-    await reconnector.recover(failure, { anyCluster: true });
+  });
+}
+
+/** Returns the declaration of a kind, and adds its commands to `build`. A lazy schema may be incomplete until now. */
+function describe(model: Model, { strict, logger }: Settings, build: LocalBuild): EntityKind {
+  const kind = clone(EntityKindSchema, model.description);
+  kind.strict ||= strict;
+  const declared = new Map<string, Fields>();
+  build.fields.set(kind.name, declared);
+  for (const command of kind.commands) {
+    const schema = model.definition.commands[command.name] as Schema;
+    const fields = commandFields(schema);
+    if (fields) {
+      declared.set(command.name, fields);
+      command.fields = create(CommandFieldsSchema, { paths: fields.paths });
+    } else if (!schema["~standard"].vendor.startsWith("gestadb")) {
+      const remedy = "use an object schema of zod or valibot without preprocessing, or one with Standard JSON Schema";
+      logger.warn(`cannot list the fields of the command ${command.name} of ${kind.name}, so a deployment can drop one unnoticed; ${remedy}`);
+    }
   }
+  return kind;
 }
 
 /** Runs a background job of a client. The job's signal is aborted with `signal`, and when the client closes. */

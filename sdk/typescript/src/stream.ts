@@ -1,4 +1,4 @@
-import type { ClientDuplexStream } from "@grpc/grpc-js";
+import type { ClientDuplexStream, Metadata } from "@grpc/grpc-js";
 
 import { type Failure, unavailable } from "./status.js";
 
@@ -6,6 +6,7 @@ import { type Failure, unavailable } from "./status.js";
 export class Stream {
   /** Whether the server has sent its response headers, which precede its first message. */
   accepted = false;
+  headers: Metadata | undefined;
 
   readonly #call: ClientDuplexStream<Uint8Array, Buffer>;
   #wake: (() => void) | undefined;
@@ -16,7 +17,10 @@ export class Stream {
 
   constructor(call: ClientDuplexStream<Uint8Array, Buffer>) {
     this.#call = call;
-    call.on("metadata", () => (this.accepted = true));
+    call.on("metadata", (headers: Metadata) => {
+      this.accepted = true;
+      this.headers = headers;
+    });
     call.on("readable", () => this.#wake?.());
     call.on("end", () => {
       this.#drained = true;
