@@ -46,6 +46,8 @@ type clientRun struct {
 	ctx     context.Context // of the current step
 
 	connected    bool
+	features     []any  // as the driver reported them in the result of connect
+	missing      string // a feature that the script requires and the driver lacks
 	lastCall     map[string]any
 	open         []*Call // calls that have not ended, oldest first
 	request      *request
@@ -64,6 +66,10 @@ func (d *Driver) Play(ctx context.Context, script ClientScript) error {
 	for _, st := range script.steps {
 		if err = r.withTimeout(ctx, func() error { return clientKeywords[st.keyword].do(r, st) }); err != nil {
 			err = fmt.Errorf("%s:%d: %w", script.Name, st.line, err)
+			break
+		}
+		if r.missing != "" {
+			d.skipped(script, r.missing)
 			break
 		}
 	}
@@ -135,9 +141,25 @@ func (r *clientRun) connect(st clientStep) error {
 	if err != nil {
 		return err
 	}
-	_, err = r.driver.Do(r.ctx, r.client, expanded.(map[string]any))
+	result, err := r.driver.Do(r.ctx, r.client, expanded.(map[string]any))
+	r.features, _ = result["features"].([]any)
 	r.connected = r.connected || err == nil
 	return err
+}
+
+func (r *clientRun) requires(st clientStep) error {
+	if !r.connected {
+		return errors.New("requires must follow connect, which reports the features")
+	}
+	if !slices.Contains(r.features, any(st.words[0])) {
+		r.missing = st.words[0]
+	}
+	return nil
+}
+
+func (r *clientRun) older(st clientStep) error {
+	r.cluster.servers[st.words[0]].older.Store(true)
+	return nil
 }
 
 func (r *clientRun) call(st clientStep) error {

@@ -84,6 +84,8 @@ type stepSyntax struct {
 // clientKeywords defines the steps of a client script. The package documentation describes them.
 var clientKeywords = map[string]stepSyntax{
 	"connect":     {object: true, do: (*clientRun).connect},
+	"requires":    {words: []wordKind{anyWord}, do: (*clientRun).requires},
+	"older":       {words: []wordKind{serverWord}, do: (*clientRun).older},
 	"call":        {object: true, do: (*clientRun).call},
 	"release":     {do: (*clientRun).release},
 	"item":        {object: true, do: (*clientRun).output},

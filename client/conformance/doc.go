@@ -12,6 +12,7 @@
 //	# …           a comment
 //	requires NAME skips the script unless the handler's Hello declares the command NAME
 //	sends KIND    fails the script unless the handler's Hello lists KIND in sends
+//	fields NAME … fails the script unless the command NAME declares exactly these paths, apart from _gesta_ names
 //	> FRAME       sends a ServerFrame, written as JSON
 //	< RESULT      waits for the Result with this task_id, which must match
 //	credit N      waits until the handler has granted exactly N credits in addition to those in its Hello
@@ -47,7 +48,7 @@
 // the client's other calls are sent. The operations follow. A member marked ? may be absent, and the library's default
 // then applies. Results may have additional members.
 //
-//	connect        addrs, timeout_ms?, token?, token_file?, tls_ca?, tls_cert?, tls_key?  → {}
+//	connect        addrs, timeout_ms?, token?, token_file?, tls_ca?, tls_cert?, tls_key?  → {features?}
 //	close                                                                   → {}
 //	append         topic, key, events, expect?, command_id?                 → {revision, position, repeated}
 //	commit         streams: [{topic, key, events, expect?}], command_id?    → {revisions, position, repeated}
@@ -57,7 +58,8 @@
 //	set_cursor     name, position, expect?                                  → {}
 //	subscribe      name, concurrency?                                       → items, until close
 //	release                                                                 → {}
-//	execute        key, command, data, command_id?, expect?                 → {revision, reply, repeated}
+//	execute        key, command, data, command_id?, expect?, return_state?  → {revision, reply, repeated}
+//	transact       commands: [{key, command, data}]                         → {}
 //	state          key                                                      → {revision, state}
 //	delete_entity  key, command_id?                                         → {revision}
 //	serve          service                                                  → nothing, until close
@@ -81,7 +83,11 @@
 // release opens a gate of the client that then stays open.
 //
 // execute, state, delete_entity and serve use the kind "account" of the handler scripts. command is the name of one of
-// its commands, and data, reply and state are JSON values.
+// its commands, and data, reply and state are JSON values. With return_state, the driver must use the kind's definition.
+// Otherwise it must send the data unchanged.
+//
+// "features" lists the optional parts that the library implements. The only one is "routing", for the implicit request
+// fields strict and state_version. Only its scripts use transact and return_state.
 //
 // # Client scripts
 //
@@ -89,6 +95,7 @@
 // is written and matched as in handler scripts, and an omitted object is {}. These steps direct the driver:
 //
 //	connect FIELDS    creates the client; by default with the address of a and a timeout of 5 minutes (null omits one)
+//	requires FEATURE  skips the rest of the script unless connect has reported the feature
 //	call FIELDS       starts a call, which is the current one until it ends or another starts
 //	item PATTERN      the current call must print this item
 //	result PATTERN    the current call must succeed without sending another request
@@ -112,12 +119,13 @@
 //	flood RESPONSE    sends a response until flow control blocks it, which must happen within 128 MiB
 //	canceled          the client must cancel the streaming call
 //
-// METHOD is Append, Read, Head, GetCursor, SetCursor, Execute, State, Delete, Consume or Attach. The calls in an
-// AppendStream or ExecuteStream count as Append and Execute. A request has the additional members "headers", "deadline"
+// METHOD is Append, Read, Head, GetCursor, SetCursor, Execute, Transact, State, Delete, Consume or Attach. The calls in
+// an AppendStream or ExecuteStream count as unary ones. A request has the additional members "headers", "deadline"
 // (whether it has one) and "certificate" (the client's common name). The servers answer Cluster.Status and Node.Status
 // themselves, with the cluster ID "cluster-1". These steps change the environment:
 //
 //	members b a@c     the servers report the members b and a, with the first as leader; a advertises the address of c
+//	older SERVER      the server omits the header gesta-routing from its responses to Attach
 //	down SERVER       the server closes its current and new connections
 //	drop SERVER       its current connections discard all data, and new ones work
 //	freeze SERVER     its current and new connections discard all data

@@ -20,6 +20,8 @@ type Driver struct {
 	Timeout time.Duration
 	// Listen opens the listener of a scripted server. The default uses a free loopback port.
 	Listen func() (net.Listener, error)
+	// OnSkip, if set, is called when Play skips a script because the driver lacks a feature.
+	OnSkip func(script ClientScript, feature string)
 
 	writeMu sync.Mutex
 	in      io.Writer
@@ -62,6 +64,12 @@ func NewDriver(in io.Writer, out io.Reader) *Driver {
 		_, _ = io.Copy(io.Discard, out) // the driver must not block on its output while it exits
 	}()
 	return d
+}
+
+func (d *Driver) skipped(script ClientScript, feature string) {
+	if d.OnSkip != nil {
+		d.OnSkip(script, feature)
+	}
 }
 
 // receive passes the driver's messages to their calls. It returns the reason why it stopped.

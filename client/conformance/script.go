@@ -21,8 +21,9 @@ var scripts embed.FS
 type Script struct {
 	Name     string
 	steps    []step
-	requires []string // the optional commands that the script uses
-	sends    []string // the kinds that the script's actions address
+	requires []string   // the optional commands that the script uses
+	sends    []string   // the kinds that the script's actions address
+	fields   [][]string // each has a command's name, followed by the paths that it must declare
 }
 
 type step struct {
@@ -89,6 +90,10 @@ func Parse(name, text string) (Script, error) {
 		}
 		if kind, ok := strings.CutPrefix(line, "sends "); ok {
 			s.sends = append(s.sends, strings.TrimSpace(kind))
+			continue
+		}
+		if words, ok := strings.CutPrefix(line, "fields "); ok {
+			s.fields = append(s.fields, strings.Fields(words))
 			continue
 		}
 		st, err := parseStep(line)

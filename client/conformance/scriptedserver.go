@@ -33,7 +33,7 @@ var scriptedMethods = map[string]string{
 	"GetCursor": gestav1.Cursors_GetCursor_FullMethodName, "SetCursor": gestav1.Cursors_SetCursor_FullMethodName,
 	"Execute": gestav1.Entities_Execute_FullMethodName, "State": gestav1.Entities_State_FullMethodName,
 	"Delete": gestav1.Entities_Delete_FullMethodName, "Consume": gestav1.Subscriptions_Consume_FullMethodName,
-	"Attach": gestav1.Runtime_Attach_FullMethodName,
+	"Attach": gestav1.Runtime_Attach_FullMethodName, "Transact": gestav1.Entities_Transact_FullMethodName,
 }
 
 // scriptedClusterID is the cluster ID that the scripted servers report.
@@ -53,6 +53,7 @@ type scriptedServer struct {
 	cluster  *scriptedCluster
 	listener *faultyListener
 	grpc     *grpc.Server
+	older    atomic.Bool // the node predates routing by command fields
 }
 
 // startCluster starts the servers. If secure is not nil, they use TLS.
@@ -126,6 +127,11 @@ func (s *scriptedServer) handle(_ any, stream grpc.ServerStream) error {
 	if method == gestav1.Log_AppendStream_FullMethodName || method == gestav1.Entities_ExecuteStream_FullMethodName {
 		method, c.batched = strings.TrimSuffix(method, "Stream"), true
 		if err := stream.SendHeader(metadata.Pairs("gesta-stream", "accepted")); err != nil {
+			return err
+		}
+	}
+	if method == gestav1.Runtime_Attach_FullMethodName && !s.older.Load() {
+		if err := stream.SetHeader(metadata.Pairs("gesta-routing", "fields")); err != nil {
 			return err
 		}
 	}
@@ -222,7 +228,14 @@ func (c *serverCall) next() (requests []*request, err error) {
 		var batch gestav1.ExecuteStreamRequest
 		err = c.stream.RecvMsg(&batch)
 		for _, one := range batch.GetCalls() {
-			requests = append(requests, &request{c, one.GetRequest(), one.GetCallId(), one.GetTimeout() != nil})
+			q := &request{c, one.GetRequest(), one.GetCallId(), one.GetTimeout() != nil}
+			if one.GetTransaction() != nil {
+				transact := *c
+				transact.name = "Transact"
+				q.serverCall = &transact
+				q.message = one.GetTransaction()
+			}
+			requests = append(requests, q)
 		}
 	}
 	return requests, err
@@ -270,6 +283,9 @@ func (q *request) reply(object any) (action, error) {
 	case q.name == "Append":
 		m := &gestav1.AppendResponse{}
 		return q.appendReply(&gestav1.AppendReply{Outcome: &gestav1.AppendReply_Response{Response: m}}), fromJSON(object, m)
+	case q.name == "Transact":
+		m := &gestav1.TransactResponse{}
+		return q.executeReply(&gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Transaction{Transaction: m}}), fromJSON(object, m)
 	}
 	m := &gestav1.ExecuteResponse{}
 	return q.executeReply(&gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Response{Response: m}}), fromJSON(object, m)

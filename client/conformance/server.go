@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -176,7 +177,7 @@ func (s *Server) Play(ctx context.Context, script Script) error {
 		}
 		return nil
 	}
-	if err := script.checkSends(a.hello); err != nil {
+	if err := cmp.Or(script.checkSends(a.hello), script.checkFields(a.hello)); err != nil {
 		return err
 	}
 	for _, st := range script.steps {
@@ -206,6 +207,34 @@ func (s *Script) checkSends(h *gestav1.Hello) error {
 		}
 	}
 	return nil
+}
+
+// checkFields returns an error if the handler does not declare exactly the command fields that the script lists.
+func (s *Script) checkFields(h *gestav1.Hello) error {
+	for _, words := range s.fields {
+		want := slices.Sorted(slices.Values(words[1:]))
+		got, declared := declaredPaths(h, words[0])
+		if !declared {
+			return fmt.Errorf("%s: the handler does not declare the fields of command %s", s.Name, words[0])
+		}
+		if !slices.Equal(got, want) {
+			return fmt.Errorf("%s: command %s declares the fields %q, want %q", s.Name, words[0], got, want)
+		}
+	}
+	return nil
+}
+
+// declaredPaths returns the sorted paths of a command's fields, without the names that are reserved for SDKs.
+func declaredPaths(h *gestav1.Hello, command string) (paths []string, declared bool) {
+	for _, k := range h.GetKinds() {
+		for _, c := range k.GetCommands() {
+			if c.GetName() == command && c.GetFields() != nil {
+				paths = slices.Sorted(slices.Values(c.GetFields().GetPaths()))
+				return slices.DeleteFunc(paths, func(path string) bool { return strings.Contains(path, "_gesta_") }), true
+			}
+		}
+	}
+	return nil, false
 }
 
 // declares reports whether one of the handler's kinds lists a command.

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -24,7 +25,7 @@ func (h *Stateless) Play(ctx context.Context, script Script) (skipped string, er
 	if command := script.missingCommand(h.Hello); command != "" {
 		return "the handler does not declare the command " + command, nil
 	}
-	if err := script.checkSends(h.Hello); err != nil {
+	if err := cmp.Or(script.checkSends(h.Hello), script.checkFields(h.Hello)); err != nil {
 		return "", err
 	}
 	skipped = "none of its tasks applies to this handler"

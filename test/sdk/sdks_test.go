@@ -208,8 +208,9 @@ func playHandlerScripts(t *testing.T, handler *exec.Cmd) {
 	}
 	server.Timeout = testkit.Timeout // the first step includes the startup of the interpreter
 	server.OnSkip(func(s conformance.Script, command string) {
-		// The Java example has no actions.
-		if handler.Args[0] != "java" || s.Name != "16-actions" && s.Name != "17-timers" {
+		// The Java example has no actions, and declares no fields.
+		optional := s.Name == "16-actions" || s.Name == "17-timers" || s.Name == "18-command-fields"
+		if handler.Args[0] != "java" || !optional {
 			t.Errorf("%s: the handler lacks %s", s.Name, command)
 		}
 	})
@@ -231,6 +232,7 @@ func playClientScripts(t *testing.T, s sdk) {
 		t.Fatal(err)
 	}
 	d := s.startDriver(t)
+	d.OnSkip = func(s conformance.ClientScript, feature string) { t.Errorf("%s: the driver lacks %s", s.Name, feature) }
 	var playing sync.WaitGroup
 	for _, script := range scripts {
 		playing.Go(func() {

@@ -3,6 +3,7 @@ package entitycmd
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
@@ -48,6 +49,8 @@ func (c *ConformCmd) runClient(a *command.App) error {
 // playClientScripts runs all scripts concurrently, because several wait for the client's timers. It reports them in
 // order.
 func playClientScripts(a *command.App, driver *conformance.Driver, scripts []conformance.ClientScript) error {
+	var missing sync.Map // the feature for which a script was skipped, by its name
+	driver.OnSkip = func(s conformance.ClientScript, feature string) { missing.Store(s.Name, feature) }
 	outcomes := make([]chan error, len(scripts))
 	for i, s := range scripts {
 		outcomes[i] = make(chan error, 1)
@@ -55,11 +58,15 @@ func playClientScripts(a *command.App, driver *conformance.Driver, scripts []con
 	}
 	failed := 0
 	for i, s := range scripts {
-		switch err := <-outcomes[i]; {
+		err := <-outcomes[i]
+		feature, skipped := missing.Load(s.Name)
+		switch {
 		case a.Ctx.Err() != nil:
 		case err != nil:
 			failed++
 			a.Note("FAIL  %v", err)
+		case skipped:
+			a.Note("skipped  %s: the driver does not report the feature %s", s.Name, feature)
 		default:
 			a.Note("ok  %s", s.Name)
 		}

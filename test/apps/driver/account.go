@@ -12,6 +12,12 @@ type (
 	depositEach struct {
 		Amounts []int64 `json:"amounts"`
 	}
+	annotate struct {
+		Note   string                     `json:"note.text"`
+		Labels map[string]string          `json:"labels"`
+		Limits map[string]account.Deposit `json:"limits"`
+		Lines  []account.Deposit          `json:"lines"`
+	}
 	crash struct {
 		In string `json:"in"`
 	}
@@ -48,7 +54,7 @@ var accounts = func() *client.Entity[account.Account, any, any] {
 		Kind: base.Kind, StateType: base.StateType, StateVersion: base.StateVersion, Decide: decide, Fold: fold,
 		Sends: []string{base.Kind},
 		Commands: client.Commands[any]{
-			"DepositEach": depositEach{}, "Crash": crash{},
+			"DepositEach": depositEach{}, "Crash": crash{}, "Annotate": annotate{},
 			"Transfer": transfer{}, "TransferFailed": transferFailed{}, "Schedule": schedule{}, "Unschedule": unschedule{},
 		},
 		Events: client.Events[any]{
@@ -73,6 +79,8 @@ func decide(a account.Account, command any, about *client.About) (d client.Decis
 		for _, amount := range c.Amounts {
 			d.Events = append(d.Events, account.Deposited{Amount: amount})
 		}
+	case annotate:
+		d.Reply = c.Note
 	case crash:
 		if c.In == "decide" {
 			panic("crash in decide")

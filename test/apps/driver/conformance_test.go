@@ -24,6 +24,7 @@ func start(t *testing.T) *conformance.Driver {
 	})
 	d := conformance.NewDriver(input, output)
 	d.Listen = func() (net.Listener, error) { return testkit.Listen(t, ""), nil }
+	d.OnSkip = func(s conformance.ClientScript, feature string) { t.Errorf("%s: the driver lacks %s", s.Name, feature) }
 	return d
 }
 

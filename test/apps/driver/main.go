@@ -69,7 +69,7 @@ func (d *driver) execute(c *call) (object, error) {
 		if err == nil {
 			d.sessions.Store(c.Client, s)
 		}
-		return object{}, err
+		return object{"features": []string{"routing"}}, err
 	}
 	s, ok := d.sessions.Load(c.Client)
 	if !ok || operations[c.Op] == nil {

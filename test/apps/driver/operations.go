@@ -27,10 +27,12 @@ type call struct {
 	Cert      string `json:"tls_cert"`
 	CertKey   string `json:"tls_key"`
 
-	Streams   []stream
-	CommandID string `json:"command_id"`
-	Command   string
-	Data      json.RawMessage
+	Streams     []stream
+	CommandID   string `json:"command_id"`
+	Command     string
+	Commands    []call
+	ReturnState bool `json:"return_state"`
+	Data        json.RawMessage
 
 	From                       string
 	Limit                      uint64
@@ -117,6 +119,7 @@ var operations = map[string]func(*session, *call) (object, error){
 	"set_cursor":    (*session).setCursor,
 	"subscribe":     (*session).subscribe,
 	"execute":       (*session).execute,
+	"transact":      (*session).transact,
 	"state":         (*session).state,
 	"delete_entity": (*session).deleteEntity,
 	"serve":         (*session).serve,
@@ -224,14 +227,43 @@ func (s *session) subscribe(c *call) (object, error) {
 	}, client.SubscribeOptions{Concurrency: c.Concurrency})
 }
 
+func (c *call) rawCommand() client.Command {
+	return client.Command{Kind: accounts.Kind, Key: c.key(), Name: c.Command, Payload: client.Payload{Data: c.Data}}
+}
+
+func (c *call) typedCommand() (client.Command, error) {
+	value, err := accounts.ReadCommand(c.Command, client.Payload{Data: c.Data})
+	if err != nil {
+		return client.Command{}, err
+	}
+	return accounts.Command(c.key(), value)
+}
+
+func (s *session) transact(c *call) (object, error) {
+	var t client.Transaction
+	for _, one := range c.Commands {
+		t.Commands = append(t.Commands, one.rawCommand())
+	}
+	_, err := s.db.Transact(s.ctx, t)
+	return object{}, err
+}
+
 func (s *session) execute(c *call) (object, error) {
 	expect, err := c.expect()
 	if err != nil {
 		return nil, err
 	}
-	o, err := s.db.Execute(s.ctx, client.Command{
-		Kind: accounts.Kind, Key: c.key(), Name: c.Command, Payload: client.Payload{Data: c.Data}, ID: c.CommandID, Expect: expect,
-	})
+	command := c.rawCommand()
+	if c.ReturnState {
+		command, err = c.typedCommand()
+		if err != nil {
+			return nil, err
+		}
+	}
+	command.ID = c.CommandID
+	command.Expect = expect
+	command.ReturnState = c.ReturnState
+	o, err := s.db.Execute(s.ctx, command)
 	result := object{"revision": o.Revision, "repeated": o.Repeated}
 	if len(o.Reply.Data) > 0 {
 		result["reply"] = json.RawMessage(o.Reply.Data)
