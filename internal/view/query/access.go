@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
+	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -122,6 +123,8 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 			return errInternalTable("sqlite_schema")
 		case !errors.Is(err, sqlite.ErrStatement) || !errors.As(err, &e):
 			return err
+		case isWrite(x.sql): // SQLite reports a missing or read-only table before it asks the authorizer
+			return sqlite.ErrNotQuery
 		}
 		kind, name := missingName(e.Message)
 		t := x.catalog.Owner(name)
@@ -134,6 +137,16 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 			return err
 		}
 	}
+}
+
+// isWrite reports whether a statement, which need not be valid, is meant to change data or the schema.
+func isWrite(sql string) bool {
+	tokens := sqllex.SQLite.Scan(sql)
+	verb := tokens.At(0)
+	if verb.Is("with") {
+		verb = tokens.At(tokens.Find("select", "values", "insert", "update", "delete"))
+	}
+	return verb.Is("insert", "replace", "update", "delete", "merge", "truncate", "create", "alter", "drop")
 }
 
 // createEmpty returns the statements that create tables with the names and columns of a view's.
