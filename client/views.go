@@ -12,6 +12,8 @@ type Table struct {
 	// Topic is the view's topic. It is empty for events.
 	Topic   string   `json:"topic"`
 	Columns []Column `json:"columns"`
+	// PrimaryKey lists the columns that identify a row.
+	PrimaryKey []string `json:"primary_key,omitempty"`
 	// Indexes lists the columns of each index, and Search those of the full-text index.
 	Indexes [][]string `json:"indexes,omitempty"`
 	Search  []string   `json:"search,omitempty"`
@@ -25,6 +27,7 @@ func (c *Client) Tables(ctx context.Context) ([]Table, error) {
 	var tables []Table
 	for _, t := range m.GetTables() {
 		table := Table{Name: t.GetName(), Topic: t.GetTopic(), Columns: columnsOf(t.GetColumns()), Search: t.GetSearch()}
+		table.PrimaryKey = t.GetPrimaryKey()
 		for _, index := range t.GetIndexes() {
 			table.Indexes = append(table.Indexes, index.GetColumns())
 		}

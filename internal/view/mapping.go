@@ -166,6 +166,17 @@ func (o *observations) add(more *observations) {
 	}
 }
 
+// primaryKey returns the columns that identify a row.
+func (p *plan) primaryKey() []string {
+	switch {
+	case p.split != nil:
+		return []string{"key", "item_index"}
+	case p.perEvent:
+		return []string{"key", "offset"}
+	}
+	return []string{"key"}
+}
+
 // mapper computes the changes of events. It is not safe for concurrent use.
 type mapper struct {
 	*plan

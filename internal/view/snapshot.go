@@ -42,6 +42,9 @@ type Table struct {
 	t *table
 }
 
+// PrimaryKey returns the columns that identify a row.
+func (t *Table) PrimaryKey() []string { return t.t.plan.primaryKey() }
+
 // Column is a column of a view. Its type is empty if the definition declares none.
 type Column struct{ Name, Type string }
 

@@ -156,12 +156,7 @@ func (t *table) create(f *file) error {
 	for _, c := range t.plan.columns {
 		columns = append(columns, sqlite.Quote(c.Name)+" "+sqlite.Declaration(c.Type))
 	}
-	unique := "key"
-	if t.plan.split != nil {
-		unique = "key, item_index"
-	} else if t.plan.perEvent {
-		unique = `key, "offset"`
-	}
+	unique := quoteAll(t.plan.primaryKey())
 	err := f.conn.Exec(fmt.Sprintf(`create table %[1]s (%[2]s);
 		create unique index %[3]s on %[1]s (%[4]s);
 		create index %[5]s on %[1]s (key) where _error is not null;

@@ -152,11 +152,11 @@ const refreshTimeout = time.Second
 // Tables implements gateway.QueryEngine.
 func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.Table, error) {
 	q := &request{Engine: e, caller: caller}
-	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	refresh, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	// Every view has a key, so this waits for all new views. Without a quorum, list what the node has.
-	_ = e.Views.Resolve(ctx, "key", q.mayRead)
-	tables := map[string]*gestav1.Table{eventsName: {Name: eventsName}}
+	_ = e.Views.Resolve(refresh, "key", q.mayRead)
+	tables := map[string]*gestav1.Table{eventsName: {Name: eventsName, PrimaryKey: []string{"topic", "key", "offset"}}}
 	for _, c := range eventColumns {
 		tables[eventsName].Columns = append(tables[eventsName].Columns, &gestav1.Column{Name: c.Name, Type: c.Type})
 	}
@@ -164,7 +164,7 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.
 		if !q.mayRead(v.Topic) {
 			continue
 		}
-		t := &gestav1.Table{Name: name, Topic: v.Topic, Search: v.Search}
+		t := &gestav1.Table{Name: name, Topic: v.Topic, Search: v.Search, PrimaryKey: v.PrimaryKey()}
 		for _, c := range v.Columns {
 			t.Columns = append(t.Columns, &gestav1.Column{Name: c.Name, Type: c.Type, KeyOf: keyOf(v, c.Name)})
 		}
@@ -177,6 +177,7 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		list = append(list, tables[name])
 	}
+	e.observeTypes(ctx, caller, list)
 	return list, nil
 }
 
