@@ -390,6 +390,8 @@ var plan = map[string]rule{
 	// Other programs import the client, so it depends on api and on nothing internal.
 	"client": {layer: layerTop},
 
+	"client/sqldriver": {layer: layerTop, imports: []string{"client"}}, // the driver for database/sql
+
 	// Test support for handler authors: unit tests and protocol conformance tests.
 	"client/entitytest":  {layer: layerTop, imports: []string{"client"}},
 	"client/conformance": {layer: layerTop},
