@@ -22,6 +22,7 @@ inputs:
       - gesta.v1.Erasures.Erase
       - gesta.v1.Erasures.ListErasures
       - gesta.v1.Queries.Query
+      - gesta.v1.Queries.ListTables
       - gesta.v1.Cluster.Status
       - gesta.v1.Node.Status
 plugins:

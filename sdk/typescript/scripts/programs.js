@@ -14,9 +14,9 @@ cpSync("test/programs", "build/programs", { recursive: true });
 for (const example of ["typescript", "node-http"]) cpSync(`${root}/examples/${example}/src`, `build/examples/${example}/src`, { recursive: true });
 
 // A block after <!-- file: NAME --> is saved as that file. The other blocks of a page form one program, page.ts.
-for (const section of ["getting-started", "reference"]) {
+for (const [section, title] of [["getting-started", "typescript"], ["reference", "typescript"], ["guides", "sql-tools"]]) {
   const files = new Map();
-  const page = readFileSync(`${root}/docs/${section}/typescript.md`, "utf8");
+  const page = readFileSync(`${root}/docs/${section}/${title}.md`, "utf8");
   for (const [, name = "page.ts", code] of page.matchAll(/(?:<!-- file: (\S+) -->\n)?```ts\n(.*?)```/gs)) files.set(name, (files.get(name) ?? "") + code);
   mkdirSync(`build/docs/${section}`, { recursive: true });
   for (const [name, code] of files) writeFileSync(`build/docs/${section}/${name}`, code);

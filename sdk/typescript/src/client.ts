@@ -24,12 +24,13 @@ import { Resources } from "./gen/gesta/v1/resources_pb.js";
 import { Subscriptions } from "./gen/gesta/v1/subscriptions_pb.js";
 import { decodeMessage, encodeMessage } from "./messages.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
-import { type Params, Query, type QueryOptions, type QueryResult, requireComplete, type Row, watch, type WatchOptions } from "./query.js";
+import { type Params, Query, type QueryChannel, type QueryOptions, type QueryResult, requireComplete, type Row, watch, type WatchOptions } from "./query.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
 import { type ApplyOptions, type Effect, retryApply } from "./resources.js";
 import { interruption, unary, type Write } from "./retry.js";
 import { DRAIN_TIMEOUT_MS, serve, type ServeOptions, type Serving, startServing, type StartServingOptions } from "./serve.js";
 import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
+import { type Table, tableOf } from "./tables.js";
 import { dateOf, linked, within } from "./time.js";
 import { encodeCommand, encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "./transactions.js";
 import { waitForState, waitForWrite, writtenTo } from "./waits.js";
@@ -160,7 +161,7 @@ const MAX_REQUEST_BYTES = 32 << 20;
 // A RecordedEvent can be appended again, so its additional members are allowed.
 const eventMembers = ["type", "data", "id", "version", "contentType", "time", "source", "metadata", "tags", "topic", "key", "revision", "offset", "recorded"];
 const callOptions = ["signal", "timeoutMs"];
-const watchOptions = ["signal", "row", "after", "stale"];
+const watchOptions = ["signal", "row", "after", "stale", "typed"];
 const commitOptions = [...callOptions, "id", "noCreate", "newLife", "guards", "condition"];
 const appendOptions = [...commitOptions, "expect"];
 const deleteOptions = [...callOptions, "id", "expect", "metadata"];
@@ -281,6 +282,23 @@ export class Client {
   watch<R = Row>(sql: string, params: Params = [], options: WatchOptions<R> = {}): AsyncIterableIterator<QueryResult<R>> {
     checkMembers(options, watchOptions, "options");
     return watch(this.#cluster, new Query(sql, params, options), options.signal);
+  }
+
+  /**
+   * Returns the means for an ORM's adapter to run statements.
+   * @internal
+   */
+  queryChannel(): QueryChannel {
+    return {
+      settings: this.#cluster.settings,
+      send: (request, options) => this.#call(Queries.method.query, request, options, undefined, requireComplete),
+    };
+  }
+
+  /** Returns the tables that the caller may query, sorted by name. */
+  async tables(options: CallOptions = {}): Promise<Table[]> {
+    checkMembers(options, callOptions, "options");
+    return (await this.#call(Queries.method.listTables, {}, options)).tables.map(tableOf);
   }
 
   /** Returns a cursor. Fails with `not_found` if it does not exist. */

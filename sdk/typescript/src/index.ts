@@ -46,5 +46,6 @@ export type { Batch, Reader, ReadOptions, Scope } from "./read.js";
 export type { ApplyOptions, Effect } from "./resources.js";
 export type { ServeOptions, Serving, StartServingOptions } from "./serve.js";
 export type { Delivery, DeliveryHandler, SubscribeOptions } from "./subscribe.js";
+export type { Table, TableColumn } from "./tables.js";
 export type { CommandResult, TransactionCommand, TransactionCommands, TransactionResult } from "./transactions.js";
 export type { Expect, WriteResult } from "./writes.js";

@@ -4,10 +4,10 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 
 import type { Cluster } from "./cluster.js";
 import { checkDate, checkString, encode, validateDecoded } from "./codec.js";
-import { invalid } from "./errors.js";
+import { GestaError, invalid } from "./errors.js";
 import { Queries, type QueryRequest, QueryRequestSchema, type QueryResponse, QueryResponseSchema, type Value, type ValueSchema } from "./gen/gesta/v1/queries_pb.js";
 import { isLargeInteger, parseQuoting } from "./numbers.js";
-import type { CallOptions } from "./options.js";
+import type { CallOptions, Settings } from "./options.js";
 import { asFailure, interruption, Reconnector } from "./retry.js";
 import { unavailable } from "./status.js";
 import type { Stream } from "./stream.js";
@@ -32,6 +32,8 @@ export interface WatchOptions<R = Row> {
   after?: string | undefined;
   /** Uses the node's local data, which may miss recent writes. */
   stale?: boolean | undefined;
+  /** Returns expressions with their inferred types, so the sum of decimals is an exact string instead of a number. */
+  typed?: boolean | undefined;
   /** Cancels the call. */
   signal?: AbortSignal | undefined;
 }
@@ -52,6 +54,14 @@ export interface QueryResult<R = Row> {
   position: string;
   /** Problems that may make the result incomplete, such as values that do not fit their column. */
   warnings: string[];
+  /** A stable code for each warning, such as `mismatched_comparison`. Older nodes send none. */
+  warningCodes: string[];
+}
+
+/** @internal */
+export interface QueryChannel {
+  settings: Settings;
+  send(request: QueryRequest, options: CallOptions): Promise<QueryResponse>;
 }
 
 /** @internal */
@@ -68,11 +78,15 @@ export class Query<R> {
       params: Object.entries(params).map(([name, value]) => ({ name: positional ? "" : name, value: encodeValue(value, `params.${name}`) })),
       after: checkString(options.after ?? "", "after"),
       stale: Boolean(options.stale),
+      typed: Boolean(options.typed),
     });
   }
 
   /** Converts the merged responses of one result. */
-  result(response: QueryResponse): QueryResult<R> {
+  result(response: QueryResponse, decode: (value: Value | undefined) => unknown = decodeValue): QueryResult<R> {
+    if (this.request.typed && !response.typed) {
+      throw new GestaError("unsupported", "the node does not support typed queries; upgrade it");
+    }
     const taken = new Set<string>();
     const columns = response.columns.map((column) => {
       let { name } = column;
@@ -81,10 +95,11 @@ export class Query<R> {
       return { name, type: column.type };
     });
     const rows = response.rows.map(({ values }, index) => {
-      const row = Object.fromEntries(columns.map(({ name }, i) => [name, decodeValue(values[i])]));
+      const row = Object.fromEntries(columns.map(({ name }, i) => [name, decode(values[i])]));
       return (this.#schema ? validateDecoded(this.#schema, row, `rows.${index}`) : row) as R;
     });
-    return { columns, rows, position: response.position, warnings: response.warnings };
+    const { position, warnings, warningCodes } = response;
+    return { columns, rows, position, warnings, warningCodes };
   }
 }
 
@@ -112,7 +127,7 @@ export async function* watch<R>(cluster: Cluster, query: Query<R>, signal: Abort
         for (let frame; (frame = await stream.receive()); ) {
           reconnector.responded();
           const part = fromBinary(QueryResponseSchema, frame);
-          partial = partial ? { ...part, columns: partial.columns, rows: partial.rows.concat(part.rows) } : part;
+          partial = partial ? { ...part, columns: partial.columns, typed: partial.typed, rows: partial.rows.concat(part.rows) } : part;
           if (!partial.complete) continue;
           request.after &&= partial.position || request.after; // after a reconnect, the node must not return an older result
           yield query.result(partial);
@@ -147,7 +162,8 @@ function encodeValue(value: unknown, field: string): MessageInitShape<typeof Val
   return { kind: json.startsWith('"') ? { case: "text", value: JSON.parse(json) as string } : { case: "json", value: json } };
 }
 
-function decodeValue(value: Value | undefined): unknown {
+/** @internal */
+export function decodeValue(value: Value | undefined): unknown {
   const kind = value?.kind;
   if (kind?.case === "integer") return Number.isSafeInteger(Number(kind.value)) ? Number(kind.value) : kind.value;
   if (kind?.case === "timestamp") return dateOf(kind.value);

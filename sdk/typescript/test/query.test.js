@@ -79,15 +79,15 @@ for (const [call, ending] of [["query", "error"], ["query", "end"], ["watch", "e
     let calls = 0;
     const answer = (_request, stream) => {
       const rows = [{ values: [{ kind: { case: "integer", value: BigInt(++calls) } }] }];
-      stream.write({ columns: [{ name: "n" }], rows });
+      stream.write({ columns: [{ name: "n" }], rows, typed: true });
       if (calls === 1 && ending === "end") return stream.end();
       if (calls === 1) return stream.emit("error", { code: grpc.status.UNAVAILABLE, details: "shutting down" });
       stream.write({ rows, complete: true });
       stream.end();
     };
     const client = connect(t, { address: (await fakeServer(t, [Queries.method.query, answer])).address });
-    const live = client.watch("select");
-    const result = call === "query" ? await client.query("select") : (await live.next()).value;
+    const live = client.watch("select", [], { typed: true });
+    const result = call === "query" ? await client.query("select", [], { typed: true }) : (await live.next()).value;
     await live.return();
     assert.deepEqual(result.rows, [{ n: 2 }, { n: 2 }]);
   });

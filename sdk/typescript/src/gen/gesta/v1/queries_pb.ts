@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/queries.proto.
  */
 export const file_gesta_v1_queries: GenFile = /*@__PURE__*/
-  fileDesc("ChZnZXN0YS92MS9xdWVyaWVzLnByb3RvEghnZXN0YS52MSJ9CgxRdWVyeVJlcXVlc3QSCwoDc3FsGAEgASgJEiMKBnBhcmFtcxgCIAMoCzITLmdlc3RhLnYxLlBhcmFtZXRlchINCgVhZnRlchgDIAEoCRINCgVzdGFsZRgEIAEoCBIOCgZmb2xsb3cYBSABKAgSDQoFdHlwZWQYBiABKAgiOQoJUGFyYW1ldGVyEgwKBG5hbWUYASABKAkSHgoFdmFsdWUYAiABKAsyDy5nZXN0YS52MS5WYWx1ZSK5AQoFVmFsdWUSDgoEdGV4dBgBIAEoCUgAEhEKB2ludGVnZXIYAiABKBJIABIOCgRyZWFsGAMgASgBSAASEQoHYm9vbGVhbhgEIAEoCEgAEi8KCXRpbWVzdGFtcBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBIABIRCgdkZWNpbWFsGAYgASgJSAASDgoEanNvbhgHIAEoCUgAEg4KBGJsb2IYCCABKAxIAEIGCgRraW5kIqsBCg1RdWVyeVJlc3BvbnNlEiEKB2NvbHVtbnMYASADKAsyEC5nZXN0YS52MS5Db2x1bW4SGwoEcm93cxgCIAMoCzINLmdlc3RhLnYxLlJvdxIQCghjb21wbGV0ZRgDIAEoCBIQCghwb3NpdGlvbhgEIAEoCRIQCgh3YXJuaW5ncxgFIAMoCRIVCg13YXJuaW5nX2NvZGVzGAYgAygJEg0KBXR5cGVkGAcgASgIIksKBkNvbHVtbhIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAkSDgoGa2V5X29mGAMgASgJEhUKDW9ic2VydmVkX3R5cGUYBCABKAkiJgoDUm93Eh8KBnZhbHVlcxgBIAMoCzIPLmdlc3RhLnYxLlZhbHVlMkUKB1F1ZXJpZXMSOgoFUXVlcnkSFi5nZXN0YS52MS5RdWVyeVJlcXVlc3QaFy5nZXN0YS52MS5RdWVyeVJlc3BvbnNlMAFCVgoUaW8uZ2l0aHViLmdlc3RhZGIudjFCDFF1ZXJpZXNQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
+  fileDesc("ChZnZXN0YS92MS9xdWVyaWVzLnByb3RvEghnZXN0YS52MSJ9CgxRdWVyeVJlcXVlc3QSCwoDc3FsGAEgASgJEiMKBnBhcmFtcxgCIAMoCzITLmdlc3RhLnYxLlBhcmFtZXRlchINCgVhZnRlchgDIAEoCRINCgVzdGFsZRgEIAEoCBIOCgZmb2xsb3cYBSABKAgSDQoFdHlwZWQYBiABKAgiOQoJUGFyYW1ldGVyEgwKBG5hbWUYASABKAkSHgoFdmFsdWUYAiABKAsyDy5nZXN0YS52MS5WYWx1ZSK5AQoFVmFsdWUSDgoEdGV4dBgBIAEoCUgAEhEKB2ludGVnZXIYAiABKBJIABIOCgRyZWFsGAMgASgBSAASEQoHYm9vbGVhbhgEIAEoCEgAEi8KCXRpbWVzdGFtcBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBIABIRCgdkZWNpbWFsGAYgASgJSAASDgoEanNvbhgHIAEoCUgAEg4KBGJsb2IYCCABKAxIAEIGCgRraW5kIqsBCg1RdWVyeVJlc3BvbnNlEiEKB2NvbHVtbnMYASADKAsyEC5nZXN0YS52MS5Db2x1bW4SGwoEcm93cxgCIAMoCzINLmdlc3RhLnYxLlJvdxIQCghjb21wbGV0ZRgDIAEoCBIQCghwb3NpdGlvbhgEIAEoCRIQCgh3YXJuaW5ncxgFIAMoCRIVCg13YXJuaW5nX2NvZGVzGAYgAygJEg0KBXR5cGVkGAcgASgIIksKBkNvbHVtbhIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAkSDgoGa2V5X29mGAMgASgJEhUKDW9ic2VydmVkX3R5cGUYBCABKAkiJgoDUm93Eh8KBnZhbHVlcxgBIAMoCzIPLmdlc3RhLnYxLlZhbHVlIhMKEUxpc3RUYWJsZXNSZXF1ZXN0IjUKEkxpc3RUYWJsZXNSZXNwb25zZRIfCgZ0YWJsZXMYASADKAsyDy5nZXN0YS52MS5UYWJsZSKTAQoFVGFibGUSDAoEbmFtZRgBIAEoCRINCgV0b3BpYxgCIAEoCRIhCgdjb2x1bW5zGAMgAygLMhAuZ2VzdGEudjEuQ29sdW1uEiUKB2luZGV4ZXMYBCADKAsyFC5nZXN0YS52MS5UYWJsZUluZGV4Eg4KBnNlYXJjaBgFIAMoCRITCgtwcmltYXJ5X2tleRgGIAMoCSIdCgpUYWJsZUluZGV4Eg8KB2NvbHVtbnMYASADKAkyjgEKB1F1ZXJpZXMSOgoFUXVlcnkSFi5nZXN0YS52MS5RdWVyeVJlcXVlc3QaFy5nZXN0YS52MS5RdWVyeVJlc3BvbnNlMAESRwoKTGlzdFRhYmxlcxIbLmdlc3RhLnYxLkxpc3RUYWJsZXNSZXF1ZXN0GhwuZ2VzdGEudjEuTGlzdFRhYmxlc1Jlc3BvbnNlQlYKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQgxRdWVyaWVzUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z", [file_google_protobuf_timestamp]);
 
 /**
  * QueryRequest is a statement and its parameters. By default, the query sees every write that was acknowledged before
@@ -315,6 +315,115 @@ export const RowSchema: GenMessage<Row> = /*@__PURE__*/
   messageDesc(file_gesta_v1_queries, 5);
 
 /**
+ * @generated from message gesta.v1.ListTablesRequest
+ */
+export type ListTablesRequest = Message<"gesta.v1.ListTablesRequest"> & {
+};
+
+/**
+ * Describes the message gesta.v1.ListTablesRequest.
+ * Use `create(ListTablesRequestSchema)` to create a new message.
+ */
+export const ListTablesRequestSchema: GenMessage<ListTablesRequest> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_queries, 6);
+
+/**
+ * @generated from message gesta.v1.ListTablesResponse
+ */
+export type ListTablesResponse = Message<"gesta.v1.ListTablesResponse"> & {
+  /**
+   * The views whose topics the caller may read, and `events`.
+   *
+   * @generated from field: repeated gesta.v1.Table tables = 1;
+   */
+  tables: Table[];
+};
+
+/**
+ * Describes the message gesta.v1.ListTablesResponse.
+ * Use `create(ListTablesResponseSchema)` to create a new message.
+ */
+export const ListTablesResponseSchema: GenMessage<ListTablesResponse> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_queries, 7);
+
+/**
+ * Table describes a view or the table `events`.
+ *
+ * @generated from message gesta.v1.Table
+ */
+export type Table = Message<"gesta.v1.Table"> & {
+  /**
+   * The name to use in SQL.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The view's topic. It is empty for `events`.
+   *
+   * @generated from field: string topic = 2;
+   */
+  topic: string;
+
+  /**
+   * The columns, including the built-in ones.
+   *
+   * @generated from field: repeated gesta.v1.Column columns = 3;
+   */
+  columns: Column[];
+
+  /**
+   * The columns of each index.
+   *
+   * @generated from field: repeated gesta.v1.TableIndex indexes = 4;
+   */
+  indexes: TableIndex[];
+
+  /**
+   * The columns in the full-text index.
+   *
+   * @generated from field: repeated string search = 5;
+   */
+  search: string[];
+
+  /**
+   * The columns that identify a row.
+   *
+   * @generated from field: repeated string primary_key = 6;
+   */
+  primaryKey: string[];
+};
+
+/**
+ * Describes the message gesta.v1.Table.
+ * Use `create(TableSchema)` to create a new message.
+ */
+export const TableSchema: GenMessage<Table> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_queries, 8);
+
+/**
+ * TableIndex describes an index of a view.
+ *
+ * @generated from message gesta.v1.TableIndex
+ */
+export type TableIndex = Message<"gesta.v1.TableIndex"> & {
+  /**
+   * The indexed columns, in order.
+   *
+   * @generated from field: repeated string columns = 1;
+   */
+  columns: string[];
+};
+
+/**
+ * Describes the message gesta.v1.TableIndex.
+ * Use `create(TableIndexSchema)` to create a new message.
+ */
+export const TableIndexSchema: GenMessage<TableIndex> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_queries, 9);
+
+/**
  * Queries runs read-only SQL over views and the table `events`. Any node can answer. See docs/reference/sql.md.
  *
  * @generated from service gesta.v1.Queries
@@ -330,6 +439,16 @@ export const Queries: GenService<{
     methodKind: "server_streaming";
     input: typeof QueryRequestSchema;
     output: typeof QueryResponseSchema;
+  },
+  /**
+   * ListTables lists the tables that the caller may query, ordered by name.
+   *
+   * @generated from rpc gesta.v1.Queries.ListTables
+   */
+  listTables: {
+    methodKind: "unary";
+    input: typeof ListTablesRequestSchema;
+    output: typeof ListTablesResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_gesta_v1_queries, 0);
