@@ -177,9 +177,10 @@ test-openapi: ## check the HTTP API against its OpenAPI description
 test-sdk: build ## run the Python and TypeScript SDKs' own tests, and the library example's; needs Python, Node and Chromium
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
 
-test-sdk-matrix: build ## run the SDK tests of all releases, and test the Python SDK's oldest and newest dependencies
+test-sdk-matrix: build ## run the SDK tests of all releases, and test the Python SDK with Superset and its oldest and newest dependencies
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk releases all
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk dependencies
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk adapters
 
 test-console: build ## drive the web console in a browser; needs Node and Chromium
 	tools/console test

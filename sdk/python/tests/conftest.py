@@ -4,6 +4,9 @@ import uuid
 import pytest
 from gestadb.testing import server
 
+from shared import TIMEOUT
+from shop import fill
+
 
 @pytest.fixture(autouse=True)
 def clean_environment(monkeypatch):
@@ -21,3 +24,12 @@ def node():
 def name():
     """A name for a topic or another resource that no other test uses."""
     return "t" + uuid.uuid4().hex[:12]
+
+
+@pytest.fixture(scope="session")
+def shop():
+    """A node that has only the data of shop.py, which tests must not change."""
+    with server() as started:
+        with started.client(TIMEOUT) as db:
+            fill(db)
+        yield started

@@ -2,6 +2,7 @@
 
 import inspect
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -64,6 +65,17 @@ def test_reference(node, tmp_path):
     resources = ["kind: topic\nname: orders\n", *(text for _, text in blocks(REFERENCE, "yaml"))]
     apply(node, tmp_path, "---\n".join(resources))
     assert python(node, "-c", joined(REFERENCE, "python")) == joined(REFERENCE, "text")
+
+
+def test_sql_tools(tmp_path):
+    page = ROOT / "docs/guides/sql-tools.md"
+    with gestadb.testing.server() as node:
+        apply(node, tmp_path, dict(blocks(page, "yaml"))["orders.yaml"])
+        for command in re.findall(r"^\$ (gesta append .*)", joined(page, "console"), re.M):
+            run(node, *shlex.split(command))
+        program = joined(page, "python").replace("localhost:7070", node.addr)
+        # The tests run without the package's entry points.
+        assert python(node, "-c", "import gestadb.sqlalchemy\n" + program) == joined(page, "text")
 
 
 def test_reference_names_every_export_and_argument():

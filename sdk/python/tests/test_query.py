@@ -10,10 +10,10 @@ from decimal import Decimal
 import grpc
 import pydantic
 import pytest
-from gestadb import AsyncClient, Client, Column, Event, GestaError
+from gestadb import AsyncClient, Client, Column, Event, GestaError, TableColumn, dbapi
 from gestadb._pb import queries_pb2
 
-from shared import TIMEOUT, apply
+from shared import TIMEOUT, apply, fails
 
 DUE = datetime(2030, 1, 2, 3, 4, 5, 6, timezone(timedelta(hours=2)))
 DATA = {"due": DUE.isoformat(), "fine": "12345678901234567890.10", "n": 2**63 - 1, "late": True, "tags": ["a"]}
@@ -99,6 +99,19 @@ def test_async(node, loans):
     asyncio.run(main())
 
 
+@contextlib.contextmanager
+def fake_node(query):
+    server = grpc.server(ThreadPoolExecutor(2))
+    methods = {"Query": grpc.unary_stream_rpc_method_handler(query)}
+    server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("gesta.v1.Queries", methods)])
+    addr = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
+    server.start()
+    try:
+        yield addr
+    finally:
+        server.stop(None)
+
+
 @pytest.mark.parametrize("call", ["query", "watch", "async query", "async watch"])
 def test_an_interrupted_result_is_discarded(call):
     requests = []
@@ -116,17 +129,55 @@ def test_an_interrupted_result_is_discarded(call):
         async with AsyncClient(addr, timeout=TIMEOUT) as db, contextlib.aclosing(db.watch("select")) as live:
             return await (db.query("select") if call == "async query" else anext(live))
 
-    server = grpc.server(ThreadPoolExecutor(2))
-    methods = {"Query": grpc.unary_stream_rpc_method_handler(query)}
-    server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("gesta.v1.Queries", methods)])
-    addr = f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}"
-    server.start()
-    try:
+    with fake_node(query) as addr:
         if call.startswith("async"):
             rows = asyncio.run(run_async())
         else:
             with Client(addr, timeout=TIMEOUT) as db:
                 rows = db.query("select") if call == "query" else next(db.watch("select"))
         assert rows == [{"n": 3}, {"n": 3}]
-    finally:
-        server.stop(None)
+
+
+def test_tables(shop):
+    async def tables():
+        async with shop.async_client(TIMEOUT) as db:
+            return await db.tables()
+
+    with shop.client(TIMEOUT) as db:
+        assert db.tables() == asyncio.run(tables())
+        _, events, lines, orders, _ = db.tables()
+    assert (events.name, events.topic) == ("events", "")
+    assert (lines.topic, lines.primary_key) == ("orders", ("key", "item_index"))
+    assert orders.indexes == (("customer", "placed"),)
+    assert {TableColumn("amount", "", "real"), TableColumn("total", "decimal", "")} <= set(orders.columns)
+
+
+def test_warning_codes(shop):
+    with shop.client(TIMEOUT) as db:
+        assert db.query("select 1 from orders where placed > 'yesterday'").warning_codes == ("mismatched_comparison",)
+
+
+def test_typed_expressions(shop):
+    sql = "select sum(total) as total from orders"
+
+    async def results():
+        async with shop.async_client(TIMEOUT) as db, contextlib.aclosing(db.watch(sql, typed=True)) as live:
+            return await db.query(sql, typed=True), await anext(live)
+
+    with shop.client(TIMEOUT) as db:
+        assert db.query(sql) == [{"total": 359.6}]
+        for rows in (db.query(sql, typed=True), next(db.watch(sql, typed=True)), *asyncio.run(results())):
+            assert rows == [{"total": Decimal("359.60")}]
+
+
+def test_the_node_must_confirm_typed():
+    def query(request, context):
+        yield queries_pb2.QueryResponse(complete=True).SerializeToString()
+
+    with fake_node(query) as addr, Client(addr, timeout=TIMEOUT) as db, dbapi.connect(addr) as connection:
+        with fails("unsupported"):
+            db.query("select", typed=True)
+        with fails("unsupported"):
+            next(db.watch("select", typed=True))
+        with pytest.raises(dbapi.NotSupportedError):
+            connection.cursor().execute("select")

@@ -11,7 +11,7 @@ from gestadb._credentials import TLS
 from gestadb._entity import Context, Decision, Entity, Envelope
 from gestadb._erasures import Erasure, ErasureHolder
 from gestadb._errors import ErrorCode, GestaError, Park, Rejected, RetryAfter
-from gestadb._query import Column, QueryResult
+from gestadb._query import Column, QueryResult, Table, TableColumn
 from gestadb._resources import Effect
 from gestadb._results import (
     AppendResult,
@@ -74,6 +74,8 @@ __all__ = [
     "Snapshot",
     "StateResult",
     "StreamResult",
+    "Table",
+    "TableColumn",
     "Timer",
     "TransactionResult",
 ]

@@ -17,7 +17,7 @@ from gestadb._handler import AnyEntity
 from gestadb._implicit import ImplicitFields
 from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
 from gestadb._query import METHOD as QUERY_METHOD
-from gestadb._query import Query, QueryResult
+from gestadb._query import TABLES_METHOD, Query, QueryResult, Table, parse_tables
 from gestadb._read import Read
 from gestadb._resources import STARTUP_TIMEOUT, Apply
 from gestadb._results import (
@@ -239,6 +239,9 @@ class BaseClient(ABC, Generic[R]):
 
     def _query(self, query: Query, timeout: float | None) -> Call[QueryResult[Any]]:
         return Call(self._cluster, self._limit(timeout), "read", QUERY_METHOD, query.request(), query.parse)
+
+    def _tables(self, timeout: float | None) -> Call[list[Table]]:
+        return Call(self._cluster, self._limit(timeout), "read", TABLES_METHOD, b"", parse_tables)
 
     def _cursor(self, name: str, timeout: float | None) -> Call[Cursor]:
         data = cursors_pb2.GetCursorRequest(name=utf8("name", name)).SerializeToString()

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar, cast
 
 import pydantic_core
 from gestadb import _codec
@@ -17,6 +17,7 @@ from gestadb._writes import aware, string
 T = TypeVar("T")
 
 METHOD = "/gesta.v1.Queries/Query"
+TABLES_METHOD = "/gesta.v1.Queries/ListTables"
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 
@@ -33,6 +34,31 @@ class Column:
     """One of text, integer, real, boolean, timestamp, decimal or json. It is empty for most expressions."""
 
 
+@dataclass(frozen=True, slots=True)
+class TableColumn:
+    """A column of a table."""
+
+    name: str
+    type: str
+    """The declared type, as in `Column`. It is empty if the view declares none."""
+    observed_type: str
+    """Without a declared type, that of a sample of the values: text, integer or real. It is empty if it is unknown."""
+
+
+@dataclass(frozen=True, slots=True)
+class Table:
+    """A view, or the table `events`."""
+
+    name: str
+    topic: str
+    """The view's topic. It is empty for `events`."""
+    columns: tuple[TableColumn, ...]
+    primary_key: tuple[str, ...]
+    indexes: tuple[tuple[str, ...], ...]
+    search: tuple[str, ...]
+    """The columns in the full-text index."""
+
+
 class QueryResult(list[T]):
     """The rows of a query, as a list."""
 
@@ -41,6 +67,8 @@ class QueryResult(list[T]):
     """The position that the result reflects, for use as `after`."""
     warnings: tuple[str, ...]
     """Problems that may make the result incomplete, such as values that do not fit their column."""
+    warning_codes: tuple[str, ...]
+    """A stable code for each warning, such as `mismatched_comparison`. Older nodes send none."""
 
 
 class Query:
@@ -55,11 +83,12 @@ class Query:
         stale: bool,
         rules: Rules,
         follow: bool = False,
+        typed: bool = False,
     ) -> None:
         if isinstance(params, (str, bytes)) or not isinstance(params, (Sequence, Mapping)):
             raise invalid("params", f"params must be a list or a dict, not {type(params).__name__}")
         self._request = queries_pb2.QueryRequest(
-            sql=string("sql", sql), after=utf8("after", after), stale=stale, follow=follow
+            sql=string("sql", sql), after=utf8("after", after), stale=stale, follow=follow, typed=typed
         )
         for name, value in params.items() if isinstance(params, Mapping) else enumerate(params):
             parameter = self._request.params.add(name=string("params", name) if isinstance(params, Mapping) else "")
@@ -87,6 +116,16 @@ class Query:
         response, self._partial = self._partial, queries_pb2.QueryResponse()
         if self._request.after and response.position:
             self._request.after = response.position  # after a reconnect, the node must not return an older result
+        if self._request.typed and not response.typed:
+            raise GestaError("unsupported", "the node does not support typed queries; upgrade it")
+        result = self.rows(response)
+        result.position = response.position
+        result.warnings = tuple(response.warnings)
+        result.warning_codes = tuple(response.warning_codes)
+        return result
+
+    def rows(self, response: queries_pb2.QueryResponse) -> QueryResult[Any]:
+        """Return a result with the rows and columns of a complete response."""
         columns = tuple(_columns(response.columns))
         names = [column.name for column in columns]
         rows = (zip(names, row.values[:], strict=True) for row in response.rows)  # a slice is faster to iterate over
@@ -95,8 +134,31 @@ class Query:
             result = QueryResult(_convert(self._codec, index, dict(row)) for index, row in enumerate(rows))
         else:  # most values are strings, which need no call
             result = QueryResult({name: value.text or _decode(value) for name, value in row} for row in rows)
-        result.columns, result.position, result.warnings = columns, response.position, tuple(response.warnings)
+        result.columns = columns
         return result
+
+
+class TupleQuery(Query):
+    """A query whose rows are tuples. JSON remains text, and column names may repeat."""
+
+    def rows(self, response: queries_pb2.QueryResponse) -> QueryResult[Any]:
+        result = QueryResult(tuple([v.text or v.json or _decode(v) for v in row.values[:]]) for row in response.rows)
+        result.columns = tuple(Column(column.name, column.type) for column in response.columns)
+        return result
+
+
+def parse_tables(data: bytes) -> list[Table]:
+    return [
+        Table(
+            name=table.name,
+            topic=table.topic,
+            columns=tuple(TableColumn(column.name, column.type, column.observed_type) for column in table.columns),
+            primary_key=tuple(table.primary_key),
+            indexes=tuple(tuple(index.columns) for index in table.indexes),
+            search=tuple(table.search),
+        )
+        for table in queries_pb2.ListTablesResponse.FromString(data).tables
+    ]
 
 
 def _convert(codec: _codec.Codec[Any], index: int, row: dict[str, queries_pb2.Value]) -> Any:
@@ -145,6 +207,8 @@ def _encode(out: queries_pb2.Value, value: object, field: str, rules: Rules) -> 
             out.timestamp.FromDatetime(aware(field, value).astimezone(UTC))
         case Decimal():
             out.decimal = format(value, "f")
+        case _ if _is_numpy_number(value):
+            _encode(out, cast(Any, value).item(), field, rules)
         case _:
             try:
                 plain = _codec.parameter(value, field, rules)
@@ -154,6 +218,11 @@ def _encode(out: queries_pb2.Value, value: object, field: str, rules: Rules) -> 
                 out.json = pydantic_core.to_json(plain).decode()
             else:
                 _encode(out, plain, field, rules)  # such as a date, a UUID or an enum
+
+
+def _is_numpy_number(value: object) -> bool:
+    """Report whether a value is a boolean or a number from a data frame."""
+    return type(value).__module__ == "numpy" and type(value).__name__.startswith(("bool", "int", "uint", "float"))
 
 
 def _decode(value: queries_pb2.Value) -> Any:

@@ -22,7 +22,7 @@ from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
 from gestadb._entity import Entity, has_not_run
 from gestadb._erasures import Erasure
 from gestadb._errors import USER_ERRORS, AttemptFailed, GestaError, failure_of, invalid, require_response
-from gestadb._query import Params, QueryResult
+from gestadb._query import Params, QueryResult, Table
 from gestadb._resources import Effect
 from gestadb._results import (
     AppendResult,
@@ -455,6 +455,7 @@ class Client(BaseClient[Reader]):
         into: type[T],
         after: str | None = None,
         stale: bool = False,
+        typed: bool = False,
         timeout: float | None = None,
     ) -> QueryResult[T]: ...
 
@@ -467,6 +468,7 @@ class Client(BaseClient[Reader]):
         into: None = None,
         after: str | None = None,
         stale: bool = False,
+        typed: bool = False,
         timeout: float | None = None,
     ) -> QueryResult[dict[str, Any]]: ...
 
@@ -478,24 +480,41 @@ class Client(BaseClient[Reader]):
         into: type[Any] | None = None,
         after: str | None = None,
         stale: bool = False,
+        typed: bool = False,
         timeout: float | None = None,
     ) -> QueryResult[Any]:
         """Run a read-only SQL statement over views and the table `events`, and return all its rows.
 
         `params` is a sequence for `?` parameters, or a mapping for `:name` parameters. Rows are dicts, or instances of
         `into`, a dataclass or a pydantic model. The query sees every earlier write, unless it asks only for the
-        position `after`, or for whatever the node has with `stale`.
+        position `after`, or for whatever the node has with `stale`. With `typed`, expressions arrive with their
+        inferred types, so the sum of decimals is a `Decimal` instead of a float.
         """
-        return self._call(self._query(_query.Query(sql, params, into, after, stale, self._rules), timeout), _joined)
+        query = _query.Query(sql, params, into, after, stale, self._rules, typed=typed)
+        return self._call(self._query(query, timeout), _joined)
 
     @overload
     def watch(
-        self, sql: str, params: Params = (), *, into: type[T], after: str | None = None, stale: bool = False
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: type[T],
+        after: str | None = None,
+        stale: bool = False,
+        typed: bool = False,
     ) -> Generator[QueryResult[T], None, None]: ...
 
     @overload
     def watch(
-        self, sql: str, params: Params = (), *, into: None = None, after: str | None = None, stale: bool = False
+        self,
+        sql: str,
+        params: Params = (),
+        *,
+        into: None = None,
+        after: str | None = None,
+        stale: bool = False,
+        typed: bool = False,
     ) -> Generator[QueryResult[dict[str, Any]], None, None]: ...
 
     def watch(
@@ -506,12 +525,22 @@ class Client(BaseClient[Reader]):
         into: type[Any] | None = None,
         after: str | None = None,
         stale: bool = False,
+        typed: bool = False,
     ) -> Generator[QueryResult[Any], None, None]:
         """Yield the result of a query, and then a new result whenever it changes. The options are those of `query`.
 
         The call reconnects without limit, and yields the current result each time. Leaving the loop cancels it.
         """
-        return self._watch(_query.Query(sql, params, into, after, stale, self._rules, follow=True))
+        return self._watch(_query.Query(sql, params, into, after, stale, self._rules, follow=True, typed=typed))
+
+    def tables(self, *, timeout: float | None = None) -> list[Table]:
+        """Return the tables that the caller may query, sorted by name."""
+        return self._call(self._tables(timeout))
+
+    def _tuples(self, sql: str, params: Params, stale: bool) -> QueryResult[tuple[Any, ...]]:
+        """Run a typed query for `gestadb.dbapi`."""
+        query = _query.TupleQuery(sql, params, None, None, stale, self._rules, typed=True)
+        return self._call(self._query(query, None), _joined)
 
     def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:
         """Return a stored position. It fails with `not_found` if the cursor does not exist."""
