@@ -26,7 +26,8 @@ func (g *Gateway) registerAdminServers(o *Options) {
 	})
 	if o.Entities != nil {
 		gestav1.RegisterHandlersServer(&g.admin, handlersServer{
-			router: &g.entityRouter, auth: o.Authorizer, self: o.Identity.NodeID, otherMembers: o.Entities.OtherMembers,
+			entities: &g.entityService, router: &g.entityRouter, auth: o.Authorizer,
+			self: o.Identity.NodeID, otherMembers: o.Entities.OtherMembers,
 		})
 	}
 	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g, catalog: o.Topics, log: o.Log, clock: o.Clock})

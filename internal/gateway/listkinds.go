@@ -25,6 +25,7 @@ const listKindsTimeout = time.Second
 // handlersServer implements the Handlers service.
 type handlersServer struct {
 	gestav1.UnimplementedHandlersServer
+	entities     *entityService
 	router       *entityRouter
 	auth         Authorizer
 	self         string

@@ -312,11 +312,406 @@ func (x *AttachedHandler) GetEvents() []*EventType {
 	return nil
 }
 
+// CheckBuildRequest describes a build that is not attached.
+type CheckBuildRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The entity kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The build's declaration of that kind.
+	Declaration *EntityKind `protobuf:"bytes,2,opt,name=declaration,proto3" json:"declaration,omitempty"`
+	// The service, as in Hello. It is used in messages.
+	Service string `protobuf:"bytes,3,opt,name=service,proto3" json:"service,omitempty"`
+	// The build version, as in Hello. It is used in messages.
+	Build         string `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckBuildRequest) Reset() {
+	*x = CheckBuildRequest{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckBuildRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckBuildRequest) ProtoMessage() {}
+
+func (x *CheckBuildRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckBuildRequest.ProtoReflect.Descriptor instead.
+func (*CheckBuildRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *CheckBuildRequest) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *CheckBuildRequest) GetDeclaration() *EntityKind {
+	if x != nil {
+		return x.Declaration
+	}
+	return nil
+}
+
+func (x *CheckBuildRequest) GetService() string {
+	if x != nil {
+		return x.Service
+	}
+	return ""
+}
+
+func (x *CheckBuildRequest) GetBuild() string {
+	if x != nil {
+		return x.Build
+	}
+	return ""
+}
+
+// CheckBuildResponse describes the consequences of attaching a build.
+type CheckBuildResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// True if the node is still scanning the kind's events. No other field is set; repeat the call to continue.
+	Scanning bool `protobuf:"varint,1,opt,name=scanning,proto3" json:"scanning,omitempty"`
+	// The reason why the build would be refused, if it cannot read the stored events or snapshots.
+	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	// The state versions that the attached builds write, in ascending order. Empty if no handler is attached.
+	StateVersions []uint32 `protobuf:"varint,3,rep,packed,name=state_versions,json=stateVersions,proto3" json:"state_versions,omitempty"`
+	// Descriptions of the events that the build may write and an attached build cannot read.
+	RollbackLimits []string `protobuf:"bytes,4,rep,name=rollback_limits,json=rollbackLimits,proto3" json:"rollback_limits,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *CheckBuildResponse) Reset() {
+	*x = CheckBuildResponse{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckBuildResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckBuildResponse) ProtoMessage() {}
+
+func (x *CheckBuildResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckBuildResponse.ProtoReflect.Descriptor instead.
+func (*CheckBuildResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *CheckBuildResponse) GetScanning() bool {
+	if x != nil {
+		return x.Scanning
+	}
+	return false
+}
+
+func (x *CheckBuildResponse) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
+}
+
+func (x *CheckBuildResponse) GetStateVersions() []uint32 {
+	if x != nil {
+		return x.StateVersions
+	}
+	return nil
+}
+
+func (x *CheckBuildResponse) GetRollbackLimits() []string {
+	if x != nil {
+		return x.RollbackLimits
+	}
+	return nil
+}
+
+// LoadRequest selects a part of an entity's history.
+type LoadRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The entity kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The entity's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The build's declaration of the kind. Its commands may be omitted.
+	Declaration *EntityKind `protobuf:"bytes,3,opt,name=declaration,proto3" json:"declaration,omitempty"`
+	// The last revision to load. The default is the current one.
+	Revision uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
+	// For a further part, the revision of the last event received. It must be less than `revision`.
+	After uint64 `protobuf:"varint,5,opt,name=after,proto3" json:"after,omitempty"`
+	// Ignore snapshots, as in StateRequest.
+	FromEvents bool `protobuf:"varint,6,opt,name=from_events,json=fromEvents,proto3" json:"from_events,omitempty"`
+	// Also have an attached build compute the state, at a lower priority than commands. The build is one of the declared
+	// state version, or else of the highest. The call fails with `unavailable` if no handler is attached.
+	WithServedState bool `protobuf:"varint,7,opt,name=with_served_state,json=withServedState,proto3" json:"with_served_state,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *LoadRequest) Reset() {
+	*x = LoadRequest{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoadRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoadRequest) ProtoMessage() {}
+
+func (x *LoadRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
+func (*LoadRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *LoadRequest) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *LoadRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *LoadRequest) GetDeclaration() *EntityKind {
+	if x != nil {
+		return x.Declaration
+	}
+	return nil
+}
+
+func (x *LoadRequest) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *LoadRequest) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *LoadRequest) GetFromEvents() bool {
+	if x != nil {
+		return x.FromEvents
+	}
+	return false
+}
+
+func (x *LoadRequest) GetWithServedState() bool {
+	if x != nil {
+		return x.WithServedState
+	}
+	return false
+}
+
+// LoadResponse contains a part of an entity's history.
+type LoadResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A task without an ID or a session. If it sets `more`, request the next part with its revision. The last part sets
+	// want_state.
+	Task *Task `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
+	// The first event of this part that the build cannot read, if any. The task then ends before it.
+	Unreadable *UnreadableEvent `protobuf:"bytes,2,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
+	// The attached build's state at the task's revision, as JSON if it can be converted.
+	ServedState *EntityState `protobuf:"bytes,3,opt,name=served_state,json=servedState,proto3" json:"served_state,omitempty"`
+	// Set instead of served_state if the attached build fails on this entity.
+	ServedError   string `protobuf:"bytes,4,opt,name=served_error,json=servedError,proto3" json:"served_error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoadResponse) Reset() {
+	*x = LoadResponse{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoadResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoadResponse) ProtoMessage() {}
+
+func (x *LoadResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoadResponse.ProtoReflect.Descriptor instead.
+func (*LoadResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *LoadResponse) GetTask() *Task {
+	if x != nil {
+		return x.Task
+	}
+	return nil
+}
+
+func (x *LoadResponse) GetUnreadable() *UnreadableEvent {
+	if x != nil {
+		return x.Unreadable
+	}
+	return nil
+}
+
+func (x *LoadResponse) GetServedState() *EntityState {
+	if x != nil {
+		return x.ServedState
+	}
+	return nil
+}
+
+func (x *LoadResponse) GetServedError() string {
+	if x != nil {
+		return x.ServedError
+	}
+	return ""
+}
+
+// UnreadableEvent identifies a stored event that a build cannot read.
+type UnreadableEvent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The event's type.
+	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	// The event's schema version.
+	Version uint32 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	// The event's revision.
+	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The error of its migration, which may quote data. Empty if the declaration does not cover the event. A gesta.deleted
+	// event that others follow is covered only by new_life.
+	MigrationError string `protobuf:"bytes,4,opt,name=migration_error,json=migrationError,proto3" json:"migration_error,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *UnreadableEvent) Reset() {
+	*x = UnreadableEvent{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnreadableEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnreadableEvent) ProtoMessage() {}
+
+func (x *UnreadableEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnreadableEvent.ProtoReflect.Descriptor instead.
+func (*UnreadableEvent) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *UnreadableEvent) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *UnreadableEvent) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *UnreadableEvent) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *UnreadableEvent) GetMigrationError() string {
+	if x != nil {
+		return x.MigrationError
+	}
+	return ""
+}
+
 var File_gesta_v1_handlers_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_handlers_proto_rawDesc = "" +
 	"\n" +
-	"\x17gesta/v1/handlers.proto\x12\bgesta.v1\x1a\x16gesta/v1/runtime.proto\"*\n" +
+	"\x17gesta/v1/handlers.proto\x12\bgesta.v1\x1a\x17gesta/v1/entities.proto\x1a\x16gesta/v1/runtime.proto\"*\n" +
 	"\x10ListKindsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\"l\n" +
 	"\x11ListKindsResponse\x12*\n" +
@@ -339,9 +734,43 @@ const file_gesta_v1_handlers_proto_rawDesc = "" +
 	"\vstate_reads\x18\b \x03(\rR\n" +
 	"stateReads\x12+\n" +
 	"\x06events\x18\t \x03(\v2\x13.gesta.v1.EventTypeR\x06eventsB\x10\n" +
-	"\x0e_state_version2P\n" +
+	"\x0e_state_version\"\x8f\x01\n" +
+	"\x11CheckBuildRequest\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x126\n" +
+	"\vdeclaration\x18\x02 \x01(\v2\x14.gesta.v1.EntityKindR\vdeclaration\x12\x18\n" +
+	"\aservice\x18\x03 \x01(\tR\aservice\x12\x14\n" +
+	"\x05build\x18\x04 \x01(\tR\x05build\"\x9a\x01\n" +
+	"\x12CheckBuildResponse\x12\x1a\n" +
+	"\bscanning\x18\x01 \x01(\bR\bscanning\x12\x18\n" +
+	"\arefusal\x18\x02 \x01(\tR\arefusal\x12%\n" +
+	"\x0estate_versions\x18\x03 \x03(\rR\rstateVersions\x12'\n" +
+	"\x0frollback_limits\x18\x04 \x03(\tR\x0erollbackLimits\"\xea\x01\n" +
+	"\vLoadRequest\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x126\n" +
+	"\vdeclaration\x18\x03 \x01(\v2\x14.gesta.v1.EntityKindR\vdeclaration\x12\x1a\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\x12\x14\n" +
+	"\x05after\x18\x05 \x01(\x04R\x05after\x12\x1f\n" +
+	"\vfrom_events\x18\x06 \x01(\bR\n" +
+	"fromEvents\x12*\n" +
+	"\x11with_served_state\x18\a \x01(\bR\x0fwithServedState\"\xca\x01\n" +
+	"\fLoadResponse\x12\"\n" +
+	"\x04task\x18\x01 \x01(\v2\x0e.gesta.v1.TaskR\x04task\x129\n" +
+	"\n" +
+	"unreadable\x18\x02 \x01(\v2\x19.gesta.v1.UnreadableEventR\n" +
+	"unreadable\x128\n" +
+	"\fserved_state\x18\x03 \x01(\v2\x15.gesta.v1.EntityStateR\vservedState\x12!\n" +
+	"\fserved_error\x18\x04 \x01(\tR\vservedError\"\x84\x01\n" +
+	"\x0fUnreadableEvent\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\rR\aversion\x12\x1a\n" +
+	"\brevision\x18\x03 \x01(\x04R\brevision\x12'\n" +
+	"\x0fmigration_error\x18\x04 \x01(\tR\x0emigrationError2\xd0\x01\n" +
 	"\bHandlers\x12D\n" +
-	"\tListKinds\x12\x1a.gesta.v1.ListKindsRequest\x1a\x1b.gesta.v1.ListKindsResponseBW\n" +
+	"\tListKinds\x12\x1a.gesta.v1.ListKindsRequest\x1a\x1b.gesta.v1.ListKindsResponse\x12G\n" +
+	"\n" +
+	"CheckBuild\x12\x1b.gesta.v1.CheckBuildRequest\x1a\x1c.gesta.v1.CheckBuildResponse\x125\n" +
+	"\x04Load\x12\x15.gesta.v1.LoadRequest\x1a\x16.gesta.v1.LoadResponseBW\n" +
 	"\x14io.github.gestadb.v1B\rHandlersProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
 
 var (
@@ -356,25 +785,42 @@ func file_gesta_v1_handlers_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_handlers_proto_rawDescData
 }
 
-var file_gesta_v1_handlers_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_gesta_v1_handlers_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_gesta_v1_handlers_proto_goTypes = []any{
-	(*ListKindsRequest)(nil),  // 0: gesta.v1.ListKindsRequest
-	(*ListKindsResponse)(nil), // 1: gesta.v1.ListKindsResponse
-	(*ServedKind)(nil),        // 2: gesta.v1.ServedKind
-	(*AttachedHandler)(nil),   // 3: gesta.v1.AttachedHandler
-	(*EventType)(nil),         // 4: gesta.v1.EventType
+	(*ListKindsRequest)(nil),   // 0: gesta.v1.ListKindsRequest
+	(*ListKindsResponse)(nil),  // 1: gesta.v1.ListKindsResponse
+	(*ServedKind)(nil),         // 2: gesta.v1.ServedKind
+	(*AttachedHandler)(nil),    // 3: gesta.v1.AttachedHandler
+	(*CheckBuildRequest)(nil),  // 4: gesta.v1.CheckBuildRequest
+	(*CheckBuildResponse)(nil), // 5: gesta.v1.CheckBuildResponse
+	(*LoadRequest)(nil),        // 6: gesta.v1.LoadRequest
+	(*LoadResponse)(nil),       // 7: gesta.v1.LoadResponse
+	(*UnreadableEvent)(nil),    // 8: gesta.v1.UnreadableEvent
+	(*EventType)(nil),          // 9: gesta.v1.EventType
+	(*EntityKind)(nil),         // 10: gesta.v1.EntityKind
+	(*Task)(nil),               // 11: gesta.v1.Task
+	(*EntityState)(nil),        // 12: gesta.v1.EntityState
 }
 var file_gesta_v1_handlers_proto_depIdxs = []int32{
-	2, // 0: gesta.v1.ListKindsResponse.kinds:type_name -> gesta.v1.ServedKind
-	3, // 1: gesta.v1.ServedKind.handlers:type_name -> gesta.v1.AttachedHandler
-	4, // 2: gesta.v1.AttachedHandler.events:type_name -> gesta.v1.EventType
-	0, // 3: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
-	1, // 4: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
-	4, // [4:5] is the sub-list for method output_type
-	3, // [3:4] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	2,  // 0: gesta.v1.ListKindsResponse.kinds:type_name -> gesta.v1.ServedKind
+	3,  // 1: gesta.v1.ServedKind.handlers:type_name -> gesta.v1.AttachedHandler
+	9,  // 2: gesta.v1.AttachedHandler.events:type_name -> gesta.v1.EventType
+	10, // 3: gesta.v1.CheckBuildRequest.declaration:type_name -> gesta.v1.EntityKind
+	10, // 4: gesta.v1.LoadRequest.declaration:type_name -> gesta.v1.EntityKind
+	11, // 5: gesta.v1.LoadResponse.task:type_name -> gesta.v1.Task
+	8,  // 6: gesta.v1.LoadResponse.unreadable:type_name -> gesta.v1.UnreadableEvent
+	12, // 7: gesta.v1.LoadResponse.served_state:type_name -> gesta.v1.EntityState
+	0,  // 8: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
+	4,  // 9: gesta.v1.Handlers.CheckBuild:input_type -> gesta.v1.CheckBuildRequest
+	6,  // 10: gesta.v1.Handlers.Load:input_type -> gesta.v1.LoadRequest
+	1,  // 11: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
+	5,  // 12: gesta.v1.Handlers.CheckBuild:output_type -> gesta.v1.CheckBuildResponse
+	7,  // 13: gesta.v1.Handlers.Load:output_type -> gesta.v1.LoadResponse
+	11, // [11:14] is the sub-list for method output_type
+	8,  // [8:11] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_handlers_proto_init() }
@@ -382,6 +828,7 @@ func file_gesta_v1_handlers_proto_init() {
 	if File_gesta_v1_handlers_proto != nil {
 		return
 	}
+	file_gesta_v1_entities_proto_init()
 	file_gesta_v1_runtime_proto_init()
 	file_gesta_v1_handlers_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
@@ -390,7 +837,7 @@ func file_gesta_v1_handlers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_handlers_proto_rawDesc), len(file_gesta_v1_handlers_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,18 +19,27 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Handlers_ListKinds_FullMethodName = "/gesta.v1.Handlers/ListKinds"
+	Handlers_ListKinds_FullMethodName  = "/gesta.v1.Handlers/ListKinds"
+	Handlers_CheckBuild_FullMethodName = "/gesta.v1.Handlers/CheckBuild"
+	Handlers_Load_FullMethodName       = "/gesta.v1.Handlers/Load"
 )
 
 // HandlersClient is the client API for Handlers service.
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Handlers reports which handlers serve the cluster's entities.
+// Handlers reports which handlers serve the cluster's entities, and what a build that is not attached would receive.
 type HandlersClient interface {
 	// ListKinds lists the entity kinds that have a handler on any node, ordered by name. It includes only kinds on which
 	// the caller has a permission, or all kinds if the caller has `observe`.
 	ListKinds(ctx context.Context, in *ListKindsRequest, opts ...grpc.CallOption) (*ListKindsResponse, error)
+	// CheckBuild checks a build's declaration of a kind against the stored events and the attached builds. It requires
+	// `read` on the kind, and writes nothing.
+	CheckBuild(ctx context.Context, in *CheckBuildRequest, opts ...grpc.CallOption) (*CheckBuildResponse, error)
+	// Load returns one part of the cold task from which a build would compute an entity's state, with migrations applied.
+	// It requires `read` on the kind, and writes nothing. It fails with `not_found` if the entity has no such revision,
+	// with `gone` if it is deleted, and with `trimmed` if the build would need events that have been deleted.
+	Load(ctx context.Context, in *LoadRequest, opts ...grpc.CallOption) (*LoadResponse, error)
 }
 
 type handlersClient struct {
@@ -51,15 +60,42 @@ func (c *handlersClient) ListKinds(ctx context.Context, in *ListKindsRequest, op
 	return out, nil
 }
 
+func (c *handlersClient) CheckBuild(ctx context.Context, in *CheckBuildRequest, opts ...grpc.CallOption) (*CheckBuildResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckBuildResponse)
+	err := c.cc.Invoke(ctx, Handlers_CheckBuild_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *handlersClient) Load(ctx context.Context, in *LoadRequest, opts ...grpc.CallOption) (*LoadResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LoadResponse)
+	err := c.cc.Invoke(ctx, Handlers_Load_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HandlersServer is the server API for Handlers service.
 // All implementations must embed UnimplementedHandlersServer
 // for forward compatibility.
 //
-// Handlers reports which handlers serve the cluster's entities.
+// Handlers reports which handlers serve the cluster's entities, and what a build that is not attached would receive.
 type HandlersServer interface {
 	// ListKinds lists the entity kinds that have a handler on any node, ordered by name. It includes only kinds on which
 	// the caller has a permission, or all kinds if the caller has `observe`.
 	ListKinds(context.Context, *ListKindsRequest) (*ListKindsResponse, error)
+	// CheckBuild checks a build's declaration of a kind against the stored events and the attached builds. It requires
+	// `read` on the kind, and writes nothing.
+	CheckBuild(context.Context, *CheckBuildRequest) (*CheckBuildResponse, error)
+	// Load returns one part of the cold task from which a build would compute an entity's state, with migrations applied.
+	// It requires `read` on the kind, and writes nothing. It fails with `not_found` if the entity has no such revision,
+	// with `gone` if it is deleted, and with `trimmed` if the build would need events that have been deleted.
+	Load(context.Context, *LoadRequest) (*LoadResponse, error)
 	mustEmbedUnimplementedHandlersServer()
 }
 
@@ -72,6 +108,12 @@ type UnimplementedHandlersServer struct{}
 
 func (UnimplementedHandlersServer) ListKinds(context.Context, *ListKindsRequest) (*ListKindsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListKinds not implemented")
+}
+func (UnimplementedHandlersServer) CheckBuild(context.Context, *CheckBuildRequest) (*CheckBuildResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckBuild not implemented")
+}
+func (UnimplementedHandlersServer) Load(context.Context, *LoadRequest) (*LoadResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Load not implemented")
 }
 func (UnimplementedHandlersServer) mustEmbedUnimplementedHandlersServer() {}
 func (UnimplementedHandlersServer) testEmbeddedByValue()                  {}
@@ -112,6 +154,42 @@ func _Handlers_ListKinds_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Handlers_CheckBuild_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckBuildRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HandlersServer).CheckBuild(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Handlers_CheckBuild_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HandlersServer).CheckBuild(ctx, req.(*CheckBuildRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Handlers_Load_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LoadRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HandlersServer).Load(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Handlers_Load_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HandlersServer).Load(ctx, req.(*LoadRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Handlers_ServiceDesc is the grpc.ServiceDesc for Handlers service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -122,6 +200,14 @@ var Handlers_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListKinds",
 			Handler:    _Handlers_ListKinds_Handler,
+		},
+		{
+			MethodName: "CheckBuild",
+			Handler:    _Handlers_CheckBuild_Handler,
+		},
+		{
+			MethodName: "Load",
+			Handler:    _Handlers_Load_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
