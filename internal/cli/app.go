@@ -79,7 +79,7 @@ type commands struct {
 	Send     entitycmd.SendCmd     `cmd:"" name:"send" group:"entities" help:"Send a command to an entity (aggregate)."`
 	Transact entitycmd.TransactCmd `cmd:"" name:"transact" group:"entities" help:"Send commands to several entities as one atomic transaction."`
 	State    entitycmd.StateCmd    `cmd:"" name:"state" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
-	Entities entitycmd.EntitiesCmd `cmd:"" name:"entities" group:"entities" help:"List entity kinds and their handlers, and verify snapshots."`
+	Entities entitycmd.EntitiesCmd `cmd:"" name:"entities" group:"entities" help:"List entity kinds and their handlers, verify snapshots, and rehearse a deployment."`
 	Timers   entitycmd.TimersCmd   `cmd:"" name:"timers" group:"entities" help:"List, fire, cancel and pause the durable timers of entities."`
 	Actions  entitycmd.ActionsCmd  `cmd:"" name:"actions" group:"entities" help:"List and abandon undelivered commands between entities."`
 	Conform  entitycmd.ConformCmd  `cmd:"" name:"conform" group:"entities" help:"Run the protocol conformance tests against a command handler or a client library."`

@@ -31,6 +31,8 @@ import (
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
 		"gesta": func() { os.Exit(Main(os.Args[1:], ProcessEnvironment("v0.0.0-test"))) },
+
+		"article-handler": serveArticles,
 	})
 }
 

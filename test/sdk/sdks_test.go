@@ -56,6 +56,7 @@ func TestSDKs(t *testing.T) {
 		forEach(t, sdks, func(t *testing.T, s sdk) { playHandlerScripts(t, s.command(s.handler...)) })
 	})
 	t.Run("client scripts", func(t *testing.T) { forEach(t, sdks, playClientScripts) })
+	t.Run("rehearsal", func(t *testing.T) { forEach(t, sdks, testRehearsal) })
 	t.Run("read sides", func(t *testing.T) {
 		forEach(t, sdks, func(t *testing.T, s sdk) {
 			if s.search != nil {

@@ -15,14 +15,9 @@ import (
 
 // runWebhooks runs the scripts against each HTTP handler in the configuration file, and stops at the first failure.
 func (c *ConformCmd) runWebhooks(a *command.App, scripts []conformance.Script) error {
-	text, err := command.ReadFile(c.Webhooks)
+	configs, err := readWebhooks(c.Webhooks)
 	if err != nil {
 		return err
-	}
-	lim := limits.Default()
-	configs, err := webhook.Parse(text, &lim)
-	if err != nil {
-		return fmt.Errorf("%s: %w", c.Webhooks, err)
 	}
 	log := slog.New(slog.NewTextHandler(a.Err, nil))
 	passed := false
@@ -49,4 +44,18 @@ func (c *ConformCmd) runWebhooks(a *command.App, scripts []conformance.Script) e
 		return errs.New(errs.Invalid, "no script applies to the handlers in %s; the built-in scripts need the kind account", c.Webhooks)
 	}
 	return nil
+}
+
+// readWebhooks parses a file in the format of gesta serve --webhooks.
+func readWebhooks(file string) ([]webhook.Config, error) {
+	text, err := command.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	lim := limits.Default()
+	configs, err := webhook.Parse(text, &lim)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return configs, nil
 }

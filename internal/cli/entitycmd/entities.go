@@ -1,7 +1,7 @@
 package entitycmd
 
 import (
-	"bytes"
+	"context"
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
@@ -13,6 +13,8 @@ import (
 type EntitiesCmd struct {
 	List   entitiesListCmd   `cmd:"" name:"list" help:"List entity kinds, their attached handlers and their commands."`
 	Verify entitiesVerifyCmd `cmd:"" name:"verify" help:"Compare each entity's latest snapshot with the state replayed from its events."`
+
+	Rehearse entitiesRehearseCmd `cmd:"" name:"rehearse" help:"Test a candidate build of your handlers against the stored history, before you deploy it."`
 }
 
 type entitiesVerifyCmd struct {
@@ -84,7 +86,7 @@ func (c *entitiesVerifyCmd) Run(a *command.App) error {
 	if single {
 		_, err = one(kind, key)
 	} else {
-		err = c.all(a, server, kind, one)
+		err = a.TopicHint(server, kind, eachStream(a.Ctx, server, kind, c.Prefix, one))
 	}
 	if err != nil {
 		return err
@@ -95,11 +97,11 @@ func (c *entitiesVerifyCmd) Run(a *command.App) error {
 	return &client.Error{Code: client.CodeInternal, Message: display.Number(uint64(differ)) + " of the snapshots did not match the replayed state; increase the handler's state version"}
 }
 
-// all calls one for each selected entity of a kind, until it returns false or an error.
-func (c *entitiesVerifyCmd) all(a *command.App, server *client.Client, kind string, one func(kind, key string) (bool, error)) error {
-	for s, err := range server.Streams(a.Ctx, kind, c.Prefix) {
+// eachStream calls one for each stream of a kind whose key has a prefix, until it returns false or an error.
+func eachStream(ctx context.Context, server *client.Client, kind, prefix string, one func(kind, key string) (bool, error)) error {
+	for s, err := range server.Streams(ctx, kind, prefix) {
 		if err != nil {
-			return a.TopicHint(server, kind, err)
+			return err
 		}
 		if more, err := one(kind, s.Key); !more || err != nil {
 			return err
@@ -116,6 +118,7 @@ func (c *entitiesVerifyCmd) verify(a *command.App, server *client.Client, kind, 
 		return v, err
 	}
 	v.Revision = stored.Revision
+	snapshot := encodedState{stored.State.ContentType, stored.State.Data}
 	made, err := server.State(a.Ctx, kind, key, client.AtRevision(stored.Revision), client.FromEvents())
 	switch {
 	case client.CodeOf(err) == client.CodeTrimmed:
@@ -124,7 +127,7 @@ func (c *entitiesVerifyCmd) verify(a *command.App, server *client.Client, kind, 
 		return v, err
 	case made.Type != stored.State.Type || made.Version != stored.State.Version:
 		v.Result = stateOtherVersion
-	case !bytes.Equal(made.Data, stored.State.Data):
+	case compareStates(snapshot, encodedState{made.ContentType, made.Data}) != nil:
 		v.Result = stateDiffers
 	default:
 		v.Result = stateSame

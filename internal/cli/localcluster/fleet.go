@@ -233,7 +233,7 @@ func (f *Fleet) command(n *Node, log *os.File) *exec.Cmd {
 	args := append([]string{"serve", "--data", filepath.Join(f.o.Dir, n.ID), "--node-id", n.ID, "--grpc", n.GRPC, "--http", n.HTTP,
 		"--peer-listen", n.Peer, "--initial-members", strings.Join(list, ",")}, f.o.Args...)
 	cmd := exec.Command(f.o.Program, args...)
-	cmd.SysProcAttr = sysProcAttr()
+	cmd.SysProcAttr = SysProcAttr()
 	cmd.Stdout = log
 	if f.o.Log != nil {
 		cmd.Stdout = io.MultiWriter(log, f.o.Log(n.ID))

@@ -4,4 +4,5 @@ package localcluster
 
 import "syscall"
 
-func sysProcAttr() *syscall.SysProcAttr { return nil }
+// SysProcAttr returns nil, because this system has no process groups.
+func SysProcAttr() *syscall.SysProcAttr { return nil }

@@ -4,5 +4,5 @@ package localcluster
 
 import "syscall"
 
-// sysProcAttr starts a process in its own process group.
-func sysProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+// SysProcAttr starts a process in its own process group.
+func SysProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -1,0 +1,219 @@
+package entitycmd
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/candidate"
+	"github.com/gesta-db/gesta/internal/cli/command"
+)
+
+type entitiesRehearseCmd struct {
+	command.Remote     `embed:""`
+	command.OutputFlag `embed:""`
+
+	Kind             []string              `name:"kind" placeholder:"KIND" help:"Rehearse only this entity kind, and fail if the candidate does not serve it. Repeatable."`
+	Sample           command.PositiveCount `name:"sample" placeholder:"N" help:"Rehearse this many random entities of each kind, instead of all."`
+	AllowChange      []string              `name:"allow-change" placeholder:"KIND[.FIELD]" help:"Accept changes to this field, such as order.items[].price, or to the whole state. The candidate must have a new state version. Repeatable."`
+	ShowValues       bool                  `name:"show-values" help:"Print the values that differ and the handlers' error messages. They may contain personal data."`
+	Webhooks         string                `name:"webhooks" placeholder:"FILE" help:"Rehearse the running HTTP handlers in this file, which has the format of gesta serve --webhooks, instead of starting a program."`
+	CandidateTimeout time.Duration         `name:"candidate-timeout" default:"1m" placeholder:"DURATION" help:"Time limit for the program to attach, and to compute each state (default 1m)."`
+	Command          []string              `arg:"" optional:"" name:"command" passthrough:"" help:"The candidate's executable and its arguments."`
+}
+
+// Help returns the detailed help for gesta entities rehearse.
+func (entitiesRehearseCmd) Help() string {
+	return `Starts a candidate build of your handlers, has it fold the history of every entity, and compares the states with those of the
+running build. The candidate receives no commands, and nothing is written. It must connect to the address in GESTA_ADDR without TLS,
+and should only serve handlers. You need the read permission on its kinds. See docs/reference/rehearsal.md.
+
+These findings fail the rehearsal with exit code 1:
+
+    refused     the server would not let the candidate attach
+    unreadable  the candidate does not declare a stored event, or fails on it
+    unloadable  the candidate fails on a snapshot, or needs events that were deleted
+    changed     a state differs, without --allow-change or without a new state version
+    snapshot    the candidate computes different states from a snapshot and from the events
+
+The report also lists the events that would prevent a rollback. An incomplete rehearsal never exits with 0.
+
+Examples:
+
+    gesta entities rehearse -- node handlers.js
+    gesta entities rehearse --allow-change article.headline --sample 1000 -- python3 handlers.py
+    gesta entities rehearse --webhooks candidate.json`
+}
+
+// lateAttachTimeout is how long a rehearsal waits for further services of a program after the first has attached.
+const lateAttachTimeout = 2 * time.Second
+
+// candidateBuild is a program or a set of HTTP handlers. See candidate.Process for the methods.
+type candidateBuild interface {
+	Kinds(ctx context.Context, expected []string, timeout time.Duration) (map[string]*gestav1.Hello, error)
+	Fold(ctx context.Context, kind, key string, parts iter.Seq2[*gestav1.Task, error]) (*gestav1.Result, error)
+}
+
+// Run starts the candidate and rehearses its kinds.
+func (c *entitiesRehearseCmd) Run(a *command.App) error {
+	args := c.Command
+	if len(args) > 0 && args[0] == "--" {
+		args = args[1:]
+	}
+	if (len(args) == 0) == (c.Webhooks == "") {
+		return errs.New(errs.Invalid, "specify either a program or --webhooks; usage: gesta entities rehearse -- COMMAND")
+	}
+	if c.CandidateTimeout <= 0 {
+		return errs.New(errs.Invalid, "--candidate-timeout is %s; it must be greater than zero", c.CandidateTimeout)
+	}
+	server, err := a.Connect(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	if c.Webhooks != "" {
+		hooks, err := openWebhookBuild(c.Webhooks)
+		if err != nil {
+			return err
+		}
+		defer hooks.close()
+		return c.rehearse(a.Ctx, a, server, hooks)
+	}
+	ctx, fail := context.WithCancelCause(a.Ctx)
+	defer fail(nil)
+	process, err := candidate.Start(args, a.Environ, c.CandidateTimeout, fail)
+	if err != nil {
+		return err
+	}
+	defer process.Close()
+	err = c.rehearse(ctx, a, server, process)
+	switch {
+	case err == nil:
+		return nil
+	case a.Ctx.Err() != nil:
+		return a.Ctx.Err()
+	case ctx.Err() != nil:
+		err = context.Cause(ctx)
+	}
+	return c.withOutput(err, process)
+}
+
+// withOutput adds the candidate's last output to an error that the candidate may have caused.
+func (c *entitiesRehearseCmd) withOutput(err error, process *candidate.Process) error {
+	lines, mayQuoteData := process.Output()
+	code, message := command.CodeOf(err)
+	switch {
+	case code != errs.Internal || message == "" || len(lines) == 0:
+		return err
+	case mayQuoteData && !c.ShowValues:
+		return command.WithHint(err, "add --show-values to print the candidate's last output")
+	}
+	return command.WithHint(err, append([]string{"the candidate's last output:"}, lines...)...)
+}
+
+// rehearse prints a report for each selected kind, and returns an error unless all of them passed.
+func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, server *client.Client, build candidateBuild) error {
+	hellos, err := c.awaitKinds(ctx, a, server, build)
+	if err != nil {
+		return err
+	}
+	kinds := slices.Sorted(maps.Keys(hellos))
+	allowed, err := parseAllowedChanges(c.AllowChange, kinds)
+	if err != nil {
+		return err
+	}
+	byResult := map[string][]string{}
+	for _, kind := range kinds {
+		if len(c.Kind) > 0 && !slices.Contains(c.Kind, kind) {
+			continue
+		}
+		r := &kindRehearsal{server: server, build: build, kind: kind, hello: hellos[kind], allowed: allowed[kind]}
+		report := newRehearsalReport(kind, c.ShowValues)
+		err := r.run(ctx, a, uint64(c.Sample), report)
+		report.finish(err)
+		if err := command.JoinErrors(err, report.print(a, c.JSON())); err != nil {
+			return err
+		}
+		byResult[report.Result] = append(byResult[report.Result], kind)
+	}
+	if failed := byResult[resultFailed]; failed != nil {
+		hint := "; add --show-values for values and error messages"
+		if c.ShowValues {
+			hint = ""
+		}
+		a.Note("the rehearsal failed for %s%s", strings.Join(failed, ", "), hint)
+		return command.ReportedError{Code: errs.Internal}
+	}
+	if kinds := byResult[resultIncomplete]; kinds != nil {
+		return errs.New(errs.Unavailable, "the rehearsal is incomplete, because no running build computed a state of %s; "+
+			"start the current build, or accept any state with --allow-change %s", strings.Join(kinds, ", "), strings.Join(kinds, ","))
+	}
+	return nil
+}
+
+// awaitKinds returns the Hello of each of the candidate's kinds. Without --kind, it names the served kinds that the
+// candidate lacks.
+func (c *entitiesRehearseCmd) awaitKinds(ctx context.Context, a *command.App, server *client.Client, build candidateBuild) (map[string]*gestav1.Hello, error) {
+	served, _, err := server.Kinds(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	progress := command.StartProgress(a.Env, "waiting for the candidate", "entities")
+	defer progress.Finish()
+	hellos, err := build.Kinds(ctx, c.Kind, c.CandidateTimeout)
+	if err != nil {
+		return nil, err
+	}
+	for _, kind := range c.Kind {
+		if hellos[kind] == nil {
+			return nil, errNotServed("--kind "+kind, slices.Sorted(maps.Keys(hellos)))
+		}
+	}
+	if len(c.Kind) > 0 {
+		return hellos, nil
+	}
+	var names []string
+	for _, k := range served {
+		names = append(names, k.Name)
+	}
+	hellos, err = build.Kinds(ctx, names, lateAttachTimeout)
+	names = slices.DeleteFunc(names, func(kind string) bool { return hellos[kind] != nil })
+	if err == nil && len(names) > 0 {
+		a.NoteAbove(progress, "not rehearsed, because the candidate has no handler: %s", strings.Join(names, ", "))
+	}
+	return hellos, err
+}
+
+// parseAllowedChanges returns the paths of --allow-change by kind. A kind's name may contain periods, so the longest
+// one that matches applies. kinds must be sorted.
+func parseAllowedChanges(flags, kinds []string) (map[string][]statePath, error) {
+	allowed := map[string][]statePath{}
+	for _, flag := range flags {
+		var kind string
+		for _, name := range kinds {
+			if strings.HasPrefix(flag+".", name+".") || strings.HasPrefix(flag, name+anyElement) {
+				kind = name
+			}
+		}
+		if kind == "" {
+			return nil, errNotServed(fmt.Sprintf("--allow-change has the form KIND.FIELD, but %q", flag), kinds)
+		}
+		path := parseStatePath(flag[len(kind):])
+		if slices.Contains(path, "") {
+			return nil, errs.New(errs.Invalid, "--allow-change %s has an empty field name; use KIND or KIND.FIELD", flag)
+		}
+		allowed[kind] = append(allowed[kind], path)
+	}
+	return allowed, nil
+}
+
+func errNotServed(flag string, kinds []string) error {
+	return errs.New(errs.Invalid, "%s names no kind of the candidate, which serves %s", flag, strings.Join(kinds, ", "))
+}

@@ -1,0 +1,259 @@
+package entitycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"regexp"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// entityResult is the outcome of rehearsing one entity.
+type entityResult struct {
+	key          string
+	revision     uint64
+	skipped      bool // it is deleted, erased or expired
+	compared     bool // the running build returned its state
+	snapshotOnly bool // its early events are gone
+	findings     []finding
+}
+
+// foldError is a finding that prevents the candidate from computing a state.
+type foldError struct{ finding }
+
+// Error returns the finding's subject.
+func (e *foldError) Error() string { return e.Subject }
+
+// maxLoadAttempts limits how often an entity is checked if its events are missing. An erasure or a compaction during one
+// attempt leaves an entity that the next attempt skips, or loads from a snapshot.
+const maxLoadAttempts = 2
+
+// checkEntity rehearses one entity. An error means that the rehearsal cannot continue.
+func (r *kindRehearsal) checkEntity(ctx context.Context, key string) (entityResult, error) {
+	for range maxLoadAttempts {
+		result := entityResult{key: key}
+		err := r.compare(ctx, &result)
+		if failed, ok := errors.AsType[*foldError](err); ok {
+			result.findings = append(result.findings, failed.finding)
+			return result, nil
+		}
+		switch code := client.CodeOf(err); {
+		case err == nil:
+			return result, nil
+		case code == client.CodeNotFound, code == client.CodeGone:
+			return entityResult{skipped: true}, nil
+		case code != client.CodeTrimmed:
+			return result, fmt.Errorf("the rehearsal stopped at %s/%s: %w", r.kind, key, err)
+		}
+	}
+	return entityResult{key: key, findings: []finding{{
+		Type:    findingUnloadable,
+		Subject: "events were deleted, and the candidate reads no later snapshot",
+		Remedy:  "add the snapshot's version to the old states",
+	}}}, nil
+}
+
+// compare computes an entity's state as the deployed candidate would, and again from the events if that uses a
+// snapshot. It compares the two, and the latter with the running build's state at the same revision.
+func (r *kindRehearsal) compare(ctx context.Context, result *entityResult) error {
+	first, err := r.load(ctx, &gestav1.LoadRequest{Key: result.key, WithServedState: r.isServed})
+	if err != nil {
+		return err
+	}
+	result.revision = first.Task.Revision
+	loaded, err := r.state(ctx, first, false)
+	if err != nil {
+		return err
+	}
+	replayed := loaded
+	snapshot := first.Task.Carried
+	if snapshot != nil {
+		replayed, err = r.replay(ctx, result.key, result.revision)
+		if client.CodeOf(err) == client.CodeTrimmed {
+			replayed = loaded
+			result.snapshotOnly = true
+		} else if err != nil {
+			return err
+		}
+	}
+	if first.ServedError != "" {
+		result.findings = []finding{{Type: findingUncompared, Subject: "the running build fails", Detail: first.ServedError}}
+	}
+	if served := first.ServedState; served != nil {
+		result.compared = true
+		result.findings = r.changes(served, replayed)
+		if len(result.findings) > 0 && r.writes(served) {
+			return nil // the snapshot would differ for the same reason
+		}
+	}
+	for _, d := range compareStates(loaded, replayed) {
+		remedy := fmt.Sprintf("correct or remove the conversion from state version %d", snapshot.GetVersion())
+		if r.writes(snapshot) {
+			remedy = fmt.Sprintf("another fold stored state version %d, so use a new version", snapshot.GetVersion())
+		}
+		result.findings = append(result.findings, newStateFinding(findingSnapshot, d, remedy))
+	}
+	return nil
+}
+
+// writes reports whether a state has the candidate's version.
+func (r *kindRehearsal) writes(s *gestav1.EntityState) bool {
+	return s.GetVersion() == r.declaration.GetState().GetVersion()
+}
+
+// changes returns the findings for the differences between the running build's state and the candidate's.
+func (r *kindRehearsal) changes(served *gestav1.EntityState, state encodedState) (findings []finding) {
+	for _, d := range compareStates(r.asJSON(served), state) {
+		switch {
+		case r.writes(served):
+			findings = append(findings, newStateFinding(findingChanged, d, "increase the state version"))
+		case r.allows(d.path):
+			findings = append(findings, newStateFinding(findingAllowed, d, ""))
+		default:
+			findings = append(findings, newStateFinding(findingChanged, d, "if this is intended, add --allow-change"))
+		}
+	}
+	return findings
+}
+
+// asJSON converts a state to JSON if it is a Protobuf message that the candidate has described.
+func (r *kindRehearsal) asJSON(s *gestav1.EntityState) encodedState {
+	state := encodedState{s.ContentType, s.Data}
+	if state.isJSON() {
+		return state
+	}
+	if text, ok := r.messages.Decode(s.Type, s.Data); ok {
+		return encodedState{data: text}
+	}
+	return state
+}
+
+// load completes a request with the kind and its declaration, and sends it.
+func (r *kindRehearsal) load(ctx context.Context, q *gestav1.LoadRequest) (*gestav1.LoadResponse, error) {
+	q.Kind = r.kind
+	q.Declaration = r.declaration
+	return r.server.LoadTask(ctx, q)
+}
+
+// replay returns the state that the candidate computes from all events up to a revision.
+func (r *kindRehearsal) replay(ctx context.Context, key string, revision uint64) (encodedState, error) {
+	first, err := r.load(ctx, &gestav1.LoadRequest{Key: key, Revision: revision, FromEvents: true})
+	if err != nil {
+		return encodedState{}, err
+	}
+	return r.state(ctx, first, true)
+}
+
+// state returns the state that the candidate computes for a task, or a foldError that names the cause of its failure.
+func (r *kindRehearsal) state(ctx context.Context, first *gestav1.LoadResponse, fromEvents bool) (encodedState, error) {
+	folded, err := r.fold(ctx, first)
+	switch {
+	case err != nil:
+		return encodedState{}, err
+	case folded.Failure != nil:
+		return encodedState{}, r.locateFailure(ctx, first.Task, fromEvents, folded.Failure)
+	case folded.State == nil:
+		return encodedState{}, &foldError{finding{
+			Type: findingUnloadable, Subject: "the candidate returned no state", Remedy: "return it if want_state is set",
+		}}
+	}
+	return r.asJSON(folded.State), nil
+}
+
+// fold sends the candidate the task that starts with first.
+func (r *kindRehearsal) fold(ctx context.Context, first *gestav1.LoadResponse) (*gestav1.Result, error) {
+	if first.Unreadable != nil {
+		return nil, errUnreadable(first.Unreadable)
+	}
+	return r.build.Fold(ctx, r.kind, first.Task.Key, r.parts(ctx, first.Task))
+}
+
+// parts yields the first part of a task, and loads each further part when it is needed.
+func (r *kindRehearsal) parts(ctx context.Context, first *gestav1.Task) iter.Seq2[*gestav1.Task, error] {
+	return func(yield func(*gestav1.Task, error) bool) {
+		for t := first; yield(t, nil) && t.More; {
+			after := t.Events[len(t.Events)-1].Revision
+			next, err := r.load(ctx, &gestav1.LoadRequest{Key: t.Key, Revision: t.Revision, After: after})
+			if err == nil && next.Unreadable != nil {
+				err = errUnreadable(next.Unreadable)
+			}
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			t = next.Task
+		}
+	}
+}
+
+// errUnreadable returns the foldError for an event that the server would not send to the candidate.
+func errUnreadable(e *gestav1.UnreadableEvent) error {
+	f := finding{
+		Type: findingUnreadable, Subject: fmt.Sprintf("%s version %d", e.Type, e.Version), Revision: e.Revision,
+		Remedy: "declare or ignore the event", Detail: e.MigrationError,
+	}
+	switch {
+	case e.MigrationError != "":
+		f.Remedy = "fix its migration"
+	case e.Type == event.Tombstone:
+		f.Subject = "events after a deletion"
+		f.Remedy = "set the kind option new_life"
+	}
+	return &foldError{f}
+}
+
+// invalidField matches the name of a field in the decoding errors of the SDKs. The rest of a message may quote data.
+var invalidField = regexp.MustCompile(`\bdata\.[A-Za-z_]\w{0,63}`)
+
+// locateFailure returns a foldError for the snapshot or the first event of a task on which the candidate fails. A
+// failure is only a message, so it bisects the history.
+func (r *kindRehearsal) locateFailure(ctx context.Context, t *gestav1.Task, fromEvents bool, failure *gestav1.Failure) error {
+	low := t.Carried.GetRevision()
+	if t.Carried == nil && len(t.Events) > 0 {
+		low = t.Events[0].Revision
+	}
+	failing := t.Revision
+	for low < failing {
+		middle := low + (failing-low)/2
+		first, err := r.load(ctx, &gestav1.LoadRequest{Key: t.Key, Revision: middle, FromEvents: fromEvents})
+		var folded *gestav1.Result
+		if err == nil {
+			folded, err = r.fold(ctx, first)
+		}
+		switch {
+		case err != nil && client.CodeOf(err) != client.CodeGone: // a recreated entity has no state at its tombstone
+			return err
+		case folded.GetFailure() == nil:
+			low = middle + 1
+		default:
+			failing = middle
+			failure = folded.Failure
+		}
+	}
+	f := finding{Type: findingUnreadable, Revision: failing, Detail: failure.Message}
+	if failing == t.Carried.GetRevision() {
+		f.Type = findingUnloadable
+		f.Subject = fmt.Sprintf("snapshot of state version %d", t.Carried.GetVersion())
+		f.Remedy = "correct its conversion"
+		if r.writes(t.Carried) {
+			f.Remedy = "increase the state version"
+		}
+		return &foldError{f}
+	}
+	last, err := r.load(ctx, &gestav1.LoadRequest{Key: t.Key, Revision: failing, After: failing - 1, FromEvents: true})
+	if err != nil {
+		return err
+	}
+	for _, e := range last.Task.Events {
+		f.Subject = fmt.Sprintf("%s version %d", e.GetEvent().GetType(), e.GetEvent().GetSchemaVersion())
+	}
+	if field := invalidField.FindString(failure.Message); field != "" {
+		f.Subject += ": " + field
+	}
+	f.Remedy = "the candidate fails to decode or fold it"
+	return &foldError{f}
+}

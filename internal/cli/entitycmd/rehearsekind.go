@@ -1,0 +1,177 @@
+package entitycmd
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/schema"
+)
+
+const (
+	// rehearsalConcurrency limits the entities in flight, and with them the memory and the load on the running build.
+	rehearsalConcurrency = 8
+	// progressLogInterval is the time between progress messages if standard error is not a terminal.
+	progressLogInterval = 10 * time.Second
+	// scanTimeout limits the wait for a node to scan the event versions of a kind.
+	scanTimeout = 10 * time.Minute
+)
+
+// kindRehearsal rehearses the entities of one kind.
+type kindRehearsal struct {
+	server  *client.Client
+	build   candidateBuild
+	kind    string
+	hello   *gestav1.Hello
+	allowed []statePath
+
+	// Set by run before it checks the first entity.
+	declaration *gestav1.EntityKind
+	messages    *schema.Set // the candidate's Protobuf descriptors
+	isServed    bool        // a running build is attached
+}
+
+// run adds the results for all entities, or for a sample if that is not 0, to report.
+func (r *kindRehearsal) run(ctx context.Context, a *command.App, sample uint64, report *rehearsalReport) (err error) {
+	i := slices.IndexFunc(r.hello.Kinds, func(k *gestav1.EntityKind) bool { return k.Name == r.kind })
+	r.declaration = proto.CloneOf(r.hello.Kinds[i])
+	r.declaration.Commands = nil // they would enlarge every request
+	r.messages, err = schema.Parse(r.hello.Descriptors)
+	if err != nil {
+		return err
+	}
+	report.StateVersion = r.declaration.GetState().GetVersion()
+	report.acceptsAnyState = r.allows(nil)
+	progress := command.StartProgress(a.Env, "scanning "+r.kind, "entities")
+	defer progress.Finish()
+	checked, err := r.checkBuild(ctx)
+	if client.CodeOf(err) == client.CodeNotFound {
+		return nil // the kind is new
+	}
+	if err != nil {
+		return err
+	}
+	report.addBuildCheck(checked)
+	r.isServed = len(checked.StateVersions) > 0
+	total, keys, err := r.sampleKeys(ctx, sample, progress)
+	if err != nil {
+		return err
+	}
+	if sample > 0 {
+		report.SampledFrom = total
+		total = uint64(len(keys))
+	}
+	loggedAt := time.Now()
+	return r.checkAll(ctx, keys, func(result entityResult) {
+		report.add(result)
+		done := int64(report.Entities)
+		progress.SetPhase("rehearsing "+r.kind, done, command.FractionOf(done, total))
+		if !a.ErrTerminal && time.Since(loggedAt) >= progressLogInterval {
+			a.Note("rehearsing %s: %s of %s entities", r.kind, display.Thousands(report.Entities), display.Thousands(total))
+			loggedAt = time.Now()
+		}
+	})
+}
+
+// allows reports whether --allow-change covers a path.
+func (r *kindRehearsal) allows(path statePath) bool {
+	return slices.ContainsFunc(r.allowed, func(p statePath) bool { return p.covers(path) })
+}
+
+// checkBuild has the server check the declaration, which takes several calls for a large topic.
+func (r *kindRehearsal) checkBuild(ctx context.Context) (*gestav1.CheckBuildResponse, error) {
+	q := &gestav1.CheckBuildRequest{Kind: r.kind, Declaration: r.declaration, Service: r.hello.Service, Build: r.hello.Build}
+	for started := time.Now(); time.Since(started) < scanTimeout; {
+		checked, err := r.server.CheckBuild(ctx, q)
+		if err != nil || !checked.Scanning {
+			return checked, err
+		}
+	}
+	return nil, errs.New(errs.Unavailable, "the server has not scanned the events of %s within %v; "+
+		"check gesta status, and run the rehearsal again to continue the scan", r.kind, scanTimeout)
+}
+
+// sampleKeys counts the entities, and selects up to n of them with equal probability.
+func (r *kindRehearsal) sampleKeys(ctx context.Context, n uint64, progress *command.Progress) (total uint64, keys []string, err error) {
+	err = r.eachKey(ctx, func(key string) {
+		total++
+		progress.Set(int64(total), -1)
+		slot := rand.N(total)
+		if total <= n {
+			keys = append(keys, key)
+		} else if slot < n {
+			keys[slot] = key
+		}
+	})
+	return total, keys, err
+}
+
+// eachKey calls visit for each entity. A kind without a topic has none.
+func (r *kindRehearsal) eachKey(ctx context.Context, visit func(key string)) error {
+	err := eachStream(ctx, r.server, r.kind, "", func(_, key string) (bool, error) {
+		if key != "" { // a stream may have the empty key, but an entity cannot
+			visit(key)
+		}
+		return true, ctx.Err()
+	})
+	if client.CodeOf(err) == client.CodeNotFound {
+		return nil
+	}
+	return err
+}
+
+// checkAll checks the entities with the given keys, or all if keys is nil. It calls record for one result at a time,
+// and stops at the first error.
+func (r *kindRehearsal) checkAll(parent context.Context, keys []string, record func(entityResult)) error {
+	ctx, fail := context.WithCancelCause(parent)
+	defer fail(nil)
+	queue := make(chan string)
+	var recording sync.Mutex
+	var workers sync.WaitGroup
+	for range r.concurrency() {
+		workers.Go(func() {
+			for key := range queue {
+				result, err := r.checkEntity(ctx, key)
+				if err != nil {
+					fail(err)
+					return
+				}
+				recording.Lock()
+				record(result)
+				recording.Unlock()
+			}
+		})
+	}
+	enqueue := func(key string) {
+		select {
+		case queue <- key:
+		case <-ctx.Done():
+		}
+	}
+	var err error
+	if keys == nil {
+		err = r.eachKey(ctx, enqueue)
+	}
+	for _, key := range keys {
+		enqueue(key)
+	}
+	close(queue)
+	workers.Wait()
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// concurrency returns the number of entities to check at once, within the limits that the candidate has declared.
+func (r *kindRehearsal) concurrency() uint32 {
+	const n = rehearsalConcurrency
+	return min(n, cmp.Or(r.hello.Credit, n), cmp.Or(r.declaration.Concurrency, n))
+}
