@@ -106,7 +106,7 @@ def test_sql_lab_explains(superset):
         ("json_extract(info, '$.code')", "12"),
         ("json_array_length(info -> 'tags')", 1),
         ("info", '{"tags":["gift"],"rush":true,"code":"12"}'),
-        ("cast(total / 3 as decimal(10, 2))", "3.17"),
+        ("cast(total / 3 as decimal(10, 2))", 3.17),
         ("strftime('%d', placed, '+1 hour')", "01"),
         ("count(distinct key) + count(*) filter (where paid) + row_number() over (order by key)", 3),
         ("(select group_concat(quantity, '' order by quantity desc) from lines)", "21"),
