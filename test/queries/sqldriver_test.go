@@ -110,7 +110,7 @@ func TestDriverRefusesWritesAndReportsWarnings(t *testing.T) {
 	})
 }
 
-// untypedServer ignores QueryRequest.typed, as earlier releases do.
+// untypedServer responds without confirming QueryRequest.typed.
 type untypedServer struct {
 	gestav1.UnimplementedQueriesServer
 }
