@@ -33,6 +33,7 @@ type entity struct {
 	queue              commandQueue   // commands waiting to be sent
 	task               *activeTask    // the task in flight
 	loading            *LoadRequest   // the load in progress
+	trimmedAfter       uint64         // the revision after which the last load found events missing
 	decided            commandQueue   // decided but unanswered commands, in order of decision
 	pendingWrites      int            // number of writes in decided without an outcome from the log
 	lastWrite          *command       // the command with the newest of those writes

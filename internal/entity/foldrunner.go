@@ -33,6 +33,7 @@ type fold struct {
 	cacheEntry       *foldCacheEntry // nil for a FoldsOnce handler
 	cachedStart      foldedState     // the cached result that the current attempt continues from, if any
 	skipCached       bool            // the cached result turned out to be unusable
+	trimmedAfter     uint64          // the revision after which the last attempt found events missing
 	noCloserSnapshot bool            // no snapshot is closer to the revision than the cached result
 }
 
@@ -163,7 +164,8 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	case f.finished:
 	case restart:
 		fr.start(f)
-	case l.trimmed() && !(f.fromEvents && f.skipCached): // a fold of all events would only reach the same gap again
+	case l.trimmed() && l.Spec.After != f.trimmedAfter: // reaching the same gap twice means that no snapshot covers it
+		f.trimmedAfter = l.Spec.After
 		f.skipCached = true
 		fr.start(f)
 	case f.fromEvents && !f.call.FromEvents && errs.CodeOf(l.Err) == errs.Trimmed:

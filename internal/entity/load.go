@@ -89,7 +89,8 @@ func (x *executor) loaded(l *LoadRequest) {
 	}
 	l.release()
 	switch {
-	case l.trimmed():
+	case l.trimmed() && l.Spec.After != e.trimmedAfter: // reaching the same gap twice means that no snapshot covers it
+		e.trimmedAfter = l.Spec.After
 		x.out.evictLoaded(l)
 		x.entities.dropSession(e)
 		e.barrier = true
@@ -114,6 +115,7 @@ func (x *executor) loaded(l *LoadRequest) {
 		notify(e.kind.name, l.events, x.now.Sub(l.startedAt))
 	}
 	got := &l.Result
+	e.trimmedAfter = 0
 	e.revision, e.durable, e.deleted, e.tombstone = got.Revision, got.Position, got.Deleted, tombstoneID(got)
 	if l.taskID == 0 && l.warmSession == 0 || got.Deleted {
 		e.snapshotAt = got.Base
