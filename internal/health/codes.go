@@ -68,6 +68,7 @@ const (
 	RollbackLimited          Code = "rollback_limited"
 	CommandsMissing          Code = "commands_missing"
 	SchemaViolated           Code = "schema_violated"
+	NoFittingBuild           Code = "no_fitting_build"
 	StaleSnapshots           Code = "stale_snapshots"
 	RetentionStalled         Code = "retention_stalled"
 	RetentionPaused          Code = "retention_paused"
@@ -138,6 +139,7 @@ var catalog = map[Code]Definition{
 	RollbackLimited:          {"entity", Warning, "keep a build attached that reads these events; deploy a build that reads an event before one that writes it"},
 	CommandsMissing:          {"entity", Warning, "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"},
 	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
+	NoFittingBuild:           {"entity", Error, "start a build of SUBJECT that writes the state version"},
 	StaleSnapshots:           {"entity", Warning, "increase the state version of SUBJECT, and deploy that build"},
 	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
 	RetentionPaused:          {"cluster", Warning, "check the policies, then run gesta topics resume-retention --all, which deletes the expired events"},
