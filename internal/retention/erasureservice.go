@@ -162,7 +162,8 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.validate(ctx, requests); err != nil { // an invalid request must not erase any copy
+	info, err := s.validate(ctx, requests) // an invalid request must not erase any copy
+	if err != nil {
 		return nil, err
 	}
 	omitted := omissions{}
@@ -180,9 +181,23 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	a, renamed := &gestav1.EraseResponse{}, s.o.Lineage.renamedCopies(ctx, q.GetTopic(), all)
 	for i := range all {
 		holders := slices.Concat(erasedWith(copies, &all[i]), omitted[all[i].Key], renamed[i])
-		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", holders))
+		m := erasureMessage(&all[i], "", holders)
+		m.Warning = snapshotWarning(&all[i].Erasure, info.Reads)
+		a.Erasures = append(a.Erasures, m)
 	}
 	return a, nil
+}
+
+// snapshotWarning returns the warning for an erasure that leaves an entity dependent on its snapshot, or nil. reads is
+// TopicInfo.Reads.
+func snapshotWarning(e *event.Erasure, reads *event.SnapshotSelector) *string {
+	if e.Event == "" || e.Key == "" || reads == nil {
+		return nil
+	}
+	warning := fmt.Sprintf("without the erased event, entity %s/%s can be loaded only from a snapshot (%s); "+
+		"a build with another state version must declare how to read that snapshot (old_states), "+
+		"or the entity's commands will fail", e.Topic, e.Key, statesText(reads))
+	return &warning
 }
 
 // parseEraseRequest validates an API request and splits it into one request per stream or event ID.

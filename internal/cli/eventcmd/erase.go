@@ -135,6 +135,9 @@ func (c *EraseCmd) Run(a *command.App) error {
 	noteDiscardedActions(a, all)
 	noteRemainingCopies(a, all)
 	noteMissing(a, all)
+	if len(all) > 0 && all[0].Warning != "" { // single events all belong to one stream
+		a.Note("warning: %s", display.EscapeForTerminal(all[0].Warning))
+	}
 	some := slices.DeleteFunc(all, isMissing)
 	if len(some) == 0 {
 		return nil
