@@ -84,7 +84,7 @@ func TestMisspelledStateField(t *testing.T) {
 		to: {sqlite: {file: f, table: t, upsert: {id: key}, columns: {a: state.total, b: state.totl, c: data.nte}}}}`)
 	for failure, want := range map[error]string{nil: "data.nte state.totl", errors.New("no handler"): "data.nte"} {
 		s := New(Options{Log: oneShard{&newestLog{key: "a", event: &event.Event{ID: "1", Type: "Price", Data: []byte(`{"note": 1}`)}}},
-			StateAfter: func(context.Context, string, string, uint64) (*event.State, error) {
+			StateAfter: func(context.Context, string, string, uint64, *uint32) (*event.State, error) {
 				state := new(event.State)
 				state.Data = []byte(`{"total": 1}`)
 				return state, failure

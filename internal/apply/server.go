@@ -83,8 +83,8 @@ type Options struct {
 	// SnapshotType returns the snapshot type and version that a kind's newest handler writes, or "" if they are
 	// unknown. It may be nil.
 	SnapshotType func(kind string) (state string, version uint32)
-	// StateAfter returns an entity's state after an event. It may be nil.
-	StateAfter func(ctx context.Context, kind, key string, revision uint64) (*event.State, error)
+	// StateAfter returns an entity's state after an event, for a subscription with that state_version. It may be nil.
+	StateAfter func(ctx context.Context, kind, key string, revision uint64, version *uint32) (*event.State, error)
 	// EstimateRemoval estimates what a retention policy would delete now. It may be nil.
 	EstimateRemoval func(ctx context.Context, topic string, k *resource.RetentionPolicy) (Removal, error)
 	// WaitApplied waits briefly until subscriptions and sources run the current resource version. It may be nil.

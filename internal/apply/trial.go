@@ -246,7 +246,7 @@ func (s *Server) testStates(ctx context.Context, t *trial) {
 		if s.StateAfter == nil || eventwire.ViewRecorded(recorded, &v) != nil {
 			return
 		}
-		state, err := s.StateAfter(ctx, string(v.Topic), string(v.Key), v.Revision)
+		state, err := s.StateAfter(ctx, string(v.Topic), string(v.Key), v.Revision, t.spec.StateVersion)
 		if err != nil || state == nil {
 			return
 		}

@@ -21,6 +21,7 @@ type Attached struct {
 func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*Attached, error) {
 	for i := range h.Kinds {
 		h.Kinds[i].migrations = d.cfg.Migrations
+		h.Kinds[i].AllowUnreadable = h.Kinds[i].AllowUnreadable || d.cfg.Refold
 		if err := d.checkCompaction(&h.Kinds[i], h); err != nil {
 			return nil, err
 		}

@@ -21,6 +21,9 @@ type Config struct {
 	// EveryState reports whether a commit may store a snapshot with each of its events, which all nodes must support.
 	// nil means false.
 	EveryState func() bool
+	// Refold makes an edit of a fold take effect when its handler attaches, for development on a single node. Snapshots are
+	// ignored where the history is complete, and each handler takes over its kinds, even if it cannot read all events.
+	Refold bool
 	// Migrations returns the current schema migrations. It may be nil.
 	Migrations func() Migrations
 	// Compaction returns the compaction policy of a kind's topic. If it is nil, topics retain all events.

@@ -341,7 +341,8 @@ func (d *Dispatcher) committed(call *event.Call) {
 func (d *Dispatcher) load(l *LoadRequest) {
 	spec := l.Spec
 	spec.Barrier = l.Barrier
-	if l.Result, l.Err = d.log.Load(d.ctx, spec); l.Err == nil {
+	l.Result, l.Err = d.read(spec, l.binding)
+	if l.Err == nil {
 		l.Err = d.migrate(l)
 	}
 	d.post(func(in *inbox) { in.loaded = append(in.loaded, l) })

@@ -111,6 +111,8 @@ func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
 		f.cacheEntry = fr.cache.get(b, f.call.Key)
 		f.fromEvents = f.fromEvents || f.cacheEntry.stale && !f.trustSnapshots
 		f.chooseBase(&spec, fr.now)
+	case f.call.Background: // the rebuild of a view must not replay events to a FoldsOnce handler
+		f.fromEvents = false
 	}
 	if f.fromEvents {
 		spec.Accept = event.SnapshotSelector{}

@@ -48,6 +48,9 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		b := &binding{attachment: a, kind: k, conf: &h.Kinds[i], profile: newProfile(&h.Kinds[i])}
 		b.process = process{ID: mix(hashOf(p.cfg.IDPrefix) + a.id), Build: h.Build, Profile: b.profile.ID, Unreadable: b.conf.unreadable}
 		a.bindings = append(a.bindings, b)
+		if p.cfg.Refold {
+			k.suspendHandlers()
+		}
 		k.bindings = append(k.bindings, b)
 		k.crashedAt, k.failedTrials = time.Time{}, 0
 		p.rebalance(k)
@@ -168,7 +171,7 @@ func (p *handlerPool) drainIfIdle() {
 // unbind removes a handler from the candidates of its kinds, and moves the work that waits for it to other handlers.
 func (p *handlerPool) unbind(a *Attachment) {
 	for _, b := range a.bindings {
-		b.kind.bindings = slices.DeleteFunc(b.kind.bindings, func(o *binding) bool { return o == b })
+		b.kind.removeHandler(b)
 	}
 	p.reassign(a)
 }

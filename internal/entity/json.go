@@ -71,15 +71,6 @@ func (d *Dispatcher) AllowsRecreate(kind string) bool {
 	return ok && conf.(*KindConfig).AllowRecreate
 }
 
-// StateType returns the type and version of the states that the newest handler of a kind produces, or zero values if no
-// handler has attached for the kind.
-func (d *Dispatcher) StateType(kind string) (state string, version uint32) {
-	if k, ok := d.configs.Load(kind); ok {
-		return k.(*KindConfig).State, k.(*KindConfig).Version
-	}
-	return "", 0
-}
-
 // DescribedEvents returns the Protobuf descriptors of a kind's event types, as sent by its newest handler.
 func (d *Dispatcher) DescribedEvents(kind string) (all []*gestav1.DescribedEvent) {
 	k, ok := d.configs.Load(kind)

@@ -16,6 +16,7 @@ type kind struct {
 	servedSince time.Time          // when the service began serving it on this node
 	conf        *KindConfig        // from the newest binding; nil before the first
 	bindings    []*binding         // one for each attachment that is not draining
+	suspended   []*binding         // earlier handlers, which get no work; see Config.Refold
 	fleet       *fleet             // the handlers on all nodes
 	attached    int                // number of attachments, including draining ones
 	epoch       uint64             // incremented when handlers change, so that entities choose theirs again

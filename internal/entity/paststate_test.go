@@ -368,8 +368,8 @@ func TestSameDataComparesJSONByValue(t *testing.T) {
 		state := func(data string) *event.State {
 			return &event.State{Payload: event.Payload{ContentType: c.contentType, Data: []byte(data)}}
 		}
-		if got := sameData(state(c.a), state(c.b)); got != c.same {
-			t.Errorf("sameData(%q, %q) = %t", c.a, c.b, got)
+		if got := SameData(state(c.a), state(c.b)); got != c.same {
+			t.Errorf("SameData(%q, %q) = %t", c.a, c.b, got)
 		}
 	}
 }

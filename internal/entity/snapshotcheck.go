@@ -105,7 +105,7 @@ func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, er
 		case o == nil:
 			done(true, nil)
 		default:
-			done(!sameVersion(o.State, check.want) || sameData(o.State, check.want), nil)
+			done(!sameVersion(o.State, check.want) || SameData(o.State, check.want), nil)
 		}
 	}
 	fr.active[check] = true
@@ -148,9 +148,9 @@ func errReplay(call *Call, revision uint64) error {
 // sameVersion reports whether two states have the same type and version, so that their data can be compared.
 func sameVersion(a, b *event.State) bool { return a.Type == b.Type && a.Version == b.Version }
 
-// sameData reports whether two states are equal. JSON is compared by value, since imported states and some encoders
+// SameData reports whether two states are equal. JSON is compared by value, since imported states and some encoders
 // differ in key order and whitespace.
-func sameData(a, b *event.State) bool {
+func SameData(a, b *event.State) bool {
 	if bytes.Equal(a.Data, b.Data) {
 		return true
 	}

@@ -45,6 +45,8 @@ type EntityOptions struct {
 	Compaction      func(kind string) entity.Compaction
 	Migrations      func() entity.Migrations
 	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)
+	// Refold is entity.Config.Refold.
+	Refold bool
 
 	// EnableActions prepares the cluster to deliver actions to the given kinds. If it is nil, actions are not
 	// supported.
@@ -225,15 +227,6 @@ func (es *entityService) CompleteState(ctx context.Context, c *entity.Call) erro
 	}
 	c.Outcome.State = s.State
 	return nil
-}
-
-// StateType returns the state type and version written by the kind's newest handler on this node. The type is empty if
-// it is unknown.
-func (es *entityService) StateType(kind string) (state string, version uint32) {
-	if es.dispatcher == nil {
-		return "", 0
-	}
-	return es.dispatcher.StateType(kind)
 }
 
 // DescribedEvents returns the Protobuf message descriptions of a topic's events from the newest handler on this node.

@@ -2,38 +2,90 @@ package gateway
 
 import (
 	"context"
+	"slices"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// SinkStates provides sinks with the states of entities, as JSON.
+// SinkStates provides views and subscriptions with the states of entities, as JSON.
 type SinkStates struct {
 	Gateway *Gateway
 	Caller  Caller
-	// ClusterWrites returns the newest state that a handler of the kind writes on any node.
-	ClusterWrites func(kind string) (state string, version uint32)
+	// Load reads an entity's snapshot and events.
+	Load func(context.Context, event.LoadSpec) (event.LoadResult, error)
 	// Background makes the computation of states yield to commands.
 	Background bool
+	// Refold is entity.Config.Refold.
+	Refold bool
 }
 
-// After returns an entity's state at a revision. It uses the snapshot stored in the commit unless handlers now
-// write a newer version of the state. Otherwise it computes the state, like `gesta state --at`. A sink therefore never
-// sees old state versions mixed with new ones.
+// After returns an entity's state at a revision, in exactly the given version. It uses snapshot, the one stored at that
+// revision, if it has the version, and otherwise a handler that writes it. A nil version selects the highest attached
+// one, or accepts any if no handler is attached.
 func (st SinkStates) After(
-	ctx context.Context, kind, key string, revision uint64, snapshot *event.State,
+	ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32,
 ) (*event.State, error) {
-	if snapshot != nil && !st.IsOutdated(kind, snapshot) {
+	attached := st.Gateway.Deployment(kind).StateVersions
+	if version == nil && len(attached) > 0 {
+		highest := slices.Max(attached)
+		version = &highest
+	}
+	fits := snapshot != nil && (version == nil || snapshot.Version == *version)
+	refolds := st.Refold && version != nil && slices.Contains(attached, *version)
+	if fits && !refolds {
 		if s, ok := st.Gateway.StateAsJSON(kind, snapshot); ok {
 			return s, nil
 		}
 	}
-	o, err := st.Gateway.State(ctx, st.Caller, &StateQuery{Kind: kind, Key: key, Revision: revision, JSON: true, Background: st.Background})
-	return o.State, err
+	return st.compute(ctx, StateQuery{Kind: kind, Key: key, Revision: revision, StateVersion: version, JSON: true})
 }
 
-// IsOutdated reports whether any handler writes a newer version of the state than s. Information about handlers on
-// other nodes may be up to a second old.
-func (st SinkStates) IsOutdated(kind string, s *event.State) bool {
-	newer := func(state string, version uint32) bool { return s.Type == state && s.Version < version }
-	return newer(st.Gateway.StateType(kind)) || newer(st.ClusterWrites(kind))
+// Fold computes an entity's state at a revision from all its events. stale reports whether the same fold contradicts
+// the newest snapshot of that version, on which commands build.
+func (st SinkStates) Fold(
+	ctx context.Context, kind, key string, revision uint64, version uint32,
+) (state *event.State, stale bool, err error) {
+	q := StateQuery{Kind: kind, Key: key, Revision: revision, StateVersion: &version, JSON: true, FromEvents: true}
+	state, err = st.compute(ctx, q)
+	if err != nil || state == nil {
+		return nil, false, err
+	}
+	stale, err = st.contradictsSnapshot(ctx, q, state)
+	return state, stale, err
+}
+
+// contradictsSnapshot compares the newest snapshot with the fold of the events up to it. folded is the result of q.
+func (st SinkStates) contradictsSnapshot(ctx context.Context, q StateQuery, folded *event.State) (bool, error) {
+	loaded, err := st.Load(ctx, event.LoadSpec{
+		Topic: []byte(q.Kind), Key: []byte(q.Key), MaxRevision: q.Revision, MaxBytes: 1,
+		Accept: event.SnapshotSelector{Type: folded.Type, Versions: []uint32{folded.Version}},
+	})
+	if errs.CodeOf(err) == errs.Trimmed {
+		return false, nil
+	}
+	if err != nil || loaded.Snapshot == nil {
+		return false, err
+	}
+	stored, isJSON := st.Gateway.StateAsJSON(q.Kind, loaded.Snapshot)
+	if !isJSON { // only another node has the descriptors, or none
+		stored = loaded.Snapshot
+	}
+	if loaded.Base != q.Revision || !isJSON {
+		q.Revision = loaded.Base
+		q.JSON = isJSON
+		folded, err = st.compute(ctx, q)
+		if err != nil || folded == nil {
+			return false, err
+		}
+	}
+	return !entity.SameData(folded, stored), nil
+}
+
+func (st SinkStates) compute(ctx context.Context, q StateQuery) (*event.State, error) {
+	q.Exact = q.StateVersion != nil
+	q.Background = st.Background
+	o, err := st.Gateway.State(ctx, st.Caller, &q)
+	return o.State, err
 }

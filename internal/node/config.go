@@ -18,6 +18,7 @@ type Config struct {
 	MemoryLimit  int64         // soft memory limit in bytes; 0 derives it from the cache sizes
 	Insecure     bool          // allows non-loopback listeners without TLS
 	Paused       bool          // pauses subscriptions, sources, timers, retention and backups before they start
+	Refold       bool          // see entity.Config.Refold
 	TLSCert      string        // PEM file
 	TLSKey       string        // PEM file
 	TLSMode      string        // whether plaintext is accepted in addition to TLS

@@ -65,6 +65,10 @@ func serverFields() []Field {
 			func(c *Config) *bool { return &c.Insecure }),
 		boolean(Field{Name: "paused", Default: "false", Help: "start with all subscriptions, sources, timers, retention policies and backups paused until they are explicitly resumed. Use this for a copy of a cluster, such as a restored backup, that must not deliver to the original's sinks or take over its replication slots"},
 			func(c *Config) *bool { return &c.Paused }),
+		boolean(Field{Name: "refold", Default: "false", Help: "for development on a single node: apply an edit of fold as soon as its handler " +
+			"attaches. The node ignores snapshots where the history is complete, admits builds that cannot read all events, " +
+			"and rebuilds the kind's views"},
+			func(c *Config) *bool { return &c.Refold }),
 		text(Field{Name: "tls.cert", Kind: Path, Help: "PEM certificate chain for gRPC and HTTP, reloaded when the file changes. Requires tls.key"},
 			func(c *Config) *string { return &c.TLSCert }),
 		text(Field{Name: "tls.key", Kind: Path, Help: "PEM private key for tls.cert"},

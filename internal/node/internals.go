@@ -4,7 +4,6 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/source"
@@ -24,8 +23,8 @@ type Internals struct {
 	Sources       *source.Sources
 	AdminToken    string   // the token in the data directory's admin token file
 	Listeners     []string // the names of the built-in listeners
-	// IsStateOutdated reports whether a handler of the entity kind writes a newer version of the state.
-	IsStateOutdated func(kind string, s *event.State) bool
+	// StateVersions returns the state versions that the handlers of an entity kind write, as far as this node knows.
+	StateVersions func(kind string) []uint32
 }
 
 // Internals returns the node's components, for tests.
@@ -37,6 +36,6 @@ func (n *Node) Internals() Internals {
 	return Internals{
 		Config: n.config, Host: n.engine.host, Health: n.health, Router: n.engine.router, Authn: n.authn, Authorizer: &n.authorizer,
 		Subscriptions: n.subscriptions, Sources: n.sources, AdminToken: n.access.Admin.Token(), Listeners: listeners,
-		IsStateOutdated: n.states.IsOutdated,
+		StateVersions: n.states.Versions,
 	}
 }

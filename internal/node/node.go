@@ -56,7 +56,7 @@ type Node struct {
 	authn        *authn.Server
 	engine       *engine
 	gateway      *gateway.Gateway
-	states       gateway.SinkStates
+	states       entityStates
 	disk         *diskMonitor
 	load         loadTracker
 	breakers     openBreakers
@@ -270,6 +270,7 @@ func (n *Node) openGateway(o *options) {
 			Placement: n.engine.host, Nodes: n.engine.entityPeers(), OtherMembers: n.engine.otherReplicas, LivePeers: n.livePeers,
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Compaction: n.policies.Compaction,
+			Refold:     n.config.Refold,
 			Migrations: func() entity.Migrations { return n.engine.schemas.View() },
 			PendingCommands: func(ctx context.Context, kind string, wanted func(string) bool) ([]string, error) {
 				return n.commands.Pending(ctx, kind, wanted)
@@ -286,8 +287,13 @@ func (n *Node) openGateway(o *options) {
 			ClockShift: n.timerControl.CommandShift(),
 		},
 	})
-	n.states = gateway.SinkStates{Gateway: n.gateway, Caller: subscriptionCaller, ClusterWrites: n.engine.host.WrittenState}
 	n.health.Register(n.rollbackProblems)
+	n.states.SinkStates = gateway.SinkStates{
+		Gateway: n.gateway, Caller: subscriptionCaller, Load: n.engine.router.Load, Refold: n.config.Refold,
+	}
+	if n.config.Refold {
+		n.log.Warn("ignoring snapshots, and rebuilding views whenever a handler attaches; use --refold only for development")
+	}
 	gestav1.RegisterClusterServer(n.gateway.Admin(), n.clusterAdmin())
 	gestav1.RegisterAccessServer(n.gateway.Admin(), n.authn)
 	n.authn.ServePeers(&n.engine.mux)

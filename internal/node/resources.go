@@ -29,14 +29,14 @@ func (n *Node) serveResources(o *options) {
 		TrySink: func(ctx context.Context, s *resource.Subscription, timeout time.Duration) ([]string, error) {
 			return subscription.CheckSink(ctx, o.sinks[s.To.Kind()], s, timeout)
 		},
-		StateAfter: func(ctx context.Context, kind, key string, revision uint64) (*event.State, error) {
+		StateAfter: func(ctx context.Context, kind, key string, revision uint64, version *uint32) (*event.State, error) {
 			l, err := n.engine.router.Load(ctx, event.LoadSpec{Topic: []byte(kind), Key: []byte(key), MaxRevision: revision, SnapshotOnly: true})
 			if err != nil {
 				return nil, err
 			} else if l.Base != revision {
 				l.Snapshot = nil
 			}
-			return n.states.After(ctx, kind, key, revision, l.Snapshot)
+			return n.states.After(ctx, kind, key, revision, l.Snapshot, version)
 		},
 		AllowExtendedSchema: func(ctx context.Context) error {
 			return n.engine.host.Meta().RequireFeatureLevel(ctx, meta.FeatureMirrors,

@@ -69,7 +69,7 @@ func (n *Node) startSubscriptions(o *options) {
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, SchemaView: func() event.SchemaView { return n.engine.schemas.View() },
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.WaitApplied(ctx) },
-		State:            n.states.After, Commands: openEntitySink, Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) },
+		States:           n.states, Commands: openEntitySink, Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) },
 	})
 	n.health.Register(n.subscriptions.HealthCheck())
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)

@@ -11,9 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
@@ -33,7 +31,7 @@ type ViewHost struct {
 	Topic      func(name []byte) (router.Topic, bool)
 	Feed       *feed.Feed
 	Schemas    func() event.SchemaView
-	States     viewStates
+	States     entityStates
 	CheckSpace func() error
 	Peers      peer.Broadcaster
 	Mux        *peer.Mux
@@ -41,6 +39,8 @@ type ViewHost struct {
 	Logger     *slog.Logger
 	// AuthorizeRebuild returns an error unless the caller of a call may rebuild a view of the topic.
 	AuthorizeRebuild func(ctx context.Context, topic string) error
+	// MayRead reports whether the caller of a call may read the topic.
+	MayRead func(ctx context.Context, topic string) bool
 }
 
 // ViewService maintains a node's views.
@@ -70,7 +70,7 @@ func (n *Node) startViews(o *options) (err error) {
 		}
 		return os.RemoveAll(dir)
 	}
-	states := viewStates{n.states, e.host}
+	states := n.states
 	states.Background = true
 	n.views, err = o.views(&ViewHost{
 		Dir: dir, Node: n.ID(), Cluster: func() string { return e.host.Identity().Cluster },
@@ -79,6 +79,9 @@ func (n *Node) startViews(o *options) (err error) {
 		Peers: e.callOthers, Mux: &e.mux, Health: n.health, Logger: n.log.With("part", "views"),
 		AuthorizeRebuild: func(ctx context.Context, topic string) error {
 			return n.access.AuthorizeView(admin.CallerOf(ctx), authz.RebuildViews, topic)
+		},
+		MayRead: func(ctx context.Context, topic string) bool {
+			return n.gateway.Sees(admin.CallerOf(ctx), authz.Read, []byte(topic))
 		},
 	})
 	return err
@@ -164,25 +167,4 @@ func (e *engine) replicaSenders(shard uint32) (all []peer.Sender) {
 		all = slices.Insert(all, at, peer.To(otherNodes{e}, id))
 	}
 	return all
-}
-
-// viewStates provides views with the states of entities.
-type viewStates struct {
-	gateway.SinkStates
-	host *cluster.Host
-}
-
-// Version returns the newest state version that the handlers of a kind write.
-func (s viewStates) Version(kind string) uint32 {
-	_, local := s.Gateway.StateType(kind)
-	_, remote := s.host.WrittenState(kind)
-	return max(local, remote)
-}
-
-// HasHandler reports whether a handler of a kind is attached to any node.
-func (s viewStates) HasHandler(kind string) bool {
-	if local, _ := s.host.EntityOwner(kind, ""); !local {
-		return true
-	}
-	return slices.ContainsFunc(s.Gateway.EntityStats().Serving, func(h entity.Serving) bool { return h.Kind == kind && h.Processes > 0 })
 }

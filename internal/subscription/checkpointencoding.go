@@ -28,6 +28,8 @@ type storedCheckpoint struct {
 	Holds      []storedHold     `json:"held,omitempty"`
 	// SkippedDeletion is Checkpoint.SkippedDeletion.
 	SkippedDeletion int64 `json:"skipped_deletion,omitempty"`
+	// StateVersions is Checkpoint.StateVersions.
+	StateVersions map[string]uint32 `json:"state_versions,omitempty"`
 	// Released lists the holds that have been released.
 	Released []HoldKey `json:"freed,omitempty"`
 }
@@ -60,6 +62,7 @@ func (c *Checkpoint) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte 
 	ch.Position, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached = c.Position.String(), c.Ahead, c.Restart, c.Repeated, c.Reached
 	ch.Applied, ch.Accepted, ch.SkippedDeletion = c.Applied, c.Accepted, c.SkippedDeletion
 	ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes = c.Rewound, c.Earlier, c.Synced, c.Supersedes
+	ch.StateVersions = c.StateVersions
 	for p, h := range c.Holds {
 		if k, ok := known[p]; !ok || k != h {
 			ch.Holds = append(ch.Holds, storedHold{p, h})
@@ -97,6 +100,7 @@ func (c *Checkpoint) Apply(data []byte) error {
 	c.Position, c.Ahead, c.Restart, c.Repeated, c.Reached = at, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached
 	c.Applied, c.Accepted, c.SkippedDeletion = ch.Applied, ch.Accepted, ch.SkippedDeletion
 	c.Rewound, c.Earlier, c.Synced, c.Supersedes = ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes
+	c.StateVersions = ch.StateVersions
 	for _, p := range ch.Released {
 		delete(c.Holds, p)
 	}

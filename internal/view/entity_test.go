@@ -42,13 +42,15 @@ func accounts(snapshotEvery int, version uint32, factor int64) *client.Entity[ac
 }
 
 // serve attaches a handler until stop is called or the test ends.
-func (c *cluster) serve(kind client.Kind) (stop func()) {
+func (c *cluster) serve(kind client.Kind) (stop func()) { return c.serveThrough(c.db, kind) }
+
+func (c *cluster) serveThrough(db *client.Client, kind client.Kind) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	attached := make(chan struct{})
 	onAttach := sync.OnceFunc(func() { close(attached) })
 	var served sync.WaitGroup
 	served.Go(func() {
-		_ = c.db.Serve(ctx, client.Service{Name: "accounts", Kinds: []client.Kind{kind}, OnAttach: func(string) { onAttach() }})
+		_ = db.Serve(ctx, client.Service{Name: "accounts", Kinds: []client.Kind{kind}, OnAttach: func(string) { onAttach() }})
 	})
 	stop = func() { cancel(); served.Wait() }
 	c.t.Cleanup(stop)
@@ -67,12 +69,14 @@ type countedStates struct {
 	m *member
 }
 
-func (s countedStates) After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error) {
+func (s countedStates) After(
+	ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32,
+) (*event.State, error) {
 	s.m.loads.Add(1)
 	if delay := s.m.stateDelay.Load(); delay > 0 {
 		wait(time.Duration(delay))
 	}
-	return s.States.After(ctx, kind, key, revision, snapshot)
+	return s.States.After(ctx, kind, key, revision, snapshot, version)
 }
 
 const balancesView = `{kind: view, name: balances, topic: account, with_state: true, columns: {sum: state.sum, notes: state.notes}}`

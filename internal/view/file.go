@@ -157,7 +157,9 @@ func (s *Store) loadTables(f *file) (tables []*table, err error) {
 			return err
 		}
 		tables = append(tables, t)
-		return json.Unmarshal(row.Column(2).Bytes(), &t.progress)
+		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
+		t.inferVersions()
+		return err
 	})
 	if err != nil {
 		return nil, err

@@ -149,8 +149,7 @@ type observations struct {
 	Fields []presence `json:"fields"`
 	// Unmatched counts the events that were skipped because where failed.
 	Unmatched uint64 `json:"unmatched"`
-	// OldestState is the lowest version of any state, or nil if there was none.
-	OldestState *uint32 `json:"oldest_state"`
+	stateOrigins
 }
 
 func (o *observations) add(more *observations) {
@@ -161,9 +160,7 @@ func (o *observations) add(more *observations) {
 		o.Fields[i] = max(o.Fields[i], p)
 	}
 	o.Unmatched += more.Unmatched
-	if v := more.OldestState; v != nil && (o.OldestState == nil || *v < *o.OldestState) {
-		o.OldestState = v
-	}
+	o.merge(&more.stateOrigins)
 }
 
 // primaryKey returns the columns that identify a row.
@@ -226,8 +223,7 @@ func (m *mapper) mapEvent(r *record) (c change, ok bool) {
 func (m *mapper) mapState(c *change, r *record, state *event.State, failure error) {
 	data := []byte{}
 	if failure == nil {
-		version := state.Version
-		m.add(&observations{OldestState: &version})
+		m.addVersion(state.Version)
 		if state.Data != nil {
 			data = state.Data
 		}

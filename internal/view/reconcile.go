@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// reconcileInterval is how often the inputs without notifications are checked: topics, handlers and the file.
+	// reconcileInterval is how often the inputs without notifications are checked: topics and the file.
 	reconcileInterval = 500 * time.Millisecond
 	// refreshTimeout limits the wait for the meta group, where this node's own copy is an acceptable substitute.
 	refreshTimeout = 2 * time.Second
@@ -30,6 +30,10 @@ func (s *Store) maintain(ctx context.Context) {
 		var requested uint64
 		s.inspect(func() { requested = s.requested })
 		views, _, changed := s.o.Meta.Resources(resource.KindView)
+		var deployed <-chan struct{}
+		if len(views) > 0 {
+			deployed = s.o.States.DeploymentChanged()
+		}
 		if refreshed = err == nil; refreshed {
 			err = errs.Guard(func() error { return s.reconcile(ctx, views) })
 		}
@@ -46,6 +50,7 @@ func (s *Store) maintain(ctx context.Context) {
 		}
 		select {
 		case <-changed:
+		case <-deployed:
 		case <-s.wake:
 		case <-tick:
 		case <-ctx.Done():
@@ -109,32 +114,13 @@ func (s *Store) definitionOf(r *resource.Resource) (definition, error) {
 	}
 	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: s.placementOf(spec.Topic)}
 	d.Schemas = s.o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
-	if spec.WithState {
-		d.StateVersion = s.o.States.Version(spec.Topic)
-	}
 	return d, nil
 }
 
-// tablesOf returns the valid tables of a view: the one that serves queries, and the one that computes the wanted rows. They
-// may be the same, and either may be nil. The caller holds s.mu.
-func (s *Store) tablesOf(want *definition) (serving, current *table) {
-	for _, t := range s.tables {
-		if t.def.Resource != want.Resource || !s.isValid(t) {
-			continue
-		}
-		if t.def.Serving {
-			serving = t
-		}
-		if t.computes(want) {
-			current = t
-		}
-	}
-	return serving, current
-}
-
-// isValid reports whether a table was built from the topic that now has its name. The caller holds s.mu.
+// isValid reports whether a table may be read at all: it was built from the topic that now has its name, and with the
+// newest handler if the node refolds. The caller holds s.mu.
 func (s *Store) isValid(t *table) bool {
-	return !t.foreign && t.def.Topic.equal(s.placementOf(t.plan.topic))
+	return !t.foreign && t.def.Topic.equal(s.placementOf(t.plan.topic)) && !s.isFromEarlierHandler(t)
 }
 
 // assign returns the tables that a view needs.
@@ -143,25 +129,60 @@ func (s *Store) assign(r *resource.Resource) (all []assignment, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var serving, current *table
-	s.inspect(func() { serving, current = s.tablesOf(&want) })
-	if current == nil {
-		if current, err = s.newTable(s.file.lastID+1, want); err != nil {
-			return nil, err
-		}
-		s.file.lastID++
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	chosen := s.selectTables(&want)
+	serving := chosen.serving
+	current, err := s.assignTable(chosen.current, want, chosen.version, serving)
+	if err != nil {
+		return nil, err
 	}
-	next := current.def
-	s.inspect(func() { next.Serving = serving == nil || serving == current || !serving.built() || current.built() })
-	if next.Name = want.Name; s.o.CheckSpace() == nil {
-		next.Spec = want.Spec // only the indexes can differ
-	}
-	if !next.Serving {
+	current.def.Serving = serving == nil || serving == current.t || !serving.built() || current.t.built()
+	if !current.def.Serving {
 		old := serving.def
-		old.Name, old.Superseded = want.Name, true
+		old.Name = want.Name
+		old.Superseded = !serving.computes(&want)
 		all = append(all, assignment{serving, old})
 	}
-	return append(all, assignment{current, next}), nil
+	all = append(all, current)
+	if chosen.successor == nil && chosen.successorVersion == nil {
+		return all, nil
+	}
+	successor, err := s.assignTable(chosen.successor, want, chosen.successorVersion, serving)
+	if err != nil {
+		return nil, err
+	}
+	successor.def.Successor = true
+	return append(all, successor), nil
+}
+
+// assignTable returns the assignment of a table that computes a view in a state version, which may be nil. It creates the
+// table if t is nil. The caller holds s.mu, and sets the table's role.
+func (s *Store) assignTable(t *table, want definition, version *uint32, serving *table) (assignment, error) {
+	next := want
+	if t != nil {
+		next = t.def
+	}
+	next.Name = want.Name
+	next.Serving = false
+	next.Successor = false
+	if version != nil {
+		next.StateVersion = *version
+	}
+	if s.o.CheckSpace() == nil {
+		next.Spec = want.Spec // only the indexes can differ
+	}
+	if t != nil {
+		return assignment{t, next}, nil
+	}
+	next.FromEvents = needsFold(&next, serving) && !s.o.States.Refolds() // a node that refolds uses no snapshots anyway
+	t, err := s.newTable(s.file.lastID+1, next)
+	if err != nil {
+		return assignment{}, err
+	}
+	s.file.lastID++
+	t.lastAttach = s.o.States.Deployment(want.Spec.Topic).LastAttach
+	return assignment{t, next}, nil
 }
 
 // migrate makes the assigned tables the only ones, in one transaction.

@@ -174,7 +174,7 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 			signal(r.store.wake)
 			return false, nil
 		}
-		if m.Dirty || m.Removal < end.Removal {
+		if _, retries := r.pendingRetries(m); retries || m.Dirty || m.Removal < end.Removal {
 			others = append(others, m)
 		}
 	}
@@ -215,7 +215,12 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 	if m.Dirty {
 		err = r.recompute(ctx, m)
 	} else {
+		more, failed := r.retryFailedRows(ctx, m) // a failure must not hold back new events
 		done, err = r.advance(ctx, []member{m}, end)
+		if done && err == nil {
+			done = !more
+			err = failed
+		}
 	}
 	if err != nil {
 		return false, err

@@ -273,6 +273,7 @@ func (n *Snapshot) begin(r *Request) error {
 		}
 		n.changes += t.changes
 		n.Warnings = append(n.Warnings, t.warnings()...)
+		n.Warnings = append(n.Warnings, n.store.stateWarnings(t)...)
 		if !t.built() || r.Stale && t.mayLackRows() {
 			n.Warnings = append(n.Warnings, Warningf(WarnViewIncomplete, "view %s is incomplete: %s", t.def.Name, t.reason()))
 		}
@@ -369,7 +370,7 @@ func (s *Store) Resolve(ctx context.Context, name string, allowed func(topic str
 			if t := s.Catalog().Tables[want.Name]; t != nil && t.t.def.defines(name) {
 				continue
 			}
-			_, current := s.tablesOf(want)
+			current := s.selectTables(want).current
 			if s.reconciled < request {
 				return func() error { return errUnavailable(want.Name, "its table or an index is being created") }
 			} else if cause := cmp.Or(s.invalid[want.Name], s.failure); cause != nil {

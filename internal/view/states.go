@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -50,7 +51,8 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 			return nil, err
 		}
 	}
-	hasHandler := sync.OnceValue(func() bool { return r.store.o.States.HasHandler(m.plan.topic) })
+	var source stateSource
+	r.store.inspect(func() { source = r.store.stateSourceOf(m.table) })
 	var mu sync.Mutex // guards to, wanted, failed and r.slow
 	var failed error
 	r.slow = r.slow && len(wanted) == 0
@@ -64,7 +66,8 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 	}
 	mapOne := func(i int) error {
 		began := time.Now()
-		state, err := r.stateAfter(ctx, records[i], hasHandler)
+		var origins stateOrigins
+		state, err := r.stateAfter(ctx, records[i], source, &origins)
 		took := time.Since(began)
 		mu.Lock()
 		defer mu.Unlock()
@@ -72,10 +75,13 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 		switch {
 		case errs.CodeOf(err) == errs.Gone || err == nil && state == nil:
 			changes[i].clear = true
-		case err == nil || isPermanent(err):
-			to.mapState(&changes[i], records[i], state, err)
+		case err == nil:
+			to.merge(&origins)
+			to.mapState(&changes[i], records[i], state, nil)
+		case isPermanent(err):
+			to.mapState(&changes[i], records[i], nil, rowError(err))
 		default:
-			return withoutData(err)
+			return source.withoutData(err)
 		}
 		if to.bytes > budget {
 			return errBatchTooLarge
@@ -121,23 +127,48 @@ func (r *runner) withoutSuperseded(ctx context.Context, records []*record, wante
 	return newest, nil
 }
 
-// stateAfter returns an entity's state after an event. Unlike a command, it does not wait for a handler to attach, because
-// the runner must remain free to apply removals.
-func (r *runner) stateAfter(ctx context.Context, e *record, hasHandler func() bool) (*event.State, error) {
-	timeout := stateTimeout
-	if r.shared {
-		timeout = sharedStateTimeout
+// stateAfter returns an entity's state after an event, and records in origins what a fold of all events has revealed. Unlike
+// a command, it does not wait for a handler to attach, because the runner must remain free to apply removals.
+func (r *runner) stateAfter(ctx context.Context, e *record, source stateSource, origins *stateOrigins) (*event.State, error) {
+	if !source.fromEvents {
+		return r.stateFromSnapshot(ctx, e, source)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	if !source.hasHandler {
+		origins.LackedHandler = true
+		return r.stateFromSnapshot(ctx, e, source)
+	}
+	deadline := r.stateDeadline()
+	foldCtx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	state, stale, err := r.store.o.States.Fold(foldCtx, string(e.Topic), string(e.Key), e.Revision, *source.version)
+	tooLong := !r.shared && time.Until(deadline) < stateTimeout/4 // each hop gives up a little earlier
+	if err != nil && (isPermanent(err) || tooLong) {
+		origins.LackedHistory = true
+		return r.stateFromSnapshot(ctx, e, source)
+	}
+	origins.StaleSnapshots = stale
+	return state, err
+}
+
+func (r *runner) stateDeadline() time.Time {
+	if r.shared {
+		return time.Now().Add(sharedStateTimeout)
+	}
+	return time.Now().Add(stateTimeout)
+}
+
+// stateFromSnapshot returns the snapshot of an event, or has a handler continue from an earlier one.
+func (r *runner) stateFromSnapshot(ctx context.Context, e *record, source stateSource) (*event.State, error) {
+	ctx, cancel := context.WithDeadline(ctx, r.stateDeadline())
 	defer cancel()
 	loaded, err := r.log.Load(ctx, event.LoadSpec{Topic: e.Topic, Key: e.Key, MaxRevision: e.Revision, SnapshotOnly: true})
 	if err != nil {
 		return nil, err
 	}
-	if loaded.Snapshot == nil && !hasHandler() {
+	if loaded.Snapshot == nil && !source.hasHandler {
 		return nil, errNoHandler
 	}
-	return r.store.o.States.After(ctx, string(e.Topic), string(e.Key), e.Revision, loaded.Snapshot)
+	return r.store.o.States.After(ctx, string(e.Topic), string(e.Key), e.Revision, loaded.Snapshot, source.version)
 }
 
 // isPermanent reports whether the failure to compute a state is due to the entity, so that waiting would not help.
@@ -145,6 +176,8 @@ func isPermanent(err error) bool {
 	switch e := errs.As(err); e.Code {
 	case errs.Trimmed, errs.NotFound, errs.Invalid, errs.Rejected, errs.TooLarge:
 		return true
+	case errs.Unavailable:
+		return e.Details["reason"] == entity.ReasonUnreadable
 	case errs.Internal:
 		return e.Details["reason"] != "" // a failure of the handler, not of this node
 	}
@@ -153,12 +186,16 @@ func isPermanent(err error) bool {
 
 // withoutData returns the cause of a temporary failure to compute a state. It omits the message, which may quote keys and
 // data.
-func withoutData(err error) error {
+func (s stateSource) withoutData(err error) error {
 	e := errs.As(err)
 	reason := e.Details["reason"]
-	if errors.Is(err, errNoHandler) || reason == "no_handler" {
+	lacksHandler := errors.Is(err, errNoHandler) || reason == "no_handler" || reason == entity.ReasonNoFittingBuild
+	switch {
+	case lacksHandler && s.pinned:
+		return missingVersionError{*s.version}
+	case lacksHandler:
 		return errNoHandler
-	} else if reason == "" {
+	case reason == "":
 		reason = string(e.Code)
 	}
 	return errs.New(errs.Unavailable, "cannot get a state from the handler (%s); see gesta status and the handler's log", reason)

@@ -113,6 +113,10 @@ func (s *Store) updateProblems(views []resource.Resource) {
 			}
 		}
 		for _, t := range s.tables {
+			if t.def.Successor { // nothing depends on it yet
+				continue
+			}
+			all = append(all, s.stateProblems(t)...)
 			for _, l := range t.lanes {
 				all = append(all, l.stall.Problems(health.ViewStalled, t.def.Name)...)
 			}
@@ -144,6 +148,8 @@ type Server struct {
 	// AuthorizeRebuild returns an error unless the caller may rebuild a view of the topic, which is empty if the view
 	// does not exist.
 	AuthorizeRebuild func(ctx context.Context, topic string) error
+	// MayRead reports whether the caller may read a topic, and therefore see its keys.
+	MayRead func(ctx context.Context, topic string) bool
 }
 
 var methodList = peer.NewMethod[*gestav1.ListViewsRequest, *gestav1.ListViewsResponse]("views/list")
@@ -163,6 +169,10 @@ func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*ge
 	}
 	if q.GetName() != "" && len(list.Views) == 0 {
 		return nil, s.errNotFound(q.GetName())
+	}
+	// Peers get no keys, because an older one would pass them on without checking the caller.
+	if t := s.Catalog().Tables[q.GetName()]; t != nil && v.MayRead(ctx, t.Topic) {
+		s.inspect(func() { list.Views[0].ErrorKeys = t.t.usage.errorKeys })
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -223,11 +233,16 @@ func (s *Store) status(ctx context.Context, r *resource.Resource) *gestav1.ViewS
 	m := &gestav1.ViewStatus{View: r.Name, Node: s.o.Node, Topic: want.Spec.Topic, State: stateBuilding, Reason: "starting"}
 	var serving *table
 	s.inspect(func() {
-		var current *table
-		serving, current = s.tablesOf(&want)
+		chosen := s.selectTables(&want)
+		current := chosen.current
+		serving = chosen.serving
 		err = cmp.Or(err, s.invalid[r.Name], s.failure)
 		if serving != nil {
-			m.Warnings = Messages(serving.warnings())
+			m.Warnings = slices.Concat(Messages(serving.warnings()), Messages(s.stateWarnings(serving)), chosen.notes())
+		}
+		if serving != nil && len(serving.progress.Versions) > 0 {
+			version := serving.version()
+			m.StateVersion = &version
 		}
 		if current == nil {
 			return
@@ -265,6 +280,7 @@ func (s *Store) status(ctx context.Context, r *resource.Resource) *gestav1.ViewS
 // usage is the measured size of a table.
 type usage struct {
 	rows, bytes, errors uint64
+	errorKeys           []string
 	changes             uint64    // table.changes at the time
 	expires             time.Time // it is reused until then, even if the table changes
 }
@@ -296,6 +312,9 @@ func (s *Store) measure(ctx context.Context, t *table) usage {
 		u.rows, u.errors, u.bytes = uint64(row.Column(0).Int()), uint64(row.Column(1).Int()), uint64(row.Column(2).Int())
 		return nil
 	}, name)
+	if err == nil && u.errors > 0 {
+		u.errorKeys, err = readErrorKeys(conn, name)
+	}
 	if err != nil {
 		return last
 	}

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/peer"
@@ -30,12 +31,17 @@ type Meta interface {
 
 // States provides the states of entities.
 type States interface {
-	// After returns an entity's state at a revision, as JSON. snapshot is the one stored at that revision, or nil.
-	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error)
-	// Version returns the newest state version that the handlers of a kind write.
-	Version(kind string) uint32
-	// HasHandler reports whether a handler of a kind is attached to any node.
-	HasHandler(kind string) bool
+	// After returns an entity's state at a revision, as JSON, in exactly the given version unless that is nil. snapshot is
+	// the one stored at that revision, or nil.
+	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32) (*event.State, error)
+	// Fold computes that state from all events, and reports whether they contradict the entity's newest snapshot.
+	Fold(ctx context.Context, kind, key string, revision uint64, version uint32) (state *event.State, stale bool, err error)
+	// Deployment describes the handlers of a kind on all nodes. It does not block.
+	Deployment(kind string) entity.Deployment
+	// DeploymentChanged returns a channel that is closed when the handlers of any kind change.
+	DeploymentChanged() <-chan struct{}
+	// Refolds reports whether each handler that attaches invalidates all states of its kinds.
+	Refolds() bool
 }
 
 // Options holds the dependencies of a Store.

@@ -13,11 +13,13 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-// table is one build of a view. A view has two while it is being rebuilt.
+// table is one build of a view. A view has several while it is being rebuilt, or while its handlers are being replaced.
 type table struct {
 	id    int64
 	plan  *plan
 	lanes map[uint32]*lane // one for each shard of the topic
+	// lastAttach is Deployment.LastAttach when the table was created, or 0 if it was loaded from the file.
+	lastAttach uint64
 
 	// Reconciliation changes these fields while it holds both file.mu and Store.mu, so either suffices to read them.
 	def     definition
@@ -41,6 +43,8 @@ type lane struct {
 	cause  error  // why the last attempt to advance failed
 	wiped  uint64 // the file contains nothing that the removals up to this one have removed
 	stall  *health.Progress
+
+	retries retryPass
 }
 
 // definition is the stored description of a table.
@@ -53,9 +57,13 @@ type definition struct {
 	Topic    placement     `json:"topic"`
 	// Schemas is the fingerprint of the topic's migrations.
 	Schemas uint64 `json:"schemas"`
-	// StateVersion is the version that the handlers wrote when the build started.
+	// StateVersion is the version that the table is built for; see table.version.
 	StateVersion uint32 `json:"state_version"`
-	// Serving is set if queries read the table, and Superseded if a later build is to replace it.
+	// FromEvents is set if the build folds the events instead of using snapshots.
+	FromEvents bool `json:"from_events,omitempty"`
+	// Successor is set if the table is to take over when the handlers of the view's current version have left.
+	Successor bool `json:"successor,omitempty"`
+	// Serving is set if queries read the table, and Superseded if it has an earlier definition than the view.
 	Serving    bool `json:"serving"`
 	Superseded bool `json:"superseded"`
 }
@@ -123,14 +131,12 @@ func (t *table) built() bool {
 	return !slices.ContainsFunc(t.def.Topic.Shards, func(shard uint32) bool { return !t.progress.Cursors[shard].Built })
 }
 
-// computes reports whether the table has the rows that a definition asks for. The caller holds Store.mu.
+// computes reports whether the table has the rows that a definition asks for, in some state version. The caller holds
+// Store.mu.
 func (t *table) computes(want *definition) bool {
 	a, b := t.def.Spec, want.Spec
 	a.Indexes, a.Search, b.Indexes, b.Search = nil, nil, nil, nil
-	// Comparing with the version at the start as well prevents endless rebuilds while an older handler is attached too.
-	oldest := t.progress.OldestState
-	outdated := want.StateVersion > t.def.StateVersion && oldest != nil && *oldest < want.StateVersion
-	return !outdated && !t.def.Superseded && t.def.Rebuild == want.Rebuild && t.def.Schemas == want.Schemas && reflect.DeepEqual(a, b)
+	return !t.def.Superseded && t.def.Rebuild == want.Rebuild && t.def.Schemas == want.Schemas && reflect.DeepEqual(a, b)
 }
 
 // internal returns the quoted name of one of the table's objects that queries cannot read.

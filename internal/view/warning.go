@@ -13,12 +13,14 @@ type WarningCode string
 
 // The warnings about data.
 const (
-	WarnViewIncomplete   WarningCode = "view_incomplete"
-	WarnRowErrors        WarningCode = "row_errors"
-	WarnSkippedEvents    WarningCode = "skipped_events"
-	WarnMissingField     WarningCode = "missing_field"
-	WarnUnmigratedEvents WarningCode = "unmigrated_events"
-	WarnUnconvertedData  WarningCode = "unconverted_data"
+	WarnViewIncomplete     WarningCode = "view_incomplete"
+	WarnRowErrors          WarningCode = "row_errors"
+	WarnSkippedEvents      WarningCode = "skipped_events"
+	WarnMissingField       WarningCode = "missing_field"
+	WarnMixedStateVersions WarningCode = "mixed_state_versions"
+	WarnStaleSnapshots     WarningCode = "stale_snapshots"
+	WarnUnmigratedEvents   WarningCode = "unmigrated_events"
+	WarnUnconvertedData    WarningCode = "unconverted_data"
 )
 
 // The warnings about a statement.

@@ -19,7 +19,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -380,9 +379,8 @@ func testStatesUseNewestVersion(t *testing.T, n *testcluster.Node, all ...*testc
 	}
 	attachService(t, n, client.Service{Name: "stocks", Kinds: []client.Kind{newer}})
 	move(3)
-	old := &event.State{Payload: event.Payload{Type: "stock"}}
 	testkit.Eventually(t, "all nodes see the newer version", func() bool {
-		return !slices.ContainsFunc(all, func(n *testcluster.Node) bool { return !n.Internals().IsStateOutdated("stock", old) })
+		return !slices.ContainsFunc(all, func(n *testcluster.Node) bool { return !slices.Contains(n.Internals().StateVersions("stock"), 1) })
 	})
 	applySubscription(t, n, "stocks", `{"topic":"stock","from":"start","with_state":true}`)
 	received := make(chan string, 3)

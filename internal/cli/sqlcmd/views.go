@@ -18,7 +18,7 @@ type ViewsCmd struct {
 	List     viewsListCmd     `cmd:"" name:"list" help:"List views with their state, size and lag on each node."`
 	Describe viewsDescribeCmd `cmd:"" name:"describe" help:"Show a view's columns, and its progress and errors on each node."`
 	Wait     viewsWaitCmd     `cmd:"" name:"wait" help:"Wait until every reachable node has built a view. --timeout limits the wait."`
-	Rebuild  viewsRebuildCmd  `cmd:"" name:"rebuild" help:"Build a view again from the log, on every node. The old table serves queries meanwhile."`
+	Rebuild  viewsRebuildCmd  `cmd:"" name:"rebuild" help:"Build a view again from the log, on every node. States are folded from their events. The old table serves queries meanwhile."`
 }
 
 type viewsListCmd struct {
@@ -100,6 +100,12 @@ func (c *viewsDescribeCmd) Run(a *command.App) error {
 		}
 		details = append(details, "rows", display.Thousands(v.Rows), "size", display.BytesText(v.SizeBytes), "lag", display.Count(v.LagEvents, "event"),
 			"errors", display.Count(v.ErrorRows, "row"))
+		if len(v.ErrorKeys) > 0 {
+			details = append(details, "error keys", strings.Join(v.ErrorKeys, ", "))
+		}
+		if v.StateVersion != nil {
+			details = append(details, "state version", fmt.Sprint(*v.StateVersion))
+		}
 		for _, w := range v.Warnings {
 			details = append(details, "warning", w)
 		}
@@ -140,6 +146,7 @@ func (c *viewsWaitCmd) Run(a *command.App) error {
 		if i := slices.IndexFunc(views, func(v client.ViewStatus) bool { return v.State != "ready" }); i >= 0 {
 			pending = strings.TrimSuffix(fmt.Sprintf("on node %s, it is %s: %s", views[i].Node, stateText(views[i]), views[i].Reason), ": ")
 		} else if len(views) > 0 {
+			noteWarnings(a, views)
 			noteUnreachable(a, unreachable)
 			return nil
 		}
@@ -173,6 +180,18 @@ func stateText(v client.ViewStatus) string {
 		return fmt.Sprintf("building (%d%%)", int(100*v.BuildProgress))
 	}
 	return v.State
+}
+
+// noteWarnings prints each distinct warning of the nodes once.
+func noteWarnings(a *command.App, views []client.ViewStatus) {
+	var warnings []string
+	for _, v := range views {
+		warnings = append(warnings, v.Warnings...)
+	}
+	slices.Sort(warnings)
+	for _, w := range slices.Compact(warnings) {
+		a.Note("warning: %s", display.EscapeForTerminal(w))
+	}
 }
 
 func noteUnreachable(a *command.App, nodes []string) {

@@ -15,7 +15,7 @@ func Start(h *node.ViewHost) (node.ViewService, error) {
 		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed,
 		Schemas: h.Schemas, States: h.States, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
 	})
-	server := view.Server{Store: store, AuthorizeRebuild: h.AuthorizeRebuild}
+	server := view.Server{Store: store, AuthorizeRebuild: h.AuthorizeRebuild, MayRead: h.MayRead}
 	gestav1.RegisterViewsServer(h.Gateway.Admin(), server)
 	server.ServePeers(h.Mux)
 	queries := query.New(query.Options{Views: store, Gateway: h.Gateway, Log: h.Router, Topic: h.Topic, Meta: h.Meta, TempDir: h.Dir})

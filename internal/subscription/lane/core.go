@@ -334,6 +334,7 @@ func (c *Core) succeeded(d *Delivery) {
 		c.retries.replayed(d.replay, len(d.items))
 	}
 	c.retries.collectNewer(d.items)
+	c.recordStateVersions(d)
 	var refused uint64
 	if c.progress.affectsRefusals(d) {
 		refused = updateRefusals(&c.progress.Checkpoint, d.items, c.mode.Is(Mirror))

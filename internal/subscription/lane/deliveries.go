@@ -17,6 +17,8 @@ type Delivery struct {
 	Next   []byte
 	// Cancel cancels the call to the sink. The worker sets it.
 	Cancel func()
+	// StateVersions has the highest version of each kind's states in the delivery. The worker sets it.
+	StateVersions map[string]uint32
 
 	items       []*item
 	replay      *replay

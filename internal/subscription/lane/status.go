@@ -27,6 +27,8 @@ type Status struct {
 	Head     uint64
 	// Reached is the offset of the newest delivered event, or 0 if there is none.
 	Reached uint64
+	// StateVersions is Checkpoint.StateVersions.
+	StateVersions map[string]uint32 `json:"-"`
 	// Oldest is the recorded time of the first pending event, excluding Held. It is zero if there is none.
 	Oldest time.Time
 	Counts Counts
@@ -155,6 +157,7 @@ func (c *Core) Status(now time.Time) Status {
 // SetProgress copies the position and holds from a checkpoint.
 func (s *Status) SetProgress(at *subscription.Checkpoint) {
 	s.Position, s.Reached, s.MissedDeletions, s.Held = at.Position, at.Reached, max(restartAt(at, 0), at.SkippedDeletion), nil
+	s.StateVersions = at.StateVersions
 	s.Pending, s.Scanned, s.Oldest = 0, at.Position.Offset, time.Time{}
 	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), subscription.CompareHoldKeys) {
 		h := at.Holds[p]

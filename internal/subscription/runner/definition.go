@@ -276,7 +276,7 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 		}
 	}
 	if s.spec.WithState {
-		pipeline.State = m.opts.State
+		pipeline.State = statesIn(m.opts.States, s.spec.StateVersion)
 	}
 	if s.spec.To.ChiefOfState != nil {
 		pipeline.State = storedSnapshot

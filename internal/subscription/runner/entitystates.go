@@ -12,10 +12,9 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// StateOf returns an entity's state after one of its events. It uses the snapshot in the event's commit (carried, which
-// may be nil) if the handlers still write that format. Otherwise, it folds the events. The state is JSON if possible.
-// The error is Gone if the entity was deleted at that revision, and Unavailable if no handler can compute the state
-// now.
+// StateOf returns an entity's state after one of its events. It uses the snapshot in the event's commit, which may be
+// nil, if that has the subscription's state version. Otherwise, it folds the events. The state is JSON if possible. The
+// error is Gone if the entity was deleted at that revision, and Unavailable if no handler can compute the state now.
 type StateOf func(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error)
 
 // storedSnapshot is the StateOf for sinks that accept snapshots exactly as stored.
@@ -84,6 +83,16 @@ func (w *worker) stateAfter(ctx context.Context, v *eventwire.View) (*event.Stat
 		return nil, nil
 	case err != nil:
 		f := subscription.EntityFailure(err)
+		switch errs.As(err).Details["reason"] {
+		case "unreadable":
+			f.Fault = subscription.FaultEvent
+			f.MayBeOutage = false
+		case "no_fitting_build":
+			kind := string(v.Topic)
+			w.awaitedKind.Store(&kind)
+			f.Fault = subscription.FaultSink
+			f.Partial = true
+		}
 		f.Partial = f.Partial && w.pipeline.Spec.Scope != event.ScopeTopic // the streams of a topic share their handlers
 		f.Message = "cannot compute the entity state after the event: " + f.Message
 		return nil, f

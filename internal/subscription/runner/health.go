@@ -81,6 +81,7 @@ func (m *Subscriptions) HealthCheck() health.Check {
 				p.Cause = fmt.Sprintf("%s (shard %d, lane %d)", p.Cause, r.lane.Shard, r.lane.Number)
 				all = append(all, about(r.name(), p))
 			}
+			all = append(all, m.stateVersionProblems(r)...)
 		}
 		return all
 	}

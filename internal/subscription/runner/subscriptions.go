@@ -64,8 +64,8 @@ type Options struct {
 	SchemaView func() event.SchemaView
 	// Migrations may be nil.
 	Migrations Migrations
-	// State computes an entity's state after an event.
-	State StateOf
+	// States provides the states for subscriptions that set with_state.
+	States States
 	// Commands opens the sink that sends events as commands to entities. id is the subscription's permanent ID,
 	// and log is the value that was passed to Lead.
 	Commands func(id string, s *resource.Subscription, log Log) (subscription.Sink, error)

@@ -97,6 +97,9 @@ type worker struct {
 	tables  atomic.Pointer[tableCatalog] // the catalog of the latest unitReader, for status reports
 	// awaitsRebuild publishes Core.AwaitsRebuild to other goroutines.
 	awaitsRebuild atomic.Bool
+
+	// awaitedKind is the last entity kind for which no attached build wrote the required state version.
+	awaitedKind atomic.Pointer[string]
 }
 
 // command is an operator request that is queued for a lane's core.
@@ -377,6 +380,7 @@ func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 	if err := w.addStates(ctx, events); err != nil {
 		return err
 	}
+	d.StateVersions = stateVersionsOf(events)
 	for i := range events {
 		events[i].Subscription, events[i].Cluster = w.pipeline.Lane.Subscription, w.pipeline.Cluster
 		events[i].View.JSON = w.pipeline.json

@@ -1,0 +1,84 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// States provides the states of entities.
+type States interface {
+	// After is a StateOf for exactly one state version. nil selects the highest attached one.
+	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32) (*event.State, error)
+	// Versions returns the state versions that the attached handlers of a kind write.
+	Versions(kind string) []uint32
+}
+
+// statesIn returns the StateOf for a subscription's state_version.
+func statesIn(states States, version *uint32) StateOf {
+	return func(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error) {
+		return states.After(ctx, kind, key, revision, snapshot, version)
+	}
+}
+
+// stateVersionsOf returns the value of Checkpoint.StateVersions for some events.
+func stateVersionsOf(events []subscription.Event) (versions map[string]uint32) {
+	for i := range events {
+		e := &events[i]
+		if e.State == nil || e.State.Version <= versions[string(e.View.Topic)] {
+			continue
+		}
+		if versions == nil {
+			versions = map[string]uint32{}
+		}
+		versions[string(e.View.Topic)] = e.State.Version
+	}
+	return versions
+}
+
+// stateVersionProblems reports a lane that waits for its pinned state version, or whose version has fallen.
+func (m *Subscriptions) stateVersionProblems(r *laneRunner) (all []health.Problem) {
+	spec := r.sub.spec
+	w, _ := r.Worker()
+	if w == nil || !spec.WithState || spec.To.ChiefOfState != nil {
+		return nil
+	}
+	s := w.monitor.last.Load()
+	if s == nil {
+		return nil
+	}
+	pin := spec.StateVersion
+	if kind := w.awaitedKind.Load(); kind != nil && pin != nil && s.State == subscription.Retrying {
+		if attached := m.opts.States.Versions(*kind); !slices.Contains(attached, *pin) {
+			all = append(all, health.Problem{
+				Code: health.NoFittingBuild, Subject: *kind,
+				Cause:     fmt.Sprintf("subscription %s waits for state version %d, which no attached build writes", r.name(), *pin),
+				Remedy:    "start a build that writes it, change the subscription's state_version, or delete the subscription",
+				Transient: len(attached) == 0, // the handler may be restarting
+			})
+		}
+	}
+	for _, kind := range slices.Sorted(maps.Keys(s.StateVersions)) {
+		versions := m.opts.States.Versions(kind)
+		if pin != nil {
+			versions = []uint32{*pin}
+		}
+		if len(versions) == 0 || slices.Max(versions) >= s.StateVersions[kind] {
+			continue
+		}
+		p := health.Problem{Code: health.SubscriptionRolledBack, Subject: r.name()}
+		p.Cause = fmt.Sprintf("the sink has received states of %s in version %d, but the subscription now uses version %d",
+			kind, s.StateVersions[kind], slices.Max(versions))
+		if _, canRebuild := w.pipeline.TxSink.(subscription.Rebuilder); !canRebuild {
+			p.Remedy = "run gesta subscriptions restart " + r.name() +
+				" --from POINT with a point before the deployment, which delivers all later events again"
+		}
+		all = append(all, p)
+	}
+	return all
+}

@@ -1,0 +1,97 @@
+package view
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// An entity that cannot be folded gets a row with an error, so that the other rows advance. Another build may be able to
+// fold it, so such rows are computed again whenever the handlers change. Unlike dirty streams, they do not block queries.
+
+const (
+	// foldFailure begins the errors that another build may resolve. Rows are found by it, so it must not change.
+	foldFailure = "cannot fold the events: "
+	// retriesPerStep limits how long retries delay new events.
+	retriesPerStep = 64
+	// maxErrorKeys limits the keys in a view's status.
+	maxErrorKeys = 20
+)
+
+// rowError returns the error to store for a permanent failure to compute a state. An entity that has crashed a handler
+// is not retried, because it would crash each new one.
+func rowError(err error) error {
+	e := errs.As(err)
+	if reason := e.Details["reason"]; e.Code == errs.Trimmed || reason == entity.ReasonUnreadable || reason == "handler_failed" {
+		return fmt.Errorf(foldFailure+"%w", err)
+	}
+	return err
+}
+
+// retryPass is the progress of a lane through its failed rows, with one set of handlers.
+type retryPass struct {
+	profiles, lastAttach uint64 // see entity.Deployment
+	lastKey              string
+	done                 bool
+}
+
+// pendingRetries returns the table's current pass, and whether it has work.
+func (r *runner) pendingRetries(m member) (pass retryPass, pending bool) {
+	if !m.plan.withState || !m.Built {
+		return pass, false
+	}
+	r.store.inspect(func() {
+		pass = m.lanes[r.shard].retries
+		pending = m.progress.Errors > 0 && r.store.stateSourceOf(m.table).hasHandler
+	})
+	if d := r.store.o.States.Deployment(m.plan.topic); d.Profiles != pass.profiles || d.LastAttach != pass.lastAttach {
+		pass = retryPass{profiles: d.Profiles, lastAttach: d.LastAttach}
+	}
+	return pass, pending && !pass.done
+}
+
+// retryFailedRows computes the next failed rows again, and reports whether more may remain.
+func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err error) {
+	pass, pending := r.pendingRetries(m)
+	topic, exists := r.store.o.Topic([]byte(m.plan.topic))
+	if !pending || !exists {
+		return false, nil
+	}
+	var name string
+	r.store.inspect(func() { name = m.name() })
+	var keys []string
+	pass.done = true
+	sql := "select key from " + name + " indexed by " + m.internal(" errors") +
+		" where _error is not null and key > ? and instr(_error, ?) order by key limit ?"
+	err = r.query(m.table, sql, func(row *sqlite.Stmt) error {
+		pass.done = false
+		pass.lastKey = row.Column(0).Text()
+		if topic.ShardOf([]byte(pass.lastKey)) == r.shard {
+			keys = append(keys, pass.lastKey)
+		}
+		return nil
+	}, pass.lastKey, `"`+foldFailure, min(r.limit, retriesPerStep))
+	if err == nil && len(keys) > 0 {
+		err = r.recomputeStreams(ctx, m, keys)
+	}
+	if err != nil {
+		return true, err
+	}
+	r.store.mu.Lock()
+	defer r.store.mu.Unlock()
+	m.lanes[r.shard].retries = pass
+	return !pass.done, nil
+}
+
+// readErrorKeys returns the first keys of a table's rows that have an error.
+func readErrorKeys(conn *sqlite.Conn, table string) (keys []string, err error) {
+	sql := "select distinct key from " + sqlite.Quote(table) + " where _error is not null order by key limit ?"
+	err = conn.Query(sql, func(row *sqlite.Stmt) error {
+		keys = append(keys, row.Column(0).Text())
+		return nil
+	}, maxErrorKeys)
+	return keys, err
+}

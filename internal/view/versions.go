@@ -1,0 +1,306 @@
+package view
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/health"
+)
+
+// This file decides which state version each table uses, and which tables a view needs while handlers come and go. See
+// "State versions" in DESIGN.md. Every function that reads a table requires Store.mu.
+
+// stateOrigins records where a table's states have come from.
+type stateOrigins struct {
+	// Versions lists the versions of the states, in the order of their first use.
+	Versions []uint32 `json:"state_versions,omitempty"`
+	// OldestState is the lowest of them. Release 32ad92ea stores and reads only this field.
+	OldestState *uint32 `json:"oldest_state"`
+
+	// The remaining fields describe a build from the events. StaleSnapshots is set if a fold has contradicted a snapshot.
+	StaleSnapshots bool `json:"stale_snapshots,omitempty"`
+	// LackedHandler is set if a snapshot was used because no handler was attached, and LackedHistory if one was used
+	// because the handler could not fold the events.
+	LackedHandler bool `json:"lacked_handler,omitempty"`
+	LackedHistory bool `json:"lacked_history,omitempty"`
+}
+
+func (o *stateOrigins) addVersion(version uint32) {
+	if slices.Contains(o.Versions, version) {
+		return
+	}
+	o.Versions = append(slices.Clip(o.Versions), version) // copies of the progress share the slice
+	oldest := slices.Min(o.Versions)
+	o.OldestState = &oldest
+}
+
+func (o *stateOrigins) merge(more *stateOrigins) {
+	for _, version := range more.Versions {
+		o.addVersion(version)
+	}
+	o.StaleSnapshots = o.StaleSnapshots || more.StaleSnapshots
+	o.LackedHandler = o.LackedHandler || more.LackedHandler
+	o.LackedHistory = o.LackedHistory || more.LackedHistory
+}
+
+// inferVersions completes the progress of a table that release 32ad92ea has written. That release used any version up to
+// the definition's, and replaced the table when a higher one attached.
+func (t *table) inferVersions() {
+	p := &t.progress
+	if p.OldestState == nil || len(p.Versions) > 0 {
+		return
+	}
+	oldest := *p.OldestState
+	p.addVersion(max(t.def.StateVersion, oldest))
+	p.addVersion(oldest)
+}
+
+// version returns the table's own state version.
+func (t *table) version() uint32 {
+	if len(t.progress.Versions) > 0 {
+		return t.progress.Versions[0]
+	}
+	return t.def.StateVersion
+}
+
+func (t *table) isMixed() bool { return len(t.progress.Versions) > 1 }
+
+// attachedVersions returns the state versions that the handlers of a view's topic write, if the view has states.
+func (s *Store) attachedVersions(d *definition) []uint32 {
+	if !d.Spec.WithState {
+		return nil
+	}
+	return s.o.States.Deployment(d.Spec.Topic).StateVersions
+}
+
+// preferredVersion returns t's version if it is attached, and otherwise the highest attached one. It returns nil if there
+// is none. t may be nil.
+func preferredVersion(t *table, attached []uint32) *uint32 {
+	if len(attached) == 0 {
+		return nil
+	}
+	version := slices.Max(attached)
+	if t != nil && slices.Contains(attached, t.version()) {
+		version = t.version()
+	}
+	return &version
+}
+
+// stateSource describes how a table obtains the states of one batch.
+type stateSource struct {
+	version    *uint32 // nil accepts any stored snapshot
+	pinned     bool
+	hasHandler bool // a handler writes the version
+	fromEvents bool
+}
+
+func (s *Store) stateSourceOf(t *table) stateSource {
+	attached := s.attachedVersions(&t.def)
+	source := stateSource{version: preferredVersion(t, attached), pinned: t.def.Spec.StateVersion != nil}
+	if source.pinned || t.def.Successor {
+		version := t.version()
+		source.version = &version
+	}
+	source.hasHandler = source.version != nil && slices.Contains(attached, *source.version)
+	// Commands derive new snapshots from the stale ones, so those would undo the rebuild.
+	source.fromEvents = t.def.FromEvents && (!t.built() || t.progress.StaleSnapshots)
+	return source
+}
+
+// selection holds the roles of a view's existing tables. A table is nil if none fits the role.
+type selection struct {
+	// serving answers queries. current computes the wanted rows, and may be the same table. successor computes them from
+	// another attached version.
+	serving, current, successor *table
+	// version and successorVersion are the state versions of the last two roles, or nil if there is no requirement.
+	version, successorVersion *uint32
+}
+
+// selectTables assigns the roles to the valid tables of a view.
+func (s *Store) selectTables(want *definition) (chosen selection) {
+	var candidates []*table
+	for _, t := range s.tables {
+		if t.def.Resource != want.Resource || !s.isValid(t) {
+			continue
+		}
+		if t.def.Serving {
+			chosen.serving = t
+		}
+		if t.computes(want) && t.def.Serving {
+			candidates = slices.Insert(candidates, 0, t)
+		} else if t.computes(want) {
+			candidates = append(candidates, t)
+		}
+	}
+	attached := s.attachedVersions(want)
+	take := func(version *uint32) *table {
+		i := slices.IndexFunc(candidates, func(t *table) bool { return t.fits(version, attached) })
+		if i < 0 {
+			return nil
+		}
+		t := candidates[i]
+		candidates = slices.Delete(candidates, i, i+1)
+		return t
+	}
+	chosen.version = want.Spec.StateVersion
+	if chosen.version == nil && len(attached) > 0 {
+		chosen.version = preferredVersion(chosen.serving, attached)
+		others := slices.DeleteFunc(slices.Clone(attached), func(v uint32) bool { return v == *chosen.version })
+		chosen.successorVersion = preferredVersion(nil, others)
+	}
+	chosen.current = take(chosen.version)
+	// Without handlers, as just after a restart, it is unknown whether an existing successor is still needed.
+	if chosen.successorVersion != nil || chosen.version == nil {
+		chosen.successor = take(chosen.successorVersion)
+	}
+	return chosen
+}
+
+// fits reports whether the table has the rows of a state version. Any table fits nil.
+func (t *table) fits(version *uint32, attached []uint32) bool {
+	switch {
+	case version == nil:
+		return true
+	case t.isMixed(), t.progress.LackedHandler && slices.Contains(attached, *version):
+		return false
+	case len(t.progress.Versions) == 0 && t.progress.Errors == 0 && t.def.Serving: // it has no rows yet
+		return true
+	}
+	return t.version() == *version
+}
+
+// needsFold reports whether a new table must be built from the events: a rebuild was requested, and the table that serves,
+// which may be nil, has not shown that snapshots will do.
+func needsFold(d *definition, serving *table) bool {
+	if !d.Spec.WithState || d.Rebuild == "" {
+		return false
+	}
+	if serving == nil || serving.def.Rebuild != d.Rebuild || !serving.built() {
+		return true
+	}
+	p := &serving.progress
+	return p.LackedHandler || (p.StaleSnapshots && serving.version() == d.StateVersion)
+}
+
+// isFromEarlierHandler reports whether a handler has attached since the table was created, on a node that refolds.
+func (s *Store) isFromEarlierHandler(t *table) bool {
+	if !t.plan.withState || !s.o.States.Refolds() {
+		return false
+	}
+	d := s.o.States.Deployment(t.plan.topic)
+	pin := t.def.Spec.StateVersion
+	canRebuild := len(d.StateVersions) > 0 && (pin == nil || slices.Contains(d.StateVersions, *pin))
+	return canRebuild && d.LastAttach != t.lastAttach
+}
+
+// stateWarnings describes why the rows of a serving table may not match the states of the application.
+func (s *Store) stateWarnings(t *table) (all []Warning) {
+	if !t.plan.withState {
+		return nil
+	}
+	if conflict := s.versionConflict(t); conflict != "" {
+		all = append(all, Warningf(WarnMixedStateVersions, "view %s %s", t.def.Name, conflict))
+	}
+	// What one view has discovered about the snapshots applies to all that read them.
+	isStale := func(other *table) bool {
+		return other.progress.StaleSnapshots && other.plan.topic == t.plan.topic && other.version() == t.version()
+	}
+	if slices.ContainsFunc(s.tables, isStale) {
+		all = append(all, Warningf(WarnStaleSnapshots, "view %s: %s; increase the state version", t.def.Name, t.staleness()))
+	}
+	return all
+}
+
+// versionConflict describes a serving table whose state version is ambiguous or about to change, and otherwise returns "".
+func (s *Store) versionConflict(t *table) string {
+	if t.isMixed() {
+		return fmt.Sprintf("has rows of state versions %s until it has been built again, which needs a handler",
+			listVersions(t.progress.Versions))
+	}
+	if len(t.progress.Versions) == 0 {
+		return ""
+	}
+	const outdated = "has rows of state version %d until its table for version %d is ready"
+	for _, next := range s.tables {
+		if pin := next.def.Spec.StateVersion; next.def.Resource == t.def.Resource && pin != nil && *pin != t.version() {
+			return fmt.Sprintf(outdated, t.version(), *pin)
+		}
+	}
+	switch attached := s.attachedVersions(&t.def); {
+	case t.def.Spec.StateVersion != nil:
+	case len(attached) > 1:
+		return fmt.Sprintf("uses state version %d on this node, but handlers write versions %s; "+
+			"finish the deployment, or set state_version", t.version(), listVersions(attached))
+	case len(attached) == 1 && attached[0] != t.version():
+		return fmt.Sprintf(outdated, t.version(), attached[0])
+	}
+	return ""
+}
+
+func (t *table) staleness() string {
+	return fmt.Sprintf("snapshots of %s in state version %d differ from the fold of their events, and commands build on them",
+		t.plan.topic, t.version())
+}
+
+// notes describes the builds of a view for its status. They do not concern queries.
+func (chosen *selection) notes() (all []string) {
+	t := chosen.serving
+	if t.progress.LackedHandler {
+		all = append(all, fmt.Sprintf("view %s: the rebuild used snapshots because no handler was attached; "+
+			"it is repeated when one attaches", t.def.Name))
+	}
+	if t.progress.LackedHistory {
+		all = append(all, fmt.Sprintf("view %s: the rebuild used the snapshots of entities whose events have been deleted "+
+			"or could not be folded", t.def.Name))
+	}
+	if next := chosen.successor; next != nil && !next.built() {
+		all = append(all, fmt.Sprintf("view %s: the table for state version %d is not ready: %s",
+			t.def.Name, next.version(), next.reason()))
+	}
+	return all
+}
+
+// stateProblems returns the problems with a table's states.
+func (s *Store) stateProblems(t *table) (all []health.Problem) {
+	attached := s.attachedVersions(&t.def)
+	var missing missingVersionError
+	if errors.As(t.cause(), &missing) {
+		all = append(all, health.Problem{
+			Code: health.NoFittingBuild, Subject: t.plan.topic, Remedy: missingVersionRemedy,
+			Cause:     fmt.Sprintf("view %s waits for state version %d, which no attached build writes", t.def.Name, missing.version),
+			Transient: len(attached) == 0, // the handler may be restarting
+		})
+	}
+	if t.progress.StaleSnapshots && (len(attached) == 0 || slices.Contains(attached, t.version())) {
+		cause := fmt.Sprintf("%s (found by the rebuild of view %s)", t.staleness(), t.def.Name)
+		all = append(all, health.Problem{Code: health.StaleSnapshots, Subject: t.plan.topic, Cause: cause})
+	}
+	if conflict := s.versionConflict(t); conflict != "" && t.def.Serving {
+		all = append(all, health.Problem{
+			Code: health.ViewWarning, Subject: t.def.Name, Cause: "view " + t.def.Name + " " + conflict, Transient: true,
+		})
+	}
+	return all
+}
+
+// missingVersionError is the cause while a pinned view needs a state that no attached handler can compute.
+type missingVersionError struct{ version uint32 }
+
+const missingVersionRemedy = "start a build that writes it, change the view's state_version, or delete the view"
+
+func (e missingVersionError) Error() string {
+	return fmt.Sprintf("no attached build writes state version %d (no_fitting_build); %s", e.version, missingVersionRemedy)
+}
+
+// listVersions formats at least two versions for a message.
+func listVersions(versions []uint32) string {
+	var texts []string
+	for _, v := range slices.Sorted(slices.Values(versions)) {
+		texts = append(texts, strconv.FormatUint(uint64(v), 10))
+	}
+	last := len(texts) - 1
+	return strings.Join(texts[:last], ", ") + " and " + texts[last]
+}
