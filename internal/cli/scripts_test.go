@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -50,6 +51,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("COLUMNS", "80")
 			env.Setenv("GESTA_ADDR", "127.0.0.1:1") // unreachable; each script starts its own server
 			env.Values[serverKey{}] = newTestNode(env.T().(testing.TB))
+			env.Values[tallyKey{}] = new(func())
 			env.Values[terminalKey{}] = &terminal{}
 			history, err := filepath.Abs("demo/history.ndjson.gz")
 			env.Setenv("DEMO_HISTORY", history)
@@ -64,6 +66,7 @@ func TestScripts(t *testing.T) {
 			"bytes":    scriptBytes,
 			"handler":  scriptHandler,
 			"alarms":   scriptAlarms,
+			"tally":    scriptTally,
 			"freeport": scriptFreePort,
 			"ready":    scriptReady,
 			"flip":     scriptFlip,
@@ -154,8 +157,8 @@ func scriptPost(ts *testscript.TestScript, _ bool, args []string) {
 // scriptHandler implements "handler", which attaches the account handler for the rest of the script.
 func scriptHandler(ts *testscript.TestScript, _ bool, _ []string) { serveKind(ts, account.Entity) }
 
-// serveKind attaches a handler for an entity kind until the script ends.
-func serveKind(ts *testscript.TestScript, kind client.Kind) {
+// serveKind attaches a handler for an entity kind until detach is called or the script ends.
+func serveKind(ts *testscript.TestScript, kind client.Kind) (detach func()) {
 	c, err := client.New(client.Options{Addrs: []string{ts.Getenv("GESTA_ADDR")}})
 	ts.Check(err)
 	ctx, stop := context.WithCancel(context.Background())
@@ -163,12 +166,14 @@ func serveKind(ts *testscript.TestScript, kind client.Kind) {
 	go func() {
 		served <- c.Serve(ctx, client.Service{Name: "bank", Kinds: []client.Kind{kind}, OnAttach: func(node string) { attached <- node }})
 	}()
-	ts.Defer(func() {
+	detach = sync.OnceFunc(func() {
 		stop()
 		ts.Check(<-served)
 		ts.Check(c.Close())
 	})
+	ts.Defer(detach)
 	<-attached
+	return detach
 }
 
 // scriptFreePort implements "freeport NAME…", which sets each variable to an unused address.

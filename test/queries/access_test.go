@@ -120,3 +120,19 @@ func TestLosingPermissionEndsQueries(t *testing.T) {
 		reader.fail(client.CodeInvalid, client.Query{SQL: sql})
 	})
 }
+
+func TestErrorKeysRequireReadPermission(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		admin, reader := enforce(start(t))
+		admin.apply("{kind: access, name: observer, subjects: [token:reader], actions: [observe]}")
+		for topic, want := range map[string]string{"loan": "ann", "salary": ""} {
+			admin.apply("{kind: view, name: " + topic + ", topic: " + topic + ", columns: {n: {value: data.n, type: integer}}}")
+			admin.put(topic, "ann", `{"n":"none"}`)
+			admin.query("select * from " + topic)
+			all, _, err := reader.Views(t.Context(), topic)
+			if err != nil || all[0].ErrorRows != 1 || strings.Join(all[0].ErrorKeys, ",") != want {
+				t.Errorf("%s: got %+v, %v; want the keys %q", topic, all, err, want)
+			}
+		}
+	})
+}
