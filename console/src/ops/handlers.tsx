@@ -13,6 +13,7 @@ import { live, slow } from "./queries";
 import { list } from "./reasons";
 
 type Kind = Result<"/v1/entities">["kinds"][number];
+type Handler = Kind["handlers"][number];
 
 const states: Record<string, Health> = {
   ready: { tone: "ok", label: "Ready" },
@@ -59,9 +60,33 @@ export function Handlers() {
   );
 }
 
-function KindPanel({ kind: { name, handlers, commands } }: { kind: Kind }) {
+function stateVersions({ state_version: writes, state_reads: reads }: Handler) {
+  return (
+    <>
+      {writes ?? dash}
+      {reads.length > 0 && <span class="muted"> (reads {reads.join(", ")})</span>}
+    </>
+  );
+}
+
+function eventVersions({ state_version: version, events }: Handler) {
+  if (version === undefined) return dash; // the node runs an older release
+  if (events.length === 0) return <span class="muted">Any</span>;
+  return (
+    <details>
+      <summary>{plural(events.length, "type")}</summary>
+      {events.map(({ name, versions }) => (
+        <div key={name}>
+          {visible(name)} <span class="muted">{versions.join(", ")}</span>
+        </div>
+      ))}
+    </details>
+  );
+}
+
+function KindPanel({ kind: { name, handlers, commands, rollback_limits: limits } }: { kind: Kind }) {
   const builds = new Set(handlers.map(({ build }) => build)).size;
-  const declared = ({ commands: own }: Kind["handlers"][number]) => {
+  const declared = ({ commands: own }: Handler) => {
     const lacking = commands.filter((command) => !own.includes(command));
     if (own.length === 0) return <span class="muted">Any</span>;
     const text = visible(lacking.length > 0 ? `Lacks ${list(lacking)}` : own.join(", "));
@@ -74,6 +99,16 @@ function KindPanel({ kind: { name, handlers, commands } }: { kind: Kind }) {
   );
   return (
     <Panel flush class="handlers" title={name} meta={`${plural(handlers.length, "process", "processes")}${builds > 1 ? `, ${builds} builds` : ""}`} actions={<a href={topicLink(name)}>Events</a>}>
+      {limits.length > 0 && (
+        <Notice tone="warning">
+          <strong>A rollback is limited.</strong> Entities with these events fail unless a build that reads them is attached.
+          <ul>
+            {limits.map((limit) => (
+              <li key={limit}>{visible(limit)}</li>
+            ))}
+          </ul>
+        </Notice>
+      )}
       <Table
         label={`Handlers of ${name}`}
         rows={handlers.map((handler, index) => ({ ...handler, index }))}
@@ -83,7 +118,9 @@ function KindPanel({ kind: { name, handlers, commands } }: { kind: Kind }) {
           { title: "Service", optional: true, cell: ({ service }) => clipped(service) },
           { title: "Build", mono: true, cell: ({ build }) => clipped(build) },
           { title: "Node", optional: true, cell: ({ node }) => clipped(node) },
-          { title: "State", cell: ({ state }) => <Status health={states[state] ?? { tone: "neutral", label: state }} /> },
+          { title: "State version", cell: stateVersions },
+          { title: "Event versions", optional: true, cell: eventVersions },
+          { title: "Status", cell: ({ state }) => <Status health={states[state] ?? { tone: "neutral", label: state }} /> },
           { title: "Commands", grow: true, cell: declared },
         ]}
       />
