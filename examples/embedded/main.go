@@ -37,6 +37,8 @@ var poll = &client.Entity[Count, Vote, Voted]{
 	},
 	Commands: client.Commands[Vote]{"Vote": {}},
 	Events:   client.Events[Voted]{"Voted": {0: {}}},
+
+	StateVersion: 1,
 }
 
 func main() {

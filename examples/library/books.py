@@ -86,6 +86,7 @@ def fold(book: Book, event: Event) -> Book:
 books = Entity(
     "book",
     state=Book,
+    state_version=1,
     commands={"Add": Add, "Lend": Lend, "Shelve": Shelve},
     events={"Added": Added, "Lent": Lent, "Shelved": Shelved},
     decide=decide,

@@ -32,5 +32,12 @@ def fold(claim: Claim, event: Claim) -> Claim:
 
 
 emails = Entity(
-    "email", state=Claim, commands={"Claim": Claim}, events={"Claim": Claim}, decide=decide, fold=fold, strict=True
+    "email",
+    state=Claim,
+    state_version=1,
+    commands={"Claim": Claim},
+    events={"Claim": Claim},
+    decide=decide,
+    fold=fold,
+    strict=True,
 )

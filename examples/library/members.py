@@ -148,6 +148,7 @@ def fold(member: Member, event: Event) -> Member:
 members = Entity(
     "member",
     state=Member,
+    state_version=1,
     commands={"Join": Join, "Borrow": Borrow, "Return": Return, "Remind": Remind, "Leave": Leave},
     events={"Joined": Joined, "Borrowed": Borrowed, "Returned": Returned, "Reminded": Reminded, "Left": Left},
     decide=decide,

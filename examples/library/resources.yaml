@@ -2,6 +2,7 @@ kind: view
 name: books
 topic: book
 with_state: true
+state_version: 1
 columns: {title: state.title, author: state.author, copies: state.copies, available: state.available}
 search: [title]
 ---
@@ -9,12 +10,14 @@ kind: view
 name: members
 topic: member
 with_state: true
+state_version: 1
 columns: {name: state.name, email: state.email, active: state.active}
 ---
 kind: view
 name: loans
 topic: member
 with_state: true
+state_version: 1
 split: state.loans
 columns: {book: item.book, status: item.status, due: {value: item.due, type: timestamp}}
 indexes: [[status, due]]

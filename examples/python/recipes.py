@@ -36,6 +36,7 @@ def decide_wallet(wallet: Wallet, command: Add | Charge, ctx: Context) -> Decisi
 wallets = Entity(
     "wallet",
     state=Wallet,
+    state_version=1,
     commands={"Add": Add, "Charge": Charge},
     events={"Added": Add},
     sends=["order"],
@@ -112,6 +113,7 @@ def fold_order(order: Order, event: Place | Ended) -> Order:
 orders = Entity(
     "order",
     state=Order,
+    state_version=1,
     commands={"Place": Place, "Charged": Charged, "ChargeFailed": ActionFailure, "Expire": Expire},
     events={"Placed": Place, "Ended": Ended},
     sends=["wallet", "order"],
@@ -137,6 +139,7 @@ def decide_address(address: Claim, command: Claim, ctx: Context) -> Decision[Cla
 addresses = Entity(
     "address",
     state=Claim,
+    state_version=1,
     commands={"Claim": Claim},
     events={"Claimed": Claim},
     decide=decide_address,
@@ -175,6 +178,7 @@ def decide_member(member: Member, command: SetEmail, ctx: Context) -> Decision[E
 members = Entity(
     "member",
     state=Member,
+    state_version=1,
     commands={"SetEmail": SetEmail},
     decide=decide_member,
     events={"EmailSet": {0: EmailSetV0, 1: EmailSet}},

@@ -10,7 +10,8 @@ from gestadb.testing import World, given, server
 import recipes
 from recipes import Add, EmailSet, EmailSetV0, Place, SetEmail
 
-RESOURCES = """{kind: view, name: wallets, topic: wallet, with_state: true, columns: {balance: state.balance}}
+RESOURCES = """{kind: view, name: wallets, topic: wallet, with_state: true, state_version: 1,
+  columns: {balance: state.balance}}
 ---
 {kind: subscription, name: statements, topic: wallet, from: start}"""
 

@@ -68,6 +68,8 @@ var Wallets = &client.Entity[Wallet, any, any]{
 		return decision{}, client.Reject("insufficient_funds", "the balance is %d", w.Balance)
 	},
 	Fold: func(w Wallet, event any) Wallet { return Wallet{w.Balance + event.(Add).Amount} },
+
+	StateVersion: 1,
 }
 
 // Transfer moves money between two wallets atomically.
@@ -114,6 +116,8 @@ var Orders = &client.Entity[Order, any, any]{
 		}
 		return Order{o.Place, event.(Ended).Status}
 	},
+
+	StateVersion: 1,
 }
 
 func decideOrder(o Order, command any, about *client.About) (decision, error) {
@@ -171,6 +175,8 @@ var Addresses = &client.Entity[Claim, Claim, any]{
 		return emit(c)
 	},
 	Fold: func(_ Claim, event any) Claim { return event.(Claim) },
+
+	StateVersion: 1,
 }
 
 // Members checks the old address, so that a member cannot release that of another.
@@ -191,6 +197,8 @@ var Members = &client.Entity[Member, SetEmail, any]{
 		}
 		return Member{event.(EmailSet).Email}
 	},
+
+	StateVersion: 1,
 }
 
 // secret is the key of the address hash. An application reads it from its configuration.

@@ -53,7 +53,8 @@ func TestOldEventIsRead(t *testing.T) {
 		When(SetEmail{"a@example.com", "b@example.com"}).Then(EmailSet{"b@example.com"})
 }
 
-const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, columns: {balance: state.balance}}
+const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, state_version: 1,
+  columns: {balance: state.balance}}
 ---
 {kind: subscription, name: statements, topic: wallet, from: start}`
 

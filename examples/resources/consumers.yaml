@@ -10,5 +10,6 @@ kind: subscription
 name: account-search
 topic: account
 with_state: true
+state_version: 1
 to:
   consumers: {}

@@ -48,6 +48,8 @@ var Accounts = &client.Entity[Account, any, any]{
 	Events: client.Events[any]{
 		"EmailRequested": {0: EmailRequested{}}, "EmailChanged": {0: EmailChanged{}}, "EmailRefused": {0: EmailRefused{}},
 	},
+
+	StateVersion: 1,
 }
 
 // decide claims the new address before it frees the old one, so the account keeps its address if the claim fails.

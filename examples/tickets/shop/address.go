@@ -41,6 +41,8 @@ var Addresses = &client.Entity[Address, any, any]{
 	Fold:     Address.fold,
 	Commands: client.Commands[any]{"Claim": Claim{}, "Free": Free{}},
 	Events:   client.Events[any]{"AddressClaimed": {0: AddressClaimed{}}, "AddressFreed": {0: AddressFreed{}}},
+
+	StateVersion: 1,
 }
 
 func (a Address) decide(command any, _ *client.About) (Decision, error) {

@@ -89,6 +89,8 @@ var Orders = &client.Entity[Order, any, any]{
 		"PaymentStarted": {0: PaymentStarted{}}, "PaymentDeclined": {0: PaymentDeclined{}},
 		"OrderPaid": {0: OrderPaid{}}, "OrderExpired": {0: OrderExpired{}}, "OrderRefunded": {0: OrderRefunded{}},
 	},
+
+	StateVersion: 1,
 }
 
 // decide checks the status for every command, because replies and timers can arrive after the order has moved on. Such

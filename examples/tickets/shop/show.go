@@ -52,6 +52,8 @@ var Shows = &client.Entity[Show, any, any]{
 	Events: client.Events[any]{
 		"ShowAnnounced": {0: ShowAnnounced{}}, "SeatsHeld": {0: SeatsHeld{}}, "SeatsReleased": {0: SeatsReleased{}},
 	},
+
+	StateVersion: 1,
 }
 
 func (s Show) decide(command any, about *client.About) (Decision, error) {

@@ -43,6 +43,8 @@ var Wallets = &client.Entity[Wallet, any, any]{
 	Events: client.Events[any]{
 		"WalletToppedUp": {0: WalletToppedUp{}}, "WalletCharged": {0: WalletCharged{}}, "WalletRefunded": {0: WalletRefunded{}},
 	},
+
+	StateVersion: 1,
 }
 
 // decide does not check for duplicates of Charge and Refund, because each action takes effect exactly once.

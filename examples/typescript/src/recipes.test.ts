@@ -7,7 +7,8 @@ import { given, server, world } from "gestadb/testing";
 
 import { addresses, changeEmail, forget, members, orders, topUp, transfer, wallets } from "./recipes.js";
 
-const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, columns: {balance: state.balance}}
+const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, state_version: 1,
+  columns: {balance: state.balance}}
 ---
 {kind: subscription, name: statements, topic: wallet, from: start}`;
 

@@ -10,6 +10,7 @@ const add = z.object({ amount: z.int() });
 export const wallets = entity({
   kind: "wallet",
   strict: true,
+  stateVersion: 1,
   state: z.object({ balance: z.int() }),
   initial: () => ({ balance: 0 }),
   commands: { Add: add, Charge: z.object({ order: z.string(), amount: z.int() }) },
@@ -43,6 +44,7 @@ const place = z.object({ wallet: z.string(), amount: z.int() });
 export const orders = entity({
   kind: "order",
   strict: true,
+  stateVersion: 1,
   state: place.extend({ status: z.string() }),
   initial: () => ({ wallet: "", amount: 0, status: "" }),
   commands: { Place: place, Charged: z.object({}), ChargeFailed: actionFailure, Expire: z.object({}) },
@@ -72,6 +74,7 @@ const claim = z.object({ taken: z.boolean() });
 export const addresses = entity({
   kind: "address",
   strict: true,
+  stateVersion: 1,
   state: claim,
   initial: () => ({ taken: false }),
   commands: { Claim: claim },
@@ -86,6 +89,7 @@ export const addresses = entity({
 export const members = entity({
   kind: "member",
   strict: true,
+  stateVersion: 1,
   state: z.object({ email: z.string() }),
   initial: () => ({ email: "" }),
   commands: { SetEmail: z.object({ old: z.string(), new: z.string() }) },
