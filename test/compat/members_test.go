@@ -25,6 +25,8 @@ func TestSerializedNames(t *testing.T) {
 	forEachReleaseThat(t, release.hasResources, func(t *testing.T, r release) {
 		var recorded map[string][]string
 		r.decode(t, "members.json", &recorded)
+		// These members are parsed without a struct. The transaction tests of package http send each of them.
+		delete(recorded, "server/http.transactionCommand")
 		successors := successorsByName(recorded, structs)
 		for _, name := range unmatched(recorded, structs) {
 			r.report(t, fmt.Sprintf("no struct has the JSON members of %s: %s (the type of that name now has %s); "+
