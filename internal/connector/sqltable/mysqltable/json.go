@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/jsonscan"
 	"github.com/gesta-db/gesta/internal/connector/sqltext"
 )
 
@@ -19,12 +20,7 @@ func JSONTokens(doc []byte) iter.Seq2[int, []byte] {
 		for i, end := 0, 0; i < len(doc); i = end {
 			switch end = i + 1; doc[i] {
 			case '"':
-				for ; end < len(doc) && doc[end] != '"'; end++ {
-					if doc[end] == '\\' {
-						end++
-					}
-				}
-				end = min(end+1, len(doc))
+				end = min(jsonscan.ClosingQuote(doc, i)+1, len(doc))
 			case '-', '0', '1', '2', '3', '4', '5', '6', '7', '8', '9':
 				for end < len(doc) && strings.IndexByte("0123456789.eE+-", doc[end]) >= 0 {
 					end++
