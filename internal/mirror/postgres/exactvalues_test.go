@@ -13,6 +13,9 @@ import (
 func TestMirrorRejectsValuesThatWouldChange(t *testing.T) {
 	db := mirrorDatabase(t)
 	w := db.Mirror(resource.Table{})
+	db.Exec(`create domain code as varchar(3); create domain nested_code as code;
+		create domain price as numeric(5,2); create domain nested_price as price;
+		create domain moment as timestamp(0); create domain nested_moment as moment`)
 	double := tabledef.Type{Kind: tabledef.Float, Native: "double precision", Bits: 64}
 	numeric, timestamp := native(tabledef.Decimal, "numeric"), native(tabledef.Timestamp, "timestamp without time zone")
 	for i, c := range []struct {
@@ -36,6 +39,13 @@ func TestMirrorRejectsValuesThatWouldChange(t *testing.T) {
 		{timestamp, "time", "null", `"20000-01-31 12:00:00"`},
 		{arrayOf(double), "real[]", "[0.5,null]", "[0.5,0.1234567890123]"},
 		{arrayOf(mt.Text), "integer[]", `["7",null]`, `["007"]`},
+		// The length or scale is that of a domain behind another domain or an array.
+		{mt.Text, "nested_code", `"abc"`, `"abcd"`},
+		{numeric, "nested_price", "1.250", "1.255"},
+		{double, "nested_price", "1e+02", "1e-07"},
+		{timestamp, "nested_moment", `"2026-01-31T12:00:00"`, `"2026-01-31T12:00:00.5"`},
+		{arrayOf(mt.Text), "code[]", `["abc",null]`, `["abc "]`},
+		{arrayOf(numeric), "price[]", "[1.25,null]", "[1.255]"},
 	} {
 		def := mt.Define(fmt.Sprint("t", i), 1, mt.Column("id", mt.Integer), mt.Column("v", c.source))
 		db.Exec("create table " + def.Name + " (id integer primary key, v " + c.target + ")")
