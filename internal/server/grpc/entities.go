@@ -44,7 +44,11 @@ type entitiesServer struct {
 // execute serves the unary Execute method.
 func (srv *Server) execute(ctx context.Context, request []byte) (rpc.Encoded, error) {
 	c := &entity.Call{}
-	if err := decodeExecute(request, &c.Request, wire.Names{}, srv.gw.Limits()); err != nil {
+	err := decodeUnary[gestav1.ExecuteRequest](srv, request, func(b []byte) error {
+		c.Request = entity.Request{}
+		return decodeExecute(b, &c.Request, wire.Names{}, srv.gw.Limits())
+	})
+	if err != nil {
 		return rpc.Encoded{}, err
 	}
 	c.Metadata = withTraceparent(ctx, c.Metadata)

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -42,6 +43,23 @@ func rawMethod[Q any](srv *Server, method string, serve rawHandler) grpc.MethodH
 		in.Free()
 		return intercept(ctx, request, info, handle)
 	}
+}
+
+// decodeUnary passes a request of the generated type Q to decode, which it shares with a stream. A stream rejects some
+// valid encodings, such as a map entry with an unknown field. A unary call accepts them, in their canonical form.
+func decodeUnary[Q any](srv *Server, request []byte, decode func([]byte) error) error {
+	if decode(request) == nil {
+		return nil
+	}
+	message := any(new(Q)).(proto.Message)
+	if err := srv.CheckEncoding(request, message); err != nil {
+		return err
+	}
+	canonical, err := proto.Marshal(message)
+	if err != nil {
+		return err
+	}
+	return decode(canonical)
 }
 
 // responseOverhead is the estimated encoded size of a response without its data.

@@ -5,13 +5,19 @@ import (
 	"context"
 	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
 // transact serves the unary Transact method.
 func (srv *Server) transact(ctx context.Context, request []byte) (rpc.Encoded, error) {
-	t, err := decodeTransaction(request, wire.Names{}, srv.gw.Limits())
+	var t *gateway.Transaction
+	err := decodeUnary[gestav1.TransactRequest](srv, request, func(b []byte) (err error) {
+		t, err = decodeTransaction(b, wire.Names{}, srv.gw.Limits())
+		return err
+	})
 	if err != nil {
 		return rpc.Encoded{}, err
 	}
