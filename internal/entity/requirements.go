@@ -145,8 +145,7 @@ func errUnreadable(call *Call, events Unreadable) error {
 // Unreadable lists the event versions of an entity that some build was found unable to read.
 type Unreadable []eventVersion
 
-// eventsDetail is the detail of an error with ReasonMoved that holds an Unreadable, as a JSON object with the versions
-// of each type.
+// eventsDetail is the detail of an error with ReasonMoved that holds an encoded Unreadable.
 const eventsDetail = "event_versions"
 
 // errMoved returns the error for a call that must be routed again, with the requirements that this node has found.
@@ -156,28 +155,45 @@ func errMoved(n requirements) error {
 	if len(n.events) == 0 {
 		return err
 	}
+	return err.With(eventsDetail, n.events.Encode())
+}
+
+// Encode returns a JSON object with the versions of each type, or "" if there are none.
+func (u *Unreadable) Encode() string {
+	if len(*u) == 0 {
+		return ""
+	}
 	byType := map[string][]uint32{}
-	for _, v := range n.events {
+	for _, v := range *u {
 		byType[v.typ] = append(byType[v.typ], v.version)
 	}
 	encoded, _ := json.Marshal(byType) // strings and numbers cannot fail
-	return err.With(eventsDetail, string(encoded))
+	return string(encoded)
 }
 
-// Learn adds the event versions in the details of an error with ReasonMoved. It reports whether any was new, in which
-// case the call can be routed again without a delay.
-func (u *Unreadable) Learn(details map[string]string) bool {
-	var byType map[string][]uint32
-	if details["reason"] != ReasonMoved || json.Unmarshal([]byte(details[eventsDetail]), &byType) != nil {
-		return false
+// Decode adds the versions in a result of Encode.
+func (u *Unreadable) Decode(encoded string) error {
+	if encoded == "" {
+		return nil
 	}
-	known := len(*u)
+	var byType map[string][]uint32
+	if err := json.Unmarshal([]byte(encoded), &byType); err != nil {
+		return err
+	}
 	for typ, versions := range byType {
 		for _, version := range versions {
 			u.add(eventVersion{typ, version})
 		}
 	}
-	return len(*u) > known
+	return nil
+}
+
+// Learn adds the event versions in the details of an error with ReasonMoved. It reports whether any was new, in which
+// case the call can be routed again without a delay.
+func (u *Unreadable) Learn(details map[string]string) bool {
+	known := len(*u)
+	err := u.Decode(details[eventsDetail])
+	return err == nil && len(*u) > known
 }
 
 // add adds the versions that are not listed yet. It does not modify memory that a copy of u may share.

@@ -128,8 +128,10 @@ func (w *simulation) route(call *Call) {
 	call.Forwarded = !local
 	if !local {
 		core = w.nodes[node-1]
+	}
+	if !local && call.Command == "" {
 		known := call.Unreadable
-		call.Unreadable = nil // it is not forwarded
+		call.Unreadable = nil // a state query is forwarded without it
 		defer func() { call.Unreadable = known }()
 	}
 	if revision := w.cluster.revisions[call]; revision > 0 {

@@ -28,11 +28,12 @@ func encodeForwarded(c *entity.Call) ([]byte, error) {
 		size += len(p.Name) + len(p.Value)
 	}
 	body := c.Append(make([]byte, 0, size))
-	if c.Crashes == 0 && len(c.RequestContext) == 0 && c.Receipt == nil && c.Hops == 0 {
+	if c.Crashes == 0 && len(c.RequestContext) == 0 && c.Receipt == nil && c.Hops == 0 && len(c.Unreadable) == 0 {
 		return body, nil
 	}
 	body, err := proto.MarshalOptions{}.MarshalAppend(body, &peerv1.CommandLosses{
 		Losses: uint32(c.Crashes), Aside: c.RequestContext, Receipt: receiptMessage(c.Receipt), Hops: uint32(c.Hops),
+		Unreadable: c.Unreadable.Encode(),
 	})
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "cannot forward command to the node that owns %s/%s: %w", c.Kind, c.Key, err)
@@ -50,7 +51,8 @@ func decodeForwarded(body []byte) (*entity.Call, error) {
 		Receipt: receiptOf(extras.GetReceipt()), Hops: int(extras.GetHops()),
 	}
 	requestErr := c.Read(body, wire.Options{})
-	if err := cmp.Or(extrasErr, requestErr); err != nil {
+	eventsErr := c.Unreadable.Decode(extras.GetUnreadable())
+	if err := cmp.Or(extrasErr, requestErr, eventsErr); err != nil {
 		return nil, errs.New(errs.Invalid, "cannot decode forwarded command: %w", err)
 	}
 	return c, nil

@@ -156,6 +156,21 @@ func TestCommandsFindTheirBuild(t *testing.T) {
 	})
 }
 
+// Only build 1 declares the command's field, and only build 2 reads the entity. Their nodes must not refer to each other.
+func TestRemovedFieldWithNewEvent(t *testing.T) {
+	runBuildRollout(t, func(t *testing.T, r *buildRollout) {
+		r.stopNew()
+		next := newRawBuild(2)
+		next.kind.Commands[0].Fields.Paths = []string{"private"}
+		next.attach(t, r.Node("n2"))
+		r.throughEachNode(2, func(_ *testcluster.Node, db gestav1.EntitiesClient, key string) {
+			wantDecidedBy(t, "2", db, postCommand(key, "Archive", ""))
+			wantDecidedBy(t, "2", db, postCommand(key, "Publish", publicPost))
+			wantDecidedBy(t, "2", db, postCommand(key, "Publish", publicPost), postCommand(key+"tx", "Publish", publicPost))
+		})
+	})
+}
+
 func TestStateReadsFindTheirVersion(t *testing.T) {
 	runBuildRollout(t, func(t *testing.T, r *buildRollout) {
 		r.throughEachNode(4, func(n *testcluster.Node, db gestav1.EntitiesClient, key string) {

@@ -1036,7 +1036,9 @@ type CommandLosses struct {
 	// The receipt to store with the command's events.
 	Receipt *Receipt `protobuf:"bytes,1002,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	// The number of consecutive actions that led to the command.
-	Hops          uint32 `protobuf:"varint,1003,opt,name=hops,proto3" json:"hops,omitempty"`
+	Hops uint32 `protobuf:"varint,1003,opt,name=hops,proto3" json:"hops,omitempty"`
+	// The entity's events that a build was found unable to read, as a JSON object with the versions of each type.
+	Unreadable    string `protobuf:"bytes,1004,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1097,6 +1099,13 @@ func (x *CommandLosses) GetHops() uint32 {
 		return x.Hops
 	}
 	return 0
+}
+
+func (x *CommandLosses) GetUnreadable() string {
+	if x != nil {
+		return x.Unreadable
+	}
+	return ""
 }
 
 // Payload is application data with its content type.
@@ -3019,12 +3028,15 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\fR\x04data\x12\x1d\n" +
 	"\n" +
-	"not_before\x18\x05 \x01(\x03R\tnotBefore\"\x87\x01\n" +
+	"not_before\x18\x05 \x01(\x03R\tnotBefore\"\xa8\x01\n" +
 	"\rCommandLosses\x12\x17\n" +
 	"\x06losses\x18\xe8\a \x01(\rR\x06losses\x12\x15\n" +
 	"\x05aside\x18\xe9\a \x01(\fR\x05aside\x121\n" +
 	"\areceipt\x18\xea\a \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\x12\x13\n" +
-	"\x04hops\x18\xeb\a \x01(\rR\x04hops\"T\n" +
+	"\x04hops\x18\xeb\a \x01(\rR\x04hops\x12\x1f\n" +
+	"\n" +
+	"unreadable\x18\xec\a \x01(\tR\n" +
+	"unreadable\"T\n" +
 	"\aPayload\x12!\n" +
 	"\fcontent_type\x18\x01 \x01(\tR\vcontentType\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x12\n" +
