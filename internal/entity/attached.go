@@ -41,12 +41,13 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 		a, err := c.Attach(h)
 		if err == nil {
 			a.handler = handler
+			var attached context.Context
+			attached, a.cancel = context.WithCancel(d.ctx)
 			for _, b := range a.bindings {
 				b.detectCapabilities(handler)
+				d.group.Go(func() { d.watchUnreadable(attached, b) })
 			}
 			if d.cfg.PendingCommands != nil {
-				var attached context.Context
-				attached, a.cancel = context.WithCancel(d.ctx)
 				d.group.Go(func() { d.watchMissingCommands(attached, a) })
 			}
 		}

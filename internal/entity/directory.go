@@ -71,7 +71,8 @@ func (d *directory) update(k *kind, migrations func() Migrations, now time.Time)
 	}
 	lastAttach := old.LastAttach
 	for _, p := range f.processes {
-		if !slices.Contains(old.processes, p) {
+		isSame := func(other process) bool { return other.ID == p.ID && other.Profile == p.Profile }
+		if !slices.ContainsFunc(old.processes, isSame) {
 			d.attaches++
 			lastAttach = d.attaches
 			attached = attached || !p.assumed

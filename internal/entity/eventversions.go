@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/longlock"
@@ -59,20 +60,17 @@ func (t *topicVersions) add(typ []byte, v uint32, e []byte) {
 	t.seen[eventVersion{string(typ), v}] = event.HasCausationID(e)
 }
 
-// checkReadable scans the topic of kind k, and returns an error that lists the event versions which earlier handlers
-// produced and handler h cannot read. Unreadable events that were appended directly are only logged.
-func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello) error {
-	if k.Events == nil {
-		return nil
-	}
+// findUnreadable scans the topic of kind k, and returns the event versions that its handler cannot read: those that
+// handlers produced, and those that were appended directly.
+func (d *Dispatcher) findUnreadable(ctx context.Context, k *KindConfig) (missing, appendedDirectly Unreadable, err error) {
 	topic := d.versions.forKind(k.Name)
 	topic.mu.Lock()
 	defer topic.mu.Unlock()
 	upTo, err := d.log.Versions(ctx, k.Name, topic.scannedTo, topic.add)
-	if topic.scannedTo = upTo; err != nil {
-		return err
+	topic.scannedTo = upTo
+	if err != nil {
+		return nil, nil, err
 	}
-	var missing, appendedDirectly []eventVersion
 	for v, byHandler := range topic.seen {
 		switch {
 		case k.canLoad([]byte(v.typ), v.version):
@@ -81,6 +79,19 @@ func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello)
 		default:
 			appendedDirectly = append(appendedDirectly, v)
 		}
+	}
+	return missing, appendedDirectly, nil
+}
+
+// checkReadable returns an error that lists the event versions which earlier handlers produced and handler h cannot
+// read. Unreadable events that were appended directly are only logged.
+func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello) error {
+	if k.Events == nil {
+		return nil
+	}
+	missing, appendedDirectly, err := d.findUnreadable(ctx, k)
+	if err != nil {
+		return err
 	}
 	if len(appendedDirectly) > 0 {
 		d.cfg.Logger.Warn("entity topic contains directly appended events that this build cannot read, so it cannot load the affected entities; if they were written by mistake, add them to the handler's ignored events", "kind", k.Name, "build", h.Build, "events", formatVersions(appendedDirectly))
@@ -95,6 +106,47 @@ func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello)
 	}
 	return errs.New(errs.Unsupported, "entity kind %s has events that the handler (build %q of %s) cannot read: %s; declare their versions and handle them in fold, add them to the ignored events, or run a build that reads them; to roll back and let the entities with such events fail, set the kind option allow_unreadable", k.Name, h.Build, h.Service, unreadable).
 		With("kind", k.Name).With("unreadable", unreadable)
+}
+
+// unreadableScanInterval is the delay between the scans of watchUnreadable.
+const unreadableScanInterval = 10 * time.Second
+
+// watchUnreadable tracks the stored events that an attached process cannot read, until ctx is done. It scans while there
+// are any, since a migration can make them readable, and while another build may write some. It continues for
+// restartWindow after that, because a build leaves the fleet before its last decisions are stored.
+func (d *Dispatcher) watchUnreadable(ctx context.Context, b *binding) {
+	unreadable := b.conf.unreadable
+	var scanUntil time.Time
+	for ctx.Err() == nil {
+		changed := d.DeploymentChanged()
+		if unreadable != "" || d.core.directory.fleet(b.conf.Name).mayWriteUnreadable(b.profile) {
+			scanUntil = d.clock.Now().Add(restartWindow)
+		}
+		var nextScan <-chan time.Time
+		if d.clock.Now().Before(scanUntil) {
+			missing, _, err := d.findUnreadable(ctx, b.conf) // after an error, the next scan resumes
+			if found := formatVersions(missing); err == nil && found != unreadable {
+				unreadable = found
+				d.runOnLoop(func(c *Core) { c.setUnreadable(b, found) })
+			}
+			nextScan = time.After(unreadableScanInterval)
+		}
+		select {
+		case <-changed:
+		case <-nextScan:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// setUnreadable records the stored events that a process cannot read, and reports them to the other nodes.
+func (p *handlerPool) setUnreadable(b *binding, unreadable string) {
+	if b.attachment.draining { // it may have left during the scan
+		return
+	}
+	b.process.Unreadable = unreadable
+	p.updateFleet(b.kind)
+	p.publishReport()
 }
 
 // warnRollbackLimits logs the events that attached builds cannot read, and sends a new handler the same warning.

@@ -24,7 +24,7 @@ type process struct {
 	ID      uint64 `json:"id"` // a hash that identifies the attachment in the cluster
 	Build   string `json:"build"`
 	Profile uint64 `json:"profile"`
-	// Unreadable describes the stored events that the build could not read when it attached.
+	// Unreadable describes the stored events that the build cannot read.
 	Unreadable string `json:"unreadable,omitempty"`
 
 	node uint64
@@ -155,6 +155,13 @@ func (f *fleet) visibleTo(call *Call) *fleet {
 		}
 	}
 	return local
+}
+
+// mayWriteUnreadable reports whether any build declares an event version that reader cannot load.
+func (f *fleet) mayWriteUnreadable(reader *profile) bool {
+	return slices.ContainsFunc(f.profiles, func(writer *profile) bool {
+		return writer.ID != reader.ID && reader.unreadable(writer.eventVersions(), f.migrations) != nil
+	})
 }
 
 // rollbackLimits describes the events that attached builds cannot read: those that are stored, and those that another

@@ -270,6 +270,22 @@ func TestOldBuildRestartsAndRollsBack(t *testing.T) {
 	})
 }
 
+// A build that stays attached is reported if a canary has left events that it cannot read.
+func TestWithdrawnCanary(t *testing.T) {
+	runBuildRollout(t, func(t *testing.T, r *buildRollout) {
+		n := r.Node("n3")
+		attached := n.Gateway().Deployment("post").LastAttach
+		db := gestav1.NewEntitiesClient(testcluster.DialGRPC(t, n.Addr()))
+		wantDecidedBy(t, "2", db, postCommand("archived", "Archive", ""))
+		r.stopNew()
+		r.awaitCause("rollback_limited", "not every attached build of post can serve all its entities: "+
+			"build 1 cannot read stored events: Archived version 0")
+		if n.Gateway().Deployment("post").LastAttach != attached {
+			t.Error("the report counted as an attachment")
+		}
+	})
+}
+
 // A quarantine outlasts the processes and the node that caused it, and ends with the build.
 func TestQuarantineHoldsOnEveryNode(t *testing.T) {
 	testkit.Slow(t, "starts a cluster")
