@@ -22,8 +22,8 @@ type Listener struct {
 	// MissingCommands is called with the names of the commands that pending timers or actions use and that no attached
 	// handler of a kind supports, whenever those may have changed. commands is empty if there are none.
 	MissingCommands func(kind, commands string)
-	// FieldDropped is called when a command is sent to a build that does not read all its fields, with the first such
-	// field. It must not retain command without copying it.
+	// FieldDropped is called when a command is sent to a build that does not read all its fields, for each of the
+	// first few. It must not retain command without copying it.
 	FieldDropped func(kind, command, field, build string)
 	// Reported is called with the kinds that this node serves, whenever they or its Report may have changed.
 	Reported func([]Serving)

@@ -109,8 +109,9 @@ func (x *executor) reportDropped(cmd *command) {
 	if chosen.loss == 0 || x.cfg.Listener.FieldDropped == nil {
 		return
 	}
-	if dropped, declared := chosen.binding.profile.dropped(cmd.call); declared {
-		x.cfg.Listener.FieldDropped(cmd.entity.kind.name, cmd.call.Command, dropped.First, chosen.binding.process.Build)
+	dropped, _ := chosen.binding.profile.dropped(cmd.call)
+	for _, path := range dropped.Paths {
+		x.cfg.Listener.FieldDropped(cmd.entity.kind.name, cmd.call.Command, path, chosen.binding.process.Build)
 	}
 }
 

@@ -103,7 +103,7 @@ func (f *fleet) errUnfit(n requirements) error {
 	least := math.MaxInt
 	for _, p := range f.profiles {
 		if dropped, _ := p.dropped(call); dropped.Bytes > 0 && dropped.Bytes < least {
-			field = dropped.First
+			field = dropped.Paths[0]
 			least = dropped.Bytes
 		}
 	}

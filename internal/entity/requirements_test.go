@@ -42,11 +42,11 @@ func (s *harness) assertSentTo(a *Attachment) {
 func TestRoutingByField(t *testing.T) {
 	s := newHarness(t, kindWithCommands("C"))
 	dropped := ""
-	s.core.cfg.Listener.FieldDropped = func(_, _, field, _ string) { dropped = field }
+	s.core.cfg.Listener.FieldDropped = func(_, _, field, _ string) { dropped += field }
 	for _, c := range []struct {
 		handler *Attachment
 		dropped string
-	}{{s.attach(kindWithFields("a", "b")), "c"}, {s.attach(kindWithFields("a")), "b"}, {s.att, ""}} {
+	}{{s.attach(kindWithFields("a", "b")), "c"}, {s.attach(kindWithFields("a")), "bc"}, {s.att, ""}} {
 		for i := range 10 {
 			dropped = ""
 			s.execute(s.newCall(fmt.Sprint(i), `{"a":1,"b":1,"c":1}`, false))

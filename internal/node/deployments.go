@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -57,8 +58,15 @@ func (n *Node) rollbackProblems() (problems []health.Problem) {
 // droppedFieldWindow is how long a dropped field is reported.
 const droppedFieldWindow = 10 * time.Minute
 
-// droppedFields holds the last command of each kind that lost a field on this node.
-type droppedFields struct{ byKind sync.Map }
+// maxDroppedFields limits the fields that are reported for one kind.
+const maxDroppedFields = 8
+
+// droppedFields holds the distinct fields that commands have lost most recently on this node. It keeps several, so that
+// a field which callers always send in vain does not hide a new one.
+type droppedFields struct {
+	mu     sync.Mutex
+	byKind map[string][]droppedField // oldest first
+}
 
 type droppedField struct {
 	command, field, build string
@@ -66,20 +74,41 @@ type droppedField struct {
 }
 
 func (d *droppedFields) record(kind, command, field, build string) {
-	d.byKind.Store(kind, droppedField{strings.Clone(command), field, build, time.Now()})
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.byKind == nil {
+		d.byKind = map[string][]droppedField{}
+	}
+	recent := slices.DeleteFunc(d.byKind[kind], func(f droppedField) bool { return f.command == command && f.field == field })
+	if len(recent) == maxDroppedFields {
+		recent = slices.Delete(recent, 0, 1)
+	}
+	d.byKind[kind] = append(recent, droppedField{strings.Clone(command), field, build, time.Now()})
 }
 
 func (d *droppedFields) problems() (problems []health.Problem) {
-	for key, value := range d.byKind.Range {
-		kind, last := key.(string), value.(droppedField)
-		if time.Since(last.at) >= droppedFieldWindow {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for kind, recent := range d.byKind {
+		var causes []string
+		for _, f := range recent {
+			if time.Since(f.at) < droppedFieldWindow {
+				causes = append(causes, f.describe(kind))
+			}
+		}
+		if causes == nil {
+			delete(d.byKind, kind)
 			continue
 		}
-		subject := sensitive.Subject{Topics: []string{kind}, Read: last.at} // the name comes from the caller's data
-		field := sensitive.Mark(subject, "a field", fmt.Sprintf("the field %.200q", last.field))
-		cause := fmt.Sprintf("command %s of %s was decided without %s, which build %q does not declare",
-			last.command, kind, field, last.build)
+		cause := strings.Join(causes, "; ")
 		problems = append(problems, health.Problem{Code: health.CommandFieldDropped, Subject: kind, Cause: cause})
 	}
 	return problems
+}
+
+func (f *droppedField) describe(kind string) string {
+	subject := sensitive.Subject{Topics: []string{kind}, Read: f.at} // the name comes from the caller's data
+	field := sensitive.Mark(subject, "a field", fmt.Sprintf("the field %.200q", f.field))
+	return fmt.Sprintf("command %s of %s was decided without %s, which build %q does not declare",
+		f.command, kind, field, f.build)
 }

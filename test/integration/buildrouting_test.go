@@ -215,9 +215,11 @@ func TestFieldOfLostBuild(t *testing.T) {
 			_, err = db.Transact(t.Context(), postTransaction(key, postCommand(key, "Publish", publicPost), strict(key, "")))
 			wantErrorWith(t, err, "commands[1]: no attached build")
 			wantDecidedBy(t, "2", db, strict(key, "before"))
-			wantDecidedBy(t, "1", db, postCommand(key, "Publish", privatePost))
+			wantDecidedBy(t, "1", db, postCommand(key, "Publish", `{"csrf":1,"private":true}`))
+			wantDecidedBy(t, "1", db, postCommand(key, "Publish", `{"csrf":1}`))
 		})
-		r.awaitCause("command_field_dropped", `command Publish of post was decided without the field "private", which build "1" does not declare`)
+		const cause = `command Publish of post was decided without the field %q, which build "1" does not declare`
+		r.awaitCause("command_field_dropped", fmt.Sprintf(cause+"; "+cause, "private", "csrf"))
 
 		waited := make(chan error)
 		db := gestav1.NewEntitiesClient(testcluster.DialGRPC(t, r.Node("n1").Addr()))

@@ -42,22 +42,22 @@ func TestScanJSON(t *testing.T) {
 		{"a", `{"\u0061":1}`, ""},
 		{"a", `{"A":1}`, "A"},
 		{"a", `{"b":`, ""},
-		{"a a.b", `{"a":{"b":1,"c":2},"d":3}`, "a.c"},
+		{"a a.b", `{"a":{"b":1,"c":2},"d":3}`, "a.c d"},
 		{"a.b", `{"a":null}`, ""},
 		{"items[].sku", `{"items":[{"sku":1},{"sku":2,"gift":true}]}`, "items[].gift"},
 		{"[][].x", `[[{"x":1}],[{"y":1}]]`, "[][].y"},
 		{"a.b a[].c", `{"a":[{"b":1}]}`, "a[].b"},
 		{"*", `{"a":{"b":1}}`, ""},
 		{"* a.b", `{"z":1,"a":{"c":1}}`, "a.c"},
-		{"byID.*.n", `{"byID":{"x":{"n":1},"y":{"m":1}}}`, "byID.y.m"},
+		{"byID.*.n", `{"byID":{"x":{"n":1},"y":{"m":1},"z":{"m":1}}}`, "byID.*.m"},
 		{`a\.b \* c\[\] \\`, `{"a.b":1,"*":1,"c[]":1,"\\":1,"z":1}`, "z"},
 	} {
 		got := parse(t, c.paths, false).ScanJSON([]byte(c.data))
-		if got.First != c.want || (got.Bytes > 0) != (c.want != "") {
+		if strings.Join(got.Paths, " ") != c.want || (got.Bytes > 0) != (c.want != "") {
 			t.Errorf("paths %q drop %+v of %s, want %q", c.paths, got, c.data, c.want)
 		}
 	}
-	if got := parse(t, "Äb.c", true).ScanJSON([]byte(`{"äB":{"C":1,"d":1}}`)); got.First != "äB.d" {
+	if got := parse(t, "Äb.c", true).ScanJSON([]byte(`{"äB":{"C":1,"d":1}}`)); strings.Join(got.Paths, " ") != "äB.d" {
 		t.Errorf("without regard to case, %+v is dropped", got)
 	}
 }
@@ -91,13 +91,13 @@ func TestMessages(t *testing.T) {
 	s := transmit(t, FromMessage(m.ProtoReflect().Descriptor()))
 	for _, want := range []string{"", "#2.#4.#15"} {
 		data, err := proto.Marshal(m)
-		if got := s.ScanProtobuf(data); err != nil || got.First != want {
+		if got := s.ScanProtobuf(data); err != nil || strings.Join(got.Paths, " ") != want {
 			t.Errorf("dropped %+v, want %q: %v", got, want, err)
 		}
 		command.Payload.ProtoReflect().SetUnknown([]byte{15 << 3, 1})
 	}
 	text := `{"as_json":true,"commands":[{"expectedRevision":1,"metadata":{"a":"b"},"payload":{"new":1}}]}`
-	if got := s.ScanJSON([]byte(text)); got.First != "commands[].payload.new" {
+	if got := s.ScanJSON([]byte(text)); strings.Join(got.Paths, " ") != "commands[].payload.new" {
 		t.Errorf("dropped %+v", got)
 	}
 }

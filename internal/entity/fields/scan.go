@@ -2,6 +2,7 @@ package fields
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,20 +16,31 @@ import (
 type Dropped struct {
 	// Bytes is their approximate size. Unlike their number, it is always lower for a set that keeps more of them.
 	Bytes int
-	// First is the path of the first one. A field of a binary message is named by its number, as in #3.
-	First string
+	// Paths has the first maxDroppedPaths distinct paths. A field of a binary message is named by its number, as in #3.
+	// The key of a map is the caller's data, so it appears as *.
+	Paths []string
 }
+
+const maxDroppedPaths = 8
+
+// wholeField is Dropped.Paths for a field that is itself unknown, relative to that field.
+var wholeField = []string{""}
 
 // add adds what was dropped at or below the field with the given name.
 func (d *Dropped) add(name string, below Dropped) {
-	switch {
-	case d.Bytes > 0:
-	case below.First == "" || strings.HasPrefix(below.First, "[]"):
-		d.First = name + below.First
-	default:
-		d.First = name + "." + below.First
-	}
 	d.Bytes += below.Bytes
+	for _, rest := range below.Paths {
+		if len(d.Paths) == maxDroppedPaths {
+			return
+		}
+		separator := "."
+		if rest == "" || strings.HasPrefix(rest, "[]") {
+			separator = ""
+		}
+		if path := name + separator + rest; !slices.Contains(d.Paths, path) {
+			d.Paths = append(d.Paths, path)
+		}
+	}
 }
 
 // ScanJSON returns the fields of a JSON document that are not in the set. Malformed data and values of an unexpected
@@ -46,11 +58,16 @@ func (s *Set) scanJSON(n *node, value []byte, depth int) (dropped Dropped) {
 	case n.Names != nil && value[0] == '{':
 		members, _ := jsonwalk.Object(value)
 		for name, member, ok := members.Next(); ok; name, member, ok = members.Next() {
-			below := Dropped{Bytes: len(name) + len(member)}
-			if at := s.member(n, name); at != none {
-				below = s.scanJSON(&s.Nodes[at], member, depth-1)
+			at := s.member(n, name)
+			if at == none {
+				dropped.add(string(name), Dropped{Bytes: len(name) + len(member), Paths: wholeField})
+				continue
 			}
-			if below.Bytes > 0 {
+			switch below := s.scanJSON(&s.Nodes[at], member, depth-1); {
+			case below.Bytes == 0:
+			case at == n.Other:
+				dropped.add("*", below)
+			default:
 				dropped.add(string(name), below)
 			}
 		}
@@ -96,7 +113,7 @@ func (s *Set) scanProtobuf(n *node, data []byte, depth int) (dropped Dropped) {
 		var below Dropped
 		switch at := n.Numbers[number]; {
 		case at == none:
-			below.Bytes = length
+			below = Dropped{Bytes: length, Paths: wholeField}
 		case wireType == protowire.BytesType:
 			_, _, tagLength := protowire.ConsumeTag(data)
 			value, _ := protowire.ConsumeBytes(data[tagLength:])
