@@ -59,6 +59,7 @@ type Call struct {
 	Err     error
 
 	canceled atomic.Bool
+	servedBy *KindConfig // of the handler that received the call last, if any
 }
 
 // Cancel marks the call as abandoned by its caller, so that it is not started. A call in progress continues.

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"cmp"
 	"slices"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -41,13 +42,15 @@ type stateVersion struct {
 }
 
 // ConvertToJSON converts the reply and the state in a call's outcome to JSON, if they are Protobuf messages for which
-// the kind's newest handler has sent descriptors. It leaves other payloads unchanged.
+// a handler has sent descriptors. It prefers those of the handler that served the call, because another build may lack
+// some fields. It leaves other payloads unchanged.
 func (d *Dispatcher) ConvertToJSON(call *Call) {
 	conf, ok := d.configs.Load(call.Kind)
 	if !ok {
 		return
 	}
-	kind, o := conf.(*KindConfig), &call.Outcome
+	kind := cmp.Or(call.servedBy, conf.(*KindConfig))
+	o := &call.Outcome
 	if o.Reply != nil {
 		reply := *o.Reply
 		if reply.Type == "" {
@@ -57,7 +60,7 @@ func (d *Dispatcher) ConvertToJSON(call *Call) {
 		o.Reply = &reply
 	}
 	if o.State != nil {
-		if writer, ok := d.writers.Load(stateVersion{call.Kind, o.State.Version}); ok {
+		if writer, ok := d.writers.Load(stateVersion{call.Kind, o.State.Version}); ok && kind.Version != o.State.Version {
 			kind = writer.(*KindConfig)
 		}
 		o.State = &event.State{Version: o.State.Version, Payload: payloadAsJSON(kind.Schema, o.State.Payload)}

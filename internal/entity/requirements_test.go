@@ -6,11 +6,17 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/schema"
 )
 
 // kindWithFields declares the command C with the given fields.
@@ -126,6 +132,27 @@ func TestReadInOtherVersionKeepsSession(t *testing.T) {
 	s.assertSentTo(reader)
 	if task := s.tasks[0]; task.Session != 0 || task.Revision != 1 || len(s.evicts) > 0 {
 		t.Fatalf("task %+v, after %d evictions", task, len(s.evicts))
+	}
+}
+
+// The newest handler can be an old replica that has restarted, and does not know the reply's message.
+func TestReplyUsesDescriptorsOfItsBuild(t *testing.T) {
+	s := newHarness(t, &gestav1.EntityKind{Commands: []*gestav1.CommandType{{Name: "C", ReplyType: "google.protobuf.Int32Value"}}})
+	file := protodesc.ToFileDescriptorProto(wrapperspb.File_google_protobuf_wrappers_proto)
+	descriptors, err := proto.Marshal(&descriptorpb.FileDescriptorSet{File: []*descriptorpb.FileDescriptorProto{file}})
+	if err == nil {
+		s.att.bindings[0].conf.Schema, err = schema.Parse(descriptors)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var d Dispatcher
+	d.configs.Store("k", s.attach(kindWithCommands("Other")).bindings[0].conf)
+	c := s.send("x")
+	c.Outcome.Reply = &event.Payload{ContentType: typeProtobuf, Data: []byte{1 << 3, 7}}
+	d.ConvertToJSON(c)
+	if got := string(c.Outcome.Reply.Data); got != "7" {
+		t.Errorf("the reply is %q", got)
 	}
 }
 

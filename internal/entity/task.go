@@ -122,6 +122,9 @@ func (x *executor) fillTask(e *entity, b *binding, t *Task, active *activeTask) 
 			e.markDecided(cmd)
 			continue
 		}
+		if !cmd.responded {
+			cmd.call.servedBy = b.conf
+		}
 		cmd.phase = phaseInTask
 		active.commands.push(cmd)
 		active.numCommands++
