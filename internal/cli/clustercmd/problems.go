@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
@@ -55,12 +56,19 @@ func (l problemList) summary() string {
 	return strings.Join(parts, ", ")
 }
 
-// check returns an error unless the cluster is known to have no problem.
+// check returns an error unless the cluster is known to have no problem other than advice.
 func (l problemList) check() error {
-	if l.err != nil || len(l.problems) == 0 {
+	failing := slices.DeleteFunc(slices.Clone(l.problems), isAdvice)
+	if l.err != nil || len(failing) == 0 {
 		return l.err
 	}
-	return errs.New(errs.Conflict, "the cluster has %s", display.Count(uint64(len(l.problems)), "problem"))
+	return errs.New(errs.Conflict, "the cluster has %s", display.Count(uint64(len(failing)), "problem"))
+}
+
+// isAdvice reports whether a correct application can cause a problem, by adding an event or by sending a field that it
+// does not need. A rollout that waits for --check would otherwise never finish.
+func isAdvice(p client.Problem) bool {
+	return p.Code == "rollback_limited" || p.Code == "command_field_dropped"
 }
 
 // actionReasons returns the causes of the problems with actions, which scripts expect among a status's reasons.
