@@ -91,8 +91,10 @@ func TestFilterError(t *testing.T) {
 	testkit.Slow(t, "waits for minutes of virtual time")
 	inVirtualTime(t, func(s *site) {
 		s.apply("{kind: subscription, name: x, topic: orders, where: data.total > 1, to: {consumers: {}}}")
-		s.must(s.append(s.t.Context(), "orders", 0, eventData))
-		s.awaitOnly(health.SubscriptionFilterFailed, "could not be evaluated: 1")
+		for count := 1; count <= 3; count++ { // the later events arrive while the lane is idle
+			s.must(s.append(s.t.Context(), "orders", count, eventData))
+			s.awaitOnly(health.SubscriptionFilterFailed, fmt.Sprint("could not be evaluated: ", count))
+		}
 	})
 }
 

@@ -255,6 +255,7 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 	// These two sinks accept only commands and known event types. In the outbox, a tombstone releases an erased pair.
 	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil || s.deliversActions()
 	where := &condition{topics: pipeline.reads, all: one, migrator: pipeline.migrator, removals: spec.Removals}
+	where.failed = make(chan struct{}, 1)
 	if s.spec.Lanes > 1 {
 		where.inLane = func(key []byte) bool { return s.delivers(lane, key) }
 	}

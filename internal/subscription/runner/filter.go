@@ -35,6 +35,8 @@ type condition struct {
 
 	errorsMu     sync.Mutex // separate from mu, so that a slow evaluation does not block status requests
 	filterErrors lane.FilterErrors
+	// failed is signaled after each error, because an event that does not match would not wake an idle worker.
+	failed chan struct{}
 }
 
 // maxErrorTypes limits the length of FilterErrors.Types.
@@ -104,6 +106,15 @@ func (c *condition) recordError(v *eventwire.View, reason error) {
 	if t := string(v.Type); len(u.Types) < maxErrorTypes && !slices.Contains(u.Types, t) {
 		u.Types = append(u.Types, t)
 	}
+	signal(c.failed)
+}
+
+// filterFailed returns the channel that is signaled after a filter error. It is nil if the lane has no filter.
+func (s *Pipeline) filterFailed() <-chan struct{} {
+	if c, is := s.Spec.Where.(*condition); is {
+		return c.failed
+	}
+	return nil
 }
 
 // filterErrors returns the lane's filter errors. Types is append-only, so it need not be copied.

@@ -174,6 +174,7 @@ func (w *worker) wait(ctx context.Context, timer <-chan time.Time) {
 		case apply = <-w.in:
 		case <-w.results.ready:
 			apply = w.settle
+		case <-w.pipeline.filterFailed():
 		case <-timer:
 		case <-ctx.Done():
 		}
