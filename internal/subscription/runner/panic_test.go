@@ -72,6 +72,12 @@ func (b *panicInjector) MatchStrict([]byte, *eventwire.View) (bool, error) {
 	return true, b.enter("where")
 }
 
+func (b *panicInjector) After(context.Context, string, string, uint64, *event.State, *uint32) (*event.State, error) {
+	return &event.State{}, b.enter("state")
+}
+
+func (b *panicInjector) Versions(string) []uint32 { return []uint32{0} }
+
 func (b *panicInjector) Close() { _ = b.enter("close") }
 
 // Write counts the stacks in the log.
@@ -95,10 +101,8 @@ func (b *panicInjector) lead(t *testing.T, d *fakeResources, log *subscriptionte
 				return subscription.OpenedSink{Sink: b}, nil
 			},
 		},
-		Compile: func(string) (Condition, error) { return b, b.enter("compile") },
-		State: func(context.Context, string, string, uint64, *event.State) (*event.State, error) {
-			return &event.State{}, b.enter("state")
-		},
+		Compile:    func(string) (Condition, error) { return b, b.enter("compile") },
+		States:     b,
 		ShardState: func(uint32) (uint64, bool) { return 0, false },
 	})
 	go m.Lead(t.Context(), 1, log)
