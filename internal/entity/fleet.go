@@ -22,6 +22,7 @@ type fleet struct {
 // process is a handler of a kind on some node. Its JSON form is part of the peer protocol.
 type process struct {
 	ID      uint64 `json:"id"` // a hash that identifies the attachment in the cluster
+	Name    string `json:"name"`
 	Build   string `json:"build"`
 	Profile uint64 `json:"profile"`
 	// Unreadable describes the stored events that the build cannot read.
@@ -184,12 +185,12 @@ func (f *fleet) rollbackLimits() (limits []string) {
 	return slices.Compact(limits)
 }
 
-// describe names the builds that have a profile, for a message.
+// describe names the builds that have a profile, for a message. A build without a name is identified by its processes.
 func (f *fleet) describe(profile uint64) string {
 	var names []string
 	for _, p := range f.processes {
 		if p.Profile == profile {
-			names = append(names, cmp.Or(p.Build, "(unnamed)"))
+			names = append(names, cmp.Or(p.Build, "of process "+p.Name))
 		}
 	}
 	slices.Sort(names)

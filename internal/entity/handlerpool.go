@@ -46,7 +46,10 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		k.service = h.Service
 		k.attached++
 		b := &binding{attachment: a, kind: k, conf: &h.Kinds[i], profile: newProfile(&h.Kinds[i])}
-		b.process = process{ID: mix(hashOf(p.cfg.IDPrefix) + a.id), Build: h.Build, Profile: b.profile.ID, Unreadable: b.conf.unreadable}
+		b.process = process{
+			ID: mix(hashOf(p.cfg.IDPrefix) + a.id), Name: a.name, Build: h.Build,
+			Profile: b.profile.ID, Unreadable: b.conf.unreadable,
+		}
 		a.bindings = append(a.bindings, b)
 		if p.cfg.Refold {
 			k.suspendHandlers()

@@ -197,6 +197,15 @@ func TestRestartWindow(t *testing.T) {
 	}
 }
 
+func TestRollbackLimitOfUnnamedBuilds(t *testing.T) {
+	s := newHarness(t, kindWithEventVersions(0))
+	writer := s.attach(kindWithEventVersions(0, 1))
+	want := fmt.Sprintf("[build of process %s cannot read E version 1, which build of process %s may write]", s.att.name, writer.name)
+	if got := fmt.Sprint(s.core.directory.fleet("k").rollbackLimits()); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 // A copied quarantine is not reported again, and ends when its origin withdraws it.
 func TestSharedQuarantine(t *testing.T) {
 	for _, q := range []sharedQuarantine{{Key: "x", Digest: [32]byte{1}}, {Key: "x"}, {Command: "C"}} {
