@@ -205,8 +205,9 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 		if k.Commands == nil {
 			k.Commands = map[string]CommandType{}
 		}
-		if _, twice := k.Commands[c.GetName()]; twice || c.GetName() == "" || len(c.GetName()) > maxTextBytes {
-			return invalidField(field+".commands", "contains %.80q, which is duplicated, empty or too long", c.GetName())
+		_, twice := k.Commands[c.GetName()]
+		if err := checkDeclaredName(field+".commands", c.GetName(), twice, nil); err != nil {
+			return err
 		}
 		declared, err := k.readFields(c)
 		if err != nil {
@@ -218,8 +219,9 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 		if k.Events == nil {
 			k.Events = map[string]EventType{}
 		}
-		if _, twice := k.Events[e.GetName()]; twice || e.GetName() == "" || len(e.GetName()) > maxTextBytes || len(e.GetVersions()) > maxNames {
-			return invalidField(field+".events", "contains %.80q, which is duplicated, empty or too long", e.GetName())
+		_, twice := k.Events[e.GetName()]
+		if err := checkDeclaredName(field+".events", e.GetName(), twice, e.GetVersions()); err != nil {
+			return err
 		}
 		t := EventType{Versions: e.Versions, Type: e.Type}
 		if len(t.Versions) == 0 {
@@ -228,6 +230,21 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 		k.Events[e.Name] = t
 	}
 	return k.readIgnored(m.Ignored, field+".ignored")
+}
+
+// checkDeclaredName validates an entry of a list of commands or events. twice is true if an earlier one has its name.
+func checkDeclaredName(field, name string, twice bool, versions []uint32) error {
+	switch {
+	case name == "":
+		return invalidField(field, "contains an entry without a name")
+	case len(name) > maxTextBytes:
+		return invalidField(field, "contains the name %.80q, which exceeds %d bytes", name, maxTextBytes)
+	case twice:
+		return invalidField(field, "contains %.80q twice", name)
+	case len(versions) > maxNames:
+		return invalidField(field, "contains %d versions of %.80q; the maximum is %d", len(versions), name, maxNames)
+	}
+	return nil
 }
 
 // readFields returns the fields that a command declares, or nil. Those of a described Protobuf message come from its
@@ -248,8 +265,9 @@ func (k *KindConfig) readIgnored(ignored []*gestav1.EventType, field string) err
 		return invalidField(field, "has %d events; the maximum is %d", len(ignored), maxNames)
 	}
 	for _, e := range ignored {
-		if _, twice := k.Ignored[e.GetName()]; twice || e.GetName() == "" || len(e.GetName()) > maxTextBytes || len(e.GetVersions()) > maxNames {
-			return invalidField(field, "contains %.80q, which is duplicated, empty or too long", e.GetName())
+		_, twice := k.Ignored[e.GetName()]
+		if err := checkDeclaredName(field, e.GetName(), twice, e.GetVersions()); err != nil {
+			return err
 		}
 		if strings.HasPrefix(e.Name, "gesta.") {
 			return invalidField(field, "contains %.80q; event types with the prefix gesta. are reserved and cannot be ignored", e.Name)
