@@ -78,6 +78,20 @@ def test_sql_tools(tmp_path):
         assert python(node, "-c", "import gestadb.sqlalchemy\n" + program) == joined(page, "text")
 
 
+def test_deployment_guide(tmp_path):
+    page = ROOT / "docs/guides/deployments.md"
+    for file, text in blocks(page, "python") + blocks(page, "yaml"):
+        (tmp_path / file).write_text(text)
+    steps = [text for _, text in blocks(page, "sh")]
+    rollback = re.sub("v[12]", lambda match: "v2" if match[0] == "v1" else "v1", "".join(steps[-2:]))
+    script = "trap 'kill $(jobs -p) || true' EXIT\n" + "".join(steps) + "wait $v1\n" + rollback
+    script = script.replace("python ", shlex.quote(sys.executable) + " ")
+    script = re.sub(r"gesta (views wait|entities rehearse|\w+)", rf"\g<0> --timeout={TIMEOUT}s", script)
+    with gestadb.testing.server() as node:
+        output = run(node, "bash", "-ec", script, cwd=tmp_path)
+    assert output.count("Hello again") == 4, output  # in both views, after the deployment and the rollback
+
+
 def test_reference_names_every_export_and_argument():
     names = set(gestadb.__all__)
     for cls in (gestadb.Client, gestadb.Entity, gestadb.testing.When, gestadb.testing.World, gestadb.testing.Kind):
