@@ -35,6 +35,9 @@ type Checkpoint struct {
 	// StateVersions maps each entity kind to the highest state version that was delivered since the last restart, unless
 	// that is 0. The map is shared between copies of a checkpoint, and is never modified.
 	StateVersions map[string]uint32
+	// HandlerVersions is a similar map of the highest version that was attached at the last delivery with a handler. Older
+	// snapshots are not delivered, even while the handlers are restarting.
+	HandlerVersions map[string]uint32
 	// Synced is set once a rebuild has caught up with the log.
 	Synced bool
 	// Supersedes is set in addition if the live lane cannot continue from its checkpoint, which may lie beyond the log.

@@ -28,8 +28,9 @@ type storedCheckpoint struct {
 	Holds      []storedHold     `json:"held,omitempty"`
 	// SkippedDeletion is Checkpoint.SkippedDeletion.
 	SkippedDeletion int64 `json:"skipped_deletion,omitempty"`
-	// StateVersions is Checkpoint.StateVersions.
-	StateVersions map[string]uint32 `json:"state_versions,omitempty"`
+	// StateVersions and HandlerVersions are those of Checkpoint.
+	StateVersions   map[string]uint32 `json:"state_versions,omitempty"`
+	HandlerVersions map[string]uint32 `json:"handler_versions,omitempty"`
 	// Released lists the holds that have been released.
 	Released []HoldKey `json:"freed,omitempty"`
 }
@@ -63,6 +64,7 @@ func (c *Checkpoint) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte 
 	ch.Applied, ch.Accepted, ch.SkippedDeletion = c.Applied, c.Accepted, c.SkippedDeletion
 	ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes = c.Rewound, c.Earlier, c.Synced, c.Supersedes
 	ch.StateVersions = c.StateVersions
+	ch.HandlerVersions = c.HandlerVersions
 	for p, h := range c.Holds {
 		if k, ok := known[p]; !ok || k != h {
 			ch.Holds = append(ch.Holds, storedHold{p, h})
@@ -101,6 +103,7 @@ func (c *Checkpoint) Apply(data []byte) error {
 	c.Applied, c.Accepted, c.SkippedDeletion = ch.Applied, ch.Accepted, ch.SkippedDeletion
 	c.Rewound, c.Earlier, c.Synced, c.Supersedes = ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes
 	c.StateVersions = ch.StateVersions
+	c.HandlerVersions = ch.HandlerVersions
 	for _, p := range ch.Released {
 		delete(c.Holds, p)
 	}

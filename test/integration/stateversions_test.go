@@ -100,3 +100,28 @@ func TestUnreadableEventFollowsErrorPolicy(t *testing.T) {
 		}
 	})
 }
+
+func TestSubscriptionWithoutHandlerAvoidsOlderSnapshots(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		x := newRecoveryFixture(t)
+		stopFirst := x.serveStocks(1)
+		x.moveStocks([]string{"a"})
+		stopSecond := x.serveStocks(2)
+		x.apply(sqliteTable("sums", "stock", ", with_state: true", copySumSpec))
+		x.moveStocks([]string{"b"}, "sums")
+		x.n.Settle()
+		x.check(x.db.PauseSubscription(t.Context(), "sums"))
+		stopSecond()
+		x.moveStocks([]string{"c"}) // a backlog with a snapshot of version 1
+		stopFirst()
+
+		x.n.Crash()
+		x.start()
+		x.resume("sums")
+		x.n.Settle()
+		x.expectRows("sums", "a=2 b=2")
+		x.serveStocks(2)
+		x.moveStocks([]string{"d"}, "sums")
+		x.expectRows("sums", "a=2 b=2 c=2 d=2")
+	})
+}

@@ -19,6 +19,10 @@ type Delivery struct {
 	Cancel func()
 	// StateVersions has the highest version of each kind's states in the delivery. The worker sets it.
 	StateVersions map[string]uint32
+	// HandlerVersions has the highest attached version of those kinds that have a handler. The worker sets it.
+	HandlerVersions map[string]uint32
+	// MinSnapshotVersions is Checkpoint.HandlerVersions when the delivery was created.
+	MinSnapshotVersions map[string]uint32
 
 	items       []*item
 	replay      *replay

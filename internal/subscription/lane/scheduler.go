@@ -78,6 +78,7 @@ func (sch *scheduler) nextWake() (at time.Time) {
 // nextDelivery builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
 func (sch *scheduler) nextDelivery() *Delivery {
 	d := &Delivery{failures: sch.health.failures, lastSuccess: sch.health.lastSuccess, successAt: sch.health.lastSuccessAt}
+	d.MinSnapshotVersions = sch.progress.HandlerVersions
 	mayRetry := sch.mayRetry()
 	oldest, behind := sch.retries.oldestReplay()
 	sch.replayTurn = !sch.replayTurn

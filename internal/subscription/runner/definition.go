@@ -281,6 +281,8 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 	}
 	if s.spec.To.ChiefOfState != nil {
 		pipeline.State = storedSnapshot
+	} else if s.spec.WithState && s.spec.StateVersion == nil {
+		pipeline.AttachedVersions = m.opts.States.Versions
 	}
 	pipeline.Spec = spec
 	return pipeline, nil

@@ -33,7 +33,8 @@ const (
 )
 
 // addStates sets the State of each event, if the subscription requests states. Any error fails the whole delivery.
-func (w *worker) addStates(ctx context.Context, events []subscription.Event) error {
+// minVersions is Delivery.MinSnapshotVersions.
+func (w *worker) addStates(ctx context.Context, events []subscription.Event, minVersions map[string]uint32) error {
 	if w.pipeline.State == nil {
 		return nil
 	}
@@ -47,7 +48,7 @@ func (w *worker) addStates(ctx context.Context, events []subscription.Event) err
 		for i := range chunk {
 			group.Go(func() {
 				defer errs.Recover(&failures[i])
-				chunk[i].State, failures[i] = w.stateAfter(ctx, &chunk[i].View)
+				chunk[i].State, failures[i] = w.stateAfter(ctx, &chunk[i].View, minVersions)
 			})
 		}
 		group.Wait()
@@ -64,7 +65,7 @@ func (w *worker) addStates(ctx context.Context, events []subscription.Event) err
 }
 
 // stateAfter returns the entity's state after an event, or nil after a deletion.
-func (w *worker) stateAfter(ctx context.Context, v *eventwire.View) (*event.State, error) {
+func (w *worker) stateAfter(ctx context.Context, v *eventwire.View, minVersions map[string]uint32) (*event.State, error) {
 	if string(v.Type) == event.Tombstone {
 		return nil, nil
 	}
@@ -74,7 +75,8 @@ func (w *worker) stateAfter(ctx context.Context, v *eventwire.View) (*event.Stat
 		return nil, err
 	}
 	snapshot := l.Snapshot
-	if l.Base != v.Revision {
+	isOutdated := w.pipeline.AttachedVersions != nil && snapshot != nil && snapshot.Version < minVersions[string(v.Topic)]
+	if l.Base != v.Revision || isOutdated {
 		snapshot = nil
 	}
 	state, err := w.pipeline.State(ctx, string(v.Topic), string(v.Key), v.Revision, snapshot)

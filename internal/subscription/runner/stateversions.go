@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -13,7 +14,8 @@ import (
 
 // States provides the states of entities.
 type States interface {
-	// After is a StateOf for exactly one state version. nil selects the highest attached one.
+	// After is a StateOf for one state version. nil selects the highest attached one. A handler may return a version
+	// that it does not declare.
 	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32) (*event.State, error)
 	// Versions returns the state versions that the attached handlers of a kind write.
 	Versions(kind string) []uint32
@@ -22,8 +24,28 @@ type States interface {
 // statesIn returns the StateOf for a subscription's state_version.
 func statesIn(states States, version *uint32) StateOf {
 	return func(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error) {
-		return states.After(ctx, kind, key, revision, snapshot, version)
+		state, err := states.After(ctx, kind, key, revision, snapshot, version)
+		if err == nil && state != nil && version != nil && state.Version != *version {
+			return nil, errs.New(errs.Unavailable, "a handler of %s declares state version %d, but returns version %d; "+
+				"declare the version that it returns", kind, *version, state.Version).With("reason", "no_fitting_build")
+		}
+		return state, err
 	}
+}
+
+// handlerVersionsOf returns the value of Delivery.HandlerVersions for some events.
+func (w *worker) handlerVersionsOf(events []subscription.Event) map[string]uint32 {
+	if w.pipeline.AttachedVersions == nil {
+		return nil
+	}
+	versions := map[string]uint32{}
+	for i := range events {
+		kind := string(events[i].View.Topic)
+		if attached := w.pipeline.AttachedVersions(kind); len(attached) > 0 {
+			versions[kind] = slices.Max(attached)
+		}
+	}
+	return versions
 }
 
 // stateVersionsOf returns the value of Checkpoint.StateVersions for some events.

@@ -41,6 +41,8 @@ type Pipeline struct {
 	ConfirmPartialRefill bool
 	// State computes entity states. It is nil unless the subscription requests them.
 	State StateOf
+	// AttachedVersions is States.Versions if the states follow the version of the handlers, and otherwise nil.
+	AttachedVersions func(kind string) []uint32
 	// Cluster is the value for Event.Cluster.
 	Cluster string
 
@@ -378,10 +380,11 @@ func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 	if events, err = w.pipeline.finishMigration(ctx, events); err != nil {
 		return err
 	}
-	if err := w.addStates(ctx, events); err != nil {
+	if err := w.addStates(ctx, events, d.MinSnapshotVersions); err != nil {
 		return err
 	}
 	d.StateVersions = stateVersionsOf(events)
+	d.HandlerVersions = w.handlerVersionsOf(events)
 	for i := range events {
 		events[i].Subscription, events[i].Cluster = w.pipeline.Lane.Subscription, w.pipeline.Cluster
 		events[i].View.JSON = w.pipeline.json
