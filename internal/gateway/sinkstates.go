@@ -21,9 +21,10 @@ type SinkStates struct {
 	Refold bool
 }
 
-// After returns an entity's state at a revision, in exactly the given version. It uses snapshot, the one stored at that
-// revision, if it has the version, and otherwise a handler that writes it. A nil version selects the highest attached
-// one, or accepts any if no handler is attached.
+// After returns an entity's state at a revision, in the given version. It uses snapshot, the one stored at that
+// revision, if it has the version, and otherwise a handler that declares it. Such a handler may return another version,
+// so a pinned caller must check the result. A nil version selects the highest attached one, or accepts any if no handler
+// is attached.
 func (st SinkStates) After(
 	ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32,
 ) (*event.State, error) {
@@ -68,6 +69,10 @@ func (st SinkStates) contradictsSnapshot(ctx context.Context, q StateQuery, fold
 	if err != nil || loaded.Snapshot == nil {
 		return false, err
 	}
+	// The snapshot at the start of an imported stream is loaded regardless of Accept.
+	if loaded.Snapshot.Type != folded.Type || loaded.Snapshot.Version != folded.Version {
+		return false, nil
+	}
 	stored, isJSON := st.Gateway.StateAsJSON(q.Kind, loaded.Snapshot)
 	if !isJSON { // only another node has the descriptors, or none
 		stored = loaded.Snapshot
@@ -87,5 +92,8 @@ func (st SinkStates) compute(ctx context.Context, q StateQuery) (*event.State, e
 	q.Exact = q.StateVersion != nil
 	q.Background = st.Background
 	o, err := st.Gateway.State(ctx, st.Caller, &q)
+	if o.State != nil && q.checkVersion(o.State) != nil {
+		return o.State, nil // see After
+	}
 	return o.State, err
 }

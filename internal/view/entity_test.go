@@ -73,6 +73,9 @@ func (s countedStates) After(
 	ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32,
 ) (*event.State, error) {
 	s.m.loads.Add(1)
+	if err := s.m.stateFailure.Load(); err != nil && key == "bad" {
+		return nil, *err
+	}
 	if delay := s.m.stateDelay.Load(); delay > 0 {
 		wait(time.Duration(delay))
 	}

@@ -2,34 +2,22 @@ package view
 
 import (
 	"context"
-	"fmt"
 
-	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // An entity that cannot be folded gets a row with an error, so that the other rows advance. Another build may be able to
 // fold it, so such rows are computed again whenever the handlers change. Unlike dirty streams, they do not block queries.
+// The quarantine limits how often an entity that crashes handlers reaches one.
 
 const (
-	// foldFailure begins the errors that another build may resolve. Rows are found by it, so it must not change.
+	// foldFailure begins the error of such a row. Rows are found by it, so it must not change.
 	foldFailure = "cannot fold the events: "
 	// retriesPerStep limits how long retries delay new events.
 	retriesPerStep = 64
 	// maxErrorKeys limits the keys in a view's status.
 	maxErrorKeys = 20
 )
-
-// rowError returns the error to store for a permanent failure to compute a state. An entity that has crashed a handler
-// is not retried, because it would crash each new one.
-func rowError(err error) error {
-	e := errs.As(err)
-	if reason := e.Details["reason"]; e.Code == errs.Trimmed || reason == entity.ReasonUnreadable || reason == "handler_failed" {
-		return fmt.Errorf(foldFailure+"%w", err)
-	}
-	return err
-}
 
 // retryPass is the progress of a lane through its failed rows, with one set of handlers.
 type retryPass struct {

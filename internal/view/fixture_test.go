@@ -49,6 +49,8 @@ type member struct {
 	store *view.Store
 	// lowDisk makes the node see little more free space than min_free_disk.
 	lowDisk atomic.Bool
+	// stateFailure, if set, is the error for the states of the key "bad".
+	stateFailure atomic.Pointer[error]
 	// loads counts the states that the views have requested.
 	loads atomic.Int64
 	// stateDelay is added to the time that each of them takes.

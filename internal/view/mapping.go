@@ -222,11 +222,8 @@ func (m *mapper) mapEvent(r *record) (c change, ok bool) {
 // mapState sets c to the rows of the state after an event, or of the failure to compute that state.
 func (m *mapper) mapState(c *change, r *record, state *event.State, failure error) {
 	data := []byte{}
-	if failure == nil {
-		m.addVersion(state.Version)
-		if state.Data != nil {
-			data = state.Data
-		}
+	if failure == nil && state.Data != nil {
+		data = state.Data
 	}
 	m.view, m.failure = r.View, failure
 	m.scope.Set(&m.view, data)

@@ -162,6 +162,8 @@ func (s *Store) assignTable(t *table, want definition, version *uint32, serving 
 	next := want
 	if t != nil {
 		next = t.def
+	} else if serving != nil && serving.plan.topic == want.Spec.Topic {
+		next.StateVersion = serving.def.StateVersion // that of the last handlers, if none is attached
 	}
 	next.Name = want.Name
 	next.Serving = false

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/apipb"
+
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/health"
@@ -127,6 +129,63 @@ func TestBadEventAffectsOnlyItsEntity(t *testing.T) {
 		if n.loads.Load() != loads {
 			t.Error("a row is retried although the handlers are unchanged")
 		}
+	})
+}
+
+func TestAnotherBuildRepairsFailedRows(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply(balancesView)
+		c.serve(accounts(1, 0, 1))
+		for i, failure := range []error{
+			errs.New(errs.TooLarge, "the state is too large"),
+			errs.New(errs.Internal, "the result has no state").With("reason", "handler_fault"),
+			errs.New(errs.Internal, "the snapshot does not match").With("reason", "replay"),
+			errs.New(errs.Unavailable, "the entity is quarantined").With("reason", "circuit_breaker"),
+		} {
+			n.stateFailure.Store(&failure)
+			c.deposit("bad", 1, "")
+			c.deposit("good", 1, "")
+			sum := fmt.Sprint(i + 1)
+			n.wantSums("balances", "1 row has", "<nil>", sum)
+			wait(time.Second)
+
+			n.stateFailure.Store(nil)
+			c.serve(accounts(1, 0, 1))
+			wait(time.Second)
+			n.wantSums("balances", "", sum, sum)
+		}
+	})
+}
+
+// The state's descriptors are known to only one of the nodes.
+func TestRebuildOfProtobufStates(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
+		serve := func(mark string) (stop func()) {
+			return c.serve(&client.Entity[*apipb.Mixin, deposit, deposited]{
+				Kind: "account", SnapshotEvery: 2, Commands: accounts(0, 0, 1).Commands, Events: accounts(0, 0, 1).Events,
+				Decide: func(*apipb.Mixin, deposit, *client.About) (client.Decision[deposited], error) {
+					return client.Decision[deposited]{Events: []deposited{{}}}, nil
+				},
+				Fold: func(s *apipb.Mixin, _ deposited) *apipb.Mixin { return &apipb.Mixin{Name: s.Name + mark} },
+			})
+		}
+		check := func(warning, sum string) {
+			wait(5 * time.Second)
+			c.rebuild("marks")
+			for _, n := range c.members {
+				n.wantSums("marks", warning, sum)
+			}
+		}
+		c.apply("{kind: view, name: marks, topic: account, with_state: true, columns: {sum: state.name}}")
+		stop := serve("x")
+		for range 3 {
+			c.deposit("ann", 1, "")
+		}
+		check("", "xxx")
+		stop()
+		serve("y")
+		check("increase the state version", "yyy")
 	})
 }
 

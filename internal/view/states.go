@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -76,10 +77,13 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 		case errs.CodeOf(err) == errs.Gone || err == nil && state == nil:
 			changes[i].clear = true
 		case err == nil:
+			if err := source.record(state.Version, &origins); err != nil {
+				return err
+			}
 			to.merge(&origins)
 			to.mapState(&changes[i], records[i], state, nil)
 		case isPermanent(err):
-			to.mapState(&changes[i], records[i], nil, rowError(err))
+			to.mapState(&changes[i], records[i], nil, fmt.Errorf(foldFailure+"%w", err))
 		default:
 			return source.withoutData(err)
 		}
@@ -165,7 +169,8 @@ func (r *runner) stateFromSnapshot(ctx context.Context, e *record, source stateS
 	if err != nil {
 		return nil, err
 	}
-	if loaded.Snapshot == nil && !source.hasHandler {
+	hasSnapshot := loaded.Snapshot != nil && loaded.Snapshot.Version >= source.minVersion
+	if !hasSnapshot && !source.hasHandler {
 		return nil, errNoHandler
 	}
 	return r.store.o.States.After(ctx, string(e.Topic), string(e.Key), e.Revision, loaded.Snapshot, source.version)
@@ -177,7 +182,8 @@ func isPermanent(err error) bool {
 	case errs.Trimmed, errs.NotFound, errs.Invalid, errs.Rejected, errs.TooLarge:
 		return true
 	case errs.Unavailable:
-		return e.Details["reason"] == entity.ReasonUnreadable
+		reason := e.Details["reason"]
+		return reason == entity.ReasonUnreadable || reason == "circuit_breaker" // for a state, the entity's quarantine
 	case errs.Internal:
 		return e.Details["reason"] != "" // a failure of the handler, not of this node
 	}

@@ -121,7 +121,12 @@ func (s *Store) updateProblems(views []resource.Resource) {
 				all = append(all, l.stall.Problems(health.ViewStalled, t.def.Name)...)
 			}
 			if warnings := Messages(t.warnings()); len(warnings) > 0 && t.def.Serving {
-				all = append(all, health.Problem{Code: health.ViewWarning, Subject: t.def.Name, Cause: strings.Join(warnings, ". ")})
+				p := health.Problem{Code: health.ViewWarning, Subject: t.def.Name, Cause: strings.Join(warnings, ". ")}
+				if t.plan.withState {
+					p.Remedy = "check that the view's definition fits its state version, and that a build of that version " +
+						"reads all events; see gesta views describe " + t.def.Name
+				}
+				all = append(all, p)
 			}
 		}
 	})

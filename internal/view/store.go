@@ -31,8 +31,8 @@ type Meta interface {
 
 // States provides the states of entities.
 type States interface {
-	// After returns an entity's state at a revision, as JSON, in exactly the given version unless that is nil. snapshot is
-	// the one stored at that revision, or nil.
+	// After returns an entity's state at a revision, as JSON, from a snapshot or a handler of the given version unless
+	// that is nil. snapshot is the one stored at that revision, or nil. A handler may return an undeclared version.
 	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32) (*event.State, error)
 	// Fold computes that state from all events, and reports whether they contradict the entity's newest snapshot.
 	Fold(ctx context.Context, kind, key string, revision uint64, version uint32) (state *event.State, stale bool, err error)

@@ -1,12 +1,14 @@
 package view
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/health"
 )
 
@@ -19,6 +21,11 @@ type stateOrigins struct {
 	Versions []uint32 `json:"state_versions,omitempty"`
 	// OldestState is the lowest of them. Release 32ad92ea stores and reads only this field.
 	OldestState *uint32 `json:"oldest_state"`
+	// Inferred is set if that release has written rows, so that Versions may be incomplete.
+	Inferred bool `json:"inferred,omitempty"`
+	// Misdeclared is Deployment.Profiles from when a handler first returned a version that it does not declare, or 0.
+	// Versions has the declared one, because another build with the same handlers would get the same states.
+	Misdeclared uint64 `json:"misdeclared,omitempty"`
 
 	// The remaining fields describe a build from the events. StaleSnapshots is set if a fold has contradicted a snapshot.
 	StaleSnapshots bool `json:"stale_snapshots,omitempty"`
@@ -41,18 +48,20 @@ func (o *stateOrigins) merge(more *stateOrigins) {
 	for _, version := range more.Versions {
 		o.addVersion(version)
 	}
+	o.Misdeclared = cmp.Or(o.Misdeclared, more.Misdeclared)
 	o.StaleSnapshots = o.StaleSnapshots || more.StaleSnapshots
 	o.LackedHandler = o.LackedHandler || more.LackedHandler
 	o.LackedHistory = o.LackedHistory || more.LackedHistory
 }
 
-// inferVersions completes the progress of a table that release 32ad92ea has written. That release used any version up to
-// the definition's, and replaced the table when a higher one attached.
+// inferVersions completes the progress of a table that release 32ad92ea has written. After a rollback, that release
+// also used the snapshots of higher versions, without recording that.
 func (t *table) inferVersions() {
 	p := &t.progress
 	if p.OldestState == nil || len(p.Versions) > 0 {
 		return
 	}
+	p.Inferred = true
 	oldest := *p.OldestState
 	p.addVersion(max(t.def.StateVersion, oldest))
 	p.addVersion(oldest)
@@ -68,13 +77,15 @@ func (t *table) version() uint32 {
 
 func (t *table) isMixed() bool { return len(t.progress.Versions) > 1 }
 
-// attachedVersions returns the state versions that the handlers of a view's topic write, if the view has states.
-func (s *Store) attachedVersions(d *definition) []uint32 {
+// deploymentOf describes the handlers of a view's topic, if the view has states.
+func (s *Store) deploymentOf(d *definition) entity.Deployment {
 	if !d.Spec.WithState {
-		return nil
+		return entity.Deployment{}
 	}
-	return s.o.States.Deployment(d.Spec.Topic).StateVersions
+	return s.o.States.Deployment(d.Spec.Topic)
 }
+
+func (s *Store) attachedVersions(d *definition) []uint32 { return s.deploymentOf(d).StateVersions }
 
 // preferredVersion returns t's version if it is attached, and otherwise the highest attached one. It returns nil if there
 // is none. t may be nil.
@@ -91,24 +102,46 @@ func preferredVersion(t *table, attached []uint32) *uint32 {
 
 // stateSource describes how a table obtains the states of one batch.
 type stateSource struct {
-	version    *uint32 // nil accepts any stored snapshot
+	version    *uint32 // nil accepts any stored snapshot from minVersion on
+	minVersion uint32
+	profiles   uint64 // see entity.Deployment
 	pinned     bool
 	hasHandler bool // a handler writes the version
 	fromEvents bool
 }
 
 func (s *Store) stateSourceOf(t *table) stateSource {
-	attached := s.attachedVersions(&t.def)
-	source := stateSource{version: preferredVersion(t, attached), pinned: t.def.Spec.StateVersion != nil}
+	d := s.deploymentOf(&t.def)
+	attached := d.StateVersions
+	source := stateSource{version: preferredVersion(t, attached), profiles: d.Profiles, pinned: t.def.Spec.StateVersion != nil}
 	if source.pinned || t.def.Successor {
 		version := t.version()
 		source.version = &version
+	}
+	if source.version == nil && !t.built() { // a restart of the handlers must not fill it with outdated states
+		source.minVersion = t.def.StateVersion
 	}
 	source.hasHandler = source.version != nil && slices.Contains(attached, *source.version)
 	// Commands derive new snapshots from the stale ones, so those would undo the rebuild.
 	source.fromEvents = t.def.FromEvents && (!t.built() || t.progress.StaleSnapshots)
 	return source
 }
+
+// record adds the version of a state from this source to origins. It fails if a pinned table cannot use the state.
+func (s stateSource) record(version uint32, origins *stateOrigins) error {
+	if s.version != nil && version != *s.version {
+		if s.pinned {
+			return fmt.Errorf("a handler declares state version %d, but returns version %d; %s",
+				*s.version, version, misdeclaredRemedy)
+		}
+		origins.Misdeclared = s.profiles
+		version = *s.version
+	}
+	origins.addVersion(version)
+	return nil
+}
+
+const misdeclaredRemedy = "declare the version that it returns"
 
 // selection holds the roles of a view's existing tables. A table is nil if none fits the role.
 type selection struct {
@@ -135,9 +168,10 @@ func (s *Store) selectTables(want *definition) (chosen selection) {
 			candidates = append(candidates, t)
 		}
 	}
-	attached := s.attachedVersions(want)
+	deployment := s.deploymentOf(want)
+	attached := deployment.StateVersions
 	take := func(version *uint32) *table {
-		i := slices.IndexFunc(candidates, func(t *table) bool { return t.fits(version, attached) })
+		i := slices.IndexFunc(candidates, func(t *table) bool { return t.fits(version, deployment) })
 		if i < 0 {
 			return nil
 		}
@@ -160,13 +194,15 @@ func (s *Store) selectTables(want *definition) (chosen selection) {
 }
 
 // fits reports whether the table has the rows of a state version. Any table fits nil.
-func (t *table) fits(version *uint32, attached []uint32) bool {
+func (t *table) fits(version *uint32, d entity.Deployment) bool {
+	p := &t.progress
+	isProvisional := p.LackedHandler || p.Inferred || (p.Misdeclared != 0 && p.Misdeclared != d.Profiles)
 	switch {
 	case version == nil:
 		return true
-	case t.isMixed(), t.progress.LackedHandler && slices.Contains(attached, *version):
+	case t.isMixed(), isProvisional && slices.Contains(d.StateVersions, *version):
 		return false
-	case len(t.progress.Versions) == 0 && t.progress.Errors == 0 && t.def.Serving: // it has no rows yet
+	case len(p.Versions) == 0 && p.Errors == 0 && t.def.Serving: // it has no rows yet
 		return true
 	}
 	return t.version() == *version
@@ -219,6 +255,10 @@ func (s *Store) versionConflict(t *table) string {
 	if t.isMixed() {
 		return fmt.Sprintf("has rows of state versions %s until it has been built again, which needs a handler",
 			listVersions(t.progress.Versions))
+	}
+	if t.progress.Misdeclared != 0 {
+		return fmt.Sprintf("has rows from a handler that declares state version %d, but returns another; %s",
+			t.version(), misdeclaredRemedy)
 	}
 	if len(t.progress.Versions) == 0 {
 		return ""
@@ -276,7 +316,9 @@ func (s *Store) stateProblems(t *table) (all []health.Problem) {
 	}
 	if t.progress.StaleSnapshots && (len(attached) == 0 || slices.Contains(attached, t.version())) {
 		cause := fmt.Sprintf("%s (found by the rebuild of view %s)", t.staleness(), t.def.Name)
-		all = append(all, health.Problem{Code: health.StaleSnapshots, Subject: t.plan.topic, Cause: cause})
+		remedy := "increase the state version of " + t.plan.topic + ", deploy that build, " +
+			"and then run gesta subscriptions rebuild for each table that stores its states"
+		all = append(all, health.Problem{Code: health.StaleSnapshots, Subject: t.plan.topic, Cause: cause, Remedy: remedy})
 	}
 	if conflict := s.versionConflict(t); conflict != "" && t.def.Serving {
 		all = append(all, health.Problem{

@@ -131,9 +131,30 @@ func TestPinnedViewWaitsForItsVersion(t *testing.T) {
 	})
 }
 
-// TestTablesOfPreviousRelease rewrites the progress as 32ad92ea stored it, with only the lowest state version.
+func TestBuildWithoutHandlerAvoidsOlderSnapshots(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		stop := c.serve(accounts(1, 1, 1))
+		c.deposit("ann", 1, "")
+		stop()
+		stop = c.serve(accounts(1, 2, 10))
+		c.apply(balancesView)
+		n.wantSums("balances", "", "10")
+
+		stop()
+		c.apply(strings.Replace(balancesView, "notes:", "texts:", 1))
+		wait(5 * time.Second)
+		n.wantSums("balances", "", "10")
+		c.serve(accounts(1, 2, 10))
+		c.awaitReady()
+		n.want("balances", "select sum from balances where texts is not null", "10")
+	})
+}
+
+// TestTablesOfPreviousRelease rewrites the progress as 32ad92ea stored it, with only the lowest state version. Whatever
+// that is, a row may come from a higher version that was rolled back.
 func TestTablesOfPreviousRelease(t *testing.T) {
-	for oldest, wantLoads := range map[int]int64{2: 0, 1: 1} {
+	for _, oldest := range []int{1, 2} {
 		withCluster(t, 1, func(t *testing.T, c *cluster) {
 			n := c.members[0]
 			stop := c.serve(accounts(1, 2, 1))
@@ -146,6 +167,7 @@ func TestTablesOfPreviousRelease(t *testing.T) {
 			conn, err := sqlite.Open(path)
 			c.must(err)
 			c.must(conn.Exec(`update "@tables" set progress = json_set(json_remove(progress, '$.state_versions'), '$.oldest_state', ?)`, oldest))
+			c.must(conn.Exec("update balances set sum = null"))
 			c.must(conn.Close())
 
 			n.loads.Store(0)
@@ -153,8 +175,8 @@ func TestTablesOfPreviousRelease(t *testing.T) {
 			c.serve(accounts(1, 2, 1))
 			c.awaitReady()
 			n.wantSums("balances", "", "1")
-			if loads := n.loads.Load(); loads != wantLoads {
-				t.Errorf("a table with states since version %d loaded %d of them again, want %d", oldest, loads, wantLoads)
+			if loads := n.loads.Load(); loads != 1 {
+				t.Errorf("a table with states since version %d loaded %d of them again, want 1", oldest, loads)
 			}
 		})
 	}
