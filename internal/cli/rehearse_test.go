@@ -52,6 +52,38 @@ func TestRehearsalFindings(t *testing.T) {
 	b.rehearse("--show-values article-handler v2 edited-v1", 1, `"one" -> "one!"`, "!refused", "!unreadable")
 }
 
+func TestRehearsalComparesDeclarations(t *testing.T) {
+	b := newFilledBlog(t)
+	b.rehearse("env SERVICE=other article-handler", 1, "refused service other cannot attach while blog", "!removed")
+	b.rehearse("article-handler renamed-command", 0, "removed command Edit")
+}
+
+func TestRehearsalOfAFailingMigration(t *testing.T) {
+	b := newFilledBlog(t)
+	b.apply(`{kind: schema, name: edited, topic: article, type: Edited, versions: {
+		0: {json: {type: object}}, 1: {json: {type: object}, migrate: {set: {edits: 'data.title == "bad" ? int(data.title) : 0'}}}}}`)
+	b.edit("c", "one", "bad")
+	b.rehearse("article-handler v2 edited-v1", 1, "2 passed", "Edited version 0 (c, revision 2); fix its migration", "!bad")
+}
+
+func TestRehearsalOfProtobufStates(t *testing.T) {
+	b := newFilledBlog(t)
+	b.deploy("protobuf")
+	b.edit("c", "one", "two", "three", "four")
+	b.rehearse("article-handler protobuf", 0, "3 passed")
+	b.rehearse("--show-values article-handler protobuf upper", 1, "changed 3 name", `"one" -> "ONE"`)
+}
+
+func TestRehearsalThatChecksNothingIsIncomplete(t *testing.T) {
+	b := newFilledBlog(t)
+	b.rehearse("article-handler comments", 4, "no handler for article")
+	b.rehearse("--kind comment article-handler comments", 0, "0 entities")
+	for _, key := range []string{"a", "b"} {
+		b.must(b.db.DeleteEntity(t.Context(), client.Deletion{Kind: "article", Key: key}))
+	}
+	b.rehearse("--sample 1 article-handler", 4, "increase --sample")
+}
+
 func TestRehearsalDetectsAVersionReusedAfterARollback(t *testing.T) {
 	b := newFilledBlog(t)
 	b.deploy("v2", "double")

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"google.golang.org/protobuf/types/known/apipb"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cli/command"
@@ -28,6 +31,9 @@ type article struct {
 // articleKind returns the running build, or a candidate with the given changes.
 func articleKind(changes ...string) client.Kind {
 	has := func(change string) bool { return slices.Contains(changes, change) }
+	if has("protobuf") {
+		return protobufArticleKind(has("upper"))
+	}
 	type archived struct{}
 	k := &client.Entity[article, article, any]{
 		Kind: "article", StateVersion: 1, SnapshotEvery: 3, NewLife: !has("no-new-life"),
@@ -61,6 +67,10 @@ func articleKind(changes ...string) client.Kind {
 		switch change {
 		case "v2":
 			k.StateVersion = 2
+		case "renamed-command":
+			k.Commands = client.Commands[article]{"Change": {}}
+		case "comments":
+			k.Kind = "comment"
 		case "archived":
 			k.Events["Archived"] = client.Versions[any]{0: archived{}}
 		case "edited-v1":
@@ -77,11 +87,30 @@ func articleKind(changes ...string) client.Kind {
 	return k
 }
 
+// protobufArticleKind returns a build whose state is a Protobuf message with the title as its name.
+func protobufArticleKind(upper bool) client.Kind {
+	return &client.Entity[*apipb.Mixin, article, article]{
+		Kind: "article", StateVersion: 3, SnapshotEvery: 3,
+		Commands: client.Commands[article]{"Edit": {}},
+		Events:   client.Events[article]{"Edited": {0: {}}},
+		Decide: func(_ *apipb.Mixin, c article, _ *client.About) (client.Decision[article], error) {
+			return client.Decision[article]{Events: []article{c}}, nil
+		},
+		Fold: func(_ *apipb.Mixin, e article) *apipb.Mixin {
+			if upper {
+				e.Title = strings.ToUpper(e.Title)
+			}
+			return &apipb.Mixin{Name: e.Title}
+		},
+	}
+}
+
 // serveArticles is the program article-handler. Its arguments are those of articleKind.
 func serveArticles() {
 	db, err := client.New(client.Options{Addrs: []string{os.Getenv("GESTA_ADDR")}})
 	if err == nil {
-		err = db.Serve(context.Background(), client.Service{Name: "blog", Kinds: []client.Kind{articleKind(os.Args[1:]...)}})
+		name := cmp.Or(os.Getenv("SERVICE"), "blog")
+		err = db.Serve(context.Background(), client.Service{Name: name, Kinds: []client.Kind{articleKind(os.Args[1:]...)}})
 	}
 	fmt.Println(err)
 }

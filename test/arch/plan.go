@@ -312,7 +312,7 @@ var plan = map[string]rule{
 	"internal/cli/benchcmd":    {layer: layerTop, imports: []string{".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"}},
 	"internal/cli/clustercmd":  {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/event/action"}},
 	"internal/cli/compatcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"}},
-	"internal/cli/entitycmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook", "internal/cli/candidate", "internal/event", "internal/schema"}},
+	"internal/cli/entitycmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook", "internal/cli/candidate", "internal/entity", "internal/event", "internal/schema"}},
 	"internal/cli/eventcmd":    {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/importcmd", "internal/resource"}},
 	"internal/cli/importcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/tabular", "internal/resource", "internal/schema"}},
 	"internal/cli/resourcecmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/authz", "internal/resource", "internal/schema", "internal/schema/registry"}},

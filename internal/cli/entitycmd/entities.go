@@ -127,7 +127,7 @@ func (c *entitiesVerifyCmd) verify(a *command.App, server *client.Client, kind, 
 		return v, err
 	case made.Type != stored.State.Type || made.Version != stored.State.Version:
 		v.Result = stateOtherVersion
-	case compareStates(snapshot, encodedState{made.ContentType, made.Data}) != nil:
+	case !encodedState{made.ContentType, made.Data}.reproduces(snapshot):
 		v.Result = stateDiffers
 	default:
 		v.Result = stateSame

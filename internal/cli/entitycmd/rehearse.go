@@ -120,7 +120,11 @@ func (c *entitiesRehearseCmd) withOutput(err error, process *candidate.Process) 
 
 // rehearse prints a report for each selected kind, and returns an error unless all of them passed.
 func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, server *client.Client, build candidateBuild) error {
-	hellos, err := c.awaitKinds(ctx, a, server, build)
+	served, _, err := server.Kinds(ctx, "")
+	if err != nil {
+		return err
+	}
+	hellos, err := c.awaitKinds(ctx, a, served, build)
 	if err != nil {
 		return err
 	}
@@ -130,18 +134,29 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 		return err
 	}
 	byResult := map[string][]string{}
-	for _, kind := range kinds {
+	for i := 0; i < len(kinds); i++ {
+		kind := kinds[i]
 		if len(c.Kind) > 0 && !slices.Contains(c.Kind, kind) {
 			continue
 		}
 		r := &kindRehearsal{server: server, build: build, kind: kind, hello: hellos[kind], allowed: allowed[kind]}
+		if at := slices.IndexFunc(served, func(k client.ServedKind) bool { return k.Name == kind }); at >= 0 {
+			r.running = &served[at]
+		}
 		report := newRehearsalReport(kind, c.ShowValues)
+		report.Findings = append(report.Findings, r.compareDeclarations()...)
 		err := r.run(ctx, a, uint64(c.Sample), report)
 		report.finish(err)
 		if err := command.JoinErrors(err, report.print(a, c.JSON())); err != nil {
 			return err
 		}
 		byResult[report.Result] = append(byResult[report.Result], kind)
+		hellos, err = build.Kinds(ctx, nil, 0) // a slower service may have attached meanwhile
+		if err != nil {
+			return err
+		}
+		isListed := func(kind string) bool { return slices.Contains(kinds, kind) }
+		kinds = append(kinds, slices.DeleteFunc(slices.Sorted(maps.Keys(hellos)), isListed)...)
 	}
 	if failed := byResult[resultFailed]; failed != nil {
 		hint := "; add --show-values for values and error messages"
@@ -155,16 +170,43 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 		return errs.New(errs.Unavailable, "the rehearsal is incomplete, because no running build computed a state of %s; "+
 			"start the current build, or accept any state with --allow-change %s", strings.Join(kinds, ", "), strings.Join(kinds, ","))
 	}
+	if len(c.Kind) > 0 {
+		return nil
+	}
+	return checkMissingKinds(a, served, hellos)
+}
+
+// checkMissingKinds names the served kinds that the candidate lacks. It fails if one belongs to a service of the candidate,
+// because the deployment would leave it without a handler.
+func checkMissingKinds(a *command.App, served []client.ServedKind, hellos map[string]*gestav1.Hello) error {
+	services := map[string]bool{}
+	for _, hello := range hellos {
+		services[hello.Service] = true
+	}
+	var dropped, others []string
+	for _, k := range served {
+		switch {
+		case hellos[k.Name] != nil:
+		case slices.ContainsFunc(k.Handlers, func(h client.AttachedHandler) bool { return services[h.Service] }):
+			dropped = append(dropped, k.Name)
+		default:
+			others = append(others, k.Name)
+		}
+	}
+	if others != nil {
+		a.Note("not rehearsed, because the candidate has no handler: %s", strings.Join(others, ", "))
+	}
+	if dropped != nil {
+		return errs.New(errs.Unavailable, "the rehearsal is incomplete, because the candidate has no handler for %s, "+
+			"unlike the running build of its service; if this is intended, name its kinds with --kind", strings.Join(dropped, ", "))
+	}
 	return nil
 }
 
-// awaitKinds returns the Hello of each of the candidate's kinds. Without --kind, it names the served kinds that the
-// candidate lacks.
-func (c *entitiesRehearseCmd) awaitKinds(ctx context.Context, a *command.App, server *client.Client, build candidateBuild) (map[string]*gestav1.Hello, error) {
-	served, _, err := server.Kinds(ctx, "")
-	if err != nil {
-		return nil, err
-	}
+// awaitKinds returns the Hello of each of the candidate's kinds.
+func (c *entitiesRehearseCmd) awaitKinds(
+	ctx context.Context, a *command.App, served []client.ServedKind, build candidateBuild,
+) (map[string]*gestav1.Hello, error) {
 	progress := command.StartProgress(a.Env, "waiting for the candidate", "entities")
 	defer progress.Finish()
 	hellos, err := build.Kinds(ctx, c.Kind, c.CandidateTimeout)
@@ -183,12 +225,7 @@ func (c *entitiesRehearseCmd) awaitKinds(ctx context.Context, a *command.App, se
 	for _, k := range served {
 		names = append(names, k.Name)
 	}
-	hellos, err = build.Kinds(ctx, names, lateAttachTimeout)
-	names = slices.DeleteFunc(names, func(kind string) bool { return hellos[kind] != nil })
-	if err == nil && len(names) > 0 {
-		a.NoteAbove(progress, "not rehearsed, because the candidate has no handler: %s", strings.Join(names, ", "))
-	}
-	return hellos, err
+	return build.Kinds(ctx, names, lateAttachTimeout)
 }
 
 // parseAllowedChanges returns the paths of --allow-change by kind. A kind's name may contain periods, so the longest

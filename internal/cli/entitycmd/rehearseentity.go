@@ -117,6 +117,12 @@ func (r *kindRehearsal) changes(served *gestav1.EntityState, state encodedState)
 			findings = append(findings, newStateFinding(findingChanged, d, "if this is intended, add --allow-change"))
 		}
 	}
+	if findings == nil && r.declaration.CheckReplay && r.writes(served) && !state.reproduces(r.asJSON(served)) {
+		return []finding{{
+			Type: findingChanged, Subject: "the encoding, such as 1.0 for 1",
+			Remedy: "increase the state version, or check_replay rejects the snapshots",
+		}}
+	}
 	return findings
 }
 
@@ -127,7 +133,7 @@ func (r *kindRehearsal) asJSON(s *gestav1.EntityState) encodedState {
 		return state
 	}
 	if text, ok := r.messages.Decode(s.Type, s.Data); ok {
-		return encodedState{data: text}
+		return encodedState{"application/json", text}
 	}
 	return state
 }
@@ -159,6 +165,11 @@ func (r *kindRehearsal) state(ctx context.Context, first *gestav1.LoadResponse, 
 	case folded.State == nil:
 		return encodedState{}, &foldError{finding{
 			Type: findingUnloadable, Subject: "the candidate returned no state", Remedy: "return it if want_state is set",
+		}}
+	case !r.writes(folded.State):
+		return encodedState{}, &foldError{finding{
+			Type: findingUnloadable, Subject: fmt.Sprintf("the candidate returned state version %d", folded.State.Version),
+			Remedy: "declare the version that it returns",
 		}}
 	}
 	return r.asJSON(folded.State), nil

@@ -13,6 +13,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
 	"github.com/gesta-db/gesta/internal/schema"
@@ -25,6 +26,9 @@ const (
 	progressLogInterval = 10 * time.Second
 	// scanTimeout limits the wait for a node to scan the event versions of a kind.
 	scanTimeout = 10 * time.Minute
+	// reattachTimeout limits the wait for a running build that is reconnecting, or that the node has yet to learn of.
+	reattachTimeout      = 30 * time.Second
+	reattachPollInterval = 250 * time.Millisecond
 )
 
 // kindRehearsal rehearses the entities of one kind.
@@ -34,6 +38,7 @@ type kindRehearsal struct {
 	kind    string
 	hello   *gestav1.Hello
 	allowed []statePath
+	running *client.ServedKind // nil if the kind had no handler when the command started
 
 	// Set by run before it checks the first entity.
 	declaration *gestav1.EntityKind
@@ -43,8 +48,7 @@ type kindRehearsal struct {
 
 // run adds the results for all entities, or for a sample if that is not 0, to report.
 func (r *kindRehearsal) run(ctx context.Context, a *command.App, sample uint64, report *rehearsalReport) (err error) {
-	i := slices.IndexFunc(r.hello.Kinds, func(k *gestav1.EntityKind) bool { return k.Name == r.kind })
-	r.declaration = proto.CloneOf(r.hello.Kinds[i])
+	r.declaration = proto.CloneOf(r.declared())
 	r.declaration.Commands = nil // they would enlarge every request
 	r.messages, err = schema.Parse(r.hello.Descriptors)
 	if err != nil {
@@ -72,7 +76,7 @@ func (r *kindRehearsal) run(ctx context.Context, a *command.App, sample uint64, 
 		total = uint64(len(keys))
 	}
 	loggedAt := time.Now()
-	return r.checkAll(ctx, keys, func(result entityResult) {
+	err = r.checkAll(ctx, keys, func(result entityResult) {
 		report.add(result)
 		done := int64(report.Entities)
 		progress.SetPhase("rehearsing "+r.kind, done, command.FractionOf(done, total))
@@ -81,6 +85,45 @@ func (r *kindRehearsal) run(ctx context.Context, a *command.App, sample uint64, 
 			loggedAt = time.Now()
 		}
 	})
+	if err == nil && report.Skipped == report.Entities && report.Entities < report.SampledFrom {
+		return errs.New(errs.Unavailable, "the rehearsal is incomplete, because the sample of %s has only deleted entities; "+
+			"increase --sample", r.kind)
+	}
+	return err
+}
+
+// declared returns the candidate's whole declaration of the kind.
+func (r *kindRehearsal) declared() *gestav1.EntityKind {
+	i := slices.IndexFunc(r.hello.Kinds, func(k *gestav1.EntityKind) bool { return k.Name == r.kind })
+	return r.hello.Kinds[i]
+}
+
+// compareDeclarations reports a candidate that has another service name than the running builds, or lacks their commands.
+func (r *kindRehearsal) compareDeclarations() (findings []*finding) {
+	running := r.running
+	if running == nil {
+		return nil
+	}
+	isSameService := func(h client.AttachedHandler) bool { return h.Service == r.hello.Service }
+	if len(running.Handlers) > 0 && !slices.ContainsFunc(running.Handlers, isSameService) {
+		findings = append(findings, &finding{
+			Type:    findingRefused,
+			Subject: "service " + r.hello.Service + " cannot attach while " + running.Handlers[0].Service + " serves the kind",
+			Remedy:  "keep the service name",
+		})
+	}
+	commands := r.declared().Commands
+	if len(commands) == 0 { // the candidate accepts any
+		return findings
+	}
+	for _, name := range running.Commands {
+		if !slices.ContainsFunc(commands, func(c *gestav1.CommandType) bool { return c.Name == name }) {
+			findings = append(findings, &finding{
+				Type: findingRemoved, Subject: "command " + name, Remedy: "check that no caller, timer or action still sends it",
+			})
+		}
+	}
+	return findings
 }
 
 // allows reports whether --allow-change covers a path.
@@ -93,8 +136,16 @@ func (r *kindRehearsal) checkBuild(ctx context.Context) (*gestav1.CheckBuildResp
 	q := &gestav1.CheckBuildRequest{Kind: r.kind, Declaration: r.declaration, Service: r.hello.Service, Build: r.hello.Build}
 	for started := time.Now(); time.Since(started) < scanTimeout; {
 		checked, err := r.server.CheckBuild(ctx, q)
-		if err != nil || !checked.Scanning {
-			return checked, err
+		switch {
+		case err != nil:
+			return nil, err
+		case checked.Scanning:
+		case len(checked.StateVersions) > 0, r.running == nil, time.Since(started) > reattachTimeout:
+			return checked, nil
+		default:
+			if err := retry.Sleep(ctx, reattachPollInterval); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return nil, errs.New(errs.Unavailable, "the server has not scanned the events of %s within %v; "+

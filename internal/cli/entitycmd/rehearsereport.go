@@ -26,13 +26,14 @@ const (
 	findingUnloadable = "unloadable"
 	findingChanged    = "changed"
 	findingSnapshot   = "snapshot"
+	findingRemoved    = "removed"
 	findingAllowed    = "allowed"
 	findingUncompared = "uncompared"
 )
 
 var (
 	failingTypes = []string{findingRefused, findingUnreadable, findingUnloadable, findingChanged, findingSnapshot}
-	reportOrder  = slices.Concat(failingTypes, []string{findingAllowed, findingUncompared})
+	reportOrder  = slices.Concat(failingTypes, []string{findingRemoved, findingAllowed, findingUncompared})
 )
 
 // maxFindingsPerType bounds the report's memory, since a state that is a map has any number of fields.

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // encodedState is the data of a state, with its media type.
@@ -52,6 +54,16 @@ func compareStates(before, after encodedState) []difference {
 		return nil
 	}
 	return appendDifferences(nil, nil, before.decode(), after.decode())
+}
+
+// reproduces reports whether the server accepts a state as the replay of a snapshot. Unlike compareStates, it
+// distinguishes 1 from 1.0.
+func (s encodedState) reproduces(snapshot encodedState) bool {
+	return entity.SameData(s.stored(), snapshot.stored())
+}
+
+func (s encodedState) stored() *event.State {
+	return &event.State{Payload: event.Payload{ContentType: s.contentType, Data: s.data}}
 }
 
 // decode returns the JSON value of a state, or its bytes if it is not JSON.
