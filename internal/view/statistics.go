@@ -23,14 +23,15 @@ const (
 	minPlannedRows = 1000
 	// minCountedRows is the size that a smaller table is assumed to have, because it can grow quickly.
 	minCountedRows = 16
-	// minDistinct is the number of values that a column is assumed to have at least. With fewer, the planner would scan
-	// the table even for a rare value.
+	// minDistinct is the number of values that a column is assumed to have at least.
 	minDistinct = 3
+	// fewValues is the number of values below which a column's rare values count more than its common ones.
+	fewValues = 50
 	// maxDrift is the factor by which a count may change before it is saved again, which recompiles all statements.
 	maxDrift = 1.25
 )
 
-// indexCounts has, by the name of an index, the number of its entries, followed by the average number of entries that
+// indexCounts has, by the name of an index, the number of its entries, followed by the typical number of entries that
 // share each prefix of its columns.
 type indexCounts map[string][]int64
 
@@ -163,10 +164,29 @@ func countIndex(conn *sqlite.Conn, table, definition string) ([]int64, error) {
 	}
 	for i := 1; i < len(counts); i++ {
 		distinct := max(counts[i], minDistinct)
-		counts[i] = max((counts[0]+distinct/2)/distinct, 1)
+		matches := (counts[0] + distinct/2) / distinct
+		if distinct < fewValues {
+			typical, err := typicalMatches(conn, entries, columns[:i])
+			if err != nil {
+				return nil, err
+			}
+			matches = min(matches, max(typical, counts[0]/fewValues))
+		}
+		counts[i] = max(min(matches, counts[i-1]), 1)
 	}
 	counts[0] = max(counts[0], minCountedRows)
 	return counts, nil
+}
+
+// typicalMatches returns the geometric mean of the numbers of entries that share a value, or 0 if there is only one value.
+// A column such as a status is indexed for its rare values, for which the average would make the planner scan the table.
+func typicalMatches(conn *sqlite.Conn, entries string, columns []string) (matches int64, err error) {
+	groups := "select count(*) as n from " + entries + " group by " + strings.Join(columns, ", ")
+	err = conn.Query("select round(exp(avg(ln(n)))) from ("+groups+") having count(*) > 1", func(row *sqlite.Stmt) error {
+		matches = row.Column(0).Int()
+		return nil
+	})
+	return matches, err
 }
 
 // saveStatistics saves the counts that have changed.

@@ -155,3 +155,20 @@ func TestRowsInTransitCountAsMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestRareValueUsesItsIndex(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		f.apply("{kind: view, name: v, topic: t, split: data.items, columns: {n: item.n, status: item.s}, indexes: [[n], [status]]}")
+		items := `{"s": "open"}`
+		for i := range 2000 {
+			items += fmt.Sprintf(`, {"n": %d, "s": "done"}`, i%100)
+		}
+		f.put("t", "k", `{"items": [`+items+`]}`)
+		testkit.Eventually(t, "the view has statistics", func() bool {
+			return strings.Contains(f.plan("select * from v where n = 1 and status = 'done'"), "(n=?)")
+		})
+		f.wantPlan("(status=?)", "select * from v where status = 'open' order by key limit 20")
+		f.wantPlan("(status=?)", "select * from v where status in ('open', 'new', 'held', 'failed')")
+	})
+}
