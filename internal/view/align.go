@@ -78,9 +78,12 @@ func (n *Snapshot) needsOnlyAlignment() bool {
 	return true
 }
 
-// isAligned reports whether the query's tables are built, and at one offset in each shard.
+// isAligned reports whether the query's tables are built, able to advance, and at one offset in each shard.
 func (n *Snapshot) isAligned() bool {
 	for _, t := range n.tables {
+		if t.cause() != nil {
+			return false
+		}
 		for shard := range t.lanes {
 			if c := t.progress.Cursors[shard]; !c.Built || c.Offset != n.foremost(shard) {
 				return false

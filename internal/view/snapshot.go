@@ -64,6 +64,14 @@ func (c *Catalog) Owner(physical string) *Table {
 // Catalog returns the current catalog.
 func (s *Store) Catalog() *Catalog { return s.catalog.Load() }
 
+// Stalled reports whether the last attempt to advance a view has failed, as it does without a handler.
+func (s *Store) Stalled(view string) (stalled bool) {
+	if t := s.Catalog().Tables[view]; t != nil {
+		s.inspect(func() { stalled = t.t.cause() != nil })
+	}
+	return stalled
+}
+
 // Request describes the snapshot that a query needs.
 type Request struct {
 	// Views lists the views that the query reads. Those that do not exist are ignored.
@@ -81,7 +89,7 @@ type Request struct {
 // Snapshot is the state of the views that a read transaction sees.
 type Snapshot struct {
 	Catalog *Catalog
-	// Aligned is set if the views are built, and exactly at Position. Only a stale snapshot can lack it.
+	// Aligned is set if the views are built, not stalled, and exactly at Position. Only a stale snapshot can lack it.
 	Aligned bool
 	// MissingTopics lists the topics of the views that are empty because their topic does not exist.
 	MissingTopics []string

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
@@ -53,4 +54,24 @@ func TestStatementReadsOnePosition(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestStalledViewDelaysNothingElse(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		f.apply("{kind: topic, name: account}")
+		f.apply("{kind: view, name: accounts, topic: account, with_state: true, columns: {balance: state.balance}}")
+		f.want("0", "select count(*) from accounts")
+		f.put("account", "a", "{}") // no handler can fold it
+		f.fail(client.CodeUnavailable, client.Query{SQL: "select * from accounts"})
+		missing := client.Query{SQL: "select key from events where topic = 'account' except select key from accounts", Stale: true}
+		if got := format(f.run(missing).Rows); got != "a" {
+			t.Errorf("a stale query found %q", got)
+		}
+		began := time.Now()
+		must(f.Tables(t.Context()))(t)
+		if waited := time.Since(began); waited >= time.Second {
+			t.Errorf("listing the tables took %s of virtual time", waited)
+		}
+	})
 }

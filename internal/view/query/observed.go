@@ -25,9 +25,13 @@ const (
 // The samples include earlier writes if the views catch up within refreshTimeout. A view that cannot be read in time
 // gets no observed types, so that it does not prevent the listing of the others.
 func (e *Engine) observeTypes(ctx context.Context, caller gateway.Caller, tables []*gestav1.Table) {
-	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
+	timeout := sampleTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	current, cancelCurrent := context.WithTimeout(ctx, refreshTimeout)
+	current, cancelCurrent := context.WithTimeout(ctx, min(refreshTimeout, timeout/2))
 	defer cancelCurrent()
 	for _, t := range tables {
 		untyped := slices.DeleteFunc(slices.Clone(t.Columns), func(c *gestav1.Column) bool { return c.Type != "" })
@@ -43,7 +47,8 @@ func (e *Engine) observeTypes(ctx context.Context, caller gateway.Caller, tables
 			return nil
 		}
 		sql := sampleQuery(t.Name, untyped)
-		if err := e.Query(current, caller, &gestav1.QueryRequest{Sql: sql}, record); err != nil {
+		first := &gestav1.QueryRequest{Sql: sql, Stale: e.Views.Stalled(t.Name)}
+		if err := e.Query(current, caller, first, record); err != nil {
 			_ = e.Query(ctx, caller, &gestav1.QueryRequest{Sql: sql, Stale: true}, record)
 		}
 	}
