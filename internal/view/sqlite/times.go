@@ -24,11 +24,18 @@ func ParseTimeOperand(s string) (time.Time, bool) {
 const TimeOrText = InternalPrefix + "time"
 
 func compareTimeOrText(a, b string) (order int, valid bool) {
+	// The results of date and datetime are too short to have an offset, so different days need no parsing.
+	const date = len(time.DateOnly)
+	isUTC := min(len(a), len(b)) >= date && max(len(a), len(b)) <= len(time.DateTime)
+	if a == b || (isUTC && a[:date] != b[:date]) {
+		return strings.Compare(a, b), true
+	}
 	stored := func(s string) string {
-		if t, ok := ParseTimeOperand(s); ok && len(s) >= len(time.DateOnly) {
-			return Timestamp(t)
+		if len(s) < date {
+			return s
 		}
-		return s
+		t, ok := ParseTimeOperand(s)
+		return sortKey(s, t, ok)
 	}
 	return strings.Compare(stored(a), stored(b)), true
 }

@@ -71,18 +71,40 @@ func ParseTimestamp(s string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// compareTimestamps is the collation "timestamp". Text that is not a time sorts after all times, and valid is false.
+// compareTimestamps is the collation "timestamp". Text that is not a time, such as the bound '2026-02-31', is compared with
+// the stored form of the other operand, and valid is false.
 func compareTimestamps(a, b string) (order int, valid bool) {
+	if looksStored(a) && looksStored(b) {
+		return strings.Compare(a, b), true
+	}
 	x, okA := ParseTimeOperand(a)
 	y, okB := ParseTimeOperand(b)
 	if okA && okB {
 		return x.Compare(y), true
 	}
-	return compareInvalid(a, b, okA, okB), false
+	return strings.Compare(sortKey(a, x, okA), sortKey(b, y, okB)), false
+}
+
+// looksStored reports whether text has the layout of a stored timestamp.
+func looksStored(s string) bool {
+	return len(s) == TimestampBytes && s[len(time.DateOnly)] == 'T' && s[len(time.DateTime)] == '.' && s[len(s)-1] == 'Z'
+}
+
+// sortKey returns the stored form of t if s has been parsed as that time. Otherwise, it returns s with a T after its date.
+func sortKey(s string, t time.Time, parsed bool) string {
+	const date = len(time.DateOnly)
+	switch {
+	case parsed:
+		return Timestamp(t)
+	case len(s) > date && s[4] == '-' && s[date] == ' ':
+		return s[:date] + "T" + s[date+1:]
+	}
+	return s
 }
 
 func compareInvalid(a, b string, okA, okB bool) int {
 	switch {
+	case a == "" || b == "": // coalesce(total, '') sorts as NULL would
 	case okA:
 		return -1
 	case okB:
@@ -185,7 +207,8 @@ func Decimal(s string) (string, bool) {
 	return d.String(), true
 }
 
-// compareDecimals is the collation "decimal". Text that is not a number sorts after all numbers, and valid is false.
+// compareDecimals is the collation "decimal". Text that is not a number sorts after all numbers unless it is empty, and
+// valid is false.
 func compareDecimals(a, b string) (order int, valid bool) {
 	x, okA := parseDecimal(a)
 	y, okB := parseDecimal(b)
