@@ -164,7 +164,10 @@ func (s *Store) loadTables(f *file) (tables []*table, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range tables { // earlier releases did not create this index, and results do not depend on it
+	for _, t := range tables { // earlier releases lacked both, and results do not depend on them
+		if err := t.loadTextColumns(f); err != nil {
+			s.o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
+		}
 		if err := t.indexNumericKeys(f, t.name()); err != nil {
 			s.o.Logger.Warn("cannot index the numeric keys of a view; retrying at the next start", "view", t.def.Name, "error", err)
 		}

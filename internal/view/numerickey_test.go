@@ -34,3 +34,29 @@ func TestExistingViewGetsTheIndexOfNumericKeys(t *testing.T) {
 		}
 	})
 }
+
+func TestTextColumnsSurviveRestartsAndUpgrades(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply("{kind: view, name: v, topic: t, columns: {text: data.a, mixed: data.b}}")
+		c.put("t", "1", "Set", `{"a": "1", "b": 1}`)
+		c.put("t", "2", "Set", `{"b": "2"}`)
+		n.want("v", "select count(*) from v", "2")
+		const asEarlierRelease = `update "@tables" set progress = json_remove(progress, '$.text_columns')`
+		for _, change := range []string{"select 1", asEarlierRelease, "select 1"} {
+			path := n.store.Catalog().Path
+			n.Crash()
+			db, err := sqlite.Open(path)
+			c.must(err)
+			c.must(errors.Join(db.Exec(change), db.Close()))
+			n.Start()
+			n.want("v", "select count(*) from v", "2")
+			v := n.store.Catalog().Tables["v"]
+			for i, column := range v.Columns {
+				if got := v.HasOnlyText(i); got != (column.Name == "text") {
+					t.Errorf("after %s, HasOnlyText is %t for %s", change, got, column.Name)
+				}
+			}
+		}
+	})
+}

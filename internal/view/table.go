@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -20,6 +21,8 @@ type table struct {
 	lanes map[uint32]*lane // one for each shard of the topic
 	// lastAttach is Deployment.LastAttach when the table was created, or 0 if it was loaded from the file.
 	lastAttach uint64
+	// onlyText is parallel to plan.columns; see Table.HasOnlyText.
+	onlyText []atomic.Bool
 
 	// Reconciliation changes these fields while it holds both file.mu and Store.mu, so either suffices to read them.
 	def     definition
@@ -91,6 +94,8 @@ type progress struct {
 	Cursors map[uint32]cursor `json:"cursors"`
 	// Errors counts the rows with an error, up to maxCountedErrors.
 	Errors int64 `json:"errors"`
+	// TextColumns is the stored form of table.onlyText. It is nil if an earlier release has written the table.
+	TextColumns []int `json:"text_columns"`
 	observations
 }
 
@@ -120,6 +125,10 @@ func (s *Store) newTable(id int64, d definition) (*table, error) {
 	}
 	t := &table{id: id, plan: p, def: d, lanes: map[uint32]*lane{}, upserts: map[string]string{}, statistics: &statistics{}}
 	t.progress.Cursors = map[uint32]cursor{}
+	t.onlyText = make([]atomic.Bool, len(p.columns))
+	for i, c := range p.columns {
+		t.onlyText[i].Store(c.Type == "")
+	}
 	for _, shard := range d.Topic.Shards {
 		t.lanes[shard] = &lane{stall: s.o.Health.NewProgress()}
 	}

@@ -103,6 +103,7 @@ func (r *runner) write(u *update) (err error) {
 		}
 	}
 	u.applyTo(&p, r.shard)
+	p.TextColumns = t.textColumns()
 	encoded, err := json.Marshal(p)
 	if err != nil {
 		return err
@@ -121,6 +122,7 @@ func (t *table) writeChanges(f *file, changes []change) error {
 			}
 		}
 		for _, row := range c.rows {
+			t.observeNumbers(row)
 			if err := f.exec(t.upsert(c.missing), row...); err != nil {
 				return err
 			}

@@ -138,6 +138,31 @@ func TestTypesInSQLiteDialect(t *testing.T) {
 	})
 }
 
+func TestRedundantCasts(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		f.want("7,<nil>,1700000000", "select cast(7 as json), cast(null as uuid), cast(1700000000 as timestamp)")
+		f.want("a", "select key from orders where key = $1::text and quantity = $2::int", "a", 2)
+		f.fail(client.CodeInvalid, client.Query{SQL: "select $2::int - $1::int", Params: []any{1, 2}})
+		f.fail(client.CodeInvalid, client.Query{SQL: "select $1::numeric / 8", Params: []any{100}})
+	})
+}
+
+func TestBoundsThatAreNotValues(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for condition, want := range map[string]string{
+			"datetime(placed) <= '2026-03-01 24:00:00'": "a;c",
+			"coalesce(shipped, placed) <= '2026-02-31'": "c",
+			"placed <= '2026-02-31'":                    "c",
+			"coalesce(shipped, placed) > ''":            "a;b;c",
+			"coalesce(discount, '') > ''":               "a",
+		} {
+			f.want(want, "select key from orders where "+condition+" order by 1")
+		}
+	})
+}
+
 func TestCachedStatementFollowsParameterTypes(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		f := startShop(t)
@@ -156,8 +181,7 @@ func TestCachedStatementFollowsParameterTypes(t *testing.T) {
 
 func TestTypesKeepIndexes(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
-		f := start(t) // without rows, the plans do not depend on statistics
-		f.apply(shopViews)
+		f := startShop(t) // with few rows, the plans do not depend on statistics
 		plan := func(want, sql string, params ...any) {
 			t.Helper()
 			got := format(f.query("explain query plan "+sql, params...).Rows)

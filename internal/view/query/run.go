@@ -52,6 +52,9 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err := x.begin(wait); err != nil {
 		return err
 	}
+	if x.statement.isOutdated() {
+		return errRestart
+	}
 	defer x.limitTime().Stop()
 	if err := x.checkMissingTopics(); err != nil {
 		return err

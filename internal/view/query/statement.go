@@ -36,6 +36,18 @@ type statement struct {
 	// computed reports for each column whether it may have computed decimals.
 	computed []bool
 	warnings []view.Warning
+	// textColumns lists the columns without a type that sql assumes to have no numbers.
+	textColumns []viewColumn
+}
+
+type viewColumn struct {
+	table *view.Table
+	index int
+}
+
+// isOutdated reports whether the statement must be compiled again, because a column has received its first number.
+func (s *statement) isOutdated() bool {
+	return slices.ContainsFunc(s.textColumns, func(c viewColumn) bool { return !c.table.HasOnlyText(c.index) })
 }
 
 // statementKey has the parts of a request that a statement depends on.
@@ -71,7 +83,8 @@ func (x *execution) compile(wait context.Context) error {
 	x.mu.RLock()
 	s := x.statements[statementKey{x.sql, string(signature), x.typed}]
 	x.mu.RUnlock()
-	if s == nil || s.catalog != x.catalog || slices.ContainsFunc(s.views, func(t *view.Table) bool { return !x.mayRead(t.Topic) }) {
+	isCurrent := s != nil && s.catalog == x.catalog && !s.isOutdated()
+	if !isCurrent || slices.ContainsFunc(s.views, func(t *view.Table) bool { return !x.mayRead(t.Topic) }) {
 		var err error
 		if s, err = x.analyze(wait); err != nil {
 			return x.resolve(wait, err)

@@ -51,7 +51,7 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 	}
 	if edited.SQL != s.sql {
 		stmt := x.prepareVariant(edited.SQL, x.authorizeCompiled)
-		if stmt == nil || !slices.Equal(stmt.Parameters(), s.parameters) {
+		if stmt == nil || len(stmt.Parameters()) != len(s.parameters) {
 			stmt.Close()
 			return typing.ErrTooComplex
 		}
@@ -94,9 +94,13 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 		columns = append(columns, c)
 	}
 	if t := x.catalog.Tables[name]; t != nil {
-		for _, c := range t.Columns {
+		for i, c := range t.Columns {
 			indexed := c.Name == "key" || slices.ContainsFunc(t.Indexes, func(index []string) bool { return index[0] == c.Name })
 			add(c.Name, c.Type, indexed, typing.NumericKey)
+			if t.HasOnlyText(i) {
+				columns[i].OnlyText = true
+				x.statement.textColumns = append(x.statement.textColumns, viewColumn{t, i})
+			}
 		}
 		return columns, nil
 	}
@@ -121,7 +125,7 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 		add(c.Name, c.Type, false, key)
 	}
 	for _, name := range hidden {
-		columns = append(columns, typing.TableColumn{Name: name, Hidden: true})
+		columns = append(columns, typing.TableColumn{Name: name, Hidden: true, OnlyText: name != "rank"})
 	}
 	return columns, nil
 }

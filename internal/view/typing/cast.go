@@ -1,6 +1,8 @@
 package typing
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sqlc-dev/meyer/ast"
@@ -23,14 +25,19 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		target = *e.Type
 	}
 	name, _, _ := strings.Cut(fold(target.Name), " ")
-	if alternative := castAlternatives[name]; alternative != "" {
+	isTime := slices.Contains([]string{"date", "timestamp", "timestamptz", "datetime"}, name)
+	alternative := castAlternatives[name]
+	if (x.typ.isNumber() && (isTime || alternative != "")) || (x.typ == Null && alternative != "") {
+		return r.compose(e, traits{typ: x.typ, affinity: true}, x) // SQLite returns the value unchanged
+	}
+	if alternative != "" {
 		r.refuse(e.Span, "there is no cast to %s; use %s", name, alternative)
 	}
 	v := r.compose(e, traits{typ: affinityOf(fold(target.Name)), affinity: true}, x)
 	switch {
 	case name == "date":
 		return v.replace(dateText, "date("+x.plain().sql+")")
-	case name == "timestamp", name == "timestamptz", name == "datetime":
+	case isTime:
 		v = v.replace(Timestamp, call("timestamp", x.plain().sql))
 		v.declared = Timestamp
 	case name == "boolean", name == "bool":
@@ -53,6 +60,30 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		return r.compose(e, v.traits, x.plain())
 	}
 	return v
+}
+
+// redundantCasts has, for each type of parameter, PostgreSQL's names of the types that its value already has.
+var redundantCasts = map[Type][]string{
+	Text:      {"text", "varchar", "uuid"},
+	Integer:   {"int", "integer", "bigint", "smallint", "int4", "int8"},
+	Real:      {"real", "float", "float8"},
+	Boolean:   {"bool", "boolean"},
+	Decimal:   {"numeric", "decimal"},
+	Timestamp: {"timestamp", "timestamptz"},
+	JSON:      {"json", "jsonb"},
+	List:      {"json", "jsonb"},
+}
+
+// checkParameterCast refuses a parameter such as $1::text, all of which SQLite takes for a name, unless it receives the
+// right value and needs no conversion.
+func (r *rewriter) checkParameterCast(e *ast.BindParam, t Type) {
+	name, target, _ := strings.Cut(e.Raw, "::")
+	n, err := strconv.Atoi(name[1:])
+	misnumbered := err == nil && n != e.Number
+	redundant := t == Null || slices.Contains(redundantCasts[t], fold(target))
+	if misnumbered || !redundant {
+		r.refuse(e.Span, "casts with :: are not supported; write %.60[1]s alone, or a cast such as cast(%.60[1]s as decimal)", name)
+	}
 }
 
 // affinityOf returns the result type of SQLite's own cast to a type name.

@@ -122,7 +122,9 @@ func compareKeys(values []value) {
 }
 
 // isUntyped reports whether v may be a number to which SQLite does not convert the text of a column.
-func (v value) isUntyped() bool { return v.typ == Unknown || (v.typ.isNumber() && !v.affinity) }
+func (v value) isUntyped() bool {
+	return (v.typ == Unknown && !v.onlyText) || (v.typ.isNumber() && !v.affinity)
+}
 
 // row is an operand of a comparison: a single value, a row value or a subquery.
 type row struct {
@@ -174,15 +176,21 @@ func subqueryRow(rows relation) row {
 	}}
 }
 
-// compareRows returns the edited operands of a comparison; see compare.
-func (r *rewriter) compareRows(equality bool, s *scope, operands ...ast.Expr) []value {
-	var rows []row
+func (r *rewriter) rows(s *scope, operands ...ast.Expr) (rows []row) {
 	for _, e := range operands {
 		rows = append(rows, r.row(e, s))
 	}
-	return r.compareFields(equality, rows...)
+	return rows
 }
 
+func negated(operator string, not bool) string {
+	if not {
+		return "not " + operator
+	}
+	return operator
+}
+
+// compareFields returns the edited operands of a comparison; see compare.
 func (r *rewriter) compareFields(equality bool, rows ...row) []value {
 	if slices.ContainsFunc(rows, func(o row) bool { return len(o.fields) != len(rows[0].fields) }) {
 		r.fail(errWidth)
@@ -214,9 +222,9 @@ func (r *rewriter) in(e *ast.InExpr, s *scope) value {
 	}
 	switch {
 	case query != nil:
-		rows = append(rows, subqueryRow(r.query(query, s.inside(), nil)))
+		rows = append(rows, subqueryRow(withNumericKeys(rows[0], r.query(query, s.inside(), nil))))
 	case e.Table != nil:
-		rows = append(rows, r.tableRow(e, s))
+		rows = append(rows, r.tableRow(e, s, rows[0]))
 	default:
 		for _, item := range e.List {
 			o := r.row(item, s)
@@ -229,16 +237,17 @@ func (r *rewriter) in(e *ast.InExpr, s *scope) value {
 			}
 			rows = append(rows, o)
 		}
+		return r.comparison(e, s, negated("in", e.Not), rows...)
 	}
 	return r.compose(e, condition, r.compareFields(true, rows...)...)
 }
 
 // tableRow returns the right operand of "x in table".
-func (r *rewriter) tableRow(e *ast.InExpr, s *scope) row {
+func (r *rewriter) tableRow(e *ast.InExpr, s *scope, left row) row {
 	table := r.splice(ast.Span{Start: e.Table.Pos(), Stop: e.End()}, editsOf(r.plainExprs(s, e.Args...))...)
 	table.sql = "select * from " + table.sql
 	columns := slices.DeleteFunc(r.table(e.Table, s.inside()).columns, func(c *column) bool { return c.hidden })
-	inner := subqueryRow(relation{table, columns})
+	inner := subqueryRow(withNumericKeys(left, relation{table, columns}))
 	return row{inner.fields, func() value {
 		v := inner.render()
 		v.sql = "(" + v.sql + ")"

@@ -39,7 +39,7 @@ func (r *rewriter) expr(e ast.Expr, s *scope) value {
 	case *ast.IsExpr:
 		return r.is(e, s)
 	case *ast.BetweenExpr:
-		return r.compose(e, condition, r.compareRows(false, s, e.X, e.Lo, e.Hi)...)
+		return r.comparison(e, s, negated("between", e.Not), r.rows(s, e.X, e.Lo, e.Hi)...)
 	case *ast.InExpr:
 		return r.in(e, s)
 	case *ast.NullCheckExpr:
@@ -110,15 +110,15 @@ func (r *rewriter) literal(e *ast.Literal) value {
 }
 
 func (r *rewriter) parameter(e *ast.BindParam) value {
-	if name, _, ok := strings.Cut(e.Raw, "::"); ok {
-		r.refuse(e.Span, "casts with :: are not supported; write %.60[1]s alone, or a cast such as cast(%.60[1]s as decimal)", name)
-	}
 	v := r.compose(e, traits{})
 	v.parameter = true
 	if e.Number >= 1 && e.Number <= len(r.Parameters) {
 		v.typ = r.Parameters[e.Number-1]
 	}
 	v.stored = v.typ == Decimal
+	if strings.Contains(e.Raw, "::") {
+		r.checkParameterCast(e, v.typ)
+	}
 	return v
 }
 
@@ -143,8 +143,10 @@ func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
 	switch e.Op {
 	case ast.OpEq:
 		return r.equality(e, s, nil)
-	case ast.OpNe, ast.OpLt, ast.OpLe, ast.OpGt, ast.OpGe:
-		return r.compose(e, condition, r.compareRows(e.Op == ast.OpNe, s, e.X, e.Y)...)
+	case ast.OpNe:
+		return r.comparison(e, s, "not =", r.rows(s, e.X, e.Y)...)
+	case ast.OpLt, ast.OpLe, ast.OpGt, ast.OpGe:
+		return r.comparison(e, s, e.Op.String(), r.rows(s, e.X, e.Y)...)
 	case ast.OpAdd, ast.OpSub, ast.OpMul, ast.OpDiv, ast.OpMod:
 		return r.arithmetic(e, e.Op.String(), r.expr(e.X, s), r.expr(e.Y, s))
 	case ast.OpAnd, ast.OpOr:
@@ -195,7 +197,7 @@ func (r *rewriter) is(e *ast.IsExpr, s *scope) value {
 	case "null", "true", "false":
 		return r.compose(e, condition, r.expr(e.X, s).plain())
 	}
-	return r.compose(e, condition, r.compareRows(true, s, e.X, e.Y)...)
+	return r.comparison(e, s, negated("is", e.Not != e.Distinct), r.rows(s, e.X, e.Y)...)
 }
 
 func (r *rewriter) caseExpr(e *ast.CaseExpr, s *scope) value {
@@ -212,7 +214,7 @@ func (r *rewriter) caseExpr(e *ast.CaseExpr, s *scope) value {
 	if e.Operand == nil {
 		return r.compose(e, t, append(r.plainExprs(s, tests...), results...)...)
 	}
-	return r.compose(e, t, append(r.compareRows(true, s, tests...), results...)...)
+	return r.compose(e, t, append(r.compareFields(true, r.rows(s, tests...)...), results...)...)
 }
 
 func (r *rewriter) collate(e *ast.CollateExpr, s *scope) value {

@@ -14,8 +14,8 @@ import (
 
 // filter describes the ON or WHERE clause of which an equality is a conjunct.
 type filter struct {
-	// unindexed is the right side of a left join, if the clause offers no index to search it by.
-	unindexed *source
+	// unindexed is the join's inner side, if the clause offers no index to search it by.
+	unindexed []*source
 }
 
 func conjuncts(list []ast.Expr, e ast.Expr) []ast.Expr {
@@ -25,12 +25,14 @@ func conjuncts(list []ast.Expr, e ast.Expr) []ast.Expr {
 	return append(list, unparen(e))
 }
 
-// filter edits an ON or WHERE clause. For a left join, right is its right side.
-func (r *rewriter) filter(clause ast.Expr, s *scope, right *source) (edits []edit) {
+// filter edits an ON or WHERE clause. For a join, right is the result of innerSide.
+func (r *rewriter) filter(clause ast.Expr, s *scope, right []*source) (edits []edit) {
+	s.filtering = true
+	defer func() { s.filtering = false }()
 	terms := conjuncts(nil, clause)
 	isIndexed := func(e ast.Expr) bool {
 		c, _ := r.resolve(unparen(e), s)
-		return c != nil && c.source == right && c.indexed
+		return c != nil && len(right) == 1 && c.source == right[0] && c.indexed
 	}
 	usesIndex := func(term ast.Expr) bool {
 		eq, ok := term.(*ast.BinaryExpr)
@@ -58,7 +60,7 @@ func (r *rewriter) equality(e *ast.BinaryExpr, s *scope, f *filter) value {
 			return value{edit: edit{e.Span, sql}, traits: condition}
 		}
 	}
-	return r.compose(e, condition, r.compareFields(true, x, y)...)
+	return r.comparison(e, s, "=", x, y)
 }
 
 // joinKey returns a condition that equates a text column and a column of numbers, and can use the index of either. It
@@ -71,8 +73,8 @@ func (r *rewriter) joinKey(key, n value, f *filter) string {
 		return ""
 	}
 	switch {
-	case n.isUntyped() && f != nil && f.unindexed == n.column.source && !f.unindexed.ref.HasArgs:
-		return key.sql + " = " + f.unindexed.addText(n.column)
+	case n.isUntyped() && f != nil && slices.Contains(f.unindexed, n.column.source) && !n.column.source.isVirtual():
+		return key.sql + " = " + n.column.source.addText(n.column)
 	case n.isUntyped():
 		// The plus removes the affinity of the cast, which would rule out an automatic index on a subquery's expression.
 		return fmt.Sprintf("(%[1]s = +cast(%[2]s as text) and %[2]s in (%[1]s, cast(%[1]s as numeric)))", key.sql, n.sql)
@@ -83,6 +85,11 @@ func (r *rewriter) joinKey(key, n value, f *filter) string {
 		r.result.ScansKeys = true
 	}
 	return ""
+}
+
+// isVirtual reports whether src is a table-valued function or a full-text table, which a subquery cannot replace.
+func (src *source) isVirtual() bool {
+	return slices.ContainsFunc(src.columns, func(c *column) bool { return c.hidden && !slices.Contains(rowIDs, c.name) })
 }
 
 // addText adds a hidden column with the text of c, and returns its name. SQLite builds an automatic index only for
@@ -111,7 +118,7 @@ func (r *rewriter) joinByName(ref *ast.TableRef, left, right []*source) []edit {
 	}
 	f := &filter{}
 	if !slices.ContainsFunc(pairs, func(p [2]*column) bool { return p[1].indexed }) {
-		f.unindexed = leftJoined(ref, right)
+		f.unindexed = innerSide(ref, right)
 	}
 	explicit := slices.ContainsFunc(pairs, func(p [2]*column) bool {
 		return p[0].typ != p[1].typ || p[0].shared != nil || (p[0].typ.hasCollation() && joins(ref, ast.JoinRight))
@@ -162,12 +169,12 @@ func (r *rewriter) equate(ref *ast.TableRef, left, right *column, f *filter) str
 
 func joins(ref *ast.TableRef, t ast.JoinType) bool { return ref.Join != nil && ref.Join.Type&t != 0 }
 
-// leftJoined returns the only source of a FROM item that is the right side of a left join, or nil.
-func leftJoined(ref *ast.TableRef, sources []*source) *source {
-	if len(sources) != 1 || !joins(ref, ast.JoinLeft) {
+// innerSide returns the sources of a FROM item if the planner cannot make it the outer loop of its join, or else nil.
+func innerSide(ref *ast.TableRef, sources []*source) []*source {
+	if !joins(ref, ast.JoinLeft|ast.JoinCross) {
 		return nil
 	}
-	return sources[0]
+	return sources
 }
 
 // endOfTable returns the offset of a FROM item's ON or USING, or else of its end.

@@ -25,6 +25,8 @@ type scope struct {
 	aliases map[string]value
 	// ranged has the named windows that a RANGE frame with an offset is based on.
 	ranged map[string]bool
+	// filtering is set while ON or WHERE is edited.
+	filtering bool
 }
 
 // inside returns the environment of a subquery in an expression.
@@ -155,7 +157,7 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 	}
 	r.spend(columnWork * len(columns))
 	for _, c := range columns {
-		t := traits{typ: c.Type, stored: c.Type == Decimal, affinity: true, indexed: c.Indexed, key: c.Key}
+		t := traits{typ: c.Type, stored: c.Type == Decimal, affinity: true, indexed: c.Indexed, onlyText: c.OnlyText, key: c.Key}
 		src.columns = append(src.columns, &column{traits: t, name: c.Name, folded: fold(c.Name), source: src, hidden: c.Hidden})
 	}
 	return src
@@ -196,7 +198,7 @@ func (r *rewriter) from(refs []*ast.TableRef, c *core) {
 			}
 		}
 		if ref.On != nil {
-			c.joins = append(c.joins, joinCondition{ref.On, leftJoined(ref, added)})
+			c.joins = append(c.joins, joinCondition{ref.On, innerSide(ref, added)})
 		} else if ref.Join != nil {
 			c.edits = append(c.edits, r.joinByName(ref, c.sources[first:before], added)...)
 		}

@@ -28,10 +28,10 @@ type core struct {
 	edits   []edit
 }
 
-// joinCondition is an ON clause. For a left join, right is its right side.
+// joinCondition is an ON clause. The field right is the result of innerSide.
 type joinCondition struct {
 	on    ast.Expr
-	right *source
+	right []*source
 }
 
 // output is a result column of a core.
@@ -169,6 +169,7 @@ func (r *rewriter) unite(cores []*core) (columns []*column) {
 		if !every(values, func(v value) bool { return v.traits == col.traits }) {
 			col.traits = convert(values, commonType(values))
 			col.affinity = every(values, func(v value) bool { return v.affinity })
+			col.onlyText = every(values, func(v value) bool { return v.onlyText || v.typ == Text || v.typ == Null })
 		}
 		col.indexed = col.indexed && len(cores) == 1 && first.keepsIndexes()
 		for j, c := range cores {

@@ -7,7 +7,7 @@
 //   - A decimal is always text. A computed one ends with a mark (see sqlite.Computed), from which the number that plain
 //     SQLite would have returned is restored for results and functions that expect it.
 //   - Every decimal or timestamp column of a subquery has its collation.
-//   - Parameters keep their order, and only column references are repeated.
+//   - Parameters keep their numbers.
 //
 // The package does no I/O and decides nothing about access. Its caller compiles and authorizes both statements.
 package typing
@@ -41,6 +41,8 @@ type TableColumn struct {
 	// Indexed means that an index starts with the column.
 	Indexed bool
 	Key     Key
+	// OnlyText means that a column of the type Unknown has no numbers.
+	OnlyText bool
 }
 
 // Key describes how a column of stream keys can be searched.
@@ -102,6 +104,8 @@ type rewriter struct {
 	result Statement
 	work   int
 	err    error
+	// anonymous has the parameters that are written as ?, in order.
+	anonymous []*ast.BindParam
 }
 
 // Rewrite edits a query that SQLite has accepted. Any error but a *Refusal means that its types are unknown.
@@ -118,7 +122,7 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 	if !ok {
 		return nil, errors.New("it is not a SELECT statement")
 	}
-	r := &rewriter{Options: o, sql: sql, root: query}
+	r := &rewriter{Options: o, sql: sql, root: query, anonymous: anonymousParameters(query)}
 	rows := r.query(query, environment{}, nil)
 	r.result.SQL = r.splice(ast.Span{Stop: len(sql)}, rows.edit).sql
 	if r.err != nil {

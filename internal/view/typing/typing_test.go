@@ -13,7 +13,8 @@ import (
 // Every table has these columns.
 var testColumns = []TableColumn{
 	{Name: "key", Type: Text, Key: NumericKey, Indexed: true},
-	{Name: "d", Type: Decimal}, {Name: "t", Type: Timestamp}, {Name: "i", Type: Integer}, {Name: "b", Type: Boolean}, {Name: "u"},
+	{Name: "d", Type: Decimal}, {Name: "t", Type: Timestamp}, {Name: "i", Type: Integer}, {Name: "b", Type: Boolean},
+	{Name: "u"}, {Name: "x", Indexed: true},
 }
 
 var testOptions = Options{
@@ -53,6 +54,7 @@ func FuzzRewrite(f *testing.F) {
 		"select d + 1, now() from v union select * from (select i, date(t, '+1 day') from w) order by v.d + 1 collate nocase",
 		"select lag(d, 1, 0) over x, avg(d) filter (where d - 1) over (x rows 1 preceding) from v window x as (order by -d)",
 		"select case d when 1 then t else '' end between :a and :b, iif(b, d, u) || 'x', (select max(d, 1)) is not i from (v) j",
+		"select ? from v where x in (select key from w) or x is (select key from w where x < d + ?) and x in (?, 1)",
 		"explain query plan select exists (select 1 where key in (u, 1, d)), cast(t as date) from main.v;",
 	} {
 		f.Add(sql)
@@ -63,7 +65,7 @@ func FuzzRewrite(f *testing.F) {
 		f.Fatal(err)
 	}
 	defer db.Close()
-	if err := db.Exec("create table v (key, d, t, i, b, u); create table w (key, d, t, i, b, u)"); err != nil {
+	if err := db.Exec("create table v (key, d, t, i, b, u, x); create table w (key, d, t, i, b, u, x)"); err != nil {
 		f.Fatal(err)
 	}
 	db.Authorize(func(a sqlite.Access) error {
@@ -89,7 +91,8 @@ func FuzzRewrite(f *testing.F) {
 		defer edited.Close()
 		width := len(original.Columns())
 		sameWidth := len(edited.Columns()) == width && (result.Columns == nil || len(result.Columns) == width)
-		if !sameWidth || !slices.Equal(edited.Parameters(), original.Parameters()) {
+		sameName := func(a, b string) bool { return a == b || (b == "" && a[0] == '?') }
+		if !sameWidth || !slices.EqualFunc(edited.Parameters(), original.Parameters(), sameName) {
 			t.Errorf("%s\n%s\nhas other columns or parameters", sql, result.SQL)
 		}
 	})

@@ -65,6 +65,7 @@ type traits struct {
 	// affinity means that SQLite converts the other operand of a comparison, as it does for a column or a cast.
 	affinity bool
 	indexed  bool
+	onlyText bool
 	key      Key
 }
 

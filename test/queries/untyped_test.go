@@ -1,0 +1,67 @@
+package queries
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
+)
+
+// The columns ref and buyer have the same values, but only ref has an index.
+func TestConvertedColumnKeepsItsIndex(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for _, ref := range []string{`7`, `"7"`, `"007"`, `0`, `9.5`, `"9.50"`, `100`, `"20"`, `0.1`, `null`} {
+			f.put("order", ref, `{"quantity": 1, "ref": `+ref+`}`)
+		}
+		for _, condition := range []string{
+			"ref in (select key from customers where ?)",
+			"(ref, quantity) in (select key, 1 from customers where ?)",
+			"ref in (select key from customers where ? union all select null)",
+			"ref = (select key from customers where name = 'ann' and ?)",
+			"(select key from customers where name = 'bob' and ?) = ref",
+			"ref is (select key from customers where not ?)",
+			"ref in ((select key from customers where name = 'ann' and ?), 'x')",
+			"ref = ?", "ref in (?, 0.1, '20')", "ref > ?", "? >= ref", "ref < ? + 1", "ref between 1 and ?",
+		} {
+			for _, not := range []string{"", "not"} {
+				sql := "select key from orders where ? = 1 and " + not + " (" + condition + ") and ? = 2 order by +key"
+				params := []any{1, client.Decimal("9.5"), 2}
+				scanned := f.query(strings.ReplaceAll(sql, "ref", "buyer"), params...)
+				f.want(format(scanned.Rows), sql, params...)
+				if plan := f.plan(sql, params...); not == "" && strings.Contains(plan, "SCAN orders") {
+					t.Errorf("%s: the plan is %s", condition, plan)
+				}
+			}
+		}
+		f.wantPlan("AUTOMATIC", "select * from customers c cross join orders on buyer = c.key")
+		const nested = "select count(o.key) from customers c left join (orders o join (select 1)) on buyer = c.key"
+		f.wantPlan("AUTOMATIC", nested)
+		f.want("4", nested)
+	})
+}
+
+func TestColumnIsConvertedOnceItHasANumber(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		f.apply(shopViews)
+		f.put("customer", "1", "{}")
+		f.put("order", "a", `{"ref": "1"}`)
+		const join = "select count(o.key) from customers c left join orders o on buyer = c.key"
+		f.want("1", join)
+		f.wantPlan("(placed>? AND placed<?)", join+" and placed between '2026' and '2027' where c.key = '1'")
+		f.wantPlan("AUTOMATIC", "select * from customers c where exists (select 1 from orders where buyer = c.key)")
+		f.put("order", "b", `{"ref": 1}`)
+		f.want("2", join)
+	})
+}
+
+func TestKeyAsSearchExpression(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startLibrary(t)
+		f.put("loan", "l-4", `{"title": "Dune Messiah"}`)
+		f.want("2", "select count(*) from loans l, loans_search where loans_search = l.title and l.key = 'l-2'")
+		f.want("4", "select count(*) + count(s.rank) from loans l left join loans_search s on s.title = l.title")
+	})
+}
