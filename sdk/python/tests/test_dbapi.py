@@ -27,6 +27,13 @@ def test_values_and_description(cursor):
     assert cursor.execute("select info from orders where key = :key", {"key": "o-3"}).fetchall() == [('"12"',)]
 
 
+def test_quotients_leave_room_for_large_values(cursor):
+    cursor.execute("select cast(column1 as decimal) / 3 from (values (4), (750000), (null))")
+    assert cursor.fetchall() == [(Decimal("1." + "3" * 32),), (Decimal(250000),), (None,)]
+    exact = [Decimal("1e-35"), Decimal(250000)]
+    assert [value for (value,) in cursor.execute("values (?), (?)", exact)] == exact
+
+
 def test_fetching(cursor):
     cursor.execute("values (1), (2), (3), (4), (5)")
     assert cursor.rowcount == 5

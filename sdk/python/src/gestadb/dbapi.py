@@ -27,6 +27,9 @@ _log = logging.getLogger("gestadb")
 # A node may wait 30 s for views, and then run a statement for 30 s. Its error explains more than a timeout would.
 _TIMEOUT = 65.0
 _INFERENCE_ROWS = 100  # from which Polars infers a column's type
+_FRAME_DIGITS = 38  # of a decimal column in Polars and Arrow
+_QUOTIENT_DIGITS = 28  # a quotient has 34, less its trailing zeros
+_MIN_PLACES = 20
 
 Row: TypeAlias = tuple[Any, ...]
 
@@ -270,7 +273,7 @@ class Cursor:
 
 
 def _uniform(column: Sequence[Any]) -> Sequence[Any]:
-    """Return equal values, whose first rows have a type that fits all others.
+    """Return the values so that the first rows have a type that fits all others.
 
     Data frames infer a column's type from its first rows, and would silently truncate a later fraction.
     """
@@ -278,10 +281,21 @@ def _uniform(column: Sequence[Any]) -> Sequence[Any]:
     if {int, float} <= kinds:
         return [float(value) if type(value) is int and float(value) == value else value for value in column]
     if Decimal in kinds:
+        column = _fit_quotients(column)
         places = _decimal_places(column[_INFERENCE_ROWS:])
         if places and places > _decimal_places(column[:_INFERENCE_ROWS]):
             return [Decimal(f"{value:.{places}f}") if type(value) is Decimal else value for value in column]
     return column
+
+
+def _fit_quotients(column: Sequence[Any]) -> Sequence[Any]:
+    """Round quotients whose places leave no room for the column's largest value, which Polars would turn into NULL."""
+    decimals = [value for value in column if type(value) is Decimal]
+    places = _FRAME_DIGITS - max(0, max(value.adjusted() + 1 for value in decimals))
+    excessive = {value for value in decimals if -int(value.as_tuple().exponent) > places}
+    if not excessive or places < _MIN_PLACES or any(len(v.as_tuple().digits) < _QUOTIENT_DIGITS for v in excessive):
+        return column
+    return [Decimal(f"{value:.{places}f}") if value in excessive else value for value in column]
 
 
 def _decimal_places(values: Sequence[Any]) -> int:
