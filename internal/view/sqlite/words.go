@@ -153,6 +153,13 @@ func appendFolded(term []byte, r rune) []byte {
 	if r < utf8.RuneSelf {
 		return append(term, byte(r))
 	}
+	if unicode.IsDigit(r) {
+		zero := r // Unicode has digits only in runs from 0 to 9
+		for unicode.IsDigit(zero - 1) {
+			zero--
+		}
+		return append(term, '0'+byte((r-zero)%10))
+	}
 	if plain, ok := plainLetters[r]; ok {
 		return append(term, plain...)
 	}
