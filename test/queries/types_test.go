@@ -65,6 +65,7 @@ func TestResultTypes(t *testing.T) {
 			{"coalesce(total, total * 2)", "string 100", "Decimal 100"},
 			{"coalesce(discount, total * 2)", "int64 200", "Decimal 200"},
 			{"coalesce(discount, 'none')", "string none", "string none"},
+			{"iif(paid, total, '007')", "string 007", "string 007"},
 			{"nullif(customer, total)", "int64 7", "int64 7"},
 			{"json_array(coalesce(discount, 0), sum(total), total)", `string [0,100,"100"]`, `string [0,100,"100"]`},
 			{"(select max(total) from orders union all select null)", "string 100", "Decimal 100"},
@@ -99,6 +100,13 @@ func TestTypesInSQLiteDialect(t *testing.T) {
 			{`select "total:1" / 8 from (select key as total, total from orders) where total = 'b'`, "12.5"},
 			{"select o.total*2 from orders o union select 19 order by (total) * 2 desc", "200;41.98;19"},
 			{"select quantity q from orders where q / 2 = 1 union select discount from orders where paid order by q", "0.25;2;3"},
+			{"with t(rate) as (values (0.07)) select round(total * (1 - rate), 2) from orders, t where paid", "8.84"},
+			{"select total * ((ref + 2) / 2) from orders where paid", "9.5"},
+			{"select max(iif(key > 'a', total, '')) from orders where coalesce(discount, '') = '' or paid", "100"},
+			{"select coalesce(discount, 'none'), count(*) from orders group by 1", "0.25,1;none,2"},
+			{"select key from orders where paid = 't' and paid <> 'f'", "a"},
+			{"select count(*) from orders where strftime('%Y', placed) = 2026 having sum(quantity) > '5'", "2"},
+			{"select date(placed, quantity || ' days'), date(placed, key) from orders where paid", "2026-03-03,<nil>"},
 			{"select sum(total) from orders union all select 'sum'", "130.49;sum"},
 			{"select iif(total + 0 > 10, '10', '9') from orders order by 1", "10;10;9"},
 			{"select key from orders where iif(total + 0 > 50, 'high', 'low') = 'HIGH' collate nocase", "b"},
@@ -168,6 +176,7 @@ func TestCachedStatementFollowsParameterTypes(t *testing.T) {
 		f := startShop(t)
 		for range 2 {
 			f.want("12,12.5", "select $2 / 8, $1 / 8", client.Decimal("100"), 100)
+			f.want("8.84", "select round(total * (1 - ?), 2) from orders where paid", 0.07)
 			f.want("12.5,12", "select $2 / 8, $1 / 8", 100, client.Decimal("100"))
 			for _, limit := range []any{"50", 50, 50.5, client.Decimal("50.00")} {
 				f.want("b", "select key from orders group by 1 having sum(total) > ?", limit)
@@ -222,6 +231,7 @@ func TestRefusals(t *testing.T) {
 			{"count(*) over (order by ^placed range 1 preceding)", "unixepoch"},
 			{"(select count(*) over (w range 1 preceding) from orders window w as (order by ^total))", "real"},
 			{"date(placed, ^'+1 week')", "'+7 days'"},
+			{"date(placed, quantity || ' weeks')", "'+7 days'"},
 			{"^$1::numeric", "cast($1 as"},
 			{"key in (^?1)", "json_each(?1)"},
 			{"at_zone(placed, 'Local')", "IANA"},
@@ -248,6 +258,10 @@ func TestStatementWarnings(t *testing.T) {
 			{"select total + '1' from orders", ""},
 			{"select sum(total) > 'many' from orders", "mismatched_comparison"},
 			{"select coalesce(shipped, placed) > 1700000000 from orders", "mismatched_comparison"},
+			{"select placed > 2026-04-01 from orders", "mismatched_comparison"},
+			{"select at_zone(now(), 'Asia/Tokyo') > now()", "local_time"},
+			{"select at_zone(now(), 'Asia/Tokyo') > '2026-03-01T01:30:00+09:00'", "local_time"},
+			{"select at_zone(now(), 'Asia/Tokyo') > '2026-03-01 01:30'", ""},
 			{"select date(now(), 'localtime')", "local_time"},
 			{"select 1 from orders o join events e on e.key = o.customer", "unindexed_join"},
 			{"select 1 from orders o join events e on e.key = cast(o.customer as text)", ""},

@@ -33,7 +33,7 @@ var (
 	// countsFunctions lists functions that neither aggregate nor return something else for each row.
 	countsFunctions = []string{
 		"count", "strftime", "date", "datetime", "substr", "now", "like", "glob", "lower", "upper",
-		"from_zone", sqlite.InternalPrefix + "timestamp",
+		"from_zone", sqlite.InternalPrefix + "timestamp", sqlite.InternalPrefix + "modifier", sqlite.InternalPrefix + "numeric",
 	}
 )
 

@@ -71,6 +71,10 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 	if edited.LocalTime {
 		s.warn(view.WarnLocalTime, "the modifier 'localtime' depends on the node's time zone; use at_zone(x, 'Europe/Paris')")
 	}
+	if edited.MixesZones {
+		s.warn(view.WarnLocalTime, "the local time from at_zone is compared with a timestamp as if it were in UTC; "+
+			"compare the timestamps without at_zone, or convert both")
+	}
 	if edited.ScansKeys {
 		s.warn(view.WarnUnindexedJoin, "a join of events.key to an integer column cannot look up the stream; "+
 			"write key = cast(x as text)")

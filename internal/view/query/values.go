@@ -169,7 +169,7 @@ func (x *execution) setText(cell *gestav1.Value, column int, b []byte) {
 			return
 		}
 	case "decimal":
-		if d, ok := sqlite.Decimal(text); ok && (x.typed || d == text) {
+		if d, ok := sqlite.Decimal(text); ok && (d == text || sqlite.Plain(text) != nil) {
 			cell.Kind = &gestav1.Value_Decimal{Decimal: d}
 			return
 		}

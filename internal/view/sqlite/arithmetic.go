@@ -280,6 +280,16 @@ func toNumber(r Result, args arguments) {
 	r.float(f)
 }
 
+// toNumberOrText converts text that is a number, and returns other values unchanged.
+func toNumberOrText(r Result, args arguments) {
+	var x number
+	if v := args.at(0); v.Kind() != Text || !x.set(v) {
+		r.value(v)
+		return
+	}
+	toNumber(r, args)
+}
+
 func (r Result) float(f float64) { lib.Xsqlite3_result_double(r.c.tls, r.p, f) }
 func (r Result) value(v Value)   { lib.Xsqlite3_result_value(r.c.tls, r.p, v.p) }
 

@@ -51,6 +51,8 @@ var functions = [...]function{
 	{InternalPrefix + "plain", 1, toPlain, false},
 	{InternalPrefix + "digits", 1, toDigits, false},
 	{InternalPrefix + "number", 1, toNumber, false},
+	{InternalPrefix + "numeric", 1, toNumberOrText, false},
+	{InternalPrefix + "modifier", 1, checkModifier, false},
 	{InternalPrefix + "boolean", 1, toBoolean, false},
 	{InternalPrefix + "timestamp", 1, toTimestamp, false},
 }
@@ -58,7 +60,10 @@ var functions = [...]function{
 var collations = []struct {
 	name    string
 	compare func(a, b string) (order int, valid bool)
-}{{"timestamp", compareTimestamps}, {"decimal", compareDecimals}, {TimeOrText, compareTimeOrText}}
+}{
+	{"timestamp", compareTimestamps}, {"decimal", compareDecimals},
+	{TimeOrText, compareTimeOrText}, {DecimalOrText, compareDecimalOrText},
+}
 
 func (c *Conn) registerFunctions() (err error) {
 	const flags = lib.SQLITE_UTF8 | lib.SQLITE_DETERMINISTIC | lib.SQLITE_INNOCUOUS
@@ -162,16 +167,16 @@ func searchTerms(r Result, args arguments) {
 	r.Text(`"` + strings.Join(words, `" "`) + `"*`)
 }
 
-// toBoolean converts the text 'true' or 'false' to 1 or 0, and returns other values as toPlain does.
+// toBoolean converts 'true' and 't' to 1, and 'false' and 'f' to 0, and returns other values as toPlain does.
 func toBoolean(r Result, args arguments) {
 	var text string
 	if args.at(0).Kind() == Text {
 		text = borrow(args.at(0).Bytes())
 	}
 	switch {
-	case strings.EqualFold(text, "true"):
+	case strings.EqualFold(text, "true"), strings.EqualFold(text, "t"):
 		r.Int(1)
-	case strings.EqualFold(text, "false"):
+	case strings.EqualFold(text, "false"), strings.EqualFold(text, "f"):
 		r.Int(0)
 	default:
 		toPlain(r, args)

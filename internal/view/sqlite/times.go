@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	_ "time/tzdata" // for systems without a time zone database
@@ -82,6 +83,21 @@ func toTimestamp(r Result, args arguments) {
 	if t, ok := r.timeArgument(args.at(0)); ok {
 		r.Text(Timestamp(t))
 	}
+}
+
+// missingUnits has the units of PostgreSQL's intervals that SQLite's date modifiers lack.
+var missingUnits = []string{"week", "quarter", "decade", "mon", "min", "sec", "millisecond", "microsecond"}
+
+// checkModifier returns a computed date modifier, unless it has one of missingUnits. Other invalid text may come from a
+// single row, for which the date function returns NULL.
+func checkModifier(r Result, args arguments) {
+	text := borrow(args.at(0).Bytes())
+	unit := strings.ToLower(text[strings.LastIndexByte(text, ' ')+1:])
+	if slices.Contains(missingUnits, strings.TrimSuffix(unit, "s")) {
+		r.fail("unknown date modifier %.60q; use seconds, minutes, hours, days, months or years, as in '+7 days'", text)
+		return
+	}
+	r.value(args.at(0))
 }
 
 // atZone returns the local time of an instant.

@@ -228,3 +228,11 @@ func compareDecimals(a, b string) (order int, valid bool) {
 	}
 	return 0, true
 }
+
+// DecimalOrText names a collation with the order of "decimal", for text that need not be a number.
+const DecimalOrText = InternalPrefix + "decimal"
+
+func compareDecimalOrText(a, b string) (order int, valid bool) {
+	order, _ = compareDecimals(a, b)
+	return order, true
+}

@@ -3,6 +3,7 @@ package typing
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,15 +32,43 @@ func compare(values []value, equality bool) {
 		collation = compareTimeTexts(values)
 	case anyIs(values, Boolean):
 		compareBooleans(values)
+	case comparesNumberWithText(values):
+		for i, v := range values {
+			if v.typ == Text {
+				values[i] = v.replace(Unknown, call("numeric", v.sql))
+			}
+		}
 	case equality:
 		compareKeys(values)
 	}
 	first := values[0]
 	spreads := slices.ContainsFunc(values, func(v value) bool { return v.spreads })
-	hasCollation := first.collated && first.typ.Name() == collation
+	hasCollation := first.collated && !first.labeled && first.typ.Name() == collation
 	if spreads || (collation != "" && (!hasCollation || written != "")) {
 		values[0] = first.withCollation(cmp.Or(collation, written, "binary"))
 	}
+}
+
+// comparesNumberWithText reports whether SQLite would convert neither operand, as in sum(n) > '5'.
+func comparesNumberWithText(values []value) bool {
+	if slices.ContainsFunc(values, func(v value) bool { return v.affinity }) {
+		return false
+	}
+	if values[0].typ == Text {
+		return every(values[1:], func(v value) bool { return v.typ.isNumber() })
+	}
+	return values[0].typ.isNumber()
+}
+
+var utcOffset = regexp.MustCompile(`:[\d.]+(Z|[-+][\d:]+)$`)
+
+// comparesLocalWithInstant reports whether a comparison would take a local time for one in UTC.
+func comparesLocalWithInstant(values []value) bool {
+	isInstant := func(v value) bool {
+		text, _ := v.stringLiteral()
+		return v.typ == Timestamp || utcOffset.MatchString(text)
+	}
+	return slices.ContainsFunc(values, func(v value) bool { return v.local }) && slices.ContainsFunc(values, isInstant)
 }
 
 // searchedColumn returns the operand with which all others are compared, if it is a column and so may have an index.
@@ -61,8 +90,13 @@ func compareTimestamps(values []value) (collation string) {
 		return ""
 	}
 	for i, v := range values {
-		if v.typ.isNumber() || v.typ == Unknown {
-			values[i] = v.text() // so that the collation sees a number, and warns
+		switch {
+		case v.typ.isNumber() && v.affinity: // as in SQLite, it sorts before all times
+			values[i] = v.replace(Text, "(' ' || ("+v.sql+"))")
+		case v.typ.isNumber(): // the space makes the collation warn, even for the year that 2026-04-01 evaluates to
+			values[i] = v.replace(Text, "(("+v.sql+") || ' ')")
+		case v.typ == Unknown:
+			values[i] = v.text()
 		}
 	}
 	return Timestamp.Name()
@@ -82,7 +116,12 @@ func compareDecimals(values []value, equality bool) (collation string) {
 		convert(values, Unknown)
 		return ""
 	}
+	labeled := slices.ContainsFunc(values, func(v value) bool { return v.labeled })
+	searched := slices.ContainsFunc(values, func(v value) bool { return v.typ == Decimal && v.affinity })
 	convert(values, Decimal)
+	if labeled && !searched {
+		return sqlite.DecimalOrText
+	}
 	return Decimal.Name()
 }
 
@@ -200,6 +239,9 @@ func (r *rewriter) compareFields(equality bool, rows ...row) []value {
 	for field := range rows[0].fields {
 		for i, o := range rows {
 			values[i] = o.fields[field]
+		}
+		if comparesLocalWithInstant(values) {
+			r.result.MixesZones = true
 		}
 		compare(values, equality)
 		for i, o := range rows {

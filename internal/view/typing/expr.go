@@ -164,10 +164,17 @@ func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
 // operand returns v as an argument of an exact function, which converts numbers itself.
 func (v value) operand() string { return cmp.Or(v.exact, v.sql) }
 
+// canBeExact reports whether arithmetic on v becomes exact as part of a decimal expression. A cast to real opts out.
+func (v value) canBeExact() bool {
+	isStored := v.column != nil && (v.typ.isNumber() || v.typ == Unknown)
+	return v.exact != "" || v.fits(Integer) || isStored || (v.parameter && v.typ == Real)
+}
+
 func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 	r.refuseTime(x)
 	r.refuseTime(y)
-	isExact := func(v value) bool { return v.exact != "" || v.fits(Integer) }
+	isReal := x.typ == Real || y.typ == Real
+	mayTruncate := !isReal && (operator == "/" || operator == "%")
 	v := r.compose(e, traits{typ: number}, x, y)
 	switch {
 	case x.typ == Decimal || y.typ == Decimal:
@@ -175,9 +182,11 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 		v.sql = call(operator, x.operand(), y.operand())
 	case x.fits(Integer) && y.fits(Integer):
 		v.typ = Integer
-	case isExact(x) && isExact(y):
+	case x.canBeExact() && y.canBeExact() && !mayTruncate:
 		// In total * (1 - 0.07), the factor must not pass through floating point.
-		v.typ = Real
+		if isReal {
+			v.typ = Real
+		}
 		v.exact = call(operator, x.operand(), y.operand())
 		r.spend(len(v.exact))
 	}

@@ -47,7 +47,7 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		parts = append(parts, value{edit: r.window(e.Over, s)})
 	}
 	r.checkModifiers(name, args)
-	t := traits{typ: resultTypes[name]}
+	t := traits{typ: resultTypes[name], local: name == "at_zone"}
 	if t.typ == Timestamp {
 		t.declared = Timestamp
 	}
@@ -148,17 +148,20 @@ var knownModifier = regexp.MustCompile(`^(` +
 	`[-+]?\d\d:\d\d.*|[-+]\d{4,5}-\d\d-\d\d(\s.*)?|(start|end) of (day|month|year)|weekday \s*[-+]?0*[0-6](\.0*)?\s*|` +
 	`ceiling|floor|unixepoch|julianday|auto|localtime|utc|subsec|subsecond)$`)
 
+// checkModifiers checks the literal modifiers of a date function, and edits the others so that they are checked later.
 func (r *rewriter) checkModifiers(function string, args []value) {
 	first, ok := firstModifier[function]
 	if !ok || len(args) < first {
 		return
 	}
-	for _, v := range args[first:] {
+	for i, v := range args[first:] {
 		text, isLiteral := v.stringLiteral()
 		switch modifier := fold(text); {
+		case !isLiteral:
+			args[first+i] = v.replace(Text, call("modifier", v.sql))
 		case modifier == "localtime":
 			r.result.LocalTime = true
-		case isLiteral && !knownModifier.MatchString(modifier):
+		case !knownModifier.MatchString(modifier):
 			r.refuse(v.span, "unknown date modifier %.60q; use one such as '+7 days', '-3 months', 'start of month' or "+
 				"'weekday 1', or at_zone(x, 'Europe/Paris') for a time zone", text)
 		}

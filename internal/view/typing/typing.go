@@ -64,6 +64,8 @@ type Statement struct {
 	Columns []Column
 	// LocalTime reports that the statement depends on the node's time zone.
 	LocalTime bool
+	// MixesZones reports that a local time is compared with an instant.
+	MixesZones bool
 	// ScansKeys reports that a TextKey is joined to an integer column.
 	ScansKeys bool
 }

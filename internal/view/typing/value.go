@@ -62,6 +62,10 @@ type traits struct {
 	declared Type // see Column
 	// A decimal may have computed values, stored ones, or both.
 	computed, stored bool
+	// labeled means that a decimal may also be other text, as in coalesce(total, 'none').
+	labeled bool
+	// local is set for the result of at_zone.
+	local bool
 	// affinity means that SQLite converts the other operand of a comparison, as it does for a column or a cast.
 	affinity bool
 	indexed  bool
@@ -77,7 +81,7 @@ type value struct {
 	column    *column
 	literal   *ast.Literal
 	parameter bool
-	// exact is SQL for the value as a decimal, if it is a numeric literal or arithmetic on them.
+	// exact is SQL for the value as a decimal, if it is a numeric literal or arithmetic; see canBeExact.
 	exact string
 	// collated means that the expression has the collation of its type.
 	collated bool
@@ -135,6 +139,8 @@ func (v value) ordered() value {
 	switch {
 	case v.collated:
 		return v
+	case v.typ == Decimal && v.labeled:
+		v = v.withCollation(sqlite.DecimalOrText)
 	case v.typ.hasCollation():
 		v = v.withCollation(v.typ.Name())
 	case v.spreads:
@@ -206,6 +212,7 @@ func convert(values []value, t Type) traits {
 	for i, v := range values {
 		switch {
 		case t == Decimal:
+			common.labeled = common.labeled || v.labeled || (v.literal != nil && !v.fits(Decimal))
 			v = v.decimal()
 			common.computed = common.computed || v.computed
 			common.stored = common.stored || v.stored
