@@ -1,7 +1,7 @@
 """The SQLAlchemy dialect against a real node. `tools/sdk adapters` repeats these tests with SQLAlchemy 1.4."""
 
 import uuid
-from datetime import UTC, date, datetime, time
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 
 import pytest
@@ -148,3 +148,16 @@ def test_url():
 def test_invalid_urls(rest):
     with pytest.raises(exc.ArgumentError):
         sa.create_engine(f"gesta://{rest}")
+
+
+def test_fields_of_times(db, o):
+    at = sa.literal(datetime(2026, 11, 1, tzinfo=UTC))
+    assert db.execute(select(*(sa.extract(field, at) for field in ("quarter", "WEEK", "isodow")))).one() == (4, 44, 7)
+    with pytest.raises(exc.CompileError, match="cannot extract 'century'"):
+        db.execute(select(sa.extract("century", at)))
+    with pytest.raises(exc.CompileError, match="no intervals"):
+        db.execute(select(o.placed + timedelta(1)))
+
+
+def test_sum_of_booleans_is_a_count(db, o):
+    assert db.scalar(select(func.sum(o.key != ""))) == db.scalar(select(func.count(o.key))) > 1

@@ -56,6 +56,11 @@ class _Time(types.Time):
         return _unless_null(time.fromisoformat)
 
 
+class _Boolean(types.Boolean):
+    def result_processor(self, dialect: Any, coltype: object) -> Any:
+        return lambda value: bool(value) if value in (0, 1) else value  # a sum of booleans has this type too
+
+
 class _Numeric(types.Numeric):  # type: ignore[type-arg]  # not generic in SQLAlchemy 1.4
     def result_processor(self, dialect: Any, coltype: object) -> Any:
         return _number_processor(self.asdecimal)
@@ -80,6 +85,7 @@ CONVERSIONS: dict[Any, Any] = {
     types.DateTime: _DateTime,
     types.Date: _Date,
     types.Time: _Time,
+    types.Boolean: _Boolean,
     types.Numeric: _Numeric,
     types.Float: _Float,
 }

@@ -19,6 +19,22 @@ _ISOLATION_LEVELS = ("AUTOCOMMIT", "READ COMMITTED", "READ UNCOMMITTED")
 _URL_OPTIONS = ("addr", "stale", "timeout", "tls", "tls_ca", "tls_cert", "tls_key")
 # SQLite would convert the value to a number in a cast to one of these types.
 _CAST_FUNCTIONS = {types.Date: "date", types.Time: "time", types.JSON: "json"}
+# The formats of strftime for the fields of EXTRACT, whose weeks are those of ISO 8601.
+_FIELDS = {
+    "year": "%Y",
+    "isoyear": "%G",
+    "quarter": "%m",
+    "month": "%m",
+    "week": "%V",
+    "day": "%d",
+    "doy": "%j",
+    "dow": "%w",
+    "isodow": "%u",
+    "hour": "%H",
+    "minute": "%M",
+    "second": "%S",
+    "epoch": "%s",
+}
 
 
 class _Compiler(SQLiteCompiler):
@@ -27,6 +43,18 @@ class _Compiler(SQLiteCompiler):
         if function:
             return f"{function}({self.process(cast.clause, **kw)})"
         return super().visit_cast(cast, **kw)
+
+    def visit_extract(self, extract: Any, **kw: Any) -> str:
+        field = extract.field.lower()
+        if field not in _FIELDS:
+            raise exc.CompileError(f"cannot extract {extract.field!r}; use {', '.join(_FIELDS)}")
+        number = f"CAST(strftime('{_FIELDS[field]}', {self.process(extract.expr, **kw)}) AS INTEGER)"
+        return f"(({number} + 2) / 3)" if field == "quarter" else number
+
+    def visit_bindparam(self, bindparam: Any, *args: Any, **kw: Any) -> Any:
+        if isinstance(bindparam.type, types.Interval):
+            raise exc.CompileError("Gesta has no intervals; use a modifier, as in func.datetime(x, '+1 day')")
+        return super().visit_bindparam(bindparam, *args, **kw)
 
     def visit_now_func(self, fn: Any, **kw: Any) -> str:
         return "now()"
