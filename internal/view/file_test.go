@@ -60,7 +60,7 @@ func TestStatisticsContainNoValues(t *testing.T) {
 		c.put("t", "k", "Set", `{"list":[`+strings.Repeat(`"secret1","secret2","secret3","secret4",`, 300)+`"secret5"]}`)
 		c.Await("the view has statistics", func() bool {
 			rows, _, _ := n.query(t.Context(), view.Request{Views: []string{"v"}}, "select stat from sqlite_stat1 where idx like '%text%'")
-			return fmt.Sprint(rows) == "[1201 240 240]"
+			return fmt.Sprint(rows) == "[1201 96 96]" // the geometric mean of 300, 300, 300, 300 and 1
 		})
 		n.want("v", "select count(*) from sqlite_stat4", "0")
 		c.must(c.eraseNow("t", "k"))
