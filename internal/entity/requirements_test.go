@@ -135,6 +135,24 @@ func TestReadInOtherVersionKeepsSession(t *testing.T) {
 	}
 }
 
+// A call can arrive just after the last local handler of its state version has left.
+func TestPreferredVersionOnAnotherNode(t *testing.T) {
+	s := newHarness(t, kindWithCommands("C"))
+	other := kindWithCommands("C")
+	other.State = &gestav1.StateType{Version: 2}
+	s.core.SetPeers([]Peer{{Node: 2, Report: transmitReport(t, newHarness(t, other).core, s.core)}})
+	for _, command := range []string{"", "C"} {
+		c := s.newCall("x", "", false)
+		c.Command = command
+		c.ReturnState = true
+		c.StateVersion = &other.State.Version
+		s.execute(c)
+		if !isMoved(c.Err) {
+			t.Errorf("command %q: got %v, want a redirect", command, c.Err)
+		}
+	}
+}
+
 // The newest handler can be an old replica that has restarted, and does not know the reply's message.
 func TestReplyUsesDescriptorsOfItsBuild(t *testing.T) {
 	s := newHarness(t, &gestav1.EntityKind{Commands: []*gestav1.CommandType{{Name: "C", ReplyType: "google.protobuf.Int32Value"}}})
