@@ -23,7 +23,7 @@ func TestSearchFindsWhatPeopleType(t *testing.T) {
 		"«Αθήνα»": "ΑΘΗΝΑ", "«οδός» «1»": "ΟΔΟΣ 1", "«Straße»": "STRASSE", "«strasse»": "STRAẞE", "«Ёлка»": "елка",
 		"«İzmir» «ılık»": "izmir ILIK", "«cafe\u0301»": "café", "«שָׁלוֹם»": "שלום", "«أَحْمَد»": "احمد",
 		"«ﬁsh» «ＡＢ１»": "fish ab1", "«Gesta»™ «db»": "gesta db", "«Donau\u00addampf»": "donaudampf",
-		"«Donaudampf»": "donau\u00addampf", "«good»🥰 «stuff»": "good stuff", "«goods»": "good ❤️",
+		"«Donaudampf»": "donau\u00addampf", "«good»🥰 «stuff»": "good stuff", "«goods»": "good ❤️ 🦄",
 		"苹果«手机»壳": "手机", "苹果手机«壳»": "壳", "苹果手机壳": "机手", "新«iPhone»手机": "iphone", "東京の«天気»予報": "天気",
 		"アイス«コーヒー»": "ｺｰﾋｰ", "«ガス»": "ｶﾞｽ", "ガス": "カス", "ฉันกิน«ข้าว»ผัด": "ข้าว", "ฉันกินข้าวผัด": "ขาว",
 		"«١٢٣» «९०»": "123 90", "«서울에서»": "서울", "«किताब»": "किताब", "काम": "कम",
@@ -43,10 +43,11 @@ func TestSearchFindsWhatPeopleType(t *testing.T) {
 }
 
 func TestSearchSyntaxRankingAndSnippets(t *testing.T) {
-	c := openMemory(t, createSearch+"insert into s values ('from Łódź by train to old Kraków'), ('Łódź, Łódź'), ('東京の天気')")
+	c := openMemory(t, createSearch+"insert into s values ('from Łódź by train to old Kraków'), ('Łódź, Łódź'), ('東京の天気 🦄 5₿')")
 	for match, want := range map[string]string{
 		"lodz": "2 1", "ŁÓD*": "2 1", "lod": "", "lodz NOT krakow": "2", `"old KRAKOW"`: "1", "^lodz": "2",
 		"NEAR(lodz train, 1)": "1", "NEAR(lodz krakow, 1)": "", "text: 天気": "3", "京都 OR train": "1",
+		"🦄": "3", "₿": "3",
 	} {
 		if got := column(t, c, "select rowid from s where s match ? order by rank", match); got != want {
 			t.Errorf("%s finds %q, want %q", match, got, want)

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
+	"golang.org/x/text/unicode/rangetable"
 )
 
 // TokenizerVersion identifies the terms that Tokenizer produces. FTS5 deletes a row by tokenizing it again, so an index
@@ -61,6 +62,12 @@ var (
 // nuktaClass is the combining class of the dot that Indic scripts add to the letters of loanwords.
 const nuktaClass = 7
 
+var unicode61 = rangetable.Assigned("6.1.0")
+
+// isIndexedSymbol reports whether MATCH finds a symbol. Earlier releases used SQLite's tokenizer, which indexes every
+// character that Unicode 6.1 lacks.
+func isIndexedSymbol(r rune) bool { return unicode.IsSymbol(r) && !unicode.Is(unicode61, r) }
+
 func classify(r rune) class {
 	switch r {
 	case '\u00ad', '\u200d', '\u2060', '\u0640': // soft hyphen, joiners, tatweel
@@ -78,6 +85,8 @@ func classify(r rune) class {
 			return unspaced
 		}
 		return letter
+	case isIndexedSymbol(r):
+		return unspaced
 	case !unicode.IsMark(r):
 		return separator
 	case unicode.In(r, optionalMarks...), norm.NFD.PropertiesString(string(r)).CCC() == nuktaClass:
@@ -188,10 +197,13 @@ func decodeEscape(text string) (r rune, size int) {
 	return r, unitBytes
 }
 
-// splitWords returns the parts of a text between its separators, unchanged.
+// splitWords returns the parts of a text between its separators and symbols, unchanged.
 func splitWords(text string) (words []string) {
 	start, end := 0, -1
 	for t := range tokens(text, false) {
+		if r, _ := utf8.DecodeRuneInString(text[t.start:]); isIndexedSymbol(r) {
+			continue
+		}
 		if t.start != end {
 			start = t.start
 			words = append(words, "")
