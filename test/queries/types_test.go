@@ -262,6 +262,7 @@ func TestStatementWarnings(t *testing.T) {
 			{"select at_zone(now(), 'Asia/Tokyo') > now()", "local_time"},
 			{"select at_zone(now(), 'Asia/Tokyo') > '2026-03-01T01:30:00+09:00'", "local_time"},
 			{"select at_zone(now(), 'Asia/Tokyo') > '2026-03-01 01:30'", ""},
+			{"select date('2026-01-01') - date('1990-05-01')", "non_numeric_operand"},
 			{"select date(now(), 'localtime')", "local_time"},
 			{"select 1 from orders o join events e on e.key = o.customer", "unindexed_join"},
 			{"select 1 from orders o join events e on e.key = cast(o.customer as text)", ""},

@@ -75,6 +75,10 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 		s.warn(view.WarnLocalTime, "the local time from at_zone is compared with a timestamp as if it were in UTC; "+
 			"compare the timestamps without at_zone, or convert both")
 	}
+	if edited.SubtractsYears {
+		s.warn(view.WarnNonNumericOperand, "the difference of two dates is that of their years; "+
+			"use julianday(a) - julianday(b) for days")
+	}
 	if edited.ScansKeys {
 		s.warn(view.WarnUnindexedJoin, "a join of events.key to an integer column cannot look up the stream; "+
 			"write key = cast(x as text)")

@@ -171,8 +171,12 @@ func (v value) canBeExact() bool {
 }
 
 func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
-	r.refuseTime(x)
-	r.refuseTime(y)
+	if operator == "-" && x.typ == dateText && y.typ == dateText { // SQLite's idiom for an age in years
+		r.result.SubtractsYears = true
+	} else {
+		r.refuseTime(x)
+		r.refuseTime(y)
+	}
 	isReal := x.typ == Real || y.typ == Real
 	mayTruncate := !isReal && (operator == "/" || operator == "%")
 	v := r.compose(e, traits{typ: number}, x, y)
