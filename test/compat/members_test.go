@@ -27,6 +27,12 @@ func TestSerializedNames(t *testing.T) {
 		r.decode(t, "members.json", &recorded)
 		// These members are parsed without a struct. The transaction tests of package http send each of them.
 		delete(recorded, "server/http.transactionCommand")
+		// These decoded only the result of a catalog query in the same file, which connector/sqltable replaces.
+		for name := range recorded {
+			if strings.Contains(name, "/postgres.{Array,Arrays,") || strings.Contains(name, "/postgres.{Columns,Indexes,OID,") {
+				delete(recorded, name)
+			}
+		}
 		successors := successorsByName(recorded, structs)
 		for _, name := range unmatched(recorded, structs) {
 			r.report(t, fmt.Sprintf("no struct has the JSON members of %s: %s (the type of that name now has %s); "+
