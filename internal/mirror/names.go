@@ -51,7 +51,7 @@ func (s *Sink[C]) target(n Naming, def *tabledef.Table) Name {
 	if n.DefaultSchema == "" && name.Schema != "" {
 		return Name{Table: n.shorten(name.Schema + "__" + name.Table)}
 	}
-	return Name{n.shorten(cmp.Or(name.Schema, n.DefaultSchema)), n.shorten(name.Table)}
+	return Name{Schema: n.shorten(cmp.Or(name.Schema, n.DefaultSchema)), Table: n.shorten(name.Table)}
 }
 
 // recordName returns the name of a table's record, which is the same for all names that the database treats as equal.
