@@ -55,6 +55,7 @@ export class GestaDialect implements Dialect {
     return {
       getSchemas: () => Promise.resolve([]),
       getTables,
+      // eslint-disable-next-line @typescript-eslint/no-deprecated -- the interface still requires it
       getMetadata: async () => ({ tables: await getTables() }),
     };
   }
