@@ -211,7 +211,9 @@ func (s *site) fillSegments(topic string) {
 }
 
 // note is the state, command and event of the test's entities.
-type note struct{}
+type note struct {
+	Note string `json:"note,omitempty"` // the entity sinks send eventData
+}
 
 // noteKind returns an entity kind whose only command, Note, has the given actions.
 func noteKind(name string, decide func() ([]client.Action, error)) client.Kind {
