@@ -131,6 +131,9 @@ func (w *simulation) route(call *Call) {
 	}
 	if !local && call.Command == "" {
 		known := call.Unreadable
+		if len(known) > 0 && !call.isExactRead() {
+			call.StateVersion = nil // as in the gateway
+		}
 		call.Unreadable = nil // a state query is forwarded without it
 		defer func() { call.Unreadable = known }()
 	}

@@ -358,7 +358,12 @@ func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outco
 		if local, node := er.owner(c); local {
 			o, err = er.foldLocal(ctx, c, q.Revision)
 		} else {
-			o, err = er.remoteState(ctx, node, q)
+			forwarded := *q
+			if len(unreadable) > 0 && !q.Exact {
+				// The owner does not learn of these events, and would redirect the query to a build that cannot read them.
+				forwarded.StateVersion = nil
+			}
+			o, err = er.remoteState(ctx, node, &forwarded)
 		}
 		if err == nil {
 			return o, q.checkVersion(o.State)
