@@ -64,6 +64,7 @@ func (fr *foldRunner) verify(f *fold, got *event.LoadResult) {
 	// A check runs on another handler if this one detaches or cannot read the events. Its result then counts for this
 	// read only.
 	run := func(check *fold, done func(same bool, err error)) {
+		check.unreadable = f.unreadable // or it could be redirected to a build that the read has ruled out
 		fr.recompute(f.call, check, func(same bool, err error) {
 			cacheable = cacheable && check.binding == entry.binding
 			done(same, err)
