@@ -228,7 +228,7 @@ func TestRehearsalNeedsOnlyTheReadPermission(t *testing.T) {
 	}
 	b.db = testcluster.NewClient(t, client.Options{Addrs: []string{b.addr}, Token: secrets["ops"]})
 	b.deploy()
-	b.must(b.db.CloseAccess(t.Context(), 0, true))
+	b.must(b.db.EnableAccessControl(t.Context(), 0, true))
 	b.environ = append(b.environ, "GESTA_TOKEN="+secrets["ci"])
 	b.rehearse(`sh -c test "$GESTA_REHEARSAL$GESTA_TOKEN" = 1 && article-handler`, 0, "2 passed")
 	b.environ[1] = "GESTA_TOKEN=" + secrets["other"]
