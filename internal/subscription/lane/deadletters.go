@@ -72,7 +72,8 @@ func (dl *deadLetters) skipHeld(p subscription.HoldKey) {
 // dead letter from applying the event after all; see collectNewer.
 func (dl *deadLetters) recordSkip(event subscription.HoldKey, deletion bool) {
 	dl.progress.makeFinal()
-	if dl.counts.Skipped++; deletion {
+	dl.counts.Skipped++
+	if deletion {
 		dl.progress.SkippedDeletion = dl.now.UnixMilli()
 	}
 	for p, h := range dl.progress.Holds {

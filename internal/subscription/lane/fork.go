@@ -51,7 +51,8 @@ func (c *Core) Forked(now time.Time, f Fork) {
 	}
 	at.Earlier = append(slices.Clone(at.Earlier), subscription.EarlierRestart{UpTo: f.Offset, Restart: at.Restart})
 	at.Restart, at.Position.History = nextRestart(&at, now), f.History
-	if rewindTo(&at, f.Offset); c.stored.row.Lost && !f.Known {
+	rewindTo(&at, f.Offset)
+	if c.stored.row.Lost && !f.Known {
 		at.Reached = reached // custom statements may have been applied to any event
 	}
 	c.reset(at)

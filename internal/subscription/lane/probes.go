@@ -21,7 +21,8 @@ const (
 func (fh *failureHandler) streamsFailed(f *subscription.Failure) {
 	h, now := fh.health, fh.now
 	repeatAt, backoffs := h.retryFailingAt, h.backoffs
-	if fh.sinkFailed(f); f.RetryAfter > 0 {
+	fh.sinkFailed(f)
+	if f.RetryAfter > 0 {
 		return
 	}
 	if h.retryFailingAt = h.backoffUntil; repeatAt.After(now) { // a probe does not extend the backoff

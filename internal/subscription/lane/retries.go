@@ -164,7 +164,8 @@ func (q *retries) pointAtFailure(d *Delivery) {
 func (q *retries) retryUntested(id uint64) {
 	for p, first := range q.untested {
 		if id > first && q.replayOf(p) == nil {
-			if delete(q.untested, p); !q.progress.Holds[p].Parked() {
+			delete(q.untested, p)
+			if !q.progress.Holds[p].Parked() {
 				q.postpone(p, 0)
 			}
 		}

@@ -92,7 +92,8 @@ type Held struct {
 func (c *Core) Status(now time.Time) Status {
 	s := Status{State: subscription.Running, Counts: c.counts, Rate: c.rate.valueAt(now), Loaded: c.stored.load == ioDone, Preparing: c.progress.isPreparing(),
 		Awaiting: c.window.awaited != nil}
-	if s.SetProgress(&c.progress.Checkpoint); !s.Loaded {
+	s.SetProgress(&c.progress.Checkpoint)
+	if !s.Loaded {
 		s.Last = c.LastLoaded()
 	}
 	for i, h := range s.Held {
