@@ -35,12 +35,12 @@ func (k *kind) choose(hash uint64, n requirements, current *binding) (placement,
 	var best *binding
 	bestRank := rank{loss: lossUnfit}
 	least := lossUnfit
-	leastInVersion := lossUnfit // among the builds that write the preferred state version
+	minLossInVersion := lossUnfit // among the builds that write the preferred state version
 	for _, p := range f.profiles {
 		r := rank{loss: f.loss(p, n), otherVersion: n.call.prefersOtherVersion(p)}
 		least = min(least, r.loss)
 		if !r.otherVersion {
-			leastInVersion = min(leastInVersion, r.loss)
+			minLossInVersion = min(minLossInVersion, r.loss)
 		}
 		for _, b := range k.bindings {
 			r.unresponsive = b.attachment.unresponsive
@@ -51,7 +51,7 @@ func (k *kind) choose(hash uint64, n requirements, current *binding) (placement,
 			}
 		}
 	}
-	if bestRank.otherVersion && leastInVersion == least {
+	if bestRank.otherVersion && minLossInVersion == least {
 		// The last local handler of that version may have left since the call was routed.
 		if owner := f.route(localNode, n.call); owner != nil && owner.node != localNode {
 			return placement{}, errMoved(n)
