@@ -40,7 +40,12 @@ type QueryRequest struct {
 	Follow bool `protobuf:"varint,5,opt,name=follow,proto3" json:"follow,omitempty"`
 	// Return expressions with their inferred types: exact decimals, timestamps and booleans. By default, the result of
 	// decimal arithmetic is the nearest floating-point number, and a condition is 0 or 1.
-	Typed         bool `protobuf:"varint,6,opt,name=typed,proto3" json:"typed,omitempty"`
+	Typed bool `protobuf:"varint,6,opt,name=typed,proto3" json:"typed,omitempty"`
+	// Run the statement as of a past time or position: `time:` with an RFC 3339 time or a date (midnight UTC), a relative
+	// time such as `-2h`, or `pos:` with a position returned by a write, a read or a query. A time includes the events
+	// recorded at or before it. Every view in the statement needs `history: true`. Cannot be combined with after, stale
+	// or follow.
+	At            string `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -115,6 +120,13 @@ func (x *QueryRequest) GetTyped() bool {
 		return x.Typed
 	}
 	return false
+}
+
+func (x *QueryRequest) GetAt() string {
+	if x != nil {
+		return x.At
+	}
+	return ""
 }
 
 // Parameter is the value of one parameter of a statement.
@@ -376,7 +388,11 @@ type QueryResponse struct {
 	// A stable code for each entry of `warnings`, in the same order. See docs/reference/sql.md.
 	WarningCodes []string `protobuf:"bytes,6,rep,name=warning_codes,json=warningCodes,proto3" json:"warning_codes,omitempty"`
 	// True if the request set `typed`. Set in the first response of each result.
-	Typed         bool `protobuf:"varint,7,opt,name=typed,proto3" json:"typed,omitempty"`
+	Typed bool `protobuf:"varint,7,opt,name=typed,proto3" json:"typed,omitempty"`
+	// The point that the request's `at` resolved to: `time:` with an RFC 3339 time, or `pos:` with a position. Set in the
+	// first response of the result, whose `position` is then the position as of which the query ran. If the request set
+	// `at` and this field is empty, discard the result: an older node may have answered for the present.
+	At            string `protobuf:"bytes,8,opt,name=at,proto3" json:"at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -458,6 +474,13 @@ func (x *QueryResponse) GetTyped() bool {
 		return x.Typed
 	}
 	return false
+}
+
+func (x *QueryResponse) GetAt() string {
+	if x != nil {
+		return x.At
+	}
+	return ""
 }
 
 // Column describes a column of a result or a table.
@@ -619,7 +642,7 @@ func (*ListTablesRequest) Descriptor() ([]byte, []int) {
 
 type ListTablesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The views whose topics the caller may read, and `events`.
+	// The views whose topics the caller may read, their history tables, and `events`.
 	Tables        []*Table `protobuf:"bytes,1,rep,name=tables,proto3" json:"tables,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -662,7 +685,7 @@ func (x *ListTablesResponse) GetTables() []*Table {
 	return nil
 }
 
-// Table describes a view or the table `events`.
+// Table describes a view, the history of a view, or the table `events`.
 type Table struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name to use in SQL.
@@ -676,7 +699,13 @@ type Table struct {
 	// The columns in the full-text index.
 	Search []string `protobuf:"bytes,5,rep,name=search,proto3" json:"search,omitempty"`
 	// The columns that identify a row.
-	PrimaryKey    []string `protobuf:"bytes,6,rep,name=primary_key,json=primaryKey,proto3" json:"primary_key,omitempty"`
+	PrimaryKey []string `protobuf:"bytes,6,rep,name=primary_key,json=primaryKey,proto3" json:"primary_key,omitempty"`
+	// True if the view keeps its history. It can then be queried with `at`, and the table NAME_history lists the versions
+	// of its rows.
+	History bool `protobuf:"varint,7,opt,name=history,proto3" json:"history,omitempty"`
+	// For a table NAME_history, the name of its view. The table has the view's columns, and valid_from, valid_to, _shard,
+	// _from and _to.
+	HistoryOf     string `protobuf:"bytes,8,opt,name=history_of,json=historyOf,proto3" json:"history_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -753,6 +782,20 @@ func (x *Table) GetPrimaryKey() []string {
 	return nil
 }
 
+func (x *Table) GetHistory() bool {
+	if x != nil {
+		return x.History
+	}
+	return false
+}
+
+func (x *Table) GetHistoryOf() string {
+	if x != nil {
+		return x.HistoryOf
+	}
+	return ""
+}
+
 // TableIndex describes an index of a view.
 type TableIndex struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -803,14 +846,15 @@ var File_gesta_v1_queries_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\n" +
-	"\x16gesta/v1/queries.proto\x12\bgesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa7\x01\n" +
+	"\x16gesta/v1/queries.proto\x12\bgesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb7\x01\n" +
 	"\fQueryRequest\x12\x10\n" +
 	"\x03sql\x18\x01 \x01(\tR\x03sql\x12+\n" +
 	"\x06params\x18\x02 \x03(\v2\x13.gesta.v1.ParameterR\x06params\x12\x14\n" +
 	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
 	"\x05stale\x18\x04 \x01(\bR\x05stale\x12\x16\n" +
 	"\x06follow\x18\x05 \x01(\bR\x06follow\x12\x14\n" +
-	"\x05typed\x18\x06 \x01(\bR\x05typed\"F\n" +
+	"\x05typed\x18\x06 \x01(\bR\x05typed\x12\x0e\n" +
+	"\x02at\x18\a \x01(\tR\x02at\"F\n" +
 	"\tParameter\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12%\n" +
 	"\x05value\x18\x02 \x01(\v2\x0f.gesta.v1.ValueR\x05value\"\xf7\x01\n" +
@@ -823,7 +867,7 @@ const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\adecimal\x18\x06 \x01(\tH\x00R\adecimal\x12\x14\n" +
 	"\x04json\x18\a \x01(\tH\x00R\x04json\x12\x14\n" +
 	"\x04blob\x18\b \x01(\fH\x00R\x04blobB\x06\n" +
-	"\x04kind\"\xed\x01\n" +
+	"\x04kind\"\xfd\x01\n" +
 	"\rQueryResponse\x12*\n" +
 	"\acolumns\x18\x01 \x03(\v2\x10.gesta.v1.ColumnR\acolumns\x12!\n" +
 	"\x04rows\x18\x02 \x03(\v2\r.gesta.v1.RowR\x04rows\x12\x1a\n" +
@@ -831,7 +875,8 @@ const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\bposition\x18\x04 \x01(\tR\bposition\x12\x1a\n" +
 	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12#\n" +
 	"\rwarning_codes\x18\x06 \x03(\tR\fwarningCodes\x12\x14\n" +
-	"\x05typed\x18\a \x01(\bR\x05typed\"l\n" +
+	"\x05typed\x18\a \x01(\bR\x05typed\x12\x0e\n" +
+	"\x02at\x18\b \x01(\tR\x02at\"l\n" +
 	"\x06Column\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x15\n" +
@@ -841,7 +886,7 @@ const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\x06values\x18\x01 \x03(\v2\x0f.gesta.v1.ValueR\x06values\"\x13\n" +
 	"\x11ListTablesRequest\"=\n" +
 	"\x12ListTablesResponse\x12'\n" +
-	"\x06tables\x18\x01 \x03(\v2\x0f.gesta.v1.TableR\x06tables\"\xc6\x01\n" +
+	"\x06tables\x18\x01 \x03(\v2\x0f.gesta.v1.TableR\x06tables\"\xff\x01\n" +
 	"\x05Table\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12*\n" +
@@ -849,7 +894,10 @@ const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\aindexes\x18\x04 \x03(\v2\x14.gesta.v1.TableIndexR\aindexes\x12\x16\n" +
 	"\x06search\x18\x05 \x03(\tR\x06search\x12\x1f\n" +
 	"\vprimary_key\x18\x06 \x03(\tR\n" +
-	"primaryKey\"&\n" +
+	"primaryKey\x12\x18\n" +
+	"\ahistory\x18\a \x01(\bR\ahistory\x12\x1d\n" +
+	"\n" +
+	"history_of\x18\b \x01(\tR\thistoryOf\"&\n" +
 	"\n" +
 	"TableIndex\x12\x18\n" +
 	"\acolumns\x18\x01 \x03(\tR\acolumns2\x8e\x01\n" +

@@ -7,20 +7,22 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class QueryRequest(_message.Message):
-    __slots__ = ("sql", "params", "after", "stale", "follow", "typed")
+    __slots__ = ("sql", "params", "after", "stale", "follow", "typed", "at")
     SQL_FIELD_NUMBER: _ClassVar[int]
     PARAMS_FIELD_NUMBER: _ClassVar[int]
     AFTER_FIELD_NUMBER: _ClassVar[int]
     STALE_FIELD_NUMBER: _ClassVar[int]
     FOLLOW_FIELD_NUMBER: _ClassVar[int]
     TYPED_FIELD_NUMBER: _ClassVar[int]
+    AT_FIELD_NUMBER: _ClassVar[int]
     sql: str
     params: _containers.RepeatedCompositeFieldContainer[Parameter]
     after: str
     stale: bool
     follow: bool
     typed: bool
-    def __init__(self, sql: _Optional[str] = ..., params: _Optional[_Iterable[_Union[Parameter, _Mapping]]] = ..., after: _Optional[str] = ..., stale: bool = ..., follow: bool = ..., typed: bool = ...) -> None: ...
+    at: str
+    def __init__(self, sql: _Optional[str] = ..., params: _Optional[_Iterable[_Union[Parameter, _Mapping]]] = ..., after: _Optional[str] = ..., stale: bool = ..., follow: bool = ..., typed: bool = ..., at: _Optional[str] = ...) -> None: ...
 
 class Parameter(_message.Message):
     __slots__ = ("name", "value")
@@ -51,7 +53,7 @@ class Value(_message.Message):
     def __init__(self, text: _Optional[str] = ..., integer: _Optional[int] = ..., real: _Optional[float] = ..., boolean: bool = ..., timestamp: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., decimal: _Optional[str] = ..., json: _Optional[str] = ..., blob: _Optional[bytes] = ...) -> None: ...
 
 class QueryResponse(_message.Message):
-    __slots__ = ("columns", "rows", "complete", "position", "warnings", "warning_codes", "typed")
+    __slots__ = ("columns", "rows", "complete", "position", "warnings", "warning_codes", "typed", "at")
     COLUMNS_FIELD_NUMBER: _ClassVar[int]
     ROWS_FIELD_NUMBER: _ClassVar[int]
     COMPLETE_FIELD_NUMBER: _ClassVar[int]
@@ -59,6 +61,7 @@ class QueryResponse(_message.Message):
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
     WARNING_CODES_FIELD_NUMBER: _ClassVar[int]
     TYPED_FIELD_NUMBER: _ClassVar[int]
+    AT_FIELD_NUMBER: _ClassVar[int]
     columns: _containers.RepeatedCompositeFieldContainer[Column]
     rows: _containers.RepeatedCompositeFieldContainer[Row]
     complete: bool
@@ -66,7 +69,8 @@ class QueryResponse(_message.Message):
     warnings: _containers.RepeatedScalarFieldContainer[str]
     warning_codes: _containers.RepeatedScalarFieldContainer[str]
     typed: bool
-    def __init__(self, columns: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., rows: _Optional[_Iterable[_Union[Row, _Mapping]]] = ..., complete: bool = ..., position: _Optional[str] = ..., warnings: _Optional[_Iterable[str]] = ..., warning_codes: _Optional[_Iterable[str]] = ..., typed: bool = ...) -> None: ...
+    at: str
+    def __init__(self, columns: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., rows: _Optional[_Iterable[_Union[Row, _Mapping]]] = ..., complete: bool = ..., position: _Optional[str] = ..., warnings: _Optional[_Iterable[str]] = ..., warning_codes: _Optional[_Iterable[str]] = ..., typed: bool = ..., at: _Optional[str] = ...) -> None: ...
 
 class Column(_message.Message):
     __slots__ = ("name", "type", "key_of", "observed_type")
@@ -97,20 +101,24 @@ class ListTablesResponse(_message.Message):
     def __init__(self, tables: _Optional[_Iterable[_Union[Table, _Mapping]]] = ...) -> None: ...
 
 class Table(_message.Message):
-    __slots__ = ("name", "topic", "columns", "indexes", "search", "primary_key")
+    __slots__ = ("name", "topic", "columns", "indexes", "search", "primary_key", "history", "history_of")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TOPIC_FIELD_NUMBER: _ClassVar[int]
     COLUMNS_FIELD_NUMBER: _ClassVar[int]
     INDEXES_FIELD_NUMBER: _ClassVar[int]
     SEARCH_FIELD_NUMBER: _ClassVar[int]
     PRIMARY_KEY_FIELD_NUMBER: _ClassVar[int]
+    HISTORY_FIELD_NUMBER: _ClassVar[int]
+    HISTORY_OF_FIELD_NUMBER: _ClassVar[int]
     name: str
     topic: str
     columns: _containers.RepeatedCompositeFieldContainer[Column]
     indexes: _containers.RepeatedCompositeFieldContainer[TableIndex]
     search: _containers.RepeatedScalarFieldContainer[str]
     primary_key: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, name: _Optional[str] = ..., topic: _Optional[str] = ..., columns: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., indexes: _Optional[_Iterable[_Union[TableIndex, _Mapping]]] = ..., search: _Optional[_Iterable[str]] = ..., primary_key: _Optional[_Iterable[str]] = ...) -> None: ...
+    history: bool
+    history_of: str
+    def __init__(self, name: _Optional[str] = ..., topic: _Optional[str] = ..., columns: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., indexes: _Optional[_Iterable[_Union[TableIndex, _Mapping]]] = ..., search: _Optional[_Iterable[str]] = ..., primary_key: _Optional[_Iterable[str]] = ..., history: bool = ..., history_of: _Optional[str] = ...) -> None: ...
 
 class TableIndex(_message.Message):
     __slots__ = ("columns",)

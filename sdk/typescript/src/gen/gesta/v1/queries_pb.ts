@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/queries.proto.
  */
 export const file_gesta_v1_queries: GenFile = /*@__PURE__*/
-  fileDesc("ChZnZXN0YS92MS9xdWVyaWVzLnByb3RvEghnZXN0YS52MSJ9CgxRdWVyeVJlcXVlc3QSCwoDc3FsGAEgASgJEiMKBnBhcmFtcxgCIAMoCzITLmdlc3RhLnYxLlBhcmFtZXRlchINCgVhZnRlchgDIAEoCRINCgVzdGFsZRgEIAEoCBIOCgZmb2xsb3cYBSABKAgSDQoFdHlwZWQYBiABKAgiOQoJUGFyYW1ldGVyEgwKBG5hbWUYASABKAkSHgoFdmFsdWUYAiABKAsyDy5nZXN0YS52MS5WYWx1ZSK5AQoFVmFsdWUSDgoEdGV4dBgBIAEoCUgAEhEKB2ludGVnZXIYAiABKBJIABIOCgRyZWFsGAMgASgBSAASEQoHYm9vbGVhbhgEIAEoCEgAEi8KCXRpbWVzdGFtcBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBIABIRCgdkZWNpbWFsGAYgASgJSAASDgoEanNvbhgHIAEoCUgAEg4KBGJsb2IYCCABKAxIAEIGCgRraW5kIqsBCg1RdWVyeVJlc3BvbnNlEiEKB2NvbHVtbnMYASADKAsyEC5nZXN0YS52MS5Db2x1bW4SGwoEcm93cxgCIAMoCzINLmdlc3RhLnYxLlJvdxIQCghjb21wbGV0ZRgDIAEoCBIQCghwb3NpdGlvbhgEIAEoCRIQCgh3YXJuaW5ncxgFIAMoCRIVCg13YXJuaW5nX2NvZGVzGAYgAygJEg0KBXR5cGVkGAcgASgIIksKBkNvbHVtbhIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAkSDgoGa2V5X29mGAMgASgJEhUKDW9ic2VydmVkX3R5cGUYBCABKAkiJgoDUm93Eh8KBnZhbHVlcxgBIAMoCzIPLmdlc3RhLnYxLlZhbHVlIhMKEUxpc3RUYWJsZXNSZXF1ZXN0IjUKEkxpc3RUYWJsZXNSZXNwb25zZRIfCgZ0YWJsZXMYASADKAsyDy5nZXN0YS52MS5UYWJsZSKTAQoFVGFibGUSDAoEbmFtZRgBIAEoCRINCgV0b3BpYxgCIAEoCRIhCgdjb2x1bW5zGAMgAygLMhAuZ2VzdGEudjEuQ29sdW1uEiUKB2luZGV4ZXMYBCADKAsyFC5nZXN0YS52MS5UYWJsZUluZGV4Eg4KBnNlYXJjaBgFIAMoCRITCgtwcmltYXJ5X2tleRgGIAMoCSIdCgpUYWJsZUluZGV4Eg8KB2NvbHVtbnMYASADKAkyjgEKB1F1ZXJpZXMSOgoFUXVlcnkSFi5nZXN0YS52MS5RdWVyeVJlcXVlc3QaFy5nZXN0YS52MS5RdWVyeVJlc3BvbnNlMAESRwoKTGlzdFRhYmxlcxIbLmdlc3RhLnYxLkxpc3RUYWJsZXNSZXF1ZXN0GhwuZ2VzdGEudjEuTGlzdFRhYmxlc1Jlc3BvbnNlQlYKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQgxRdWVyaWVzUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z", [file_google_protobuf_timestamp]);
+  fileDesc("ChZnZXN0YS92MS9xdWVyaWVzLnByb3RvEghnZXN0YS52MSKJAQoMUXVlcnlSZXF1ZXN0EgsKA3NxbBgBIAEoCRIjCgZwYXJhbXMYAiADKAsyEy5nZXN0YS52MS5QYXJhbWV0ZXISDQoFYWZ0ZXIYAyABKAkSDQoFc3RhbGUYBCABKAgSDgoGZm9sbG93GAUgASgIEg0KBXR5cGVkGAYgASgIEgoKAmF0GAcgASgJIjkKCVBhcmFtZXRlchIMCgRuYW1lGAEgASgJEh4KBXZhbHVlGAIgASgLMg8uZ2VzdGEudjEuVmFsdWUiuQEKBVZhbHVlEg4KBHRleHQYASABKAlIABIRCgdpbnRlZ2VyGAIgASgSSAASDgoEcmVhbBgDIAEoAUgAEhEKB2Jvb2xlYW4YBCABKAhIABIvCgl0aW1lc3RhbXAYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAASEQoHZGVjaW1hbBgGIAEoCUgAEg4KBGpzb24YByABKAlIABIOCgRibG9iGAggASgMSABCBgoEa2luZCK3AQoNUXVlcnlSZXNwb25zZRIhCgdjb2x1bW5zGAEgAygLMhAuZ2VzdGEudjEuQ29sdW1uEhsKBHJvd3MYAiADKAsyDS5nZXN0YS52MS5Sb3cSEAoIY29tcGxldGUYAyABKAgSEAoIcG9zaXRpb24YBCABKAkSEAoId2FybmluZ3MYBSADKAkSFQoNd2FybmluZ19jb2RlcxgGIAMoCRINCgV0eXBlZBgHIAEoCBIKCgJhdBgIIAEoCSJLCgZDb2x1bW4SDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEg4KBmtleV9vZhgDIAEoCRIVCg1vYnNlcnZlZF90eXBlGAQgASgJIiYKA1JvdxIfCgZ2YWx1ZXMYASADKAsyDy5nZXN0YS52MS5WYWx1ZSITChFMaXN0VGFibGVzUmVxdWVzdCI1ChJMaXN0VGFibGVzUmVzcG9uc2USHwoGdGFibGVzGAEgAygLMg8uZ2VzdGEudjEuVGFibGUiuAEKBVRhYmxlEgwKBG5hbWUYASABKAkSDQoFdG9waWMYAiABKAkSIQoHY29sdW1ucxgDIAMoCzIQLmdlc3RhLnYxLkNvbHVtbhIlCgdpbmRleGVzGAQgAygLMhQuZ2VzdGEudjEuVGFibGVJbmRleBIOCgZzZWFyY2gYBSADKAkSEwoLcHJpbWFyeV9rZXkYBiADKAkSDwoHaGlzdG9yeRgHIAEoCBISCgpoaXN0b3J5X29mGAggASgJIh0KClRhYmxlSW5kZXgSDwoHY29sdW1ucxgBIAMoCTKOAQoHUXVlcmllcxI6CgVRdWVyeRIWLmdlc3RhLnYxLlF1ZXJ5UmVxdWVzdBoXLmdlc3RhLnYxLlF1ZXJ5UmVzcG9uc2UwARJHCgpMaXN0VGFibGVzEhsuZ2VzdGEudjEuTGlzdFRhYmxlc1JlcXVlc3QaHC5nZXN0YS52MS5MaXN0VGFibGVzUmVzcG9uc2VCVgoUaW8uZ2l0aHViLmdlc3RhZGIudjFCDFF1ZXJpZXNQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
 
 /**
  * QueryRequest is a statement and its parameters. By default, the query sees every write that was acknowledged before
@@ -65,6 +65,16 @@ export type QueryRequest = Message<"gesta.v1.QueryRequest"> & {
    * @generated from field: bool typed = 6;
    */
   typed: boolean;
+
+  /**
+   * Run the statement as of a past time or position: `time:` with an RFC 3339 time or a date (midnight UTC), a relative
+   * time such as `-2h`, or `pos:` with a position returned by a write, a read or a query. A time includes the events
+   * recorded at or before it. Every view in the statement needs `history: true`. Cannot be combined with after, stale
+   * or follow.
+   *
+   * @generated from field: string at = 7;
+   */
+  at: string;
 };
 
 /**
@@ -240,6 +250,15 @@ export type QueryResponse = Message<"gesta.v1.QueryResponse"> & {
    * @generated from field: bool typed = 7;
    */
   typed: boolean;
+
+  /**
+   * The point that the request's `at` resolved to: `time:` with an RFC 3339 time, or `pos:` with a position. Set in the
+   * first response of the result, whose `position` is then the position as of which the query ran. If the request set
+   * `at` and this field is empty, discard the result: an older node may have answered for the present.
+   *
+   * @generated from field: string at = 8;
+   */
+  at: string;
 };
 
 /**
@@ -332,7 +351,7 @@ export const ListTablesRequestSchema: GenMessage<ListTablesRequest> = /*@__PURE_
  */
 export type ListTablesResponse = Message<"gesta.v1.ListTablesResponse"> & {
   /**
-   * The views whose topics the caller may read, and `events`.
+   * The views whose topics the caller may read, their history tables, and `events`.
    *
    * @generated from field: repeated gesta.v1.Table tables = 1;
    */
@@ -347,7 +366,7 @@ export const ListTablesResponseSchema: GenMessage<ListTablesResponse> = /*@__PUR
   messageDesc(file_gesta_v1_queries, 7);
 
 /**
- * Table describes a view or the table `events`.
+ * Table describes a view, the history of a view, or the table `events`.
  *
  * @generated from message gesta.v1.Table
  */
@@ -393,6 +412,22 @@ export type Table = Message<"gesta.v1.Table"> & {
    * @generated from field: repeated string primary_key = 6;
    */
   primaryKey: string[];
+
+  /**
+   * True if the view keeps its history. It can then be queried with `at`, and the table NAME_history lists the versions
+   * of its rows.
+   *
+   * @generated from field: bool history = 7;
+   */
+  history: boolean;
+
+  /**
+   * For a table NAME_history, the name of its view. The table has the view's columns, and valid_from, valid_to, _shard,
+   * _from and _to.
+   *
+   * @generated from field: string history_of = 8;
+   */
+  historyOf: string;
 };
 
 /**
