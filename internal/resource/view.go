@@ -32,12 +32,21 @@ type View struct {
 	Split Expression `json:"split,omitempty"`
 	// PerEvent makes each event a row. The view has the additional columns type and offset.
 	PerEvent bool `json:"per_event,omitempty"`
-	// Columns maps column names to expressions. If an event lacks a field, its column keeps its value. If a state lacks
-	// a field, its column is NULL. Default: one JSON column, named item with split, state with with_state, and
-	// otherwise data.
+	// Captured keeps the view equal to the table that a PostgreSQL, MySQL or MariaDB source captures into the topic. The
+	// view has the table's columns, in addition to those in columns. It cannot be combined with types, delete, rules,
+	// split, per_event or with_state.
+	Captured bool `json:"captured,omitempty"`
+	// Columns maps column names to expressions. If an event lacks a field, its column keeps its value. If a state or a
+	// captured row lacks a field, its column is NULL. Default: one JSON column, named item with split, state with
+	// with_state, and otherwise data; none with rules or captured.
 	Columns map[string]ViewColumn `json:"columns,omitempty"`
+	// Rules lists how events change their stream's row. The first rule that matches an event applies. It cannot be
+	// combined with types, where, delete, split, per_event or with_state.
+	Rules []ViewRule `json:"rules,omitempty"`
 	// Delete is a condition. If it is true for an event or state, the row is deleted.
 	Delete Expression `json:"delete,omitempty"`
+	// History keeps every version of every row in the table NAME_history, so that queries can read the past.
+	History bool `json:"history,omitempty"`
 	// Indexes lists the indexes, each as a list of columns, for example [[member], [due, title]].
 	Indexes [][]string `json:"indexes,omitempty"`
 	// Search lists the columns of a full-text index, which ignores case and accents. Queries read it as the table
@@ -47,18 +56,51 @@ type View struct {
 
 // ViewColumn is a column's value and type. A plain string is short for the value alone.
 type ViewColumn struct {
-	// Value is the expression that computes the column's value.
-	Value Expression `json:"value"`
-	// Type is the column's type. A value that does not fit it is stored as NULL and reported in the column _error.
-	// Default: strings and numbers keep their type.
+	// Value is the expression that computes the column's value. It is required, except in a view with rules.
+	Value Expression `json:"value,omitempty"`
+	// Type is the column's type. A value that does not fit it is stored as NULL and reported in the column _error. A
+	// view with rules requires it. Default: strings and numbers keep their type.
 	Type string `json:"type,omitempty" enum:"text,integer,real,boolean,timestamp,decimal,json"`
+	// Initial is the constant that the column has when a rule creates the row. It requires rules. Default: NULL.
+	Initial Document `json:"initial,omitempty"`
 }
 
-// UnmarshalJSON accepts an expression, or an object with value and type.
-func (c *ViewColumn) UnmarshalJSON(b []byte) error { return (*Column)(c).UnmarshalJSON(b) }
+// ViewRule describes how some events change their stream's row. Its expressions can read the values before the event as
+// row.NAME.
+type ViewRule struct {
+	// Types lists the event types that the rule matches. Default: all types.
+	Types []string `json:"types,omitempty"`
+	// Where is a condition that events must also match.
+	Where Expression `json:"where,omitempty"`
+	// Create lets the rule create the row. Other rules match only while the stream has a row.
+	Create bool `json:"create,omitempty"`
+	// Set maps column names to their new values. The other columns keep theirs.
+	Set map[string]Expression `json:"set,omitempty"`
+	// Delete deletes the row. It cannot be combined with create or set.
+	Delete bool `json:"delete,omitempty"`
+}
 
-// MarshalJSON writes a column without a type as a plain expression.
-func (c ViewColumn) MarshalJSON() ([]byte, error) { return json.Marshal(Column(c)) }
+// UnmarshalJSON accepts an expression or an object.
+func (c *ViewColumn) UnmarshalJSON(b []byte) error {
+	*c = ViewColumn{}
+	if firstByte(b) == '"' {
+		return json.Unmarshal(b, &c.Value)
+	}
+	type plain ViewColumn
+	return json.Unmarshal(b, (*plain)(c))
+}
+
+// MarshalJSON writes a column that has only a value as a plain expression.
+func (c ViewColumn) MarshalJSON() ([]byte, error) {
+	if c.isShort() {
+		return json.Marshal(c.Value)
+	}
+	type plain ViewColumn
+	return json.Marshal(plain(c))
+}
+
+// isShort reports whether the column can be written as a plain expression.
+func (c ViewColumn) isShort() bool { return c.Type == "" && c.Initial == nil }
 
 const (
 	// ErrorColumn is the column of a view that describes the values of a row that could not be computed.
@@ -91,6 +133,15 @@ func ViewTopic(kind string, spec []byte) string {
 	return v.Topic
 }
 
+// ExtendsView reports whether an item is a view with rules, captured or history.
+func ExtendsView(item Item) bool {
+	var v View
+	if item.Kind != KindView || json.Unmarshal(item.Spec, &v) != nil {
+		return false
+	}
+	return len(v.Rules) > 0 || v.Captured || v.History
+}
+
 // BuiltinColumns returns the names of the columns that precede the configured ones.
 func (v *View) BuiltinColumns() []string {
 	switch {
@@ -103,7 +154,7 @@ func (v *View) BuiltinColumns() []string {
 }
 
 func (v *View) setDefaults() {
-	if len(v.Columns) > 0 {
+	if len(v.Columns) > 0 || len(v.Rules) > 0 || v.Captured {
 		return
 	}
 	name := "data"
@@ -136,6 +187,8 @@ func (v *View) check(report reportFunc) {
 		report("split", "cannot be combined with per_event; keep the list in a json column and expand it in queries with json_each")
 	}
 	v.checkColumns(report)
+	v.checkRules(report)
+	v.checkCaptured(report)
 	if len(v.Indexes) > maxViewIndexes {
 		report("indexes", "has %d indexes; the maximum is %d", len(v.Indexes), maxViewIndexes)
 	}
@@ -146,9 +199,9 @@ func (v *View) check(report reportFunc) {
 		} else if slices.ContainsFunc(v.Indexes[:i], func(other []string) bool { return slices.Equal(other, index) }) {
 			report(field, "repeats an earlier index; remove it")
 		}
-		checkColumnList(report, field, index, append(v.BuiltinColumns(), keys(v.Columns)...))
+		v.checkColumnList(report, field, index, append(v.BuiltinColumns(), keys(v.Columns)...))
 	}
-	checkColumnList(report, "search", v.Search, append(keys(v.Columns), "key"))
+	v.checkColumnList(report, "search", v.Search, append(keys(v.Columns), "key"))
 	for _, name := range v.Search {
 		if strings.EqualFold(name, "rank") || strings.HasSuffix(strings.ToLower(name), SearchSuffix) {
 			report("search", "lists %.60q, a name that the full-text index reserves; rename the column", name)
@@ -179,10 +232,10 @@ func (v *View) checkColumns(report reportFunc) {
 	}
 }
 
-// checkColumnList rejects unknown and repeated columns in a list.
-func checkColumnList(report reportFunc, field string, list, known []string) {
+// checkColumnList rejects unknown and repeated columns in a list. Those of a captured table are not known here.
+func (v *View) checkColumnList(report reportFunc, field string, list, known []string) {
 	for i, name := range list {
-		if !slices.Contains(known, name) {
+		if !slices.Contains(known, name) && !v.Captured {
 			report(field, "lists %.60q, which is not in columns%s", name, suggest.DidYouMean(name, known))
 		} else if slices.Contains(list[:i], name) {
 			report(field, "lists %.60q twice", name)

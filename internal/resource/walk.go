@@ -28,8 +28,10 @@ func walkValue(v reflect.Value, path string, visit func(string, any)) {
 			return
 		}
 	case ViewColumn:
-		walkValue(reflect.ValueOf(Column(value)), path, visit)
-		return
+		if value.isShort() {
+			walkValue(reflect.ValueOf(value.Value), path, visit)
+			return
+		}
 	case Columns:
 		walkValue(reflect.ValueOf(value.Members), path, visit)
 		walkValue(reflect.ValueOf(value.Each), path, visit)

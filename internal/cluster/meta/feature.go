@@ -35,8 +35,8 @@ const (
 	// FeatureViews adds views, transaction records in shard logs, and the commands and fields that requiredLevel lists.
 	// An older member would ignore them, or stop at them.
 	FeatureViews = 8
-	// FeatureDeployments adds views and subscriptions that are pinned to a state version. An older member would provide
-	// them with any version.
+	// FeatureDeployments adds views and subscriptions that are pinned to a state version, and views with rules,
+	// captured or history. An older member would ignore those fields.
 	FeatureDeployments = 9
 	// MaxFeatureLevel is the highest level that this release supports.
 	MaxFeatureLevel = FeatureDeployments
@@ -50,6 +50,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.PinsStateVersion):
 		return FeatureDeployments, "a view or subscription with state_version"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.ExtendsView):
+		return FeatureDeployments, "a view with rules, captured or history"
 	case c.Access != nil && c.Access.Rotate != nil:
 		return FeatureViews, "rotating a token"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.KeepsStructuredCloudEvents):
