@@ -53,8 +53,6 @@ type Column struct {
 	Name string `json:"name"`
 	// Type is text, integer, real, boolean, timestamp, decimal or json. It is empty for most expressions.
 	Type string `json:"type"`
-	// ObservedType is set for a table's column without a Type, if a sample of its values is text, integer or real.
-	ObservedType string `json:"observed_type,omitempty"`
 }
 
 // Query runs a query and returns its whole result. It is retried like any other read.
@@ -268,7 +266,7 @@ func (s *queryStream) receiveResult() (result *QueryResult, parts int, err error
 func columnsOf(messages []*gestav1.Column) []Column {
 	columns := make([]Column, len(messages))
 	for i, c := range messages {
-		columns[i] = Column{Name: c.GetName(), Type: c.GetType(), ObservedType: c.GetObservedType()}
+		columns[i] = Column{Name: c.GetName(), Type: c.GetType()}
 	}
 	return columns
 }

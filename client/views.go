@@ -12,6 +12,8 @@ type Table struct {
 	// Topic is the view's topic. It is empty for events.
 	Topic   string   `json:"topic"`
 	Columns []Column `json:"columns"`
+	// ObservedTypes has, by name, the columns without a Type whose sampled values are all text, integer or real.
+	ObservedTypes map[string]string `json:"observed_types,omitempty"`
 	// PrimaryKey lists the columns that identify a row.
 	PrimaryKey []string `json:"primary_key,omitempty"`
 	// Indexes lists the columns of each index, and Search those of the full-text index.
@@ -28,12 +30,23 @@ func (c *Client) Tables(ctx context.Context) ([]Table, error) {
 	for _, t := range m.GetTables() {
 		table := Table{Name: t.GetName(), Topic: t.GetTopic(), Columns: columnsOf(t.GetColumns()), Search: t.GetSearch()}
 		table.PrimaryKey = t.GetPrimaryKey()
+		table.ObservedTypes = observedTypes(t.GetColumns())
 		for _, index := range t.GetIndexes() {
 			table.Indexes = append(table.Indexes, index.GetColumns())
 		}
 		tables = append(tables, table)
 	}
 	return tables, err
+}
+
+func observedTypes(columns []*gestav1.Column) map[string]string {
+	types := map[string]string{}
+	for _, c := range columns {
+		if c.GetObservedType() != "" {
+			types[c.GetName()] = c.GetObservedType()
+		}
+	}
+	return types
 }
 
 // ViewStatus is the status of a view on one node.

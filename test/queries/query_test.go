@@ -33,7 +33,7 @@ func TestValuesKeepTheirTypes(t *testing.T) {
 			t.Errorf("got %s", body)
 		}
 		result := f.query("select decimal_sum(fine), max(l.due) as last, now(), count(*), max(key) from loans l")
-		if got := fmt.Sprint(result.Columns); got != "[{decimal_sum(fine) decimal } {last timestamp } {now() timestamp } {count(*)  } {max(key)  }]" {
+		if got := fmt.Sprint(result.Columns); got != "[{decimal_sum(fine) decimal} {last timestamp} {now() timestamp} {count(*) } {max(key) }]" {
 			t.Errorf("the columns are %s", got)
 		}
 	})

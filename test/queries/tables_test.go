@@ -34,8 +34,8 @@ func (f *fixture) wantObserved(want string) {
 	var observed []string
 	for _, table := range must(f.Tables(f.t.Context()))(f.t) {
 		for _, c := range table.Columns {
-			if c.ObservedType != "" {
-				observed = append(observed, fmt.Sprintf("%s.%s:%s", table.Name, c.Name, c.ObservedType))
+			if observedType, ok := table.ObservedTypes[c.Name]; ok {
+				observed = append(observed, fmt.Sprintf("%s.%s:%s", table.Name, c.Name, observedType))
 			}
 		}
 	}
