@@ -28,7 +28,7 @@ var grammar = map[string]struct{ leaves, nested []string }{
 	"<X>": {leaves: []string{"<D>", "<I>"}}, // a number that is exact even outside a decimal expression
 	"<I>": {
 		leaves: []string{"o.quantity", "o.customer", "0", "10", "100", ":integer"},
-		nested: []string{"(<I> + <I>)", "case when <B> then <I> else 9 end", "nullif(<I>, 0)"},
+		nested: []string{"(<I> + <I>)", "case when <B> then <I> else 9 end", "nullif(<I>, 0)", "(date(<T>) - cast(<T> as date))"},
 	},
 	"<T>": { // a timestamp
 		leaves: []string{"o.placed", "o.shipped", ":time"},

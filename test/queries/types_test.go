@@ -74,6 +74,9 @@ func TestResultTypes(t *testing.T) {
 			{"coalesce(shipped, placed)", "string 2026-03-02T13:00:00.000000000Z", "Time 2026-03-02 13:00:00"},
 			{"coalesce(shipped, '2030-01-01')", "string 2030-01-01", "Time 2030-01-01 00:00:00"},
 			{"cast(placed as date)", "string 2026-03-02", "string 2026-03-02"},
+			{"date(placed) - date('2025-12-31')", "int64 61", "int64 61"},
+			{"'2026-03-01' - cast(placed as date)", "int64 -1", "int64 -1"},
+			{"cast(total as boolean)", "int64 1", "bool true"},
 			{"at_zone(placed, 'Asia/Kolkata')", "string 2026-03-02 18:30:00", "string 2026-03-02 18:30:00"},
 			{"from_zone('2026-11-01 01:30', 'America/New_York')", "Time 2026-11-01 06:30:00", "Time 2026-11-01 06:30:00"},
 			{"from_zone('2026-03-08 02:30', 'America/New_York')", "Time 2026-03-08 07:30:00", "Time 2026-03-08 07:30:00"},
@@ -118,6 +121,10 @@ func TestTypesInSQLiteDialect(t *testing.T) {
 			{"select key from orders where total + 0 in ((select quantity from orders))", "b"},
 			{"select key from orders where total in (select value from json_each('[9.5, \"100.0\"]')) order by 1", "a;b"},
 			{"select count(*) over (order by total + 0 range 12 preceding) from orders", "1;2;1"},
+			{"select count(*) over (order by date(placed, 'start of year') range 0 preceding) from orders", "1;2;2"},
+			{"select sum(quantity) over (order by total range between 0.0 preceding and unbounded following) from orders", "105;103;100"},
+			{"select cast(0.5 as boolean), cast(-2 as bool), cast('f' as boolean), cast(null as boolean)", "1,1,0,<nil>"},
+			{"select cast(total as boolean), cast(total - 9.5 as boolean), cast(discount as boolean) = true from orders where paid", "1,0,1"},
 			{"select key from orders where paid = 'true' or paid in ('FALSE') order by 1", "a;b"},
 			{"select key from orders where coalesce(shipped, placed) between '2026' and '2026-03-02T09'", "a"},
 			{"select key from orders where coalesce(shipped, '') < '2026-03-02 09:00' order by 1", "a;b;c"},
@@ -151,8 +158,47 @@ func TestRedundantCasts(t *testing.T) {
 		f := startShop(t)
 		f.want("7,<nil>,1700000000", "select cast(7 as json), cast(null as uuid), cast(1700000000 as timestamp)")
 		f.want("a", "select key from orders where key = $1::text and quantity = $2::int", "a", 2)
-		f.fail(client.CodeInvalid, client.Query{SQL: "select $2::int - $1::int", Params: []any{1, 2}})
-		f.fail(client.CodeInvalid, client.Query{SQL: "select $1::numeric / 8", Params: []any{100}})
+	})
+}
+
+func TestCastsOfParameters(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for _, limit := range []any{50, 50.5, "50.00", client.Decimal("50")} {
+			f.want("b", "select key from orders where total > $1::numeric and quantity > $1::numeric", limit)
+		}
+		f.want("12.5,12.5,12", "select $1::numeric / 8, $1::float8 / 8, $1 / 8", 100)
+		f.want("9.50,9.51,9.51", "select $1::numeric, $2::numeric(5,2), $3::text::decimal(5,2)", "9.50", 9.505, 9.505)
+		f.want("1", "select $2::int - $1::int", 1, "2")
+		f.want("1,text,1,red", "select $1::int > 9, typeof($2::varchar(9)), $3::boolean, $4::color", "10", 7, "t", "red")
+		f.want("a", "select key from orders where placed = $1::timestamptz", "2026-03-01 03:00+01:00")
+		f.want("b", "select key from orders where date(placed) = $1::date", time.Date(2026, 3, 2, 9, 0, 0, 0, time.UTC))
+		f.want("2026-03-02", "select date('2026-03-01', $1::interval)", "1 day")
+		f.fail(client.CodeInvalid, client.Query{SQL: "select $1::int, $1, $2", Params: []any{1}})
+		for _, name := range []string{"n", "n::numeric"} {
+			result := f.run(client.Query{SQL: "select :n::numeric / 8", Named: map[string]any{name: 100}})
+			if got := format(result.Rows); got != "12.5" {
+				t.Errorf("with the name %s: got %s", name, got)
+			}
+		}
+	})
+}
+
+func TestListAsOneValue(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		f.put("order", "[1,2]", `{"ref": [1,2]}`)
+		for condition, warning := range map[string]string{
+			"key in (?)":        "mismatched_comparison",
+			"ref in (?)":        "mismatched_comparison",
+			"ref in (?, '[3]')": "",
+			"json_quote(json(iif(key = ref, ref, null))) in (?)": "",
+		} {
+			result := f.query("select key from orders where "+condition, []int{1, 2})
+			if format(result.Rows) != "[1,2]" || strings.Join(result.WarningCodes, " ") != warning {
+				t.Errorf("%s: got %v, %q", condition, result.Rows, result.Warnings)
+			}
+		}
 	})
 }
 
@@ -232,8 +278,8 @@ func TestRefusals(t *testing.T) {
 			{"(select count(*) over (w range 1 preceding) from orders window w as (order by ^total))", "real"},
 			{"date(placed, ^'+1 week')", "'+7 days'"},
 			{"date(placed, quantity || ' weeks')", "'+7 days'"},
-			{"^$1::numeric", "cast($1 as"},
-			{"key in (^?1)", "json_each(?1)"},
+			{"^date(shipped) - placed", "julianday"},
+			{"quantity in (^?1)", "json_each(?1)"},
 			{"at_zone(placed, 'Local')", "IANA"},
 			{"from_zone(placed, 'Europe/Pariss')", "IANA"},
 			{"cast('soon' as timestamp)", "not a time"},
@@ -262,7 +308,7 @@ func TestStatementWarnings(t *testing.T) {
 			{"select at_zone(now(), 'Asia/Tokyo') > now()", "local_time"},
 			{"select at_zone(now(), 'Asia/Tokyo') > '2026-03-01T01:30:00+09:00'", "local_time"},
 			{"select at_zone(now(), 'Asia/Tokyo') > '2026-03-01 01:30'", ""},
-			{"select date('2026-01-01') - date('1990-05-01')", "non_numeric_operand"},
+			{"select date('2026-01-01') - date('1990-05-01')", ""},
 			{"select date(now(), 'localtime')", "local_time"},
 			{"select 1 from orders o join events e on e.key = o.customer", "unindexed_join"},
 			{"select 1 from orders o join events e on e.key = cast(o.customer as text)", ""},

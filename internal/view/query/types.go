@@ -18,16 +18,17 @@ import (
 // authorized again.
 func (x *execution) addTypes() error {
 	s := x.statement
-	types, paramsErr := arguments(s.parameters, x.params, func(v *gestav1.Value) (typing.Type, error) {
+	types, err := arguments(s.parameters, x.params, func(v *gestav1.Value) (typing.Type, error) {
 		return parameterType(v), nil
 	})
+	if err != nil {
+		return err
+	}
 	edited, err := typing.Rewrite(x.sql, typing.Options{Table: x.describeTable, Parameters: types, Typed: x.typed})
 	var refusal *typing.Refusal
 	switch {
-	case errors.As(err, &refusal): // it may explain paramsErr, as for :total::numeric
+	case errors.As(err, &refusal):
 		return errInvalid("%s", strings.ToValidUTF8(refusal.Message, "\uFFFD")).With("sql_offset", strconv.Itoa(refusal.Offset))
-	case paramsErr != nil:
-		return paramsErr
 	case err == nil:
 		err = x.useEdited(edited)
 	}
@@ -75,9 +76,9 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 		s.warn(view.WarnLocalTime, "the local time from at_zone is compared with a timestamp as if it were in UTC; "+
 			"compare the timestamps without at_zone, or convert both")
 	}
-	if edited.SubtractsYears {
-		s.warn(view.WarnNonNumericOperand, "the difference of two dates is that of their years; "+
-			"use julianday(a) - julianday(b) for days")
+	if edited.ComparesList {
+		s.warn(view.WarnMismatchedComparison, "in (?) compares with a list parameter as a single JSON value; "+
+			"write in (select value from json_each(?)) for its items, or = ? for the whole list")
 	}
 	if edited.ScansKeys {
 		s.warn(view.WarnUnindexedJoin, "a join of events.key to an integer column cannot look up the stream; "+

@@ -24,17 +24,15 @@ func arguments[T any](names []string, params []*gestav1.Parameter, convert func(
 	if slices.ContainsFunc(params, func(p *gestav1.Parameter) bool { return p.GetName() != "" }) {
 		return namedArguments(names, params, convert)
 	}
-	if len(params) != len(names) {
-		return nil, errParams("wrong number of parameters: the statement has %d, and the request has %d", len(names), len(params))
+	if len(params) != len(names) && len(params) != countDistinct(names) {
+		return nil, errParams("wrong number of parameters: the statement has %d, and the request has %d",
+			countDistinct(names), len(params))
 	}
 	args := make([]T, len(names))
 	for i, name := range names {
 		at := i
-		// SQLite takes $2 for a name and numbers it by its first use, but the caller means the second value.
-		if strings.HasPrefix(name, "$") {
-			if n, err := strconv.Atoi(name[1:]); err == nil && n >= 1 && n <= len(params) {
-				at = n - 1
-			}
+		if n := dollarNumber(name); n >= 1 && n <= len(params) {
+			at = n - 1
 		}
 		var err error
 		if args[i], err = convert(params[at].GetValue()); err != nil {
@@ -44,13 +42,47 @@ func arguments[T any](names []string, params []*gestav1.Parameter, convert func(
 	return args, nil
 }
 
+// withoutCast removes the cast from a name such as $1::int, all of which SQLite takes for the name.
+func withoutCast(name string) string {
+	name, _, _ = strings.Cut(name, "::")
+	return name
+}
+
+// dollarNumber returns 2 for $2, which SQLite takes for a name and numbers by its first use. It returns 0 for other names.
+func dollarNumber(name string) int {
+	digits, ok := strings.CutPrefix(withoutCast(name), "$")
+	if !ok {
+		return 0
+	}
+	n, _ := strconv.Atoi(digits)
+	return n
+}
+
+// countDistinct returns the number of values that parameters need, if $1 and $1::int share one.
+func countDistinct(names []string) int {
+	highest := 0
+	for _, name := range names {
+		n := dollarNumber(name)
+		if n < 1 || n > len(names) {
+			return len(names)
+		}
+		highest = max(highest, n)
+	}
+	return highest
+}
+
 func namedArguments[T any](names []string, params []*gestav1.Parameter, convert func(*gestav1.Value) (T, error)) ([]T, error) {
 	known, used := make([]string, len(names)), map[string]bool{}
 	for i, name := range names {
 		if name == "" || name[0] == '?' {
 			return nil, errParams("the statement has positional parameters, but the request has named ones; write :name in the statement, or pass a list")
 		}
-		known[i], used[name[1:]] = name[1:], true
+		known[i] = name[1:]
+		isGiven := func(p *gestav1.Parameter) bool { return p.GetName() == known[i] }
+		if short := withoutCast(known[i]); short != known[i] && !slices.ContainsFunc(params, isGiven) {
+			known[i] = short
+		}
+		used[known[i]] = true
 	}
 	values := map[string]T{}
 	for _, p := range params {

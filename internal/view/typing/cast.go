@@ -2,7 +2,6 @@ package typing
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/sqlc-dev/meyer/ast"
@@ -41,7 +40,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		v = v.replace(Timestamp, call("timestamp", x.plain().sql))
 		v.declared = Timestamp
 	case name == "boolean", name == "bool":
-		return v.replace(Boolean, "cast("+call("boolean", x.sql)+" as numeric)")
+		return v.replace(Boolean, x.boolean().sql)
 	case name == "decimal", name == "numeric" && (x.typ == Decimal || len(target.Args) > 0):
 		r.refuseTime(x)
 		args := []string{x.operand()}
@@ -60,30 +59,6 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		return r.compose(e, v.traits, x.plain())
 	}
 	return v
-}
-
-// redundantCasts has, for each type of parameter, PostgreSQL's names of the types that its value already has.
-var redundantCasts = map[Type][]string{
-	Text:      {"text", "varchar", "uuid"},
-	Integer:   {"int", "integer", "bigint", "smallint", "int4", "int8"},
-	Real:      {"real", "float", "float8"},
-	Boolean:   {"bool", "boolean"},
-	Decimal:   {"numeric", "decimal"},
-	Timestamp: {"timestamp", "timestamptz"},
-	JSON:      {"json", "jsonb"},
-	List:      {"json", "jsonb"},
-}
-
-// checkParameterCast refuses a parameter such as $1::text, all of which SQLite takes for a name, unless it receives the
-// right value and needs no conversion.
-func (r *rewriter) checkParameterCast(e *ast.BindParam, t Type) {
-	name, target, _ := strings.Cut(e.Raw, "::")
-	n, err := strconv.Atoi(name[1:])
-	misnumbered := err == nil && n != e.Number
-	redundant := t == Null || slices.Contains(redundantCasts[t], fold(target))
-	if misnumbered || !redundant {
-		r.refuse(e.Span, "casts with :: are not supported; write %.60[1]s alone, or a cast such as cast(%.60[1]s as decimal)", name)
-	}
 }
 
 // affinityOf returns the result type of SQLite's own cast to a type name.

@@ -270,9 +270,8 @@ func (r *rewriter) in(e *ast.InExpr, s *scope) value {
 	default:
 		for _, item := range e.List {
 			o := r.row(item, s)
-			if anyIs(o.fields, List) && !anyIs(rows[0].fields, JSON) {
-				r.refuse(spanOf(item), "a list parameter is a single JSON value; write in (select value from json_each(%.60s))",
-					r.original(spanOf(item)).sql)
+			if anyIs(o.fields, List) && len(e.List) == 1 && len(o.fields) == 1 {
+				r.checkList(rows[0].fields[0], o.fields[0])
 			}
 			for i := range o.fields {
 				o.fields[i].affinity = false // as SQLite treats the items of a list
@@ -282,6 +281,18 @@ func (r *rewriter) in(e *ast.InExpr, s *scope) value {
 		return r.comparison(e, s, negated("in", e.Not), rows...)
 	}
 	return r.compose(e, condition, r.compareFields(true, rows...)...)
+}
+
+// checkList checks x in (?) for a list parameter, which the author may take for its items.
+func (r *rewriter) checkList(x, list value) {
+	switch x.typ {
+	case JSON, List, Null:
+	case Text, Unknown: // it may be the text of an array
+		r.result.ComparesList = true
+	default:
+		r.refuse(list.span, "a list parameter is a single JSON value; write in (select value from json_each(%.60s))",
+			r.original(list.span).sql)
+	}
 }
 
 // tableRow returns the right operand of "x in table".

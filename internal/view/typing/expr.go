@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/sqlc-dev/meyer/ast"
 
@@ -109,19 +110,6 @@ func (r *rewriter) literal(e *ast.Literal) value {
 	return v
 }
 
-func (r *rewriter) parameter(e *ast.BindParam) value {
-	v := r.compose(e, traits{})
-	v.parameter = true
-	if e.Number >= 1 && e.Number <= len(r.Parameters) {
-		v.typ = r.Parameters[e.Number-1]
-	}
-	v.stored = v.typ == Decimal
-	if strings.Contains(e.Raw, "::") {
-		r.checkParameterCast(e, v.typ)
-	}
-	return v
-}
-
 func (r *rewriter) unary(e *ast.UnaryExpr, s *scope) value {
 	x := r.expr(e.X, s)
 	switch e.Op {
@@ -171,12 +159,12 @@ func (v value) canBeExact() bool {
 }
 
 func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
-	if operator == "-" && x.typ == dateText && y.typ == dateText { // SQLite's idiom for an age in years
-		r.result.SubtractsYears = true
-	} else {
-		r.refuseTime(x)
-		r.refuseTime(y)
+	if operator == "-" && (x.typ == dateText || y.typ == dateText) && x.isDate() && y.isDate() {
+		days := r.compose(e, traits{}, x.julianDay(), y.julianDay())
+		return days.replace(Integer, "(+cast("+days.sql+" as integer))") // the plus removes the affinity
 	}
+	r.refuseTime(x)
+	r.refuseTime(y)
 	isReal := x.typ == Real || y.typ == Real
 	mayTruncate := !isReal && (operator == "/" || operator == "%")
 	v := r.compose(e, traits{typ: number}, x, y)
@@ -196,6 +184,15 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 	}
 	return v
 }
+
+// isDate reports whether v is known to be a date without a time.
+func (v value) isDate() bool {
+	text, _ := v.stringLiteral()
+	_, err := time.Parse(time.DateOnly, text)
+	return v.typ == dateText || err == nil
+}
+
+func (v value) julianDay() value { return v.replace(Real, "julianday("+v.sql+")") }
 
 // refuseTime refuses a time as a number, because SQLite would use its year.
 func (r *rewriter) refuseTime(v value) {

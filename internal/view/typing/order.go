@@ -90,12 +90,21 @@ func (r *rewriter) signature(n ast.Node, s *scope) string {
 	return strings.Join(strings.Fields(fold(r.splice(spanOf(n), edits...).sql)), "")
 }
 
+func isZero(e ast.Expr) bool {
+	literal, ok := unparen(e).(*ast.Literal)
+	if !ok {
+		return false
+	}
+	n, err := strconv.ParseFloat(literal.Raw, 64)
+	return err == nil && n == 0
+}
+
 // window edits the definition of a window.
 func (r *rewriter) window(w *ast.WindowDef, s *scope) edit {
 	var edits []edit
 	ranged := w.Name != nil && s.ranged[fold(w.Name.Name)]
 	for _, bound := range []*ast.FrameBound{w.StartBound, w.EndBound} {
-		if bound != nil && bound.Expr != nil {
+		if bound != nil && bound.Expr != nil && !isZero(bound.Expr) { // an offset of 0 selects the peers, in any type
 			ranged = ranged || w.Frame == ast.FrameRange
 		}
 	}

@@ -128,6 +128,9 @@ func (v value) plain() value {
 
 func (v value) text() value { return v.replace(Text, "cast("+v.sql+" as text)") }
 
+// boolean converts v to 0 or 1. As in a condition, any number but 0 is true.
+func (v value) boolean() value { return v.replace(Boolean, "(not not "+call("boolean", v.sql)+")") }
+
 func (v value) withCollation(name string) value {
 	v.sql = "((" + v.sql + ") collate " + sqlite.Quote(name) + ")"
 	v.spreads = true
