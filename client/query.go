@@ -30,6 +30,9 @@ type Query struct {
 	// Typed returns expressions with their inferred types: [Decimal], time.Time and bool. By default, the result of
 	// decimal arithmetic is an int64 or the nearest float64, and a condition is 0 or 1.
 	Typed bool
+	// At runs the statement as of a past point: time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h | pos:TOKEN. Every view in
+	// the statement needs history. It cannot be combined with After, Stale or [Client.Watch].
+	At string
 }
 
 // QueryResult is the result of a query. [QueryResult.Decode] converts its rows to structs.
@@ -46,6 +49,8 @@ type QueryResult struct {
 	WarningCodes []string
 	// Typed reports whether the server applied [Query.Typed], which older servers ignore.
 	Typed bool
+	// At is the absolute point that [Query.At] resolved to: time:RFC3339 or pos:TOKEN. It is empty for the present.
+	At string
 }
 
 // Column describes a column of a result or a table.
@@ -61,7 +66,7 @@ type Column struct {
 //   - CodeInvalid for a mistake in the statement. The detail sql_offset, if present, is its offset in bytes.
 //   - CodeTooLarge for a query that exceeds one of the server's limits.
 //   - CodeUnavailable if a view has not caught up by the deadline.
-//   - CodeUnsupported if the server does not have views.
+//   - CodeUnsupported if the server does not have views, or is too old for [Query.At].
 func (c *Client) Query(ctx context.Context, q Query) (*QueryResult, error) {
 	request, err := q.request()
 	if err != nil {
@@ -117,7 +122,7 @@ func (c *Client) QueryBatches(ctx context.Context, q Query) iter.Seq2[*QueryResu
 			return batch, err
 		})
 		for err == nil {
-			next := &QueryResult{Columns: batch.Columns, Typed: batch.Typed}
+			next := &QueryResult{Columns: batch.Columns, Typed: batch.Typed, At: batch.At}
 			if !yield(batch, nil) || complete {
 				return
 			}
@@ -224,7 +229,8 @@ var queryDesc = grpc.StreamDesc{StreamName: "Query", ServerStreams: true}
 // queryStream is a call of Queries.Query.
 type queryStream struct {
 	grpc.ClientStream
-	in inFrame
+	request *gestav1.QueryRequest
+	in      inFrame
 }
 
 func startQuery(ctx context.Context, conn Conn, request *gestav1.QueryRequest) (*queryStream, error) {
@@ -239,7 +245,7 @@ func startQuery(ctx context.Context, conn Conn, request *gestav1.QueryRequest) (
 	if err := stream.SendMsg(&outFrame{&data}); err != nil && err != io.EOF { // on io.EOF, RecvMsg returns the cause
 		return nil, err
 	}
-	return &queryStream{ClientStream: stream}, stream.CloseSend()
+	return &queryStream{ClientStream: stream, request: request}, stream.CloseSend()
 }
 
 // receivePart adds the next response to a result, and reports whether that completes it.
@@ -249,7 +255,7 @@ func (s *queryStream) receivePart(result *QueryResult) (complete bool, err error
 	} else if err != nil {
 		return false, err
 	}
-	return result.add(s.in.data)
+	return result.addResponse(s.request, s.in.data)
 }
 
 // receiveResult returns the next whole result, and the number of its responses.

@@ -52,7 +52,7 @@ func (c *Client) lookupQuery(ctx context.Context, q *gestav1.QueryRequest) (*Que
 		return nil, nil
 	}
 	result := &QueryResult{}
-	if _, err := result.add(response); err != nil {
+	if _, err := result.addResponse(q, response); err != nil {
 		return nil, err
 	}
 	return result, nil

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/wire"
 )
 
@@ -36,6 +37,15 @@ func (d *resultDecoder) fields(b []byte) iter.Seq[wire.Field] {
 	}
 }
 
+// addResponse is like add, but fails if the server may have answered a query of the past for the present.
+func (r *QueryResult) addResponse(request *gestav1.QueryRequest, response []byte) (complete bool, err error) {
+	complete, err = r.add(response)
+	if err == nil && request.GetAt() != "" && r.At == "" {
+		return false, &Error{Code: CodeUnsupported, Message: "the node does not support queries of the past; upgrade it"}
+	}
+	return complete, err
+}
+
 // add appends the rows of an encoded QueryResponse, and reports whether it is the last of its result.
 func (r *QueryResult) add(response []byte) (complete bool, err error) {
 	var d resultDecoder
@@ -56,6 +66,8 @@ func (r *QueryResult) add(response []byte) (complete bool, err error) {
 			r.WarningCodes = append(r.WarningCodes, string(f.Bytes))
 		case f.Is(7, wire.Varint):
 			r.Typed = f.Value != 0
+		case f.Is(8, wire.Bytes):
+			r.At = string(f.Bytes)
 		}
 	}
 	for _, row := range r.Rows[first:] {

@@ -25,7 +25,7 @@ func (q Query) request() (*gestav1.QueryRequest, error) {
 	if !utf8.ValidString(q.SQL) {
 		return nil, &Error{Code: CodeInvalid, Message: "the statement is not valid UTF-8", Details: map[string]string{"field": "sql"}}
 	}
-	m := &gestav1.QueryRequest{Sql: q.SQL, After: q.After, Stale: q.Stale, Typed: q.Typed}
+	m := &gestav1.QueryRequest{Sql: q.SQL, After: q.After, At: q.At, Stale: q.Stale, Typed: q.Typed}
 	add := func(name string, label, v any) error {
 		value, err := encodeParameter(v)
 		if err != nil {

@@ -6,7 +6,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Table describes a view, or the table events.
+// Table describes a view, the history of a view, or the table events.
 type Table struct {
 	Name string `json:"name"`
 	// Topic is the view's topic. It is empty for events.
@@ -19,6 +19,10 @@ type Table struct {
 	// Indexes lists the columns of each index, and Search those of the full-text index.
 	Indexes [][]string `json:"indexes,omitempty"`
 	Search  []string   `json:"search,omitempty"`
+	// History reports whether the view keeps its history, so that it can be queried with [Query.At].
+	History bool `json:"history,omitempty"`
+	// HistoryOf is the name of the view, if this is its table NAME_history.
+	HistoryOf string `json:"history_of,omitempty"`
 }
 
 // Tables returns the tables that the caller may query, sorted by name.
@@ -30,6 +34,8 @@ func (c *Client) Tables(ctx context.Context) ([]Table, error) {
 	for _, t := range m.GetTables() {
 		table := Table{Name: t.GetName(), Topic: t.GetTopic(), Columns: columnsOf(t.GetColumns()), Search: t.GetSearch()}
 		table.PrimaryKey = t.GetPrimaryKey()
+		table.History = t.GetHistory()
+		table.HistoryOf = t.GetHistoryOf()
 		table.ObservedTypes = observedTypes(t.GetColumns())
 		for _, index := range t.GetIndexes() {
 			table.Indexes = append(table.Indexes, index.GetColumns())
