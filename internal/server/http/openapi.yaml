@@ -1212,6 +1212,7 @@ components:
             - {type: object, additionalProperties: {}}
             - {type: 'null'}
         after: {type: [string, 'null'], description: 'A position. The query sees at least this position, without asking the leader.'}
+        at: {type: [string, 'null'], description: 'Run the statement as of a past point: `time:2006-01-02T15:04:05Z`, `time:2006-01-02` (midnight UTC), `-2h` or `pos:…`. Every view in the statement needs `history: true`. It cannot be combined with after, stale or a live query.'}
         stale: {type: [boolean, 'null'], description: 'Use whatever the node has. This works without a quorum. It cannot be combined with after.'}
         typed: {type: boolean, description: 'Return expressions with their inferred types: exact decimals, timestamps and booleans.'}
     SQLResult:
@@ -1238,6 +1239,7 @@ components:
         warnings: {type: array, items: {type: string}, description: 'Problems that may make the result incomplete.'}
         warning_codes: {type: array, items: {type: string}, description: 'A stable code for each entry of `warnings`, in the same order.'}
         typed: {type: boolean, description: 'True if the request set `typed`, and otherwise absent.'}
+        at: {type: string, description: 'The point that the request''s `at` resolved to: `time:` with an RFC 3339 time, or `pos:` with a position. It is absent for a query of the present.'}
     NewEvent:
       type: object
       additionalProperties: false

@@ -127,6 +127,12 @@ func setQueryMember(q *gestav1.QueryRequest, name string, value []byte) (err err
 		err = json.Unmarshal(value, &q.Sql)
 	case "after":
 		err = json.Unmarshal(value, &q.After)
+	case "at":
+		want = "a time or a position, such as time:2026-03-01, -2h or pos:TOKEN"
+		err = json.Unmarshal(value, &q.At)
+		if string(value) == `""` { // the query would run for the present
+			return invalidField(name, "at is empty; omit it, or pass %s", want)
+		}
 	case "stale":
 		want, err = "true or false", json.Unmarshal(value, &q.Stale)
 	case "typed":
@@ -138,7 +144,8 @@ func setQueryMember(q *gestav1.QueryRequest, name string, value []byte) (err err
 	case "follow":
 		return invalidField(name, "to follow a query, send the header Accept: %s", typeSSE)
 	default:
-		return errs.New(errs.Invalid, "unknown member %.60q%s", name, suggest.DidYouMean(name, []string{"sql", "params", "after", "stale", "typed"})).With("field", "body")
+		hint := suggest.DidYouMean(name, []string{"sql", "params", "after", "at", "stale", "typed"})
+		return errs.New(errs.Invalid, "unknown member %.60q%s", name, hint).With("field", "body")
 	}
 	if err != nil {
 		return invalidField(name, "%s must be %s", name, want)
@@ -193,6 +200,9 @@ func (e *resultEncoder) append(dst []byte, part *gestav1.QueryResponse) []byte {
 		dst = appendList(append(dst, `{"columns":`...), part.GetColumns(), appendColumn)
 		if part.GetTyped() {
 			dst = append(dst, `,"typed":true`...)
+		}
+		if part.GetAt() != "" {
+			dst = jsonquote.Append(append(dst, `,"at":`...), part.GetAt())
 		}
 		dst = append(dst, `,"rows":[`...)
 	}

@@ -25,7 +25,7 @@ type echoEngine struct{ gateway.QueryEngine }
 
 func (echoEngine) Query(_ context.Context, _ gateway.Caller, q *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) error {
 	result := func() error {
-		part := &gestav1.QueryResponse{Columns: []*gestav1.Column{{Name: "value"}}}
+		part := &gestav1.QueryResponse{Columns: []*gestav1.Column{{Name: "value"}}, At: q.GetAt()}
 		for _, p := range q.GetParams() {
 			part.Rows = []*gestav1.Row{{Values: []*gestav1.Value{p.GetValue()}}}
 			if err := send(part); err != nil {
@@ -74,11 +74,22 @@ func TestQueryParametersAndRows(t *testing.T) {
 	}
 }
 
+func TestQueryOfThePast(t *testing.T) {
+	f := openQueries(t)
+	for at, member := range map[string]string{`"pos:AQ"`: `"at":"pos:AQ",`, "null": ""} {
+		a := f.post(t, "/v1/query", `{"sql": "", "params": [1, 2], "at": `+at+`}`)
+		want := `{"columns":[{"name":"value","type":""}],` + member + `"rows":[[1],[2]],`
+		if !strings.HasPrefix(a.body, want) {
+			t.Errorf("at %s: got %d %s", at, a.StatusCode, a.body)
+		}
+	}
+}
+
 func TestInvalidQueryRequests(t *testing.T) {
 	f := openQueries(t)
 	for body, field := range map[string]string{
 		`[]`: "body", `{`: "body", `{"sqll": ""}`: "body", `{"sql": 1}`: "sql", `{"params": 1}`: "params", `{"stale": "yes"}`: "stale",
-		`{"follow": true}`: "follow", `{"sql": "fail"}`: "sql",
+		`{"follow": true}`: "follow", `{"sql": "fail"}`: "sql", `{"at": 1}`: "at", `{"at": ""}`: "at",
 	} {
 		wantProblem(t, f.post(t, "/v1/query", body), http.StatusBadRequest, "invalid", field)
 	}
