@@ -52,6 +52,7 @@ type Conn struct {
 	operands   [2]number // see Result.operand
 	nonNumeric bool      // see NonNumeric
 	zones      map[string]*time.Location
+	times      timeOrder
 	compiling  compileLimit
 
 	cursorAt uintptr // the address of cursor

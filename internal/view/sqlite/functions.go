@@ -57,12 +57,19 @@ var functions = [...]function{
 	{InternalPrefix + "timestamp", 1, toTimestamp, false},
 }
 
-var collations = []struct {
-	name    string
-	compare func(a, b string) (order int, valid bool)
-}{
-	{"timestamp", compareTimestamps}, {"decimal", compareDecimals},
-	{TimeOrText, compareTimeOrText}, {DecimalOrText, compareDecimalOrText},
+// The collations.
+const (
+	timestampCollation = iota
+	decimalCollation
+	timeOrTextCollation
+	decimalOrTextCollation
+)
+
+var collations = [...]string{
+	timestampCollation:     "timestamp",
+	decimalCollation:       "decimal",
+	timeOrTextCollation:    TimeOrText,
+	decimalOrTextCollation: DecimalOrText,
 }
 
 func (c *Conn) registerFunctions() (err error) {
@@ -78,7 +85,7 @@ func (c *Conn) registerFunctions() (err error) {
 		})
 	}
 	for i, collation := range collations {
-		register(collation.name, func(name uintptr) int32 {
+		register(collation, func(name uintptr) int32 {
 			return lib.Xsqlite3_create_collation_v2(c.tls, c.db, name, lib.SQLITE_UTF8, uintptr(i), callback(onCompare), 0)
 		})
 	}
@@ -110,9 +117,22 @@ func onFunction(tls *libc.TLS, ctx uintptr, argc int32, argv uintptr) {
 }
 
 func onCompare(tls *libc.TLS, collation uintptr, lenA int32, a uintptr, lenB int32, b uintptr) int32 {
-	order, valid := collations[collation].compare(borrow(slice[byte](a, lenA)), borrow(slice[byte](b, lenB)))
+	x := borrow(slice[byte](a, lenA))
+	y := borrow(slice[byte](b, lenB))
+	var order int
+	valid := true
+	switch collation {
+	case timestampCollation:
+		order, valid = connOf(tls).times.compareTimestamps(x, y)
+	case decimalCollation:
+		order, valid = compareDecimals(x, y)
+	case timeOrTextCollation:
+		order = connOf(tls).times.compareTimeOrText(x, y)
+	case decimalOrTextCollation:
+		order, _ = compareDecimals(x, y)
+	}
 	if !valid {
-		connOf(tls).mismatch = collations[collation].name
+		connOf(tls).mismatch = collations[collation]
 	}
 	return int32(order)
 }

@@ -150,6 +150,25 @@ func TestTimestampsCompareByValue(t *testing.T) {
 	}
 }
 
+// Each row is compared with more bounds than the connection remembers.
+func TestTimestampsCompareWithManyBounds(t *testing.T) {
+	c := openMemory(t, "create table t(at "+Declaration("timestamp")+")")
+	for day := range 30 {
+		column(t, c, "insert into t values (?)", time.Date(2026, 3, day+1, 12, 0, 0, 0, time.UTC))
+	}
+	const sql = "select sum(at < printf('2026-03-%02d', b.rowid)) from t, (select rowid from t limit ?) b"
+	for _, bounds := range []int{3, 30} {
+		if got := column(t, c, sql, bounds); got != fmt.Sprint(bounds*(bounds-1)/2) || c.Mismatch() != "" {
+			t.Errorf("%d bounds: got %s, and the mismatch %q", bounds, got, c.Mismatch())
+		}
+	}
+	for range 2 {
+		if got := column(t, c, "select count(*) from t where at < '2026-03-02 25:00'"); got != "2" || c.Mismatch() == "" {
+			t.Errorf("an invalid bound: got %s, and the mismatch %q", got, c.Mismatch())
+		}
+	}
+}
+
 func TestDecimalsMatchExactArithmetic(t *testing.T) {
 	c := openMemory(t, "create table t(d "+Declaration("decimal")+")")
 	random := rand.New(rand.NewPCG(1, 2))

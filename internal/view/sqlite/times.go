@@ -20,27 +20,6 @@ func ParseTimeOperand(s string) (time.Time, bool) {
 	return ParseTimestamp(s)
 }
 
-// TimeOrText names the collation for text that need not be a time. It compares a time as its stored form, and other text
-// as it is.
-const TimeOrText = InternalPrefix + "time"
-
-func compareTimeOrText(a, b string) (order int, valid bool) {
-	// The results of date and datetime are too short to have an offset, so different days need no parsing.
-	const date = len(time.DateOnly)
-	isUTC := min(len(a), len(b)) >= date && max(len(a), len(b)) <= len(time.DateTime)
-	if a == b || (isUTC && a[:date] != b[:date]) {
-		return strings.Compare(a, b), true
-	}
-	stored := func(s string) string {
-		if len(s) < date {
-			return s
-		}
-		t, ok := ParseTimeOperand(s)
-		return sortKey(s, t, ok)
-	}
-	return strings.Compare(stored(a), stored(b)), true
-}
-
 // timeArgument fails the function if v is not a time.
 func (r Result) timeArgument(v Value) (time.Time, bool) {
 	if v.Kind() == Text {

@@ -47,6 +47,9 @@ func AppendTimestamp(b []byte, t time.Time) []byte {
 	return b
 }
 
+// maxTimeBytes limits the length of the text of a time.
+const maxTimeBytes = 64
+
 var timestampLayouts = []string{
 	time.RFC3339, time.DateOnly, "2006-01-02T15:04:05", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07",
 	"2006-01-02T15:04Z07:00", "2006-01-02T15:04", "2006-01",
@@ -56,7 +59,7 @@ var timestampLayouts = []string{
 // It reports false for other text, and for a time that has no stored form.
 func ParseTimestamp(s string) (time.Time, bool) {
 	const date = len(time.DateOnly)
-	if len(s) < len("2006-01") || len(s) > 64 || s[4] != '-' {
+	if len(s) < len("2006-01") || len(s) > maxTimeBytes || s[4] != '-' {
 		return time.Time{}, false
 	}
 	if len(s) > date && s[date] != 'T' {
@@ -69,37 +72,6 @@ func ParseTimestamp(s string) (time.Time, bool) {
 		}
 	}
 	return time.Time{}, false
-}
-
-// compareTimestamps is the collation "timestamp". Text that is not a time, such as the bound '2026-02-31', is compared with
-// the stored form of the other operand, and valid is false.
-func compareTimestamps(a, b string) (order int, valid bool) {
-	if looksStored(a) && looksStored(b) {
-		return strings.Compare(a, b), true
-	}
-	x, okA := ParseTimeOperand(a)
-	y, okB := ParseTimeOperand(b)
-	if okA && okB {
-		return x.Compare(y), true
-	}
-	return strings.Compare(sortKey(a, x, okA), sortKey(b, y, okB)), false
-}
-
-// looksStored reports whether text has the layout of a stored timestamp.
-func looksStored(s string) bool {
-	return len(s) == TimestampBytes && s[len(time.DateOnly)] == 'T' && s[len(time.DateTime)] == '.' && s[len(s)-1] == 'Z'
-}
-
-// sortKey returns the stored form of t if s has been parsed as that time. Otherwise, it returns s with a T after its date.
-func sortKey(s string, t time.Time, parsed bool) string {
-	const date = len(time.DateOnly)
-	switch {
-	case parsed:
-		return Timestamp(t)
-	case len(s) > date && s[4] == '-' && s[date] == ' ':
-		return s[:date] + "T" + s[date+1:]
-	}
-	return s
 }
 
 func compareInvalid(a, b string, okA, okB bool) int {
@@ -231,8 +203,3 @@ func compareDecimals(a, b string) (order int, valid bool) {
 
 // DecimalOrText names a collation with the order of "decimal", for text that need not be a number.
 const DecimalOrText = InternalPrefix + "decimal"
-
-func compareDecimalOrText(a, b string) (order int, valid bool) {
-	order, _ = compareDecimals(a, b)
-	return order, true
-}
