@@ -57,7 +57,7 @@ var (
 	unrounded = &apd.BaseContext
 	// wide is for the exact operations that require a precision. Both it and quotient round halves away from zero.
 	wide     = apd.BaseContext.WithPrecision(3 * maxDecimalDigits)
-	quotient = apd.BaseContext.WithPrecision(34)
+	quotient = apd.BaseContext.WithPrecision(quotientDigits)
 )
 
 // number is an operand or a result of exact arithmetic.
@@ -95,8 +95,7 @@ func (n *number) parse(text string) bool {
 	}
 	const uint64Digits = 19
 	if len(d.whole)+len(d.fraction) <= uint64Digits {
-		small, _ := strconv.ParseUint(d.whole+d.fraction, 10, 64)
-		n.Coeff.SetUint64(small)
+		n.Coeff.SetUint64(appendDigits(appendDigits(0, d.whole), d.fraction))
 	} else {
 		n.Coeff.SetString(d.whole+d.fraction, 10)
 	}
@@ -107,6 +106,13 @@ func (n *number) parse(text string) bool {
 		n.isReal = strings.HasSuffix(text, realMark)
 	}
 	return true
+}
+
+func appendDigits(n uint64, digits string) uint64 {
+	for i := range len(digits) {
+		n = 10*n + uint64(digits[i]-'0')
+	}
+	return n
 }
 
 func (n *number) digits() string {
@@ -121,20 +127,6 @@ func (n *number) digits() string {
 func (n *number) round(places int64) {
 	places = min(max(places, -maxDecimalDigits-1), maxDecimalDigits)
 	_, _ = wide.Quantize(&n.Decimal, &n.Decimal, int32(-places))
-}
-
-// divide is like apd.Context.Quo, but keeps no more trailing zeros than x has decimal places.
-func divide(d, x, y *apd.Decimal) (apd.Condition, error) {
-	exponent := min(x.Exponent, 0)
-	condition, err := quotient.Quo(d, x, y)
-	if err != nil {
-		return condition, err
-	}
-	d.Reduce(d)
-	if d.Exponent > exponent {
-		return wide.Quantize(d, d, exponent)
-	}
-	return condition, nil
 }
 
 func truncate(d, x *apd.Decimal) (apd.Condition, error) {
