@@ -43,14 +43,22 @@ func onTokenizerCreate(tls *libc.TLS, _, _ uintptr, _ int32, out uintptr) int32 
 	return lib.SQLITE_OK
 }
 
-func onTokenize(tls *libc.TLS, _, ctx uintptr, _ int32, p uintptr, size int32, onToken uintptr) int32 {
+func onTokenize(tls *libc.TLS, _, ctx uintptr, purpose int32, p uintptr, size int32, onToken uintptr) int32 {
 	emit := callable[func(tls *libc.TLS, ctx uintptr, flags int32, term uintptr, size, start, end int32) int32](onToken)
 	term := tls.Alloc(maxTermBytes)
 	defer tls.Free(maxTermBytes)
 	text := slice[byte](p, size)
-	for t := range tokens(borrow(text), hasJSONEscapes(text)) {
+	all := tokens(borrow(text), hasJSONEscapes(text))
+	if purpose&lib.FTS5_TOKENIZE_QUERY == 0 {
+		all = withJoinedWords(all)
+	}
+	for t := range all {
+		var flags int32
+		if t.isSynonym {
+			flags = lib.FTS5_TOKEN_COLOCATED
+		}
 		n := copy(slice[byte](term, maxTermBytes), t.term)
-		if rc := emit(tls, ctx, 0, term, int32(n), int32(t.start), int32(t.end)); rc != lib.SQLITE_OK {
+		if rc := emit(tls, ctx, flags, term, int32(n), int32(t.start), int32(t.end)); rc != lib.SQLITE_OK {
 			return rc
 		}
 	}

@@ -16,7 +16,7 @@ import (
 
 // TokenizerVersion identifies the terms that Tokenizer produces. FTS5 deletes a row by tokenizing it again, so an index
 // is valid for one version only. Raise the number with any change to the rules in this file.
-const TokenizerVersion = "1/" + unicode.Version + "/" + norm.Version
+const TokenizerVersion = "2/" + unicode.Version + "/" + norm.Version
 
 // maxTermBytes is the length at which a term is truncated.
 const maxTermBytes = 2048
@@ -95,11 +95,21 @@ func classify(r rune) class {
 	return mark
 }
 
+// isApostrophe reports whether a separator may be part of a word, like the ʻokina in Hawaiʻi.
+func isApostrophe(r rune) bool { return strings.ContainsRune("'`´‘’\u02bb\u02bc\uff07", r) }
+
 // token is a normalized term, and the bytes of the text that it stands for.
 type token struct {
 	term       []byte
 	start, end int
+	// continuesAt is the end of the apostrophe that follows the token, or 0.
+	continuesAt int
+	// isSynonym means that the token has the position of the previous one.
+	isSynonym bool
 }
+
+// gapTerm stands for the separators between two unspaced letters, which would otherwise be found as one word.
+const gapTerm = " "
 
 // tokens returns the tokens of a text, whose JSON escapes it decodes if escaped is set. Each term is valid until the next.
 func tokens(text string, escaped bool) iter.Seq[token] {
@@ -132,12 +142,20 @@ type splitter struct {
 	stopped bool
 	token
 	kind class // of the token's first character, or separator between tokens
+	// afterUnspaced means that the latest token is an unspaced letter.
+	afterUnspaced bool
 }
 
 func (s *splitter) add(r rune, kind class, start, end int) {
 	continues := kind == mark || kind == accent || (kind == letter && s.kind == letter)
 	if !continues {
+		if s.kind == letter && isApostrophe(r) {
+			s.continuesAt = end
+		}
 		s.flush()
+		if kind != separator {
+			s.addGap(kind == unspaced && !isIndexedSymbol(r), start)
+		}
 		s.kind = kind
 		s.start = max(start, s.end) // one character can decompose into several tokens, which must not overlap
 	}
@@ -150,11 +168,25 @@ func (s *splitter) add(r rune, kind class, start, end int) {
 	}
 }
 
+// addGap is called before each token, which begins at start.
+func (s *splitter) addGap(isUnspaced bool, start int) {
+	if isUnspaced && s.afterUnspaced && s.kind == separator {
+		s.term = append(s.term, gapTerm...)
+		s.start = s.end
+		s.end = max(start, s.end)
+		s.flush()
+	}
+	s.afterUnspaced = isUnspaced
+}
+
 func (s *splitter) flush() {
 	if len(s.term) > 0 && !s.stopped {
-		s.stopped = !s.yield(token{norm.NFC.Bytes(s.term), s.start, s.end})
+		t := s.token
+		t.term = norm.NFC.Bytes(t.term)
+		s.stopped = !s.yield(t)
 	}
 	s.term = s.term[:0]
+	s.continuesAt = 0
 }
 
 func appendFolded(term []byte, r rune) []byte {
@@ -201,7 +233,7 @@ func decodeEscape(text string) (r rune, size int) {
 func splitWords(text string) (words []string) {
 	start, end := 0, -1
 	for t := range tokens(text, false) {
-		if r, _ := utf8.DecodeRuneInString(text[t.start:]); isIndexedSymbol(r) {
+		if r, _ := utf8.DecodeRuneInString(text[t.start:]); isIndexedSymbol(r) || string(t.term) == gapTerm {
 			continue
 		}
 		if t.start != end {
