@@ -1,6 +1,7 @@
 package queries
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,6 +40,37 @@ func TestConvertedColumnKeepsItsIndex(t *testing.T) {
 		const nested = "select count(o.key) from customers c left join (orders o join (select 1)) on buyer = c.key"
 		f.wantPlan("AUTOMATIC", nested)
 		f.want("4", nested)
+	})
+}
+
+func TestKeyEqualsNumberWithDecimalPlaces(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for _, key := range []string{"2", "2.0", "9.5", "9.50", "19"} {
+			f.put("customer", key, "{}")
+		}
+		for condition, want := range map[string]string{
+			"c.key = total * 2.0":                                               "19",
+			"c.key = total":                                                     "9.5;9.50",
+			"ref * 1.0 = c.key":                                                 "1",
+			"c.key = quantity / ?":                                              "2;2.0",
+			"c.key = round(total + total)":                                      "19",
+			"c.key in ('x', quantity * ?, ref)":                                 "1;2;2.0;x",
+			"c.key = (select total * 2 from orders where paid)":                 "19",
+			"c.key in (select total * 2.0 from orders)":                         "19",
+			"(c.key, 1) in (select quantity * 1.0, ref from orders where paid)": "2;2.0",
+		} {
+			params := slices.Repeat([]any{1.0}, strings.Count(condition, "?")+1)
+			sql := "select c.key from orders cross join customers c where paid and " + condition + " and ? order by +c.key"
+			f.want(want, sql, params...)
+			f.wantPlan("(key=?)", sql, params...)
+		}
+		f.want("7", "select count(*) from customers c, orders where paid and c.key <> total * 2.0")
+		f.want("19", "select c.key from customers c join (select round(ref * 19.0) n from orders where paid) on c.key = n")
+		f.wantPlan("AUTOMATIC", "select * from customers c left join orders on c.key = discount")
+		f.wantPlan("AUTOMATIC", "select * from customers c left join (select avg(ref) n from orders group by paid) on c.key = n")
+		f.wantPlan("key=?", "select * from events where key = ?", 19.0)
+		f.want("19", "select key from events where key = ?", client.Decimal("19.00"))
 	})
 }
 

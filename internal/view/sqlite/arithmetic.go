@@ -252,6 +252,17 @@ func toDigits(r Result, args arguments) {
 	r.Text(digits)
 }
 
+// toShortest returns the text of a number without trailing zeros, and other values unchanged.
+func toShortest(r Result, args arguments) {
+	var x number
+	if !x.set(args.at(0)) {
+		r.value(args.at(0))
+		return
+	}
+	x.Reduce(&x.Decimal)
+	r.Text(x.digits())
+}
+
 // toNumber converts a decimal for a comparison with a numeric column, whose index can then be used. It does not round a
 // fraction to an integer, unless the number is too large for a float64 to have one.
 func toNumber(r Result, args arguments) {

@@ -50,6 +50,7 @@ var functions = [...]function{
 	{InternalPrefix + "decimal", 1, toDecimal, false},
 	{InternalPrefix + "plain", 1, toPlain, false},
 	{InternalPrefix + "digits", 1, toDigits, false},
+	{InternalPrefix + "shortest", 1, toShortest, false},
 	{InternalPrefix + "number", 1, toNumber, false},
 	{InternalPrefix + "numeric", 1, toNumberOrText, false},
 	{InternalPrefix + "modifier", 1, checkModifier, false},

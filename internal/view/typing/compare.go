@@ -264,7 +264,7 @@ func (r *rewriter) in(e *ast.InExpr, s *scope) value {
 	}
 	switch {
 	case query != nil:
-		rows = append(rows, subqueryRow(withNumericKeys(rows[0], r.query(query, s.inside(), nil))))
+		rows = append(rows, subqueryRow(withOtherForms(rows[0], r.query(query, s.inside(), nil))))
 	case e.Table != nil:
 		rows = append(rows, r.tableRow(e, s, rows[0]))
 	default:
@@ -300,7 +300,7 @@ func (r *rewriter) tableRow(e *ast.InExpr, s *scope, left row) row {
 	table := r.splice(ast.Span{Start: e.Table.Pos(), Stop: e.End()}, editsOf(r.plainExprs(s, e.Args...))...)
 	table.sql = "select * from " + table.sql
 	columns := slices.DeleteFunc(r.table(e.Table, s.inside()).columns, func(c *column) bool { return c.hidden })
-	inner := subqueryRow(withNumericKeys(left, relation{table, columns}))
+	inner := subqueryRow(withOtherForms(left, relation{table, columns}))
 	return row{inner.fields, func() value {
 		v := inner.render()
 		v.sql = "(" + v.sql + ")"

@@ -69,7 +69,7 @@ func (r *rewriter) joinKey(key, n value, f *filter) string {
 	if key.typ != Text {
 		key, n = n, key
 	}
-	if key.typ != Text || key.column == nil || n.column == nil {
+	if key.typ != Text || key.column == nil || n.column == nil || (n.hasSpellings(key) && n.typ != number) {
 		return ""
 	}
 	switch {

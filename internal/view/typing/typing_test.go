@@ -55,6 +55,7 @@ func FuzzRewrite(f *testing.F) {
 		"select lag(d, 1, 0) over x, avg(d) filter (where d - 1) over (x rows 1 preceding) from v window x as (order by -d)",
 		"select case d when 1 then t else '' end between :a and :b, iif(b, d, u) || 'x', (select max(d, 1)) is not i from (v) j",
 		"select ? from v where x in (select key from w) or x is (select key from w where x < d + ?) and x in (?, 1)",
+		"select key = ? * 1.5, d <> key, key not in (?, d + 1, u), key in (select d from w), ? from v where key = (select -d)",
 		"explain query plan select exists (select 1 where key in (u, 1, d)), cast(t as date) from main.v;",
 	} {
 		f.Add(sql)

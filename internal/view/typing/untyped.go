@@ -28,7 +28,15 @@ func (r *rewriter) comparison(e ast.Expr, s *scope, operator string, rows ...row
 	}
 	equality := slices.Contains([]string{"=", "is", "in"}, strings.TrimPrefix(operator, "not "))
 	v := r.compose(e, condition, r.compareFields(equality, rows...)...)
-	if !s.filtering || r.err != nil || len(operands) != len(rows) || v.collation != "" {
+	if r.err != nil || len(operands) != len(rows) || v.collation != "" {
+		return v
+	}
+	if sql := r.compareSpellings(operator, operands); sql != "" {
+		v.sql = sql
+		v.spreads = true
+		return v
+	}
+	if !s.filtering {
 		return v
 	}
 	at := 0
@@ -99,27 +107,38 @@ func searchDecimals(column, operator string, operands []value) string {
 // makeRepeatable numbers the parameters of expressions, so that they can occur again. It reports false if one of them
 // could have another value the second time.
 func (r *rewriter) makeRepeatable(values []value) bool {
-	if !r.spend(nameWork*len(r.sql)) || strings.Contains(fold(r.sql), "random") {
+	if !r.spend(nameWork*len(r.sql)) || isRandom(r.sql) {
 		return false
 	}
 	for i, v := range values {
-		byOffset := func(p *ast.BindParam, offset int) int { return p.Pos() - offset }
-		next, _ := slices.BinarySearchFunc(r.anonymous, v.span.Start, byOffset)
-		var b strings.Builder
-		end := 0
-		for _, t := range lexer.Lex(v.sql) {
-			if t.Kind == token.VARIABLE && t.Text(v.sql) == "?" {
-				b.WriteString(v.sql[end:t.End] + strconv.Itoa(r.anonymous[next].Number))
-				end = t.End
-				next++
-			}
-		}
-		values[i].sql = b.String() + v.sql[end:]
+		values[i] = r.withNumberedParameters(v)
 		if strings.Contains(v.exact, "?") {
 			return false
 		}
 	}
 	return true
+}
+
+func isRandom(sql string) bool { return strings.Contains(fold(sql), "random") }
+
+// withNumberedParameters adds its number to each ? in v.
+func (r *rewriter) withNumberedParameters(v value) value {
+	if !r.spend(nameWork * len(v.sql)) {
+		return v
+	}
+	byOffset := func(p *ast.BindParam, offset int) int { return p.Pos() - offset }
+	next, _ := slices.BinarySearchFunc(r.anonymous, v.span.Start, byOffset)
+	var b strings.Builder
+	end := 0
+	for _, t := range lexer.Lex(v.sql) {
+		if t.Kind == token.VARIABLE && t.Text(v.sql) == "?" {
+			b.WriteString(v.sql[end:t.End] + strconv.Itoa(r.anonymous[next].Number))
+			end = t.End
+			next++
+		}
+	}
+	v.sql = b.String() + v.sql[end:]
+	return v
 }
 
 // anonymousParameters returns the parameters that are written as ?, in order.
@@ -134,9 +153,9 @@ func anonymousParameters(query ast.Node) (list []*ast.BindParam) {
 	return list
 }
 
-// withNumericKeys returns the subquery of IN. If an untyped column is compared with its text, it also returns each row with
-// the number that this text spells, so that the column needs no conversion.
-func withNumericKeys(left row, rows relation) relation {
+// withOtherForms returns the subquery of IN. If a value can equal the left operand in a second form, it also returns each
+// row with that form, so that the operand needs no conversion.
+func withOtherForms(left row, rows relation) relation {
 	if len(left.fields) != len(rows.columns) {
 		return rows
 	}
@@ -146,16 +165,14 @@ func withNumericKeys(left row, rows relation) relation {
 	for i, c := range rows.columns {
 		name := fmt.Sprintf(`"@%d"`, i)
 		names = append(names, name)
-		field := left.fields[i]
-		searchesNumbers := field.isUntypedColumn() && field.indexed && !field.onlyText
-		if !searchesNumbers || c.typ != Text || c.collation != "" {
+		forms := otherForms(left.fields[i], c.value(edit{sql: name}))
+		if c.collation != "" || forms == nil {
 			list = append(list, name)
 			continue
 		}
-		from += " cross join (select 0 as numeric union all select 1) as " + name
-		list = append(list, fmt.Sprintf(
-			"iif(%[1]s.numeric and cast(cast(%[1]s as numeric) as text) = %[1]s, cast(%[1]s as numeric), %[1]s)", name))
-		columns[i] = &column{}
+		from += " cross join (select 0 as second union all select 1) as " + name
+		list = append(list, fmt.Sprintf("iif(%s.second, %s, %s)", name, forms[1], forms[0]))
+		columns[i] = &column{traits: traits{onlyText: left.fields[i].typ == Text}}
 	}
 	if slices.Equal(list, names) {
 		return rows
@@ -164,4 +181,16 @@ func withNumericKeys(left row, rows relation) relation {
 	rows.sql = fmt.Sprintf(`with "@keys"(%s) as materialized (%s) select %s from %s`,
 		strings.Join(names, ", "), rows.sql, strings.Join(list, ", "), from)
 	return rows
+}
+
+// otherForms returns the two forms of v by which an index of the column searched finds it, or nil if there is only one.
+func otherForms(searched, v value) []string {
+	switch {
+	case v.hasSpellings(searched):
+		return v.spellings(searched)
+	case searched.isUntypedColumn() && searched.indexed && !searched.onlyText && v.typ == Text:
+		number := "cast(" + v.sql + " as numeric)"
+		return []string{v.sql, fmt.Sprintf("iif(cast(%[1]s as text) = %[2]s, %[1]s, %[2]s)", number, v.sql)}
+	}
+	return nil
 }

@@ -1,0 +1,73 @@
+package typing
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// An index of text can be searched only for spellings, not for a value. A number that may have decimal places therefore
+// equals both its own spelling and its shortest one, so that 7.0 finds the key 7.
+
+// hasSpellings reports whether v is such a number if it is compared with a text column. A number with an affinity is
+// compared by its value, and so is a decimal if the column has no index. Several spellings rule out an automatic index.
+func (v value) hasSpellings(text value) bool {
+	if text.typ != Text || text.column == nil {
+		return false
+	}
+	switch v.typ {
+	case Decimal:
+		return text.indexed
+	case number:
+		return text.indexed && !v.affinity
+	}
+	return v.typ == Real && !v.affinity
+}
+
+// spellings returns the texts that v equals in a comparison with a text column.
+func (v value) spellings(text value) []string {
+	switch {
+	case v.typ == Text:
+		return []string{v.sql}
+	case v.hasSpellings(text):
+		return []string{v.plain().text().sql, call("shortest", v.sql)}
+	}
+	return []string{v.plain().text().sql}
+}
+
+// compareSpellings returns the condition for a comparison of single values, or "" if no operand has several spellings.
+func (r *rewriter) compareSpellings(operator string, operands []value) string {
+	operator, not := strings.CutPrefix(operator, "not ")
+	if operator != "=" && operator != "in" {
+		return ""
+	}
+	operands = slices.Clone(operands)
+	if operator == "=" && operands[0].typ != Text {
+		slices.Reverse(operands)
+	}
+	text := operands[0]
+	others := operands[1:]
+	hasSpellings := func(v value) bool { return v.hasSpellings(text) }
+	if !slices.ContainsFunc(others, hasSpellings) || slices.ContainsFunc(others, func(v value) bool { return isRandom(v.sql) }) {
+		return ""
+	}
+	var list []string
+	for _, v := range others {
+		list = append(list, r.withNumberedParameters(v).spellings(text)...)
+	}
+	sql := text.sql + " " + negated("in", not) + " (" + strings.Join(list, ", ") + ")"
+	if v := others[0]; operator == "=" && !not && v.column != nil {
+		sql += " and " + v.sql + " = " + text.asValueOf(v) // for an automatic index on the number
+	}
+	r.spend(len(sql))
+	return "(" + sql + ")"
+}
+
+// asValueOf returns the value that a text spells, in the type of a number.
+func (v value) asValueOf(n value) string {
+	if n.typ == Decimal {
+		return v.withCollation(sqlite.DecimalOrText).sql
+	}
+	return "+cast(" + v.sql + " as numeric)"
+}
