@@ -43,6 +43,25 @@ func TestConvertedColumnKeepsItsIndex(t *testing.T) {
 	})
 }
 
+func TestUntypedColumnJoinsDecimalsAndTimestamps(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for _, ref := range []string{`9.5`, `"9.500"`, `100`, `"2026-03-01 03:00+01:00"`, `null`} {
+			f.put("order", ref, `{"ref": `+ref+`}`)
+		}
+		for condition, want := range map[string]string{
+			"i.ref = o.total":    "a,2;b,1;c,0",
+			"o.total = i.buyer":  "a,2;b,1;c,0",
+			"i.ref = o.placed":   "a,1;b,0;c,0",
+			"o.placed = i.buyer": "a,1;b,0;c,0",
+		} {
+			sql := "select o.key, count(i.key) from orders o left join orders i on " + condition + " where o.quantity group by 1"
+			f.want(want, sql)
+			f.wantPlan("SEARCH i USING AUTOMATIC", sql)
+		}
+	})
+}
+
 func TestKeyEqualsNumberWithDecimalPlaces(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		f := startShop(t)

@@ -30,13 +30,14 @@ func (r *rewriter) filter(clause ast.Expr, s *scope, right []*source) (edits []e
 	s.filtering = true
 	defer func() { s.filtering = false }()
 	terms := conjuncts(nil, clause)
-	isIndexed := func(e ast.Expr) bool {
+	isIndexed := func(e, operand ast.Expr) bool {
 		c, _ := r.resolve(unparen(e), s)
-		return c != nil && len(right) == 1 && c.source == right[0] && c.indexed
+		other, _ := r.resolve(unparen(operand), s)
+		return c != nil && len(right) == 1 && c.source == right[0] && c.isSearchedBy(other)
 	}
 	usesIndex := func(term ast.Expr) bool {
 		eq, ok := term.(*ast.BinaryExpr)
-		return ok && eq.Op == ast.OpEq && (isIndexed(eq.X) || isIndexed(eq.Y))
+		return ok && eq.Op == ast.OpEq && (isIndexed(eq.X, eq.Y) || isIndexed(eq.Y, eq.X))
 	}
 	f := &filter{}
 	if right != nil && !slices.ContainsFunc(terms, usesIndex) {
@@ -52,15 +53,48 @@ func (r *rewriter) filter(clause ast.Expr, s *scope, right []*source) (edits []e
 	return edits
 }
 
+// isSearchedBy reports whether an index of c serves an equality with another column, which is nil for an expression.
+func (c *column) isSearchedBy(other *column) bool {
+	return c.indexed && (other == nil || !c.takesCollationOf(other))
+}
+
+// takesCollationOf reports whether c is compared with a decimal or timestamp column in the order of that type.
+func (c *column) takesCollationOf(other *column) bool {
+	return c.typ == Unknown && other.typ.hasCollation() && !other.labeled
+}
+
+// canConvert reports whether a column is on the inner side of a join, and needs an automatic index.
+func (f *filter) canConvert(c *column) bool {
+	return f != nil && slices.Contains(f.unindexed, c.source) && !c.source.isVirtual()
+}
+
 // equality edits x = y. The filter is nil unless it is a conjunct.
 func (r *rewriter) equality(e *ast.BinaryExpr, s *scope, f *filter) value {
 	x, y := r.row(e.X, s), r.row(e.Y, s)
 	if len(x.fields) == 1 && len(y.fields) == 1 {
-		if sql := r.joinKey(x.fields[0], y.fields[0], f); sql != "" {
+		if sql := r.joinColumns(x.fields[0], y.fields[0], f); sql != "" {
 			return value{edit: edit{e.Span, sql}, traits: condition}
 		}
 	}
 	return r.comparison(e, s, "=", x, y)
+}
+
+// joinColumns returns a condition that equates columns of different types without a scan for each row, or "".
+func (r *rewriter) joinColumns(x, y value, f *filter) string {
+	if x.column == nil || y.column == nil {
+		return ""
+	}
+	if x.typ == Unknown {
+		x, y = y, x
+	}
+	if !y.column.takesCollationOf(x.column) || !f.canConvert(y.column) {
+		return r.joinKey(x, y, f)
+	}
+	converted := y.column.unqualified().decimal()
+	if x.typ == Timestamp {
+		converted = y.column.unqualified()
+	}
+	return x.sql + " = " + y.column.source.addColumn(converted.text().withCollation(x.typ.Name()))
 }
 
 // joinKey returns a condition that equates a text column and a column of numbers, and can use the index of either. It
@@ -69,12 +103,12 @@ func (r *rewriter) joinKey(key, n value, f *filter) string {
 	if key.typ != Text {
 		key, n = n, key
 	}
-	if key.typ != Text || key.column == nil || n.column == nil || (n.hasSpellings(key) && n.typ != number) {
+	if key.typ != Text || (n.hasSpellings(key) && n.typ != number) {
 		return ""
 	}
 	switch {
-	case n.isUntyped() && f != nil && slices.Contains(f.unindexed, n.column.source) && !n.column.source.isVirtual():
-		return key.sql + " = " + n.column.source.addText(n.column)
+	case n.isUntyped() && f.canConvert(n.column):
+		return key.sql + " = " + n.column.source.addColumn(n.column.unqualified().text())
 	case n.isUntyped():
 		// The plus removes the affinity of the cast, which would rule out an automatic index on a subquery's expression.
 		return fmt.Sprintf("(%[1]s = +cast(%[2]s as text) and %[2]s in (%[1]s, cast(%[1]s as numeric)))", key.sql, n.sql)
@@ -92,11 +126,11 @@ func (src *source) isVirtual() bool {
 	return slices.ContainsFunc(src.columns, func(c *column) bool { return c.hidden && !slices.Contains(rowIDs, c.name) })
 }
 
-// addText adds a hidden column with the text of c, and returns its name. SQLite builds an automatic index only for
+// addColumn adds a hidden column with a converted value, and returns its name. SQLite builds an automatic index only for
 // equality with a column, and without one, a left join would scan its right side for every row.
-func (src *source) addText(c *column) string {
+func (src *source) addColumn(v value) string {
 	name := sqlite.Quote(fmt.Sprintf("@text %d %d", src.ref.Pos(), len(src.added)))
-	src.added = append(src.added, "cast("+sqlite.Quote(c.name)+" as text) as "+name)
+	src.added = append(src.added, v.sql+" as "+name)
 	return name
 }
 
@@ -117,7 +151,7 @@ func (r *rewriter) joinByName(ref *ast.TableRef, left, right []*source) []edit {
 		}
 	}
 	f := &filter{}
-	if !slices.ContainsFunc(pairs, func(p [2]*column) bool { return p[1].indexed }) {
+	if !slices.ContainsFunc(pairs, func(p [2]*column) bool { return p[1].isSearchedBy(p[0]) }) {
 		f.unindexed = innerSide(ref, right)
 	}
 	explicit := slices.ContainsFunc(pairs, func(p [2]*column) bool {
@@ -160,7 +194,7 @@ func (r *rewriter) equate(ref *ast.TableRef, left, right *column, f *filter) str
 		shared = shared.decimal()
 	}
 	left.shared = &shared
-	if sql := r.joinKey(operands[0], operands[1], f); sql != "" {
+	if sql := r.joinColumns(operands[0], operands[1], f); sql != "" {
 		return sql
 	}
 	compare(operands, true)

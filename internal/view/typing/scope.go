@@ -41,7 +41,7 @@ type source struct {
 	isTable     bool
 	// edits lie within the item, before its ON or USING.
 	edits []edit
-	// added lists the columns of addText.
+	// added lists the columns of addColumn.
 	added []string
 }
 
@@ -63,6 +63,8 @@ type column struct {
 func (c *column) value(e edit) value {
 	return value{edit: e, traits: c.traits, column: c, collated: true}
 }
+
+func (c *column) unqualified() value { return c.value(edit{sql: sqlite.Quote(c.name)}) }
 
 // qualified returns an unambiguous reference to c. It names a subquery that has no alias.
 func (c *column) qualified() value {
