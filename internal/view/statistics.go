@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
@@ -29,6 +30,8 @@ const (
 	fewValues = 50
 	// maxDrift is the factor by which a count may change before it is saved again, which recompiles all statements.
 	maxDrift = 1.25
+	// rareShare is the share of rows that SQLite expects to meet a condition in unlikely().
+	rareShare = 1.0 / 16
 )
 
 // indexCounts has, by the name of an index, the number of its entries, followed by the typical number of entries that
@@ -48,12 +51,45 @@ func (c indexCounts) resembles(other indexCounts) bool {
 	return maps.EqualFunc(c, other, func(a, b []int64) bool { return slices.EqualFunc(a, b, isClose) })
 }
 
-// statistics is the state of a table's counts.
+// Nulls describes how many of a column's values are NULL. The planner has no such count, so statements get it as a hint.
+type Nulls byte
+
+// The shares of NULLs.
+const (
+	SomeNulls Nulls = iota // also if the column has not been counted
+	FewNulls
+	MostlyNulls
+)
+
+// Nulls returns the share of NULLs in a column when its statistics were last saved.
+func (t *Table) Nulls(column int) Nulls {
+	if nulls := t.t.statistics.published.Load(); nulls != nil {
+		return (*nulls)[column]
+	}
+	return SomeNulls
+}
+
+// tableCounts is the result of counting a table. The field nulls is parallel to its columns.
+type tableCounts struct {
+	indexCounts
+	nulls []Nulls
+}
+
+// statistics is the state of a table's counts. file.mu guards all fields but published.
 type statistics struct {
-	counted indexCounts // nil if the table has not been counted since it was opened or altered
-	saved   indexCounts
-	written int64 // the rows that have changed since the last count
-	seen    int64 // written at the previous check
+	counted     tableCounts // zero if the table has not been counted since it was opened or altered
+	saved       tableCounts
+	published   atomic.Pointer[[]Nulls] // the nulls that were last saved
+	written     int64                   // the rows that have changed since the last count
+	seen        int64                   // written at the previous check
+	alterations int
+}
+
+func (s *statistics) isCounted() bool { return s.counted.indexCounts != nil }
+
+// hasChanged reports whether the counts must be saved.
+func (s *statistics) hasChanged() bool {
+	return s.isCounted() && !(s.counted.resembles(s.saved.indexCounts) && slices.Equal(s.counted.nulls, s.saved.nulls))
 }
 
 // isDue reports whether the table must be counted: after writes to half of its rows, or to a tenth once they pause. The
@@ -63,7 +99,7 @@ func (s *statistics) isDue() bool {
 	if s.written == s.seen {
 		threshold = s.counted.rows() / 10
 	}
-	return s.counted == nil || s.written > max(threshold, minPlannedRows/10)
+	return !s.isCounted() || s.written > max(threshold, minPlannedRows/10)
 }
 
 // maintainStatistics keeps the planner's statistics up to date until ctx is done.
@@ -93,15 +129,16 @@ func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
 	due := !t.dropped && stats.isDue()
 	written := stats.written
 	stats.seen = written
+	alterations := stats.alterations
 	name := t.name()
 	f.mu.Unlock()
 	if !due {
 		return nil
 	}
-	counts, err := s.countIndexes(ctx, f.path, name)
+	counts, err := s.countTable(ctx, f.path, name, t.plan.columns)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if t.dropped || t.statistics != stats { // the name or the indexes have changed meanwhile
+	if t.dropped || stats.alterations != alterations { // the name or the indexes have changed meanwhile
 		return nil
 	}
 	stats.counted = counts
@@ -109,11 +146,11 @@ func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
 	return err
 }
 
-// countIndexes counts the indexes of the table with a quoted name. Like a query, it is ended if it delays an erasure.
-func (s *Store) countIndexes(ctx context.Context, path, table string) (indexCounts, error) {
+// countTable counts the table with a quoted name. Like a query, it is ended if it delays an erasure.
+func (s *Store) countTable(ctx context.Context, path, table string, columns []Column) (tableCounts, error) {
 	conn, err := sqlite.OpenReadOnly(path)
 	if err != nil {
-		return nil, err
+		return tableCounts{}, err
 	}
 	defer conn.Close()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -123,8 +160,40 @@ func (s *Store) countIndexes(ctx context.Context, path, table string) (indexCoun
 	reader.register()
 	defer reader.Release()
 
+	indexes, err := countIndexes(conn, table)
+	if err != nil {
+		return tableCounts{}, err
+	}
+	nulls, err := countNulls(conn, table, columns)
+	if err != nil {
+		return tableCounts{}, err
+	}
+	return tableCounts{indexes, nulls}, nil
+}
+
+func countNulls(conn *sqlite.Conn, table string, columns []Column) ([]Nulls, error) {
+	var shares []string
+	for _, c := range columns {
+		shares = append(shares, "avg("+sqlite.Quote(c.Name)+" is null)")
+	}
+	nulls := make([]Nulls, len(columns))
+	err := conn.Query("select "+strings.Join(shares, ", ")+" from "+table+" having count(*) > 0", func(row *sqlite.Stmt) error {
+		for i := range nulls {
+			switch share := row.Column(i).Float(); {
+			case share <= rareShare:
+				nulls[i] = FewNulls
+			case share >= 1-rareShare:
+				nulls[i] = MostlyNulls
+			}
+		}
+		return nil
+	})
+	return nulls, err
+}
+
+func countIndexes(conn *sqlite.Conn, table string) (indexCounts, error) {
 	definitions := map[string]string{}
-	err = conn.Query("select name, sql from sqlite_schema where type = 'index' and tbl_name = ?", func(row *sqlite.Stmt) error {
+	err := conn.Query("select name, sql from sqlite_schema where type = 'index' and tbl_name = ?", func(row *sqlite.Stmt) error {
 		definitions[row.Column(0).Text()] = row.Column(1).Text()
 		return nil
 	}, unquote(table))
@@ -193,12 +262,14 @@ func typicalMatches(conn *sqlite.Conn, entries string, columns []string) (matche
 func (s *Store) saveStatistics(f *file, tables []*table) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	changed := slices.DeleteFunc(tables, func(t *table) bool {
-		return t.dropped || t.statistics.counted == nil || t.statistics.counted.resembles(t.statistics.saved)
-	})
+	changed := slices.DeleteFunc(tables, func(t *table) bool { return t.dropped || !t.statistics.hasChanged() })
 	isLarge := func(t *table) bool { return t.statistics.counted.rows() >= minPlannedRows }
 	if len(changed) == 0 || (!f.hasStatistics && !slices.ContainsFunc(changed, isLarge)) {
 		return nil
+	}
+	for _, t := range changed { // before the new catalog, which recompiles the statements
+		nulls := t.statistics.counted.nulls
+		t.statistics.published.Store(&nulls)
 	}
 	err := f.transact(func() error { return f.writeStatistics(changed) }, func() error { return s.commitCatalog(f) })
 	if err != nil {
@@ -222,7 +293,7 @@ func (f *file) writeStatistics(tables []*table) error {
 		if err := f.exec("delete from sqlite_stat1 where tbl = ?", name); err != nil {
 			return err
 		}
-		for index, counts := range t.statistics.counted {
+		for index, counts := range t.statistics.counted.indexCounts {
 			list := strings.Trim(fmt.Sprint(counts), "[]")
 			if err := f.exec("insert into sqlite_stat1 values (?, ?, ?)", name, index, list); err != nil {
 				return err
@@ -234,7 +305,9 @@ func (f *file) writeStatistics(tables []*table) error {
 
 // resetStatistics has an altered table counted again. Until then, its saved counts follow it to its new name.
 func (t *table) resetStatistics(f *file, was, name string) error {
-	t.statistics = &statistics{}
+	t.statistics.counted = tableCounts{}
+	t.statistics.saved = tableCounts{}
+	t.statistics.alterations++
 	if !f.hasStatistics {
 		return nil
 	}

@@ -156,6 +156,32 @@ func TestRowsInTransitCountAsMemory(t *testing.T) {
 	})
 }
 
+func TestJoinStartsWithRareNulls(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		f.apply("{kind: view, name: books, topic: book, split: data.items, columns: {id: item}, indexes: [[id]]}")
+		f.apply("{kind: view, name: loans, topic: loan, split: data.items, indexes: [[book]], " +
+			"columns: {book: item.book, returned: item.returned, lost: item.lost}}")
+		books := "0"
+		loans := `{"book": 0, "lost": 1}`
+		for i := 1; i < 100; i++ {
+			books += fmt.Sprint(",", i)
+			loans += strings.Repeat(fmt.Sprintf(`, {"book": %d, "returned": 1}`, i), 16)
+		}
+		f.put("book", "k", `{"items": [`+books+`]}`)
+		f.put("loan", "k", `{"items": [`+loans+`]}`)
+		const join = "select b.key, b.id from loans l join books b on b.id = l.book where "
+		testkit.Eventually(t, "the views have statistics", func() bool {
+			return strings.Contains(f.plan(join+"lost is null"), "SCAN b") &&
+				strings.Contains(f.plan(join+"returned is not null"), "SCAN b")
+		})
+		for _, rare := range []string{"returned is null", "lost is not null"} {
+			f.wantPlan("SCAN l", join+rare)
+			f.want("k,0", join+rare)
+		}
+	})
+}
+
 func TestRareValueUsesItsIndex(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		f := start(t)

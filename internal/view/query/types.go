@@ -106,6 +106,8 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 		for i, c := range t.Columns {
 			indexed := c.Name == "key" || slices.ContainsFunc(t.Indexes, func(index []string) bool { return index[0] == c.Name })
 			add(c.Name, c.Type, indexed, typing.NumericKey)
+			columns[i].FewNulls = t.Nulls(i) == view.FewNulls
+			columns[i].MostlyNulls = t.Nulls(i) == view.MostlyNulls
 			if t.HasOnlyText(i) {
 				columns[i].OnlyText = true
 				x.statement.textColumns = append(x.statement.textColumns, viewColumn{t, i})

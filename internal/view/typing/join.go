@@ -46,11 +46,32 @@ func (r *rewriter) filter(clause ast.Expr, s *scope, right []*source) (edits []e
 	for _, term := range terms {
 		if eq, ok := term.(*ast.BinaryExpr); ok && eq.Op == ast.OpEq {
 			edits = append(edits, r.equality(eq, s, f).edit)
-		} else {
-			edits = append(edits, r.expr(term, s).plain().edit)
+			continue
 		}
+		edited := r.expr(term, s).plain().edit
+		if len(s.sources) > 1 && r.isRareNullTest(term, s) {
+			edited.sql = "unlikely(" + edited.sql + ")"
+		}
+		edits = append(edits, edited)
 	}
 	return edits
+}
+
+// isRareNullTest reports whether a condition is IS NULL or IS NOT NULL, and few rows meet it. The planner assumes that most
+// do, unless the column has an index, and so would not start a join with them.
+func (r *rewriter) isRareNullTest(e ast.Expr, s *scope) bool {
+	is, ok := e.(*ast.IsExpr)
+	if !ok || fold(r.original(spanOf(is.Y)).sql) != "null" {
+		return false
+	}
+	c, _ := r.resolve(unparen(is.X), s)
+	if c == nil || c.indexed || joins(c.source.ref, ast.JoinLeft) { // an outer join adds NULLs
+		return false
+	}
+	if is.Not != is.Distinct {
+		return c.mostlyNulls
+	}
+	return c.fewNulls
 }
 
 // isSearchedBy reports whether an index of c serves an equality with another column, which is nil for an expression.

@@ -51,6 +51,8 @@ type column struct {
 	name, folded string
 	source       *source
 	hidden       bool
+	// fewNulls and mostlyNulls are set only for the column of a table.
+	fewNulls, mostlyNulls bool
 	// spreads and collation are those of the expression in a subquery.
 	spreads   bool
 	collation string
@@ -160,7 +162,10 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 	r.spend(columnWork * len(columns))
 	for _, c := range columns {
 		t := traits{typ: c.Type, stored: c.Type == Decimal, affinity: true, indexed: c.Indexed, onlyText: c.OnlyText, key: c.Key}
-		src.columns = append(src.columns, &column{traits: t, name: c.Name, folded: fold(c.Name), source: src, hidden: c.Hidden})
+		src.columns = append(src.columns, &column{
+			traits: t, name: c.Name, folded: fold(c.Name), source: src, hidden: c.Hidden,
+			fewNulls: c.FewNulls, mostlyNulls: c.MostlyNulls,
+		})
 	}
 	return src
 }

@@ -43,6 +43,8 @@ type TableColumn struct {
 	Key     Key
 	// OnlyText means that a column of the type Unknown has no numbers.
 	OnlyText bool
+	// FewNulls and MostlyNulls are estimates, which affect only the plan.
+	FewNulls, MostlyNulls bool
 }
 
 // Key describes how a column of stream keys can be searched.
