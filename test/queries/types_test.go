@@ -189,10 +189,10 @@ func TestListAsOneValue(t *testing.T) {
 		f := startShop(t)
 		f.put("order", "[1,2]", `{"ref": [1,2]}`)
 		for condition, warning := range map[string]string{
-			"key in (?)":        "mismatched_comparison",
-			"ref in (?)":        "mismatched_comparison",
-			"ref in (?, '[3]')": "",
-			"json_quote(json(iif(key = ref, ref, null))) in (?)": "",
+			"key in (?)":                             "mismatched_comparison",
+			"ref in (?)":                             "mismatched_comparison",
+			"ref in (?, '[3]')":                      "mismatched_comparison",
+			"json(iif(key = ref, ref, null)) in (?)": "",
 		} {
 			result := f.query("select key from orders where "+condition, []int{1, 2})
 			if format(result.Rows) != "[1,2]" || strings.Join(result.WarningCodes, " ") != warning {

@@ -270,10 +270,10 @@ func (r *rewriter) in(e *ast.InExpr, s *scope) value {
 	default:
 		for _, item := range e.List {
 			o := r.row(item, s)
-			if anyIs(o.fields, List) && len(e.List) == 1 && len(o.fields) == 1 {
-				r.checkList(rows[0].fields[0], o.fields[0])
-			}
-			for i := range o.fields {
+			for i, field := range o.fields {
+				if field.typ == List && i < len(rows[0].fields) {
+					r.checkList(rows[0].fields[i], field)
+				}
 				o.fields[i].affinity = false // as SQLite treats the items of a list
 			}
 			rows = append(rows, o)
