@@ -124,6 +124,7 @@ func TestTypesInSQLiteDialect(t *testing.T) {
 			{"select count(*) over (order by date(placed, 'start of year') range 0 preceding) from orders", "1;2;2"},
 			{"select sum(quantity) over (order by total range between 0.0 preceding and unbounded following) from orders", "105;103;100"},
 			{"select cast(0.5 as boolean), cast(-2 as bool), cast('f' as boolean), cast(null as boolean)", "1,1,0,<nil>"},
+			{"select cast('Yes' as boolean), key from orders where paid = 'off'", "1,b"},
 			{"select cast(total as boolean), cast(total - 9.5 as boolean), cast(discount as boolean) = true from orders where paid", "1,0,1"},
 			{"select key from orders where paid = 'true' or paid in ('FALSE') order by 1", "a;b"},
 			{"select key from orders where coalesce(shipped, placed) between '2026' and '2026-03-02T09'", "a"},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -188,16 +189,17 @@ func searchTerms(r Result, args arguments) {
 	r.Text(`"` + strings.Join(words, `" "`) + `"*`)
 }
 
-// toBoolean converts 'true' and 't' to 1, and 'false' and 'f' to 0, and returns other values as toPlain does.
+// toBoolean converts PostgreSQL's words for true and false to 1 and 0, and returns other values as toPlain does.
 func toBoolean(r Result, args arguments) {
 	var text string
 	if args.at(0).Kind() == Text {
 		text = borrow(args.at(0).Bytes())
 	}
+	isText := func(word string) bool { return strings.EqualFold(text, word) }
 	switch {
-	case strings.EqualFold(text, "true"), strings.EqualFold(text, "t"):
+	case slices.ContainsFunc([]string{"true", "t", "yes", "y", "on"}, isText):
 		r.Int(1)
-	case strings.EqualFold(text, "false"), strings.EqualFold(text, "f"):
+	case slices.ContainsFunc([]string{"false", "f", "no", "n", "off"}, isText):
 		r.Int(0)
 	default:
 		toPlain(r, args)
