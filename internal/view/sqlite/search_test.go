@@ -29,8 +29,8 @@ func TestSearchFindsWhatPeopleType(t *testing.T) {
 		"«١٢٣» «९०»": "123 90", "«서울에서»": "서울", "«किताब»": "किताब", "काम": "कम",
 		`["«Th\u00e9\u00e2tre»"]`: "Théâtre", `{"a":"one\n«two»"}`: "two", `"«\ud842\udfb7»\ud842\u91ce"`: "𠮷",
 		"東京、都内": "京都", "東京 都内": "京都", "«東京»、«都内»": "東京、都内", "«東京»。«都内»": "都内 東京", "«ジョン»・スミス": "ジョン",
-		"«Hawai»ʻ«i» «Island»": "hawaii island", "«Hawai»ʻ«i»": "Hawai'i", "«O»’«Brien»'s «pub»": "obrien pub", "l'«amour»": "amour",
-		"«rock»'«n»'«roll»": "rocknroll", "dogs' bowl": "dogsbowl", `"«d»\u2019«Arc»"`: "darc", "a'b'c'd'«e»'«f»": "ef",
+		"«Hawai»ʻ«i» «Island»": "hawaii island", "«Hawai»ʻ«i»": "Hawai'i", "«O»’«Brien»'s «pub»": "obrien pub",
+		"l'«amour»": "amour", "«rock»'«n»'«roll»": "rocknroll", "dogs' bowl": "dogsbowl", `"«d»\u2019«Arc»"`: "darc", "a'b'c'd'«e»'«f»": "ef",
 		`["\u00e9"]`: "u00e9", `C:\«new»`: "new", `["C:\\«new»"]`: "new",
 	} {
 		stored := strings.NewReplacer("«", "", "»", "").Replace(marked)
@@ -46,7 +46,8 @@ func TestSearchFindsWhatPeopleType(t *testing.T) {
 }
 
 func TestSearchSyntaxRankingAndSnippets(t *testing.T) {
-	c := openMemory(t, createSearch+"insert into s values ('from Łódź by train to old Kraków'), ('Łódź, Łódź'), ('東京の天気 🦄 5₿'), ('in Hawaiʻi now 大阪、神戸')")
+	c := openMemory(t, createSearch+"insert into s values ('from Łódź by train to old Kraków'), ('Łódź, Łódź'), ('東京の天気 🦄 5₿'),"+
+		"('in Hawaiʻi now 大阪、神戸')")
 	for match, want := range map[string]string{
 		"lodz": "2 1", "ŁÓD*": "2 1", "lod": "", "lodz NOT krakow": "2", `"old KRAKOW"`: "1", "^lodz": "2",
 		"NEAR(lodz train, 1)": "1", "NEAR(lodz krakow, 1)": "", "text: 天気": "3", "京都 OR train": "1",

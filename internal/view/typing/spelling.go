@@ -25,7 +25,7 @@ func (v value) hasSpellings(text value) bool {
 	return v.typ == Real && !v.affinity
 }
 
-// spellings returns the texts that v equals in a comparison with a text column.
+// spellings returns the strings that v equals in a comparison with a text column.
 func (v value) spellings(text value) []string {
 	switch {
 	case v.typ == Text:
@@ -49,7 +49,8 @@ func (r *rewriter) compareSpellings(operator string, operands []value) string {
 	text := operands[0]
 	others := operands[1:]
 	hasSpellings := func(v value) bool { return v.hasSpellings(text) }
-	if !slices.ContainsFunc(others, hasSpellings) || slices.ContainsFunc(others, func(v value) bool { return isRandom(v.sql) }) {
+	isRepeatable := func(v value) bool { return !isRandom(v.sql) }
+	if !slices.ContainsFunc(others, hasSpellings) || !every(others, isRepeatable) {
 		return ""
 	}
 	var list []string
