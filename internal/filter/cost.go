@@ -10,10 +10,10 @@ import (
 	"cel.dev/cel-go/interpreter"
 )
 
-func programOptions() []cel.ProgramOption {
+func (l *Language) programOptions() []cel.ProgramOption {
 	return []cel.ProgramOption{
 		cel.EvalOptions(cel.OptOptimize), cel.OptimizeRegex(precompiledRegex), cel.CostTracking(steps{}), cel.CostLimit(maxSteps), cel.InterruptCheckFrequency(64),
-		cel.CustomDecoratorV2(replaceOperator),
+		cel.CustomDecoratorV2(l.replaceOperator),
 	}
 }
 

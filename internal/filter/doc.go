@@ -46,6 +46,7 @@
 //
 //	state                                        the entity state after the event if it is JSON; null after a deletion
 //	item                                         the current list item, when an event is split
+//	row                                          the row before the event, in the rules of a view
 //
 // Expressions that map a token to a subject ([NewClaims]) see no event and have a single variable:
 //

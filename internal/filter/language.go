@@ -62,6 +62,7 @@ type Language struct {
 	// names lists the variables, member explains how to access their fields, and example is a valid expression. All
 	// three appear in error messages.
 	names, member, example string
+	isForRules             bool
 }
 
 // New returns the language for event filters.
@@ -86,7 +87,7 @@ func languageOf(all []variable, member, example string) *Language {
 	if err != nil {
 		panic(fmt.Sprintf("cannot create the CEL environment: %v", err)) // unreachable: the options are constant
 	}
-	return &Language{env, strings.Join(names, ", "), member, example}
+	return &Language{env: env, names: strings.Join(names, ", "), member: member, example: example}
 }
 
 // Compile compiles a filter. The error has the code invalid, or too_large if a limit is exceeded, and its "field"
@@ -106,7 +107,7 @@ func (l *Language) Compile(text string) (_ *Expression, err error) {
 	if out := checked.OutputType(); !out.IsExactType(cel.BoolType) && !out.IsExactType(cel.DynType) {
 		return nil, invalid(fmt.Sprintf("the expression returns type %s, but must return a boolean, for example %s", out, `data.total > 100`))
 	}
-	program, err := l.env.Program(checked, programOptions()...)
+	program, err := l.env.Program(checked, l.programOptions()...)
 	if err != nil {
 		return nil, invalid(err.Error())
 	}
@@ -163,6 +164,8 @@ func (l *Language) advice(message string) string {
 	switch {
 	case strings.Contains(message, "undeclared reference to 'state'"):
 		return "state is available only to the sink of a subscription that has with_state: true; available variables are " + l.names + "; " + l.member
+	case strings.Contains(message, "undeclared reference to 'row'"):
+		return "row is available only in the rules of a view; available variables are " + l.names + "; " + l.member
 	case strings.Contains(message, "undeclared reference"):
 		return "if this is a function, it is not supported; available variables are " + l.names + "; " + l.member + ", and put strings in quotes"
 	case strings.Contains(message, "token recognition error at: '="):

@@ -49,7 +49,7 @@ func mixedArithmetic() (options []cel.EnvOption) {
 }
 
 // replaceOperator substitutes this package's arithmetic, conversions and comparisons for those of the library.
-func replaceOperator(i interpreter.InterpretableV2) (interpreter.InterpretableV2, error) {
+func (l *Language) replaceOperator(i interpreter.InterpretableV2) (interpreter.InterpretableV2, error) {
 	call, ok := i.(interpreter.InterpretableCall)
 	if !ok {
 		return i, nil
@@ -59,7 +59,7 @@ func replaceOperator(i interpreter.InterpretableV2) (interpreter.InterpretableV2
 		return interpreter.NewCall(call.ID(), function, call.OverloadID(), args, convert), nil
 	}
 	if op, ok := arithmetics[function]; ok {
-		return &binaryCall{call, args, op.apply}, nil
+		return &binaryCall{call, args, l.operator(function, op.apply)}, nil
 	}
 	compare := comparisons[function]
 	if compare == nil {
@@ -71,7 +71,15 @@ func replaceOperator(i interpreter.InterpretableV2) (interpreter.InterpretableV2
 	if function == operators.In {
 		args[0] = nearestOf{args[0]} // the library replaces a search in a constant list with a lookup of this operand
 	}
-	return &binaryCall{call, args, compare}, nil
+	return &binaryCall{call, args, l.operator(function, compare)}, nil
+}
+
+// operator returns the language's variant of an operator.
+func (l *Language) operator(function string, apply binary) binary {
+	if l.isForRules {
+		return withNumericStrings(function, apply)
+	}
+	return apply
 }
 
 // binaryCall is a call with another implementation. Unlike interpreter.NewCall, it does not allocate when it runs.

@@ -59,7 +59,7 @@ func isVariable(name string) bool {
 			return true
 		}
 	}
-	return name == "state" || name == "item" || name == "claims"
+	return name == "state" || name == "item" || name == "claims" || name == "row"
 }
 
 func (p path) eval(s *Scope) (Result, error) {
@@ -77,6 +77,8 @@ func (p path) eval(s *Scope) (Result, error) {
 		return walk(s.state.doc, p.steps), nil
 	case "item", "claims":
 		return walk(s.item.doc, p.steps), nil
+	case "row":
+		return s.row.walk(p.steps)
 	case "metadata":
 		if len(p.steps) == 1 {
 			text, present := s.vars.decode().Metadata[p.steps[0].name]
@@ -95,7 +97,7 @@ func (p path) eval(s *Scope) (Result, error) {
 		return Result{}, nil
 	}
 	v, _ := s.ResolveName(p.variable)
-	return resultOf(v.(ref.Val), maxScopeBytes) // every variable except data, state and item is a ref.Val
+	return resultOf(v.(ref.Val), maxScopeBytes) // every variable except data, state, item and row is a ref.Val
 }
 
 func optional(text string, present bool) Result {

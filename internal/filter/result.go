@@ -354,5 +354,8 @@ func appendList(doc []byte, l traits.Lister, limit int) (_ []byte, err error) {
 	return append(doc, ']'), nil
 }
 
+// JSONResult returns a Result for a valid JSON document. An empty one is null.
+func JSONResult(doc []byte) Result { return fromJSON(doc) }
+
 // IntResult returns a Result for an integer.
 func IntResult(n int64) Result { return Result{Kind: Number, Text: strconv.FormatInt(n, 10)} }

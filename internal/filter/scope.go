@@ -17,6 +17,7 @@ type Scope struct {
 	vars
 	state   tree
 	item    tree
+	row     rowMap
 	opaque  bool // the entity has a state that is not JSON
 	raw     []byte
 	rawRead bool
@@ -104,6 +105,8 @@ func (s *Scope) ResolveName(name string) (any, bool) {
 	switch {
 	case name == "item", name == "claims":
 		return s.item.value(), true
+	case name == "row":
+		return &s.row, true
 	case name == "index":
 		return types.Int(s.items - 1), true
 	case name != "state":

@@ -1,6 +1,8 @@
 package filter
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"cel.dev/cel-go/cel"
@@ -22,6 +24,7 @@ type Value struct {
 	eventType   Kind
 	isInteger   bool
 	reads       map[string]bool // the variables that the expression reads
+	tree        *ast.AST
 }
 
 // node is a subexpression. A result of kind None means that a field is missing.
@@ -68,7 +71,7 @@ func (l *Language) Value(text, field string) (_ *Value, err error) {
 	if p, ok := root.(path); ok && kind == None && len(p.steps) == 0 && p.variable != "item" {
 		kind = JSON // data and state
 	}
-	return &Value{text, field, root, kind, whole, variablesOf(checked.NativeRep())}, nil
+	return &Value{text, field, root, kind, whole, variablesOf(checked.NativeRep()), checked.NativeRep()}, nil
 }
 
 func variablesOf(a *ast.AST) map[string]bool {
@@ -170,6 +173,9 @@ func (x *Value) IsConstantPerStream() (same, named bool) {
 // Reads reports whether the expression uses a variable.
 func (x *Value) Reads(variable string) bool { return x.reads[variable] }
 
+// Variables returns the names of the variables that the expression uses, in alphabetical order.
+func (x *Value) Variables() []string { return slices.Sorted(maps.Keys(x.reads)) }
+
 // Eval evaluates the expression. The error names the field. It is invalid if the expression fails, too_large if it
 // exceeds a limit, and internal if the evaluation panics.
 func (x *Value) Eval(s *Scope) (Result, error) {
@@ -225,11 +231,18 @@ func (l *Language) node(whole *cel.Ast, e ast.Expr) (node, error) {
 		if call := e.AsCall(); call.FunctionName() == operators.Conditional {
 			parts, err := l.nodes(whole, call.Args())
 			return choice(parts), err
-		} else if same, ok := comparison(call); ok {
+		} else if same, ok := comparison(call); ok && !l.isForRules {
 			return same, nil
 		}
 	}
-	return l.computed(whole.NativeRep(), e)
+	general, err := l.computed(whole.NativeRep(), e)
+	if err != nil || !l.isForRules {
+		return general, err
+	}
+	if operation := operandOf(e); operation != nil {
+		return direct{operation, general}, nil
+	}
+	return general, nil
 }
 
 func (l *Language) nodes(whole *cel.Ast, all []ast.Expr) ([]node, error) {
@@ -262,7 +275,7 @@ func members(m ast.MapExpr) (names []string, values []ast.Expr, ok bool) {
 // computed compiles a subexpression into a CEL program, using the types that were inferred for the whole expression.
 func (l *Language) computed(whole *ast.AST, e ast.Expr) (node, error) {
 	part := ast.NewCheckedAST(ast.NewAST(e, whole.SourceInfo()), whole.TypeMap(), whole.ReferenceMap())
-	program, err := l.env.PlanProgram(part, programOptions()...)
+	program, err := l.env.PlanProgram(part, l.programOptions()...)
 	if err != nil {
 		return nil, invalid(err.Error())
 	}
