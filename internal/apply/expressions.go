@@ -49,6 +49,7 @@ type expressions struct {
 	conditions *filter.Language
 	values     map[variables]*filter.Language
 	tokens     *filter.Language
+	rules      *filter.Language
 }
 
 // variables selects the optional variables of value expressions.

@@ -39,6 +39,9 @@ func expiryLoss(r topicReader, k *resource.RetentionPolicy) string {
 	case resource.ReaderTimers:
 		return "pending timers and actions do not expire, so they can reach an entity that has lost its state"
 	case resource.KindView:
+		if hasRules(r) {
+			return "rows are recomputed without the expired events, " + ruleLoss
+		}
 		return "the rows and values that come from expired events are deleted"
 	case resource.KindSource:
 		return "the derived topic stops if events expire unread after its retention hold, and a resync omits expired events"
@@ -59,6 +62,8 @@ func compactionLoss(r topicReader, k *resource.RetentionPolicy) string {
 		case body.WithState && !k.Newest:
 			return "the rows of compacted entities are recomputed, " +
 				"and can be missing while the view is stalled for lack of a handler or disk space"
+		case hasRules(r):
+			return "rows are recomputed without the compacted events, " + ruleLoss
 		case body.PerEvent:
 			return "the rows of compacted events are deleted"
 		}
@@ -74,4 +79,13 @@ func compactionLoss(r topicReader, k *resource.RetentionPolicy) string {
 		return "current states are kept, but those before the snapshot are lost, and every build must read " + k.State
 	}
 	return ""
+}
+
+// ruleLoss describes what the removal of events means for a view with rules.
+const ruleLoss = "which changes counters and sums, and deletes each row whose creating event is gone"
+
+// hasRules reports whether a reader is a view with rules.
+func hasRules(r topicReader) bool {
+	v, isView := r.body().(*resource.View)
+	return isView && len(v.Rules) > 0
 }

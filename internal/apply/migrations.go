@@ -117,7 +117,7 @@ func (l *readerList) ofSchema(ctx context.Context, of *resource.EventSchema, sto
 		case *resource.Source:
 			affected = receives(b.Events.Schema, b.Events.Types)
 		case *resource.View:
-			affected = !b.WithState && receives("", b.Types)
+			affected = !b.WithState && receives("", b.EventTypes())
 		}
 		if affected {
 			readers = append(readers, r)

@@ -120,8 +120,13 @@ func (s *Server) misspelledTypes(ctx context.Context, spec *resource.Subscriptio
 	for _, topic := range spec.Patterns() {
 		s.newestTypes(ctx, topic, seen)
 	}
+	return unseenTypeNotes(spec.Types, seen, by)
+}
+
+// unseenTypeNotes returns a note for each of the types that is not in seen, if a similar type is.
+func unseenTypeNotes(types []string, seen map[string]bool, by event.SchemaView) (notes []string) {
 	known := slices.Sorted(maps.Keys(seen))
-	for _, name := range spec.Types {
+	for _, name := range types {
 		has := slices.ContainsFunc(by.WithAliases(nil, toBytes([]string{name})), func(n []byte) bool { return seen[string(n)] })
 		if nearest := suggest.DidYouMean(name, known); !has && nearest != "" {
 			notes = append(notes, "none of the latest events has type "+name+nearest)

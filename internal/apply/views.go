@@ -15,6 +15,9 @@ import (
 
 // checkView compiles the expression in a field of a view.
 func (c *expressions) checkView(field, text string, v *resource.View) error {
+	if len(v.Rules) > 0 {
+		return c.checkRule(field, text, v)
+	}
 	perItem := v.Split != "" && field != "split" && field != "where"
 	language := c.valuesOf(variables{state: v.WithState, item: perItem})
 	compile := language.Value
@@ -49,6 +52,7 @@ func (c *expressions) checkView(field, text string, v *resource.View) error {
 // noteViews adds advice to the effect of each changed view.
 func (s *Server) noteViews(ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect) {
 	var known map[string]bool
+	var compiler expressions
 	for i, d := range all {
 		v, is := d.Body.(*resource.View)
 		if !is || effects[i].Action == resource.Unchanged {
@@ -63,6 +67,8 @@ func (s *Server) noteViews(ctx context.Context, all []*resource.Declaration, eff
 		if !known[v.Topic] {
 			resp[i].Notes = append(resp[i].Notes, missingTopicNote(v.Topic, known))
 		}
+		resp[i].Notes = append(resp[i].Notes, compiler.staleRowNotes(v)...)
+		resp[i].Notes = append(resp[i].Notes, s.ruleNotes(ctx, v, effects)...)
 		if v.WithState {
 			resp[i].Notes = append(resp[i].Notes, "a snapshot after every event is recommended for entity kind "+v.Topic+
 				"; without one, every node asks a handler for each new state")

@@ -142,6 +142,18 @@ func ExtendsView(item Item) bool {
 	return len(v.Rules) > 0 || v.Captured || v.History
 }
 
+// EventTypes returns the event types that the view reads, or nil if it reads all.
+func (v *View) EventTypes() []string {
+	types := slices.Clone(v.Types)
+	for _, r := range v.Rules {
+		if len(r.Types) == 0 {
+			return nil
+		}
+		types = append(types, r.Types...)
+	}
+	return types
+}
+
 // BuiltinColumns returns the names of the columns that precede the configured ones.
 func (v *View) BuiltinColumns() []string {
 	switch {

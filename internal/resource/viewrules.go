@@ -1,9 +1,13 @@
 package resource
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
+	"github.com/gesta-db/gesta/internal/base/lazy"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
@@ -47,6 +51,8 @@ func (v *View) checkRules(report reportFunc) {
 				"move it to a rule's set, and declare the column as in {type: text}")
 		} else if c.Type == "" {
 			report("columns."+name+".type", "is missing; a view with rules needs the type of each column")
+		} else if want := c.misfitOfInitial(); want != "" {
+			report("columns."+name+".initial", "is %.60s, but a constant of type %s must be %s", c.Initial, c.Type, want)
 		}
 	}
 	if len(v.Rules) > maxViewRules {
@@ -59,6 +65,33 @@ func (v *View) checkRules(report reportFunc) {
 	for i := range v.Rules {
 		v.checkRule(report, i)
 	}
+}
+
+var plainDecimal = lazy.Regexp(`^-?[0-9]{1,100}(\.[0-9]{1,100})?$`)
+
+// misfitOfInitial describes the constants of the column's type if Initial is not one of them, and returns "" otherwise.
+func (c *ViewColumn) misfitOfInitial() string {
+	if c.Initial == nil {
+		return ""
+	}
+	literal := string(c.Initial)
+	text := literal
+	isString := json.Unmarshal(c.Initial, &text) == nil
+	_, notInteger := strconv.ParseInt(text, 10, 64)
+	_, notTime := time.Parse(time.RFC3339, text)
+	switch {
+	case c.Type == "text" && !isString:
+		return "a string; quote it"
+	case c.Type == "integer" && notInteger != nil:
+		return "a 64-bit integer"
+	case (c.Type == "real" || c.Type == "decimal") && !plainDecimal().MatchString(text):
+		return "a number without an exponent, such as 0 or 12.50"
+	case c.Type == "boolean" && literal != "true" && literal != "false":
+		return "true or false"
+	case c.Type == "timestamp" && notTime != nil:
+		return "a time such as 2026-01-31T12:00:00Z"
+	}
+	return ""
 }
 
 // checkComputedColumns validates the columns of a view without rules.

@@ -38,6 +38,12 @@ type plan struct {
 	expressions          []*expression
 	where, split, delete *expression
 	deletesItems         bool // delete applies to each item
+
+	// The remaining fields are set only if the plan folds.
+	rules       []*rule
+	initial     []any // the values that a new row starts from
+	columnNames []string
+	columnIndex map[string]int
 }
 
 // expression is one of a view's expressions.
@@ -69,48 +75,86 @@ var (
 	impliedTypes = map[filter.Kind]string{filter.Bool: "boolean", filter.Time: "timestamp", filter.JSON: "json"}
 )
 
-func compile(v *resource.View, schemas event.SchemaView) (_ *plan, err error) {
-	p := &plan{topic: v.Topic, withState: v.WithState, perEvent: v.PerEvent, schemas: schemas}
-	whole, row := languages()[[2]bool{v.WithState, false}], languages()[[2]bool{v.WithState, v.Split != ""}]
-	add := func(as func(text, field string) (*filter.Value, error), name, field string, text resource.Expression) *expression {
-		if text == "" || err != nil {
-			return nil
-		}
-		x := &expression{name: name, index: len(p.expressions)}
-		x.Value, err = as(string(text), field)
-		p.expressions = append(p.expressions, x)
-		return x
-	}
-	for _, name := range v.Types {
-		p.types = append(p.types, []byte(name))
-	}
+func compile(v *resource.View, schemas event.SchemaView) (p *plan, err error) {
+	p = &plan{topic: v.Topic, withState: v.WithState, perEvent: v.PerEvent, schemas: schemas, types: toBytes(v.Types)}
 	for _, name := range v.BuiltinColumns() {
 		p.columns = append(p.columns, Column{name, builtinTypes[name]})
 	}
 	p.builtins = len(p.columns)
+	if len(v.Rules) > 0 {
+		err = p.compileRules(v)
+	} else {
+		err = p.compileExpressions(v)
+	}
+	p.columns = append(p.columns, Column{resource.ErrorColumn, "text"})
+	return p, err
+}
+
+// compileExpressions adds the columns and conditions of a view without rules.
+func (p *plan) compileExpressions(v *resource.View) (err error) {
+	whole := languages()[[2]bool{v.WithState, false}]
+	row := languages()[[2]bool{v.WithState, v.Split != ""}]
 	for _, name := range slices.Sorted(maps.Keys(v.Columns)) {
 		c := v.Columns[name]
-		x := add(row.Value, name, "columns."+name, c.Value)
-		if err != nil || x == nil {
-			return nil, errors.Join(err, fmt.Errorf("column %s has no valid expression", name))
+		x, err := p.add(row.Value, name, "columns."+name, c.Value)
+		if x == nil {
+			return errors.Join(err, fmt.Errorf("column %s has no valid expression", name))
 		}
 		if kind, _ := x.Kind(); c.Type == "" {
 			c.Type = impliedTypes[kind]
 		}
-		p.values, p.columns = append(p.values, x), append(p.columns, Column{name, c.Type})
+		p.values = append(p.values, x)
+		p.columns = append(p.columns, Column{name, c.Type})
 	}
-	p.columns = append(p.columns, Column{resource.ErrorColumn, "text"})
-	p.where = add(whole.Condition, "where", "where", v.Where)
-	p.split = add(whole.Value, "split", "split", v.Split)
-	if p.delete = add(row.Condition, "delete", "delete", v.Delete); p.delete != nil {
+	if p.where, err = p.add(whole.Condition, "where", "where", v.Where); err != nil {
+		return err
+	}
+	if p.split, err = p.add(whole.Value, "split", "split", v.Split); err != nil {
+		return err
+	}
+	p.delete, err = p.add(row.Condition, "delete", "delete", v.Delete)
+	if p.delete != nil {
 		_, needsItem := whole.Condition(string(v.Delete), "delete")
 		p.deletesItems = needsItem != nil
 	}
-	return p, err
+	return err
 }
 
-// merges reports whether an event updates its stream's row, as opposed to replacing or adding rows.
-func (p *plan) merges() bool { return !p.withState && !p.perEvent && p.split == nil }
+// compiler compiles the expression in a field.
+type compiler func(text, field string) (*filter.Value, error)
+
+// add compiles an expression and adds it to p.expressions. It returns nil if the text is empty.
+func (p *plan) add(as compiler, name, field string, text resource.Expression) (*expression, error) {
+	if text == "" {
+		return nil, nil
+	}
+	value, err := as(string(text), field)
+	if err != nil {
+		return nil, err
+	}
+	x := &expression{Value: value, name: name, index: len(p.expressions)}
+	p.expressions = append(p.expressions, x)
+	return x, nil
+}
+
+// indexColumns makes the columns so far accessible by name.
+func (p *plan) indexColumns() {
+	p.columnIndex = map[string]int{}
+	for i, c := range p.columns {
+		p.columnIndex[c.Name] = i
+		p.columnNames = append(p.columnNames, c.Name)
+	}
+}
+
+func toBytes(names []string) (all [][]byte) {
+	for _, name := range names {
+		all = append(all, []byte(name))
+	}
+	return all
+}
+
+// merges reports whether an event updates some columns of its stream's row, as opposed to replacing or adding rows.
+func (p *plan) merges() bool { return !p.withState && !p.perEvent && p.split == nil && !p.folds() }
 
 // record is an event that was read from the log.
 type record struct {
@@ -185,27 +229,38 @@ type mapper struct {
 	view    eventwire.View
 	toJSON  func(*eventwire.View) []byte
 	failure error // why the current event or state is unreadable
+
+	// These fields are used only if the plan folds.
+	rows        map[string][]any // the current row of each known stream, or nil if it has none
+	before      previousRow
+	rulesByType map[string][]*rule
 }
 
 func newMapper(p *plan) *mapper {
-	return &mapper{plan: p, observations: observations{Fields: make([]presence, len(p.expressions))}, toJSON: p.schemas.DataAsJSON}
+	m := &mapper{plan: p, observations: observations{Fields: make([]presence, len(p.expressions))}, toJSON: p.schemas.DataAsJSON}
+	if p.folds() {
+		m.rows = map[string][]any{}
+		m.rulesByType = map[string][]*rule{}
+	}
+	return m
 }
 
-// mapEvent returns the change of an event in a view without states. It reports false if the event has no effect.
+// mapEvent returns the change of an event in a view without states. It reports false if the event has no effect,
+// whichever other events are removed.
 func (m *mapper) mapEvent(r *record) (c change, ok bool) {
 	c = change{key: string(r.Key), offset: r.Offset, tombstone: r.isTombstone()}
 	if c.tombstone {
-		c.clear = true
+		m.deleteRow(&c)
 		return c, true
 	}
 	if resource.IsRowless(string(r.Type)) || len(m.types) > 0 && !m.schemas.HasType(&r.View, m.types) {
 		return c, false
 	}
-	m.view = r.View
-	m.view.JSON = m.toJSON
-	_, m.failure = m.schemas.Latest(r.encoded, &m.view)
-	m.view.JSON = m.toJSON
-	m.scope.Set(&m.view, nil)
+	if m.rules != nil {
+		ok = m.applyRules(&c, r)
+		return c, ok
+	}
+	m.setEvent(r)
 	if m.where != nil && m.failure == nil {
 		matches, err := m.isTrue(m.where)
 		if err != nil {
@@ -217,6 +272,15 @@ func (m *mapper) mapEvent(r *record) (c change, ok bool) {
 	}
 	m.fill(&c)
 	return c, c.clear || len(c.rows) > 0
+}
+
+// setEvent makes expressions read the newest form of an event.
+func (m *mapper) setEvent(r *record) {
+	m.view = r.View
+	m.view.JSON = m.toJSON
+	_, m.failure = m.schemas.Latest(r.encoded, &m.view)
+	m.view.JSON = m.toJSON
+	m.scope.Set(&m.view, nil)
 }
 
 // mapState sets c to the rows of the state after an event, or of the failure to compute that state.
@@ -334,7 +398,7 @@ func (m *mapper) unchanged() (names []string) {
 
 // errorValue returns the value of the column _error.
 func (m *mapper) errorValue(problems map[string]string) any {
-	if problems == nil {
+	if len(problems) == 0 {
 		return nil
 	}
 	encoded, _ := json.Marshal(problems) // cannot fail for strings

@@ -58,6 +58,58 @@ func TestViewsEqualFoldOfRetainedEvents(t *testing.T) {
 	}
 }
 
+// The live view gets batches of random sizes, and each rebuild gets one. Each erasure can give a later event an effect, which
+// the next erasure must then undo.
+func TestRulesEqualFoldAcrossBatchesAndErasures(t *testing.T) {
+	for seed := range testkit.Scale(2) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			withCluster(t, 1, func(t *testing.T, c *cluster) {
+				o := &oracle{cluster: c, random: rand.New(rand.NewPCG(uint64(seed), 70)), erased: map[[2]string][]string{}}
+				o.runRules()
+			})
+		})
+	}
+}
+
+func (o *oracle) runRules() {
+	o.apply("{kind: view, name: plain_ruled, topic: plain, " + fmt.Sprintf(oracleRules, 0) + "}")
+	check := func() {
+		o.t.Helper()
+		want := o.fold("plain", o.read("plain"))["plain_ruled"]
+		o.members[0].want("plain_ruled", "select key, revision, note, n, _error is not null from plain_ruled order by key", want...)
+	}
+	for range 12 {
+		for range 1 + o.random.IntN(8) {
+			o.putRandom("plain", fmt.Sprint("k", o.random.IntN(3)))
+		}
+		check()
+	}
+	for range 12 {
+		key := fmt.Sprint("k", o.random.IntN(3))
+		events := o.eventsOf("plain", key)
+		if len(events) < 2 {
+			continue
+		}
+		// The event that provides the row's note is the one whose erasure activates another.
+		notes, _, err := o.members[0].query(o.t.Context(), view.Request{Views: []string{"plain_ruled"}},
+			"select note from plain_ruled where note is not null and key = '"+key+"'")
+		o.must(err)
+		i := slices.IndexFunc(events[:len(events)-1], func(e client.Recorded) bool {
+			return len(notes) > 0 && strings.Contains(string(e.Data), notes[0])
+		})
+		if i < 0 {
+			i = o.random.IntN(len(events) - 1)
+		}
+		o.must(o.eraseNow("plain", key, events[i].ID))
+		o.noteErased(events[i])
+		check()
+	}
+	o.checkErasures()
+	o.rebuild("plain_ruled")
+	o.awaitReady()
+	check()
+}
+
 func (o *oracle) run() {
 	backups := o.t.TempDir()
 	_, err := o.db.AddShard(o.t.Context(), 1)
@@ -97,6 +149,42 @@ func (o *oracle) run() {
 	o.restore(backups)
 }
 
+// oracleRules depend on the order and the effect of earlier events; see foldRules.
+const oracleRules = `columns: {note: {type: text}, n: {type: integer, initial: %d}}, rules: [
+	{types: [Set], where: data.gone, delete: true},
+	{types: [Set], where: "!data.skip", create: true, set: {n: "row.n + (has(data.n) ? data.n : 1)"}},
+	{types: [Set, Other], where: "row.note == null", set: {note: data.note}}]`
+
+// foldRules returns the rows of a stream after an event, under oracleRules.
+func (o *oracle) foldRules(rows []modelRow, e *client.Recorded, p *payload) []modelRow {
+	exists := len(rows) > 0
+	r := modelRow{n: o.version}
+	if exists {
+		r = rows[0]
+	}
+	r.revision = e.Revision
+	switch {
+	case e.Type == "Set" && p.Gone && exists:
+		return nil
+	case e.Type == "Set" && !p.Skip:
+		amount, isNumber := p.N.(float64)
+		if p.N == nil {
+			amount = 1
+		}
+		if r.failed == 0 && (isNumber || p.N == nil) {
+			r.n = r.n.(int) + int(amount)
+		} else {
+			r.n = nil
+			r.failed = 1
+		}
+	case !exists || r.note != nil:
+		return rows
+	case p.Note != nil:
+		r.note = *p.Note
+	}
+	return []modelRow{r}
+}
+
 // redefine changes the expressions of all views, or only their indexes.
 func (o *oracle) redefine() {
 	o.version += o.random.IntN(2)
@@ -111,6 +199,7 @@ func (o *oracle) redefine() {
 		add(topic+"_rows", topic, common+n)
 		add(topic+"_log", topic, common+"per_event: true, "+n)
 		add(topic+"_items", topic, common+fmt.Sprintf(`split: data.items, columns: {note: data.note, n: "index + int(item) + %d"}`, o.version))
+		add(topic+"_ruled", topic, fmt.Sprintf(oracleRules, o.version))
 	}
 	add("account_rows", "account", fmt.Sprintf(`with_state: true, delete: state.sum < 0, columns: {note: state.notes, n: "int(state.sum) + %d"}`, o.version))
 	o.apply(strings.Join(all, "\n---\n"))
@@ -125,26 +214,32 @@ func (o *oracle) stream() (topic, key string) {
 func (o *oracle) write(commits int) {
 	for range commits {
 		topic, key := o.stream()
-		note := func() string { return fmt.Sprintf("z%016x", o.random.Uint64()) }
 		if topic == "account" {
-			o.deposit(key, o.random.Int64N(20)-8, note())
-			continue
+			o.deposit(key, o.random.Int64N(20)-8, o.note())
+		} else {
+			o.putRandom(topic, key)
 		}
-		var payloads []string
-		for range 1 + o.random.IntN(3) {
-			p := payload{Gone: o.random.IntN(10) == 0, Skip: o.random.IntN(8) == 0, Pad: strings.Repeat(" ", 2000)}
-			if text := note(); o.random.IntN(3) > 0 {
-				p.Note = &text
-			}
-			p.N = []any{nil, "bad", o.random.IntN(100), o.random.IntN(100)}[o.random.IntN(4)]
-			if items := o.random.Perm(o.random.IntN(4)); o.random.IntN(2) == 0 {
-				p.Items = &items
-			}
-			data, _ := json.Marshal(p)
-			payloads = append(payloads, string(data))
-		}
-		o.put(topic, key, []string{"Set", "Set", "Set", "Other"}[o.random.IntN(4)], payloads...)
 	}
+}
+
+func (o *oracle) note() string { return fmt.Sprintf("z%016x", o.random.Uint64()) }
+
+// putRandom appends one commit.
+func (o *oracle) putRandom(topic, key string) {
+	var payloads []string
+	for range 1 + o.random.IntN(3) {
+		p := payload{Gone: o.random.IntN(10) == 0, Skip: o.random.IntN(8) == 0, Pad: strings.Repeat(" ", 2000)}
+		if text := o.note(); o.random.IntN(3) > 0 {
+			p.Note = &text
+		}
+		p.N = []any{nil, "bad", o.random.IntN(100), o.random.IntN(100)}[o.random.IntN(4)]
+		if items := o.random.Perm(o.random.IntN(4)); o.random.IntN(2) == 0 {
+			p.Items = &items
+		}
+		data, _ := json.Marshal(p)
+		payloads = append(payloads, string(data))
+	}
+	o.put(topic, key, []string{"Set", "Set", "Set", "Other"}[o.random.IntN(4)], payloads...)
 }
 
 func (o *oracle) read(topic string) (all []client.Recorded) {
@@ -336,10 +431,12 @@ type modelRow struct {
 // fold returns the rows of a topic's views.
 func (o *oracle) fold(topic string, events []client.Recorded) map[string][]string {
 	rows, log, items := map[string][]modelRow{}, map[string][]modelRow{}, map[string][]modelRow{}
+	ruled := map[string][]modelRow{}
 	states := map[string]account{}
 	for _, e := range events {
 		if e.Type == event.Tombstone {
 			rows[e.Key], log[e.Key], items[e.Key], states[e.Key] = nil, nil, nil, account{}
+			ruled[e.Key] = nil
 			continue
 		}
 		if topic == "account" {
@@ -354,6 +451,7 @@ func (o *oracle) fold(topic string, events []client.Recorded) map[string][]strin
 		}
 		var p payload
 		o.must(json.Unmarshal(e.Data, &p))
+		ruled[e.Key] = o.foldRules(ruled[e.Key], &e, &p)
 		if e.Type != "Set" || p.Skip {
 			continue
 		}
@@ -392,5 +490,7 @@ func (o *oracle) fold(topic string, events []client.Recorded) map[string][]strin
 	if topic == "account" {
 		return map[string][]string{"account_rows": format(rows)}
 	}
-	return map[string][]string{topic + "_rows": format(rows), topic + "_log": format(log), topic + "_items": format(items)}
+	return map[string][]string{
+		topic + "_rows": format(rows), topic + "_log": format(log), topic + "_items": format(items), topic + "_ruled": format(ruled),
+	}
 }

@@ -235,6 +235,7 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 			budget = maxBatchBytes
 		}
 		mapped := newMapper(m.plan)
+		mapped.assumeCleared(changes)
 		more, err := r.mapRecords(ctx, m, mapped, records, budget)
 		if err == nil && len(more) > 0 && needsSpace {
 			err = r.store.o.CheckSpace()

@@ -339,6 +339,11 @@ func (r *runner) mapRecords(ctx context.Context, m member, to *mapper, records [
 	if m.plan.withState {
 		return r.mapStates(ctx, m, to, records, budget)
 	}
+	if m.plan.folds() {
+		if err := r.loadRows(m.table, to, records, budget); err != nil {
+			return nil, err
+		}
+	}
 	changes := make([]change, 0, len(records))
 	for _, e := range records {
 		if c, ok := to.mapEvent(e); ok {

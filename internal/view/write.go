@@ -138,7 +138,9 @@ func (t *table) upsert(missing string) string {
 	}
 	p := t.plan
 	sql := "insert into " + t.name() + " values (?" + strings.Repeat(", ?", len(p.columns)-1) + ")"
-	if !p.perEvent && p.split == nil {
+	if p.folds() {
+		sql += " on conflict (key) do update set " + replaceColumns(p.columns)
+	} else if !p.perEvent && p.split == nil {
 		sql += " on conflict (key) do update set revision = excluded.revision, recorded = excluded.recorded"
 		resolved := map[string]any{"delete": nil}
 		for i, x := range p.values {
@@ -156,4 +158,13 @@ func (t *table) upsert(missing string) string {
 	}
 	t.upserts[missing] = sql
 	return sql
+}
+
+// replaceColumns returns the assignments of an upsert that sets each column after the key to its parameter.
+func replaceColumns(columns []Column) string {
+	var assignments []string
+	for i := 1; i < len(columns); i++ {
+		assignments = append(assignments, fmt.Sprintf("%s = ?%d", sqlite.Quote(columns[i].Name), i+1))
+	}
+	return strings.Join(assignments, ", ")
 }

@@ -1,0 +1,139 @@
+package apply
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// staleRowNotes warns about the rows and values that a view which treats events as patches may keep although they are
+// outdated. Its expressions are valid.
+func (c *expressions) staleRowNotes(v *resource.View) (notes []string) {
+	if len(v.Rules) > 0 || v.Captured || v.WithState || v.PerEvent {
+		return nil
+	}
+	if filters := c.filtersHidingDelete(v); filters != "" {
+		notes = append(notes, "warning: delete sees only the events that match "+filters+", so a row stays if its deleting "+
+			"event does not; make that event match, or use rules")
+	}
+	if v.Split != "" {
+		return notes
+	}
+	var stale []string
+	for _, name := range slices.Sorted(maps.Keys(v.Columns)) {
+		x, err := c.valuesOf(variables{}).Value(string(v.Columns[name].Value), name)
+		if err == nil && canGoStale(x) {
+			stale = append(stale, name)
+		}
+	}
+	if len(stale) > 0 {
+		notes = append(notes, "warning: a column that combines fields or reads a nested one keeps its old value if an event "+
+			"has only some of them ("+strings.Join(stale, ", ")+"); unless events always have all, use rules")
+	}
+	return notes
+}
+
+// filtersHidingDelete names the fields that may exclude an event for which delete is true. It returns "" if there are none.
+func (c *expressions) filtersHidingDelete(v *resource.View) string {
+	language := c.valuesOf(variables{})
+	deletes, err := language.Condition(string(v.Delete), "delete")
+	if err != nil { // there is none, or it applies to items
+		return ""
+	}
+	deleting := typesNamedBy(deletes)
+	var hiding []string
+	isUnlisted := func(name string) bool { return !slices.Contains(v.Types, name) }
+	mayDelete := func(name string) bool {
+		matches, known := evalForType(deletes, name)
+		return matches || !known
+	}
+	if len(v.Types) > 0 && (slices.ContainsFunc(deleting, isUnlisted) || !slices.ContainsFunc(v.Types, mayDelete)) {
+		hiding = append(hiding, "types")
+	}
+	where, err := language.Condition(string(v.Where), "where")
+	if err == nil && !admitsAll(where, deleting) {
+		hiding = append(hiding, "where")
+	}
+	return strings.Join(hiding, " and ")
+}
+
+// admitsAll reports whether a filter is certain to pass the deleting events of the streams that have rows. types lists the
+// types of those events, if they are known.
+func admitsAll(where *filter.Value, types []string) bool {
+	if same, _ := where.IsConstantPerStream(); same {
+		return true
+	}
+	isExcluded := func(name string) bool {
+		matches, known := evalForType(where, name)
+		return !matches || !known
+	}
+	return len(types) > 0 && !slices.ContainsFunc(types, isExcluded)
+}
+
+// typesNamedBy returns the strings in a condition that, as an event's type, do not make it false.
+func typesNamedBy(condition *filter.Value) (types []string) {
+	if !condition.Reads("type") {
+		return nil
+	}
+	_, isKnownForOthers := evalForType(condition, "")
+	for _, name := range condition.Strings() {
+		matches, known := evalForType(condition, name)
+		if matches || !known && isKnownForOthers {
+			types = append(types, name)
+		}
+	}
+	return types
+}
+
+// evalForType evaluates a condition for an event of a type. known is false if the result depends on more than the type.
+func evalForType(condition *filter.Value, name string) (matches, known bool) {
+	if slices.ContainsFunc(condition.Variables(), func(v string) bool { return v != "type" && v != "data" }) {
+		return false, false
+	}
+	if slices.ContainsFunc(condition.References("data"), isDecidedByAbsence) {
+		return false, false
+	}
+	var scope filter.Scope
+	event := eventwire.AppendEvent(nil, &eventwire.Event{Type: name, Data: []byte("{}")})
+	scope.Set(&eventwire.View{Type: []byte(name), Event: event}, nil)
+	result, err := condition.Eval(&scope)
+	return result.Text == "true", err == nil && result.Kind == filter.Bool
+}
+
+// isDecidedByAbsence reports whether a reference to the payload has a value even if an event has none.
+func isDecidedByAbsence(r filter.Reference) bool { return r.IsTest || len(r.Members) == 0 }
+
+// canGoStale reports whether an event can change what a column's expression reads and yet give it no value.
+func canGoStale(x *filter.Value) bool {
+	references := x.References("data")
+	isTested := func(r filter.Reference) bool {
+		return slices.ContainsFunc(references, func(test filter.Reference) bool {
+			return test.IsTest && slices.Equal(test.Members, r.Members)
+		})
+	}
+	fields := map[string]bool{}
+	isUnguarded := false
+	for _, r := range references {
+		if len(r.Members) == 0 || isOfCapturedRow(r) {
+			continue
+		}
+		fields[r.Members[0]] = true
+		if isTested(r) {
+			continue
+		}
+		if len(r.Members) > 1 {
+			return true
+		}
+		isUnguarded = true
+	}
+	return len(fields) > 1 && isUnguarded
+}
+
+// isOfCapturedRow reports whether a reference is to a part of a row event, which describes the whole row.
+func isOfCapturedRow(r filter.Reference) bool {
+	return len(r.Members) > 1 && (r.Members[0] == "after" || r.Members[0] == "key")
+}

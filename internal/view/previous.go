@@ -1,0 +1,188 @@
+package view
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// Rules and captured tables compute a row from its previous values. The mapper loads the rows that a batch needs, folds the
+// events in memory, and emits a whole row for each. It keeps the values in their stored forms, so that the results do not
+// depend on where batches end.
+
+// folds reports whether rows depend on their previous values.
+func (p *plan) folds() bool { return p.rules != nil }
+
+// needsRow reports whether the change of an event may depend on its stream's row.
+func (m *mapper) needsRow(r *record) bool { return len(m.rulesFor(r)) > 0 }
+
+// loadRows reads the rows that the changes of events depend on. It fails with errBatchTooLarge once they exceed budget.
+func (r *runner) loadRows(t *table, to *mapper, records []*record, budget int) error {
+	var keys []string
+	for _, e := range records {
+		_, known := to.rows[string(e.Key)]
+		if !known && to.needsRow(e) {
+			key := string(e.Key)
+			to.rows[key] = nil
+			keys = append(keys, key)
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	f := r.file
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t.dropped {
+		return nil
+	}
+	sql := "select * from " + t.name() + " where key = ?"
+	load := func() error {
+		for _, key := range keys {
+			if err := f.query(sql, to.addRow, key); err != nil {
+				return err
+			}
+			if to.bytes > budget {
+				return errBatchTooLarge
+			}
+		}
+		return nil
+	}
+	return f.transact(load, f.commit)
+}
+
+// addRow keeps the current row of a statement.
+func (m *mapper) addRow(from *sqlite.Stmt) error {
+	row := make([]any, len(m.columns))
+	for i := range row {
+		row[i] = from.Column(i).Any()
+		text, _ := row[i].(string)
+		m.bytes += valueOverhead + len(text)
+	}
+	key, _ := row[0].(string)
+	m.rows[key] = row
+	return nil
+}
+
+// assumeCleared makes the mapper ignore the stored rows of streams that pending changes clear.
+func (m *mapper) assumeCleared(pending []change) {
+	for i := range pending {
+		m.forgetRow(pending[i].key)
+	}
+}
+
+// forgetRow records that a stream has no row.
+func (m *mapper) forgetRow(key string) {
+	if m.folds() {
+		m.rows[key] = nil
+	}
+}
+
+// readRow sets m.before to a stream's row or, if it has none, to the initial values. It reports whether the row exists.
+func (m *mapper) readRow(key string) bool {
+	values := m.rows[key]
+	if values == nil {
+		m.before = previousRow{plan: m.plan, key: key, values: m.initial}
+		return false
+	}
+	m.before = previousRow{plan: m.plan, key: key, values: values}
+	if encoded, hasError := values[len(values)-1].(string); hasError {
+		_ = json.Unmarshal([]byte(encoded), &m.before.problems) // errorValue has written it
+	}
+	return true
+}
+
+// copyRow returns a row for the current event with the values of m.before.
+func (m *mapper) copyRow(key string) []any {
+	row := m.builtinValues(key, nil)
+	copy(row[m.builtins:], m.before.values[m.builtins:])
+	return row
+}
+
+// keepRow sets c to the values of m.before, with other errors.
+func (m *mapper) keepRow(c *change, problems map[string]string) {
+	m.writeRow(c, m.copyRow(c.key), problems)
+}
+
+// writeRow sets c to replace the stream's row.
+func (m *mapper) writeRow(c *change, row []any, problems map[string]string) {
+	row[len(row)-1] = m.errorValue(problems)
+	c.rows = [][]any{row}
+	m.rows[c.key] = row
+}
+
+// deleteRow sets c to delete the stream's row.
+func (m *mapper) deleteRow(c *change) {
+	c.clear = true
+	m.forgetRow(c.key)
+}
+
+// previousRow is a row before an event. It implements filter.Row.
+type previousRow struct {
+	*plan
+	key      string
+	values   []any
+	problems map[string]string // the contents of _error
+	// readFailed is set when an expression reads a column that has an error.
+	readFailed bool
+}
+
+// Names returns the names of the columns, except _error.
+func (r *previousRow) Names() []string { return r.columnNames }
+
+// Column returns the value of a column. One with an error is unknown, not NULL, so reading it fails.
+func (r *previousRow) Column(name string) (filter.Result, error) {
+	i, exists := r.columnIndex[name]
+	_, failed := r.problems[name]
+	switch {
+	case !exists:
+		return filter.Result{}, nil
+	case failed:
+		r.readFailed = true
+		return filter.Result{}, fmt.Errorf("row.%s is unknown because of an earlier error", name)
+	case i == 0:
+		return filter.Result{Kind: filter.Text, Text: r.key}, nil
+	}
+	return resultOf(r.values[i], r.columns[i].Type), nil
+}
+
+// resultOf reverses convert for a column that has a type. It accepts what convert returns and what SQLite does.
+func resultOf(stored any, columnType string) filter.Result {
+	switch v := stored.(type) {
+	case bool:
+		return filter.Result{Kind: filter.Bool, Text: strconv.FormatBool(v)}
+	case uint64:
+		return filter.IntResult(int64(v))
+	case int64:
+		if columnType == "boolean" {
+			return resultOf(v != 0, columnType)
+		}
+		return filter.IntResult(v)
+	case float64:
+		if v == 0 { // SQLite does not keep the sign
+			v = 0
+		}
+		encoded, _ := json.Marshal(v) // it is finite
+		return filter.Result{Kind: filter.Number, Computed: true, Text: string(encoded)}
+	case string:
+		return resultOfText(v, columnType)
+	}
+	return filter.Result{Kind: filter.Null}
+}
+
+func resultOfText(stored, columnType string) filter.Result {
+	switch columnType {
+	case "decimal":
+		return filter.Result{Kind: filter.Number, Computed: true, Text: stored}
+	case "json":
+		return filter.Result{Kind: filter.JSON, Text: stored}
+	case "timestamp":
+		t, _ := sqlite.ParseTimestamp(stored)
+		return filter.Result{Kind: filter.Time, Text: t.Format(time.RFC3339Nano)}
+	}
+	return filter.Result{Kind: filter.Text, Text: stored}
+}

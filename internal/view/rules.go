@@ -1,0 +1,160 @@
+package view
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+var ruleLanguage = sync.OnceValue(filter.NewRuleValues)
+
+// rule is a compiled resource.ViewRule.
+type rule struct {
+	types          [][]byte
+	where          *expression // nil if there is no condition
+	create, delete bool
+	set            []setter
+}
+
+// setter computes one column.
+type setter struct {
+	*expression
+	column   int // in plan.columns
+	readsRow bool
+}
+
+// compileRules adds the columns and rules of a view that has rules.
+func (p *plan) compileRules(v *resource.View) error {
+	p.initial = make([]any, p.builtins)
+	for _, name := range slices.Sorted(maps.Keys(v.Columns)) {
+		c := v.Columns[name]
+		initial, err := convert(filter.JSONResult(c.Initial), c.Type)
+		if err != nil {
+			return fmt.Errorf("columns.%s.initial: %w", name, err)
+		}
+		p.columns = append(p.columns, Column{name, c.Type})
+		p.initial = append(p.initial, initial)
+	}
+	p.initial = append(p.initial, nil) // _error
+	p.indexColumns()
+	for i := range v.Rules {
+		compiled, err := p.compileRule(&v.Rules[i], fmt.Sprintf("rules[%d]", i))
+		if err != nil {
+			return err
+		}
+		p.rules = append(p.rules, compiled)
+	}
+	return nil
+}
+
+func (p *plan) compileRule(r *resource.ViewRule, field string) (compiled *rule, err error) {
+	compiled = &rule{types: toBytes(r.Types), create: r.Create, delete: r.Delete}
+	compiled.where, err = p.add(ruleLanguage().Condition, field+".where", field+".where", r.Where)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Set)) {
+		x, err := p.add(ruleLanguage().Value, name, field+".set."+name, r.Set[name])
+		if err != nil {
+			return nil, err
+		}
+		column, exists := p.columnIndex[name]
+		if x == nil || !exists {
+			return nil, fmt.Errorf("%s.set.%s needs an expression and a column", field, name)
+		}
+		compiled.set = append(compiled.set, setter{x, column, len(x.References("row")) > 0})
+	}
+	return compiled, nil
+}
+
+// rulesFor returns the rules that list the type of an event.
+func (m *mapper) rulesFor(r *record) []*rule {
+	found, known := m.rulesByType[string(r.Type)]
+	if known {
+		return found
+	}
+	for _, candidate := range m.rules {
+		if len(candidate.types) == 0 || m.schemas.HasType(&r.View, candidate.types) {
+			found = append(found, candidate)
+		}
+	}
+	m.rulesByType[string(r.Type)] = found
+	return found
+}
+
+// applyRules sets c to the effect of the first rule that matches an event. It reports false if no rule lists the event's
+// type. Otherwise, the event is a source even if it has no effect, because it may gain one when an earlier event is removed.
+func (m *mapper) applyRules(c *change, r *record) bool {
+	candidates := m.rulesFor(r)
+	if len(candidates) == 0 {
+		return false
+	}
+	m.setEvent(r)
+	exists := m.readRow(c.key)
+	m.scope.SetRow(&m.before)
+	for _, candidate := range candidates {
+		if !exists && !candidate.create {
+			continue
+		}
+		matches, err := m.matches(candidate)
+		switch {
+		case err != nil && exists: // the event may have changed any column, so the error stays until the row is deleted
+			m.keepRow(c, candidate.where.report(m.before.problems, err))
+		case err != nil:
+			m.Unmatched++
+		case !matches:
+			continue
+		case candidate.delete:
+			m.deleteRow(c)
+		default:
+			m.setColumns(c, candidate)
+		}
+		break
+	}
+	return true
+}
+
+// matches evaluates the condition of a rule.
+func (m *mapper) matches(r *rule) (bool, error) {
+	if r.where == nil {
+		return true, nil
+	}
+	return m.isTrue(r.where)
+}
+
+// setColumns sets c to the row that results from a rule. All expressions read the row from before the event.
+func (m *mapper) setColumns(c *change, r *rule) {
+	row := m.copyRow(c.key)
+	problems := maps.Clone(m.before.problems)
+	for _, x := range r.set {
+		m.before.readFailed = false
+		stored, err := m.evalSetter(x)
+		row[x.column] = stored
+		_, hadError := problems[x.name]
+		switch {
+		case err == nil:
+			delete(problems, x.name)
+		case !hadError || !m.before.readFailed: // otherwise, the earlier error names the cause
+			problems = x.report(problems, err)
+		}
+	}
+	m.writeRow(c, row, problems)
+}
+
+// evalSetter returns the stored form of a column's new value.
+func (m *mapper) evalSetter(x setter) (any, error) {
+	value, err := m.eval(x.expression)
+	if err != nil {
+		return nil, err
+	}
+	if value.Kind == filter.None && x.readsRow { // NULL would silently discard what earlier events have contributed
+		return nil, fmt.Errorf("%s reads a field that is missing at revision %d; test for it with has()",
+			x.Field(), m.view.Revision)
+	}
+	m.bytes += len(value.Text)
+	return convert(value, m.columns[x.column].Type)
+}
