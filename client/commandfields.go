@@ -43,7 +43,7 @@ type jsonShape struct {
 	items   *jsonShape            // of a slice or an array
 }
 
-// commandFieldsOf returns the fields of a command type, or nil if they cannot be listed.
+// commandFieldsOf returns the fields of a command or event type, or nil if they cannot be listed.
 func commandFieldsOf(c *valueCodec) *commandFields {
 	switch {
 	case c.encoding == asProtobuf: // the server reads the descriptor

@@ -299,12 +299,28 @@ func (m *model[S, C, E]) describe() *gestav1.EntityKind {
 		k.Commands = append(k.Commands, c)
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.events)) {
-		e := &gestav1.EventType{Name: name, Versions: slices.Sorted(maps.Keys(m.events[name]))}
-		e.Type = m.events[name][slices.Max(e.Versions)].name()
-		k.Events = append(k.Events, e)
+		k.Events = append(k.Events, describeEvent(name, m.events[name]))
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.Ignored)) {
 		k.Ignored = append(k.Ignored, &gestav1.EventType{Name: name, Versions: m.Ignored[name]})
 	}
 	return k
+}
+
+// describeEvent returns the declaration of an event type, with the fields of the versions that can list them.
+func describeEvent(name string, versions map[uint32]*valueCodec) *gestav1.EventType {
+	e := &gestav1.EventType{Name: name, Versions: slices.Sorted(maps.Keys(versions))}
+	e.Type = versions[slices.Max(e.Versions)].name()
+	e.Fields = map[uint32]*gestav1.CommandFields{}
+	for version, codec := range versions {
+		fields := commandFieldsOf(codec)
+		if fields == nil {
+			continue
+		}
+		if codec.name() != e.Type {
+			fields.declared.Type = codec.name()
+		}
+		e.Fields[version] = fields.declared
+	}
+	return e
 }

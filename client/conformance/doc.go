@@ -12,7 +12,8 @@
 //	# …           a comment
 //	requires NAME skips the script unless the handler's Hello declares the command NAME
 //	sends KIND    fails the script unless the handler's Hello lists KIND in sends
-//	fields NAME … fails the script unless the command NAME declares exactly these paths, apart from _gesta_ names
+//	fields NAME … fails the script unless the command NAME declares exactly these paths, apart from _gesta_ names;
+//	              a NAME of the form TYPE/VERSION selects an event
 //	> FRAME       sends a ServerFrame, written as JSON
 //	< RESULT      waits for the Result with this task_id, which must match
 //	credit N      waits until the handler has granted exactly N credits in addition to those in its Hello

@@ -23,7 +23,7 @@ type Script struct {
 	steps    []step
 	requires []string   // the optional commands that the script uses
 	sends    []string   // the kinds that the script's actions address
-	fields   [][]string // each has a command's name, followed by the paths that it must declare
+	fields   [][]string // each has a command's name or an event's TYPE/VERSION, followed by the paths that it must declare
 }
 
 type step struct {

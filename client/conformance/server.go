@@ -209,32 +209,38 @@ func (s *Script) checkSends(h *gestav1.Hello) error {
 	return nil
 }
 
-// checkFields returns an error if the handler does not declare exactly the command fields that the script lists.
+// checkFields returns an error if the handler does not declare exactly the fields that the script lists.
 func (s *Script) checkFields(h *gestav1.Hello) error {
 	for _, words := range s.fields {
 		want := slices.Sorted(slices.Values(words[1:]))
 		got, declared := declaredPaths(h, words[0])
 		if !declared {
-			return fmt.Errorf("%s: the handler does not declare the fields of command %s", s.Name, words[0])
+			return fmt.Errorf("%s: the handler does not declare the fields of %s", s.Name, words[0])
 		}
 		if !slices.Equal(got, want) {
-			return fmt.Errorf("%s: command %s declares the fields %q, want %q", s.Name, words[0], got, want)
+			return fmt.Errorf("%s: %s declares the fields %q, want %q", s.Name, words[0], got, want)
 		}
 	}
 	return nil
 }
 
-// declaredPaths returns the sorted paths of a command's fields, without the names that are reserved for SDKs.
-func declaredPaths(h *gestav1.Hello, command string) (paths []string, declared bool) {
+// declaredPaths returns the sorted paths of the fields of a command or of an event's TYPE/VERSION, without the names that
+// are reserved for SDKs.
+func declaredPaths(h *gestav1.Hello, name string) (paths []string, declared bool) {
+	byName := map[string]*gestav1.CommandFields{}
 	for _, k := range h.GetKinds() {
 		for _, c := range k.GetCommands() {
-			if c.GetName() == command && c.GetFields() != nil {
-				paths = slices.Sorted(slices.Values(c.GetFields().GetPaths()))
-				return slices.DeleteFunc(paths, func(path string) bool { return strings.Contains(path, "_gesta_") }), true
+			byName[c.GetName()] = cmp.Or(byName[c.GetName()], c.GetFields())
+		}
+		for _, e := range k.GetEvents() {
+			for version, fields := range e.GetFields() {
+				event := fmt.Sprintf("%s/%d", e.GetName(), version)
+				byName[event] = cmp.Or(byName[event], fields)
 			}
 		}
 	}
-	return nil, false
+	paths = slices.Sorted(slices.Values(byName[name].GetPaths()))
+	return slices.DeleteFunc(paths, func(path string) bool { return strings.Contains(path, "_gesta_") }), byName[name] != nil
 }
 
 // declares reports whether one of the handler's kinds lists a command.

@@ -168,10 +168,15 @@ func (d *Dispatcher) DeploymentChanged() <-chan struct{} {
 
 // RollbackLimits describes what prevents a rollback to an attached build, for the kinds in which something does.
 func (d *Dispatcher) RollbackLimits() map[string][]string {
+	return d.describeFleets((*fleet).rollbackLimits)
+}
+
+// describeFleets returns the result of describe for each kind for which it is not nil.
+func (d *Dispatcher) describeFleets(describe func(*fleet) []string) map[string][]string {
 	byKind := map[string][]string{}
 	for kind, f := range d.core.directory.current.Load().byKind {
-		if limits := f.rollbackLimits(); limits != nil {
-			byKind[kind] = limits
+		if descriptions := describe(f); descriptions != nil {
+			byKind[kind] = descriptions
 		}
 	}
 	return byKind

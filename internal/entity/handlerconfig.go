@@ -1,6 +1,8 @@
 package entity
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,6 +94,8 @@ type CommandType struct {
 type EventType struct {
 	Versions []uint32 `json:"versions"`
 	Type     string   `json:"-"`
+	// Fields has the fields of the versions for which the handler declares them.
+	Fields map[uint32]*fields.Set `json:"fields,omitempty"`
 }
 
 // producesState reports whether s is not nil and has the state type and version that the handler produces.
@@ -209,13 +213,13 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 		if err := checkDeclaredName(field+".commands", c.GetName(), twice, nil); err != nil {
 			return err
 		}
-		declared, err := k.readFields(c)
+		declared, err := k.readFields(c.Fields, c.Type)
 		if err != nil {
 			return invalidField(field+".commands["+strconv.Itoa(i)+"].fields", "%v", err)
 		}
 		k.Commands[c.Name] = CommandType{Type: c.Type, ReplyType: c.ReplyType, Fields: declared}
 	}
-	for _, e := range m.Events {
+	for i, e := range m.Events {
 		if k.Events == nil {
 			k.Events = map[string]EventType{}
 		}
@@ -223,13 +227,35 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 		if err := checkDeclaredName(field+".events", e.GetName(), twice, e.GetVersions()); err != nil {
 			return err
 		}
-		t := EventType{Versions: e.Versions, Type: e.Type}
-		if len(t.Versions) == 0 {
-			t.Versions = []uint32{0}
+		t, err := k.readEventType(e, field+".events["+strconv.Itoa(i)+"]")
+		if err != nil {
+			return err
 		}
 		k.Events[e.Name] = t
 	}
 	return k.readIgnored(m.Ignored, field+".ignored")
+}
+
+// readEventType validates the fields that an event declares, and fills in its default version. field is its path, for
+// errors.
+func (k *KindConfig) readEventType(e *gestav1.EventType, field string) (EventType, error) {
+	t := EventType{Versions: e.Versions, Type: e.Type, Fields: map[uint32]*fields.Set{}}
+	if len(t.Versions) == 0 {
+		t.Versions = []uint32{0}
+	}
+	for _, version := range slices.Sorted(maps.Keys(e.Fields)) {
+		if !slices.Contains(t.Versions, version) {
+			return t, invalidField(field+".fields", "contains version %d, which is not in versions", version)
+		}
+		declared, err := k.readFields(e.Fields[version], e.Type)
+		if err != nil {
+			return t, invalidField(field+".fields["+strconv.Itoa(int(version))+"]", "%v", err)
+		}
+		if declared != nil {
+			t.Fields[version] = declared
+		}
+	}
+	return t, nil
 }
 
 // checkDeclaredName validates an entry of a list of commands or events. twice is true if an earlier one has its name.
@@ -247,16 +273,16 @@ func checkDeclaredName(field, name string, twice bool, versions []uint32) error 
 	return nil
 }
 
-// readFields returns the fields that a command declares, or nil. Those of a described Protobuf message come from its
-// descriptor, because a binary payload has no names.
-func (k *KindConfig) readFields(c *gestav1.CommandType) (*fields.Set, error) {
-	if c.Fields == nil {
+// readFields returns the fields that a command or an event of type typ declares, or nil. Those of a described Protobuf
+// message come from its descriptor, because a binary payload has no names.
+func (k *KindConfig) readFields(declared *gestav1.CommandFields, typ string) (*fields.Set, error) {
+	if declared == nil {
 		return nil, nil
 	}
-	if message, described := k.Schema.Message(c.Type); described {
+	if message, described := k.Schema.Message(cmp.Or(declared.Type, typ)); described {
 		return fields.FromMessage(message.Descriptor()), nil
 	}
-	return fields.Parse(c.Fields.Paths, c.Fields.IgnoreCase)
+	return fields.Parse(declared.Paths, declared.IgnoreCase)
 }
 
 // readIgnored validates the event types that the handler skips, and copies them into k. k.Events must already be set.

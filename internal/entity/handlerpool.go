@@ -58,6 +58,7 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		k.crashedAt, k.failedTrials = time.Time{}, 0
 		p.rebalance(k)
 		p.warnRollbackLimits(b)
+		p.warnEventFieldConflicts(b)
 	}
 	p.attachments = append(p.attachments, a)
 	p.cfg.Logger.Info("handler attached", "service", h.Service, "build", h.Build, "process", a.name, "kinds", len(h.Kinds))

@@ -35,7 +35,7 @@ func newProfile(k *KindConfig) *profile {
 		p.Events = map[string]EventType{}
 	}
 	for name, e := range k.Events {
-		p.Events[name] = EventType{Versions: slices.Sorted(slices.Values(e.Versions))}
+		p.Events[name] = EventType{Versions: slices.Sorted(slices.Values(e.Versions)), Fields: e.Fields}
 	}
 	for name, versions := range k.Ignored {
 		p.Ignored[name] = slices.Sorted(slices.Values(versions))

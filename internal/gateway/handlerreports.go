@@ -157,3 +157,8 @@ func (er *entityRouter) DeploymentChanged() <-chan struct{} { return er.dispatch
 
 // RollbackLimits describes what prevents a rollback to an attached build, by kind. Entities must be enabled.
 func (er *entityRouter) RollbackLimits() map[string][]string { return er.dispatcher.RollbackLimits() }
+
+// EventFieldConflicts describes the fields of events that attached builds ignore, by kind. Entities must be enabled.
+func (er *entityRouter) EventFieldConflicts() map[string][]string {
+	return er.dispatcher.EventFieldConflicts()
+}

@@ -65,6 +65,7 @@ const (
 	TimersPaused             Code = "timers_paused"
 	HandlerFailing           Code = "handler_failing"
 	CommandFieldDropped      Code = "command_field_dropped"
+	EventFieldIgnored        Code = "event_field_ignored"
 	RollbackLimited          Code = "rollback_limited"
 	CommandsMissing          Code = "commands_missing"
 	SchemaViolated           Code = "schema_violated"
@@ -136,6 +137,7 @@ var catalog = map[Code]Definition{
 	TimersPaused:             {"cluster", Warning, "run gesta timers resume"},
 	HandlerFailing:           {"entity", Error, "see the handler's log, and correct it or roll it back"},
 	CommandFieldDropped:      {"entity", Warning, "deploy a build that declares the field, or stop sending it; set the kind option strict to make such commands fail"},
+	EventFieldIgnored:        {"entity", Warning, "if fold uses the field, add a version of the event instead of changing it, and increase the state version"},
 	RollbackLimited:          {"entity", Warning, "keep a build attached that reads these events; deploy a build that reads an event before one that writes it"},
 	CommandsMissing:          {"entity", Warning, "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"},
 	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},

@@ -55,6 +55,15 @@ func (n *Node) rollbackProblems() (problems []health.Problem) {
 	return problems
 }
 
+// eventFieldProblems reports the kinds whose attached builds declare different fields for one version of an event.
+func (n *Node) eventFieldProblems() (problems []health.Problem) {
+	for kind, conflicts := range n.gateway.EventFieldConflicts() {
+		cause := "the attached builds of " + kind + " disagree about the fields of an event: " + strings.Join(conflicts, "; ")
+		problems = append(problems, health.Problem{Code: health.EventFieldIgnored, Subject: kind, Cause: cause})
+	}
+	return problems
+}
+
 // droppedFieldWindow is how long a dropped field is reported.
 const droppedFieldWindow = 10 * time.Minute
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/client"
 )
@@ -174,19 +175,15 @@ func attachShortcut(d *tillRollout, _ *tillRelease, c guideChange) string {
 	return d.refusal(err)
 }
 
-// extendEventInPlace has version 1 take a snapshot after an event with a field that it does not know.
 func extendEventInPlace(d *tillRollout, v1 *tillRelease, _ guideChange) string {
-	v2 := d.start(newTillBuild(withCommand("Pay", "price", "fee"), withEvent(paidEvent, "price", "tip", "fee")))
-	noError(d.t, d.send(v2.tillBuild, "a", "Pay", nil))
-	for range d.snapshotEvery {
-		noError(d.t, d.send(v1.tillBuild, "a", "Pay", nil))
+	d.start(newTillBuild(withEvent(paidEvent, "price", "tip", "fee")))
+	report := d.awaitProblem("event_field_ignored")
+	if !strings.Contains(report, "ignores fee of Paid version 0") {
+		d.t.Errorf("the problem does not name the field:\n%s", report)
 	}
 	v1.stopHandlers()
-	out, code := d.gesta(nil, "entities", "verify", d.kind)
-	if code != 1 {
-		d.t.Errorf("entities verify exits with %d:\n%s", code, out)
-	}
-	return out
+	d.nodes[0].Await("the problem clears", func() bool { return !strings.Contains(d.problems(), "event_field_ignored") })
+	return report
 }
 
 func keepStateVersion(d *tillRollout, v1 *tillRelease, c guideChange) string {

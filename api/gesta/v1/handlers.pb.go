@@ -322,7 +322,9 @@ type CheckBuildRequest struct {
 	// The service, as in Hello. It is used in messages.
 	Service string `protobuf:"bytes,3,opt,name=service,proto3" json:"service,omitempty"`
 	// The build version, as in Hello. It is used in messages.
-	Build         string `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`
+	Build string `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`
+	// The Protobuf descriptors, as in Hello.
+	Descriptors   []byte `protobuf:"bytes,5,opt,name=descriptors,proto3" json:"descriptors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -385,6 +387,13 @@ func (x *CheckBuildRequest) GetBuild() string {
 	return ""
 }
 
+func (x *CheckBuildRequest) GetDescriptors() []byte {
+	if x != nil {
+		return x.Descriptors
+	}
+	return nil
+}
+
 // CheckBuildResponse describes the consequences of attaching a build.
 type CheckBuildResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -396,8 +405,14 @@ type CheckBuildResponse struct {
 	StateVersions []uint32 `protobuf:"varint,3,rep,packed,name=state_versions,json=stateVersions,proto3" json:"state_versions,omitempty"`
 	// Descriptions of the events that the build may write and an attached build cannot read.
 	RollbackLimits []string `protobuf:"bytes,4,rep,name=rollback_limits,json=rollbackLimits,proto3" json:"rollback_limits,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Descriptions of the event fields that only this build or only an attached build declares.
+	IgnoredEventFields []string `protobuf:"bytes,5,rep,name=ignored_event_fields,json=ignoredEventFields,proto3" json:"ignored_event_fields,omitempty"`
+	// The command fields that an attached build declares and this build does not.
+	RemovedFields []*UnacceptedCommand `protobuf:"bytes,6,rep,name=removed_fields,json=removedFields,proto3" json:"removed_fields,omitempty"`
+	// The commands of pending timers and undelivered actions that the build lacks, or of which it would drop a field.
+	Pending       []*UnacceptedCommand `protobuf:"bytes,7,rep,name=pending,proto3" json:"pending,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CheckBuildResponse) Reset() {
@@ -458,6 +473,82 @@ func (x *CheckBuildResponse) GetRollbackLimits() []string {
 	return nil
 }
 
+func (x *CheckBuildResponse) GetIgnoredEventFields() []string {
+	if x != nil {
+		return x.IgnoredEventFields
+	}
+	return nil
+}
+
+func (x *CheckBuildResponse) GetRemovedFields() []*UnacceptedCommand {
+	if x != nil {
+		return x.RemovedFields
+	}
+	return nil
+}
+
+func (x *CheckBuildResponse) GetPending() []*UnacceptedCommand {
+	if x != nil {
+		return x.Pending
+	}
+	return nil
+}
+
+// UnacceptedCommand is a command, or a field of one, that a build does not declare.
+type UnacceptedCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the command.
+	Command string `protobuf:"bytes,1,opt,name=command,proto3" json:"command,omitempty"`
+	// The path of the field. Empty if the build lacks the whole command.
+	Field         string `protobuf:"bytes,2,opt,name=field,proto3" json:"field,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnacceptedCommand) Reset() {
+	*x = UnacceptedCommand{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnacceptedCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnacceptedCommand) ProtoMessage() {}
+
+func (x *UnacceptedCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnacceptedCommand.ProtoReflect.Descriptor instead.
+func (*UnacceptedCommand) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *UnacceptedCommand) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *UnacceptedCommand) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
+}
+
 // LoadRequest selects a part of an entity's history.
 type LoadRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -482,7 +573,7 @@ type LoadRequest struct {
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -494,7 +585,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -507,7 +598,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *LoadRequest) GetKind() string {
@@ -567,7 +658,8 @@ type LoadResponse struct {
 	Task *Task `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
 	// The first event of this part that the build cannot read, if any. The task then ends before it.
 	Unreadable *UnreadableEvent `protobuf:"bytes,2,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
-	// The attached build's state at the task's revision, as JSON if it can be converted.
+	// The attached build's state at the task's revision, as JSON if it can be converted. It is built on the snapshot that
+	// commands use, even if that is stale.
 	ServedState *EntityState `protobuf:"bytes,3,opt,name=served_state,json=servedState,proto3" json:"served_state,omitempty"`
 	// Set instead of served_state if the attached build fails on this entity.
 	ServedError   string `protobuf:"bytes,4,opt,name=served_error,json=servedError,proto3" json:"served_error,omitempty"`
@@ -577,7 +669,7 @@ type LoadResponse struct {
 
 func (x *LoadResponse) Reset() {
 	*x = LoadResponse{}
-	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -589,7 +681,7 @@ func (x *LoadResponse) String() string {
 func (*LoadResponse) ProtoMessage() {}
 
 func (x *LoadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -602,7 +694,7 @@ func (x *LoadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadResponse.ProtoReflect.Descriptor instead.
 func (*LoadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LoadResponse) GetTask() *Task {
@@ -651,7 +743,7 @@ type UnreadableEvent struct {
 
 func (x *UnreadableEvent) Reset() {
 	*x = UnreadableEvent{}
-	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -663,7 +755,7 @@ func (x *UnreadableEvent) String() string {
 func (*UnreadableEvent) ProtoMessage() {}
 
 func (x *UnreadableEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -676,7 +768,7 @@ func (x *UnreadableEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreadableEvent.ProtoReflect.Descriptor instead.
 func (*UnreadableEvent) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *UnreadableEvent) GetType() string {
@@ -734,17 +826,24 @@ const file_gesta_v1_handlers_proto_rawDesc = "" +
 	"\vstate_reads\x18\b \x03(\rR\n" +
 	"stateReads\x12+\n" +
 	"\x06events\x18\t \x03(\v2\x13.gesta.v1.EventTypeR\x06eventsB\x10\n" +
-	"\x0e_state_version\"\x8f\x01\n" +
+	"\x0e_state_version\"\xb1\x01\n" +
 	"\x11CheckBuildRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x126\n" +
 	"\vdeclaration\x18\x02 \x01(\v2\x14.gesta.v1.EntityKindR\vdeclaration\x12\x18\n" +
 	"\aservice\x18\x03 \x01(\tR\aservice\x12\x14\n" +
-	"\x05build\x18\x04 \x01(\tR\x05build\"\x9a\x01\n" +
+	"\x05build\x18\x04 \x01(\tR\x05build\x12 \n" +
+	"\vdescriptors\x18\x05 \x01(\fR\vdescriptors\"\xc7\x02\n" +
 	"\x12CheckBuildResponse\x12\x1a\n" +
 	"\bscanning\x18\x01 \x01(\bR\bscanning\x12\x18\n" +
 	"\arefusal\x18\x02 \x01(\tR\arefusal\x12%\n" +
 	"\x0estate_versions\x18\x03 \x03(\rR\rstateVersions\x12'\n" +
-	"\x0frollback_limits\x18\x04 \x03(\tR\x0erollbackLimits\"\xea\x01\n" +
+	"\x0frollback_limits\x18\x04 \x03(\tR\x0erollbackLimits\x120\n" +
+	"\x14ignored_event_fields\x18\x05 \x03(\tR\x12ignoredEventFields\x12B\n" +
+	"\x0eremoved_fields\x18\x06 \x03(\v2\x1b.gesta.v1.UnacceptedCommandR\rremovedFields\x125\n" +
+	"\apending\x18\a \x03(\v2\x1b.gesta.v1.UnacceptedCommandR\apending\"C\n" +
+	"\x11UnacceptedCommand\x12\x18\n" +
+	"\acommand\x18\x01 \x01(\tR\acommand\x12\x14\n" +
+	"\x05field\x18\x02 \x01(\tR\x05field\"\xea\x01\n" +
 	"\vLoadRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x126\n" +
@@ -785,7 +884,7 @@ func file_gesta_v1_handlers_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_handlers_proto_rawDescData
 }
 
-var file_gesta_v1_handlers_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_gesta_v1_handlers_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_gesta_v1_handlers_proto_goTypes = []any{
 	(*ListKindsRequest)(nil),   // 0: gesta.v1.ListKindsRequest
 	(*ListKindsResponse)(nil),  // 1: gesta.v1.ListKindsResponse
@@ -793,34 +892,37 @@ var file_gesta_v1_handlers_proto_goTypes = []any{
 	(*AttachedHandler)(nil),    // 3: gesta.v1.AttachedHandler
 	(*CheckBuildRequest)(nil),  // 4: gesta.v1.CheckBuildRequest
 	(*CheckBuildResponse)(nil), // 5: gesta.v1.CheckBuildResponse
-	(*LoadRequest)(nil),        // 6: gesta.v1.LoadRequest
-	(*LoadResponse)(nil),       // 7: gesta.v1.LoadResponse
-	(*UnreadableEvent)(nil),    // 8: gesta.v1.UnreadableEvent
-	(*EventType)(nil),          // 9: gesta.v1.EventType
-	(*EntityKind)(nil),         // 10: gesta.v1.EntityKind
-	(*Task)(nil),               // 11: gesta.v1.Task
-	(*EntityState)(nil),        // 12: gesta.v1.EntityState
+	(*UnacceptedCommand)(nil),  // 6: gesta.v1.UnacceptedCommand
+	(*LoadRequest)(nil),        // 7: gesta.v1.LoadRequest
+	(*LoadResponse)(nil),       // 8: gesta.v1.LoadResponse
+	(*UnreadableEvent)(nil),    // 9: gesta.v1.UnreadableEvent
+	(*EventType)(nil),          // 10: gesta.v1.EventType
+	(*EntityKind)(nil),         // 11: gesta.v1.EntityKind
+	(*Task)(nil),               // 12: gesta.v1.Task
+	(*EntityState)(nil),        // 13: gesta.v1.EntityState
 }
 var file_gesta_v1_handlers_proto_depIdxs = []int32{
 	2,  // 0: gesta.v1.ListKindsResponse.kinds:type_name -> gesta.v1.ServedKind
 	3,  // 1: gesta.v1.ServedKind.handlers:type_name -> gesta.v1.AttachedHandler
-	9,  // 2: gesta.v1.AttachedHandler.events:type_name -> gesta.v1.EventType
-	10, // 3: gesta.v1.CheckBuildRequest.declaration:type_name -> gesta.v1.EntityKind
-	10, // 4: gesta.v1.LoadRequest.declaration:type_name -> gesta.v1.EntityKind
-	11, // 5: gesta.v1.LoadResponse.task:type_name -> gesta.v1.Task
-	8,  // 6: gesta.v1.LoadResponse.unreadable:type_name -> gesta.v1.UnreadableEvent
-	12, // 7: gesta.v1.LoadResponse.served_state:type_name -> gesta.v1.EntityState
-	0,  // 8: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
-	4,  // 9: gesta.v1.Handlers.CheckBuild:input_type -> gesta.v1.CheckBuildRequest
-	6,  // 10: gesta.v1.Handlers.Load:input_type -> gesta.v1.LoadRequest
-	1,  // 11: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
-	5,  // 12: gesta.v1.Handlers.CheckBuild:output_type -> gesta.v1.CheckBuildResponse
-	7,  // 13: gesta.v1.Handlers.Load:output_type -> gesta.v1.LoadResponse
-	11, // [11:14] is the sub-list for method output_type
-	8,  // [8:11] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	10, // 2: gesta.v1.AttachedHandler.events:type_name -> gesta.v1.EventType
+	11, // 3: gesta.v1.CheckBuildRequest.declaration:type_name -> gesta.v1.EntityKind
+	6,  // 4: gesta.v1.CheckBuildResponse.removed_fields:type_name -> gesta.v1.UnacceptedCommand
+	6,  // 5: gesta.v1.CheckBuildResponse.pending:type_name -> gesta.v1.UnacceptedCommand
+	11, // 6: gesta.v1.LoadRequest.declaration:type_name -> gesta.v1.EntityKind
+	12, // 7: gesta.v1.LoadResponse.task:type_name -> gesta.v1.Task
+	9,  // 8: gesta.v1.LoadResponse.unreadable:type_name -> gesta.v1.UnreadableEvent
+	13, // 9: gesta.v1.LoadResponse.served_state:type_name -> gesta.v1.EntityState
+	0,  // 10: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
+	4,  // 11: gesta.v1.Handlers.CheckBuild:input_type -> gesta.v1.CheckBuildRequest
+	7,  // 12: gesta.v1.Handlers.Load:input_type -> gesta.v1.LoadRequest
+	1,  // 13: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
+	5,  // 14: gesta.v1.Handlers.CheckBuild:output_type -> gesta.v1.CheckBuildResponse
+	8,  // 15: gesta.v1.Handlers.Load:output_type -> gesta.v1.LoadResponse
+	13, // [13:16] is the sub-list for method output_type
+	10, // [10:13] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_handlers_proto_init() }
@@ -837,7 +939,7 @@ func file_gesta_v1_handlers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_handlers_proto_rawDesc), len(file_gesta_v1_handlers_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -623,6 +623,7 @@ func (x *CommandType) GetFields() *CommandFields {
 }
 
 // CommandFields lists the fields of a command's data, so that a command is not decided by a build that would drop one.
+// It also lists those of an event.
 type CommandFields struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The paths of the fields in JSON, such as title, address.city or items[].sku: up to 4,096. A path accepts any value
@@ -630,7 +631,9 @@ type CommandFields struct {
 	// asterisk or a backslash. The name * matches every name that is not listed.
 	Paths []string `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"`
 	// True if names match regardless of case.
-	IgnoreCase    bool `protobuf:"varint,2,opt,name=ignore_case,json=ignoreCase,proto3" json:"ignore_case,omitempty"`
+	IgnoreCase bool `protobuf:"varint,2,opt,name=ignore_case,json=ignoreCase,proto3" json:"ignore_case,omitempty"`
+	// The full name of the Protobuf message that has the fields, if it is not the type of the command or the event.
+	Type          string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -679,6 +682,13 @@ func (x *CommandFields) GetIgnoreCase() bool {
 	return false
 }
 
+func (x *CommandFields) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
 // EventType describes an event type that a kind emits and reads.
 type EventType struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -687,7 +697,10 @@ type EventType struct {
 	// The schema versions that the handler reads and may emit. Empty means only version 0.
 	Versions []uint32 `protobuf:"varint,2,rep,packed,name=versions,proto3" json:"versions,omitempty"`
 	// The full Protobuf message name of the event's data. Empty if the data is not Protobuf.
-	Type          string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
+	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
+	// The fields of the event's data, by version, so that builds which disagree about them are reported. A version is
+	// absent if the handler cannot list its fields.
+	Fields        map[uint32]*CommandFields `protobuf:"bytes,4,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -741,6 +754,13 @@ func (x *EventType) GetType() string {
 		return x.Type
 	}
 	return ""
+}
+
+func (x *EventType) GetFields() map[uint32]*CommandFields {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
 }
 
 // StateType describes a kind's snapshots. An entity is loaded from its latest snapshot that has this type and a
@@ -2460,15 +2480,20 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x1d\n" +
 	"\n" +
 	"reply_type\x18\x03 \x01(\tR\treplyType\x12/\n" +
-	"\x06fields\x18\x04 \x01(\v2\x17.gesta.v1.CommandFieldsR\x06fields\"F\n" +
+	"\x06fields\x18\x04 \x01(\v2\x17.gesta.v1.CommandFieldsR\x06fields\"Z\n" +
 	"\rCommandFields\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x1f\n" +
 	"\vignore_case\x18\x02 \x01(\bR\n" +
-	"ignoreCase\"O\n" +
+	"ignoreCase\x12\x12\n" +
+	"\x04type\x18\x03 \x01(\tR\x04type\"\xdc\x01\n" +
 	"\tEventType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bversions\x18\x02 \x03(\rR\bversions\x12\x12\n" +
-	"\x04type\x18\x03 \x01(\tR\x04type\"o\n" +
+	"\x04type\x18\x03 \x01(\tR\x04type\x127\n" +
+	"\x06fields\x18\x04 \x03(\v2\x1f.gesta.v1.EventType.FieldsEntryR\x06fields\x1aR\n" +
+	"\vFieldsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\rR\x03key\x12-\n" +
+	"\x05value\x18\x02 \x01(\v2\x17.gesta.v1.CommandFieldsR\x05value:\x028\x01\"o\n" +
 	"\tStateType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12\x14\n" +
@@ -2628,7 +2653,7 @@ func file_gesta_v1_runtime_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_v1_runtime_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_gesta_v1_runtime_proto_goTypes = []any{
 	(TaskBase)(0),               // 0: gesta.v1.TaskBase
 	(*HandlerFrame)(nil),        // 1: gesta.v1.HandlerFrame
@@ -2658,15 +2683,16 @@ var file_gesta_v1_runtime_proto_goTypes = []any{
 	(*Evict)(nil),               // 25: gesta.v1.Evict
 	(*Drain)(nil),               // 26: gesta.v1.Drain
 	(*Goodbye)(nil),             // 27: gesta.v1.Goodbye
-	nil,                         // 28: gesta.v1.Command.MetadataEntry
-	nil,                         // 29: gesta.v1.SendCommand.MetadataEntry
-	nil,                         // 30: gesta.v1.ActionFailure.DetailsEntry
-	nil,                         // 31: gesta.v1.Rejection.DetailsEntry
-	(*durationpb.Duration)(nil), // 32: google.protobuf.Duration
-	(*EntityState)(nil),         // 33: gesta.v1.EntityState
-	(*RecordedEvent)(nil),       // 34: gesta.v1.RecordedEvent
-	(*Payload)(nil),             // 35: gesta.v1.Payload
-	(*Event)(nil),               // 36: gesta.v1.Event
+	nil,                         // 28: gesta.v1.EventType.FieldsEntry
+	nil,                         // 29: gesta.v1.Command.MetadataEntry
+	nil,                         // 30: gesta.v1.SendCommand.MetadataEntry
+	nil,                         // 31: gesta.v1.ActionFailure.DetailsEntry
+	nil,                         // 32: gesta.v1.Rejection.DetailsEntry
+	(*durationpb.Duration)(nil), // 33: google.protobuf.Duration
+	(*EntityState)(nil),         // 34: gesta.v1.EntityState
+	(*RecordedEvent)(nil),       // 35: gesta.v1.RecordedEvent
+	(*Payload)(nil),             // 36: gesta.v1.Payload
+	(*Event)(nil),               // 37: gesta.v1.Event
 }
 var file_gesta_v1_runtime_proto_depIdxs = []int32{
 	3,  // 0: gesta.v1.HandlerFrame.hello:type_name -> gesta.v1.Hello
@@ -2684,42 +2710,44 @@ var file_gesta_v1_runtime_proto_depIdxs = []int32{
 	7,  // 12: gesta.v1.EntityKind.events:type_name -> gesta.v1.EventType
 	8,  // 13: gesta.v1.EntityKind.state:type_name -> gesta.v1.StateType
 	9,  // 14: gesta.v1.EntityKind.snapshots:type_name -> gesta.v1.SnapshotPolicy
-	32, // 15: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
-	32, // 16: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
+	33, // 15: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
+	33, // 16: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
 	7,  // 17: gesta.v1.EntityKind.ignored:type_name -> gesta.v1.EventType
 	6,  // 18: gesta.v1.CommandType.fields:type_name -> gesta.v1.CommandFields
-	11, // 19: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
-	0,  // 20: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
-	33, // 21: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
-	34, // 22: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
-	13, // 23: gesta.v1.Task.commands:type_name -> gesta.v1.Command
-	35, // 24: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
-	28, // 25: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
-	15, // 26: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
-	33, // 27: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
-	22, // 28: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
-	16, // 29: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
-	20, // 30: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
-	21, // 31: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
-	22, // 32: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
-	36, // 33: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
-	35, // 34: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
-	33, // 35: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
-	17, // 36: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
-	33, // 37: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
-	18, // 38: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
-	35, // 39: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
-	29, // 40: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
-	30, // 41: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
-	31, // 42: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
-	32, // 43: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
-	1,  // 44: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
-	2,  // 45: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
-	45, // [45:46] is the sub-list for method output_type
-	44, // [44:45] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	28, // 19: gesta.v1.EventType.fields:type_name -> gesta.v1.EventType.FieldsEntry
+	11, // 20: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
+	0,  // 21: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
+	34, // 22: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
+	35, // 23: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
+	13, // 24: gesta.v1.Task.commands:type_name -> gesta.v1.Command
+	36, // 25: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
+	29, // 26: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
+	15, // 27: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
+	34, // 28: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
+	22, // 29: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
+	16, // 30: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
+	20, // 31: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
+	21, // 32: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
+	22, // 33: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
+	37, // 34: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
+	36, // 35: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
+	34, // 36: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
+	17, // 37: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
+	34, // 38: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
+	18, // 39: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
+	36, // 40: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
+	30, // 41: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
+	31, // 42: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
+	32, // 43: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
+	33, // 44: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
+	6,  // 45: gesta.v1.EventType.FieldsEntry.value:type_name -> gesta.v1.CommandFields
+	1,  // 46: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
+	2,  // 47: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
+	47, // [47:48] is the sub-list for method output_type
+	46, // [46:47] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_runtime_proto_init() }
@@ -2749,7 +2777,7 @@ func file_gesta_v1_runtime_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_runtime_proto_rawDesc), len(file_gesta_v1_runtime_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

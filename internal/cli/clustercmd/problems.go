@@ -65,10 +65,10 @@ func (l problemList) check() error {
 	return errs.New(errs.Conflict, "the cluster has %s", display.Count(uint64(len(failing)), "problem"))
 }
 
-// isAdvice reports whether a correct application can cause a problem, by adding an event or by sending a field that it
-// does not need. A rollout that waits for --check would otherwise never finish.
+// isAdvice reports whether a correct application can cause a problem, by adding an event, or by sending or storing a
+// field that it does not need. A rollout that waits for --check would otherwise never finish.
 func isAdvice(p client.Problem) bool {
-	return p.Code == "rollback_limited" || p.Code == "command_field_dropped"
+	return p.Code == "rollback_limited" || p.Code == "event_field_ignored" || p.Code == "command_field_dropped"
 }
 
 // actionReasons returns the causes of the problems with actions, which scripts expect among a status's reasons.

@@ -7,7 +7,7 @@ import (
 )
 
 func TestCheckPassesDuringRollout(t *testing.T) {
-	list := problemList{problems: []client.Problem{{Code: "rollback_limited"}, {Code: "command_field_dropped"}}}
+	list := problemList{problems: []client.Problem{{Code: "rollback_limited"}, {Code: "event_field_ignored"}, {Code: "command_field_dropped"}}}
 	if err := list.check(); err != nil {
 		t.Error(err)
 	}

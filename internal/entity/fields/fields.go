@@ -1,4 +1,4 @@
-// Package fields describes the fields that a handler reads from a command's data, and finds those that it would drop.
+// Package fields describes the fields that a handler reads from a command or an event, and finds those that it drops.
 package fields
 
 import (
@@ -18,7 +18,7 @@ const (
 	maxDepth = 100
 )
 
-// Set is the immutable set of a command's fields. It is a graph, because messages can be recursive. Its JSON form is
+// Set is the immutable set of a payload's fields. It is a graph, because messages can be recursive. Its JSON form is
 // part of the peer protocol, and is the same for equal declarations.
 type Set struct {
 	Nodes      []node `json:"nodes"`

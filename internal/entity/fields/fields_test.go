@@ -101,3 +101,41 @@ func TestMessages(t *testing.T) {
 		t.Errorf("dropped %+v", got)
 	}
 }
+
+func TestLacks(t *testing.T) {
+	for _, c := range []struct{ reader, writer, want string }{
+		{"a", "a", ""},
+		{"a b", "a", ""},
+		{"", "a b", "a b"},
+		{"a", "A", "A"},
+		{"a", "a.b", ""},
+		{"a.b", "a", ""},
+		{"a.b", "a.b a.c d.e", "a.c d"},
+		{"a.b", "a._gesta_none", ""},
+		{"a._gesta_none", "a.b", "a.b"},
+		{"items[].sku", "items[].sku items[].gift", "items[].gift"},
+		{"m.*.x", "m.*.x m.*.y", "m.*.y"},
+		{"a *", "a b", ""},
+		{"a", "a *", ""},
+		{"", "a b c d e f g h i", "a b c d e f g h"},
+	} {
+		if got := parse(t, c.reader, false).Lacks(parse(t, c.writer, false)); strings.Join(got, " ") != c.want {
+			t.Errorf("%q lacks %q of %q, want %q", c.reader, got, c.writer, c.want)
+		}
+	}
+	if got := parse(t, "a", true).Lacks(parse(t, "A", false)); got != nil {
+		t.Errorf("a set that ignores case lacks %q", got)
+	}
+}
+
+func TestLacksComparesMessagesByNumber(t *testing.T) {
+	of := func(m proto.Message) *Set { return transmit(t, FromMessage(m.ProtoReflect().Descriptor())) }
+	oneField := of(&gestav1.ListKindsRequest{})
+	twoFields := of(&gestav1.UnacceptedCommand{})
+	if got := oneField.Lacks(twoFields); !slices.Equal(got, []string{"#2"}) {
+		t.Errorf("the shorter message lacks %q", got)
+	}
+	if got := twoFields.Lacks(oneField); got != nil {
+		t.Errorf("a renamed field is reported as %q", got)
+	}
+}

@@ -84,11 +84,15 @@ func (s *Set) scanJSON(n *node, value []byte, depth int) (dropped Dropped) {
 
 // member returns the node for a member of an object, whose name may contain JSON escapes.
 func (s *Set) member(object *node, name []byte) int {
-	name = jsonwalk.UnquoteName(name)
-	found := object.Names[string(name)]
+	return s.named(object, string(jsonwalk.UnquoteName(name)))
+}
+
+// named returns the node for the member of an object that has a name.
+func (s *Set) named(object *node, name string) int {
+	found := object.Names[name]
 	if found == none && s.IgnoreCase {
 		for declared, at := range object.Names {
-			if strings.EqualFold(declared, string(name)) {
+			if strings.EqualFold(declared, name) {
 				found = max(found, at) // independent of the map's order
 			}
 		}

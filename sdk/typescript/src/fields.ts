@@ -27,7 +27,7 @@ export interface Fields {
   shape: Shape | undefined;
 }
 
-/** Returns the fields of a command, or undefined if they cannot be listed. */
+/** Returns the fields of a command or an event, or undefined if they cannot be listed. */
 export function commandFields(schema: Schema): Fields | undefined {
   if (levelOf([schema]).opaque) return undefined;
   let fields: Fields | undefined;

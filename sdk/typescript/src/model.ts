@@ -227,7 +227,7 @@ export class Model {
   writeEvent(event: NewEvent, field: string, policy: Policy = defaults): Accepted["events"][number] {
     checkMembers(event, eventMembers, field);
     const version = event.version ?? Math.max(0, ...(this.#events.get(event.type)?.keys() ?? []));
-    const schema = this.#eventSchema(event.type, version, `${field}.`);
+    const schema = this.eventSchema(event.type, version, `${field}.`);
     const report = this.reporter(policy, `event ${event.type}`);
     const emitted = encodeAs(schema, event.data, `${field}.data`, report);
     const { payload, decoded } = normalizeEvent(schema, emitted, `${field}.data`, report);
@@ -236,14 +236,14 @@ export class Model {
     return { stored, emitted: emitted.payload, decoded: { type: event.type, version, data: decoded } };
   }
 
-  #eventSchema(type: string, version: number, prefix: string): Schema {
+  eventSchema(type: string, version: number, prefix: string): Schema {
     const schema = this.#events.get(type)?.get(version);
     if (!schema) throw invalid(`${prefix}type`, `${this.kind} has no event ${type} with version ${version}; add it to events or ignored`);
     return schema;
   }
 
   #decodeEvent(type: string, version: number, payload: Payload): DecodedEvent {
-    return { type, version, data: decodeAs(this.#eventSchema(type, version, ""), payload, "data") };
+    return { type, version, data: decodeAs(this.eventSchema(type, version, ""), payload, "data") };
   }
 
   /** Decodes and validates a stored event. */

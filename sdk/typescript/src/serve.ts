@@ -126,6 +126,12 @@ function describe(model: Model, { strict, logger }: Settings, build: LocalBuild)
       logger.warn(`cannot list the fields of the command ${command.name} of ${kind.name}, so a deployment can drop one unnoticed; ${remedy}`);
     }
   }
+  for (const event of kind.events) {
+    for (const version of event.versions) {
+      const fields = commandFields(model.eventSchema(event.name, version, ""));
+      if (fields) event.fields[version] = create(CommandFieldsSchema, { paths: fields.paths });
+    }
+  }
   return kind;
 }
 

@@ -1108,6 +1108,61 @@ func (x *CommandLosses) GetUnreadable() string {
 	return ""
 }
 
+// StateOptions follows the gesta.v1.StateRequest of a forwarded state query. Earlier releases skip it.
+type StateOptions struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in the message that follows a forwarded command.
+	Unreadable string `protobuf:"bytes,1004,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
+	// Build on the snapshot that commands use, without verifying it.
+	Unverified    bool `protobuf:"varint,1005,opt,name=unverified,proto3" json:"unverified,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StateOptions) Reset() {
+	*x = StateOptions{}
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StateOptions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StateOptions) ProtoMessage() {}
+
+func (x *StateOptions) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StateOptions.ProtoReflect.Descriptor instead.
+func (*StateOptions) Descriptor() ([]byte, []int) {
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *StateOptions) GetUnreadable() string {
+	if x != nil {
+		return x.Unreadable
+	}
+	return ""
+}
+
+func (x *StateOptions) GetUnverified() bool {
+	if x != nil {
+		return x.Unverified
+	}
+	return false
+}
+
 // Payload is application data with its content type.
 type Payload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1120,7 +1175,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1132,7 +1187,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1145,7 +1200,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Payload) GetContentType() string {
@@ -1180,7 +1235,7 @@ type CarriedState struct {
 
 func (x *CarriedState) Reset() {
 	*x = CarriedState{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1247,7 @@ func (x *CarriedState) String() string {
 func (*CarriedState) ProtoMessage() {}
 
 func (x *CarriedState) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1260,7 @@ func (x *CarriedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedState.ProtoReflect.Descriptor instead.
 func (*CarriedState) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CarriedState) GetVersion() uint32 {
@@ -1234,7 +1289,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1246,7 +1301,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1259,7 +1314,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ForwardResponse) GetReplies() []*ForwardReply {
@@ -1292,7 +1347,7 @@ type ForwardReply struct {
 
 func (x *ForwardReply) Reset() {
 	*x = ForwardReply{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1359,7 @@ func (x *ForwardReply) String() string {
 func (*ForwardReply) ProtoMessage() {}
 
 func (x *ForwardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1372,7 @@ func (x *ForwardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardReply.ProtoReflect.Descriptor instead.
 func (*ForwardReply) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ForwardReply) GetId() uint64 {
@@ -1401,7 +1456,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1413,7 +1468,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1426,7 +1481,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Outcome) GetStreams() []*Written {
@@ -1477,7 +1532,7 @@ type Written struct {
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1489,7 +1544,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1502,7 +1557,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Written) GetFirstRevision() uint64 {
@@ -1545,7 +1600,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1557,7 +1612,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1570,7 +1625,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Place) GetShard() uint32 {
@@ -1606,7 +1661,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1618,7 +1673,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1631,7 +1686,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Failure) GetCode() string {
@@ -1696,7 +1751,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1708,7 +1763,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +1776,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReadRequest) GetShard() uint32 {
@@ -1889,7 +1944,7 @@ type QueryItem struct {
 
 func (x *QueryItem) Reset() {
 	*x = QueryItem{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1901,7 +1956,7 @@ func (x *QueryItem) String() string {
 func (*QueryItem) ProtoMessage() {}
 
 func (x *QueryItem) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1914,7 +1969,7 @@ func (x *QueryItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryItem.ProtoReflect.Descriptor instead.
 func (*QueryItem) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *QueryItem) GetTypes() [][]byte {
@@ -1952,7 +2007,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1964,7 +2019,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1977,7 +2032,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReadResponse) GetEvents() [][]byte {
@@ -2051,7 +2106,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2118,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2131,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *FetchRequest) GetGroup() uint32 {
@@ -2122,7 +2177,7 @@ type FetchResponse struct {
 
 func (x *FetchResponse) Reset() {
 	*x = FetchResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2134,7 +2189,7 @@ func (x *FetchResponse) String() string {
 func (*FetchResponse) ProtoMessage() {}
 
 func (x *FetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2147,7 +2202,7 @@ func (x *FetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchResponse.ProtoReflect.Descriptor instead.
 func (*FetchResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FetchResponse) GetSize() uint64 {
@@ -2207,7 +2262,7 @@ type ShardQuestion struct {
 
 func (x *ShardQuestion) Reset() {
 	*x = ShardQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2274,7 @@ func (x *ShardQuestion) String() string {
 func (*ShardQuestion) ProtoMessage() {}
 
 func (x *ShardQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2287,7 @@ func (x *ShardQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardQuestion.ProtoReflect.Descriptor instead.
 func (*ShardQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ShardQuestion) GetShard() uint32 {
@@ -2322,7 +2377,7 @@ type ShardAnswer struct {
 
 func (x *ShardAnswer) Reset() {
 	*x = ShardAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2334,7 +2389,7 @@ func (x *ShardAnswer) String() string {
 func (*ShardAnswer) ProtoMessage() {}
 
 func (x *ShardAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2347,7 +2402,7 @@ func (x *ShardAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardAnswer.ProtoReflect.Descriptor instead.
 func (*ShardAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ShardAnswer) GetHeads() []*StreamHead {
@@ -2391,7 +2446,7 @@ type StreamHead struct {
 
 func (x *StreamHead) Reset() {
 	*x = StreamHead{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2403,7 +2458,7 @@ func (x *StreamHead) String() string {
 func (*StreamHead) ProtoMessage() {}
 
 func (x *StreamHead) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2416,7 +2471,7 @@ func (x *StreamHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamHead.ProtoReflect.Descriptor instead.
 func (*StreamHead) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StreamHead) GetKey() []byte {
@@ -2474,7 +2529,7 @@ type LoadQuestion struct {
 
 func (x *LoadQuestion) Reset() {
 	*x = LoadQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2486,7 +2541,7 @@ func (x *LoadQuestion) String() string {
 func (*LoadQuestion) ProtoMessage() {}
 
 func (x *LoadQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2499,7 +2554,7 @@ func (x *LoadQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadQuestion.ProtoReflect.Descriptor instead.
 func (*LoadQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LoadQuestion) GetShard() uint32 {
@@ -2597,7 +2652,7 @@ type LoadAnswer struct {
 
 func (x *LoadAnswer) Reset() {
 	*x = LoadAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2609,7 +2664,7 @@ func (x *LoadAnswer) String() string {
 func (*LoadAnswer) ProtoMessage() {}
 
 func (x *LoadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2622,7 +2677,7 @@ func (x *LoadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadAnswer.ProtoReflect.Descriptor instead.
 func (*LoadAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *LoadAnswer) GetHead() *StreamHead {
@@ -2693,7 +2748,7 @@ type LookQuestion struct {
 
 func (x *LookQuestion) Reset() {
 	*x = LookQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2705,7 +2760,7 @@ func (x *LookQuestion) String() string {
 func (*LookQuestion) ProtoMessage() {}
 
 func (x *LookQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2718,7 +2773,7 @@ func (x *LookQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookQuestion.ProtoReflect.Descriptor instead.
 func (*LookQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *LookQuestion) GetShard() uint32 {
@@ -2748,7 +2803,7 @@ type Look struct {
 
 func (x *Look) Reset() {
 	*x = Look{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2760,7 +2815,7 @@ func (x *Look) String() string {
 func (*Look) ProtoMessage() {}
 
 func (x *Look) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2773,7 +2828,7 @@ func (x *Look) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Look.ProtoReflect.Descriptor instead.
 func (*Look) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Look) GetTopic() []byte {
@@ -2807,7 +2862,7 @@ type LookAnswer struct {
 
 func (x *LookAnswer) Reset() {
 	*x = LookAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2819,7 +2874,7 @@ func (x *LookAnswer) String() string {
 func (*LookAnswer) ProtoMessage() {}
 
 func (x *LookAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2832,7 +2887,7 @@ func (x *LookAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookAnswer.ProtoReflect.Descriptor instead.
 func (*LookAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *LookAnswer) GetLooked() []*Looked {
@@ -2853,7 +2908,7 @@ type Looked struct {
 
 func (x *Looked) Reset() {
 	*x = Looked{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2865,7 +2920,7 @@ func (x *Looked) String() string {
 func (*Looked) ProtoMessage() {}
 
 func (x *Looked) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2878,7 +2933,7 @@ func (x *Looked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Looked.ProtoReflect.Descriptor instead.
 func (*Looked) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Looked) GetRevision() uint64 {
@@ -2909,7 +2964,7 @@ type KnownCommand struct {
 
 func (x *KnownCommand) Reset() {
 	*x = KnownCommand{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2921,7 +2976,7 @@ func (x *KnownCommand) String() string {
 func (*KnownCommand) ProtoMessage() {}
 
 func (x *KnownCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2934,7 +2989,7 @@ func (x *KnownCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownCommand.ProtoReflect.Descriptor instead.
 func (*KnownCommand) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *KnownCommand) GetPlace() uint32 {
@@ -3036,7 +3091,14 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\x04hops\x18\xeb\a \x01(\rR\x04hops\x12\x1f\n" +
 	"\n" +
 	"unreadable\x18\xec\a \x01(\tR\n" +
-	"unreadable\"T\n" +
+	"unreadable\"P\n" +
+	"\fStateOptions\x12\x1f\n" +
+	"\n" +
+	"unreadable\x18\xec\a \x01(\tR\n" +
+	"unreadable\x12\x1f\n" +
+	"\n" +
+	"unverified\x18\xed\a \x01(\bR\n" +
+	"unverified\"T\n" +
 	"\aPayload\x12!\n" +
 	"\fcontent_type\x18\x01 \x01(\tR\vcontentType\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x12\n" +
@@ -3221,7 +3283,7 @@ func file_gesta_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_gesta_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_gesta_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_gesta_peer_v1_peer_proto_goTypes = []any{
 	(StreamClass)(0),         // 0: gesta.peer.v1.StreamClass
 	(ReadScope)(0),           // 1: gesta.peer.v1.ReadScope
@@ -3239,30 +3301,31 @@ var file_gesta_peer_v1_peer_proto_goTypes = []any{
 	(*ActionAppend)(nil),     // 13: gesta.peer.v1.ActionAppend
 	(*Receipt)(nil),          // 14: gesta.peer.v1.Receipt
 	(*CommandLosses)(nil),    // 15: gesta.peer.v1.CommandLosses
-	(*Payload)(nil),          // 16: gesta.peer.v1.Payload
-	(*CarriedState)(nil),     // 17: gesta.peer.v1.CarriedState
-	(*ForwardResponse)(nil),  // 18: gesta.peer.v1.ForwardResponse
-	(*ForwardReply)(nil),     // 19: gesta.peer.v1.ForwardReply
-	(*Outcome)(nil),          // 20: gesta.peer.v1.Outcome
-	(*Written)(nil),          // 21: gesta.peer.v1.Written
-	(*Place)(nil),            // 22: gesta.peer.v1.Place
-	(*Failure)(nil),          // 23: gesta.peer.v1.Failure
-	(*ReadRequest)(nil),      // 24: gesta.peer.v1.ReadRequest
-	(*QueryItem)(nil),        // 25: gesta.peer.v1.QueryItem
-	(*ReadResponse)(nil),     // 26: gesta.peer.v1.ReadResponse
-	(*FetchRequest)(nil),     // 27: gesta.peer.v1.FetchRequest
-	(*FetchResponse)(nil),    // 28: gesta.peer.v1.FetchResponse
-	(*ShardQuestion)(nil),    // 29: gesta.peer.v1.ShardQuestion
-	(*ShardAnswer)(nil),      // 30: gesta.peer.v1.ShardAnswer
-	(*StreamHead)(nil),       // 31: gesta.peer.v1.StreamHead
-	(*LoadQuestion)(nil),     // 32: gesta.peer.v1.LoadQuestion
-	(*LoadAnswer)(nil),       // 33: gesta.peer.v1.LoadAnswer
-	(*LookQuestion)(nil),     // 34: gesta.peer.v1.LookQuestion
-	(*Look)(nil),             // 35: gesta.peer.v1.Look
-	(*LookAnswer)(nil),       // 36: gesta.peer.v1.LookAnswer
-	(*Looked)(nil),           // 37: gesta.peer.v1.Looked
-	(*KnownCommand)(nil),     // 38: gesta.peer.v1.KnownCommand
-	nil,                      // 39: gesta.peer.v1.Failure.DetailsEntry
+	(*StateOptions)(nil),     // 16: gesta.peer.v1.StateOptions
+	(*Payload)(nil),          // 17: gesta.peer.v1.Payload
+	(*CarriedState)(nil),     // 18: gesta.peer.v1.CarriedState
+	(*ForwardResponse)(nil),  // 19: gesta.peer.v1.ForwardResponse
+	(*ForwardReply)(nil),     // 20: gesta.peer.v1.ForwardReply
+	(*Outcome)(nil),          // 21: gesta.peer.v1.Outcome
+	(*Written)(nil),          // 22: gesta.peer.v1.Written
+	(*Place)(nil),            // 23: gesta.peer.v1.Place
+	(*Failure)(nil),          // 24: gesta.peer.v1.Failure
+	(*ReadRequest)(nil),      // 25: gesta.peer.v1.ReadRequest
+	(*QueryItem)(nil),        // 26: gesta.peer.v1.QueryItem
+	(*ReadResponse)(nil),     // 27: gesta.peer.v1.ReadResponse
+	(*FetchRequest)(nil),     // 28: gesta.peer.v1.FetchRequest
+	(*FetchResponse)(nil),    // 29: gesta.peer.v1.FetchResponse
+	(*ShardQuestion)(nil),    // 30: gesta.peer.v1.ShardQuestion
+	(*ShardAnswer)(nil),      // 31: gesta.peer.v1.ShardAnswer
+	(*StreamHead)(nil),       // 32: gesta.peer.v1.StreamHead
+	(*LoadQuestion)(nil),     // 33: gesta.peer.v1.LoadQuestion
+	(*LoadAnswer)(nil),       // 34: gesta.peer.v1.LoadAnswer
+	(*LookQuestion)(nil),     // 35: gesta.peer.v1.LookQuestion
+	(*Look)(nil),             // 36: gesta.peer.v1.Look
+	(*LookAnswer)(nil),       // 37: gesta.peer.v1.LookAnswer
+	(*Looked)(nil),           // 38: gesta.peer.v1.Looked
+	(*KnownCommand)(nil),     // 39: gesta.peer.v1.KnownCommand
+	nil,                      // 40: gesta.peer.v1.Failure.DetailsEntry
 }
 var file_gesta_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: gesta.peer.v1.ExchangeRequest.stream_class:type_name -> gesta.peer.v1.StreamClass
@@ -3271,43 +3334,43 @@ var file_gesta_peer_v1_peer_proto_depIdxs = []int32{
 	6,  // 3: gesta.peer.v1.ExchangeRequest.health:type_name -> gesta.peer.v1.Health
 	8,  // 4: gesta.peer.v1.ExchangeResponse.pong:type_name -> gesta.peer.v1.Pong
 	12, // 5: gesta.peer.v1.ForwardRequest.calls:type_name -> gesta.peer.v1.ForwardCall
-	16, // 6: gesta.peer.v1.ForwardCall.reply:type_name -> gesta.peer.v1.Payload
-	17, // 7: gesta.peer.v1.ForwardCall.state:type_name -> gesta.peer.v1.CarriedState
-	17, // 8: gesta.peer.v1.ForwardCall.earlier_states:type_name -> gesta.peer.v1.CarriedState
+	17, // 6: gesta.peer.v1.ForwardCall.reply:type_name -> gesta.peer.v1.Payload
+	18, // 7: gesta.peer.v1.ForwardCall.state:type_name -> gesta.peer.v1.CarriedState
+	18, // 8: gesta.peer.v1.ForwardCall.earlier_states:type_name -> gesta.peer.v1.CarriedState
 	14, // 9: gesta.peer.v1.ForwardCall.receipt:type_name -> gesta.peer.v1.Receipt
 	13, // 10: gesta.peer.v1.ForwardCall.actions:type_name -> gesta.peer.v1.ActionAppend
 	14, // 11: gesta.peer.v1.CommandLosses.receipt:type_name -> gesta.peer.v1.Receipt
-	16, // 12: gesta.peer.v1.CarriedState.payload:type_name -> gesta.peer.v1.Payload
-	19, // 13: gesta.peer.v1.ForwardResponse.replies:type_name -> gesta.peer.v1.ForwardReply
-	20, // 14: gesta.peer.v1.ForwardReply.outcome:type_name -> gesta.peer.v1.Outcome
-	23, // 15: gesta.peer.v1.ForwardReply.failure:type_name -> gesta.peer.v1.Failure
-	21, // 16: gesta.peer.v1.Outcome.streams:type_name -> gesta.peer.v1.Written
-	22, // 17: gesta.peer.v1.Outcome.place:type_name -> gesta.peer.v1.Place
-	16, // 18: gesta.peer.v1.Outcome.reply:type_name -> gesta.peer.v1.Payload
-	39, // 19: gesta.peer.v1.Failure.details:type_name -> gesta.peer.v1.Failure.DetailsEntry
+	17, // 12: gesta.peer.v1.CarriedState.payload:type_name -> gesta.peer.v1.Payload
+	20, // 13: gesta.peer.v1.ForwardResponse.replies:type_name -> gesta.peer.v1.ForwardReply
+	21, // 14: gesta.peer.v1.ForwardReply.outcome:type_name -> gesta.peer.v1.Outcome
+	24, // 15: gesta.peer.v1.ForwardReply.failure:type_name -> gesta.peer.v1.Failure
+	22, // 16: gesta.peer.v1.Outcome.streams:type_name -> gesta.peer.v1.Written
+	23, // 17: gesta.peer.v1.Outcome.place:type_name -> gesta.peer.v1.Place
+	17, // 18: gesta.peer.v1.Outcome.reply:type_name -> gesta.peer.v1.Payload
+	40, // 19: gesta.peer.v1.Failure.details:type_name -> gesta.peer.v1.Failure.DetailsEntry
 	1,  // 20: gesta.peer.v1.ReadRequest.scope:type_name -> gesta.peer.v1.ReadScope
-	25, // 21: gesta.peer.v1.ReadRequest.query:type_name -> gesta.peer.v1.QueryItem
-	22, // 22: gesta.peer.v1.ReadResponse.place:type_name -> gesta.peer.v1.Place
-	22, // 23: gesta.peer.v1.ReadResponse.start:type_name -> gesta.peer.v1.Place
-	31, // 24: gesta.peer.v1.ShardAnswer.heads:type_name -> gesta.peer.v1.StreamHead
-	22, // 25: gesta.peer.v1.ShardAnswer.place:type_name -> gesta.peer.v1.Place
-	31, // 26: gesta.peer.v1.LoadAnswer.head:type_name -> gesta.peer.v1.StreamHead
-	17, // 27: gesta.peer.v1.LoadAnswer.carried:type_name -> gesta.peer.v1.CarriedState
-	22, // 28: gesta.peer.v1.LoadAnswer.place:type_name -> gesta.peer.v1.Place
-	35, // 29: gesta.peer.v1.LookQuestion.looks:type_name -> gesta.peer.v1.Look
-	37, // 30: gesta.peer.v1.LookAnswer.looked:type_name -> gesta.peer.v1.Looked
-	38, // 31: gesta.peer.v1.Looked.known:type_name -> gesta.peer.v1.KnownCommand
-	20, // 32: gesta.peer.v1.KnownCommand.outcome:type_name -> gesta.peer.v1.Outcome
+	26, // 21: gesta.peer.v1.ReadRequest.query:type_name -> gesta.peer.v1.QueryItem
+	23, // 22: gesta.peer.v1.ReadResponse.place:type_name -> gesta.peer.v1.Place
+	23, // 23: gesta.peer.v1.ReadResponse.start:type_name -> gesta.peer.v1.Place
+	32, // 24: gesta.peer.v1.ShardAnswer.heads:type_name -> gesta.peer.v1.StreamHead
+	23, // 25: gesta.peer.v1.ShardAnswer.place:type_name -> gesta.peer.v1.Place
+	32, // 26: gesta.peer.v1.LoadAnswer.head:type_name -> gesta.peer.v1.StreamHead
+	18, // 27: gesta.peer.v1.LoadAnswer.carried:type_name -> gesta.peer.v1.CarriedState
+	23, // 28: gesta.peer.v1.LoadAnswer.place:type_name -> gesta.peer.v1.Place
+	36, // 29: gesta.peer.v1.LookQuestion.looks:type_name -> gesta.peer.v1.Look
+	38, // 30: gesta.peer.v1.LookAnswer.looked:type_name -> gesta.peer.v1.Looked
+	39, // 31: gesta.peer.v1.Looked.known:type_name -> gesta.peer.v1.KnownCommand
+	21, // 32: gesta.peer.v1.KnownCommand.outcome:type_name -> gesta.peer.v1.Outcome
 	3,  // 33: gesta.peer.v1.Peer.Exchange:input_type -> gesta.peer.v1.ExchangeRequest
 	9,  // 34: gesta.peer.v1.Peer.Call:input_type -> gesta.peer.v1.CallRequest
 	11, // 35: gesta.peer.v1.Peer.Forward:input_type -> gesta.peer.v1.ForwardRequest
-	24, // 36: gesta.peer.v1.Peer.Read:input_type -> gesta.peer.v1.ReadRequest
-	27, // 37: gesta.peer.v1.Peer.Fetch:input_type -> gesta.peer.v1.FetchRequest
+	25, // 36: gesta.peer.v1.Peer.Read:input_type -> gesta.peer.v1.ReadRequest
+	28, // 37: gesta.peer.v1.Peer.Fetch:input_type -> gesta.peer.v1.FetchRequest
 	7,  // 38: gesta.peer.v1.Peer.Exchange:output_type -> gesta.peer.v1.ExchangeResponse
 	10, // 39: gesta.peer.v1.Peer.Call:output_type -> gesta.peer.v1.CallResponse
-	18, // 40: gesta.peer.v1.Peer.Forward:output_type -> gesta.peer.v1.ForwardResponse
-	26, // 41: gesta.peer.v1.Peer.Read:output_type -> gesta.peer.v1.ReadResponse
-	28, // 42: gesta.peer.v1.Peer.Fetch:output_type -> gesta.peer.v1.FetchResponse
+	19, // 40: gesta.peer.v1.Peer.Forward:output_type -> gesta.peer.v1.ForwardResponse
+	27, // 41: gesta.peer.v1.Peer.Read:output_type -> gesta.peer.v1.ReadResponse
+	29, // 42: gesta.peer.v1.Peer.Fetch:output_type -> gesta.peer.v1.FetchResponse
 	38, // [38:43] is the sub-list for method output_type
 	33, // [33:38] is the sub-list for method input_type
 	33, // [33:33] is the sub-list for extension type_name
@@ -3321,7 +3384,7 @@ func file_gesta_peer_v1_peer_proto_init() {
 		return
 	}
 	file_gesta_peer_v1_peer_proto_msgTypes[11].OneofWrappers = []any{}
-	file_gesta_peer_v1_peer_proto_msgTypes[17].OneofWrappers = []any{
+	file_gesta_peer_v1_peer_proto_msgTypes[18].OneofWrappers = []any{
 		(*ForwardReply_Outcome)(nil),
 		(*ForwardReply_Failure)(nil),
 		(*ForwardReply_Answer)(nil),
@@ -3332,7 +3395,7 @@ func file_gesta_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_peer_v1_peer_proto_rawDesc), len(file_gesta_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   38,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

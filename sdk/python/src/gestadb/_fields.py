@@ -68,7 +68,7 @@ class Fields(NamedTuple):
 
 
 def command_fields(cls: type[Any], registered: Collection[type[Any]]) -> Fields | None:
-    """Return the fields of a command, or None if they cannot be listed. `registered` has all classes of its kind."""
+    """Return the fields of a command or event, or None if they cannot be listed. `registered` has its kind's types."""
     walk = _Walk()
     try:
         root = walk.level([(codec_for(cls)._schema._schema, {})], registered)

@@ -78,6 +78,11 @@ class Service:
                     command.name,
                     kind.name,
                 )
+        for event in kind.events:
+            for version in event.versions:
+                fields = command_fields(entity._events[event.name, version], registered)
+                if fields:
+                    event.fields[version].CopyFrom(pb.CommandFields(paths=fields.paths))
         return kind
 
     def failed(self, error: BaseException) -> bool:

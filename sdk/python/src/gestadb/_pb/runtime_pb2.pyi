@@ -117,22 +117,33 @@ class CommandType(_message.Message):
     def __init__(self, name: _Optional[str] = ..., type: _Optional[str] = ..., reply_type: _Optional[str] = ..., fields: _Optional[_Union[CommandFields, _Mapping]] = ...) -> None: ...
 
 class CommandFields(_message.Message):
-    __slots__ = ("paths", "ignore_case")
+    __slots__ = ("paths", "ignore_case", "type")
     PATHS_FIELD_NUMBER: _ClassVar[int]
     IGNORE_CASE_FIELD_NUMBER: _ClassVar[int]
+    TYPE_FIELD_NUMBER: _ClassVar[int]
     paths: _containers.RepeatedScalarFieldContainer[str]
     ignore_case: bool
-    def __init__(self, paths: _Optional[_Iterable[str]] = ..., ignore_case: bool = ...) -> None: ...
+    type: str
+    def __init__(self, paths: _Optional[_Iterable[str]] = ..., ignore_case: bool = ..., type: _Optional[str] = ...) -> None: ...
 
 class EventType(_message.Message):
-    __slots__ = ("name", "versions", "type")
+    __slots__ = ("name", "versions", "type", "fields")
+    class FieldsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: int
+        value: CommandFields
+        def __init__(self, key: _Optional[int] = ..., value: _Optional[_Union[CommandFields, _Mapping]] = ...) -> None: ...
     NAME_FIELD_NUMBER: _ClassVar[int]
     VERSIONS_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
+    FIELDS_FIELD_NUMBER: _ClassVar[int]
     name: str
     versions: _containers.RepeatedScalarFieldContainer[int]
     type: str
-    def __init__(self, name: _Optional[str] = ..., versions: _Optional[_Iterable[int]] = ..., type: _Optional[str] = ...) -> None: ...
+    fields: _containers.MessageMap[int, CommandFields]
+    def __init__(self, name: _Optional[str] = ..., versions: _Optional[_Iterable[int]] = ..., type: _Optional[str] = ..., fields: _Optional[_Mapping[int, CommandFields]] = ...) -> None: ...
 
 class StateType(_message.Message):
     __slots__ = ("name", "version", "reads", "incomplete")
