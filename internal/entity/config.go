@@ -31,6 +31,8 @@ type Config struct {
 	// PendingCommands returns the sorted names of a kind's commands for which wanted returns true, and that pending timers
 	// or actions use. It may take a long time, and may be nil.
 	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)
+	// SampleEvents returns a bounded sample of the events in a kind's topic. If it is nil, states are not audited.
+	SampleEvents func(ctx context.Context, kind string) ([]EntityRevision, error)
 	// Redispatch forwards a call that failed with ReasonMoved to the node that now serves its entity, and reports
 	// whether it did. If it is nil or returns false, the caller gets the error.
 	Redispatch func(*Call) bool

@@ -41,7 +41,7 @@ func New(cfg Config) *Core {
 	crashes := &crashMonitor{env: env, faults: faults}
 	folds := &foldRunner{
 		env: env, out: out, faults: faults, breakers: breakers, entities: entities, crashes: crashes,
-		active: map[*fold]bool{},
+		active: map[*fold]bool{}, delivered: deliveredStates{},
 	}
 	exec := &executor{
 		env: env, out: out, faults: faults, breakers: breakers, entities: entities, commands: commands,

@@ -63,6 +63,7 @@ type Dispatcher struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
+	auditor  auditor
 	versions versionIndex
 	configs  sync.Map // kind name → current *KindConfig
 	writers  sync.Map // stateVersion → the newest *KindConfig that writes it
@@ -98,6 +99,9 @@ func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 		d.group.Go(func() { s.run(d.stop) })
 	}
 	d.group.Go(d.loop)
+	if cfg.SampleEvents != nil && !cfg.Refold {
+		d.group.Go(d.auditLoop)
+	}
 	for range numReaders {
 		d.group.Go(d.readLoop)
 	}
@@ -424,15 +428,18 @@ func (d *Dispatcher) Close() {
 }
 
 // Stats returns the current statistics, or the zero value after Close.
-func (d *Dispatcher) Stats() Stats {
-	got := make(chan Stats, 1)
-	if !d.runOnLoop(func(c *Core) { got <- c.Stats() }) {
-		return Stats{}
+func (d *Dispatcher) Stats() Stats { return askLoop(d, (*Core).Stats) }
+
+// askLoop runs f on the loop's goroutine and returns its result, or the zero value after Close.
+func askLoop[T any](d *Dispatcher, f func(*Core) T) (none T) {
+	got := make(chan T, 1)
+	if !d.runOnLoop(func(c *Core) { got <- f(c) }) {
+		return none
 	}
 	select {
-	case s := <-got:
-		return s
+	case result := <-got:
+		return result
 	case <-d.ctx.Done():
-		return Stats{}
+		return none
 	}
 }

@@ -28,6 +28,7 @@ type entity struct {
 	deleted     bool              // the event at revision is a tombstone
 	tombstone   []byte            // ID of the event that deleted the entity
 	cachedState *event.State      // the state at revision, cached for a stateless handler
+	migrations  Migrations        // those that have changed an event in the session or cachedState, if any
 	cachedBytes int64             // size of cachedState
 
 	queue              commandQueue   // commands waiting to be sent

@@ -85,6 +85,7 @@ func (x *executor) advance(e *entity) {
 	if inTransaction && !e.mayStart() {
 		return
 	}
+	x.dropIfMigrationsChanged(e)
 	b := x.place(e)
 	if b == nil {
 		return

@@ -168,8 +168,11 @@ func (s *foldedState) precedes(got *event.LoadResult) bool {
 }
 
 // cacheResult stores the state that a past-state read computed, so that a read of a later revision can continue from
-// it.
+// it, and an audit can compare it.
 func (fr *foldRunner) cacheResult(f *fold, o *Outcome) {
+	if f.call.Background {
+		fr.delivered.record(f, o, fr.now)
+	}
 	since := fr.now
 	if f.cachedStart.state != nil {
 		since = f.cachedStart.chainStart

@@ -9,7 +9,7 @@ import (
 )
 
 // fold is a job that has a handler compute an entity's state at one revision from stored events. It is either a read,
-// for a caller, or a check, which verifies a stored snapshot. It uses no session and writes nothing.
+// for a caller, or a check, which verifies a stored snapshot, or part of an audit. It uses no session and writes nothing.
 type fold struct {
 	call          *Call
 	kind          *kind
@@ -26,6 +26,10 @@ type fold struct {
 	want  *event.State                // the snapshot to reproduce
 	early bool                        // it checks the early snapshot; see KindConfig.earlyLimit
 	done  func(o *Outcome, err error) // receives the result; nil for a read
+
+	// Fields of an audit (auditrun.go), which also sets done.
+	audited *binding // the only handler that may run it
+	maxBase uint64   // the highest revision of a snapshot that it may start from
 
 	// Fields of a read.
 	verifiedBase     uint64          // the revision of a base state that needs no further verification
@@ -47,8 +51,9 @@ type foldRunner struct {
 	entities *entityTable
 	crashes  *crashMonitor
 
-	active map[*fold]bool // unfinished folds
-	cache  foldCache
+	active    map[*fold]bool // unfinished folds
+	cache     foldCache
+	delivered deliveredStates
 }
 
 // currentRevision makes a read look up the entity's newest revision first.
@@ -64,8 +69,21 @@ func (fr *foldRunner) query(call *Call, at uint64) {
 	}
 	f := &fold{call: call, kind: k, revision: at, fromEvents: call.FromEvents, unreadable: call.Unreadable}
 	k.queued++
+	fr.begin(f)
+}
+
+// begin registers a new fold and starts it.
+func (fr *foldRunner) begin(f *fold) {
 	fr.active[f] = true
 	fr.start(f)
+}
+
+// choose selects the handler for a fold, as kind.choose does.
+func (f *fold) choose() (placement, error) {
+	if f.audited != nil {
+		return f.auditPlacement()
+	}
+	return f.kind.choose(hashOf(f.call.Key), requirements{f.call, f.unreadable}, nil)
 }
 
 // start starts or restarts a fold: it chooses a handler and requests the first load. If there is no suitable handler or
@@ -74,12 +92,12 @@ func (fr *foldRunner) start(f *fold) {
 	if f.finished {
 		return
 	}
-	chosen, err := f.kind.choose(hashOf(f.call.Key), requirements{f.call, f.unreadable}, nil)
+	chosen, err := f.choose()
 	b := chosen.binding
 	f.awaitsHandler = b == nil
 	f.unfit = err
 	switch {
-	case isMoved(err), err != nil && f.call.isExactRead():
+	case isMoved(err), err != nil && (f.call.isExactRead() || f.audited != nil):
 		fr.end(f, nil, err)
 	case f.awaitsHandler:
 		f.kind.folds = append(f.kind.folds, f)
@@ -105,6 +123,8 @@ func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
 		spec.MaxBytes = 1 // only the head is needed
 	case f.seeksEarlySnapshot():
 		spec.MaxBytes = 1 // only the snapshot is needed
+	case f.audited != nil:
+		spec.Below = f.maxBase + 1
 	case f.want != nil:
 		spec.Below = f.revision
 	case !b.foldsOnce:
@@ -164,6 +184,8 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	l.release()
 	switch {
 	case f.finished:
+	case f.audited != nil && (l.Err != nil || unreadable != nil):
+		fr.end(f, nil, l.Err)
 	case restart:
 		fr.start(f)
 	case l.trimmed() && l.Spec.After != f.trimmedAfter: // reaching the same gap twice means that no snapshot covers it
@@ -190,7 +212,7 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 		fr.end(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d; its current revision is %d", f.kind.name, f.call.Key, f.revision, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
 	case got.Deleted:
 		fr.end(f, nil, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", f.kind.name, f.call.Key, got.Base).With("revision", strconv.FormatUint(got.Base, 10)))
-	case l.taskID == 0 && len(got.Events) == 0 && l.binding.conf.producesState(got.Snapshot):
+	case l.taskID == 0 && len(got.Events) == 0 && l.binding.conf.producesState(got.Snapshot) && f.audited == nil:
 		fr.end(f, &Outcome{Revision: got.Revision, Position: got.Position, State: got.Snapshot}, nil)
 	default:
 		fr.send(l)
@@ -257,7 +279,7 @@ func (fr *foldRunner) processResult(t *activeTask, r *Result) {
 		fr.breakers.recordSuccess(t.binding)
 		o := f.call.Outcome
 		o.State = r.State
-		if f.want == nil { // a check needs the mark, because it cannot compare an incomplete state
+		if f.done == nil { // a check or an audit needs the mark, because it cannot compare an incomplete state
 			o.State = t.binding.conf.stateForCaller(r.State)
 		}
 		err := checkState(r.State, &fr.cfg.Limits)

@@ -28,6 +28,7 @@ type LoadRequest struct {
 	events      int // number of events read so far
 
 	migrations Migrations // those applied to Result; nil if the handler gets events as stored
+	migrated   bool       // they have changed an event
 }
 
 // trimmed reports whether a load that continues after some revision failed because retention has deleted the next
@@ -69,6 +70,9 @@ func (x *executor) load(e *entity, b *binding) {
 func (x *executor) loaded(l *LoadRequest) {
 	e := l.entity
 	keepsBinding := l.keepsBinding()
+	if l.migrated && e.migrations == nil {
+		e.migrations = l.migrations
+	}
 	if l.Err == nil && !l.binding.conf.AllowRecreate && hasEventsAfterTombstone(l) {
 		l.Result = event.LoadResult{Head: l.Result.Head, Revision: l.Result.Head.Revision, Position: l.Result.Position, Deleted: true}
 	}

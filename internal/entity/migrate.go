@@ -1,6 +1,8 @@
 package entity
 
 import (
+	"bytes"
+
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
@@ -17,14 +19,22 @@ type Migrations interface {
 	CanMigrate(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool
 }
 
-// migrate upcasts the loaded events to versions that the handler reads. A handler that declares no events gets them as
-// stored.
-func (d *Dispatcher) migrate(l *LoadRequest) error {
-	conf := l.binding.conf
-	if conf.migrations == nil || conf.Events == nil {
+// currentMigrations returns the migrations that apply to the handler's events, or nil. A handler that declares no events
+// gets them as stored.
+func (k *KindConfig) currentMigrations() Migrations {
+	if k.migrations == nil || k.Events == nil {
 		return nil
 	}
-	migrations := conf.migrations()
+	return k.migrations()
+}
+
+// migrate upcasts the loaded events to versions that the handler reads.
+func (d *Dispatcher) migrate(l *LoadRequest) error {
+	conf := l.binding.conf
+	migrations := conf.currentMigrations()
+	if migrations == nil {
+		return nil
+	}
 	l.migrations = migrations
 	for i, recorded := range l.Result.Events {
 		var v eventwire.View
@@ -36,7 +46,19 @@ func (d *Dispatcher) migrate(l *LoadRequest) error {
 			return errs.New(errs.Unavailable, "%w; the command was not executed; fix the migration in the schema", err).
 				With("reason", ReasonUnreadable).With("kind", conf.Name)
 		}
+		l.migrated = l.migrated || !bytes.Equal(migrated, recorded)
 		l.Result.Events[i] = migrated
 	}
 	return nil
+}
+
+// dropIfMigrationsChanged ends a session that contains migrated events if the migrations have changed since. Otherwise it
+// would keep the result of a wrong migration, and store that in later snapshots.
+func (x *executor) dropIfMigrationsChanged(e *entity) {
+	if e.migrations == nil || e.migrations == x.cfg.Migrations() {
+		return
+	}
+	e.migrations = nil
+	x.entities.dropSession(e)
+	x.entities.cacheState(e, nil)
 }

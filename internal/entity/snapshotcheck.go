@@ -109,8 +109,7 @@ func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, er
 			done(!sameVersion(o.State, check.want) || SameData(o.State, check.want), nil)
 		}
 	}
-	fr.active[check] = true
-	fr.start(check)
+	fr.begin(check)
 }
 
 // inconclusive reports whether err only means that this check cannot recompute its snapshot, so that the read which

@@ -142,7 +142,7 @@ var catalog = map[Code]Definition{
 	CommandsMissing:          {"entity", Warning, "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"},
 	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
 	NoFittingBuild:           {"entity", Error, "start a build of SUBJECT that writes the state version"},
-	StaleSnapshots:           {"entity", Warning, "increase the state version of SUBJECT, and deploy that build"},
+	StaleSnapshots:           {"entity", Warning, "increase the state version of SUBJECT, deploy that build, and then run gesta subscriptions rebuild for each table that stores its states"},
 	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
 	RetentionPaused:          {"cluster", Warning, "check the policies, then run gesta topics resume-retention --all, which deletes the expired events"},
 	RetentionHoldExpiring:    {"topic", Warning, "let the reader catch up, or extend its hold"},

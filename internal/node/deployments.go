@@ -64,6 +64,18 @@ func (n *Node) eventFieldProblems() (problems []health.Problem) {
 	return problems
 }
 
+// staleStateProblems reports the kinds with an attached build that does not reproduce an earlier state.
+func (n *Node) staleStateProblems() (problems []health.Problem) {
+	for _, s := range n.gateway.StaleStates() {
+		subject := sensitive.Event(s.Kind, s.Key, s.Revision)
+		name := sensitive.Mark(subject, "an entity of "+s.Kind, fmt.Sprintf("%s/%s", s.Kind, s.Key))
+		cause := fmt.Sprintf("%s at revision %d of %s differs from the state that build %q computes from the events; "+
+			"fold or a migration has changed within state version %d", s.Origin, s.Revision, name, s.Build, s.Version)
+		problems = append(problems, health.Problem{Code: health.StaleSnapshots, Subject: s.Kind, Cause: cause})
+	}
+	return problems
+}
+
 // droppedFieldWindow is how long a dropped field is reported.
 const droppedFieldWindow = 10 * time.Minute
 

@@ -289,6 +289,7 @@ func (n *Node) openGateway(o *options) {
 	})
 	n.health.Register(n.rollbackProblems)
 	n.health.Register(n.eventFieldProblems)
+	n.health.Register(n.staleStateProblems)
 	n.states.SinkStates = gateway.SinkStates{
 		Gateway: n.gateway, Caller: subscriptionCaller, Load: n.engine.router.Load, Refold: n.config.Refold,
 	}

@@ -190,8 +190,8 @@ func keepStateVersion(d *tillRollout, v1 *tillRelease, c guideChange) string {
 	v2 := newTillBuild(c.shortcut)
 	d.mustAttach(d.db, v2)
 	v1.stopHandlers()
-	noError(d.t, d.db.RebuildView(d.t.Context(), v1.viewName(d.kind)))
 	report := d.awaitProblem("stale_snapshots")
+	noError(d.t, d.db.RebuildView(d.t.Context(), v1.viewName(d.kind)))
 	d.nodes[0].Await("queries warn", func() bool {
 		result, err := d.db.Query(d.t.Context(), v1.query(d.kind))
 		noError(d.t, err)

@@ -1,0 +1,190 @@
+package entity
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+const (
+	// maxAuditEvents is the number of folded events after which an audit checks no further state.
+	maxAuditEvents = 20_000
+	// minAuditSpan is the number of revisions in a span, unless snapshots are rarer. A state is recomputed from the last
+	// snapshot before its span, which in the first span means from the first event.
+	minAuditSpan = 500
+	// auditTimeout limits the reads of one audit, and the time for which its folds wait behind commands.
+	auditTimeout = time.Minute
+)
+
+// auditRun is one audit of a state version. It runs outside the loop.
+type auditRun struct {
+	d *Dispatcher
+	auditInputs
+	budget int64 // the events that it may still fold
+}
+
+// earlierState is a state that was computed before the audit, and that commands or views rely on.
+type earlierState struct {
+	EntityRevision
+	state  *event.State
+	origin string
+	// position is that of the event at the revision. It differs if the topic has been recreated. It is zero for a snapshot.
+	position position.Position
+}
+
+// findStaleState returns the first state that the handler does not reproduce, or nil. It starts with the previous
+// finding, if any, so that a problem does not clear merely because the sample differs.
+func (a *auditRun) findStaleState(previous *StaleState) (*StaleState, error) {
+	ctx, cancel := context.WithTimeout(a.d.ctx, auditTimeout)
+	defer cancel()
+	conf := a.binding.conf
+	sample, err := a.d.cfg.SampleEvents(ctx, conf.Name)
+	if err != nil {
+		return nil, err
+	}
+	if previous != nil {
+		sample = slices.Insert(sample, 0, previous.EntityRevision)
+	}
+	delivered := askLoop(a.d, func(c *Core) []earlierState {
+		return c.folds.delivered.list(stateVersion{conf.Name, conf.Version}, a.migrations)
+	})
+	for _, earlier := range delivered {
+		stale, err := a.check(ctx, &earlier)
+		if stale != nil || endsAudit(err) {
+			return stale, err
+		}
+	}
+	a.budget = maxAuditEvents // so that long delivered histories do not displace the snapshots
+	checked := map[EntityRevision]bool{}
+	for _, at := range sample {
+		stale, err := a.checkSnapshot(ctx, at, checked)
+		if stale != nil || endsAudit(err) {
+			return stale, err
+		}
+	}
+	return nil, nil
+}
+
+// endsAudit reports whether an error concerns the log or the handler, rather than one entity's history.
+func endsAudit(err error) bool {
+	return err != nil && errs.CodeOf(err) == errs.Unavailable && errs.As(err).Details["reason"] != ReasonUnreadable
+}
+
+// span returns the number of revisions in a span.
+func (a *auditRun) span() uint64 { return max(minAuditSpan, a.binding.conf.earlyLimit()) }
+
+// spanStart returns the revision that precedes the span of a revision.
+func (a *auditRun) spanStart(revision uint64) uint64 { return (revision - 1) / a.span() * a.span() }
+
+// checkSnapshot checks the snapshot that a sampled event leads to, unless it is in checked.
+func (a *auditRun) checkSnapshot(ctx context.Context, at EntityRevision, checked map[EntityRevision]bool) (*StaleState, error) {
+	if a.budget <= 0 {
+		return nil, nil
+	}
+	conf := a.binding.conf
+	got, err := a.load(ctx, at.Key, event.LoadSpec{MaxRevision: at.Revision, SnapshotOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	if s := got.Snapshot; s != nil && s.Version == conf.Version && s.Type != conf.State {
+		// Commands ignore it, but views and subscriptions select snapshots by version alone.
+		return a.check(ctx, &earlierState{EntityRevision: at, state: s, origin: fmt.Sprintf("the snapshot of type %q", s.Type)})
+	}
+	got, err = a.load(ctx, at.Key, event.LoadSpec{MaxRevision: a.spanStart(at.Revision) + a.span(), Accept: conf.States})
+	at.Revision = got.Base
+	if err != nil || got.Snapshot == nil || checked[at] {
+		return nil, err
+	}
+	checked[at] = true
+	// The handler decodes and encodes the snapshot, so that a new field with a default value is not a difference.
+	loaded, err := a.fold(ctx, at, at.Revision)
+	if loaded.State == nil {
+		return nil, err
+	}
+	origin := "the snapshot"
+	if got.Snapshot.Version != conf.Version {
+		origin = fmt.Sprintf("the converted snapshot of state version %d", got.Snapshot.Version)
+	}
+	return a.check(ctx, &earlierState{EntityRevision: at, state: loaded.State, origin: origin})
+}
+
+// check recomputes a state, and describes it if the result differs.
+func (a *auditRun) check(ctx context.Context, earlier *earlierState) (*StaleState, error) {
+	conf := a.binding.conf
+	start := a.spanStart(earlier.Revision)
+	if start > 0 {
+		got, err := a.load(ctx, earlier.Key, event.LoadSpec{MaxRevision: start, Accept: conf.States})
+		if err != nil || start-got.Base > a.span() {
+			return nil, err
+		}
+	}
+	if a.budget <= 0 {
+		return nil, nil
+	}
+	a.budget -= int64(earlier.Revision - start)
+	folded, err := a.fold(ctx, earlier.EntityRevision, start)
+	isOtherEvent := earlier.position != position.Position{} && earlier.position.Offset != folded.Position.Offset
+	if folded.State == nil || isOtherEvent || conf.equivalent(folded.State, earlier.state) {
+		return nil, err
+	}
+	// An encoding that varies by itself proves nothing.
+	again, err := a.fold(ctx, earlier.EntityRevision, start)
+	if again.State == nil || !conf.equivalent(folded.State, again.State) {
+		return nil, err
+	}
+	return &StaleState{
+		Kind: conf.Name, EntityRevision: earlier.EntityRevision, Version: conf.Version,
+		Build: a.binding.attachment.hello.Build, Origin: earlier.origin,
+	}, nil
+}
+
+// load looks up a snapshot of an entity.
+func (a *auditRun) load(ctx context.Context, key string, spec event.LoadSpec) (event.LoadResult, error) {
+	spec.Topic = []byte(a.binding.conf.Name)
+	spec.Key = []byte(key)
+	spec.MaxBytes = 1 // the events are not needed
+	return a.d.log.Load(ctx, spec)
+}
+
+// fold has the handler compute a state from the newest snapshot up to the revision base, or from the first event if base
+// is 0. The outcome has no state if the handler cannot read the events, or does not return a complete one.
+func (a *auditRun) fold(ctx context.Context, at EntityRevision, base uint64) (outcome Outcome, err error) {
+	conf := a.binding.conf
+	now := a.d.clock.Now()
+	deadline, _ := ctx.Deadline()
+	call := &Call{
+		Request: Request{Kind: conf.Name, Key: at.Key}, Background: true,
+		Received: now, Deadline: now.Add(time.Until(deadline)),
+	}
+	done := make(chan struct{})
+	f := &fold{call: call, kind: a.binding.kind, revision: at.Revision, audited: a.binding, maxBase: base}
+	f.done = func(o *Outcome, failure error) {
+		if failure == nil && o != nil && conf.producesState(o.State) {
+			outcome = *o
+		}
+		err = failure
+		close(done)
+	}
+	if !a.d.runOnLoop(func(c *Core) { c.folds.begin(f) }) {
+		return Outcome{}, a.d.stopErr()
+	}
+	<-done
+	return outcome, err
+}
+
+// auditPlacement returns the handler for the fold of an audit. Unlike other folds, it is never repeated or moved, because
+// it is not worth a second crash.
+func (f *fold) auditPlacement() (placement, error) {
+	switch {
+	case f.binding != nil:
+		return placement{}, errs.New(errs.Unavailable, "the handler was lost").With("reason", ReasonHandlerLost)
+	case f.audited.attachment.draining || f.audited.attachment.unresponsive:
+		return placement{}, errs.New(errs.Unavailable, "the handler is leaving or does not respond")
+	}
+	return placement{binding: f.audited}, nil
+}
