@@ -35,6 +35,13 @@ type LoadRequest struct {
 // events. It must restart from a snapshot.
 func (l *LoadRequest) trimmed() bool { return l.Spec.After > 0 && errs.CodeOf(l.Err) == errs.Trimmed }
 
+// continues reports whether the result has exactly the events after a revision. A load omits those that precede a
+// tombstone, which only a cold task may skip.
+func (l *LoadRequest) continues(revision uint64) bool {
+	got := &l.Result
+	return !got.More && got.Revision >= revision && got.Snapshot == nil && got.Base <= l.Spec.After+1
+}
+
 // release returns the handler's credit and the kind's concurrency slot that were reserved for the load, and marks its
 // entity as no longer loading.
 func (l *LoadRequest) release() {
@@ -109,7 +116,7 @@ func (x *executor) loaded(l *LoadRequest) {
 		x.advance(e)
 		return
 	}
-	if l.warmSession != 0 && (e.session != l.warmSession || l.Result.More || l.Result.Revision < e.revision || l.Result.Snapshot != nil) {
+	if l.warmSession != 0 && (e.session != l.warmSession || !l.continues(e.revision)) {
 		x.entities.dropSession(e) // too far behind, or the events do not continue the session; load cold
 		e.barrier = true
 		x.advance(e)
