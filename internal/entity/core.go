@@ -41,7 +41,7 @@ func New(cfg Config) *Core {
 	crashes := &crashMonitor{env: env, faults: faults}
 	folds := &foldRunner{
 		env: env, out: out, faults: faults, breakers: breakers, entities: entities, crashes: crashes,
-		active: map[*fold]bool{}, delivered: deliveredStates{},
+		active: map[*fold]uint64{}, delivered: deliveredStates{},
 	}
 	exec := &executor{
 		env: env, out: out, faults: faults, breakers: breakers, entities: entities, commands: commands,
@@ -130,7 +130,7 @@ func (c *Core) Tick() {
 	c.folds.expire()
 	c.checkTimeouts()
 	c.entities.evictIdle()
-	for _, k := range c.entities.kinds {
+	for _, k := range c.entities.sortedKinds() {
 		k.folds = slices.DeleteFunc(k.folds, func(f *fold) bool { return f.finished })
 		c.exec.resumeDeferred(k)
 		c.exec.nextTrial(k)
@@ -146,7 +146,7 @@ func (c *Core) redirectWaiting() {
 	if c.cfg.ServedRemotely == nil {
 		return
 	}
-	for _, k := range c.entities.kinds {
+	for _, k := range c.entities.sortedKinds() {
 		if len(k.bindings) > 0 || len(k.waiting) == 0 && len(k.folds) == 0 || !c.cfg.ServedRemotely(k.name) {
 			continue
 		}

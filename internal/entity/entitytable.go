@@ -1,6 +1,9 @@
 package entity
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -101,7 +104,7 @@ func (t *entityTable) evictOverBudget() {
 	for t.bytes > t.cfg.Limits.EntityCacheBytes {
 		var oldest *entity
 		for _, k := range t.kinds {
-			if e := k.idle.first; e != nil && (oldest == nil || e.lastUsed.Before(oldest.lastUsed)) {
+			if e := k.idle.first; e != nil && (oldest == nil || e.isIdleLongerThan(oldest)) {
 				oldest = e
 			}
 		}
@@ -112,9 +115,21 @@ func (t *entityTable) evictOverBudget() {
 	}
 }
 
+// isIdleLongerThan orders the idle entities of different kinds. Their names break ties.
+func (e *entity) isIdleLongerThan(other *entity) bool {
+	return cmp.Or(e.lastUsed.Compare(other.lastUsed), compareKinds(e.kind, other.kind)) < 0
+}
+
+// sortedKinds returns the kinds in the order of their names, so that the core's output does not depend on map order.
+func (t *entityTable) sortedKinds() []*kind {
+	return slices.SortedFunc(maps.Values(t.kinds), compareKinds)
+}
+
+func compareKinds(a, b *kind) int { return cmp.Compare(a.name, b.name) }
+
 // evictIdle evicts the entities that have exceeded their kind's idle timeout.
 func (t *entityTable) evictIdle() {
-	for _, k := range t.kinds {
+	for _, k := range t.sortedKinds() {
 		idle := time.Duration(defaultIdle)
 		if k.conf != nil {
 			idle = k.conf.Idle

@@ -3,6 +3,8 @@ package entity
 import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"maps"
+	"slices"
 )
 
 // executor runs the lifecycle of each entity: it queues commands, loads the entity, sends tasks, processes their
@@ -167,7 +169,7 @@ func (x *executor) expire() {
 			stuck[cmd.entity.kind] = true
 		}
 	}
-	for k := range stuck {
+	for _, k := range slices.SortedFunc(maps.Keys(stuck), compareKinds) {
 		x.pruneWaiting(k)
 	}
 }

@@ -1,6 +1,8 @@
 package entity
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -51,7 +53,8 @@ type foldRunner struct {
 	entities *entityTable
 	crashes  *crashMonitor
 
-	active    map[*fold]bool // unfinished folds
+	active    map[*fold]uint64 // unfinished folds, with their numbers in the order of beginning
+	begun     uint64           // the last such number
 	cache     foldCache
 	delivered deliveredStates
 }
@@ -74,7 +77,8 @@ func (fr *foldRunner) query(call *Call, at uint64) {
 
 // begin registers a new fold and starts it.
 func (fr *foldRunner) begin(f *fold) {
-	fr.active[f] = true
+	fr.begun++
+	fr.active[f] = fr.begun
 	fr.start(f)
 }
 
@@ -290,9 +294,14 @@ func (fr *foldRunner) processResult(t *activeTask, r *Result) {
 	}
 }
 
+// sortedActive returns the unfinished folds, oldest first.
+func (fr *foldRunner) sortedActive() []*fold {
+	return slices.SortedFunc(maps.Keys(fr.active), func(a, b *fold) int { return cmp.Compare(fr.active[a], fr.active[b]) })
+}
+
 // expire fails the folds whose deadline has passed or that have waited too long for a handler.
 func (fr *foldRunner) expire() {
-	for f := range fr.active {
+	for _, f := range fr.sortedActive() {
 		if f.unfit != nil && f.call.hasWaitedForHandler(fr.now) {
 			fr.end(f, nil, f.unfit)
 		} else if !f.call.Deadline.IsZero() && fr.now.After(f.call.Deadline) {
@@ -305,7 +314,7 @@ func (fr *foldRunner) expire() {
 
 // halt fails all unfinished folds with cause.
 func (fr *foldRunner) halt(cause error) {
-	for f := range fr.active {
+	for _, f := range fr.sortedActive() {
 		fr.end(f, nil, cause)
 	}
 }

@@ -1,7 +1,9 @@
 package entity
 
 import (
+	"cmp"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -109,7 +111,8 @@ func (m *crashMonitor) recordCrash(a *Attachment, tasks []*activeTask, loads map
 			m.faults.logFailure(t.entity, errs.New(errs.Internal, "process %s stopped or hung while the task was in flight", a.name).With("reason", "handler_crashed"))
 		}
 	}
-	for l := range loads {
+	byTask := func(a, b *LoadRequest) int { return cmp.Compare(a.taskID, b.taskID) }
+	for _, l := range slices.SortedFunc(maps.Keys(loads), byTask) {
 		addLoad(l.entity, l.fold)
 	}
 	c := crash{at: m.now, build: a.hello.Build, candidates: all, known: known}

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -30,6 +31,33 @@ func TestSimulationOfCluster(t *testing.T) {
 		"exact states", ReasonNoFittingBuild, ReasonUnreadable)
 }
 
+// A failing seed can only be debugged if it takes the same steps in every run.
+func TestSimulationIsDeterministic(t *testing.T) {
+	testkit.Slow(t, "checks many random cases")
+	for s := range uint64(*seeds / 10) {
+		var draws []uint64
+		for range 3 {
+			w := newVariedSimulation(t, 500+s, (*simulation).enableCluster)
+			w.run(1500)
+			draws = append(draws, w.rand.Uint64())
+		}
+		if len(slices.Compact(draws)) > 1 {
+			t.Errorf("the runs of seed %d differ", 500+s)
+		}
+	}
+}
+
+// newVariedSimulation returns a simulation with the options that its seed selects. extend may be nil.
+func newVariedSimulation(t *testing.T, s uint64, extend func(*simulation)) *simulation {
+	w := newSimulation(t, s)
+	w.deletes, w.noRecreate, w.checks, w.builds = s%3 == 0, s%6 == 0, s%4 == 0, s%5 < 3
+	w.foldsOnce, w.singleCommand, w.compacts = s%4 == 2, s%8 < 3, s%7 < 4
+	if extend != nil {
+		extend(w)
+	}
+	return w
+}
+
 // simulate runs the seeds, and asserts that they covered the named cases. extend, if not nil, adds to each simulation.
 func simulate(t *testing.T, extend func(*simulation), cases ...string) {
 	sum := map[string]int{}
@@ -42,12 +70,7 @@ func simulate(t *testing.T, extend func(*simulation), cases ...string) {
 			s = *seed
 		}
 		ok := t.Run(fmt.Sprint(s), func(t *testing.T) {
-			w := newSimulation(t, s)
-			w.deletes, w.noRecreate, w.checks, w.builds = s%3 == 0, s%6 == 0, s%4 == 0, s%5 < 3
-			w.foldsOnce, w.singleCommand, w.compacts = s%4 == 2, s%8 < 3, s%7 < 4
-			if extend != nil {
-				extend(w)
-			}
+			w := newVariedSimulation(t, s, extend)
 			w.run(1500)
 			for k, n := range w.counts {
 				sum[k] += n
