@@ -37,6 +37,8 @@ type Call struct {
 	FromEvents bool
 	// Background makes a past-state read wait for a handler's capacity behind all commands.
 	Background bool
+	// Unverified makes a past-state read build on the snapshot that commands use, even if that is stale.
+	Unverified bool
 	// Forwarded is true if the call came from another node. It is not forwarded again.
 	Forwarded bool
 	// Unreadable lists the events that earlier attempts have found, which a build must read in order to serve the call.

@@ -131,6 +131,7 @@ func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
 		spec.Below = f.maxBase + 1
 	case f.want != nil:
 		spec.Below = f.revision
+	case f.call.Unverified: // without a cache entry, no snapshot is verified
 	case !b.foldsOnce:
 		f.cacheEntry = fr.cache.get(b, f.call.Key)
 		f.fromEvents = f.fromEvents || f.cacheEntry.stale && !f.trustSnapshots

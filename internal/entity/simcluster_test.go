@@ -129,14 +129,6 @@ func (w *simulation) route(call *Call) {
 	if !local {
 		core = w.nodes[node-1]
 	}
-	if !local && call.Command == "" {
-		known := call.Unreadable
-		if len(known) > 0 && !call.isExactRead() {
-			call.StateVersion = nil // as in the gateway
-		}
-		call.Unreadable = nil // a state query is forwarded without it
-		defer func() { call.Unreadable = known }()
-	}
 	if revision := w.cluster.revisions[call]; revision > 0 {
 		core.Fold(call, revision)
 	} else {

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -293,14 +294,21 @@ func (es *entityService) ServePeers(mux *peer.Mux) {
 	}
 }
 
-// remoteState fetches an entity's state from the node that runs the entity.
-func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *StateQuery) (entity.Outcome, error) {
+// remoteState fetches an entity's state from the node that runs the entity. unreadable has the events that earlier
+// attempts have found.
+func (er *entityRouter) remoteState(
+	ctx context.Context, node uint64, query *StateQuery, unreadable entity.Unreadable,
+) (entity.Outcome, error) {
 	q := &gestav1.StateRequest{
 		Kind: query.Kind, Key: query.Key, AsJson: query.JSON, FromEvents: query.FromEvents,
 		StateVersion: query.StateVersion,
 	}
 	if query.Revision > 0 {
 		q.Moment = &gestav1.StateRequest_Revision{Revision: query.Revision}
+	}
+	err := attachStateOptions(q, &peerv1.StateOptions{Unreadable: unreadable.Encode(), Unverified: query.Unverified})
+	if err != nil {
+		return entity.Outcome{}, err
 	}
 	r, err := stateMethods[stateMode{query.Background, query.Exact}].Send(ctx, peer.To(er.nodes, node), q)
 	if query.Exact && errs.CodeOf(err) == errs.Unsupported { // fold checks the version
@@ -327,6 +335,9 @@ func (er *entityRouter) servePeerState(ctx context.Context, q *gestav1.StateRequ
 	}
 	c := query.call()
 	c.Forwarded = true
+	if err := applyStateOptions(q, c); err != nil {
+		return nil, err
+	}
 	o, err := er.foldLocal(ctx, c, query.Revision)
 	if err != nil {
 		return nil, err
@@ -358,12 +369,7 @@ func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outco
 		if local, node := er.owner(c); local {
 			o, err = er.foldLocal(ctx, c, q.Revision)
 		} else {
-			forwarded := *q
-			if len(unreadable) > 0 && !q.Exact {
-				// The owner does not learn of these events, and would redirect the query to a build that cannot read them.
-				forwarded.StateVersion = nil
-			}
-			o, err = er.remoteState(ctx, node, &forwarded)
+			o, err = er.remoteState(ctx, node, q, unreadable)
 		}
 		if err == nil {
 			return o, q.checkVersion(o.State)

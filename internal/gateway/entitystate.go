@@ -19,6 +19,8 @@ type StateQuery struct {
 	At        event.Point
 	// JSON, FromEvents and Background correspond to AsJSON, FromEvents and Background of entity.Call.
 	JSON, FromEvents, Background bool
+	// Unverified is entity.Call.Unverified.
+	Unverified bool
 	// StateVersion, if not nil, is the preferred version of the state.
 	StateVersion *uint32
 	// Exact requires StateVersion, which must not be nil. Unless a build of that version can read the entity, the query
@@ -30,7 +32,7 @@ type StateQuery struct {
 func (q *StateQuery) call() *entity.Call {
 	return &entity.Call{
 		Request:    entity.Request{Kind: q.Kind, Key: q.Key, AsJSON: q.JSON, StateVersion: q.StateVersion, Strict: q.Exact},
-		FromEvents: q.FromEvents, Background: q.Background,
+		FromEvents: q.FromEvents, Background: q.Background, Unverified: q.Unverified,
 	}
 }
 

@@ -58,6 +58,28 @@ func decodeForwarded(body []byte) (*entity.Call, error) {
 	return c, nil
 }
 
+// attachStateOptions makes the parts of a state query that clients cannot set follow its encoding.
+func attachStateOptions(q *gestav1.StateRequest, options *peerv1.StateOptions) error {
+	encoded, err := proto.Marshal(options)
+	if err != nil {
+		return errs.New(errs.Invalid, "cannot forward the state query for %s/%s: %w", q.Kind, q.Key, err)
+	}
+	q.ProtoReflect().SetUnknown(encoded)
+	return nil
+}
+
+// applyStateOptions copies the options that attachStateOptions has added to a request into its call.
+func applyStateOptions(q *gestav1.StateRequest, c *entity.Call) error {
+	var options peerv1.StateOptions
+	optionsErr := proto.Unmarshal(q.ProtoReflect().GetUnknown(), &options)
+	eventsErr := c.Unreadable.Decode(options.GetUnreadable())
+	if err := cmp.Or(optionsErr, eventsErr); err != nil {
+		return errs.New(errs.Invalid, "cannot decode forwarded state query: %w", err)
+	}
+	c.Unverified = options.GetUnverified()
+	return nil
+}
+
 // receiptMessage converts a command's receipt, which may be nil, to its message.
 func receiptMessage(r *event.Receipt) *peerv1.Receipt {
 	if r == nil {
