@@ -58,6 +58,42 @@ func TestRehearsalComparesDeclarations(t *testing.T) {
 	b.rehearse("article-handler renamed-command", 0, "removed command Edit")
 }
 
+func TestRehearsalReportsFieldsAndPendingTimers(t *testing.T) {
+	testkit.Slow(t, "starts processes")
+	b := newBlog(t)
+	b.deploy("reminders")
+	schedule := func(data string) {
+		payload := client.Payload{Data: []byte(data)}
+		b.must(b.db.Execute(t.Context(), client.Command{Kind: "reminder", Key: "a", Name: "Schedule", Payload: payload}))
+	}
+	const pendingField = "pending timers or actions send field text of command Remind"
+	schedule(`{"text":"secret"}`)
+	b.rehearse("article-handler reminders", 0, "!pending", "!removed", "!ignored")
+	b.rehearse("article-handler reminders renamed-command", 0, "pending timers or actions send command Remind")
+	b.rehearse("article-handler reminders renamed-field", 0, pendingField, "removed field text of command Remind", "!secret",
+		"ignored the candidate ignores text of Scheduled version 0", "ignored the running build 1.0 ignores body of Scheduled")
+	schedule(`{}`) // replaces the timer
+	b.rehearse("article-handler reminders renamed-field", 0, "!pending", "removed field text")
+	schedule(`{"text":"again"}`)
+	b.detach()
+	b.rehearse("--allow-change reminder article-handler reminders renamed-field", 0, pendingField)
+}
+
+func TestRehearsalOfAMisspelledKind(t *testing.T) {
+	b := newFilledBlog(t)
+	b.detach()
+	b.rehearse("article-handler misspelled", 4, "new the kind has no entities; did you mean article?", "(incomplete)")
+	b.rehearse("--kind artcle article-handler misspelled", 0, "did you mean article?")
+	b.rehearse("article-handler comments", 0, "new the kind has no entities", "!did you mean")
+}
+
+// The running build decides commands on a snapshot of an earlier fold, so a new state version changes the entity.
+func TestRehearsalComparesWithAStaleServedState(t *testing.T) {
+	b := newFilledBlog(t)
+	b.deploy("double")
+	b.rehearse("--show-values article-handler v2 double", 1, "1 passed", "changed 1 edits (b, revision 4)", "5 -> 8")
+}
+
 func TestRehearsalOfAFailingMigration(t *testing.T) {
 	b := newFilledBlog(t)
 	b.apply(`{kind: schema, name: edited, topic: article, type: Edited, versions: {

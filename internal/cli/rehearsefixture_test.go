@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/types/known/apipb"
 
@@ -33,6 +34,9 @@ func articleKind(changes ...string) client.Kind {
 	has := func(change string) bool { return slices.Contains(changes, change) }
 	if has("protobuf") {
 		return protobufArticleKind(has("upper"))
+	}
+	if has("reminders") {
+		return reminderKind(has("renamed-command"), has("renamed-field"))
 	}
 	type archived struct{}
 	k := &client.Entity[article, article, any]{
@@ -71,6 +75,8 @@ func articleKind(changes ...string) client.Kind {
 			k.Commands = client.Commands[article]{"Change": {}}
 		case "comments":
 			k.Kind = "comment"
+		case "misspelled":
+			k.Kind = "artcle"
 		case "archived":
 			k.Events["Archived"] = client.Versions[any]{0: archived{}}
 		case "edited-v1":
@@ -83,6 +89,34 @@ func articleKind(changes ...string) client.Kind {
 		case "convert-fails":
 			convert(func([]byte) (article, error) { return article{}, errors.New("secret") })
 		}
+	}
+	return k
+}
+
+// reminderKind returns a build whose command Schedule sets a timer for the command Remind.
+func reminderKind(renamesCommand, renamesField bool) client.Kind {
+	type note struct {
+		Text string `json:"text,omitempty"`
+	}
+	type renamedNote struct {
+		Body string `json:"body"`
+	}
+	k := &client.Entity[struct{}, any, any]{
+		Kind: "reminder", Sends: []string{"reminder"},
+		Commands: client.Commands[any]{"Schedule": note{}, "Remind": note{}},
+		Events:   client.Events[any]{"Scheduled": {0: note{}}},
+		Decide: func(_ struct{}, c any, about *client.About) (client.Decision[any], error) {
+			timer := client.Timer("remind", about.Received.Add(time.Hour), "Remind", c)
+			return client.Decision[any]{Events: []any{c}, Actions: []client.Action{timer}}, nil
+		},
+		Fold: func(s struct{}, _ any) struct{} { return s },
+	}
+	if renamesField {
+		k.Commands["Remind"] = renamedNote{}
+		k.Events["Scheduled"][0] = renamedNote{}
+	}
+	if renamesCommand {
+		delete(k.Commands, "Remind")
 	}
 	return k
 }

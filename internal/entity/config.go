@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Config configures a Core.
@@ -31,6 +32,8 @@ type Config struct {
 	// PendingCommands returns the sorted names of a kind's commands for which wanted returns true, and that pending timers
 	// or actions use. It may take a long time, and may be nil.
 	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)
+	// PendingFields may be nil.
+	PendingFields FieldSearch
 	// SampleEvents returns a bounded sample of the events in a kind's topic. If it is nil, states are not audited.
 	SampleEvents func(ctx context.Context, kind string) ([]EntityRevision, error)
 	// Redispatch forwards a call that failed with ReasonMoved to the node that now serves its entity, and reports
@@ -43,6 +46,12 @@ type Config struct {
 	// soon after the deadline. It is required with Owner.
 	SendToPeer func(q PeerRequest, decided func(*Call))
 }
+
+// FieldSearch returns a field for each wanted command of a kind for which dropped finds one in the payload of a pending
+// timer or action. It may take a long time.
+type FieldSearch func(
+	ctx context.Context, kind string, wanted func(command string) bool, dropped func(command string, p *event.Payload) string,
+) (byCommand map[string]string, err error)
 
 // ReasonMoved is the value of the error detail "reason" when another node has a handler that fits a call better than any
 // on this node. The call was not executed, and the gateway routes it again.

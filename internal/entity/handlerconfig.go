@@ -142,14 +142,12 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 		return nil, invalidField("hello.build", "is %d bytes; the maximum is %d", len(m.Build), maxTextBytes)
 	case len(m.Process) > maxTextBytes:
 		return nil, invalidField("hello.process", "is %d bytes; the maximum is %d", len(m.Process), maxTextBytes)
-	case len(m.Descriptors) > maxDescriptorBytes:
-		return nil, errs.New(errs.TooLarge, "hello.descriptors is %d bytes; the maximum is %d, so send only the Protobuf descriptors that the handler uses", len(m.Descriptors), int(maxDescriptorBytes)).With("field", "hello.descriptors")
 	case len(m.Kinds) == 0 || len(m.Kinds) > maxKinds:
 		return nil, invalidField("hello.kinds", "has %d kinds; it must have 1 to %d", len(m.Kinds), maxKinds)
 	}
-	types, err := schema.Parse(m.Descriptors)
+	types, err := readDescriptors("hello.descriptors", m.Descriptors)
 	if err != nil {
-		return nil, invalidField("hello.descriptors", "%v", err)
+		return nil, err
 	}
 	if h.Credit, err = boundedValue("hello.credit", m.Credit, defaultCredit, maxCredit); err != nil {
 		return nil, err
@@ -165,6 +163,19 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 		h.Kinds = append(h.Kinds, *c)
 	}
 	return h, nil
+}
+
+// readDescriptors validates the Protobuf descriptors of a handler. field is their path, for errors.
+func readDescriptors(field string, descriptors []byte) (*schema.Set, error) {
+	if len(descriptors) > maxDescriptorBytes {
+		return nil, errs.New(errs.TooLarge, "%s is %d bytes; the maximum is %d, so send only the Protobuf descriptors "+
+			"that the handler uses", field, len(descriptors), int(maxDescriptorBytes)).With("field", field)
+	}
+	types, err := schema.Parse(descriptors)
+	if err != nil {
+		return nil, invalidField(field, "%v", err)
+	}
+	return types, nil
 }
 
 // readKind validates the declaration of one kind in a Hello message and fills in its defaults. field is its path, for

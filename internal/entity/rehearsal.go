@@ -13,6 +13,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/schema"
 )
 
 // A rehearsal runs a build that is not attached. These calls only read the log and the directory. They bypass the core,
@@ -22,11 +23,11 @@ import (
 const checkScanTime = time.Second
 
 // readDeclaration validates the declaration in a request that was authorized for kind.
-func (d *Dispatcher) readDeclaration(kind string, m *gestav1.EntityKind) (*KindConfig, error) {
+func (d *Dispatcher) readDeclaration(kind string, m *gestav1.EntityKind, types *schema.Set) (*KindConfig, error) {
 	if m.GetName() != kind {
 		return nil, invalidField("declaration.name", "is %.130q; it must equal kind, which is %.130q", m.GetName(), kind)
 	}
-	k, err := readKind(m, nil, "declaration")
+	k, err := readKind(m, types, "declaration")
 	if err != nil {
 		return nil, err
 	}
@@ -34,34 +35,57 @@ func (d *Dispatcher) readDeclaration(kind string, m *gestav1.EntityKind) (*KindC
 	return k, nil
 }
 
-// CheckBuild applies the checks of Attach to a declaration, and compares it with the attached builds.
+// CheckBuild applies the checks of Attach to a declaration, and compares it with the attached builds and with the pending
+// timers and actions.
 func (d *Dispatcher) CheckBuild(ctx context.Context, q *gestav1.CheckBuildRequest) (*gestav1.CheckBuildResponse, error) {
-	k, err := d.readDeclaration(q.Kind, q.Declaration)
+	types, err := readDescriptors("descriptors", q.Descriptors)
+	if err != nil {
+		return nil, err
+	}
+	k, err := d.readDeclaration(q.Kind, q.Declaration, types)
 	if err != nil {
 		return nil, err
 	}
 	if max(len(q.Service), len(q.Build)) > maxTextBytes {
 		return nil, invalidField("build", "and service must each have at most %d bytes", maxTextBytes)
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkScanTime)
+	candidate := newProfile(k)
+	r := &gestav1.CheckBuildResponse{}
+	scanCtx, cancel := context.WithTimeout(ctx, checkScanTime)
 	defer cancel()
-	hello := &Hello{Service: q.Service, Build: q.Build}
-	err = d.checkCompaction(k, hello)
+	r.Refusal, err = d.refusal(scanCtx, k, &Hello{Service: q.Service, Build: q.Build})
 	if err == nil {
-		err = d.checkReadable(ctx, k, hello)
+		r.Pending, err = d.pendingWithoutCommand(scanCtx, candidate)
 	}
-	f := d.core.directory.fleet(k.Name)
-	r := &gestav1.CheckBuildResponse{StateVersions: slices.Clone(f.StateVersions), RollbackLimits: f.rollbackLimitsAfter(k)}
 	switch {
-	case err == nil:
-	case errs.CodeOf(err) == errs.Unsupported:
-		r.Refusal = errs.As(err).Message
-	case ctx.Err() != nil:
+	case err != nil && scanCtx.Err() != nil:
 		return &gestav1.CheckBuildResponse{Scanning: true}, nil
-	default:
+	case err != nil:
 		return nil, err
 	}
+	f := d.core.directory.fleet(k.Name)
+	r.StateVersions = slices.Clone(f.StateVersions)
+	r.RollbackLimits = f.rollbackLimitsAfter(k)
+	r.IgnoredEventFields = f.eventFieldConflictsWith(candidate)
+	r.RemovedFields = f.allRemovedFields(candidate)
+	pending, err := d.pendingWithoutField(ctx, f, candidate)
+	if err != nil {
+		return nil, err
+	}
+	r.Pending = append(r.Pending, pending...)
 	return r, nil
+}
+
+// refusal returns the reason why Attach would refuse a build, or "".
+func (d *Dispatcher) refusal(ctx context.Context, k *KindConfig, h *Hello) (string, error) {
+	err := d.checkCompaction(k, h)
+	if err == nil {
+		err = d.checkReadable(ctx, k, h)
+	}
+	if err != nil && errs.CodeOf(err) == errs.Unsupported {
+		return errs.As(err).Message, nil
+	}
+	return "", err
 }
 
 // rollbackLimitsAfter describes the events that a new build may write and an attached build cannot read.
@@ -85,7 +109,7 @@ func (f *fleet) rollbackLimitsAfter(k *KindConfig) (limits []string) {
 
 // LoadTask returns one part of the cold task that a build would receive for an entity.
 func (d *Dispatcher) LoadTask(ctx context.Context, q *gestav1.LoadRequest) (*gestav1.LoadResponse, error) {
-	k, err := d.readDeclaration(q.Kind, q.Declaration)
+	k, err := d.readDeclaration(q.Kind, q.Declaration, nil)
 	if err != nil {
 		return nil, err
 	}

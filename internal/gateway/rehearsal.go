@@ -38,7 +38,8 @@ func (h handlersServer) Load(ctx context.Context, q *gestav1.LoadRequest) (*gest
 	return r, err
 }
 
-// servedState returns the state that an attached build computes for a task. It prefers the given state version.
+// servedState returns the state that an attached build decides commands on, at the revision of a task. It prefers the
+// given state version.
 func (h handlersServer) servedState(ctx context.Context, t *gestav1.Task, version uint32) (*gestav1.EntityState, error) {
 	attached := h.router.dispatcher.Deployment(t.Kind).StateVersions
 	if len(attached) > 0 && !slices.Contains(attached, version) {
@@ -46,6 +47,7 @@ func (h handlersServer) servedState(ctx context.Context, t *gestav1.Task, versio
 	}
 	o, err := h.router.fold(ctx, &StateQuery{
 		Kind: t.Kind, Key: t.Key, Revision: t.Revision, StateVersion: &version, Exact: true, JSON: true, Background: true,
+		Unverified: true,
 	})
 	return entity.StateMessage(o.State, t.Revision), err
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/mirror/verify"
@@ -274,6 +275,11 @@ func (n *Node) openGateway(o *options) {
 			Migrations: func() entity.Migrations { return n.engine.schemas.View() },
 			PendingCommands: func(ctx context.Context, kind string, wanted func(string) bool) ([]string, error) {
 				return n.commands.Pending(ctx, kind, wanted)
+			},
+			PendingFields: func(
+				ctx context.Context, kind string, wanted func(string) bool, dropped func(string, *event.Payload) string,
+			) (map[string]string, error) {
+				return n.commands.DroppedFields(ctx, kind, wanted, dropped)
 			},
 
 			EnableActions: func(ctx context.Context, kinds []string) error {

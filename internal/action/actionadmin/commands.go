@@ -40,24 +40,40 @@ func (s *Server) NewCommandFinder() *CommandFinder {
 // Pending returns the sorted names of a kind's commands for which wanted returns true, and that a pending timer or an
 // undelivered action sends or names as on_failure. A canceled call keeps its progress.
 func (f *CommandFinder) Pending(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error) {
+	var names []string
+	err := f.eachIndex(ctx, kind, func(x *commandIndex, log actionLog) error {
+		found, err := x.search(ctx, log, func(u commandUse) bool {
+			return u.kind == kind && wanted(u.command) && !slices.Contains(names, u.command)
+		})
+		names = append(names, found...)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+// eachIndex calls search for the timers and the outbox of each shard, unless the kind cannot receive actions.
+func (f *CommandFinder) eachIndex(ctx context.Context, kind string, search func(*commandIndex, actionLog) error) error {
 	if _, enabled := f.o.Meta.Resource(resource.KindSubscription, action.SubscriptionName(kind)); !enabled {
-		return nil, nil
+		return nil
 	}
 	select {
 	case f.busy <- struct{}{}:
 		defer func() { <-f.busy }()
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return ctx.Err()
 	}
-	var names []string
 	for _, shard := range f.o.Router.Shards() {
 		log, err := f.o.Router.Shard(shard)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		checkpoints, err := f.o.Subscriptions.ActionCheckpoints(ctx, shard, log)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		set, sent := &storedActions{log: log, shard: shard, topic: event.Timers}, &storedActions{log, shard, event.Outbox, f.o.Outbox, checkpoints}
 		for _, stored := range []*storedActions{set, sent} {
@@ -65,17 +81,12 @@ func (f *CommandFinder) Pending(ctx context.Context, kind string, wanted func(co
 			if f.indexes[at] == nil {
 				f.indexes[at] = &commandIndex{scanned: stored.endedUpTo(), spans: map[commandUse]*offsetSpan{}}
 			}
-			found, err := f.indexes[at].search(ctx, stored, func(u commandUse) bool {
-				return u.kind == kind && wanted(u.command) && !slices.Contains(names, u.command)
-			})
-			if err != nil {
-				return nil, err
+			if err := search(f.indexes[at], stored); err != nil {
+				return err
 			}
-			names = append(names, found...)
 		}
 	}
-	slices.Sort(names)
-	return names, nil
+	return nil
 }
 
 // actionLog is a sequence of timers or actions, each of which is pending until it ends permanently.

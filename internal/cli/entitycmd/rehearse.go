@@ -12,6 +12,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/cli/candidate"
 	"github.com/gesta-db/gesta/internal/cli/command"
 )
@@ -43,7 +44,8 @@ These findings fail the rehearsal with exit code 1:
     changed     a state differs, without --allow-change or without a new state version
     snapshot    the candidate computes different states from a snapshot and from the events
 
-The report also lists the events that would prevent a rollback. An incomplete rehearsal never exits with 0.
+The report also lists removed commands and fields, the pending timers and actions that use them, and the events that would prevent
+a rollback. An incomplete rehearsal never exits with 0.
 
 Examples:
 
@@ -146,6 +148,9 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 		report := newRehearsalReport(kind, c.ShowValues)
 		report.Findings = append(report.Findings, r.compareDeclarations()...)
 		err := r.run(ctx, a, uint64(c.Sample), report)
+		if err == nil && report.Entities == 0 {
+			err = c.checkNewKind(ctx, server, report, kinds)
+		}
 		report.finish(err)
 		if err := command.JoinErrors(err, report.print(a, c.JSON())); err != nil {
 			return err
@@ -174,6 +179,27 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 		return nil
 	}
 	return checkMissingKinds(a, served, hellos)
+}
+
+// checkNewKind reports a kind without entities. Its name may be misspelled, so the rehearsal is incomplete if it is close
+// to that of a topic which the candidate does not serve, unless --kind confirms it.
+func (c *entitiesRehearseCmd) checkNewKind(ctx context.Context, server *client.Client, r *rehearsalReport, kinds []string) error {
+	var others []string
+	for topic, err := range server.Topics(ctx, "") {
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(kinds, topic.Name) {
+			others = append(others, topic.Name)
+		}
+	}
+	hint := suggest.DidYouMean(r.Kind, others)
+	r.Findings = append(r.Findings, &finding{Type: findingNew, Subject: "the kind has no entities" + hint})
+	if hint == "" || len(c.Kind) > 0 {
+		return nil
+	}
+	return errs.New(errs.Unavailable, "the rehearsal is incomplete, because the new kind %s may be misspelled%s "+
+		"If it is correct, name the candidate's kinds with --kind", r.Kind, hint)
 }
 
 // checkMissingKinds names the served kinds that the candidate lacks. It fails if one belongs to a service of the candidate,

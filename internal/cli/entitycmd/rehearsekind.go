@@ -49,7 +49,10 @@ type kindRehearsal struct {
 // run adds the results for all entities, or for a sample if that is not 0, to report.
 func (r *kindRehearsal) run(ctx context.Context, a *command.App, sample uint64, report *rehearsalReport) (err error) {
 	r.declaration = proto.CloneOf(r.declared())
-	r.declaration.Commands = nil // they would enlarge every request
+	r.declaration.Commands = nil // they would enlarge every request, and so would the fields of events
+	for _, e := range r.declaration.Events {
+		e.Fields = nil
+	}
 	r.messages, err = schema.Parse(r.hello.Descriptors)
 	if err != nil {
 		return err
@@ -119,7 +122,7 @@ func (r *kindRehearsal) compareDeclarations() (findings []*finding) {
 	for _, name := range running.Commands {
 		if !slices.ContainsFunc(commands, func(c *gestav1.CommandType) bool { return c.Name == name }) {
 			findings = append(findings, &finding{
-				Type: findingRemoved, Subject: "command " + name, Remedy: "check that no caller, timer or action still sends it",
+				Type: findingRemoved, Subject: "command " + name, Remedy: removedRemedy,
 			})
 		}
 	}
@@ -133,7 +136,9 @@ func (r *kindRehearsal) allows(path statePath) bool {
 
 // checkBuild has the server check the declaration, which takes several calls for a large topic.
 func (r *kindRehearsal) checkBuild(ctx context.Context) (*gestav1.CheckBuildResponse, error) {
-	q := &gestav1.CheckBuildRequest{Kind: r.kind, Declaration: r.declaration, Service: r.hello.Service, Build: r.hello.Build}
+	q := &gestav1.CheckBuildRequest{
+		Kind: r.kind, Declaration: r.declared(), Service: r.hello.Service, Build: r.hello.Build, Descriptors: r.hello.Descriptors,
+	}
 	for started := time.Now(); time.Since(started) < scanTimeout; {
 		checked, err := r.server.CheckBuild(ctx, q)
 		switch {

@@ -26,15 +26,23 @@ const (
 	findingUnloadable = "unloadable"
 	findingChanged    = "changed"
 	findingSnapshot   = "snapshot"
+	findingPending    = "pending"
 	findingRemoved    = "removed"
+	findingIgnored    = "ignored"
+	findingNew        = "new"
 	findingAllowed    = "allowed"
 	findingUncompared = "uncompared"
 )
 
 var (
 	failingTypes = []string{findingRefused, findingUnreadable, findingUnloadable, findingChanged, findingSnapshot}
-	reportOrder  = slices.Concat(failingTypes, []string{findingRemoved, findingAllowed, findingUncompared})
+	reportOrder  = slices.Concat(failingTypes, []string{
+		findingPending, findingRemoved, findingIgnored, findingNew, findingAllowed, findingUncompared,
+	})
 )
+
+// removedRemedy is the remedy for a command or a field that the candidate lacks.
+const removedRemedy = "check that no caller still sends it"
 
 // maxFindingsPerType bounds the report's memory, since a state that is a map has any number of fields.
 const maxFindingsPerType = 50
@@ -115,6 +123,27 @@ func (r *rehearsalReport) addBuildCheck(checked *gestav1.CheckBuildResponse) {
 	if checked.Refusal != "" {
 		r.Findings = append(r.Findings, &finding{Type: findingRefused, Subject: checked.Refusal})
 	}
+	for _, c := range checked.Pending {
+		r.Findings = append(r.Findings, &finding{
+			Type: findingPending, Subject: "timers or actions send " + describeUnaccepted(c),
+			Remedy: "keep the running build until they have ended, or cancel them",
+		})
+	}
+	for _, c := range checked.RemovedFields {
+		r.Findings = append(r.Findings, &finding{Type: findingRemoved, Subject: describeUnaccepted(c), Remedy: removedRemedy})
+	}
+	for _, conflict := range checked.IgnoredEventFields {
+		r.Findings = append(r.Findings, &finding{
+			Type: findingIgnored, Subject: conflict, Remedy: "if fold uses the field, add a version of the event",
+		})
+	}
+}
+
+func describeUnaccepted(c *gestav1.UnacceptedCommand) string {
+	if c.Field == "" {
+		return "command " + c.Command
+	}
+	return "field " + c.Field + " of command " + c.Command
 }
 
 // add counts an entity, once for each distinct finding.
