@@ -137,7 +137,8 @@ func (t *table) upsert(missing string) string {
 		return sql
 	}
 	p := t.plan
-	sql := "insert into " + t.name() + " values (?" + strings.Repeat(", ?", len(p.columns)-1) + ")"
+	// Without the alias, a view named excluded would hide the new row.
+	sql := "insert into " + t.name() + ` as "@row" values (?` + strings.Repeat(", ?", len(p.columns)-1) + ")"
 	if p.folds() {
 		sql += " on conflict (key) do update set " + replaceColumns(p.columns)
 	} else if !p.perEvent && p.split == nil {
@@ -147,6 +148,8 @@ func (t *table) upsert(missing string) string {
 			if missing == "" || missing[i] == 0 {
 				sql += fmt.Sprintf(", %[1]s = excluded.%[1]s", sqlite.Quote(x.name))
 				resolved[x.name] = nil
+			} else {
+				delete(resolved, x.name) // a column may be named delete
 			}
 		}
 		patch, _ := json.Marshal(resolved) // cannot fail; column names contain no quotes

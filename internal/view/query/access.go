@@ -126,7 +126,7 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 		case isWrite(x.sql): // SQLite reports a missing or read-only table before it asks the authorizer
 			return sqlite.ErrNotQuery
 		}
-		kind, name := missingName(e.Message)
+		kind, name := x.missingName(e.Message)
 		t := x.catalog.Owner(name)
 		if kind != "table" || t == nil || !x.mayRead(t.Topic) || slices.Contains(s.views, t) {
 			return x.describeMistake(c, s, e)
@@ -181,17 +181,22 @@ type missingError struct {
 var missingPattern = regexp.MustCompile(`(?s)^(?:no such (table|column|function): (?:main\.)?"?(.*?)(?:" - should this be .*)?|cannot join using (column) (.*) - column not present .*)$`)
 
 // missingName returns the kind and the name of the object that an error message reports as missing, if any.
-func missingName(message string) (kind, name string) {
+func (x *execution) missingName(message string) (kind, name string) {
 	m := missingPattern.FindStringSubmatch(message)
 	if m == nil {
 		return "", ""
 	}
-	return m[1] + m[3], m[2] + m[4]
+	kind, name = m[1]+m[3], m[2]+m[4]
+	// The message does not distinguish the view "main.a" from the view a in the schema main.
+	if whole := "main." + name; kind == "table" && strings.HasSuffix(message, whole) && offsetOfName(x.sql, whole) >= 0 {
+		name = whole
+	}
+	return kind, name
 }
 
 // describeMistake adds a position and a suggestion to an error in the caller's SQL.
 func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) error {
-	kind, name := missingName(e.Message)
+	kind, name := x.missingName(e.Message)
 	word, hint := name, ""
 	if kind == "column" {
 		word = name[strings.LastIndexByte(name, '.')+1:]
