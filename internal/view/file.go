@@ -42,6 +42,8 @@ func isUnusable(err error) bool {
 type file struct {
 	path string
 	info fs.FileInfo
+	// raw is opened by releaseSpace. It outlives the connection, because closing it releases SQLite's locks.
+	raw *os.File
 	// spawn runs a goroutine until the file is closed.
 	spawn   func(func(context.Context))
 	cancel  context.CancelFunc
@@ -205,6 +207,9 @@ func (f *file) close() {
 	f.cancel()
 	f.running.Wait()
 	_ = f.conn.Close() // the file is either about to be deleted, or recovered when it is opened
+	if f.raw != nil {
+		_ = f.raw.Close() // nothing was written
+	}
 }
 
 // removeStrays deletes the databases in the directory, except the open one.

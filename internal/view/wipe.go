@@ -71,6 +71,12 @@ func (s *Store) wipe(ctx context.Context, f *file) {
 			}
 		}
 		s.mu.Unlock()
+
+		if err == nil && drops > 0 {
+			if err := f.releaseSpace(ctx); err != nil && ctx.Err() == nil {
+				s.o.Logger.Warn("cannot return the disk space of dropped views; other views will reuse it", "file", f.path, "error", err)
+			}
+		}
 	}
 }
 
