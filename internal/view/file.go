@@ -186,6 +186,7 @@ func (s *Store) install(f *file, tables []*table) {
 	})
 	f.spawn(func(ctx context.Context) { s.wipe(ctx, f) })
 	f.spawn(func(ctx context.Context) { s.upgradeSearch(ctx, f, tables) })
+	f.spawn(s.probe)
 	f.spawn(func(ctx context.Context) { s.maintainStatistics(ctx, f) })
 }
 

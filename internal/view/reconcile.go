@@ -44,6 +44,7 @@ func (s *Store) maintain(ctx context.Context) {
 			s.publish(func() { s.failure, s.reconciled = err, requested })
 		}
 		s.updateProblems(views)
+		s.metadata.expireDifferences()
 		var tick <-chan time.Time
 		if len(views) > 0 || s.file != nil || err != nil {
 			tick = time.After(reconcileInterval)

@@ -80,6 +80,8 @@ type Request struct {
 	After position.List
 	// Stale accepts the views as they are.
 	Stale bool
+	// Running is set for a live query that has had a result. It is warned of a stalled view instead of waiting for it.
+	Running bool
 	// Begin starts the read transaction. Nothing is committed while it runs.
 	Begin func(*Catalog) error
 	// Interrupt ends the query with an error. It must not block.
@@ -89,18 +91,23 @@ type Request struct {
 // Snapshot is the state of the views that a read transaction sees.
 type Snapshot struct {
 	Catalog *Catalog
-	// Aligned is set if the views are built, not stalled, and exactly at Position. Only a stale snapshot can lack it.
+	// Aligned is set if the views are built, not stalled, and exactly at Position. Only a stale or running query can lack it.
 	Aligned bool
 	// MissingTopics lists the topics of the views that are empty because their topic does not exist.
 	MissingTopics []string
 	// Position has, for each shard of the views, the position that all of them have reached.
 	Position position.List
 	Warnings []Warning
+	// Leaderless is since when a shard of a stale or running query has had no reachable leader, or zero.
+	Leaderless time.Time
 
 	store     *Store
 	tables    []*table
 	marks     map[uint32]feed.Mark // what the tables must reach
 	changes   uint64               // the sum of the tables' changes
+	published uint64               // see Store.published
+	probes    uint64               // see findings.count
+	stale     bool
 	interrupt func(error)
 }
 
@@ -108,36 +115,43 @@ type Snapshot struct {
 // r.Begin. If ctx is done first, the error names a view and the cause. The caller must release the snapshot.
 func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 	for {
-		n := &Snapshot{Catalog: s.Catalog(), store: s, interrupt: r.Interrupt}
+		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, interrupt: r.Interrupt}
 		for _, name := range r.Views {
 			if t := n.Catalog.Tables[name]; t != nil && !slices.Contains(n.tables, t.t) {
 				n.tables = append(n.tables, t.t)
 			}
 		}
+		var refreshed <-chan struct{}
+		if !r.Stale && r.After == nil && len(n.tables) > 0 {
+			refreshed = s.requestRefresh() // it runs while the shards are asked
+		}
 		targets, err := n.targets(ctx, &r)
 		if err != nil {
 			return nil, err
 		}
+		if err := s.awaitRefresh(ctx, refreshed); err != nil {
+			return nil, err
+		}
 		n.marks = targets
+		definitions := s.compareDefinitions()
 		began, waited := false, false
 		failed := s.await(ctx, func() (cause func() error) {
-			if s.Catalog() != n.Catalog {
+			if s.Catalog() != n.Catalog || (definitions != noDifferences && !s.isCurrent(definitions)) {
 				return nil
 			}
-			if t := n.lagging(targets, r.Stale); t != nil {
-				if !waited && !r.Stale {
-					waited = true
-					n.setWaiting(true)
-				}
-				if s.file.upgrading {
-					return func() error {
-						return errUnavailable(t.def.Name, "the full-text indexes are being rebuilt after an upgrade")
-					}
-				}
-				return func() error { return errUnavailable(t.def.Name, t.reason()) }
+			v := n.assess(r.Running, definitions)
+			if v.waitFor == nil {
+				began = true
+				err = n.begin(&r, &v)
+				return nil
 			}
-			began, err = true, n.begin(&r)
-			return nil
+			s.hurry(&v)
+			if !waited && !r.Stale {
+				waited = true
+				n.setWaiting(true)
+			}
+			t, obstacle := v.waitFor, v.obstacle
+			return func() error { return errUnavailable(t.def.Name, cmp.Or(obstacle, t.reason())) }
 		})
 		if waited {
 			n.setWaiting(false)
@@ -230,46 +244,16 @@ func (s *Store) checkHistory(ctx context.Context, t *table, p position.Position)
 	return err
 }
 
-// lagging returns a table that cannot be read yet, or nil, and wakes the runners of all such tables. The caller holds the
-// read lock.
-func (n *Snapshot) lagging(targets map[uint32]feed.Mark, stale bool) (lagging *table) {
-	s := n.store
-	for _, t := range n.tables {
-		if t.foreign || targets != nil && !s.isValid(t) {
-			signal(s.wake)
-			return t
-		}
-		if !stale && s.file.upgrading && len(t.def.Spec.Search) > 0 {
-			return t
-		}
-		for shard, l := range t.lanes {
-			c, target := t.progress.Cursors[shard], targets[shard]
-			behind := c.Offset < target.Offset
-			if !stale {
-				behind = behind || !c.Built || c.Dirty || c.Removal < target.Removal ||
-					c.Offset > 0 && target.History != 0 && c.History != target.History ||
-					slices.ContainsFunc(n.tables, func(other *table) bool { return other.progress.Cursors[shard].Offset > c.Offset })
-			}
-			if !behind {
-				continue
-			}
-			if signal(l.runner.wake); c.Built {
-				s.file.lastWait.Store(time.Now().UnixNano())
-			}
-			if lagging == nil || l.cause != nil {
-				lagging = t
-			}
-		}
-	}
-	return lagging
-}
-
 // begin starts the read transaction and describes what it sees. The caller holds the read lock.
-func (n *Snapshot) begin(r *Request) error {
+func (n *Snapshot) begin(r *Request, v *verdict) error {
 	if err := r.Begin(n.Catalog); err != nil {
 		return err
 	}
-	n.Aligned = !r.Stale || n.isAligned()
+	n.Aligned = v.exact || n.isAligned()
+	n.Warnings = v.warnings
+	n.Leaderless = v.leaderless
+	n.published = n.store.published
+	n.probes = n.store.findings.count
 	for _, t := range n.tables {
 		if len(t.lanes) == 0 {
 			n.MissingTopics = append(n.MissingTopics, t.plan.topic)
@@ -280,11 +264,6 @@ func (n *Snapshot) begin(r *Request) error {
 			}
 		}
 		n.changes += t.changes
-		n.Warnings = append(n.Warnings, t.warnings()...)
-		n.Warnings = append(n.Warnings, n.store.stateWarnings(t)...)
-		if !t.built() || r.Stale && t.mayLackRows() {
-			n.Warnings = append(n.Warnings, Warningf(WarnViewIncomplete, "view %s is incomplete: %s", t.def.Name, t.reason()))
-		}
 	}
 	n.Position = positionOf(n.tables...)
 	n.register()
@@ -332,19 +311,43 @@ func (s *Store) interruptReaders(cause error) {
 	}
 }
 
-// WaitChange waits until the rows of the snapshot's views may have changed, or the catalog has.
+// WaitChange waits until HasChanged would return true. It notices new rows at once, and new warnings after the next probe.
 func (n *Snapshot) WaitChange(ctx context.Context) error {
-	return n.store.await(ctx, func() func() error {
-		changes := uint64(0)
-		for _, t := range n.tables {
-			changes += t.changes
-		}
-		if changes != n.changes || n.store.Catalog() != n.Catalog {
+	s := n.store
+	for probes := n.probes; ; {
+		err := s.await(ctx, func() func() error {
+			if !n.hasOtherRows() && s.findings.count == probes {
+				return ctx.Err
+			}
+			probes = s.findings.count
 			return nil
+		})
+		if err != nil || n.HasChanged() {
+			return err
 		}
-		return ctx.Err
-	})
+	}
 }
+
+// HasChanged reports whether a running live query may now get other rows or warnings than those of the snapshot.
+func (n *Snapshot) HasChanged() (changed bool) {
+	definitions := n.store.compareDefinitions()
+	n.store.inspect(func() {
+		changed = n.hasOtherRows() || !slices.Equal(n.assess(true, definitions).warnings, n.Warnings)
+	})
+	return changed
+}
+
+// hasOtherRows reports whether the tables have been written or the catalog has changed. The caller holds the read lock.
+func (n *Snapshot) hasOtherRows() bool {
+	changes := uint64(0)
+	for _, t := range n.tables {
+		changes += t.changes
+	}
+	return changes != n.changes || n.store.Catalog() != n.Catalog
+}
+
+// Precedes reports whether the snapshot has an earlier state of the store than another.
+func (n *Snapshot) Precedes(other *Snapshot) bool { return n.published < other.published }
 
 // Resolve waits until the catalog has a table or column that a statement names, if a view's definition has it. It considers
 // only the views whose topics allowed accepts. If the catalog is unchanged afterward, the name does not exist.

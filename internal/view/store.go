@@ -25,6 +25,10 @@ import (
 type Meta interface {
 	// Refresh waits until all changes that were committed before the call are visible on this node.
 	Refresh(ctx context.Context) error
+	// IsSoleVoter reports whether Refresh has nothing to wait for, and HasLeader whether this node knows the leader.
+	IsSoleVoter() bool
+	HasLeader() bool
+	ResourceVersion() uint64
 	Resources(kind string) (all []resource.Resource, version uint64, changed <-chan struct{})
 	RebuildView(ctx context.Context, name string) error
 }
@@ -72,6 +76,7 @@ type Store struct {
 	stopped chan struct{}
 	wake    chan struct{} // requests a reconciliation
 
+	metadata metadata
 	catalog  atomic.Pointer[Catalog]
 	problems atomic.Pointer[[]health.Problem]
 	writing  *health.Progress // a runner writes to the file, or waits to
@@ -89,6 +94,9 @@ type Store struct {
 	requested, reconciled uint64
 	// strays is set while the directory may contain files other than the open one.
 	strays bool
+	// published counts the calls of publish.
+	published uint64
+	findings  findings
 
 	readersMu sync.Mutex
 	readers   map[*Snapshot]struct{}
@@ -102,6 +110,7 @@ func Open(o Options) *Store {
 		o: o, stop: stop, stopped: make(chan struct{}), wake: make(chan struct{}, 1), changed: make(chan struct{}),
 		readers: map[*Snapshot]struct{}{}, strays: true, writing: o.Health.NewProgress(),
 	}
+	s.metadata.wake = make(chan struct{}, 1)
 	s.catalog.Store(&Catalog{})
 	s.problems.Store(new([]health.Problem))
 	s.failure = s.openExisting(ctx) // at once, because stale queries must not wait for a quorum
@@ -109,6 +118,9 @@ func Open(o Options) *Store {
 	go func() {
 		defer close(s.stopped)
 		defer unregister()
+		var refresher sync.WaitGroup
+		defer refresher.Wait()
+		refresher.Go(func() { s.serveRefreshes(ctx) })
 		s.maintain(ctx)
 		s.closeFile(errClosed)
 	}()
@@ -126,6 +138,7 @@ func (s *Store) publish(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change()
+	s.published++
 	close(s.changed)
 	s.changed = make(chan struct{})
 }

@@ -144,7 +144,7 @@ func TestBuildWithoutHandlerAvoidsOlderSnapshots(t *testing.T) {
 		stop()
 		c.apply(strings.Replace(balancesView, "notes:", "texts:", 1))
 		wait(5 * time.Second)
-		n.wantSums("balances", "", "10")
+		n.wantSums("balances", "previous definition", "10")
 		c.serve(accounts(1, 2, 10))
 		c.awaitReady()
 		n.want("balances", "select sum from balances where texts is not null", "10")

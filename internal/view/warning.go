@@ -14,6 +14,9 @@ type WarningCode string
 // The warnings about data.
 const (
 	WarnViewIncomplete     WarningCode = "view_incomplete"
+	WarnViewStalled        WarningCode = "view_stalled"
+	WarnNoLeader           WarningCode = "no_leader"
+	WarnOutdatedDefinition WarningCode = "outdated_definition"
 	WarnRowErrors          WarningCode = "row_errors"
 	WarnSkippedEvents      WarningCode = "skipped_events"
 	WarnMissingField       WarningCode = "missing_field"

@@ -15,7 +15,7 @@ const confirmRetryInterval = 150 * time.Millisecond
 // Refresh waits until every change committed before the call is applied locally. It returns immediately on a sole
 // replica.
 func (m *Meta) Refresh(ctx context.Context) error {
-	if v := m.Status().Conf.Voters; len(v) == 1 && v[0] == m.o.Replica {
+	if m.IsSoleVoter() {
 		return nil
 	}
 	index := make(chan uint64, 1) // a response to any of the requests will do
@@ -37,6 +37,15 @@ func (m *Meta) Refresh(ctx context.Context) error {
 		}
 	}
 }
+
+// IsSoleVoter reports whether this node is the group's only voter, so that its metadata is always current.
+func (m *Meta) IsSoleVoter() bool {
+	voters := m.status.Load().Conf.Voters
+	return len(voters) == 1 && voters[0] == m.o.Replica
+}
+
+// HasLeader reports whether this node knows the group's leader.
+func (m *Meta) HasLeader() bool { return m.status.Load().Leader != 0 }
 
 // requestCommitIndex asks the leader for the commit index. It runs in the loop.
 func (n *raftNode) requestCommitIndex(r *replica.Replica, index chan uint64) {

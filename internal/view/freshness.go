@@ -1,0 +1,118 @@
+package view
+
+import (
+	"slices"
+	"time"
+)
+
+// The freshness rule: a result reflects the requested position under the current definition, or says why not.
+//
+//	Condition                         Default, after      Stale, running live query
+//	Behind                            wait, then fail     stale: accept; live: wait
+//	Stalled, or a leader is missing   wait, then fail     warn
+//	Outdated definition or states     warn                warn
+//	Deleted                           wait for the drop   wait for the drop
+//
+// Queries do not need the meta group's quorum. Without it, they warn that the definitions may have changed.
+
+// verdict is the outcome of the freshness rule for a query.
+type verdict struct {
+	// waitFor is a table that cannot be read yet, or nil. obstacle is the reason, unless the table is merely behind.
+	waitFor  *table
+	obstacle string
+	// behind lists the shards in which tables must advance.
+	behind []tableShard
+	// exact is set if the tables must be complete and at one position.
+	exact    bool
+	warnings []Warning
+	// leaderless is since when one of the shards has had no reachable leader, if the query must be warned of that.
+	leaderless time.Time
+}
+
+type tableShard struct {
+	t     *table
+	shard uint32
+}
+
+// assess applies the freshness rule. The caller holds the read lock.
+func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
+	s := n.store
+	tolerant := n.stale || running
+	v.exact = !n.stale && !(running && slices.ContainsFunc(n.tables, s.isFrozen))
+	for _, t := range n.tables {
+		name := t.def.Name
+		difference := definitions.differences[t]
+		switch {
+		case difference == deleted:
+			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
+		case t.foreign || (n.marks != nil && !s.isValid(t)):
+			v.waitFor, v.obstacle = t, "its table is being replaced"
+		case v.exact && s.file.upgrading && len(t.def.Spec.Search) > 0:
+			v.waitFor, v.obstacle = t, "the full-text indexes are being rebuilt after an upgrade"
+		}
+		for shard, l := range t.lanes {
+			if n.isBehind(t, shard, v.exact) {
+				v.behind = append(v.behind, tableShard{t, shard})
+				if v.obstacle == "" && (v.waitFor == nil || l.cause != nil) {
+					v.waitFor = t
+				}
+			}
+		}
+
+		v.warnings = append(v.warnings, t.warnings()...)
+		v.warnings = append(v.warnings, s.stateWarnings(t)...)
+		if difference != unchanged {
+			v.warn(WarnOutdatedDefinition,
+				"view %[1]s still has its previous definition or schema on this node; see gesta views wait %[1]s", name)
+		}
+		if !t.built() || (!v.exact && t.mayLackRows()) {
+			v.warn(WarnViewIncomplete, "view %s is incomplete: %s", name, t.reason())
+		}
+		if !tolerant {
+			continue
+		}
+		if t.cause() != nil || s.isFrozen(t) {
+			v.warn(WarnViewStalled, "view %s is stalled, so the result may be outdated: %s", name, t.reason())
+		}
+		if shard, since := s.leaderlessShard(t); !since.IsZero() {
+			v.warn(WarnNoLeader, "view %s may be outdated, because this node cannot reach the leader of shard %d", name, shard)
+			if v.leaderless.IsZero() || since.Before(v.leaderless) {
+				v.leaderless = since
+			}
+		}
+	}
+	if len(n.tables) > 0 && v.leaderless.IsZero() && s.metadata.failing.Load() {
+		v.warn(WarnNoLeader, "the definitions of the views may be outdated, because this node cannot reach the meta group's leader")
+	}
+	return v
+}
+
+func (v *verdict) warn(code WarningCode, format string, args ...any) {
+	v.warnings = append(v.warnings, Warningf(code, format, args...))
+}
+
+// isBehind reports whether a table must advance in a shard before the query can read it.
+func (n *Snapshot) isBehind(t *table, shard uint32, exact bool) bool {
+	c, target := t.progress.Cursors[shard], n.marks[shard]
+	if c.Offset < target.Offset {
+		return true
+	}
+	if !exact {
+		return false
+	}
+	hasOtherHistory := c.Offset > 0 && target.History != 0 && c.History != target.History
+	return !c.Built || c.Dirty || c.Removal < target.Removal || hasOtherHistory || n.foremost(shard) > c.Offset
+}
+
+// hurry wakes the goroutines that a query waits for. The caller holds the read lock.
+func (s *Store) hurry(v *verdict) {
+	if v.obstacle != "" {
+		signal(s.wake)
+	}
+	for _, b := range v.behind {
+		signal(b.t.lanes[b.shard].runner.wake)
+		if b.t.progress.Cursors[b.shard].Built {
+			s.file.lastWait.Store(time.Now().UnixNano())
+		}
+	}
+}

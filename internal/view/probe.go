@@ -1,0 +1,140 @@
+package view
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/view/feed"
+)
+
+// Stale and running live queries contact no leader, so they cannot tell a quiet log from one that does not reach this node.
+// The node finds that out for all of them.
+
+const (
+	probeInterval = 5 * time.Second
+	// probeRetryInterval is the pause after a leader could not be reached.
+	probeRetryInterval = 100 * time.Millisecond
+)
+
+// findings holds the results of the probes. Store.mu guards it.
+type findings struct {
+	count uint64 // the probes so far
+	// leaderless has the time since which each shard's leader has been unreachable.
+	leaderless map[uint32]time.Time
+	// pending has the built tables that had work to do at the last probe.
+	pending map[tableShard]pendingWork
+}
+
+// pendingWork is the state in which probes have found a table.
+type pendingWork struct {
+	cursor  cursor
+	changes uint64
+	since   time.Time
+	frozen  bool // the state has lasted for probeInterval
+}
+
+// probe checks the leaders and the progress of the tables until ctx is done.
+func (s *Store) probe(ctx context.Context) {
+	for {
+		s.requestRefresh()
+		began := time.Now()
+		ends, failed := s.probeShards(ctx)
+		s.publish(func() { s.recordFindings(began, ends, failed) })
+		pause := probeInterval
+		if len(failed) > 0 {
+			pause = probeRetryInterval
+		}
+		if retry.Sleep(ctx, pause) != nil {
+			return
+		}
+	}
+}
+
+// probeShards returns the end of each shard of the tables, or lists the shard as failed.
+func (s *Store) probeShards(ctx context.Context) (ends map[uint32]feed.Mark, failed []uint32) {
+	shards := map[uint32]bool{}
+	s.inspect(func() {
+		for _, t := range s.tables {
+			for shard := range t.lanes {
+				shards[shard] = true
+			}
+		}
+	})
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	ends = map[uint32]feed.Mark{}
+	var mu sync.Mutex
+	var probes sync.WaitGroup
+	for shard := range shards {
+		probes.Go(func() {
+			end, err := s.o.Feed.End(ctx, shard, false)
+			for err != nil && retry.Sleep(ctx, probeRetryInterval) == nil {
+				end, err = s.o.Feed.End(ctx, shard, false)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failed = append(failed, shard)
+			} else {
+				ends[shard] = end
+			}
+		})
+	}
+	probes.Wait()
+	return ends, failed
+}
+
+// recordFindings replaces the findings with those of a probe. The caller holds s.mu.
+func (s *Store) recordFindings(began time.Time, ends map[uint32]feed.Mark, failed []uint32) {
+	last := s.findings
+	s.findings = findings{count: last.count + 1, leaderless: map[uint32]time.Time{}, pending: map[tableShard]pendingWork{}}
+	for _, shard := range failed {
+		since, known := last.leaderless[shard]
+		if !known {
+			since = began
+		}
+		s.findings.leaderless[shard] = since
+	}
+	for _, t := range s.tables {
+		for shard := range t.lanes {
+			c, end := t.progress.Cursors[shard], ends[shard]
+			hasWork := c.Dirty || c.Offset < end.Offset || c.Removal < end.Removal
+			if !c.Built || !hasWork {
+				continue
+			}
+			work, known := last.pending[tableShard{t, shard}]
+			if !known || !work.describes(t, shard) {
+				work = pendingWork{cursor: c, changes: t.changes, since: time.Now()}
+			}
+			work.frozen = time.Since(work.since) >= probeInterval
+			s.findings.pending[tableShard{t, shard}] = work
+		}
+	}
+}
+
+// describes reports whether the table is still in that state.
+func (w *pendingWork) describes(t *table, shard uint32) bool {
+	return w.cursor == t.progress.Cursors[shard] && w.changes == t.changes
+}
+
+// isFrozen reports whether a table has had work, but made no progress, for probeInterval. The caller holds the read lock.
+func (s *Store) isFrozen(t *table) bool {
+	for shard := range t.lanes {
+		if work := s.findings.pending[tableShard{t, shard}]; work.frozen && work.describes(t, shard) {
+			return true
+		}
+	}
+	return false
+}
+
+// leaderlessShard returns a shard of the table whose leader is unreachable, or the zero time. The caller holds the read lock.
+func (s *Store) leaderlessShard(t *table) (shard uint32, since time.Time) {
+	for _, shard := range t.def.Topic.Shards {
+		if since, found := s.findings.leaderless[shard]; found {
+			return shard, since
+		}
+	}
+	return 0, time.Time{}
+}
