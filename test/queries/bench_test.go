@@ -69,3 +69,30 @@ func BenchmarkQueries(b *testing.B) {
 		b.ReportMetric(float64(b.N**benchEvents)/b.Elapsed().Seconds(), "events/s")
 	})
 }
+
+// BenchmarkClusterLookups measures lookups by key through all nodes of a cluster, where leaders must confirm each.
+func BenchmarkClusterLookups(b *testing.B) {
+	c := testcluster.New(b, "n1", "n2", "n3")
+	c.Options = []node.Option{node.WithViews(viewnode.Start)}
+	c.Start()
+	connect(b, c.Node("n1"), "").apply("{kind: view, name: orders, topic: order}")
+	connect(b, c.Node("n1"), "").put("order", "k", "{}")
+	var clients []*client.Client
+	for _, n := range c.Nodes() {
+		clients = append(clients, n.PinnedClient())
+	}
+	for _, callers := range []int{2, 64} {
+		b.Run(fmt.Sprint(callers, "Callers"), func(b *testing.B) {
+			b.SetParallelism(max(1, callers/runtime.GOMAXPROCS(0)))
+			b.RunParallel(func(pb *testing.PB) {
+				for pb.Next() {
+					q := client.Query{SQL: "select * from orders where key = ?", Params: []any{"k"}}
+					if result, err := clients[rand.IntN(len(clients))].Query(b.Context(), q); err != nil || len(result.Rows) == 0 {
+						b.Errorf("got %v, %v", result, err)
+						return
+					}
+				}
+			})
+		})
+	}
+}

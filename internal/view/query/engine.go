@@ -1,8 +1,9 @@
 // Package query runs read-only SQL over a node's views and the table events.
 //
 // A query is compiled (statement.go), waits for its views without holding a connection, and then runs in a read transaction
-// on a pooled connection (run.go). Results are never cached. SQLite's authorizer decides what a statement may do, and
-// errors come from a schema that has only the caller's views (access.go). limits.go lists what bounds a query.
+// on a pooled connection (run.go). Only identical live queries share results (shared.go). SQLite's authorizer decides what a
+// statement may do, and errors come from a schema that has only the caller's views (access.go).
+// limits.go lists what bounds a query.
 package query
 
 import (
@@ -11,6 +12,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -49,6 +51,10 @@ type Engine struct {
 
 	mu         sync.RWMutex
 	statements map[statementKey]*statement
+
+	groupsMu       sync.Mutex
+	groups         map[groupKey]*liveGroup
+	liveExecutions atomic.Uint64
 }
 
 // New returns an Engine, which the caller must close before the views.
@@ -57,7 +63,7 @@ func New(o Options) *Engine {
 		o.Limits = DefaultLimits()
 	}
 	e := &Engine{
-		Options: o, statements: map[statementKey]*statement{},
+		Options: o, statements: map[statementKey]*statement{}, groups: map[groupKey]*liveGroup{},
 		turns: make(chan struct{}, o.Limits.Turns), long: make(chan struct{}, o.Limits.Long), live: make(chan struct{}, o.Limits.Live),
 	}
 	e.pool = newPool(e)
@@ -70,14 +76,15 @@ func (e *Engine) Close() { e.pool.close() }
 // request is a validated query.
 type request struct {
 	*Engine
-	caller gateway.Caller
-	sql    string
-	params []*gestav1.Parameter
-	after  position.List
-	stale  bool
-	follow bool
-	typed  bool
-	isLong bool // the query has an element in the semaphore long
+	caller  gateway.Caller
+	sql     string
+	params  []*gestav1.Parameter
+	after   position.List
+	stale   bool
+	follow  bool
+	typed   bool
+	running bool // the live query has had a result
+	isLong  bool // the query has an element in the semaphore long
 }
 
 func (q *request) mayRead(topic string) bool {

@@ -12,7 +12,14 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/view"
 )
+
+// leaderlessTimeout is how long a live query stays on a node that cannot reach a leader, unless it is stale.
+const leaderlessTimeout = 30 * time.Second
+
+var errLeaderless = errs.New(errs.Unavailable,
+	"this node has not reached the leader of a shard of the live query for %s; use another node, or a stale query", leaderlessTimeout)
 
 func errLiveEvents() error {
 	return errInvalid("a live query cannot read the table events; define a view, or follow a read of the topic")
@@ -22,8 +29,26 @@ func errLiveSize() error {
 	return errLimit("query_live_result", "the result of a live query is limited to %d rows and %d MiB; add a LIMIT", maxLiveRows, maxLiveBytes/limits.MiB)
 }
 
-// runLive runs a query again whenever its views have changed, and sends each result that differs from the last. It does not
-// run while a result is being sent, so a slow client skips to the newest.
+// liveResult is the outcome of one execution of a live query. It is immutable.
+type liveResult struct {
+	liveState
+	response *gestav1.QueryResponse
+	err      error
+}
+
+// liveState is what a live query remembers of a result.
+type liveState struct {
+	statement *statement // nil if it could not be compiled
+	snapshot  *view.Snapshot
+	started   time.Time
+	sum       [sha256.Size]byte // of the columns, rows and warnings
+}
+
+// LiveExecutions returns how often live queries have been executed.
+func (e *Engine) LiveExecutions() uint64 { return e.liveExecutions.Load() }
+
+// runLive sends a query's result, and then each that differs from the last. It takes no result while one is being sent, so
+// a slow client skips to the newest.
 func (q *request) runLive(ctx context.Context, send func(*gestav1.QueryResponse) error) error {
 	select {
 	case q.live <- struct{}{}:
@@ -31,49 +56,87 @@ func (q *request) runLive(ctx context.Context, send func(*gestav1.QueryResponse)
 	default:
 		return errs.New(errs.Busy, "this node already has %d live queries, a fixed limit; retry later, or use another node", q.Limits.Live).With("limit", "query_live")
 	}
-	var last [sha256.Size]byte
-	sendIfChanged := func(result *gestav1.QueryResponse) error {
-		b, err := proto.MarshalOptions{Deterministic: true}.Marshal(&gestav1.QueryResponse{Columns: result.Columns, Rows: result.Rows, Warnings: result.Warnings})
-		sum := sha256.Sum256(b)
-		if err != nil || sum == last {
-			return err
-		}
-		last = sum
-		return send(result)
+	g, err := q.join()
+	if err != nil {
+		return err
 	}
-	for {
-		started := time.Now()
-		x, err := q.run(ctx, sendIfChanged)
-		if err != nil {
-			return err
+	defer q.leave(g)
+	joined := time.Now()
+	// The first execution is not shared, because it has the caller's consistency, errors and now().
+	result := q.runOnce(ctx)
+	q.running = true
+	var last liveState
+	for result.err == nil {
+		if result.sum != last.sum {
+			if err := send(result.response); err != nil {
+				return err
+			}
 		}
-		if !q.stale && len(x.snapshot.Position) > 0 {
-			q.after = x.snapshot.Position
+		last = result.liveState
+		if !q.stale && len(last.snapshot.Position) > 0 {
+			q.after = last.snapshot.Position
 		}
-		if err := x.waitForChange(ctx, started.Add(liveInterval)); err != nil {
+		if result, err = q.nextResult(ctx, g, &last, joined); err != nil {
 			return err
 		}
 	}
+	return result.err
 }
 
-// waitForChange returns when a view has changed, but not before earliest. It fails as soon as the caller loses a permission.
-func (x *execution) waitForChange(ctx context.Context, earliest time.Time) error {
-	for _, v := range x.statement.views {
-		grant, err := x.Gateway.Grant(x.caller, authz.Read, []byte(v.Topic))
+// runOnce executes a live query.
+func (q *request) runOnce(ctx context.Context) *liveResult {
+	q.liveExecutions.Add(1)
+	result := &liveResult{liveState: liveState{started: time.Now()}}
+	x, err := q.run(ctx, func(r *gestav1.QueryResponse) error {
+		content := &gestav1.QueryResponse{Columns: r.Columns, Rows: r.Rows, Warnings: r.Warnings}
+		encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(content)
+		result.response = r
+		result.sum = sha256.Sum256(encoded)
+		return err
+	})
+	result.statement = x.statement
+	result.snapshot = x.snapshot
+	result.err = err
+	return result
+}
+
+// nextResult waits for a change, and returns the result after it. It fails as soon as the caller loses a permission.
+func (q *request) nextResult(ctx context.Context, g *liveGroup, last *liveState, joined time.Time) (*liveResult, error) {
+	for _, v := range last.statement.views {
+		grant, err := q.Gateway.Grant(q.caller, authz.Read, []byte(v.Topic))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		defer grant.Release()
 		var cancel context.CancelFunc
 		ctx, cancel = grant.WithContext(ctx)
 		defer cancel()
 	}
-	err := x.snapshot.WaitChange(ctx)
+	if since := last.snapshot.Leaderless; !since.IsZero() && !q.stale {
+		// Counting from the query's start at the earliest keeps clients from reconnecting in a tight loop.
+		left := leaderlessTimeout - min(time.Since(since), time.Since(joined))
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, left, errLeaderless)
+		defer cancel()
+	}
+	err := last.snapshot.WaitChange(ctx)
 	if err == nil {
-		err = retry.Sleep(ctx, time.Until(earliest))
+		err = retry.Sleep(ctx, time.Until(last.started.Add(liveInterval)))
 	}
 	if ctx.Err() != nil {
-		return context.Cause(ctx)
+		return nil, context.Cause(ctx)
 	}
-	return err
+	if err != nil {
+		return nil, err
+	}
+	result, err := g.next(ctx, q, last)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range last.statement.views { // a grant is revoked only after the policy has changed
+		if err := q.Gateway.Allow(q.caller, authz.Read, []byte(v.Topic)); err != nil {
+			return nil, err
+		}
+	}
+	return result, nil
 }
