@@ -2,6 +2,7 @@ package shard
 
 import (
 	"context"
+	"time"
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
@@ -19,6 +20,25 @@ func (s *Shard) End(ctx context.Context, stale bool) (end position.Position, rem
 	return s.position(last), s.LastRemoval(), nil
 }
 
+// Locate returns the position of the last event that was recorded at or before a time. final is set if a later event has
+// been applied, so that the position cannot change. Unless stale is set, it considers everything that was acknowledged
+// before the call.
+func (s *Shard) Locate(ctx context.Context, t time.Time, stale bool) (p position.Position, final bool, err error) {
+	end, _, err := s.End(ctx, stale)
+	if err != nil {
+		return p, false, err
+	}
+	if err := s.acquire(); err != nil {
+		return p, false, err
+	}
+	defer s.release()
+	next, err := s.ix.AtTime(t.UnixNano() + 1)
+	if err != nil {
+		return p, false, s.reportCorruption(err)
+	}
+	return s.position(min(next-1, end.Offset)), next <= end.Offset, nil
+}
+
 // Grown returns a channel that is closed when the next event is applied.
 func (s *Shard) Grown() <-chan struct{} {
 	_, grown, _ := s.tail.end()
@@ -27,7 +47,7 @@ func (s *Shard) Grown() <-chan struct{} {
 
 // NextRemoval returns the events that were removed after the removal record at an entry index: those before r.Offset
 // and those in r.Lists. Both may include events that were removed earlier. It returns the lists of at most one record,
-// so the caller continues after upTo until that is LastRemoval.
+// so the caller continues after upTo until that is LastRemoval. r.Topics covers all removals.
 func (s *store) NextRemoval(after uint64) (r event.Removal, upTo uint64, err error) {
 	l := s.removed.load()
 	if l.at <= after {
@@ -42,5 +62,5 @@ func (s *store) NextRemoval(after uint64) (r event.Removal, upTo uint64, err err
 	if r, err = s.removalAt(upTo); err != nil {
 		return r, after, err
 	}
-	return event.Removal{Settings: r.Settings, Offset: l.Offset, Lists: r.Lists}, upTo, nil
+	return event.Removal{Settings: r.Settings, Offset: l.Offset, Topics: l.Topics, Lists: r.Lists}, upTo, nil
 }

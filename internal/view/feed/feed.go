@@ -17,6 +17,7 @@ import (
 // Replica is a running replica of a shard. See shard.Shard for its methods.
 type Replica interface {
 	End(ctx context.Context, stale bool) (end position.Position, removal uint64, err error)
+	Locate(ctx context.Context, t time.Time, stale bool) (p position.Position, final bool, err error)
 	Grown() <-chan struct{}
 	NextRemoval(after uint64) (r event.Removal, upTo uint64, err error)
 }
@@ -43,6 +44,7 @@ type request struct {
 	Shard uint32 `json:"shard"`
 	Stale bool   `json:"stale,omitempty"`
 	After uint64 `json:"after,omitempty"`
+	Time  int64  `json:"time,omitempty"` // in Unix nanoseconds
 }
 
 type removals struct {
@@ -62,6 +64,7 @@ const peerTimeout = 3 * time.Second
 func (f *Feed) ServePeers(mux *peer.Mux) {
 	methodEnd.Handle(mux, onReplica(f, end))
 	methodRemovals.Handle(mux, onReplica(f, nextRemovals))
+	methodLocate.Handle(mux, onReplica(f, locate))
 }
 
 // End returns the end of a shard's log. Unless stale is set, it includes everything that was acknowledged before the call.
