@@ -107,6 +107,8 @@ const (
 	ErrorColumn = "_error"
 	// SearchSuffix turns the name of a view into that of its full-text table.
 	SearchSuffix = "_search"
+	// HistorySuffix turns the name of a view into that of its history table.
+	HistorySuffix = "_history"
 
 	// maxViewColumns and maxViewIndexes keep the cost of writing a row bounded.
 	maxViewColumns = 500
@@ -163,6 +165,15 @@ func (v *View) BuiltinColumns() []string {
 		return []string{"key", "revision", "recorded", "item_index"}
 	}
 	return []string{"key", "revision", "recorded"}
+}
+
+// ReservedColumns returns the names that no configured column may have.
+func (v *View) ReservedColumns() []string {
+	names := append(v.BuiltinColumns(), ErrorColumn, "rowid", "_rowid_")
+	if v.History {
+		names = append(names, "valid_from", "valid_to", "_shard", "_from", "_to")
+	}
+	return names
 }
 
 func (v *View) setDefaults() {
@@ -228,7 +239,7 @@ func (v *View) checkColumns(report reportFunc) {
 	if len(v.Columns) > maxViewColumns {
 		report("columns", "has %d columns; the maximum is %d", len(v.Columns), maxViewColumns)
 	}
-	builtin := append(v.BuiltinColumns(), ErrorColumn, "rowid", "_rowid_")
+	builtin := v.ReservedColumns()
 	seen := map[string]string{}
 	for _, name := range keys(v.Columns) {
 		switch lower := strings.ToLower(name); {
@@ -269,9 +280,12 @@ func SearchedView(table string) (view string, ok bool) {
 	return m[1], true
 }
 
+// IsReservedTable reports whether a name is that of a built-in table, or one that SQLite reserves.
+func IsReservedTable(name string) bool { return reservedTable().MatchString(name) }
+
 // checkViewName rejects the names of tables that queries already have.
 func checkViewName(name string) error {
-	if reservedTable().MatchString(name) {
+	if IsReservedTable(name) {
 		return fmt.Errorf("is %q, which is reserved for a built-in table; choose another name", name)
 	}
 	if view, ok := SearchedView(name); ok {

@@ -33,7 +33,8 @@ func (r *runner) pendingRetries(m member) (pass retryPass, pending bool) {
 	}
 	r.store.inspect(func() {
 		pass = m.lanes[r.shard].retries
-		pending = m.progress.Errors > 0 && r.store.stateSourceOf(m.table).hasHandler
+		mayHaveFailed := m.progress.Errors > 0 || m.history // the errors of past versions are not counted
+		pending = mayHaveFailed && r.store.stateSourceOf(m.table).hasHandler
 	})
 	if d := r.store.o.States.Deployment(m.plan.topic); d.Profiles != pass.profiles || d.LastAttach != pass.lastAttach {
 		pass = retryPass{profiles: d.Profiles, lastAttach: d.LastAttach}
@@ -48,12 +49,16 @@ func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err 
 	if !pending || !exists {
 		return false, nil
 	}
-	var name string
-	r.store.inspect(func() { name = m.name() })
+	var failed string
+	r.store.inspect(func() {
+		failed = m.name() + " indexed by " + m.internal(" errors")
+		if m.history {
+			failed = m.historyName(&m.def) + " indexed by " + m.internal(" history errors")
+		}
+	})
 	var keys []string
 	pass.done = true
-	sql := "select key from " + name + " indexed by " + m.internal(" errors") +
-		" where _error is not null and key > ? and instr(_error, ?) order by key limit ?"
+	sql := "select distinct key from " + failed + " where _error is not null and key > ? and instr(_error, ?) order by key limit ?"
 	err = r.query(m.table, sql, func(row *sqlite.Stmt) error {
 		pass.done = false
 		pass.lastKey = row.Column(0).Text()

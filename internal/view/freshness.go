@@ -7,7 +7,7 @@ import (
 
 // The freshness rule: a result reflects the requested position under the current definition, or says why not.
 //
-//	Condition                         Default, after      Stale, running live query
+//	Condition                         Default, after, at  Stale, running live query
 //	Behind                            wait, then fail     stale: accept; live: wait
 //	Stalled, or a leader is missing   wait, then fail     warn
 //	Outdated definition or states     warn                warn

@@ -169,9 +169,10 @@ func (r *record) isTombstone() bool { return string(r.Type) == event.Tombstone &
 type change struct {
 	key       string
 	offset    uint64
+	recorded  int64
 	tombstone bool
-	// clear deletes the stream's rows first.
-	clear bool
+	// clear deletes the stream's rows first. purge also deletes their history, and is not the effect of an event.
+	clear, purge bool
 	// rows holds the rows to write. Each has one value for each of plan.columns.
 	rows [][]any
 	// missing has a 1 for each of plan.values that leaves its column unchanged, or is empty if none does.
@@ -248,7 +249,7 @@ func newMapper(p *plan) *mapper {
 // mapEvent returns the change of an event in a view without states. It reports false if the event has no effect,
 // whichever other events are removed.
 func (m *mapper) mapEvent(r *record) (c change, ok bool) {
-	c = change{key: string(r.Key), offset: r.Offset, tombstone: r.isTombstone()}
+	c = change{key: string(r.Key), offset: r.Offset, recorded: r.Recorded, tombstone: r.isTombstone()}
 	if c.tombstone {
 		m.deleteRow(&c)
 		return c, true

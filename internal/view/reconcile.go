@@ -98,6 +98,7 @@ func (s *Store) reconcile(ctx context.Context, views []resource.Resource) error 
 			invalid[views[i].Name] = err
 		}
 	}
+	hideCollidingHistories(all)
 	s.mu.Lock()
 	s.invalid = invalid
 	s.mu.Unlock()
@@ -266,6 +267,7 @@ func (s *Store) setTables(tables []*table) {
 	for _, t := range tables {
 		if d := &t.def; d.Serving {
 			catalog.Tables[d.Name] = &Table{Name: d.Name, Topic: t.plan.topic, Columns: t.plan.columns, Search: d.Spec.Search, Indexes: d.Spec.Indexes, t: t}
+			catalog.addHistory(catalog.Tables[d.Name])
 		}
 		for shard, l := range t.lanes {
 			if l.runner == nil {

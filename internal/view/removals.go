@@ -173,19 +173,21 @@ func (t *table) invalidate(f *file, shard uint32, rest map[uint64][]byte, remove
 			return err
 		}
 	}
-	deleteRow := "delete from " + t.name() + ` where key = ? and "offset" = ?`
-	markDirty := "insert or ignore into " + t.internal(" dirty") + " values (?, ?)"
 	for _, c := range removed {
 		if t.plan.perEvent && !c.tombstone {
-			err = f.exec(deleteRow, c.key, c.offset)
+			err = t.deleteRows(f, `key = ? and "offset" = ?`, c.key, c.offset)
 		} else {
-			err = f.exec(markDirty, int64(shard), c.key)
+			err = t.markDirty(f, shard, c.key)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (t *table) markDirty(f *file, shard uint32, key string) error {
+	return f.exec("insert or ignore into "+t.internal(" dirty")+" values (?, ?)", int64(shard), key)
 }
 
 // recompute computes some dirty streams again from their retained events. If that fails, it deletes the rows of all dirty
@@ -210,7 +212,7 @@ func (r *runner) recompute(ctx context.Context, m member) error {
 		return err
 	}
 	return errors.Join(err, r.commit(&update{t: m.table, removes: true, advance: func(c *cursor) { c.Purged = c.Removal }, write: func() error {
-		return r.file.exec("delete from "+m.name()+" where key in (select key from "+dirty+" where shard = ?)", int64(r.shard))
+		return m.deleteRows(r.file, "key in (select key from "+dirty+" where shard = ?)", int64(r.shard))
 	}}))
 }
 
@@ -218,10 +220,11 @@ func (r *runner) recompute(ctx context.Context, m member) error {
 func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) error {
 	var changes []change
 	for _, key := range keys {
-		changes = append(changes, change{key: key, clear: true})
+		changes = append(changes, change{key: key, clear: true, purge: true})
 	}
+	onlyNewest := m.plan.withState && !m.history
 	// A state replaces its own rows, so the compaction that frees a full disk need not wait for space.
-	needsSpace := !m.plan.withState || !m.Built
+	needsSpace := !onlyNewest || !m.Built
 	var b batch
 	flush := func(done []string) error {
 		records := make([]*record, 0, len(b.records))
@@ -245,8 +248,14 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		}
 		all := append(changes, more...)
 		changes, b, mapped.Unmatched = nil, batch{}, 0 // the events were counted when they were first read
-		return r.commit(&update{t: m.table, mapped: mapped, removes: true, write: func() error {
-			err := m.writeChanges(r.file, all)
+		// Retried streams are not dirty yet, and queries must not see a part of their events.
+		interrupts := done == nil && !m.Dirty
+		advance := func(c *cursor) { c.Dirty = c.Dirty || interrupts }
+		return r.commit(&update{t: m.table, mapped: mapped, advance: advance, removes: true, write: func() error {
+			err := m.writeChanges(r.file, r.shard, all)
+			for i := 0; interrupts && i < len(keys) && err == nil; i++ {
+				err = m.markDirty(r.file, r.shard, keys[i])
+			}
 			for i := 0; i < len(done) && err == nil; i++ {
 				err = r.file.exec("delete from "+m.internal(" dirty")+" where shard = ? and key = ?", int64(r.shard), done[i])
 			}
@@ -255,14 +264,14 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 	}
 	for _, key := range keys {
 		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(m.plan.topic), Key: []byte(key), From: event.Point{Kind: event.Start}}
-		if m.plan.withState {
+		if onlyNewest {
 			spec.From, spec.Backwards, spec.Limit = r.point(m.cursor), true, 1
 		}
 		err := r.scan(ctx, spec, m.Removal, func(next event.Batch) (more bool, err error) {
 			if err = b.add(next.Events); err == nil && (len(b.records) >= busyBatchEvents || b.bytes >= maxBatchBytes) {
 				err = flush(nil)
 			}
-			return m.plan.withState || next.Position.Offset < m.Offset, err
+			return onlyNewest || next.Position.Offset < m.Offset, err
 		})
 		if err != nil {
 			return err

@@ -53,6 +53,8 @@ type runner struct {
 	limit    int  // the number of events in the next batch
 	caughtUp bool // the runner has reached the end of the log at least once
 	slow     bool // the last states took too long for the shared runner
+	// erased caches the erasures of single events by topic.
+	erased map[string]*erasedEvents
 }
 
 // member is a table of a runner, with its cursor.
@@ -64,6 +66,7 @@ type member struct {
 // startRunner starts a runner, which finds its tables once the caller has released s.mu.
 func (s *Store) startRunner(f *file, shard uint32, shared bool) *runner {
 	r := &runner{store: s, file: f, shard: shard, shared: shared, wake: make(chan struct{}, 1), limit: busyBatchEvents}
+	r.erased = map[string]*erasedEvents{}
 	f.spawn(r.run)
 	return r
 }
@@ -325,7 +328,7 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	changes, err := r.mapRecords(ctx, m, u.mapped, records, budget)
 	if len(changes) > 0 {
 		u.write = func() error {
-			if err := m.writeChanges(r.file, changes); err != nil {
+			if err := m.writeChanges(r.file, r.shard, changes); err != nil {
 				return err
 			}
 			return m.addSources(r.file, r.shard, changes)

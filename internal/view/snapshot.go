@@ -38,12 +38,19 @@ type Table struct {
 	Columns []Column
 	Search  []string
 	Indexes [][]string
+	// History is the view's history table, if it has one. HistoryOf is the view to which a history table belongs.
+	History, HistoryOf *Table
 
 	t *table
 }
 
 // PrimaryKey returns the columns that identify a row.
-func (t *Table) PrimaryKey() []string { return t.t.plan.primaryKey() }
+func (t *Table) PrimaryKey() []string {
+	if t.HistoryOf != nil {
+		return append(t.t.plan.primaryKey(), "_from")
+	}
+	return t.t.plan.primaryKey()
+}
 
 // Column is a column of a view. Its type is empty if the definition declares none.
 type Column struct{ Name, Type string }
@@ -78,6 +85,9 @@ type Request struct {
 	Views []string
 	// After is the position that the views must have reached. If it is nil, they must reflect every acknowledged write.
 	After position.List
+	// At is the position of a query of the past. It replaces the offsets that the views must have reached, but they must
+	// still reflect every removal.
+	At position.List
 	// Stale accepts the views as they are.
 	Stale bool
 	// Running is set for a live query that has had a result. It is warned of a stalled view instead of waiting for it.
@@ -213,7 +223,7 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 			}
 			var err error
 			if r.After == nil {
-				targets[shard], err = o.Feed.End(ctx, shard, false)
+				targets[shard], err = n.store.markAt(ctx, shard, r.At)
 			} else if p, ok := r.After.In(shard); ok {
 				targets[shard], err = feed.Mark{Offset: p.Offset}, n.store.checkHistory(ctx, t, p)
 			}
@@ -225,6 +235,15 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 		}
 	}
 	return targets, nil
+}
+
+// markAt returns the end of a shard, with the offset of a past position if that covers the shard.
+func (s *Store) markAt(ctx context.Context, shard uint32, past position.List) (feed.Mark, error) {
+	mark, err := s.o.Feed.End(ctx, shard, false)
+	if p, ok := past.In(shard); ok {
+		mark.Offset = p.Offset
+	}
+	return mark, err
 }
 
 // checkHistory rejects a position that a recovery or restore has invalidated, as a read does.
@@ -400,6 +419,9 @@ func (d *definition) defines(name string) bool {
 	names := append(d.Spec.BuiltinColumns(), d.Name)
 	if len(d.Spec.Search) > 0 {
 		names = append(names, d.Name+resource.SearchSuffix)
+	}
+	if d.Spec.History {
+		names = append(names, d.Name+resource.HistorySuffix)
 	}
 	for column := range d.Spec.Columns {
 		names = append(names, column)

@@ -30,45 +30,83 @@ var errNoHandler = errors.New("no handler is attached, and an event has no snaps
 
 // skipsStates reports whether the runner ignores the events that a later one in the log supersedes, so that a build loads
 // each entity once.
-func (r *runner) skipsStates(m member) bool { return m.plan.withState && !m.Built && !r.caughtUp }
+func (r *runner) skipsStates(m member) bool {
+	return m.plan.withState && !m.history && !m.Built && !r.caughtUp
+}
 
-// mapStates implements mapRecords for a view with states. Only the last change of each stream has rows.
-func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []*record, budget int) ([]change, error) {
-	changes := make([]change, len(records))
+// wantedStates returns the records whose states a table needs, as indexes, in one list for each stream. Without history,
+// that is only the last one.
+func (r *runner) wantedStates(ctx context.Context, m member, records []*record) (streams [][]int, err error) {
 	last := map[string]int{}
 	for i, e := range records {
-		changes[i] = change{key: string(e.Key), offset: e.Offset, tombstone: e.isTombstone(), clear: e.isTombstone()}
-		last[changes[i].key] = i
+		last[string(e.Key)] = i
 	}
 	var wanted []int
-	for i := range changes {
-		if c := &changes[i]; last[c.key] == i && c.key != "" && !c.tombstone { // a stream without a key is not an entity
+	for i, e := range records {
+		isEntity := len(e.Key) > 0
+		if isEntity && !e.isTombstone() && (m.history || last[string(e.Key)] == i) {
 			wanted = append(wanted, i)
 		}
 	}
 	if r.skipsStates(m) && !m.Dirty {
-		var err error
 		if wanted, err = r.withoutSuperseded(ctx, records, wanted); err != nil {
 			return nil, err
 		}
+	}
+	streamOf := map[string]int{}
+	for _, i := range wanted {
+		n, known := streamOf[string(records[i].Key)]
+		if !known {
+			n = len(streams)
+			streamOf[string(records[i].Key)] = n
+			streams = append(streams, nil)
+		}
+		streams[n] = append(streams[n], i)
+	}
+	return streams, nil
+}
+
+// mapStates implements mapRecords for a view with states. It requests a stream's states in order, so that each fold
+// continues the previous one.
+func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []*record, budget int) ([]change, error) {
+	changes := make([]change, len(records))
+	for i, e := range records {
+		changes[i] = change{key: string(e.Key), offset: e.Offset, recorded: e.Recorded, tombstone: e.isTombstone(), clear: e.isTombstone()}
+	}
+	wanted, err := r.wantedStates(ctx, m, records)
+	if err != nil {
+		return nil, err
+	}
+	withheld, err := r.withheldStates(ctx, m, records)
+	if err != nil {
+		return nil, err
 	}
 	var source stateSource
 	r.store.inspect(func() { source = r.store.stateSourceOf(m.table) })
 	var mu sync.Mutex // guards to, wanted, failed and r.slow
 	var failed error
 	r.slow = r.slow && len(wanted) == 0
-	next := func() (i int, ok bool) {
+	// next returns the records that remain of a stream, or else those of another. It returns none after a failure.
+	next := func(stream []int) []int {
 		mu.Lock()
 		defer mu.Unlock()
-		if ok = len(wanted) > 0 && failed == nil; ok {
-			i, wanted = wanted[0], wanted[1:]
+		if failed != nil {
+			return nil
 		}
-		return i, ok
+		if len(stream) == 0 && len(wanted) > 0 {
+			stream = wanted[0]
+			wanted = wanted[1:]
+		}
+		return stream
 	}
-	mapOne := func(i int) error {
+	mapOne := func(i int, isLast bool) error {
 		began := time.Now()
 		var origins stateOrigins
-		state, err := r.stateAfter(ctx, records[i], source, &origins)
+		var state *event.State
+		err := errErasedEvent
+		if !isInSpans(withheld[changes[i].key], changes[i].offset) {
+			state, err = r.stateAfter(ctx, records[i], isLast, source, &origins)
+		}
 		took := time.Since(began)
 		mu.Lock()
 		defer mu.Unlock()
@@ -82,6 +120,8 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 			}
 			to.merge(&origins)
 			to.mapState(&changes[i], records[i], state, nil)
+		case errors.Is(err, errErasedEvent):
+			to.mapState(&changes[i], records[i], nil, err)
 		case isPermanent(err):
 			to.mapState(&changes[i], records[i], nil, fmt.Errorf(foldFailure+"%w", err))
 		default:
@@ -93,8 +133,8 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 		return nil
 	}
 	work := func() {
-		for i, ok := next(); ok; i, ok = next() {
-			if err := errs.Guard(func() error { return mapOne(i) }); err != nil {
+		for stream := next(nil); len(stream) > 0; stream = next(stream[1:]) {
+			if err := errs.Guard(func() error { return mapOne(stream[0], len(stream) == 1) }); err != nil {
 				mu.Lock()
 				failed = err
 				mu.Unlock()
@@ -132,8 +172,11 @@ func (r *runner) withoutSuperseded(ctx context.Context, records []*record, wante
 }
 
 // stateAfter returns an entity's state after an event, and records in origins what a fold of all events has revealed. Unlike
-// a command, it does not wait for a handler to attach, because the runner must remain free to apply removals.
-func (r *runner) stateAfter(ctx context.Context, e *record, source stateSource, origins *stateOrigins) (*event.State, error) {
+// a command, it does not wait for a handler to attach, because the runner must remain free to apply removals. isLast is
+// set for the last state that a batch needs of the stream.
+func (r *runner) stateAfter(
+	ctx context.Context, e *record, isLast bool, source stateSource, origins *stateOrigins,
+) (*event.State, error) {
 	if !source.fromEvents {
 		return r.stateFromSnapshot(ctx, e, source)
 	}
@@ -144,7 +187,14 @@ func (r *runner) stateAfter(ctx context.Context, e *record, source stateSource, 
 	deadline := r.stateDeadline()
 	foldCtx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	state, stale, err := r.store.o.States.Fold(foldCtx, string(e.Topic), string(e.Key), e.Revision, *source.version)
+	var state *event.State
+	var stale bool
+	var err error
+	if isLast {
+		state, stale, err = r.store.o.States.Fold(foldCtx, string(e.Topic), string(e.Key), e.Revision, *source.version)
+	} else { // a fold of all events for each state would take quadratic time, and this read verifies the snapshot it uses
+		state, err = r.store.o.States.After(foldCtx, string(e.Topic), string(e.Key), e.Revision, nil, source.version)
+	}
 	tooLong := !r.shared && time.Until(deadline) < stateTimeout/4 // each hop gives up a little earlier
 	if err != nil && (isPermanent(err) || tooLong) {
 		origins.LackedHistory = true

@@ -63,7 +63,7 @@ const (
 
 // Nulls returns the share of NULLs in a column when its statistics were last saved.
 func (t *Table) Nulls(column int) Nulls {
-	if nulls := t.t.statistics.published.Load(); nulls != nil {
+	if nulls := t.t.statistics.published.Load(); nulls != nil && t.HistoryOf == nil {
 		return (*nulls)[column]
 	}
 	return SomeNulls
@@ -131,11 +131,12 @@ func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
 	stats.seen = written
 	alterations := stats.alterations
 	name := t.name()
+	history := t.historyName(&t.def)
 	f.mu.Unlock()
 	if !due {
 		return nil
 	}
-	counts, err := s.countTable(ctx, f.path, name, t.plan.columns)
+	counts, err := s.countTable(ctx, f.path, name, history, t.plan.columns)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if t.dropped || stats.alterations != alterations { // the name or the indexes have changed meanwhile
@@ -146,8 +147,9 @@ func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
 	return err
 }
 
-// countTable counts the table with a quoted name. Like a query, it is ended if it delays an erasure.
-func (s *Store) countTable(ctx context.Context, path, table string, columns []Column) (tableCounts, error) {
+// countTable counts the table with a quoted name, and its history if that exists. Like a query, it is ended if it delays an
+// erasure.
+func (s *Store) countTable(ctx context.Context, path, table, history string, columns []Column) (tableCounts, error) {
 	conn, err := sqlite.OpenReadOnly(path)
 	if err != nil {
 		return tableCounts{}, err
@@ -164,6 +166,11 @@ func (s *Store) countTable(ctx context.Context, path, table string, columns []Co
 	if err != nil {
 		return tableCounts{}, err
 	}
+	ofHistory, err := countIndexes(conn, history)
+	if err != nil {
+		return tableCounts{}, err
+	}
+	maps.Copy(indexes, ofHistory)
 	nulls, err := countNulls(conn, table, columns)
 	if err != nil {
 		return tableCounts{}, err
@@ -214,7 +221,9 @@ func countIndex(conn *sqlite.Conn, table, definition string) ([]int64, error) {
 	_, definition, _ = strings.Cut(definition, table)
 	_, definition, _ = strings.Cut(definition, "(")
 	list, condition, isPartial := strings.Cut(definition, " where ")
-	columns := strings.Split(strings.TrimSuffix(list, ")"), ", ")
+	list = strings.TrimSuffix(list, ")")
+	list, isHistory := strings.CutSuffix(list, ", "+validity)
+	columns := strings.Split(list, ", ")
 	entries := table
 	if isPartial {
 		entries += " where " + condition
@@ -244,6 +253,9 @@ func countIndex(conn *sqlite.Conn, table, definition string) ([]int64, error) {
 		counts[i] = max(min(matches, counts[i-1]), 1)
 	}
 	counts[0] = max(counts[0], minCountedRows)
+	if isHistory { // an offset identifies a version
+		counts = append(counts, 1, 1, 1)
+	}
 	return counts, nil
 }
 
@@ -289,13 +301,14 @@ func (f *file) writeStatistics(tables []*table) error {
 		return err
 	}
 	for _, t := range tables {
-		name := unquote(t.name())
-		if err := f.exec("delete from sqlite_stat1 where tbl = ?", name); err != nil {
+		err := f.exec("delete from sqlite_stat1 where tbl in (?, ?)", unquote(t.name()), unquote(t.historyName(&t.def)))
+		if err != nil {
 			return err
 		}
 		for index, counts := range t.statistics.counted.indexCounts {
 			list := strings.Trim(fmt.Sprint(counts), "[]")
-			if err := f.exec("insert into sqlite_stat1 values (?, ?, ?)", name, index, list); err != nil {
+			err := f.exec("insert into sqlite_stat1 select tbl_name, name, ? from sqlite_schema where name = ?", list, index)
+			if err != nil {
 				return err
 			}
 		}

@@ -294,10 +294,11 @@ type usage struct {
 // scan, and also if the table cannot be read.
 func (s *Store) measure(ctx context.Context, t *table) usage {
 	var last, u usage
-	var name, path string
+	var name, history, path string
 	s.inspect(func() {
 		if last, u.changes = t.usage, t.changes; s.file != nil && slices.Contains(s.tables, t) {
 			name, path = t.def.Name, s.file.path
+			history = unquote(t.historyName(&t.def))
 		}
 	})
 	if path == "" || !last.expires.IsZero() && (last.changes == u.changes || time.Now().Before(last.expires)) {
@@ -312,11 +313,11 @@ func (s *Store) measure(ctx context.Context, t *table) usage {
 	began := time.Now()
 	err = conn.Query(fmt.Sprintf(`select (select count(*) from %[1]s), (select count(*) from %[1]s where _error is not null),
 		(select sum((select pgsize from dbstat where name = o.name and aggregate = true)) from sqlite_schema o
-			where tbl_name = ?1 or tbl_name in (?1 || '_search_data', ?1 || '_search_idx', ?1 || '_search_content', ?1 || '_search_docsize')
+			where tbl_name in (?1, ?2) or tbl_name in (?1 || '_search_data', ?1 || '_search_idx', ?1 || '_search_content', ?1 || '_search_docsize')
 				or tbl_name glob '@%[2]d *')`, sqlite.Quote(name), t.id), func(row *sqlite.Stmt) error {
 		u.rows, u.errors, u.bytes = uint64(row.Column(0).Int()), uint64(row.Column(1).Int()), uint64(row.Column(2).Int())
 		return nil
-	}, name)
+	}, name, history)
 	if err == nil && u.errors > 0 {
 		u.errorKeys, err = readErrorKeys(conn, name)
 	}

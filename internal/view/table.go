@@ -19,6 +19,10 @@ type table struct {
 	id    int64
 	plan  *plan
 	lanes map[uint32]*lane // one for each shard of the topic
+	// shards lists the keys of lanes in order.
+	shards []uint32
+	// history is set if the table keeps the versions of its rows.
+	history bool
 	// lastAttach is Deployment.LastAttach when the table was created, or 0 if it was loaded from the file.
 	lastAttach uint64
 	// onlyText is parallel to plan.columns; see Table.HasOnlyText.
@@ -69,6 +73,8 @@ type definition struct {
 	// Serving is set if queries read the table, and Superseded if it has an earlier definition than the view.
 	Serving    bool `json:"serving"`
 	Superseded bool `json:"superseded"`
+	// HistoryHidden is set while another view has the name of the history table.
+	HistoryHidden bool `json:"history_hidden,omitempty"`
 }
 
 // placement distinguishes a topic from earlier ones of the same name. It is zero while the topic does not exist.
@@ -124,6 +130,8 @@ func (s *Store) newTable(id int64, d definition) (*table, error) {
 		return nil, err
 	}
 	t := &table{id: id, plan: p, def: d, lanes: map[uint32]*lane{}, upserts: map[string]string{}, statistics: &statistics{}}
+	t.shards = slices.Sorted(slices.Values(d.Topic.Shards))
+	t.history = d.Spec.History
 	t.progress.Cursors = map[uint32]cursor{}
 	t.onlyText = make([]atomic.Bool, len(p.columns))
 	for i, c := range p.columns {
@@ -167,10 +175,6 @@ func (t *table) name() string {
 
 // create creates the table under its internal name, without the configured indexes.
 func (t *table) create(f *file) error {
-	var columns []string
-	for _, c := range t.plan.columns {
-		columns = append(columns, sqlite.Quote(c.Name)+" "+sqlite.Declaration(c.Type))
-	}
 	unique := quoteAll(t.plan.primaryKey())
 	err := f.conn.Exec(fmt.Sprintf(`create table %[1]s (%[2]s);
 		create unique index %[3]s on %[1]s (%[4]s);
@@ -178,7 +182,7 @@ func (t *table) create(f *file) error {
 		create table %[6]s (id integer primary key, events blob);
 		create table %[7]s (shard integer, key text, primary key (shard, key)) without rowid;
 		create table %[8]s (id integer)`,
-		t.internal(""), strings.Join(columns, ", "), t.internal(" key"), unique, t.internal(" errors"),
+		t.internal(""), declareAll(t.plan.columns), t.internal(" key"), unique, t.internal(" errors"),
 		t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")))
 	if err != nil {
 		return err
@@ -186,7 +190,19 @@ func (t *table) create(f *file) error {
 	if err := t.indexNumericKeys(f, t.internal("")); err != nil {
 		return err
 	}
+	if err := t.createHistory(f); err != nil {
+		return err
+	}
 	return f.exec(`insert into "@tables" values (?, '{}', '{}')`, t.id)
+}
+
+// declareAll returns the definitions of columns for CREATE TABLE.
+func declareAll(columns []Column) string {
+	var declared []string
+	for _, c := range columns {
+		declared = append(declared, sqlite.Quote(c.Name)+" "+sqlite.Declaration(c.Type))
+	}
+	return strings.Join(declared, ", ")
 }
 
 // indexNumericKeys creates the index for joins of the key to integers, unless the table with the quoted name has it.
@@ -196,7 +212,11 @@ func (t *table) indexNumericKeys(f *file, name string) error {
 
 func (t *table) drop(f *file) error {
 	rows, search := t.names(&t.def)
-	for _, name := range []string{search, rows, t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")} {
+	names := []string{search, rows, t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")}
+	if t.history {
+		names = append(names, t.historyName(&t.def))
+	}
+	for _, name := range names {
 		if err := f.conn.Exec("drop table if exists " + name); err != nil {
 			return err
 		}
@@ -215,15 +235,7 @@ func (t *table) alter(f *file, from, to *definition) error {
 			ddl = append(ddl, "alter table "+wasSearch+" rename to "+search)
 		}
 	}
-	indexName := func(columns []string) string { return t.internal(" (" + strings.Join(columns, ", ") + ")") }
-	for _, index := range from.Spec.Indexes {
-		if !slices.ContainsFunc(to.Spec.Indexes, func(other []string) bool { return slices.Equal(index, other) }) {
-			ddl = append(ddl, "drop index "+indexName(index))
-		}
-	}
-	for _, index := range to.Spec.Indexes {
-		ddl = append(ddl, "create index if not exists "+indexName(index)+" on "+name+" ("+quoteAll(index)+")")
-	}
+	ddl = append(ddl, t.replaceIndexes(name, "", "", from.Spec.Indexes, to.Spec.Indexes)...)
 	if !slices.Equal(from.Spec.Search, to.Spec.Search) {
 		ddl = append(ddl, t.replaceSearch(name, search, to.Spec.Search)...)
 	}
@@ -233,11 +245,29 @@ func (t *table) alter(f *file, from, to *definition) error {
 	if err := t.resetStatistics(f, was, name); err != nil {
 		return err
 	}
+	if err := t.alterHistory(f, from, to); err != nil {
+		return err
+	}
 	encoded, err := json.Marshal(to)
 	if err != nil {
 		return err
 	}
 	return f.exec(`update "@tables" set definition = ? where id = ?`, string(encoded), t.id)
+}
+
+// replaceIndexes returns the statements that change the configured indexes of the table with a quoted name. Their names
+// have the given prefix, and their lists of columns the given suffix.
+func (t *table) replaceIndexes(name, prefix, suffix string, from, to [][]string) (ddl []string) {
+	indexName := func(columns []string) string { return t.internal(prefix + " (" + strings.Join(columns, ", ") + ")") }
+	for _, index := range from {
+		if !slices.ContainsFunc(to, func(other []string) bool { return slices.Equal(index, other) }) {
+			ddl = append(ddl, "drop index "+indexName(index))
+		}
+	}
+	for _, index := range to {
+		ddl = append(ddl, "create index if not exists "+indexName(index)+" on "+name+" ("+quoteAll(index)+suffix+")")
+	}
+	return ddl
 }
 
 // replaceSearch returns the statements that replace the full-text table. The triggers only list the changed rows, and

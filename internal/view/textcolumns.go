@@ -13,7 +13,9 @@ import (
 
 // HasOnlyText reports whether a column without a type has never held a number. It becomes false before the first number is
 // committed, so true applies to every snapshot that has begun.
-func (t *Table) HasOnlyText(column int) bool { return t.t.onlyText[column].Load() }
+func (t *Table) HasOnlyText(column int) bool {
+	return column < len(t.t.onlyText) && t.t.onlyText[column].Load()
+}
 
 // textColumns returns the indexes of the text columns. It never returns nil.
 func (t *table) textColumns() []int {

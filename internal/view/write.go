@@ -111,8 +111,9 @@ func (r *runner) write(u *update) (err error) {
 	return f.exec(`update "@tables" set progress = ? where id = ?`, string(encoded), t.id)
 }
 
-// writeChanges applies changes to the rows, in order.
-func (t *table) writeChanges(f *file, changes []change) error {
+// writeChanges applies the changes of one shard to the rows and their history, in order.
+func (t *table) writeChanges(f *file, shard uint32, changes []change) error {
+	versions := t.newVersionWriter(f, shard)
 	deleteStream := "delete from " + t.name() + " where key = ?"
 	for i := range changes {
 		c := &changes[i]
@@ -126,6 +127,12 @@ func (t *table) writeChanges(f *file, changes []change) error {
 			if err := f.exec(t.upsert(c.missing), row...); err != nil {
 				return err
 			}
+		}
+		if versions == nil {
+			continue
+		}
+		if err := versions.write(c); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -196,7 +196,7 @@ var plan = map[string]rule{
 	"internal/view": {layer: layerServices, imports: []string{"internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"}},
 	"internal/view/typing":   {layer: layerServices, imports: []string{"internal/view/sqlite"}},
-	"internal/view/query":    {layer: layerServices, imports: []string{"internal/view", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"}},
+	"internal/view/query":    {layer: layerServices, imports: []string{"internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"}},
 	"internal/node/viewnode": {layer: layerTop, imports: []string{"internal/node", "internal/view", "internal/view/query"}},
 	"views":                  {layer: layerTop, imports: []string{".", "internal/node/viewnode"}}, // views for an embedded node
 

@@ -18,7 +18,9 @@ func Start(h *node.ViewHost) (node.ViewService, error) {
 	server := view.Server{Store: store, AuthorizeRebuild: h.AuthorizeRebuild, MayRead: h.MayRead}
 	gestav1.RegisterViewsServer(h.Gateway.Admin(), server)
 	server.ServePeers(h.Mux)
-	queries := query.New(query.Options{Views: store, Gateway: h.Gateway, Log: h.Router, Topic: h.Topic, Meta: h.Meta, TempDir: h.Dir})
+	queries := query.New(query.Options{
+		Views: store, Gateway: h.Gateway, Log: h.Router, Feed: h.Feed, Topic: h.Topic, Meta: h.Meta, TempDir: h.Dir,
+	})
 	h.Gateway.SetQueryEngine(queries)
 	return &Service{store, queries}, nil
 }

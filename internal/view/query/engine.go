@@ -19,9 +19,11 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/feed"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -31,6 +33,7 @@ type Options struct {
 	// Gateway authorizes callers and migrates events.
 	Gateway *gateway.Gateway
 	Log     *router.Router
+	Feed    *feed.Feed
 	Topic   func(name []byte) (router.Topic, bool)
 	Meta    interface {
 		TopicNames() []string
@@ -80,6 +83,7 @@ type request struct {
 	sql     string
 	params  []*gestav1.Parameter
 	after   position.List
+	at      *event.Point // the past time or position, or nil
 	stale   bool
 	follow  bool
 	typed   bool
@@ -96,6 +100,9 @@ func (e *Engine) Query(ctx context.Context, caller gateway.Caller, in *gestav1.Q
 	q := &request{
 		Engine: e, caller: caller, sql: in.GetSql(), params: in.GetParams(),
 		stale: in.GetStale(), follow: in.GetFollow(), typed: in.GetTyped(),
+	}
+	if q.at, err = parseAt(ctx, in); err != nil {
+		return err
 	}
 	switch {
 	case len(q.sql) > maxStatementBytes:
@@ -171,7 +178,10 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.
 		if !q.mayRead(v.Topic) {
 			continue
 		}
-		t := &gestav1.Table{Name: name, Topic: v.Topic, Search: v.Search, PrimaryKey: v.PrimaryKey()}
+		t := &gestav1.Table{Name: name, Topic: v.Topic, Search: v.Search, PrimaryKey: v.PrimaryKey(), History: v.History != nil}
+		if v.HistoryOf != nil {
+			t.HistoryOf = v.HistoryOf.Name
+		}
 		for _, c := range v.Columns {
 			t.Columns = append(t.Columns, &gestav1.Column{Name: c.Name, Type: c.Type, KeyOf: keyOf(v, c.Name)})
 		}

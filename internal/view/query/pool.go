@@ -61,6 +61,9 @@ func (c *conn) attach(x *execution) {
 	c.x = x
 	c.InterruptOn(x.ctx.Done())
 	c.OnProgress(x.yield)
+	if x.at != nil {
+		c.SetPast(x.pastOffset)
+	}
 }
 
 // keep caches a statement that has been reset, or closes it if it is too large.
@@ -192,6 +195,7 @@ func (p *pool) put(c *conn) {
 	c.x = nil
 	c.InterruptOn(nil)
 	c.OnProgress(nil)
+	c.SetPast(nil)
 	c.Authorize(nil)
 	p.mu.Lock()
 	p.idle = append(p.idle, c)

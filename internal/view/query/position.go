@@ -65,6 +65,9 @@ func (x *execution) findEnd(shard uint32) (end shardEnd, err error) {
 		return end, err
 	}
 	end.local = end.log.IsLocal()
+	if x.at != nil {
+		return x.pastEnd(end, shard)
+	}
 	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: shard, Stale: x.stale || x.after != nil, ReportEnd: true}
 	var ofViews position.Position
 	hasViews := false

@@ -31,6 +31,9 @@ type execution struct {
 	stmt      *sqlite.Stmt
 	snapshot  *view.Snapshot // nil if the statement reads no view
 	events    eventSource
+	// past is the position that at has in the shards of the views, and versionWarnings describes their history.
+	past            position.List
+	versionWarnings []view.Warning
 
 	turnStart time.Time
 	busy      time.Duration
@@ -49,6 +52,11 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if x.at != nil {
+		if err := x.locateViews(wait); err != nil {
+			return err
+		}
+	}
 	if err := x.begin(wait); err != nil {
 		return err
 	}
@@ -58,6 +66,11 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	defer x.limitTime().Stop()
 	if err := x.checkMissingTopics(); err != nil {
 		return err
+	}
+	x.conn.attach(x)
+	x.conn.Authorize(x.authorizeCompiled)
+	if err := x.checkVersions(); err != nil {
+		return x.convertError(err)
 	}
 	last, err := x.readRows(args)
 	if err != nil {
@@ -107,7 +120,8 @@ func (x *execution) begin(ctx context.Context) (err error) {
 		return err
 	}
 	// A query that waits has no connection, so that a view that is building does not delay other queries.
-	r := view.Request{Views: x.statement.names, After: x.after, Stale: x.stale, Running: x.running, Interrupt: x.cancel, Begin: func(c *view.Catalog) error {
+	r := view.Request{Views: x.statement.names, After: x.after, At: x.past, Stale: x.stale, Running: x.running, Interrupt: x.cancel}
+	r.Begin = func(c *view.Catalog) error {
 		if c != x.catalog {
 			return errRestart
 		}
@@ -118,7 +132,7 @@ func (x *execution) begin(ctx context.Context) (err error) {
 		}
 		_, err := x.conn.begin.Step()
 		return err
-	}}
+	}
 	if x.snapshot, err = x.Views.Snapshot(ctx, r); err != nil || x.conn != nil {
 		return err
 	}
@@ -134,8 +148,6 @@ func (x *execution) begin(ctx context.Context) (err error) {
 
 // readRows sends the result, except for its last part, which it returns.
 func (x *execution) readRows(args []any) (part *gestav1.QueryResponse, err error) {
-	x.conn.attach(x)
-	x.conn.Authorize(x.authorizeCompiled)
 	if x.stmt = x.conn.prepared[x.statement.sql]; x.stmt == nil {
 		if x.stmt, err = x.conn.Prepare(x.statement.sql); err != nil {
 			return nil, err
@@ -145,6 +157,9 @@ func (x *execution) readRows(args []any) (part *gestav1.QueryResponse, err error
 		return nil, err
 	}
 	part = &gestav1.QueryResponse{Columns: x.statement.columns, Typed: x.typed}
+	if x.at != nil {
+		part.At = x.at.String()
+	}
 	for size := 0; ; {
 		if more, err := x.stmt.Step(); !more {
 			return part, err
@@ -235,8 +250,8 @@ func errInvalid(format string, args ...any) *errs.Error {
 
 // position returns, for each shard that was read, the position that all tables have reached.
 func (x *execution) position() position.List {
-	var all position.List
-	if x.snapshot != nil {
+	all := x.past
+	if x.snapshot != nil && x.at == nil {
 		all = x.snapshot.Position
 	}
 	if len(x.events.ends) == 0 {
@@ -254,6 +269,10 @@ func (x *execution) warnings() (warnings []view.Warning) {
 	if x.snapshot != nil {
 		warnings = slices.Clip(x.snapshot.Warnings)
 	}
+	if x.at != nil { // the errors of the current rows do not concern it
+		warnings = slices.DeleteFunc(slices.Clone(warnings), func(w view.Warning) bool { return w.Code == view.WarnRowErrors })
+	}
+	warnings = append(warnings, x.versionWarnings...)
 	if kind := x.conn.Mismatch(); kind != "" {
 		example := map[string]string{"timestamp": "'2026-03-01T09:00:00Z'", "decimal": "'12.50'"}[kind]
 		warnings = append(warnings, view.Warningf(view.WarnMismatchedComparison,

@@ -55,6 +55,7 @@ type statementKey struct {
 	sql        string
 	parameters string // see appendSignature
 	typed      bool
+	past       bool
 }
 
 // appendSignature appends the names and types of the parameters.
@@ -81,7 +82,7 @@ func (s *statement) addView(t *view.Table) {
 func (x *execution) compile(wait context.Context) error {
 	signature := appendSignature(make([]byte, 0, 64), x.params)
 	x.mu.RLock()
-	s := x.statements[statementKey{x.sql, string(signature), x.typed}]
+	s := x.statements[statementKey{x.sql, string(signature), x.typed, x.at != nil}]
 	x.mu.RUnlock()
 	isCurrent := s != nil && s.catalog == x.catalog && !s.isOutdated()
 	if !isCurrent || slices.ContainsFunc(s.views, func(t *view.Table) bool { return !x.mayRead(t.Topic) }) {
@@ -89,7 +90,7 @@ func (x *execution) compile(wait context.Context) error {
 		if s, err = x.analyze(wait); err != nil {
 			return x.resolve(wait, err)
 		}
-		x.remember(statementKey{x.sql, string(signature), x.typed}, s)
+		x.remember(statementKey{x.sql, string(signature), x.typed, x.at != nil}, s)
 	}
 	if x.statement = s; x.follow && s.events {
 		return errLiveEvents()
@@ -152,7 +153,12 @@ func (x *execution) analyze(wait context.Context) (s *statement, err error) {
 		s.columns = append(s.columns, column)
 	}
 	s.computed = make([]bool, len(s.columns))
-	if err := x.addTypes(); err != nil {
+	if x.at != nil {
+		err = x.addPast()
+	} else {
+		err = x.addTypes()
+	}
+	if err != nil {
 		return nil, err
 	}
 	x.countByHour()

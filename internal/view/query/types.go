@@ -24,7 +24,7 @@ func (x *execution) addTypes() error {
 	if err != nil {
 		return err
 	}
-	edited, err := typing.Rewrite(x.sql, typing.Options{Table: x.describeTable, Parameters: types, Typed: x.typed})
+	edited, err := typing.Rewrite(x.sql, typing.Options{Table: x.describeTable, Replace: x.pastRows, Parameters: types, Typed: x.typed})
 	var refusal *typing.Refusal
 	switch {
 	case errors.As(err, &refusal):
@@ -37,6 +37,8 @@ func (x *execution) addTypes() error {
 		return context.Cause(x.ctx)
 	case x.Views.Catalog() != x.catalog:
 		return errRestart
+	case x.at != nil:
+		return errInvalid("the statement cannot be rewritten to read the past, because %v; simplify it", err)
 	case x.typed:
 		return errInvalid("the types of the statement cannot be inferred, because %v; simplify it, or run it without typed", err)
 	}

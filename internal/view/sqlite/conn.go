@@ -48,6 +48,7 @@ type Conn struct {
 	objects  map[uintptr]any // the Go state of aggregates, virtual tables and cursors, by their address in SQLite
 	sandbox  *sandbox
 	tables   []virtualTable
+	past     func(shard uint32) (uint64, bool) // see SetPast
 
 	operands   [2]number // see Result.operand
 	nonNumeric bool      // see NonNumeric

@@ -39,6 +39,7 @@ type source struct {
 	name, group string
 	columns     []*column
 	isTable     bool
+	replaced    bool // see Options.Replace
 	// edits lie within the item, before its ON or USING.
 	edits []edit
 	// added lists the columns of addColumn.
@@ -125,6 +126,8 @@ func (r *rewriter) reference(e ast.Expr, s *scope) value {
 	written := r.original(spanOf(e))
 	c, alias := r.resolve(e, s)
 	switch {
+	case c != nil && c.source.replaced:
+		return c.value(r.replacedColumn(e, c))
 	case c != nil:
 		return c.value(written)
 	case alias != nil:
@@ -220,6 +223,7 @@ func (r *rewriter) source(ref *ast.TableRef, env environment) *source {
 		r.addColumns(src, rows.columns)
 	} else {
 		src = r.table(ref.Name, env)
+		r.replaceTable(src, ref)
 	}
 	src.ref = ref
 	if ref.Alias != nil {

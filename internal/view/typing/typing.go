@@ -26,6 +26,8 @@ import (
 type Options struct {
 	// Table returns the columns of a table or a table-valued function, whose name is in lower case.
 	Table func(name string) ([]TableColumn, error)
+	// Replace, if not nil, returns a query with the columns of a table to read instead of it, or "". Its error is refused.
+	Replace func(name string) (subquery string, err error)
 	// Parameters has the type of each parameter, in SQLite's numbering.
 	Parameters []Type
 	// Typed is set if the caller receives computed decimals as decimals.

@@ -1,0 +1,119 @@
+package view
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// The erasure of a single event leaves the snapshots that were derived from it. A history of states would make them
+// searchable, so it has no values for the states between such an event and the request to erase it. The state that was
+// current at the request is exempt, because the erasure does not change an entity's state.
+
+// errErasedEvent is the error of such a version.
+var errErasedEvent = errors.New("this state may contain data of an event that was erased later")
+
+// erasedEvents holds the erasures of single events in one topic and shard.
+type erasedEvents struct {
+	// removal is the removal record that the table had processed when they were read.
+	removal uint64
+	byKey   map[string][]event.Erasure
+}
+
+// span is the range of offsets between two events, excluding both.
+type span struct{ after, before uint64 }
+
+func isInSpans(spans []span, offset uint64) bool {
+	return slices.ContainsFunc(spans, func(s span) bool { return s.after < offset && offset < s.before })
+}
+
+// withheldStates returns, by key, the offsets for which a table must not store states. It covers the streams of records.
+func (r *runner) withheldStates(ctx context.Context, m member, records []*record) (map[string][]span, error) {
+	if !m.history || m.Removal == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	erased, err := r.erasedEventsOf(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	withheld := map[string][]span{}
+	for _, e := range records {
+		key := string(e.Key)
+		if withheld[key] != nil {
+			continue
+		}
+		for _, erasure := range erased.byKey[key] {
+			current, err := r.newestAtRequest(ctx, m, &erasure)
+			if err != nil {
+				return nil, err
+			}
+			withheld[key] = append(withheld[key], span{erasure.Offset, current})
+		}
+	}
+	return withheld, nil
+}
+
+// erasedEventsOf returns the erasures in a table's topic. Each is followed by a removal record, which makes the table
+// recompute the stream, so they are read again only after the next one.
+func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, error) {
+	if known := r.erased[m.plan.topic]; known != nil && known.removal == m.Removal {
+		return known, nil
+	}
+	newest := map[string]event.Erasure{}
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), KeyPrefix: []byte(m.plan.topic + ":")}
+	err := r.scan(ctx, spec, m.Removal, func(next event.Batch) (more bool, err error) {
+		for _, encoded := range next.Events {
+			erasure, err := parseErasure(encoded)
+			if err != nil {
+				return false, err
+			}
+			newest[erasure.Name()] = erasure
+		}
+		return true, nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the erasures of %s: %w", m.plan.topic, err)
+	}
+	erased := &erasedEvents{removal: m.Removal, byKey: map[string][]event.Erasure{}}
+	for _, erasure := range newest {
+		erased.byKey[erasure.Key] = append(erased.byKey[erasure.Key], erasure)
+	}
+	r.erased[m.plan.topic] = erased
+	return erased, nil
+}
+
+func parseErasure(encoded []byte) (event.Erasure, error) {
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(encoded, &v); err != nil {
+		return event.Erasure{}, err
+	}
+	var e eventwire.Event
+	if err := eventwire.AliasEvent(v.Event, &e); err != nil {
+		return event.Erasure{}, err
+	}
+	return event.ParseErasure(string(v.Key), e.Data)
+}
+
+// newestAtRequest returns the offset of the event that was the newest of its stream when an erasure was requested, or 0.
+func (r *runner) newestAtRequest(ctx context.Context, m member, e *event.Erasure) (offset uint64, err error) {
+	spec := event.ReadSpec{
+		Scope: event.ScopeStream, Topic: []byte(e.Topic), Key: []byte(e.Key),
+		From: event.Point{Kind: event.AtTime, Time: e.Requested}, Backwards: true, Limit: 1,
+	}
+	err = r.scan(ctx, spec, m.Removal, func(next event.Batch) (more bool, err error) {
+		if len(next.Events) == 0 {
+			return true, nil
+		}
+		var v eventwire.View
+		err = eventwire.ViewRecorded(next.Events[0], &v)
+		offset = v.Offset
+		return false, err
+	})
+	return offset, err
+}

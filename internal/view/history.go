@@ -1,0 +1,178 @@
+package view
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// A view with history has a second table, with one row for each version of each of its rows. A version is valid from the
+// offset of the event that wrote it, up to but excluding that of the stream's next change. See "History" in DESIGN.md.
+
+// openEnd is the column _to of a current version.
+const openEnd = math.MaxInt64
+
+// versionColumns follow the view's columns in its history table.
+var versionColumns = []Column{
+	{"valid_from", "timestamp"}, {"valid_to", "timestamp"}, {"_shard", "integer"}, {"_from", "integer"}, {"_to", "integer"},
+}
+
+// validity ends each index of a history table, so that a query of the past skips other versions without reading them.
+const validity = "_to, _from, _shard"
+
+// historyName returns the quoted name of the table's history under a definition.
+func (t *table) historyName(d *definition) string {
+	if !t.history || !d.Serving || d.HistoryHidden {
+		return t.internal(resource.HistorySuffix)
+	}
+	return sqlite.Quote(d.Name + resource.HistorySuffix)
+}
+
+// hideCollidingHistories keeps a history table under its internal name while a view has its public one. apply prevents
+// that for the current definitions, but a table of an earlier one serves until it is replaced.
+func hideCollidingHistories(all []assignment) {
+	serving := map[string]bool{}
+	for i := range all {
+		if d := &all[i].def; d.Serving {
+			serving[d.Name] = true
+		}
+	}
+	for i := range all {
+		d := &all[i].def
+		d.HistoryHidden = d.Spec.History && serving[d.Name+resource.HistorySuffix]
+	}
+}
+
+// createHistory creates the history table under its internal name, without the configured indexes.
+func (t *table) createHistory(f *file) error {
+	if !t.history {
+		return nil
+	}
+	name := t.internal(resource.HistorySuffix)
+	return f.conn.Exec(strings.Join([]string{
+		"create table " + name + " (" + declareAll(slices.Concat(t.plan.columns, versionColumns)) + ")",
+		"create index " + t.internal(" history key") + " on " + name + " (key, " + validity + ")",
+		"create index " + t.internal(" history errors") + " on " + name + " (key, " + validity + ") where _error is not null",
+		"create index " + t.internal(" history numeric key") + " on " + name + sqlite.NumericKeyIndex,
+	}, ";"))
+}
+
+// alterHistory changes the name and the indexes of the history table from one definition to another.
+func (t *table) alterHistory(f *file, from, to *definition) error {
+	if !t.history {
+		return nil
+	}
+	was := t.historyName(from)
+	name := t.historyName(to)
+	var ddl []string
+	if was != name {
+		ddl = append(ddl, "alter table "+was+" rename to "+name)
+	}
+	ddl = append(ddl, t.replaceIndexes(name, " history", ", "+validity, from.Spec.Indexes, to.Spec.Indexes)...)
+	if err := f.conn.Exec(strings.Join(ddl, ";")); err != nil {
+		return err
+	}
+	return t.resetStatistics(f, was, name)
+}
+
+// versionWriter records the changes of a table's rows in its history.
+type versionWriter struct {
+	f        *file
+	shard    int64
+	perEvent bool
+	// The statements take the key first.
+	purge, end, add string
+}
+
+// newVersionWriter returns nil if the table has no history.
+func (t *table) newVersionWriter(f *file, shard uint32) *versionWriter {
+	if !t.history {
+		return nil
+	}
+	name := t.historyName(&t.def)
+	w := &versionWriter{f: f, shard: int64(shard), perEvent: t.plan.perEvent}
+	w.purge = "delete from " + name + " where key = ?1"
+	w.end = fmt.Sprintf("update %s indexed by %s set valid_to = ?2, _to = ?3 where key = ?1 and _to = %d",
+		name, t.internal(" history key"), openEnd)
+	w.add = fmt.Sprintf("insert into %s select *, ?2, null, ?4, ?3, %d from %s indexed by %s where key = ?1",
+		name, openEnd, t.name(), t.internal(" key"))
+	if w.perEvent {
+		w.add += ` and "offset" = ?3`
+	}
+	return w
+}
+
+// write records a change that has just been applied to the rows.
+func (w *versionWriter) write(c *change) error {
+	if c.purge {
+		return w.f.exec(w.purge, c.key)
+	}
+	hasRows := len(c.rows) > 0
+	recorded := sqlite.Timestamp(time.Unix(0, c.recorded))
+	if c.clear || (hasRows && !w.perEvent) {
+		if err := w.f.exec(w.end, c.key, recorded, c.offset); err != nil {
+			return err
+		}
+	}
+	if !hasRows {
+		return nil
+	}
+	return w.f.exec(w.add, c.key, recorded, c.offset, w.shard)
+}
+
+// deleteRows deletes the rows that match a condition, and all their versions.
+func (t *table) deleteRows(f *file, condition string, args ...any) error {
+	if err := f.exec("delete from "+t.name()+" where "+condition, args...); err != nil || !t.history {
+		return err
+	}
+	return f.exec("delete from "+t.historyName(&t.def)+" where "+condition, args...)
+}
+
+// addHistory adds the history table of a view to the catalog, if it has one.
+func (c *Catalog) addHistory(v *Table) {
+	if !v.t.history || v.t.def.HistoryHidden {
+		return
+	}
+	v.History = &Table{
+		Name: v.Name + resource.HistorySuffix, Topic: v.Topic, Columns: slices.Concat(v.Columns, versionColumns),
+		Indexes: v.Indexes, HistoryOf: v, t: v.t,
+	}
+	c.Tables[v.History.Name] = v.History
+}
+
+// Shards returns the shards of the table's topic, in ascending order.
+func (t *Table) Shards() []uint32 { return t.t.shards }
+
+// validAt returns the condition for the versions that are valid at the offsets of sqlite.Conn.SetPast.
+func (t *Table) validAt() string {
+	shard := "_shard"
+	if shards := t.Shards(); len(shards) == 1 {
+		shard = fmt.Sprint(shards[0]) // a constant can bound the scan of an index
+	}
+	return fmt.Sprintf("_to > %[1]s(%[2]s) and _from <= %[1]s(%[2]s)", sqlite.Quote(sqlite.PastFunction), shard)
+}
+
+// PastRows returns a query for the rows that a view with history had at the offsets of sqlite.Conn.SetPast.
+func (t *Table) PastRows() string {
+	var names []string
+	for _, c := range t.Columns {
+		names = append(names, c.Name)
+	}
+	return "select " + quoteAll(names) + " from main." + sqlite.Quote(t.History.Name) + " where " + t.validAt()
+}
+
+// ErrorCheck returns a query for a history table that returns 1 if some version has an error. If past is set, only the
+// versions of PastRows count, unless there are too many errors to examine.
+func (t *Table) ErrorCheck(past bool) string {
+	failed := "from " + sqlite.Quote(t.Name) + " indexed by " + t.t.internal(" history errors") + " where _error is not null"
+	if !past {
+		return "select exists (select 1 " + failed + ")"
+	}
+	return fmt.Sprintf("select count(*) = %[1]d or max(valid) is true from (select %[2]s as valid %[3]s limit %[1]d)",
+		maxCountedErrors, t.validAt(), failed)
+}
