@@ -150,6 +150,9 @@ func (s *Server) applyOnce(
 	if err := s.checkKeyCompaction(ctx, all, effects); err != nil {
 		return nil, 0, err
 	}
+	if err := s.checkHistories(ctx, all, effects); err != nil {
+		return nil, 0, err
+	}
 	if err := s.noteRemovals(ctx, all, effects, resp, readers, opts.dryRun); err != nil {
 		return nil, 0, err
 	}

@@ -87,6 +87,8 @@ type Options struct {
 	StateAfter func(ctx context.Context, kind, key string, revision uint64, version *uint32) (*event.State, error)
 	// EstimateRemoval estimates what a retention policy would delete now. It may be nil.
 	EstimateRemoval func(ctx context.Context, topic string, k *resource.RetentionPolicy) (Removal, error)
+	// Removed describes the events that have been removed from a topic. It may be nil.
+	Removed func(ctx context.Context, topic string) (Removed, error)
 	// WaitApplied waits briefly until subscriptions and sources run the current resource version. It may be nil.
 	WaitApplied func(ctx context.Context)
 	// MaintainsViews is set if this node maintains views.

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -181,6 +182,11 @@ func retentionPolicyOf(spec []byte) *RetentionPolicy {
 		t.Keep.ExpireEntities = false
 	}
 	return t.Keep
+}
+
+// HadRetention reports whether a stored version of a topic has a retention policy.
+func (r *Resource) HadRetention() bool {
+	return slices.ContainsFunc(r.Versions, func(v Version) bool { return retentionPolicyOf(v.Spec) != nil })
 }
 
 // UpdateRetention updates r.Retention, which records when the retention policy takes effect, for a topic that was

@@ -1,0 +1,112 @@
+package apply
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// Removed describes the events that have been removed from a topic since it was created.
+type Removed struct {
+	// Any is set if there are such events, and Expired if an expiry has removed some.
+	Any, Expired bool
+	// Erased is set if a stream or an event of the topic has been deleted or erased on request.
+	Erased bool
+}
+
+// checkHistories rejects the changes that would leave a view with an incomplete history, or without the name of its
+// history table. Of two resources that conflict, it rejects the one that is being applied.
+func (s *Server) checkHistories(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
+	views := map[string]*resource.View{}
+	for _, r := range s.resourcesAfter(resource.KindView, effects) {
+		if v, err := r.View(); err == nil { // an error means that a newer version wrote it
+			views[r.Name] = v
+		}
+	}
+	var problems resource.Problems
+	for i, d := range all {
+		switch body := d.Body.(type) {
+		case *resource.Topic:
+			checkRetentionWithHistory(&problems, d, body, views)
+		case *resource.View:
+			checkHistoryName(&problems, d, views)
+			if !body.History || hadHistory(&effects[i], body.Topic) {
+				continue
+			}
+			if err := s.checkCompleteTopic(ctx, &problems, d, body.Topic, effects); err != nil {
+				return err
+			}
+		}
+	}
+	return problems.Err()
+}
+
+// hadHistory reports whether a view kept the history of a topic before a change.
+func hadHistory(e *resource.Effect, topic string) bool {
+	if e.Old == nil {
+		return false
+	}
+	v, err := e.Old.View()
+	return err == nil && v.History && v.Topic == topic
+}
+
+func checkRetentionWithHistory(problems *resource.Problems, d *resource.Declaration, t *resource.Topic, views map[string]*resource.View) {
+	var names []string
+	for name, v := range views {
+		if v.History && v.Topic == d.Name {
+			names = append(names, name)
+		}
+	}
+	if t.Keep != nil && len(names) > 0 {
+		problems.Add(d.Problem("keep", "would delete events that the history of view %s needs; "+
+			"remove keep, or history: true from the view", slices.Min(names)))
+	}
+}
+
+func checkHistoryName(problems *resource.Problems, d *resource.Declaration, views map[string]*resource.View) {
+	owner, isHistoryName := strings.CutSuffix(d.Name, resource.HistorySuffix)
+	if v := views[owner]; isHistoryName && v != nil && v.History {
+		problems.Add(d.Problem("name", "is that of the history table of view %s; choose another name", owner))
+	}
+	table := d.Name + resource.HistorySuffix
+	switch v := views[d.Name]; {
+	case v == nil || !v.History:
+	case views[table] != nil:
+		problems.Add(d.Problem("history", "adds the table %s, but a view has that name; rename one of the two views", table))
+	case resource.IsReservedTable(table):
+		problems.Add(d.Problem("history", "adds the table %s, whose name is reserved; rename the view", table))
+	}
+}
+
+// checkCompleteTopic rejects the history of a topic that may lose events to retention or compaction, or has lost some.
+func (s *Server) checkCompleteTopic(
+	ctx context.Context, problems *resource.Problems, d *resource.Declaration, topic string, effects []resource.Effect,
+) error {
+	hadPolicy := false
+	for _, r := range s.resourcesAfter(resource.KindTopic, effects) {
+		if r.Name != topic {
+			continue
+		}
+		if t, err := r.Topic(); err == nil && t.Keep != nil {
+			problems.Add(d.Problem("history", "needs all events, but topic %s deletes some; remove its keep, or history", topic))
+			return nil
+		}
+		hadPolicy = r.HadRetention()
+	}
+	if s.Removed == nil {
+		return nil
+	}
+	removed, err := s.Removed(ctx, topic)
+	if err != nil {
+		return errs.New(errs.CodeOf(err), "cannot determine whether topic %s has all its events: %w", topic, err)
+	}
+	// The log does not record why an event was removed, so only erasures without any known policy are accepted as the cause.
+	if removed.Expired || (removed.Any && (hadPolicy || !removed.Erased)) {
+		problems.Add(d.Problem("history", "needs all events, but topic %s may have lost some to retention or compaction; "+
+			"copy it to a derived topic, whose history starts now, and define the view on that", topic))
+	}
+	return nil
+}
