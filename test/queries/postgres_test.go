@@ -95,22 +95,9 @@ func (w *twins) load(random *rand.Rand) {
 		w.put("customer", strconv.Itoa(i), `{"name": "`+name+`"}`)
 		must(w.postgres.Exec("insert into customers values ($1, $2)", i, name))(w.t)
 	}
-	amount := func() any {
-		return pick[any](random, nil, nil, "9.5", "9.50", "10", "100", "100.00", "0", "-0.05", "-2.5", "20.99",
-			"1234567890123456789.01", "1234567890123456789.02", fmt.Sprintf("%.3f", 200*random.Float64()))
-	}
-	instant := func() any { // around changes of daylight saving time
-		day := must(time.Parse(time.DateOnly, pick(random, "2026-03-08", "2026-03-08", "2026-03-29", "2026-11-01")))(w.t)
-		at := day.Add(time.Duration(random.IntN(16)) * 30 * time.Minute)
-		return pick[any](random, nil, at, at, at.Add(time.Microsecond))
-	}
 	const columns = "key, customer, ref, quantity, total, discount, placed, shipped, paid"
 	for i := range 20 {
-		data := string(must(json.Marshal(map[string]any{
-			"key": strconv.Itoa(i), "customer": random.IntN(4), "ref": pick[any](random, nil, 1, "1", 2, 3),
-			"quantity": pick[any](random, nil, 0, 2, 9, 10, 100), "total": amount(), "discount": amount(),
-			"placed": instant(), "shipped": instant(), "paid": pick[any](random, nil, true, false),
-		}))(w.t))
+		data := randomOrder(w.t, random, strconv.Itoa(i))
 		w.put("order", strconv.Itoa(i), data)
 		insert := "insert into orders (" + columns + ") select " + columns + " from json_populate_record(null::orders, $1)"
 		must(w.postgres.Exec(insert, data))(w.t)
@@ -118,11 +105,34 @@ func (w *twins) load(random *rand.Rand) {
 	w.query("select 1 from orders, customers")
 }
 
-// compare checks that a statement has the same values, of the same types, in both databases.
-func (w *twins) compare(statement string) {
+// randomOrder returns the data of an event of the view orders.
+func randomOrder(t testing.TB, random *rand.Rand, key string) string {
+	amount := func() any {
+		return pick[any](random, nil, nil, "9.5", "9.50", "10", "100", "100.00", "0", "-0.05", "-2.5", "20.99",
+			"1234567890123456789.01", "1234567890123456789.02", fmt.Sprintf("%.3f", 200*random.Float64()))
+	}
+	instant := func() any { // around changes of daylight saving time
+		day := must(time.Parse(time.DateOnly, pick(random, "2026-03-08", "2026-03-08", "2026-03-29", "2026-11-01")))(t)
+		at := day.Add(time.Duration(random.IntN(16)) * 30 * time.Minute)
+		return pick[any](random, nil, at, at, at.Add(time.Microsecond))
+	}
+	return string(must(json.Marshal(map[string]any{
+		"key": key, "customer": random.IntN(4), "ref": pick[any](random, nil, 1, "1", 2, 3),
+		"quantity": pick[any](random, nil, 0, 2, 9, 10, 100), "total": amount(), "discount": amount(),
+		"placed": instant(), "shipped": instant(), "paid": pick[any](random, nil, true, false),
+	}))(t))
+}
+
+// namedParameters returns those of shopParameters that a statement uses.
+func namedParameters(statement string) map[string]any {
 	named := maps.Clone(shopParameters)
 	maps.DeleteFunc(named, func(name string, _ any) bool { return !strings.Contains(statement, ":"+name) })
-	result := w.run(client.Query{SQL: statement, Named: named, Typed: true})
+	return named
+}
+
+// compare checks that a statement has the same values, of the same types, in both databases.
+func (w *twins) compare(statement string) {
+	result := w.run(client.Query{SQL: statement, Named: namedParameters(statement), Typed: true})
 	got, want := canonical(result.Rows), canonical(w.postgresRows(toPostgres.Replace(statement)))
 	if got != want || len(result.Warnings) > 0 {
 		w.failures++
