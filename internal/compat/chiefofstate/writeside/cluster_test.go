@@ -30,6 +30,7 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 	for _, n := range c.Nodes() {
 		awaitSettled(t, n)
 	}
+	c.Settle() // until they have exchanged their handlers, two nodes can each decide a command of one entity
 	return members
 }
 
