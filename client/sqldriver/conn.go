@@ -53,7 +53,7 @@ func (c *conn) ExecContext(ctx context.Context, sql string, args []driver.NamedV
 
 // QueryContext receives the whole result first, because a warning at its end can invalidate it.
 func (c *conn) QueryContext(ctx context.Context, sql string, args []driver.NamedValue) (driver.Rows, error) {
-	q := client.Query{SQL: sql, Named: map[string]any{}, Stale: c.connector.Stale, Typed: true}
+	q := client.Query{SQL: sql, Named: map[string]any{}, Stale: c.connector.Stale, At: c.connector.At, Typed: true}
 	for _, arg := range args {
 		_, repeated := q.Named[arg.Name]
 		switch {

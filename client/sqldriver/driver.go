@@ -2,7 +2,7 @@
 //
 //	db, err := sql.Open("gesta", "gesta://:TOKEN@db.example.com:7070?tls=true")
 //
-// The URL's options are addr (a further node; repeatable), stale, timeout (in seconds), tls, tls_ca, tls_cert and
+// The URL's options are addr (a further node; repeatable), at, stale, timeout (in seconds), tls, tls_ca, tls_cert and
 // tls_key. To use an existing client instead, such as that of an embedded node, pass a [Connector] to [sql.OpenDB].
 //
 // Statements are typed, and each has its own snapshot, so transactions are refused. Parameters are those of
@@ -32,6 +32,8 @@ type Connector struct {
 	Client *client.Client
 	// Stale uses the node's local data, which may miss recent writes.
 	Stale bool
+	// At runs each statement as of a past point; see [client.Query.At].
+	At string
 	// Timeout limits each statement whose context has no deadline. The default is DefaultTimeout.
 	Timeout time.Duration
 	// Logger receives the warnings of statements. The default is [slog.Default].

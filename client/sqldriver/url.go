@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-var urlOptions = []string{"addr", "stale", "timeout", "tls", "tls_ca", "tls_cert", "tls_key"}
+var urlOptions = []string{"addr", "at", "stale", "timeout", "tls", "tls_ca", "tls_cert", "tls_key"}
 
 // openURL returns a connector with a new client. Its errors do not quote the URL, which may contain a token.
 func openURL(text string) (c Connector, err error) {
@@ -34,6 +34,10 @@ func openURL(text string) (c Connector, err error) {
 	}
 	if c.Stale, err = flag(options, "stale"); err != nil {
 		return c, err
+	}
+	c.At = options.Get("at")
+	if options.Has("at") && c.At == "" {
+		return c, errInvalid("at is empty; omit it, or pass a point such as time:2026-03-01, -2h or pos:TOKEN")
 	}
 	if options.Has("timeout") {
 		seconds, err := strconv.ParseFloat(options.Get("timeout"), 64)

@@ -128,6 +128,23 @@ func TestDriverRequiresTypedResults(t *testing.T) {
 	wantDriverError(t, db.Ping(), client.CodeUnsupported, "typed")
 }
 
+func TestDriverQueriesThePast(t *testing.T) {
+	f := start(t)
+	f.apply("{kind: view, name: stock, topic: stock, history: true, columns: {amount: data.amount}}")
+	position := f.put("stock", "a", `{"amount": 1}`)
+	f.put("stock", "a", `{"amount": 2}`)
+	db := must(sql.Open("gesta", "gesta://"+f.node.Addr()+"?at=pos:"+position))(t)
+	defer db.Close()
+	must(0, db.Ping())(t)
+	for range 2 { // the second statement is a lookup
+		var amount int
+		err := db.QueryRow("select amount from stock").Scan(&amount)
+		if err != nil || amount != 1 {
+			t.Errorf("got %d, %v", amount, err)
+		}
+	}
+}
+
 func TestDriverConnectsWithTokenAndTLS(t *testing.T) {
 	ca := testkit.NewCA(t)
 	config := testcluster.DefaultConfig(t)
@@ -158,6 +175,7 @@ func TestDriverRefusesInvalidURLs(t *testing.T) {
 		"gesta://localhost:1?tls=false&tls_ca": "combined",
 		"gesta://localhost:1?tls_key=k":        "together",
 		"gesta://localhost:1?tls_ca=doc.go":    "PEM",
+		"gesta://localhost:1?at=":              "empty",
 		"gesta://localhost:1?timeout=5s":       "seconds",
 	} {
 		_, err := sql.Open("gesta", text)
