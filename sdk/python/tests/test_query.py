@@ -170,6 +170,56 @@ def test_typed_expressions(shop):
             assert rows == [{"total": Decimal("359.60")}]
 
 
+def test_queries_of_the_past(node, name, tmp_path):
+    apply(node, tmp_path, f"kind: view\nname: {name}\ntopic: {name}\nhistory: true\ncolumns: {{n: data.n}}\n")
+    sql = f"select n from {name}"
+
+    async def query_async(at):
+        async with node.async_client(TIMEOUT) as db:
+            return await db.query(sql, at=at)
+
+    with node.client(TIMEOUT) as db:
+        position = "pos:" + db.append(name, "a", Event("Set", {"n": 1})).position
+        db.append(name, "a", Event("Set", {"n": 2}))
+        time = db.head(name, "a").recorded - timedelta(microseconds=1)
+        by_time = db.query(sql, at=time.astimezone(DUE.tzinfo))
+        assert datetime.fromisoformat(by_time.at.removeprefix("time:")) == time
+        for rows in (by_time, db.query(sql, at=position), db.query(sql, at=by_time.at), asyncio.run(query_async(time))):
+            assert rows == [{"n": 1}]
+        present = db.query(sql)
+        assert (present, present.at) == ([{"n": 2}], "")
+        tables = {table.name: (table.history, table.history_of) for table in db.tables()}
+        assert (tables[name], tables[f"{name}_history"]) == ((True, ""), (False, name))
+
+    with dbapi.connect(node.addr, at=time) as connection:
+        assert connection.cursor().execute(sql).fetchall() == [(1,)]
+
+
+@pytest.mark.parametrize("at", ["", DUE.replace(tzinfo=None)])
+def test_an_empty_or_naive_point_is_invalid(node, at):
+    with node.client(TIMEOUT) as db, fails("invalid"):
+        db.query("select 1", at=at)
+    with pytest.raises(dbapi.ProgrammingError):
+        dbapi.connect(node.addr, at=at)
+
+
+def test_the_node_must_confirm_the_point():
+    def query(request, context):
+        yield queries_pb2.QueryResponse(typed=True, complete=True).SerializeToString()
+
+    async def query_async():
+        async with AsyncClient(addr, timeout=TIMEOUT) as db:
+            await db.query("select", at="-2h")
+
+    with fake_node(query) as addr, Client(addr, timeout=TIMEOUT) as db, dbapi.connect(addr, at="-2h") as connection:
+        with fails("unsupported"):
+            db.query("select", at="-2h")
+        with fails("unsupported"):
+            asyncio.run(query_async())
+        with pytest.raises(dbapi.NotSupportedError):
+            connection.cursor().execute("select")
+
+
 def test_the_node_must_confirm_typed():
     def query(request, context):
         yield queries_pb2.QueryResponse(complete=True).SerializeToString()

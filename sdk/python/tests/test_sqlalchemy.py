@@ -6,13 +6,14 @@ from decimal import Decimal
 
 import pytest
 import sqlalchemy as sa
-from gestadb import TLS
+from gestadb import TLS, Event
 from gestadb.sqlalchemy import GestaDialect
 from gestadb.testing import server
 from sqlalchemy import exc, func, select
 from sqlalchemy.ext.automap import automap_base
 from sqlalchemy.orm import Session
 
+from shared import TIMEOUT
 from shop import BIG, INFO, PLACED, REFERENCE
 
 pytestmark = pytest.mark.filterwarnings("error::sqlalchemy.exc.SAWarning", "error::sqlalchemy.exc.SADeprecationWarning")
@@ -129,6 +130,16 @@ def test_the_password_is_the_token():
         assert tables((node.data / "admin.token").read_text().strip()) == ["events"]
         with pytest.raises(exc.OperationalError, match="unauthenticated"):
             tables("wrong")
+
+
+def test_an_engine_for_the_past(node, name):
+    with node.client(TIMEOUT) as db:
+        db.apply(f"kind: view\nname: {name}\ntopic: {name}\nhistory: true\ncolumns: {{n: data.n}}\n")
+        position = db.append(name, "a", Event("Set", {"n": 1})).position
+        db.append(name, "a", Event("Set", {"n": 2}))
+    engine = sa.create_engine(f"gesta://{node.addr}?at=pos:{position}", poolclass=sa.pool.NullPool)
+    with engine.connect() as connection:
+        assert connection.scalar(sa.text(f"select n from {name}")) == 1
 
 
 def test_url():

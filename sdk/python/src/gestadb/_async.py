@@ -460,6 +460,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         *,
         into: type[T],
         after: str | None = None,
+        at: str | datetime | None = None,
         stale: bool = False,
         typed: bool = False,
         timeout: float | None = None,
@@ -473,6 +474,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         *,
         into: None = None,
         after: str | None = None,
+        at: str | datetime | None = None,
         stale: bool = False,
         typed: bool = False,
         timeout: float | None = None,
@@ -485,6 +487,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         *,
         into: type[Any] | None = None,
         after: str | None = None,
+        at: str | datetime | None = None,
         stale: bool = False,
         typed: bool = False,
         timeout: float | None = None,
@@ -495,8 +498,11 @@ class AsyncClient(BaseClient[AsyncReader]):
         `into`, a dataclass or a pydantic model. The query sees every earlier write, unless it asks only for the
         position `after`, or for whatever the node has with `stale`. With `typed`, expressions arrive with their
         inferred types, so the sum of decimals is a `Decimal` instead of a float.
+
+        With `at`, the statement runs as of a past point: a `datetime`, `-2h` or `pos:POSITION`. Its views need
+        `history: true`.
         """
-        query = _query.Query(sql, params, into, after, stale, self._rules, typed=typed)
+        query = _query.Query(sql, params, into, after, stale, self._rules, typed=typed, at=at)
         return await self._call(self._query(query, timeout), _joined)
 
     @overload
@@ -533,9 +539,10 @@ class AsyncClient(BaseClient[AsyncReader]):
         stale: bool = False,
         typed: bool = False,
     ) -> AsyncGenerator[QueryResult[Any], None]:
-        """Yield the result of a query, and then a new result whenever it changes. The options are those of `query`.
+        """Yield the result of a query, and then a new result whenever it changes.
 
-        The call reconnects without limit, and yields the current result each time. Leaving the loop cancels it.
+        The options are those of `query`, except for `at` and `timeout`. The call reconnects without limit, and yields
+        the current result each time. Leaving the loop cancels it.
         """
         return self._watch(_query.Query(sql, params, into, after, stale, self._rules, follow=True, typed=typed))
 

@@ -49,9 +49,9 @@ from gestadb._writes import (
     Guard,
     add_guards,
     add_stream,
-    aware,
     is_revision,
     new_id,
+    starting_point,
     string,
     string_map,
     strings,
@@ -153,7 +153,7 @@ class BaseClient(ABC, Generic[R]):
         if after:
             setattr(request, "from", "pos:" + after)
         elif start is not None:
-            setattr(request, "from", _point("start", start))
+            setattr(request, "from", starting_point("start", start))
         if by_time:
             request.order = log_pb2.READ_ORDER_RECORDED
         only = log_pb2.Filter(
@@ -322,7 +322,7 @@ class BaseClient(ABC, Generic[R]):
         if isinstance(at, int) and is_revision(at):
             request.revision = unsigned("at", at, 64)
         elif at is not None:
-            request.at = _point("at", at)
+            request.at = starting_point("at", at)
 
         def parse(response: bytes) -> StateResult[Any]:
             found = entities_pb2.StateResponse.FromString(response)
@@ -393,12 +393,6 @@ def _kind(entity: AnyEntity | str) -> str:
 
 def _state_decoder(entity: AnyEntity | str) -> Callable[[Snapshot], Any]:
     return (lambda snapshot: snapshot.data) if isinstance(entity, str) else entity.decode_state
-
-
-def _point(field: str, point: int | str | datetime) -> str:
-    if isinstance(point, datetime):
-        return "time:" + aware(field, point).astimezone(UTC).isoformat()
-    return utf8(field, str(point))
 
 
 def _appended(data: bytes) -> AppendResult:

@@ -12,7 +12,7 @@ from gestadb import _codec
 from gestadb._errors import AttemptFailed, GestaError, invalid, utf8
 from gestadb._findings import Rules
 from gestadb._pb import queries_pb2
-from gestadb._writes import aware, string
+from gestadb._writes import aware, starting_point, string
 
 T = TypeVar("T")
 
@@ -47,7 +47,7 @@ class TableColumn:
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A view, or the table `events`."""
+    """A view, the history of a view, or the table `events`."""
 
     name: str
     topic: str
@@ -57,6 +57,10 @@ class Table:
     indexes: tuple[tuple[str, ...], ...]
     search: tuple[str, ...]
     """The columns in the full-text index."""
+    history: bool
+    """Whether the view keeps its history, so that it can be queried with `at`."""
+    history_of: str
+    """For a table `NAME_history`, the name of its view. It is empty for other tables."""
 
 
 class QueryResult(list[T]):
@@ -65,6 +69,8 @@ class QueryResult(list[T]):
     columns: tuple[Column, ...]
     position: str
     """The position that the result reflects, for use as `after`."""
+    at: str
+    """For a query of the past, the absolute point as of which it ran: `time:…` or `pos:…`. It is otherwise empty."""
     warnings: tuple[str, ...]
     """Problems that may make the result incomplete, such as values that do not fit their column."""
     warning_codes: tuple[str, ...]
@@ -84,11 +90,17 @@ class Query:
         rules: Rules,
         follow: bool = False,
         typed: bool = False,
+        at: str | datetime | None = None,
     ) -> None:
         if isinstance(params, (str, bytes)) or not isinstance(params, (Sequence, Mapping)):
             raise invalid("params", f"params must be a list or a dict, not {type(params).__name__}")
         self._request = queries_pb2.QueryRequest(
-            sql=string("sql", sql), after=utf8("after", after), stale=stale, follow=follow, typed=typed
+            sql=string("sql", sql),
+            after=utf8("after", after),
+            stale=stale,
+            follow=follow,
+            typed=typed,
+            at=past_point(at),
         )
         for name, value in params.items() if isinstance(params, Mapping) else enumerate(params):
             parameter = self._request.params.add(name=string("params", name) if isinstance(params, Mapping) else "")
@@ -118,7 +130,10 @@ class Query:
             self._request.after = response.position  # after a reconnect, the node must not return an older result
         if self._request.typed and not response.typed:
             raise GestaError("unsupported", "the node does not support typed queries; upgrade it")
+        if self._request.at and not response.at:
+            raise GestaError("unsupported", "the node does not support queries of the past; upgrade it")
         result = self.rows(response)
+        result.at = response.at
         result.position = response.position
         result.warnings = tuple(response.warnings)
         result.warning_codes = tuple(response.warning_codes)
@@ -147,6 +162,13 @@ class TupleQuery(Query):
         return result
 
 
+def past_point(at: str | datetime | None) -> str | None:
+    """Return a query's `at` in the server's syntax, or None for the present."""
+    if at == "":  # the node would answer for the present
+        raise invalid("at", "at is empty; pass a time or a position, or None for the present")
+    return None if at is None else starting_point("at", at)
+
+
 def parse_tables(data: bytes) -> list[Table]:
     return [
         Table(
@@ -156,6 +178,8 @@ def parse_tables(data: bytes) -> list[Table]:
             primary_key=tuple(table.primary_key),
             indexes=tuple(tuple(index.columns) for index in table.indexes),
             search=tuple(table.search),
+            history=table.history,
+            history_of=table.history_of,
         )
         for table in queries_pb2.ListTablesResponse.FromString(data).tables
     ]

@@ -454,6 +454,7 @@ class Client(BaseClient[Reader]):
         *,
         into: type[T],
         after: str | None = None,
+        at: str | datetime | None = None,
         stale: bool = False,
         typed: bool = False,
         timeout: float | None = None,
@@ -467,6 +468,7 @@ class Client(BaseClient[Reader]):
         *,
         into: None = None,
         after: str | None = None,
+        at: str | datetime | None = None,
         stale: bool = False,
         typed: bool = False,
         timeout: float | None = None,
@@ -479,6 +481,7 @@ class Client(BaseClient[Reader]):
         *,
         into: type[Any] | None = None,
         after: str | None = None,
+        at: str | datetime | None = None,
         stale: bool = False,
         typed: bool = False,
         timeout: float | None = None,
@@ -489,8 +492,11 @@ class Client(BaseClient[Reader]):
         `into`, a dataclass or a pydantic model. The query sees every earlier write, unless it asks only for the
         position `after`, or for whatever the node has with `stale`. With `typed`, expressions arrive with their
         inferred types, so the sum of decimals is a `Decimal` instead of a float.
+
+        With `at`, the statement runs as of a past point: a `datetime`, `-2h` or `pos:POSITION`. Its views need
+        `history: true`.
         """
-        query = _query.Query(sql, params, into, after, stale, self._rules, typed=typed)
+        query = _query.Query(sql, params, into, after, stale, self._rules, typed=typed, at=at)
         return self._call(self._query(query, timeout), _joined)
 
     @overload
@@ -527,9 +533,10 @@ class Client(BaseClient[Reader]):
         stale: bool = False,
         typed: bool = False,
     ) -> Generator[QueryResult[Any], None, None]:
-        """Yield the result of a query, and then a new result whenever it changes. The options are those of `query`.
+        """Yield the result of a query, and then a new result whenever it changes.
 
-        The call reconnects without limit, and yields the current result each time. Leaving the loop cancels it.
+        The options are those of `query`, except for `at` and `timeout`. The call reconnects without limit, and yields
+        the current result each time. Leaving the loop cancels it.
         """
         return self._watch(_query.Query(sql, params, into, after, stale, self._rules, follow=True, typed=typed))
 
@@ -537,9 +544,9 @@ class Client(BaseClient[Reader]):
         """Return the tables that the caller may query, sorted by name."""
         return self._call(self._tables(timeout))
 
-    def _tuples(self, sql: str, params: Params, stale: bool) -> QueryResult[tuple[Any, ...]]:
+    def _tuples(self, sql: str, params: Params, stale: bool, at: str | None) -> QueryResult[tuple[Any, ...]]:
         """Run a typed query for `gestadb.dbapi`."""
-        query = _query.TupleQuery(sql, params, None, None, stale, self._rules, typed=True)
+        query = _query.TupleQuery(sql, params, None, None, stale, self._rules, typed=True, at=at)
         return self._call(self._query(query, None), _joined)
 
     def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:

@@ -3,7 +3,7 @@
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Literal, Protocol, TypeAlias
 
 from gestadb import _codec
@@ -91,6 +91,13 @@ def aware(field: str, time: datetime) -> datetime:
     if time.utcoffset() is None:
         raise invalid(field, f"{field} has no time zone; use datetime.now(UTC) or set tzinfo")
     return time
+
+
+def starting_point(field: str, point: int | str | datetime) -> str:
+    """Return a point in history in the server's syntax."""
+    if isinstance(point, datetime):
+        return "time:" + aware(field, point).astimezone(UTC).isoformat()
+    return utf8(field, str(point))
 
 
 def set_attributes(into: event_pb2.Event, attributes: Attributes) -> None:

@@ -14,7 +14,7 @@ from typing import Any, NoReturn, Self, TypeAlias
 
 from gestadb._credentials import TLS, Token
 from gestadb._errors import GestaError
-from gestadb._query import Params, QueryResult, Table
+from gestadb._query import Params, QueryResult, Table, past_point
 from gestadb._sync import Client
 
 apilevel = "2.0"
@@ -145,21 +145,25 @@ def connect(
     tls: TLS | bool | None = None,
     timeout: float = _TIMEOUT,
     stale: bool = False,
+    at: str | datetime | None = None,
 ) -> "Connection":
     """Return a connection, which contacts a node on first use.
 
-    With `stale`, statements use the node's local data. The other arguments are those of `Client`.
+    With `stale`, statements use the node's local data. With `at`, they run as of that past point, as in
+    `Client.query`. The other arguments are those of `Client`.
     """
     with _converting_errors():
-        return Connection(Client(addrs, token=token, tls=tls, timeout=timeout), stale)
+        point = past_point(at)
+        return Connection(Client(addrs, token=token, tls=tls, timeout=timeout), stale, point)
 
 
 class Connection:
     """A connection to a cluster, from `connect`. Leaving its `with` block closes it."""
 
-    def __init__(self, client: Client, stale: bool) -> None:
+    def __init__(self, client: Client, stale: bool, at: str | None) -> None:
         self._client = client
         self._stale = stale
+        self._at = at
         self.closed = False
 
     def cursor(self) -> "Cursor":
@@ -194,7 +198,7 @@ class Connection:
 
     def _run(self, sql: str, params: Params) -> QueryResult[Row]:
         with _converting_errors():
-            result = self._client._tuples(sql, params, self._stale)
+            result = self._client._tuples(sql, params, self._stale, self._at)
         for warning, code in zip(result.warnings, result.warning_codes, strict=True):
             if code == "mismatched_comparison":
                 raise DataError(warning)

@@ -16,7 +16,7 @@ __all__ = ["GestaDialect"]
 
 _SCHEMA = "main"
 _ISOLATION_LEVELS = ("AUTOCOMMIT", "READ COMMITTED", "READ UNCOMMITTED")
-_URL_OPTIONS = ("addr", "stale", "timeout", "tls", "tls_ca", "tls_cert", "tls_key")
+_URL_OPTIONS = ("addr", "at", "stale", "timeout", "tls", "tls_ca", "tls_cert", "tls_key")
 # SQLite would convert the value to a number in a cast to one of these types.
 _CAST_FUNCTIONS = {types.Date: "date", types.Time: "time", types.JSON: "json"}
 # The formats of strftime for the fields of EXTRACT, whose weeks are those of ISO 8601.
@@ -198,6 +198,8 @@ def _connect_args(url: URL) -> dict[str, Any]:
         "tls": _tls(options),
         "stale": bool(_flag(options, "stale")),
     }
+    if "at" in options:
+        args["at"] = options["at"]
     if "timeout" in options:
         try:
             args["timeout"] = float(options["timeout"])
