@@ -5,11 +5,13 @@ import { checkFlag, checkMembers } from "./codec.js";
 import { GestaError, invalid } from "./errors.js";
 import type { Value } from "./gen/gesta/v1/queries_pb.js";
 import { checkTimeout } from "./options.js";
-import { decodeValue, type Params, Query, type QueryChannel, type QueryResult, type Row } from "./query.js";
+import { decodeValue, type Params, pastPoint, Query, type QueryChannel, type QueryResult, type Row } from "./query.js";
 
 export interface AdapterOptions {
   /** Uses the node's local data, which may miss recent writes. */
   stale?: boolean | undefined;
+  /** Runs each statement as of a past point: a time, "-2h" or "pos:POSITION". Its views need `history: true`. */
+  at?: Date | string | undefined;
   /** The deadline of each statement. The default is 65,000, or the client's `timeoutMs` if that is longer. */
   timeoutMs?: number | undefined;
 }
@@ -24,18 +26,20 @@ const defaultTimeoutMs = 65_000;
 export class Statements {
   readonly #channel: QueryChannel;
   readonly #stale: boolean;
+  readonly #at: string | undefined;
   readonly #timeoutMs: number;
 
   constructor(client: Client, options: AdapterOptions) {
     if (typeof (client as Client | undefined)?.queryChannel !== "function") throw invalid("client", "must be a Client");
-    checkMembers(options, ["stale", "timeoutMs"], "options");
+    checkMembers(options, ["stale", "at", "timeoutMs"], "options");
     this.#channel = client.queryChannel();
     this.#stale = checkFlag(options.stale, "stale");
+    this.#at = pastPoint(options.at);
     this.#timeoutMs = checkTimeout(options.timeoutMs ?? Math.max(defaultTimeoutMs, this.#channel.settings.timeoutMs));
   }
 
   async run(sql: string, params: Params, json: "parsed" | "text"): Promise<QueryResult> {
-    const query = new Query<Row>(sql, params, { typed: true, stale: this.#stale });
+    const query = new Query<Row>(sql, params, { typed: true, stale: this.#stale, at: this.#at });
     const response = await this.#channel.send(query.request, { timeoutMs: this.#timeoutMs });
     const result = query.result(response, json === "text" ? decodeExceptJson : decodeValue);
     for (const [i, warning] of result.warnings.entries()) {

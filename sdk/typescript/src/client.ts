@@ -270,7 +270,7 @@ export class Client {
 
   /** Runs a read-only SQL statement over views and the table `events`. By default, it sees every earlier write. */
   async query<R = Row>(sql: string, params: Params = [], options: QueryOptions<R> = {}): Promise<QueryResult<R>> {
-    checkMembers(options, [...watchOptions, "timeoutMs"], "options");
+    checkMembers(options, [...watchOptions, "at", "timeoutMs"], "options");
     const query = new Query(sql, params, options);
     return query.result(await this.#call(Queries.method.query, query.request, options, undefined, requireComplete));
   }

@@ -13,9 +13,9 @@ export type { AdapterOptions };
 /** Returns a Drizzle database that reads views and `events`. Describe them with `sqliteTable`. */
 export function drizzle<Schema extends Record<string, unknown> = Record<string, never>>(
   client: Client,
-  { stale, timeoutMs, ...config }: DrizzleConfig<Schema> & AdapterOptions = {},
+  { stale, at, timeoutMs, ...config }: DrizzleConfig<Schema> & AdapterOptions = {},
 ): SqliteRemoteDatabase<Schema> {
-  const statements = new Statements(client, { stale, timeoutMs });
+  const statements = new Statements(client, { stale, at, timeoutMs });
   const run: RemoteCallback = async (sql, params, method) => {
     const result = await statements.run(sql, params, "text"); // Drizzle parses JSON itself
     // Object.values would move a column with a name such as "1" to the front.

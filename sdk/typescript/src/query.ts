@@ -8,6 +8,7 @@ import { GestaError, invalid } from "./errors.js";
 import { Queries, type QueryRequest, QueryRequestSchema, type QueryResponse, QueryResponseSchema, type Value, type ValueSchema } from "./gen/gesta/v1/queries_pb.js";
 import { isLargeInteger, parseQuoting } from "./numbers.js";
 import type { CallOptions, Settings } from "./options.js";
+import { startingPoint } from "./read.js";
 import { asFailure, interruption, Reconnector } from "./retry.js";
 import { unavailable } from "./status.js";
 import type { Stream } from "./stream.js";
@@ -38,7 +39,10 @@ export interface WatchOptions<R = Row> {
   signal?: AbortSignal | undefined;
 }
 
-export interface QueryOptions<R = Row> extends WatchOptions<R>, CallOptions {}
+export interface QueryOptions<R = Row> extends WatchOptions<R>, CallOptions {
+  /** Runs the statement as of a past point: a time, "-2h" or "pos:POSITION". Its views need `history: true`. */
+  at?: Date | string | undefined;
+}
 
 export interface Column {
   /** The key in each row. A repeated name gets a suffix, as in `key:1`. */
@@ -52,6 +56,8 @@ export interface QueryResult<R = Row> {
   rows: R[];
   /** The position that the result reflects, for use as `after`. */
   position: string;
+  /** For a query of the past, the absolute point as of which it ran: "time:…" or "pos:…". It is otherwise absent. */
+  at?: string;
   /** Problems that may make the result incomplete, such as values that do not fit their column. */
   warnings: string[];
   /** A stable code for each warning, such as `mismatched_comparison`. Older nodes send none. */
@@ -69,7 +75,7 @@ export class Query<R> {
   readonly request: QueryRequest;
   readonly #schema: WatchOptions<R>["row"];
 
-  constructor(sql: string, params: Params, options: WatchOptions<R>) {
+  constructor(sql: string, params: Params, options: QueryOptions<R>) {
     const positional = Array.isArray(params);
     if (!positional && Object.prototype.toString.call(params) !== "[object Object]") throw invalid("params", "must be an array or an object");
     this.#schema = options.row;
@@ -77,6 +83,7 @@ export class Query<R> {
       sql: checkString(sql, "sql"),
       params: Object.entries(params).map(([name, value]) => ({ name: positional ? "" : name, value: encodeValue(value, `params.${name}`) })),
       after: checkString(options.after ?? "", "after"),
+      at: pastPoint(options.at) ?? "",
       stale: Boolean(options.stale),
       typed: Boolean(options.typed),
     });
@@ -86,6 +93,9 @@ export class Query<R> {
   result(response: QueryResponse, decode: (value: Value | undefined) => unknown = decodeValue): QueryResult<R> {
     if (this.request.typed && !response.typed) {
       throw new GestaError("unsupported", "the node does not support typed queries; upgrade it");
+    }
+    if (this.request.at && !response.at) {
+      throw new GestaError("unsupported", "the node does not support queries of the past; upgrade it");
     }
     const taken = new Set<string>();
     const columns = response.columns.map((column) => {
@@ -98,9 +108,20 @@ export class Query<R> {
       const row = Object.fromEntries(columns.map(({ name }, i) => [name, decode(values[i])]));
       return (this.#schema ? validateDecoded(this.#schema, row, `rows.${index}`) : row) as R;
     });
-    const { position, warnings, warningCodes } = response;
-    return { columns, rows, position, warnings, warningCodes };
+    const { position, at, warnings, warningCodes } = response;
+    return { columns, rows, position, ...(at && { at }), warnings, warningCodes };
   }
+}
+
+/**
+ * Converts a query's `at` to the server's syntax. It returns undefined for the present.
+ * @internal
+ */
+export function pastPoint(at: Date | string | undefined): string | undefined {
+  if (at === undefined) return undefined;
+  // For an empty string, the node would answer for the present.
+  if (!at || typeof at === "number") throw invalid("at", 'must be a Date, or a string such as "-2h" or "pos:POSITION"');
+  return startingPoint(at, "at");
 }
 
 /**

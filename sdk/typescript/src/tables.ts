@@ -8,7 +8,7 @@ export interface TableColumn {
   observedType: string;
 }
 
-/** A view, or the table `events`. */
+/** A view, the history of a view, or the table `events`. */
 export interface Table {
   name: string;
   /** The view's topic. It is empty for `events`. */
@@ -19,6 +19,10 @@ export interface Table {
   indexes: string[][];
   /** The columns in the full-text index. */
   search: string[];
+  /** Whether the view keeps its history, so that it can be queried with `at`. */
+  history: boolean;
+  /** For a table `NAME_history`, the name of its view. It is empty for other tables. */
+  historyOf: string;
 }
 
 /** @internal */
@@ -30,5 +34,7 @@ export function tableOf(table: TableMessage): Table {
     primaryKey: table.primaryKey,
     indexes: table.indexes.map((index) => index.columns),
     search: table.search,
+    history: table.history,
+    historyOf: table.historyOf,
   };
 }

@@ -88,7 +88,7 @@ describe("a real node", () => {
 
   test("tables are described", async () => {
     const { columns, ...table } = (await node.client.tables()).at(-1);
-    assert.deepEqual(table, { name: "orders", topic: "orders", primaryKey: ["key"], indexes: [["customer"]], search: [] });
+    assert.deepEqual(table, { name: "orders", topic: "orders", primaryKey: ["key"], indexes: [["customer"]], search: [], history: false, historyOf: "" });
     assert.deepEqual(columns.find(({ name }) => name === "amount"), { name: "amount", type: "", observedType: "real" });
 
     const tables = await kysely.introspection.getTables();
@@ -165,6 +165,24 @@ test("a statement outlasts the node's limits, and the node must confirm that it 
   assert.ok(seen.stale && seen.deadline > began + 60_000);
   await assert.rejects(client.watch("select", [], { typed: true }).next(), { code: "unsupported" });
   assert.throws(() => new GestaDialect({ client }), { code: "invalid" });
+});
+
+test("both adapters send their point, which the node must confirm", async (t) => {
+  const points = [];
+  let confirms = true;
+  const answer = (request, stream) => {
+    points.push(request.at);
+    stream.write({ typed: true, at: confirms ? request.at : "", complete: true });
+    stream.end();
+  };
+  const client = connect(t, { address: (await fakeServer(t, [Queries.method.query, answer])).address });
+  const kysely = new Kysely({ dialect: new GestaDialect(client, { at: placed }) });
+  await kysely.selectFrom("t").selectAll().execute();
+  await drizzle(client, { at: "-2h" }).select().from(orders);
+  assert.deepEqual(points, ["time:2026-02-28T23:30:00.000Z", "-2h"]);
+  confirms = false;
+  await assert.rejects(kysely.selectFrom("t").selectAll().execute(), { code: "unsupported" });
+  assert.throws(() => drizzle(client, { at: "" }), { code: "invalid" });
 });
 
 test("the guide runs", async (t) => {

@@ -29,7 +29,7 @@ describe("a real node", () => {
     node = await server({ client: { timeoutMs, logger: memoryLogger() } });
     db = node.client;
     const file = join(dirname(node.dataDirectory), "views.yaml");
-    writeFileSync(file, `${view("loans")}---\n${view("live")}`);
+    writeFileSync(file, `${view("loans")}---\n${view("live")}---\n${view("past")}history: true\n`);
     await run("gesta", ["apply", file, "--timeout", "60s"], { env: { GESTA_ADDR: node.address } });
   });
   after(() => node.stop());
@@ -63,6 +63,24 @@ describe("a real node", () => {
     await assert.rejects(db.query("select nothing_here"), (error) => error.details.sql_offset === "7");
   });
 
+  test("a query runs as of a position or a time", async () => {
+    const sql = "select n from past";
+    const { position } = await db.append("past", "a", [{ type: "Set", data: { n: 1 } }]);
+    const earlier = new Date((await db.head("past", "a")).recorded - 1);
+    await db.append("past", "a", [{ type: "Set", data: { n: 2 } }]);
+    assert.deepEqual((await db.query(sql, [], { at: `pos:${position}` })).rows, [{ n: 1 }]);
+    const { rows, at } = await db.query(sql, [], { at: earlier });
+    assert.deepEqual([rows, new Date(at.replace("time:", ""))], [[], earlier]);
+    assert.equal("at" in (await db.query(sql)), false);
+
+    const tables = (await db.tables()).filter(({ topic }) => topic === "past");
+    assert.deepEqual(tables.map(({ history, historyOf }) => [history, historyOf]), [[true, ""], [false, "past"]]);
+    for (const at of ["", null, 5, new Date(NaN), "time:2020-03-01T00:00:00"]) {
+      await assert.rejects(db.query(sql, [], { at }), { code: "invalid" });
+    }
+    assert.throws(() => db.watch(sql, [], { at: "-2h" }), { code: "invalid" });
+  });
+
   test("a live query follows changes until it is canceled", async () => {
     const stop = new AbortController();
     const results = db.watch("select key from live", [], { signal: stop.signal });
@@ -72,6 +90,15 @@ describe("a real node", () => {
     stop.abort();
     await assert.rejects(results.next(), { code: "unavailable" });
   });
+});
+
+test("the node must confirm the point of a query of the past", async (t) => {
+  const answer = (_request, stream) => {
+    stream.write({ columns: [{ name: "n" }], rows: [{ values: [{}] }], complete: true });
+    stream.end();
+  };
+  const client = connect(t, { address: (await fakeServer(t, [Queries.method.query, answer])).address });
+  await assert.rejects(client.query("select", [], { at: "-2h" }), { code: "unsupported" });
 });
 
 for (const [call, ending] of [["query", "error"], ["query", "end"], ["watch", "error"], ["watch", "end"]]) {
