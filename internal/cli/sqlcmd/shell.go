@@ -111,7 +111,7 @@ func (s *session) shell(file *os.File) error {
 	terminal := term.NewTerminal(keys, "")
 	history := s.loadHistory(terminal.History)
 	defer saveHistory(history, terminal.History)
-	s.Note("End each statement with a semicolon. Type .tables to list the tables, and .quit or Ctrl-D to exit.")
+	s.Note("End each statement with a semicolon. Type .tables to list the tables, .at -2h to query the past, and .quit or Ctrl-D to exit.")
 	return forEachStatement(func(continued bool) (string, error) {
 		fd := int(file.Fd())
 		previous, err := term.MakeRaw(fd)
@@ -123,9 +123,7 @@ func (s *session) shell(file *os.File) error {
 			s.Width = width
 			_ = terminal.SetSize(width, height) // ReadLine reports a broken terminal
 		}
-		if terminal.SetPrompt("gesta> "); continued {
-			terminal.SetPrompt("  ...> ")
-		}
+		terminal.SetPrompt(s.prompt(continued))
 		line, err := terminal.ReadLine()
 		if keys.interrupted {
 			keys.interrupted, err = false, errDiscarded
@@ -141,6 +139,17 @@ func (s *session) shell(file *os.File) error {
 		}
 		return nil
 	})
+}
+
+// prompt returns the shell's prompt, which shows whether statements run as of the past.
+func (s *session) prompt(continued bool) string {
+	switch {
+	case continued:
+		return "  ...> "
+	case s.at != "":
+		return " past> "
+	}
+	return "gesta> "
 }
 
 // keyboard adapts the input for term.Terminal, which would exit on Ctrl-C and drop the tabs of a pasted statement.

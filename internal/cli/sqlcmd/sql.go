@@ -25,8 +25,9 @@ type SQLCmd struct {
 
 	Statement string   `arg:"" optional:"" name:"statement" help:"One read-only SQL statement, or .tables. Without it, or with -, statements are read from standard input."`
 	Params    []string `name:"param" sep:"none" placeholder:"[NAME=]VALUE" help:"Value of the next ? parameter, or of :NAME. A JSON number, string, true, false or null has that type, and anything else is text. Repeatable."`
-	Follow    bool     `name:"follow" short:"f" help:"Print the result again whenever it changes. For up to 1,000 rows, and not for the table events."`
+	Follow    bool     `name:"follow" short:"f" xor:"time" help:"Print the result again whenever it changes. For up to 1,000 rows, and not for the table events."`
 	After     string   `name:"after" xor:"consistency" placeholder:"TOKEN" help:"See at least this position, from an append or a read, instead of every earlier write."`
+	At        *string  `name:"at" xor:"consistency,time" placeholder:"POINT" help:"Run as of this point: time:RFC3339, time:YYYY-MM-DD (00:00 UTC), a relative time such as -2h, or pos:TOKEN. The views need history: true."`
 	Stale     bool     `name:"stale" xor:"consistency" help:"Use the node's local data, which may miss recent writes. Works without a quorum."`
 	Typed     bool     `name:"typed" help:"Print expressions with their inferred types: exact decimals, timestamps, and true or false. The shell always does."`
 	Output    string   `name:"output" short:"o" enum:"table,json,csv" default:"table" placeholder:"table|json|csv" help:"Output format: table, json for one object per row, or csv. With --follow, json prints one object per result."`
@@ -37,13 +38,17 @@ func (SQLCmd) Help() string {
 	return `Queries use SQLite's dialect, and read views and the table events. In a terminal, gesta sql without a statement starts a
 shell. Statements end with a semicolon, .tables lists the tables and their columns, and .quit or Ctrl-D exits.
 
+In the shell or a script, .at POINT runs the following statements as of a past point, like --at, and .at now returns to
+the present. A relative time is resolved once, so all statements see the same moment.
+
 Without --timeout, a query can run until the server's time limit. In CSV output, text that a spreadsheet would run as a
 formula is prefixed with an apostrophe.
 
 Examples:
 
     gesta sql 'select type, count(*) from events group by type'
-    gesta sql 'select title, due from loans where member = :member' --param member=m-1 -o csv`
+    gesta sql 'select title, due from loans where member = :member' --param member=m-1 -o csv
+    gesta sql --at time:2026-03-01 'select count(*) from loans'`
 }
 
 // queryTimeout exceeds the server's limit of 30 s, so that the server reports why a query took too long.
@@ -54,6 +59,7 @@ type session struct {
 	*command.App
 	flags  *SQLCmd
 	server *client.Client
+	at     string // the absolute point as of which statements run, or empty for the present
 }
 
 // Run executes the command.
@@ -70,6 +76,11 @@ func (c *SQLCmd) Run(a *command.App) error {
 	}
 	defer server.Close()
 	s := &session{App: a, flags: c, server: server}
+	if c.At != nil {
+		if err := s.setPoint(a.Ctx, *c.At); err != nil {
+			return err
+		}
+	}
 	if c.Statement == "" || c.Statement == "-" {
 		return s.readStatements()
 	}
@@ -81,7 +92,8 @@ func (s *session) run(ctx context.Context, sql string) error {
 	if strings.HasPrefix(sql, ".") {
 		return s.runDotCommand(ctx, sql)
 	}
-	q := client.Query{SQL: sql, After: s.flags.After, Stale: s.flags.Stale, Typed: s.flags.Typed, Named: map[string]any{}}
+	q := client.Query{SQL: sql, After: s.flags.After, At: s.at, Stale: s.flags.Stale, Typed: s.flags.Typed}
+	q.Named = map[string]any{}
 	named := hasNamedParameters(sql)
 	for _, p := range s.flags.Params {
 		if name, value, ok := strings.Cut(p, "="); ok && named {
@@ -125,23 +137,6 @@ func (s *session) follow(ctx context.Context, q client.Query) error {
 		first = false
 	}
 	return nil
-}
-
-func (s *session) runDotCommand(ctx context.Context, line string) error {
-	if strings.TrimRight(line, "; \t") != ".tables" {
-		return errs.New(errs.Invalid, "unknown command %s; use .tables, .quit, or a SQL statement that ends with a semicolon", line)
-	}
-	tables, err := s.server.Tables(ctx)
-	if err != nil {
-		return err
-	}
-	result := &client.QueryResult{Columns: []client.Column{{Name: "table"}, {Name: "column"}, {Name: "type"}}}
-	for _, t := range tables {
-		for _, c := range t.Columns {
-			result.Rows = append(result.Rows, []any{t.Name, c.Name, c.Type})
-		}
-	}
-	return newPrinter(s.App, s.flags.Output).print(result)
 }
 
 // hasNamedParameters reports whether a statement has a parameter such as :name. If it has none, NAME=VALUE is a positional

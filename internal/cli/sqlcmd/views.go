@@ -126,6 +126,9 @@ func tableDetails(t client.Table) []string {
 	if len(t.Search) > 0 {
 		details = append(details, "search", strings.Join(t.Search, ", "))
 	}
+	if t.History {
+		details = append(details, "history", t.Name+"_history")
+	}
 	return details
 }
 
