@@ -41,6 +41,18 @@ to:
     upsert: {account: key}
     columns: {balance: state.balance}
 ---
+kind: view
+name: accounts
+topic: account
+history: true
+columns:
+  owner: {type: text}
+  balance: {type: integer, initial: 0}
+rules:
+  - {types: [Opened], create: true, set: {owner: data.owner}}
+  - {types: [Deposited], set: {balance: row.balance + data.amount}}
+  - {types: [Withdrawn], set: {balance: row.balance - data.amount}}
+---
 kind: source
 name: large-payments
 topic: large-payments

@@ -44,7 +44,7 @@ and compares the results with Git. The exit code is 1 if any stream differs.
 
 Entities: attaches a command handler, sends 4,000 commands, and shows an entity's current and past state.
 
-SQL: defines a view of the events, and queries it.
+SQL: defines views of the events, and queries them, also as of past positions.
 
 If the server keeps running, the demo then starts a small bank to explore in the web console, with live payments, a schema, a SQL read model,
 a backup and one parked event. The directory is removed on exit.`
@@ -172,7 +172,11 @@ func addrOrFreePort(addr string) string {
 
 // runSteps runs the steps of the demo in order, and stops at the first error.
 func (d *demoRun) runSteps() error {
-	for _, step := range []func() error{d.load, d.fold, d.queryPastState, d.check, d.attach, d.sendCommands, d.buildView, d.readOwnWrite, d.queryView} {
+	steps := []func() error{
+		d.load, d.fold, d.queryPastState, d.check, d.attach, d.sendCommands, d.buildView, d.readOwnWrite, d.queryView,
+		d.queryHistory,
+	}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
 		}
@@ -365,6 +369,7 @@ func (d *demoRun) printNextSteps(consoleURL string) {
 	d.printf("%s state account/alice --at 3%s", gesta, addr)
 	d.printf("%s get view changes%s", gesta, addr)
 	d.printf("%s sql 'select key, sum(added) from changes group by key order by 2 desc limit 5'%s", gesta, addr)
+	d.printf("%s sql --at -30s 'select owner, balance from accounts'%s", gesta, addr)
 	d.printf("\nOpen the web console to see how the account alice reached its balance, and why a receipt is parked.")
 	d.printf("Console: %s", consoleURL)
 	d.printf("\nPress Ctrl-C to stop the server and remove its data.")
