@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from datetime import UTC
 from pathlib import Path
 from typing import Annotated, Any
 from uuid import UUID, uuid4
@@ -13,6 +14,7 @@ from fastapi.sse import EventSourceResponse
 from fastapi.staticfiles import StaticFiles
 from gestadb import AsyncClient, Command, GestaError
 from jinja2 import Environment, FileSystemLoader
+from pydantic import NaiveDatetime
 
 from books import Add, Lend, Shelve, books
 from emails import Claim, email_key, emails
@@ -130,6 +132,14 @@ async def overdue_live() -> AsyncIterator[str]:
              where status = 'overdue' order by due limit 1000"""
     async for loans in db.watch(sql):
         yield templates.get_template("overdue_list.html").render(loans=loans)
+
+
+@app.get("/history")
+async def history(at: NaiveDatetime | None = None) -> Response:
+    sql = """select loans.key, name, title, due from loans join members using (key) join books on books.key = book
+             order by due"""
+    loans = await db.query(sql, at=at.replace(tzinfo=UTC) if at else None)
+    return page("history.html", at=at, loans=loans)
 
 
 @app.get("/statistics")

@@ -3,6 +3,7 @@ name: books
 topic: book
 with_state: true
 state_version: 1
+history: true
 columns: {title: state.title, author: state.author, copies: state.copies, available: state.available}
 search: [title]
 ---
@@ -11,6 +12,7 @@ name: members
 topic: member
 with_state: true
 state_version: 1
+history: true
 columns: {name: state.name, email: state.email, active: state.active}
 ---
 kind: view
@@ -18,6 +20,7 @@ name: loans
 topic: member
 with_state: true
 state_version: 1
+history: true
 split: state.loans
 columns: {book: item.book, status: item.status, due: {value: item.due, type: timestamp}}
 indexes: [[status, due]]

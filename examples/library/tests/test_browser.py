@@ -61,6 +61,13 @@ def test_life_of_a_loan(url, node):
         expect(desk.get_by_role("alert")).to_have_text("Another member has this e-mail address.")
         screenshot(desk, "error")
 
+        visit(desk, "/history")
+        expect(desk.locator("#history a")).to_have_text([NAME])
+        screenshot(desk, "history")
+        fill(desk, "Show loans", at="2020-03-01T09:30")
+        expect(desk.locator("h1")).to_have_text("On loan on 2020-03-01 at 09:30:00 UTC")
+        expect(desk.locator("#history")).to_have_text("No books.")
+
         visit(wall, "/overdue")  # never reloaded
         expect(wall.locator("#overdue")).to_have_text("Nothing is overdue.")
         node.advance(timedelta(days=19))

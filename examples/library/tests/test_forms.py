@@ -2,6 +2,7 @@
 
 import os
 from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
 from pathlib import Path
 from uuid import uuid4
 
@@ -67,9 +68,31 @@ def test_bad_input(http):
         (400, "GET", "/members/" + "x" * 2000, {}),
         (404, "POST", "/members/missing/erasure", {}),
         (404, "GET", f"{member}/erasure", {}),
+        (400, "GET", "/history?at=2200-01-01T00:00", {}),
+        (422, "GET", "/history?at=yesterday", {}),
         (200, "GET", '/?q="*(-', {}),
     ]:
         assert submit(http, method, path, **form).status_code == status, path
+
+
+def test_history_shows_past_loans_until_the_member_is_deleted(http, node):
+    member = join(http, "Eve Marlow", "eve@example.com")
+    submit(http, "POST", f"{member}/borrow/dracula?id={uuid4()}")
+    submit(http, "POST", f"{member}/return/dracula?id={uuid4()}")
+    with node.client(TIMEOUT) as db:
+        _, borrowed, returned = db.read("member", member.removeprefix("/members/"))
+
+    def just_before(event):
+        at = event.recorded.replace(tzinfo=None) - timedelta(microseconds=1)
+        response = submit(http, "GET", f"/history?at={at.isoformat()}")
+        assert response.status_code == 200
+        return response.text
+
+    assert "Marlow" not in just_before(borrowed)
+    assert "Marlow" in just_before(returned) and "Dracula" in just_before(returned)
+    assert "Marlow" not in submit(http, "GET", "/history").text
+    submit(http, "POST", f"{member}/erasure")
+    assert "Marlow" not in just_before(returned)
 
 
 def test_deletion_leaves_no_trace(http, directory):
