@@ -37,6 +37,8 @@ func main() {
 	small := flag.String("small", "", "`address` of an empty server, for a tenth of it")
 	url := flag.String("postgres", "", "`URL` of an empty PostgreSQL database")
 	pagila := flag.String("pagila", "", "`file` with Pagila's data: measure only its reports, with additional indexes on the second server")
+	history := flag.Bool("history", false, "measure only rules and history, with as many events as -rows")
+	smallPid := flag.Int("small-pid", 0, "process `ID` of the second server")
 	rows := flag.Int("rows", 0, "number of rows in the view")
 	events := flag.Int("events", 0, "number of events in the log")
 	rounds := flag.Int("rounds", 1, "number of rounds")
@@ -49,6 +51,8 @@ func main() {
 	var err error
 	if *pagila != "" {
 		err = b.runReports(ctx, *pagila, *large, *small, *url, *rounds)
+	} else if *history {
+		err = b.runHistory(ctx, *large, *small, *smallPid, *rows, *rounds)
 	} else if err = b.load(ctx, *large, *small, *url, *rows, *events); err == nil {
 		err = b.run(ctx, *rounds)
 	}

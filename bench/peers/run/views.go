@@ -19,7 +19,7 @@ import (
 func (b *bench) views(ctx context.Context) error {
 	settings := fmt.Sprintf("%d rows, %d events, %d rounds", b.viewRows, b.viewEvents, b.rounds)
 	return b.section(ctx, report.Views, settings, func(ctx context.Context, s *section) error {
-		if err := s.try(ctx, "queries", func(ctx context.Context) error { return s.queries(ctx, "") }); err != nil {
+		if err := s.try(ctx, "queries", func(ctx context.Context) error { return s.queries(ctx) }); err != nil {
 			return err
 		}
 		return s.try(ctx, "appends without views", s.appendsAgainstRelease)
@@ -33,12 +33,19 @@ func (b *bench) reports(ctx context.Context) error {
 		return nil
 	}
 	return b.section(ctx, report.Pagila, fmt.Sprintf("%d rounds", b.rounds), func(ctx context.Context, s *section) error {
-		return s.try(ctx, "reports", func(ctx context.Context) error { return s.queries(ctx, b.pagila) })
+		return s.try(ctx, "reports", func(ctx context.Context) error { return s.queries(ctx, "-pagila", b.pagila) })
 	})
 }
 
-// queries starts the servers for bench/viewbench, which loads and measures them. With a file, it measures Pagila.
-func (s *section) queries(ctx context.Context, pagila string) error {
+func (b *bench) history(ctx context.Context) error {
+	settings := fmt.Sprintf("%d events, %d rounds", b.viewRows, b.rounds)
+	return b.section(ctx, report.History, settings, func(ctx context.Context, s *section) error {
+		return s.try(ctx, "history", func(ctx context.Context) error { return s.queries(ctx, "-history") })
+	})
+}
+
+// queries starts the servers for bench/viewbench, which loads and measures them. The flags select the workload.
+func (s *section) queries(ctx context.Context, flags ...string) error {
 	dir, done, err := s.tempDir()
 	if err != nil {
 		return err
@@ -58,7 +65,8 @@ func (s *section) queries(ctx context.Context, pagila string) error {
 		return s.withServer(ctx, func(ctx context.Context, small *gesta.Server) error {
 			cmd := exec.CommandContext(ctx, filepath.Join(s.tools, "viewbench"), "-large", large.GRPC, "-pid", fmt.Sprint(large.Pid()),
 				"-small", small.GRPC, "-postgres", url, "-dir", dir, "-rows", fmt.Sprint(s.viewRows), "-events", fmt.Sprint(s.viewEvents),
-				"-rounds", fmt.Sprint(s.rounds), "-warmup", s.warmup.String(), "-measure", s.bench.measure.String(), "-pagila", pagila)
+				"-rounds", fmt.Sprint(s.rounds), "-warmup", s.warmup.String(), "-measure", s.bench.measure.String(), "-small-pid", fmt.Sprint(small.Pid()))
+			cmd.Args = append(cmd.Args, flags...)
 			s.printProgress("loading", s.Settings)
 			return errors.Join(s.recordOutput(cmd), exitError(large), exitError(small))
 		})

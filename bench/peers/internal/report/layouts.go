@@ -155,6 +155,7 @@ var layouts = []sectionLayout{
 		}},
 	viewsLayout,
 	pagilaLayout,
+	historyLayout,
 	libraryLayout,
 	conditionsLayout,
 	{Schemas, "Schema validation",
