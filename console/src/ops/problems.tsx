@@ -25,7 +25,7 @@ function problemLink({ code, kind, subject }: Problem): string {
     case "subscription":
       return flowLink(kind, subject);
     case "entity":
-      return code.startsWith("actions_") ? flowLink("subscription", `@actions.${subject}`) : ["handler_failing", "no_fitting_build", "command_field_dropped", "rollback_limited"].includes(code) ? href(["handlers"]) : topicLink(subject);
+      return code.startsWith("actions_") ? flowLink("subscription", `@actions.${subject}`) : ["handler_failing", "no_fitting_build", "command_field_dropped", "event_field_ignored", "rollback_limited"].includes(code) ? href(["handlers"]) : topicLink(subject);
     case "topic":
       return topicLink(subject);
     case "schema":
