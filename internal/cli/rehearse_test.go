@@ -279,6 +279,15 @@ func TestRehearsalNeedsOnlyTheReadPermission(t *testing.T) {
 	}
 }
 
+func TestRehearsalWithAnUnreachableNodeIsIncomplete(t *testing.T) {
+	testkit.Slow(t, "starts a cluster and processes")
+	c := testcluster.New(t, "n1", "n2", "n3")
+	c.Start()
+	c.Node("n3").Stop()
+	b := blogOn(t, c.Node("n1"))
+	b.rehearse("article-handler", 4, "did not report their handlers: n3")
+}
+
 func TestRehearsalThroughAnyNodeChangesNoOffset(t *testing.T) {
 	testkit.Slow(t, "starts a cluster and processes")
 	c := testcluster.New(t, "n1", "n2", "n3")

@@ -122,7 +122,7 @@ func (c *entitiesRehearseCmd) withOutput(err error, process *candidate.Process) 
 
 // rehearse prints a report for each selected kind, and returns an error unless all of them passed.
 func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, server *client.Client, build candidateBuild) error {
-	served, _, err := server.Kinds(ctx, "")
+	served, unreachable, err := server.Kinds(ctx, "")
 	if err != nil {
 		return err
 	}
@@ -170,6 +170,10 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 		}
 		a.Note("the rehearsal failed for %s%s", strings.Join(failed, ", "), hint)
 		return command.ReportedError{Code: errs.Internal}
+	}
+	if len(unreachable) > 0 {
+		return errs.New(errs.Unavailable, "the rehearsal is incomplete, because these nodes did not report their handlers: %s; "+
+			"repeat it when they are available", strings.Join(unreachable, ", "))
 	}
 	if kinds := byResult[resultIncomplete]; kinds != nil {
 		return errs.New(errs.Unavailable, "the rehearsal is incomplete, because no running build computed a state of %s; "+
