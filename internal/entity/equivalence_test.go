@@ -19,7 +19,9 @@ func TestEquivalentStates(t *testing.T) {
 		{`[1,1]`, `[1]`, false},
 		{`[[1],[2]]`, `[[1,2]]`, false},
 		{`binary`, `binary`, true},
-		{`binary`, `other`, false},
+		{`binary`, `other`, true}, // such as a map in another order
+		{`"2026-03-01T12:00:00.50+01:00"`, `"2026-03-01T11:00:00.5Z"`, true},
+		{`"2026-03-01T12:00:00+01:00"`, `"2026-03-01T12:00:00Z"`, false},
 	} {
 		if got := new(KindConfig).equivalent(state(c.a), state(c.b)); got != c.want {
 			t.Errorf("%s and %s: got %t", c.a, c.b, got)
