@@ -128,9 +128,16 @@ func (a *auditRun) check(ctx context.Context, earlier *earlierState) (*StaleStat
 	}
 	a.budget -= int64(earlier.Revision - start)
 	folded, err := a.fold(ctx, earlier.EntityRevision, start)
-	isOtherEvent := earlier.position != position.Position{} && earlier.position.Offset != folded.Position.Offset
+	isDelivered := earlier.position != position.Position{}
+	isOtherEvent := isDelivered && earlier.position.Offset != folded.Position.Offset
 	if folded.State == nil || isOtherEvent || conf.equivalent(folded.State, earlier.state) {
 		return nil, err
+	}
+	if isDelivered { // like a snapshot, it may merely lack a new field with a default value
+		encoded, err := a.run(ctx, earlier.Key, &fold{revision: earlier.Revision, carried: earlier.state})
+		if endsAudit(err) || (encoded.State != nil && conf.equivalent(folded.State, encoded.State)) {
+			return nil, err
+		}
 	}
 	// An encoding that varies by itself proves nothing.
 	again, err := a.fold(ctx, earlier.EntityRevision, start)
@@ -152,17 +159,24 @@ func (a *auditRun) load(ctx context.Context, key string, spec event.LoadSpec) (e
 }
 
 // fold has the handler compute a state from the newest snapshot up to the revision base, or from the first event if base
-// is 0. The outcome has no state if the handler cannot read the events, or does not return a complete one.
-func (a *auditRun) fold(ctx context.Context, at EntityRevision, base uint64) (outcome Outcome, err error) {
+// is 0.
+func (a *auditRun) fold(ctx context.Context, at EntityRevision, base uint64) (Outcome, error) {
+	return a.run(ctx, at.Key, &fold{revision: at.Revision, maxBase: base})
+}
+
+// run runs a fold of an entity on the audited handler. The outcome has no state if the handler cannot read the events, or
+// does not return a complete one.
+func (a *auditRun) run(ctx context.Context, key string, f *fold) (outcome Outcome, err error) {
 	conf := a.binding.conf
 	now := a.d.clock.Now()
 	deadline, _ := ctx.Deadline()
-	call := &Call{
-		Request: Request{Kind: conf.Name, Key: at.Key}, Background: true,
+	f.call = &Call{
+		Request: Request{Kind: conf.Name, Key: key}, Background: true,
 		Received: now, Deadline: now.Add(time.Until(deadline)),
 	}
+	f.kind = a.binding.kind
+	f.audited = a.binding
 	done := make(chan struct{})
-	f := &fold{call: call, kind: a.binding.kind, revision: at.Revision, audited: a.binding, maxBase: base}
 	f.done = func(o *Outcome, failure error) {
 		if failure == nil && o != nil && conf.producesState(o.State) {
 			outcome = *o

@@ -30,8 +30,9 @@ type fold struct {
 	done  func(o *Outcome, err error) // receives the result; nil for a read
 
 	// Fields of an audit (auditrun.go), which also sets done.
-	audited *binding // the only handler that may run it
-	maxBase uint64   // the highest revision of a snapshot that it may start from
+	audited *binding     // the only handler that may run it
+	maxBase uint64       // the highest revision of a snapshot that it may start from
+	carried *event.State // if not nil, the handler only decodes and encodes this state
 
 	// Fields of a read.
 	verifiedBase     uint64          // the revision of a base state that needs no further verification
@@ -110,6 +111,10 @@ func (fr *foldRunner) start(f *fold) {
 		b.background = append(slices.DeleteFunc(b.background, func(f *fold) bool { return f.finished }), f) // they can time out indefinitely
 	case !b.hasCapacity():
 		b.folds = append(b.folds, f)
+	case f.carried != nil:
+		f.binding = b
+		got := event.LoadResult{Snapshot: f.carried, Base: f.revision, Revision: f.revision}
+		fr.send(&LoadRequest{fold: f, binding: b, Result: got})
 	default:
 		b.attachment.credit--
 		f.kind.inFlight++

@@ -196,6 +196,14 @@ func TestAuditAcceptsHarmlessDifferences(t *testing.T) {
 			s.t.Errorf("the audits folded %d events, want 2", got)
 		}
 	})
+	runMeterSite(t, "new field with a default, and a view", func(s *meterSite) {
+		s.serve(meterBuild{factor: 1})
+		s.read("a", 3)
+		s.ensure("{kind: view, name: meters, topic: meter, with_state: true, columns: {n: state.n}}")
+		s.wantAudit("")
+		s.serve(meterBuild{factor: 1, hasUnit: true})
+		s.wantAudit("")
+	})
 	runMeterSite(t, "state that varies by itself", func(s *meterSite) {
 		s.serve(meterBuild{stamps: true, snapshotEvery: 2})
 		s.read("a", 2)
