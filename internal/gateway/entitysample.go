@@ -44,7 +44,8 @@ func (l *entityLog) sampleEvents(ctx context.Context, kind string) ([]entity.Ent
 // readWindow adds the events of a topic from a starting point to a sample. From the end, it reads backward.
 func (l *entityLog) readWindow(ctx context.Context, topic string, from event.Point, s *eventSample) error {
 	r, err := l.Read(ctx, event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: []byte(topic), From: from, Backwards: from.Kind == event.End, Limit: sampleWindowEvents,
+		Scope: event.ScopeTopic, Topic: []byte(topic), From: from, Backwards: from.Kind == event.End,
+		Limit: sampleWindowEvents, Order: event.ByRecorded, // or the fastest shard would fill the window
 	})
 	if err != nil {
 		return err
