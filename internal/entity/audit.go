@@ -20,7 +20,7 @@ const (
 	auditInterval = 10 * time.Minute
 	// staleAuditInterval replaces auditInterval while a stale state is reported.
 	staleAuditInterval = time.Minute
-	// auditSuspension is the pause after a handler was lost during an audit, which may have crashed it.
+	// auditSuspension is the pause after an audit that may have harmed its handler.
 	auditSuspension = time.Hour
 )
 
@@ -122,7 +122,7 @@ func (d *Dispatcher) auditIfDue(version stateVersion, target auditTarget) {
 	switch {
 	case err != nil:
 		d.cfg.Logger.Debug("cannot check the snapshots; retrying later", "kind", version.kind, "error", err)
-		if errs.As(err).Details["reason"] == ReasonHandlerLost {
+		if mayHaveHarmedHandler(err) {
 			r.suspendedUntil = d.clock.Now().Add(auditSuspension)
 		}
 	case stale == nil:
@@ -131,6 +131,12 @@ func (d *Dispatcher) auditIfDue(version stateVersion, target auditTarget) {
 		d.auditor.stale.Store(version, stale)
 		r.nextAt = d.clock.Now().Add(staleAuditInterval)
 	}
+}
+
+// mayHaveHarmedHandler reports whether an audit's error means that its handler crashed or hung.
+func mayHaveHarmedHandler(err error) bool {
+	reason := errs.As(err).Details["reason"]
+	return reason == ReasonHandlerLost || reason == "handler_timeout"
 }
 
 // auditTargets returns the state versions that can be audited on this node.

@@ -21,6 +21,7 @@ type meterBuild struct {
 	eventVersion  uint32
 	snapshotEvery int
 	stamps        bool // fold is not deterministic
+	hangs         bool // fold exceeds the timeout
 	hasUnit       bool // the state has a further field, which fold does not set
 }
 
@@ -75,6 +76,9 @@ func serveMeter[S any](s *meterSite, b meterBuild, add func(S, int) S) {
 		},
 		Fold: func(state S, e meterReading) S {
 			stamp := int(s.folds.Add(1))
+			if b.hangs {
+				<-time.After(20 * time.Second)
+			}
 			if b.stamps {
 				return add(state, stamp)
 			}
@@ -208,5 +212,18 @@ func TestAuditAcceptsHarmlessDifferences(t *testing.T) {
 		s.serve(meterBuild{stamps: true, snapshotEvery: 2})
 		s.read("a", 2)
 		s.wantAudit("")
+	})
+}
+
+func TestAuditIsSuspendedAfterAHang(t *testing.T) {
+	runMeterSite(t, "hang", func(s *meterSite) {
+		s.serve(meterBuild{factor: 1, snapshotEvery: 2})
+		s.read("a", 2)
+		s.serve(meterBuild{factor: 1, snapshotEvery: 2, hangs: true})
+		before := s.folds.Load()
+		<-time.After(12 * time.Minute)
+		if got := s.folds.Load() - before; got != 2 {
+			s.t.Errorf("the audits folded %d events, want 2", got)
+		}
 	})
 }
