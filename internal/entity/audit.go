@@ -16,7 +16,7 @@ const (
 	// auditTick is how often the auditor looks for work. A change must last for one tick, so that a burst of
 	// attachments causes one audit, and does not compete with it.
 	auditTick = 5 * time.Second
-	// auditInterval is the time between audits of a kind in use. They find the deployments of HTTP handlers.
+	// auditInterval is the time between audits of a kind in use. Each has a new sample.
 	auditInterval = 10 * time.Minute
 	// staleAuditInterval replaces auditInterval while a stale state is reported.
 	staleAuditInterval = time.Minute
@@ -139,12 +139,18 @@ func mayHaveHarmedHandler(err error) bool {
 	return reason == ReasonHandlerLost || reason == "handler_timeout"
 }
 
+// isAuditable reports whether a handler may be asked for states that no caller needs. An HTTP handler must opt in,
+// because each call may be billed, and it need not answer tasks without commands.
+func (b *binding) isAuditable() bool {
+	return !b.foldsOnce && (!b.alwaysStateless || b.conf.CheckReplay)
+}
+
 // auditTargets returns the state versions that can be audited on this node.
 func (c *Core) auditTargets() map[stateVersion]auditTarget {
 	targets := map[stateVersion]auditTarget{}
 	for name, k := range c.entities.kinds {
 		for _, b := range k.bindings {
-			if !b.foldsOnce {
+			if b.isAuditable() {
 				inputs := auditInputs{b, k.fleet, b.conf.currentMigrations()}
 				targets[stateVersion{name, b.conf.Version}] = auditTarget{inputs, len(k.entities) > 0}
 			}

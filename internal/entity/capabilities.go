@@ -14,12 +14,13 @@ type (
 	FoldsOnce interface{ FoldsOnce() }
 )
 
-// capabilities records which of the marker interfaces SingleCommand and FoldsOnce a handler implements.
-type capabilities struct{ singleCommand, foldsOnce bool }
+// capabilities records which of the marker interfaces a handler implements.
+type capabilities struct{ alwaysStateless, singleCommand, foldsOnce bool }
 
 // detectCapabilities records which of the marker interfaces Stateless, SingleCommand and FoldsOnce h implements.
 func (b *binding) detectCapabilities(h Handler) {
-	_, b.stateless = h.(Stateless)
+	_, b.alwaysStateless = h.(Stateless)
+	b.stateless = b.alwaysStateless
 	_, b.singleCommand = h.(SingleCommand)
 	_, b.foldsOnce = h.(FoldsOnce)
 }
