@@ -90,6 +90,20 @@ func TestCommandFieldsCoverPayloads(t *testing.T) {
 	}
 }
 
+func TestJSONVersionOfAProtobufEventDeclaresNoFields(t *testing.T) {
+	versions := map[uint32]*valueCodec{}
+	for version, event := range []any{orderLine{}, &gestav1.Payload{}} {
+		codec, err := cachedCodec(reflect.TypeOf(event))
+		if err != nil {
+			t.Fatal(err)
+		}
+		versions[uint32(version)] = codec
+	}
+	if fields := describeEvent("Added", versions).GetFields(); fields[0] != nil || fields[1] == nil {
+		t.Errorf("got %v, want only the fields of version 1", fields)
+	}
+}
+
 func TestHelloDeclaresFieldsOrWarns(t *testing.T) {
 	kind := &Entity[counter, any, added]{
 		Kind: "counter", AllowUnreadable: true, Fold: counterKind(nil).Fold,

@@ -314,7 +314,8 @@ func describeEvent(name string, versions map[uint32]*valueCodec) *gestav1.EventT
 	e.Fields = map[uint32]*gestav1.CommandFields{}
 	for version, codec := range versions {
 		fields := commandFieldsOf(codec)
-		if fields == nil {
+		inheritsType := codec.name() == "" && e.Type != "" // the server would read the fields of that Protobuf message
+		if fields == nil || inheritsType {
 			continue
 		}
 		if codec.name() != e.Type {
