@@ -1,10 +1,11 @@
 package entity
 
 import (
-	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/event"
 	"maps"
 	"slices"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // executor runs the lifecycle of each entity: it queues commands, loads the entity, sends tasks, processes their
