@@ -127,7 +127,9 @@ func (s *Server) applyOnce(
 	}
 	s.noteTopics(all, effects, resp)
 	s.noteViews(ctx, all, effects, resp)
-	s.noteCapturedTables(ctx, all, effects, resp)
+	if err := s.checkCapturedTables(ctx, all, effects, resp); err != nil {
+		return nil, 0, err
+	}
 	noteEmptyScopes(all, resp)
 	s.noteKafkaLoops(effects, resp)
 	s.noteRedisPrefixes(effects, resp)

@@ -10,8 +10,11 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// noteCapturedTables compares the changed readers with the definitions of the captured tables that can be read in time.
-func (s *Server) noteCapturedTables(ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect) {
+// checkCapturedTables compares the changed readers with the definitions of the captured tables that can be read in time.
+func (s *Server) checkCapturedTables(
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
+) error {
+	var problems resource.Problems
 	ctx, cancel := context.WithTimeout(ctx, applyTrialTimeout)
 	defer cancel()
 	var tables []*tabledef.Table
@@ -35,12 +38,16 @@ func (s *Server) noteCapturedTables(ctx context.Context, all []*resource.Declara
 			}
 		}
 		own := slices.DeleteFunc(slices.Clone(tables), func(t *tabledef.Table) bool { return !reads(t.Topic) })
-		if out, is := d.Body.(*resource.Subscription); is && out.IsMirror() {
+		if v, is := d.Body.(*resource.View); is {
+			resp[i].Notes = append(resp[i].Notes, capturedViewNotes(v, own)...)
+			problems = append(problems, capturedViewProblems(d, v, own)...)
+		} else if out, is := d.Body.(*resource.Subscription); is && out.IsMirror() {
 			resp[i].Notes = append(resp[i].Notes, unknownTableNotes(out.To.TableMapping().Tables, own)...)
-		} else if r := readerOf(d.Body); r == nil || r.StartingPoint() != "end" {
+		} else if readerOf(d.Body).StartingPoint() != "end" {
 			resp[i].Notes = append(resp[i].Notes, staleColumnNotes(own)...)
 		}
 	}
+	return problems.Err()
 }
 
 // unknownTableNotes warns about the tables and columns in a mirror's tables field that have no definition.

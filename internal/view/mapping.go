@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -38,10 +39,13 @@ type plan struct {
 	expressions          []*expression
 	where, split, delete *expression
 	deletesItems         bool // delete applies to each item
+	ofCapturedTable      bool // see readsRowEvents
 
 	// The remaining fields are set only if the plan folds.
 	rules       []*rule
-	initial     []any // the values that a new row starts from
+	captured    bool
+	source      []sourceColumn // the columns of the captured table, which precede those of values
+	initial     []any          // the values that a new row starts from
 	columnNames []string
 	columnIndex map[string]int
 }
@@ -51,6 +55,7 @@ type expression struct {
 	*filter.Value
 	name  string // the column or field, which is its key in _error
 	index int    // in plan.expressions
+	rowReferences
 }
 
 // languages holds the languages by whether they have state, and by whether they have item.
@@ -61,11 +66,21 @@ var languages = sync.OnceValue(func() map[[2]bool]*filter.Language {
 	}
 })
 
-// unchangedFields lists the columns that a captured row omits although they have values.
-var unchangedFields = sync.OnceValue(func() *filter.Value {
-	v, _ := languages()[[2]bool{}].Value("data.unchanged", "columns") // a valid constant
-	return v
-})
+// The parts of row events.
+var (
+	afterField = constantPath("data.after")
+	// unchangedFields lists the columns that a captured row omits although they have values.
+	unchangedFields = constantPath("data.unchanged")
+	columnText      = constantPath("metadata." + tabledef.MetadataColumnText)
+)
+
+// constantPath returns a function that compiles a valid expression once.
+func constantPath(text string) func() *filter.Value {
+	return sync.OnceValue(func() *filter.Value {
+		v, _ := languages()[[2]bool{}].Value(text, "columns")
+		return v
+	})
+}
 
 var (
 	builtinTypes = map[string]string{
@@ -75,18 +90,23 @@ var (
 	impliedTypes = map[filter.Kind]string{filter.Bool: "boolean", filter.Time: "timestamp", filter.JSON: "json"}
 )
 
-func compile(v *resource.View, schemas event.SchemaView) (p *plan, err error) {
+func compile(d *definition, schemas event.SchemaView) (p *plan, err error) {
+	v := &d.Spec
 	p = &plan{topic: v.Topic, withState: v.WithState, perEvent: v.PerEvent, schemas: schemas, types: toBytes(v.Types)}
 	for _, name := range v.BuiltinColumns() {
 		p.columns = append(p.columns, Column{name, builtinTypes[name]})
 	}
 	p.builtins = len(p.columns)
-	if len(v.Rules) > 0 {
+	switch {
+	case len(v.Rules) > 0:
 		err = p.compileRules(v)
-	} else {
+	case v.Captured:
+		err = p.compileCaptured(v, d.Layout)
+	default:
 		err = p.compileExpressions(v)
 	}
 	p.columns = append(p.columns, Column{resource.ErrorColumn, "text"})
+	p.ofCapturedTable = p.readsRowEvents()
 	return p, err
 }
 
@@ -132,7 +152,7 @@ func (p *plan) add(as compiler, name, field string, text resource.Expression) (*
 	if err != nil {
 		return nil, err
 	}
-	x := &expression{Value: value, name: name, index: len(p.expressions)}
+	x := &expression{Value: value, name: name, index: len(p.expressions), rowReferences: rowReferencesOf(value)}
 	p.expressions = append(p.expressions, x)
 	return x, nil
 }
@@ -254,6 +274,14 @@ func (m *mapper) mapEvent(r *record) (c change, ok bool) {
 		m.deleteRow(&c)
 		return c, true
 	}
+	if m.captured {
+		ok = m.applyCaptured(&c, r)
+		return c, ok
+	}
+	if string(r.Type) == resource.TypeRefused {
+		ok = m.applyRefusal(&c, r)
+		return c, ok
+	}
 	if resource.IsRowless(string(r.Type)) || len(m.types) > 0 && !m.schemas.HasType(&r.View, m.types) {
 		return c, false
 	}
@@ -262,17 +290,23 @@ func (m *mapper) mapEvent(r *record) (c change, ok bool) {
 		return c, ok
 	}
 	m.setEvent(r)
-	if m.where != nil && m.failure == nil {
-		matches, err := m.isTrue(m.where)
-		if err != nil {
-			m.Unmatched++
-		}
-		if !matches {
-			return c, false
-		}
+	if m.failure == nil && !m.passesWhere() {
+		return c, false
 	}
 	m.fill(&c)
 	return c, c.clear || len(c.rows) > 0
+}
+
+// passesWhere reports whether the current event matches where, and counts it if that fails.
+func (m *mapper) passesWhere() bool {
+	if m.where == nil {
+		return true
+	}
+	matches, err := m.isTrue(m.where)
+	if err != nil {
+		m.Unmatched++
+	}
+	return matches
 }
 
 // setEvent makes expressions read the newest form of an event.
@@ -362,17 +396,21 @@ func (m *mapper) builtinValues(key string, index any) []any {
 func (m *mapper) row(c *change, problems map[string]string, index any) []any {
 	row := m.builtinValues(c.key, index)
 	unchanged := m.unchanged()
+	hasRow := m.merges() && m.describesRow()
 	var missing []byte
 	for i, x := range m.values {
 		value, err := m.eval(x)
-		if unchanged != nil && (slices.Contains(unchanged, x.name) || slices.Contains(unchanged, x.LastMember())) {
+		// A row event provides each of its columns, even if a path into it leads nowhere.
+		isProvided := x.readsOnlyColumns() && !x.readsAny(unchanged) && hasRow
+		if !isProvided && (slices.Contains(unchanged, x.name) || slices.Contains(unchanged, x.LastMember())) {
 			value, err = filter.Result{}, nil
 		}
 		if err == nil {
 			row[m.builtins+i], err = convert(value, m.columns[m.builtins+i].Type)
 		}
 		m.bytes += len(value.Text)
-		if problems = x.report(problems, err); err == nil && value.Kind == filter.None && m.merges() {
+		problems = x.report(problems, err)
+		if err == nil && value.Kind == filter.None && m.merges() && !isProvided {
 			if missing == nil {
 				missing = make([]byte, len(m.values))
 			}
@@ -384,17 +422,12 @@ func (m *mapper) row(c *change, problems map[string]string, index any) []any {
 }
 
 // unchanged returns the names in data.unchanged.
-func (m *mapper) unchanged() (names []string) {
+func (m *mapper) unchanged() []string {
 	if !m.merges() || m.failure != nil || !m.scope.DataContains(`"unchanged"`) {
 		return nil
 	}
 	list, _ := unchangedFields().Eval(&m.scope) // the columns report an unreadable payload
-	for _, name := range list.Members() {
-		if name.Kind == filter.Text && name.Text != "" {
-			names = append(names, name.Text)
-		}
-	}
-	return names
+	return namesOf(list)
 }
 
 // errorValue returns the value of the column _error.
@@ -412,10 +445,18 @@ func (x *expression) report(problems map[string]string, err error) map[string]st
 	if err == nil {
 		return problems
 	}
+	return withProblem(problems, x.name, errors.New(strings.TrimPrefix(err.Error(), x.Field()+": ")))
+}
+
+// withProblem adds an error, unless it is nil, to the errors of a row.
+func withProblem(problems map[string]string, name string, err error) map[string]string {
+	if err == nil {
+		return problems
+	}
 	if problems == nil {
 		problems = map[string]string{}
 	}
-	problems[x.name] = fmt.Sprintf("%.500s", strings.TrimPrefix(err.Error(), x.Field()+": "))
+	problems[name] = fmt.Sprintf("%.500s", err)
 	return problems
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -15,10 +16,15 @@ import (
 // depend on where batches end.
 
 // folds reports whether rows depend on their previous values.
-func (p *plan) folds() bool { return p.rules != nil }
+func (p *plan) folds() bool { return p.rules != nil || p.captured }
 
 // needsRow reports whether the change of an event may depend on its stream's row.
-func (m *mapper) needsRow(r *record) bool { return len(m.rulesFor(r)) > 0 }
+func (m *mapper) needsRow(r *record) bool {
+	if m.captured {
+		return needsCapturedRow(r)
+	}
+	return len(m.rulesFor(r)) > 0 || string(r.Type) == resource.TypeRefused
+}
 
 // loadRows reads the rows that the changes of events depend on. It fails with errBatchTooLarge once they exceed budget.
 func (r *runner) loadRows(t *table, to *mapper, records []*record, budget int) error {

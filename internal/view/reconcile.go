@@ -108,7 +108,8 @@ func (s *Store) reconcile(ctx context.Context, views []resource.Resource) error 
 	return strays
 }
 
-// definitionOf returns the definition that a new build of a view would have.
+// definitionOf returns the definition that a new build of a view would have. It performs no I/O. The caller must not hold
+// s.mu.
 func (s *Store) definitionOf(r *resource.Resource) (definition, error) {
 	spec, err := r.View()
 	if err != nil {
@@ -116,6 +117,10 @@ func (s *Store) definitionOf(r *resource.Resource) (definition, error) {
 	}
 	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: s.placementOf(spec.Topic)}
 	d.Schemas = s.o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
+	d.RowEvents = true
+	if spec.Captured {
+		s.expandCaptured(&d)
+	}
 	return d, nil
 }
 
@@ -140,7 +145,8 @@ func (s *Store) assign(r *resource.Resource) (all []assignment, err error) {
 		return nil, err
 	}
 	current.def.Serving = serving == nil || serving == current.t || !serving.built() || current.t.built()
-	if !current.def.Serving {
+	current.def.Serving = current.def.Serving && !want.isPlaceholder()
+	if !current.def.Serving && serving != nil {
 		old := serving.def
 		old.Name = want.Name
 		old.Superseded = !serving.computes(&want)

@@ -102,10 +102,8 @@ func (m *mapper) applyRules(c *change, r *record) bool {
 		}
 		matches, err := m.matches(candidate)
 		switch {
-		case err != nil && exists: // the event may have changed any column, so the error stays until the row is deleted
-			m.keepRow(c, candidate.where.report(m.before.problems, err))
 		case err != nil:
-			m.Unmatched++
+			m.failRow(c, candidate.where.name, err)
 		case !matches:
 			continue
 		case candidate.delete:
@@ -116,6 +114,16 @@ func (m *mapper) applyRules(c *change, r *record) bool {
 		break
 	}
 	return true
+}
+
+// failRow sets c to the effect of an event whose rule is unknown. It may have changed any column, so the error stays until
+// the row is deleted. Without a row, the event counts as skipped.
+func (m *mapper) failRow(c *change, name string, err error) {
+	if !m.readRow(c.key) {
+		m.Unmatched++
+		return
+	}
+	m.keepRow(c, withProblem(m.before.problems, name, err))
 }
 
 // matches evaluates the condition of a rule.

@@ -303,6 +303,11 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 
 // mapBatch returns the update that advances a table through a batch.
 func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, error) {
+	if m.plan.captured {
+		if err := r.followDefinitions(ctx, m.table, b.end.Offset); err != nil {
+			return nil, err
+		}
+	}
 	var records []*record
 	for i := range b.records {
 		if e := &b.records[i]; e.Offset > m.Offset && string(e.Topic) == m.plan.topic {

@@ -27,6 +27,9 @@ type table struct {
 	lastAttach uint64
 	// onlyText is parallel to plan.columns; see Table.HasOnlyText.
 	onlyText []atomic.Bool
+	// definitions and newestLayout hold what the runner of a captured view has read about the source's table.
+	definitions  definitionLog
+	newestLayout atomic.Pointer[layout]
 
 	// Reconciliation changes these fields while it holds both file.mu and Store.mu, so either suffices to read them.
 	def     definition
@@ -64,6 +67,10 @@ type definition struct {
 	Topic    placement     `json:"topic"`
 	// Schemas is the fingerprint of the topic's migrations.
 	Schemas uint64 `json:"schemas"`
+	// Layout describes the table of a captured view. Spec then includes its columns, without values.
+	Layout *layout `json:"layout,omitempty"`
+	// RowEvents is set if the table treats row events as whole rows, and reports refusals. Earlier releases did neither.
+	RowEvents bool `json:"row_events,omitempty"`
 	// StateVersion is the version that the table is built for; see table.version.
 	StateVersion uint32 `json:"state_version"`
 	// FromEvents is set if the build folds the events instead of using snapshots.
@@ -125,7 +132,7 @@ func (p progress) clone() progress {
 }
 
 func (s *Store) newTable(id int64, d definition) (*table, error) {
-	p, err := compile(&d.Spec, s.o.Schemas())
+	p, err := compile(&d, s.o.Schemas())
 	if err != nil {
 		return nil, err
 	}
@@ -133,6 +140,7 @@ func (s *Store) newTable(id int64, d definition) (*table, error) {
 	t.shards = slices.Sorted(slices.Values(d.Topic.Shards))
 	t.history = d.Spec.History
 	t.progress.Cursors = map[uint32]cursor{}
+	t.newestLayout.Store(d.Layout)
 	t.onlyText = make([]atomic.Bool, len(p.columns))
 	for i, c := range p.columns {
 		t.onlyText[i].Store(c.Type == "")
@@ -145,12 +153,18 @@ func (s *Store) newTable(id int64, d definition) (*table, error) {
 
 // built reports whether the table has reached the end of every shard. The caller holds Store.mu.
 func (t *table) built() bool {
+	if t.def.isPlaceholder() {
+		return false
+	}
 	return !slices.ContainsFunc(t.def.Topic.Shards, func(shard uint32) bool { return !t.progress.Cursors[shard].Built })
 }
 
 // computes reports whether the table has the rows that a definition asks for, in some state version. The caller holds
 // Store.mu.
 func (t *table) computes(want *definition) bool {
+	if !t.def.Layout.equal(want.Layout) || !t.def.RowEvents && t.plan.ofCapturedTable {
+		return false
+	}
 	a, b := t.def.Spec, want.Spec
 	a.Indexes, a.Search, b.Indexes, b.Search = nil, nil, nil, nil
 	return !t.def.Superseded && t.def.Rebuild == want.Rebuild && t.def.Schemas == want.Schemas && reflect.DeepEqual(a, b)

@@ -150,6 +150,13 @@ func TestRandomScripts(t *testing.T) {
 			})
 		}
 	}
+	for _, e := range selected { // here, so that they reuse the servers
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			b.subtest(e.name+"-views", e.name, func(b testbed) { b.compareViews(first) })
+		})
+	}
 	running.Wait()
 	for _, e := range selected {
 		if t.Logf("%s: %s", e.name, summaries[e.name]); !summaries[e.name].sufficient() {
