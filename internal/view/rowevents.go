@@ -13,6 +13,7 @@ import (
 // not captured also recognize both, by their form.
 
 const (
+	typeRead    = "RowRead"
 	typeDeleted = "RowDeleted"
 	// missedChange is the key in _error for a change that the row lacks. It is not a valid name of a configured column.
 	missedChange = "gesta.refused"
@@ -21,7 +22,7 @@ const (
 // hasAfter reports whether the events of a type have a row in data.after.
 func hasAfter(eventType []byte) bool {
 	switch string(eventType) {
-	case "RowRead", "RowInserted", "RowUpdated":
+	case typeRead, "RowInserted", "RowUpdated":
 		return true
 	}
 	return false

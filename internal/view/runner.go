@@ -314,7 +314,12 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 			records = append(records, e)
 		}
 	}
+	initial, err := r.followInitialSnapshot(ctx, m, records)
+	if err != nil {
+		return nil, err
+	}
 	u := &update{t: m.table, advance: func(c *cursor) {
+		c.Initial = initial
 		if c.History = b.end.History; b.end.Offset > c.Offset {
 			c.Offset = b.end.Offset
 		}

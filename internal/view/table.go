@@ -30,6 +30,8 @@ type table struct {
 	// definitions and newestLayout hold what the runner of a captured view has read about the source's table.
 	definitions  definitionLog
 	newestLayout atomic.Pointer[layout]
+	// isCaptured is set once a query has found that the table has all rows of the initial snapshot.
+	isCaptured atomic.Bool
 
 	// Reconciliation changes these fields while it holds both file.mu and Store.mu, so either suffices to read them.
 	def     definition
@@ -124,6 +126,8 @@ type cursor struct {
 	Dirty bool `json:"dirty"`
 	// Built is set once the table has reached the end of the shard.
 	Built bool `json:"built"`
+	// Initial is set for the history of a captured table.
+	Initial initialSnapshot `json:"initial,omitzero"`
 }
 
 func (p progress) clone() progress {

@@ -193,7 +193,7 @@ var plan = map[string]rule{
 
 	// view maintains the tables of views. The node links only the feed; viewnode adds the rest, which links SQLite.
 	"internal/view/feed": {layer: layerServices, imports: []string{"internal/event"}},
-	"internal/view": {layer: layerServices, imports: []string{"internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/filter", "internal/resource",
+	"internal/view": {layer: layerServices, imports: []string{"internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"}},
 	"internal/view/typing":   {layer: layerServices, imports: []string{"internal/view/sqlite"}},
 	"internal/view/query":    {layer: layerServices, imports: []string{"internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"}},

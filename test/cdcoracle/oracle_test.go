@@ -155,6 +155,7 @@ func TestRandomScripts(t *testing.T) {
 		running.Go(func() {
 			defer func() { <-slots }()
 			b.subtest(e.name+"-views", e.name, func(b testbed) { b.compareViews(first) })
+			b.subtest(e.name+"-history", e.name, func(b testbed) { b.compareHistory(first) })
 		})
 	}
 	running.Wait()

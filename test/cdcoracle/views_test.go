@@ -41,6 +41,9 @@ func (b testbed) compareViews(seed uint64) {
 	s.compare("early")
 	s.checkTypes()
 	s.checkKeyless()
+	if b.engine == "postgres" {
+		s.checkUnchangedValues() // before the migrations, whose snapshots would supply the values
+	}
 
 	for _, migration := range []string{
 		"alter table TABLE add column role varchar(10) default 'user'",
@@ -63,9 +66,6 @@ func (b testbed) compareViews(seed uint64) {
 	s.define("late", "late", `columns: {twice: {value: "data.after.level * 2", type: integer}}`)
 	s.awaitEqual("select id, revision_, total, level, twice, _error from late order by id",
 		"select id, revision, total, level, level * 2, null from late order by id")
-	if b.engine == "postgres" {
-		s.checkUnchangedValues()
-	}
 }
 
 func (s *viewScript) mustDo(one step) {
@@ -130,9 +130,14 @@ func (s *viewScript) compare(table string) {
 // awaitEqual waits until a query of views has the result of a query of the database.
 func (s *viewScript) awaitEqual(ofViews, ofDatabase string) {
 	s.t.Helper()
-	rows, err := queryText(s.t.Context(), s.upstream.queries(), ofDatabase)
+	s.awaitValues(ofViews, s.upstreamValues(ofDatabase)...)
+}
+
+// upstreamValues returns the values of a query of the database, row by row.
+func (s *viewScript) upstreamValues(sql string) (want []string) {
+	s.t.Helper()
+	rows, err := queryText(s.t.Context(), s.upstream.queries(), sql)
 	s.must(err)
-	var want []string
 	for _, row := range rows {
 		for _, value := range row {
 			if !value.Valid {
@@ -141,7 +146,7 @@ func (s *viewScript) awaitEqual(ofViews, ofDatabase string) {
 			want = append(want, value.String)
 		}
 	}
-	s.awaitValues(ofViews, want...)
+	return want
 }
 
 // awaitValues waits until the result of a query has the given values, row by row.
@@ -150,7 +155,7 @@ func (s *viewScript) awaitValues(sql string, want ...string) {
 	var got []string
 	var err error
 	isEqual := testkit.Poll(func() bool {
-		got, err = s.queryValues(sql)
+		got, err = s.valuesOf(client.Query{SQL: sql})
 		return err == nil && slices.Equal(got, want)
 	})
 	if !isEqual {
@@ -158,8 +163,8 @@ func (s *viewScript) awaitValues(sql string, want ...string) {
 	}
 }
 
-func (s *viewScript) queryValues(sql string) (all []string, err error) {
-	result, err := s.client.Query(s.t.Context(), client.Query{SQL: sql})
+func (s *viewScript) valuesOf(q client.Query) (all []string, err error) {
+	result, err := s.client.Query(s.t.Context(), q)
 	if err != nil {
 		return nil, err
 	}
@@ -210,7 +215,9 @@ func (s *viewScript) checkKeyless() {
 
 // checkUnchangedValues updates rows of which PostgreSQL omits the large values.
 func (s *viewScript) checkUnchangedValues() {
+	testkit.Eventually(s.t, "the snapshots are complete", func() bool { return s.status(s.t.Context()).Phase == "streaming" })
 	s.exec("alter table TABLE replica identity default")
+	defer s.exec("alter table TABLE replica identity full")
 	s.exec("insert into TABLE (id, revision, body) values (101, 9, repeat('y', 4000)), (102, 0, repeat('z', 4000))")
 	s.exec("update TABLE set revision = revision + 1 where id > 100")
 	s.compare("early")

@@ -122,7 +122,7 @@ func (x *execution) checkOnlyPast() error {
 	return context.Cause(x.ctx)
 }
 
-// locateViews sets x.past to the query's position in the shards of its views.
+// locateViews sets x.past to the query's position in the shards of its views, and checks that they were complete there.
 func (x *execution) locateViews(ctx context.Context) error {
 	var shards []uint32
 	for _, v := range x.statement.views {
@@ -140,6 +140,14 @@ func (x *execution) locateViews(ctx context.Context) error {
 			return err
 		}
 		x.past = append(x.past, p)
+	}
+	for _, v := range x.statement.views {
+		if v.HistoryOf != nil {
+			continue
+		}
+		if err := x.Views.CheckPast(ctx, v, x.past); err != nil {
+			return err
+		}
 	}
 	return nil
 }
