@@ -53,6 +53,11 @@ func (r *runner) withheldStates(ctx context.Context, m member, records []*record
 			if err != nil {
 				return nil, err
 			}
+			for _, other := range erased.byKey[key] { // the event that was the newest may have been erased since
+				if !other.Since.After(erasure.Requested) {
+					current = max(current, other.Offset)
+				}
+			}
 			withheld[key] = append(withheld[key], span{erasure.Offset, current})
 		}
 	}

@@ -382,6 +382,14 @@ func TestHistoryOfStatesOmitsWhatAnErasedEventLeftInSnapshots(t *testing.T) {
 			}
 			f.rebuild("wallets")
 		}
+
+		// The erasure of the event that was the newest must not expose the state before it.
+		f.pay("a", 1, "last")
+		f.pay("a", 1, "last")
+		id = f.query("select id from events where topic = 'wallet' and key = 'a' and revision = 5").Rows[0][0].(string)
+		must(f.Erase(t.Context(), "wallet", []string{"a"}, client.EraseOptions{Events: []string{id}, Now: true}))(t)
+		f.node.Settle()
+		f.want("1,before;8,last", "select revision, note from wallets_history where key = 'a' and note is not null order by _from")
 	})
 }
 
