@@ -173,9 +173,10 @@ func (t *table) invalidate(f *file, shard uint32, rest map[uint64][]byte, remove
 			return err
 		}
 	}
+	deleteRow := "delete from " + t.name() + ` where key = ? and "offset" = ?`
 	for _, c := range removed {
-		if t.plan.perEvent && !c.tombstone {
-			err = t.deleteRows(f, `key = ? and "offset" = ?`, c.key, c.offset)
+		if t.plan.perEvent && !c.tombstone && !t.history { // a history has no index for single events
+			err = f.exec(deleteRow, c.key, c.offset)
 		} else {
 			err = t.markDirty(f, shard, c.key)
 		}
