@@ -81,7 +81,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			}
 		}
 	}
-	if len(n.tables) > 0 && v.leaderless.IsZero() && s.metadata.failing.Load() {
+	if len(n.tables) > 0 && v.leaderless.IsZero() && (n.unconfirmed || s.metadata.failing.Load()) {
 		v.warn(WarnNoLeader, "the definitions of the views may be outdated, because this node cannot reach the meta group's leader")
 	}
 	return v

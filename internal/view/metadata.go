@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"sync"
 	"sync/atomic"
+	"time"
 
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -20,7 +20,7 @@ type metadata struct {
 	failing atomic.Bool
 
 	mu   sync.Mutex
-	next chan struct{} // closed when the refresh that has yet to start ends; nil if nobody waits for it
+	next chan struct{} // closed when the refresh that has yet to start ends; nil if no query waits for it
 
 	comparing sync.Mutex
 	compared  atomic.Pointer[comparison]
@@ -45,19 +45,25 @@ func (s *Store) requestRefresh() <-chan struct{} {
 	return m.next
 }
 
-// awaitRefresh waits for the result of requestRefresh.
-func (s *Store) awaitRefresh(ctx context.Context, done <-chan struct{}) error {
+// awaitRefresh waits for the result of requestRefresh, and reports whether that timed out. It leaves half of the caller's
+// time, because queries do not need the meta group.
+func (s *Store) awaitRefresh(ctx context.Context, done <-chan struct{}) (timedOut bool, err error) {
 	if done == nil {
-		return nil
+		return false, nil
+	}
+	var timeout <-chan time.Time
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = time.After(time.Until(deadline) / 2)
 	}
 	select {
 	case <-done:
-		return nil
+		return false, nil
 	case <-s.stopped:
-		return errClosed
+		return false, errClosed
+	case <-timeout:
 	case <-ctx.Done():
-		return errs.New(errs.NoLeader, "the meta group has no leader to confirm the definitions of the views; retry, or use a stale query")
 	}
+	return true, nil
 }
 
 // serveRefreshes makes the requested refreshes, and repeats a failed one, until ctx is done.

@@ -118,7 +118,9 @@ type Snapshot struct {
 	published uint64               // see Store.published
 	probes    uint64               // see findings.count
 	stale     bool
-	interrupt func(error)
+	// unconfirmed is set if the meta group has not confirmed the definitions in time.
+	unconfirmed bool
+	interrupt   func(error)
 }
 
 // Snapshot waits until the views have reached the requested position, and are at one position in each shard. It then calls
@@ -139,7 +141,7 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := s.awaitRefresh(ctx, refreshed); err != nil {
+		if n.unconfirmed, err = s.awaitRefresh(ctx, refreshed); err != nil {
 			return nil, err
 		}
 		n.marks = targets
