@@ -61,12 +61,16 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 
 		v.warnings = append(v.warnings, t.warnings()...)
 		v.warnings = append(v.warnings, s.stateWarnings(t)...)
-		if difference != unchanged {
+		layout := t.newestLayout.Load()
+		if difference != unchanged || !t.def.Layout.equal(layout) || t.misreadsRowEvents() {
 			v.warn(WarnOutdatedDefinition,
 				"view %[1]s still has its previous definition or schema on this node; see gesta views wait %[1]s", name)
 		}
 		if !t.built() || (!v.exact && t.mayLackRows()) {
 			v.warn(WarnViewIncomplete, "view %s is incomplete: %s", name, t.reason())
+		}
+		if layout != nil && layout.Caveat != "" {
+			v.warn(WarnViewIncomplete, "view %s may differ from its table: %s", name, layout.Caveat)
 		}
 		if !tolerant {
 			continue

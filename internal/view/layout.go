@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"reflect"
 	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -28,6 +27,8 @@ type layout struct {
 	// Offset is that of the newest definition that the layout reflects.
 	Offset  uint64         `json:"offset"`
 	Columns []sourceColumn `json:"columns"`
+	// Caveat describes why the rows may differ from the table's, or is empty.
+	Caveat string `json:"caveat,omitempty"`
 }
 
 // sourceColumn is a column of a captured table.
@@ -52,7 +53,9 @@ func (l *layout) equal(other *layout) bool {
 	if l == nil || other == nil {
 		return l == other
 	}
-	return reflect.DeepEqual(l.Columns, other.Columns)
+	return slices.EqualFunc(l.Columns, other.Columns, func(a, b sourceColumn) bool {
+		return a.Name == b.Name && a.Kind == b.Kind && a.Type == b.Type && slices.Equal(a.Earlier, b.Earlier)
+	})
 }
 
 // at returns the column's name in the event at an offset or, if it did not exist then, its initial value.
@@ -220,6 +223,11 @@ func layoutOf(versions []tableVersion) (*layout, error) {
 	}
 	newest := versions[len(versions)-1]
 	l := &layout{Offset: newest.offset}
+	if newest.Dropped {
+		l.Caveat = "table " + newest.QualifiedName() + " was dropped or renamed, and the view has its last rows"
+	} else if newest.Incomplete {
+		l.Caveat = "the log may lack changes of " + newest.QualifiedName() + "; run gesta sources resync " + newest.Source
+	}
 	for _, c := range newest.Columns {
 		columnType, known := capturedTypes[c.Type.Kind]
 		if !known {

@@ -117,7 +117,6 @@ func (s *Store) definitionOf(r *resource.Resource) (definition, error) {
 	}
 	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: s.placementOf(spec.Topic)}
 	d.Schemas = s.o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
-	d.RowEvents = true
 	if spec.Captured {
 		s.expandCaptured(&d)
 	}

@@ -71,8 +71,6 @@ type definition struct {
 	Schemas uint64 `json:"schemas"`
 	// Layout describes the table of a captured view. Spec then includes its columns, without values.
 	Layout *layout `json:"layout,omitempty"`
-	// RowEvents is set if the table treats row events as whole rows, and reports refusals. Earlier releases did neither.
-	RowEvents bool `json:"row_events,omitempty"`
 	// StateVersion is the version that the table is built for; see table.version.
 	StateVersion uint32 `json:"state_version"`
 	// FromEvents is set if the build folds the events instead of using snapshots.
@@ -111,6 +109,9 @@ type progress struct {
 	Errors int64 `json:"errors"`
 	// TextColumns is the stored form of table.onlyText. It is nil if an earlier release has written the table.
 	TextColumns []int `json:"text_columns"`
+	// RowEvents is set if all row events were treated as whole rows, and refusals reported. An earlier release does neither,
+	// and drops the field when it writes.
+	RowEvents bool `json:"row_events,omitempty"`
 	observations
 }
 
@@ -144,6 +145,7 @@ func (s *Store) newTable(id int64, d definition) (*table, error) {
 	t.shards = slices.Sorted(slices.Values(d.Topic.Shards))
 	t.history = d.Spec.History
 	t.progress.Cursors = map[uint32]cursor{}
+	t.progress.RowEvents = true
 	t.newestLayout.Store(d.Layout)
 	t.onlyText = make([]atomic.Bool, len(p.columns))
 	for i, c := range p.columns {
@@ -166,13 +168,16 @@ func (t *table) built() bool {
 // computes reports whether the table has the rows that a definition asks for, in some state version. The caller holds
 // Store.mu.
 func (t *table) computes(want *definition) bool {
-	if !t.def.Layout.equal(want.Layout) || !t.def.RowEvents && t.plan.ofCapturedTable {
+	if !t.def.Layout.equal(want.Layout) || t.misreadsRowEvents() {
 		return false
 	}
 	a, b := t.def.Spec, want.Spec
 	a.Indexes, a.Search, b.Indexes, b.Search = nil, nil, nil, nil
 	return !t.def.Superseded && t.def.Rebuild == want.Rebuild && t.def.Schemas == want.Schemas && reflect.DeepEqual(a, b)
 }
+
+// misreadsRowEvents reports whether an earlier release has written rows of a captured table. The caller holds Store.mu.
+func (t *table) misreadsRowEvents() bool { return t.plan.ofCapturedTable && !t.progress.RowEvents }
 
 // internal returns the quoted name of one of the table's objects that queries cannot read.
 func (t *table) internal(suffix string) string { return sqlite.Quote(fmt.Sprint("@", t.id, suffix)) }

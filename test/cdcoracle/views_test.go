@@ -66,6 +66,11 @@ func (b testbed) compareViews(seed uint64) {
 	s.define("late", "late", `columns: {twice: {value: "data.after.level * 2", type: integer}}`)
 	s.awaitEqual("select id, revision_, total, level, twice, _error from late order by id",
 		"select id, revision, total, level, level * 2, null from late order by id")
+	s.mustDo(step{sql: "drop table late"})
+	testkit.Eventually(s.t, "a query warns that the table was dropped", func() bool {
+		result, err := s.client.Query(s.t.Context(), client.Query{SQL: "select count(*) from late"})
+		return err == nil && strings.Contains(strings.Join(result.Warnings, " "), "dropped")
+	})
 }
 
 func (s *viewScript) mustDo(one step) {
