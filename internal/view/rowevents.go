@@ -94,6 +94,13 @@ func errRefused(data map[string]filter.Result) error {
 		"`gesta sources resync`", data["reason"].Text)
 }
 
+// mayList reports whether the view's types include that of a refused change. A change of an unknown type has a row.
+func (m *mapper) mayList(refusedType string) bool {
+	return slices.ContainsFunc(m.types, func(listed []byte) bool {
+		return string(listed) == refusedType || (refusedType == "" && hasAfter(listed))
+	})
+}
+
 // applyRefusal sets c to the effect of a refusal on a view that is not captured. It reports false unless the event stands for
 // a change of a captured row that the view may include.
 func (m *mapper) applyRefusal(c *change, r *record) bool {
@@ -102,6 +109,9 @@ func (m *mapper) applyRefusal(c *change, r *record) bool {
 	_, hasPlace := data["place"]
 	refusedType := data["type"].Text
 	if !hasPlace && !hasAfter([]byte(refusedType)) && refusedType != typeDeleted {
+		return false
+	}
+	if len(m.types) > 0 && !m.mayList(refusedType) {
 		return false
 	}
 	if m.where != nil {

@@ -35,10 +35,12 @@ func TestRefusalInOtherViews(t *testing.T) {
 ---
 {kind: view, name: log, topic: users, per_event: true}
 ---
+{kind: view, name: deletions, topic: users, per_event: true, types: [RowDeleted]}
+---
 {kind: view, name: others, topic: users, where: 'key != "1"'}`)
 		c.put("users", "1", "RowRead", `{"after":{}}`)
 		c.put("users", "1", "gesta.refused", refusal)
-		for name, want := range map[string]string{"ruled": "1|1", "log": "2|1", "others": "0|0"} {
+		for name, want := range map[string]string{"ruled": "1|1", "log": "2|1", "deletions": "0|0", "others": "0|0"} {
 			c.members[0].want(name, "select count(*), count(_error) from "+name, want)
 		}
 	})
