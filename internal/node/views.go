@@ -95,12 +95,16 @@ func (e *engine) removedFrom(ctx context.Context, topic string) (all apply.Remov
 		return all, nil
 	}
 	for _, shard := range t.Shards() {
-		removed, err := e.newFeed().Removed(ctx, shard, topic)
+		topics, err := e.newFeed().Removed(ctx, shard)
 		if err != nil {
 			return all, err
 		}
-		all.Any = all.Any || removed.Offset > removed.DeletedUpTo
-		all.Expired = all.Expired || removed.ExpiredUpTo > removed.DeletedUpTo
+		for _, removed := range topics {
+			if removed.Topic == topic {
+				all.Any = all.Any || removed.Offset > removed.DeletedUpTo
+				all.Expired = all.Expired || removed.ExpiredUpTo > removed.DeletedUpTo
+			}
+		}
 		erased, err := e.hasErasures(ctx, shard, topic)
 		if err != nil {
 			return all, err

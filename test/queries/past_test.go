@@ -213,6 +213,14 @@ func TestHistoryNeedsAllEvents(t *testing.T) {
 		})
 		f.apply("{kind: topic, name: compacted}")
 		f.refuseApply("may have lost some", view("compacted"))
+
+		since := strings.TrimPrefix(moment(), "time:")
+		f.put("compacted", "b", "{}")
+		at := moment()
+		f.refuseAt("topic compacted has lost", at, "select count(*) from events")
+		f.refuseAt("topic compacted has lost", at, "select count(*) from events where topic = 'compacted' and key = 'a'")
+		f.wantAt("2", at, "select count(*) from events where topic in ('unused', 'erased')")
+		f.wantAt("1", at, "select count(*) from events where recorded >= '"+since+"'")
 	})
 }
 

@@ -28,16 +28,11 @@ func locate(ctx context.Context, r Replica, q request) (Location, error) {
 	return Location{p, final}, err
 }
 
-// Removed summarizes the events of a topic that a shard has removed.
-func (f *Feed) Removed(ctx context.Context, shard uint32, topic string) (event.TopicRemoval, error) {
+// Removed summarizes, for each topic that has any, the events that a shard has removed.
+func (f *Feed) Removed(ctx context.Context, shard uint32) ([]event.TopicRemoval, error) {
 	if _, err := f.End(ctx, shard, false); err != nil {
-		return event.TopicRemoval{}, err
+		return nil, err
 	}
 	r, _, err := f.Removals(ctx, shard, 0)
-	for _, removed := range r.Topics {
-		if removed.Topic == topic {
-			return removed, err
-		}
-	}
-	return event.TopicRemoval{}, err
+	return r.Topics, err
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/feed"
@@ -37,6 +38,7 @@ type Options struct {
 	Topic   func(name []byte) (router.Topic, bool)
 	Meta    interface {
 		TopicNames() []string
+		Resource(kind, name string) (resource.Resource, bool)
 		Refresh(context.Context) error
 	}
 	// TempDir is the directory of temporary files. It is created when the first one is needed.

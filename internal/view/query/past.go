@@ -193,6 +193,52 @@ func (x *execution) locateTime(ctx context.Context, shard uint32) (position.Posi
 	return found.Position, err
 }
 
+// checkRetained returns an error if retention or compaction may have deleted events that a scan of the past selects.
+func (s *scan) checkRetained() error {
+	lost, err := s.x.lostTopics(s.spec.Shard)
+	if err != nil || len(lost) == 0 {
+		return err
+	}
+	first := uint64(max(s.offsets.low, 1))
+	if since := s.selection.recorded.low; since > everything.low {
+		before, err := s.x.Feed.Locate(s.x.ctx, s.spec.Shard, time.Unix(0, since-1), true)
+		if err != nil {
+			return err
+		}
+		first = max(first, before.Position.Offset+1)
+	}
+	for _, removed := range lost {
+		isSelected := s.spec.Scope == event.ScopeAll || string(s.spec.Topic) == removed.Topic
+		if isSelected && removed.Offset >= first && s.x.permits([]byte(removed.Topic)) {
+			return errAt("topic %s has lost events to retention or compaction, so its past is incomplete; "+
+				"select other topics with topic in (…), or only newer events with a condition on recorded", removed.Topic)
+		}
+	}
+	return nil
+}
+
+// lostTopics returns the topics of a shard from which a retention policy may have removed events.
+func (x *execution) lostTopics(shard uint32) ([]event.TopicRemoval, error) {
+	if lost, known := x.events.lost[shard]; known {
+		return lost, nil
+	}
+	defer x.pause()()
+	all, err := x.Feed.Removed(x.ctx, shard)
+	if err != nil {
+		return nil, err
+	}
+	lost := slices.DeleteFunc(all, func(removed event.TopicRemoval) bool {
+		r, declared := x.Meta.Resource(resource.KindTopic, removed.Topic)
+		byPolicy := removed.ExpiredUpTo > removed.DeletedUpTo || (declared && r.HadRetention())
+		return !byPolicy || removed.Offset <= removed.DeletedUpTo || event.IsSystem([]byte(removed.Topic))
+	})
+	if x.events.lost == nil {
+		x.events.lost = map[uint32][]event.TopicRemoval{}
+	}
+	x.events.lost[shard] = lost
+	return lost, nil
+}
+
 // checkVersions adds a warning for each history table of which the statement may have read a version with an error.
 func (x *execution) checkVersions() error {
 	for _, t := range x.statement.views {

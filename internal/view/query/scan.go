@@ -24,6 +24,9 @@ type eventSource struct {
 	allEnds    map[uint32]foundEnd
 	refreshErr error
 
+	// lost holds, for a query of the past, the topics of each shard that have lost events to a retention policy.
+	lost map[uint32][]event.TopicRemoval
+
 	permitted map[string]bool // by topic
 	openReads int
 
@@ -224,6 +227,11 @@ func (s *scan) open() (err error) {
 	}
 	if s.offsets.high = min(s.offsets.high, int64(s.end.Offset)); s.offsets.low > s.offsets.high {
 		return io.EOF
+	}
+	if s.x.at != nil && !s.opened {
+		if err := s.checkRetained(); err != nil {
+			return err
+		}
 	}
 	if s.x.events.openReads >= maxOpenReads {
 		return errLimit("query_reads", "the query needs more than %d reads of the log at once; use the table events less often in one statement", maxOpenReads)
