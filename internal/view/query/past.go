@@ -103,7 +103,7 @@ func (x *execution) pastRows(table string) (string, error) {
 	return v.PastRows(), nil
 }
 
-// checkOnlyPast verifies that the edited statement reads no current rows. It does not depend on the parser.
+// checkOnlyPast verifies that the edited statement reads no column of the current rows. It does not depend on the parser.
 func (x *execution) checkOnlyPast() error {
 	var current *view.Table
 	stmt := x.prepareVariant(x.statement.sql, func(a sqlite.Access) error {

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-// replaceTable puts the subquery that Options.Replace returns in the place of a table in FROM.
+// replaceTable replaces a table in FROM with the subquery that Options.Replace returns.
 func (r *rewriter) replaceTable(src *source, ref *ast.TableRef) {
 	if r.Replace == nil || !src.isTable {
 		return
