@@ -78,6 +78,10 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 		s.warn(view.WarnLocalTime, "the local time from at_zone is compared with a timestamp as if it were in UTC; "+
 			"compare the timestamps without at_zone, or convert both")
 	}
+	if edited.SubtractsYears {
+		s.warn(view.WarnNonNumericOperand, "the difference of two dates is that of their years; "+
+			"for days, use julianday(a) - julianday(b), or the option typed")
+	}
 	if edited.ComparesList {
 		s.warn(view.WarnMismatchedComparison, "in (?) compares with a list parameter as a single JSON value; "+
 			"write in (select value from json_each(?)) for its items, or = ? for the whole list")

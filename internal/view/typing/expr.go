@@ -159,12 +159,17 @@ func (v value) canBeExact() bool {
 }
 
 func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
-	if operator == "-" && (x.typ == dateText || y.typ == dateText) && x.isDate() && y.isDate() {
+	subtractsDates := operator == "-" && (x.typ == dateText || y.typ == dateText) && x.isDate() && y.isDate()
+	switch {
+	case subtractsDates && r.Typed:
 		days := r.compose(e, traits{}, x.julianDay(), y.julianDay())
 		return days.replace(Integer, "(+cast("+days.sql+" as integer))") // the plus removes the affinity
+	case subtractsDates: // SQLite's idiom for an age in years, on which existing programs may rely
+		r.result.SubtractsYears = true
+	default:
+		r.refuseTime(x)
+		r.refuseTime(y)
 	}
-	r.refuseTime(x)
-	r.refuseTime(y)
 	isReal := x.typ == Real || y.typ == Real
 	mayTruncate := !isReal && (operator == "/" || operator == "%")
 	v := r.compose(e, traits{typ: number}, x, y)

@@ -70,6 +70,8 @@ type Statement struct {
 	LocalTime bool
 	// MixesZones reports that a local time is compared with an instant.
 	MixesZones bool
+	// SubtractsYears reports a difference of two dates, of which SQLite reads only the years.
+	SubtractsYears bool
 	// ComparesList reports that IN compares text with a List as a whole.
 	ComparesList bool
 	// ScansKeys reports that a TextKey is joined to an integer column.
