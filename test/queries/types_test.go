@@ -74,8 +74,6 @@ func TestResultTypes(t *testing.T) {
 			{"coalesce(shipped, placed)", "string 2026-03-02T13:00:00.000000000Z", "Time 2026-03-02 13:00:00"},
 			{"coalesce(shipped, '2030-01-01')", "string 2030-01-01", "Time 2030-01-01 00:00:00"},
 			{"cast(placed as date)", "string 2026-03-02", "string 2026-03-02"},
-			{"date(placed) - date('2025-12-31')", "int64 1", "int64 61"},
-			{"'2026-03-01' - cast(placed as date)", "int64 0", "int64 -1"},
 			{"cast(total as boolean)", "int64 1", "bool true"},
 			{"at_zone(placed, 'Asia/Kolkata')", "string 2026-03-02 18:30:00", "string 2026-03-02 18:30:00"},
 			{"from_zone('2026-11-01 01:30', 'America/New_York')", "Time 2026-11-01 06:30:00", "Time 2026-11-01 06:30:00"},
@@ -93,6 +91,19 @@ func TestResultTypes(t *testing.T) {
 }
 
 // These are the parts of SQLite's dialect that the comparison with PostgreSQL cannot cover.
+func TestDifferenceOfDates(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		const sql = "select date('2026-03-02') - date('2025-12-31'), '2026-03-01' - cast('2026-03-02' as date)"
+		if days := f.run(client.Query{SQL: sql, Typed: true}); format(days.Rows) != "61,-1" || len(days.Warnings) > 0 {
+			t.Errorf("the typed result is %+v", days)
+		}
+		if years := f.query(sql); format(years.Rows) != "1,0" || len(years.Warnings) != 1 {
+			t.Errorf("the default result is %+v", years)
+		}
+	})
+}
+
 func TestTypesInSQLiteDialect(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		f := startShop(t)
