@@ -159,7 +159,7 @@ func (s *Store) loadTables(f *file) (tables []*table, err error) {
 			return err
 		}
 		tables = append(tables, t)
-		t.progress.RowEvents = false
+		t.progress.Corrected = false
 		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
 		t.inferVersions()
 		return err

@@ -55,7 +55,7 @@ func TestEarlierTableOfRowEventsIsRebuilt(t *testing.T) {
 		c.awaitReady()
 		n.want("users", "select name from users", "ann")
 		n.want("plain", "select name from plain", "ann")
-		n.editFile(`update "@tables" set progress = json_remove(progress, '$.row_events');
+		n.editFile(`update "@tables" set progress = json_remove(progress, '$.corrected');
 			update users set name = 'stale'; update plain set name = 'kept'`)
 		c.awaitReady()
 		n.want("users", "select name from users", "ann")

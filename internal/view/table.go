@@ -109,9 +109,8 @@ type progress struct {
 	Errors int64 `json:"errors"`
 	// TextColumns is the stored form of table.onlyText. It is nil if an earlier release has written the table.
 	TextColumns []int `json:"text_columns"`
-	// RowEvents is set if all row events were treated as whole rows, and refusals reported. An earlier release does neither,
-	// and drops the field when it writes.
-	RowEvents bool `json:"row_events,omitempty"`
+	// Corrected is set unless an earlier release has written the table, which drops the field; see table.hasLegacyRows.
+	Corrected bool `json:"corrected,omitempty"`
 	observations
 }
 
@@ -145,7 +144,7 @@ func (s *Store) newTable(id int64, d definition) (*table, error) {
 	t.shards = slices.Sorted(slices.Values(d.Topic.Shards))
 	t.history = d.Spec.History
 	t.progress.Cursors = map[uint32]cursor{}
-	t.progress.RowEvents = true
+	t.progress.Corrected = true
 	t.newestLayout.Store(d.Layout)
 	t.onlyText = make([]atomic.Bool, len(p.columns))
 	for i, c := range p.columns {
@@ -168,7 +167,7 @@ func (t *table) built() bool {
 // computes reports whether the table has the rows that a definition asks for, in some state version. The caller holds
 // Store.mu.
 func (t *table) computes(want *definition) bool {
-	if !t.def.Layout.equal(want.Layout) || t.misreadsRowEvents() {
+	if !t.def.Layout.equal(want.Layout) || t.hasLegacyRows() {
 		return false
 	}
 	a, b := t.def.Spec, want.Spec
@@ -176,8 +175,11 @@ func (t *table) computes(want *definition) bool {
 	return !t.def.Superseded && t.def.Rebuild == want.Rebuild && t.def.Schemas == want.Schemas && reflect.DeepEqual(a, b)
 }
 
-// misreadsRowEvents reports whether an earlier release has written rows of a captured table. The caller holds Store.mu.
-func (t *table) misreadsRowEvents() bool { return t.plan.ofCapturedTable && !t.progress.RowEvents }
+// hasLegacyRows reports whether an earlier release may have written wrong rows: it treated the row events of a captured table
+// as patches, and did not update a view with the name that upserts use. The caller holds Store.mu.
+func (t *table) hasLegacyRows() bool {
+	return !t.progress.Corrected && (t.plan.ofCapturedTable || t.def.Name == "excluded")
+}
 
 // internal returns the quoted name of one of the table's objects that queries cannot read.
 func (t *table) internal(suffix string) string { return sqlite.Quote(fmt.Sprint("@", t.id, suffix)) }
