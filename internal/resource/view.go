@@ -172,6 +172,7 @@ func (v *View) ReservedColumns() []string {
 	names := append(v.BuiltinColumns(), ErrorColumn, "rowid", "_rowid_")
 	if v.History {
 		names = append(names, "valid_from", "valid_to", "_shard", "_from", "_to")
+		names = append(names, "true", "false") // the past is read in a subquery, whose columns cannot have these names
 	}
 	return names
 }

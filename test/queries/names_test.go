@@ -26,7 +26,7 @@ func TestNamesThatSQLiteUses(t *testing.T) {
 }
 
 func TestKeywordsAsNames(t *testing.T) {
-	testkit.Slow(t, "builds 800 views")
+	testkit.Long(t, "builds a thousand views")
 	checkNames(t, sqliteKeywords+" false rank rowid shard n o c0 fts5 json content tokenize unindexed split type temp.a -- .a a. _")
 }
 
@@ -34,7 +34,7 @@ func TestKeywordsAsNames(t *testing.T) {
 func checkNames(t *testing.T, names string) {
 	for shape, fields := range map[string]string{
 		"default": "", "per_event": "per_event: true,", "split": `split: "[1]",`, "with_state": "with_state: true,",
-		"rules": "rules",
+		"rules": "rules", "history": "history: true,",
 	} {
 		t.Run(shape, func(t *testing.T) {
 			testcluster.Run(t, func(t *testing.T) {
@@ -63,17 +63,25 @@ func columnNamed(name string) string {
 // checkName creates, updates and deletes a view. The name is also the key of its row.
 func (f *fixture) checkName(name, fields, value string) {
 	column := columnNamed(name)
+	hasHistory := strings.Contains(fields, "history")
+	if hasHistory && (name == "true" || name == "false") {
+		f.refuseApply("choose another name", fmt.Sprintf("{kind: view, name: v, topic: t, history: true, columns: {%q: data.n}}", name))
+		column = "c"
+	}
 	body := fmt.Sprintf("%s columns: {%q: %q}", fields, column, value)
 	if fields == "rules" {
 		body = fmt.Sprintf("columns: {%q: {type: text}}, rules: [{create: true, set: {%[1]q: %q}}]", column, value)
 	}
 	sql := fmt.Sprintf(`select %[1]q.%[2]q from %[1]q join %[3]q s on s.rowid = %[1]q.rowid
 		where %[3]q match ?1 and %[1]q.%[2]q = ?1 and %[1]q.key = ?2`, name, column, name+"_search")
-	f.put("tally", name, `{"n": 0}`)
+	first := f.put("tally", name, `{"n": 0}`)
 	f.apply(fmt.Sprintf("{kind: view, name: %q, topic: tally, %s, indexes: [[%q]], search: [%[3]q]}", name, body, column))
 	f.want("0", sql, "0", name)
 	f.put("tally", name, `{"n": 7}`)
 	f.want("7", sql, "7", name)
+	if hasHistory {
+		f.wantAt("0", "pos:"+first, fmt.Sprintf("select %[1]q.%[2]q from %[1]q where %[1]q.key = '%[1]s'", name, column))
+	}
 	if err := f.DeleteResource(f.t.Context(), "view", name, client.Force()); err != nil {
 		f.t.Fatal(err)
 	}
