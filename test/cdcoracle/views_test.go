@@ -229,9 +229,9 @@ func (s *viewScript) checkUnchangedValues() {
 
 	const errors = "select id, length(body), _error like '%%REPLICA IDENTITY FULL%%' from %s where id > 100 order by id"
 	s.exec("update TABLE set revision = 9 where id = 102") // the filtered view has never stored its body
-	s.awaitValues(fmt.Sprintf(errors, "filtered"), "101", "4000", "<nil>", "102", "<nil>", "true")
-	s.exec("update TABLE set id = 103 where id = 101") // the body is in another stream
-	s.awaitValues(fmt.Sprintf(errors, "early"), "102", "4000", "<nil>", "103", "<nil>", "true")
+	s.awaitValues(fmt.Sprintf(errors, "filtered"), "101", "4000", "<nil>", "102", "<nil>", "1")
+	s.exec("update TABLE set id = 103 where id = 101") // the source supplies the body for the new stream
+	s.awaitValues(fmt.Sprintf(errors, "early"), "102", "4000", "<nil>", "103", "4000", "<nil>")
 	s.exec("update TABLE set body = 'small' where id > 100")
 	s.compare("early")
 }
