@@ -77,6 +77,7 @@ func TestIdenticalLiveQueriesShareExecutions(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		a := startAudience(t)
 		ctx, disconnect := context.WithCancel(t.Context())
+		defer disconnect()
 		leaving := a.followCount(ctx, 10)
 		slow := a.followCount(t.Context(), 1)
 		others := a.followCount(t.Context(), 989)
