@@ -123,6 +123,7 @@ func TestPastIsNeverAnsweredFromThePresent(t *testing.T) {
 			f.refuseAt(cause, at, sql)
 		}
 		const count = "select count(*) from prices"
+		f.refuseAt("history: true", "", "select * from loans_history")
 		f.refuseAt("future", "time:2999-01-01", count)
 		f.refuseAt("2006-01-02", "time:2020-01-01T00:00:00", count)
 		for _, point := range []string{"start", "end", "7", "id:x", "2020-01-01", "yesterday"} {

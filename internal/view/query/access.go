@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -203,6 +204,9 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 	}
 	if known := x.knownNames(c, s, kind); !slices.Contains(known, word) {
 		hint = suggest.DidYouMean(word, known)
+	}
+	if v := x.catalog.Tables[strings.TrimSuffix(name, resource.HistorySuffix)]; kind == "table" && v != nil && x.mayRead(v.Topic) {
+		hint = "; add history: true to the definition of view " + v.Name
 	}
 	if kind == "table" && hint == "" && !x.mayRead("") {
 		hint = "; a view is visible only to callers who may read its topic"

@@ -42,7 +42,7 @@ func parseAt(ctx context.Context, in *gestav1.QueryRequest) (*event.Point, error
 	}
 	at, err := event.ParsePoint(text, false)
 	switch {
-	case err != nil && (strings.HasPrefix(text, "time:") || strings.HasPrefix(text, "pos:")):
+	case err != nil && strings.HasPrefix(text, "pos:"):
 		return nil, errs.As(err).With("field", "at")
 	case at.Kind == event.AtPosition:
 		return &at, nil
