@@ -69,8 +69,8 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		if !t.built() || (!v.exact && t.mayLackRows()) {
 			v.warn(WarnViewIncomplete, "view %s is incomplete: %s", name, t.reason())
 		}
-		if layout != nil && layout.Caveat != "" {
-			v.warn(WarnViewIncomplete, "view %s may differ from its table: %s", name, layout.Caveat)
+		if caveat := s.sourceCaveat(t); caveat != "" {
+			v.warn(WarnViewIncomplete, "view %s may differ from its table: %s", name, caveat)
 		}
 		if !tolerant {
 			continue

@@ -118,23 +118,25 @@ func (s *Store) CheckPast(ctx context.Context, view *Table, at position.List) er
 	if known.Recorded != 0 {
 		remedy = "use " + event.Point{Kind: event.AtTime, Time: time.Unix(0, known.Recorded).UTC()}.String() + " or later"
 	}
-	return errs.New(errs.Invalid, "at is before the initial snapshot of the table of view %s was complete; %s", name, remedy).
+	return errs.New(errs.Invalid, "view %s has no complete past before the end of its table's initial snapshot, "+
+		"or of a later one that found only new keys; %s, or query %[1]s_history", name, remedy).
 		With("field", "at").With("view", name)
 }
 
 // checkSnapshotEnded returns an error while the source is taking a table's initial snapshot.
 func (s *Store) checkSnapshotEnded(ctx context.Context, name string, t *table, known initialSnapshot) error {
-	if known.Superseded || known.Source == "" {
+	capturing, exists := s.sourceOf(known.Source, t.plan.topic)
+	if known.Superseded || !exists {
 		return nil
 	}
 	log, err := s.o.Router.Shard(t.shards[0])
 	if err != nil {
 		return err
 	}
-	pending, err := source.HasPendingSnapshot(ctx, log, known.Source, t.plan.topic)
+	pending, err := source.HasPendingSnapshot(ctx, log, capturing.ID, t.plan.topic)
 	if err != nil || !pending {
 		return err
 	}
 	return errs.New(errs.Invalid, "view %s has no complete past yet, because source %s has not finished the table's initial "+
-		"snapshot; see gesta sources describe %[2]s", name, known.Source).With("field", "at").With("view", name)
+		"snapshot; see gesta sources describe %[2]s", name, capturing.Name).With("field", "at").With("view", name)
 }

@@ -27,6 +27,8 @@ type layout struct {
 	// Offset is that of the newest definition that the layout reflects.
 	Offset  uint64         `json:"offset"`
 	Columns []sourceColumn `json:"columns"`
+	// Source is the name of the source that wrote that definition.
+	Source string `json:"source"`
 	// Caveat describes why the rows may differ from the table's, or is empty.
 	Caveat string `json:"caveat,omitempty"`
 }
@@ -126,6 +128,9 @@ type definitionLog struct {
 	versions []tableVersion
 	end      position.Position
 	problem  error // why the view cannot follow the table
+	// checkpoint is how far the updates of a source's checkpoint have been read.
+	sourceID   string
+	checkpoint position.Position
 }
 
 // tableVersion is a definition and the offset of its event.
@@ -222,7 +227,7 @@ func layoutOf(versions []tableVersion) (*layout, error) {
 		return nil, err
 	}
 	newest := versions[len(versions)-1]
-	l := &layout{Offset: newest.offset}
+	l := &layout{Offset: newest.offset, Source: newest.Source}
 	if newest.Dropped {
 		l.Caveat = "table " + newest.QualifiedName() + " was dropped or renamed, and the view has its last rows"
 	} else if newest.Incomplete {

@@ -307,6 +307,9 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 		if err := r.followDefinitions(ctx, m.table, b.end.Offset); err != nil {
 			return nil, err
 		}
+		if err := r.followSnapshots(ctx, m); err != nil {
+			return nil, err
+		}
 	}
 	var records []*record
 	for i := range b.records {

@@ -30,6 +30,7 @@ type Meta interface {
 	HasLeader() bool
 	ResourceVersion() uint64
 	Resources(kind string) (all []resource.Resource, version uint64, changed <-chan struct{})
+	Resource(kind, name string) (resource.Resource, bool)
 	RebuildView(ctx context.Context, name string) error
 }
 

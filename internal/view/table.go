@@ -32,6 +32,8 @@ type table struct {
 	newestLayout atomic.Pointer[layout]
 	// isCaptured is set once a query has found that the table has all rows of the initial snapshot.
 	isCaptured atomic.Bool
+	// snapshotUntil is an offset by which the source's latest snapshot had ended. It is the maximum while one is pending.
+	snapshotUntil atomic.Uint64
 
 	// Reconciliation changes these fields while it holds both file.mu and Store.mu, so either suffices to read them.
 	def     definition

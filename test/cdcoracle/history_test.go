@@ -42,10 +42,10 @@ func (b testbed) compareHistory(seed uint64) {
 	before := now()
 	s.script = append(s.script, step{action: onlyMirrors}, step{action: matchTables, argument: "*"})
 	s.mustDo(step{action: applySource})
-	for _, table := range []string{"customers", "orders", "large"} {
-		s.define(table, table, "history: true")
-	}
-	s.checkPartialSnapshot("select count(*) from large", "9000")
+	s.checkPartialSnapshot("large", 9000)
+	s.sql("drop table large")
+	s.define("customers", "customers", "history: true")
+	s.define("orders", "orders", "history: true")
 
 	var recorded []recordedReports
 	for moment := range 20 {
@@ -103,23 +103,32 @@ func (s *viewScript) changeOrders() {
 	s.sql("update customers set name = 'c%d' where id = %d", s.random.IntN(7), s.random.IntN(6))
 }
 
-// checkPartialSnapshot asks for the current time until that succeeds, and then again for each of those times. No result
-// may have only a part of the table.
-func (s *viewScript) checkPartialSnapshot(sql, want string) {
+// checkPartialSnapshot pauses the source as soon as it has read a row of a table. Unless that was too late to interrupt the
+// snapshot, that time must be refused, also afterward.
+func (s *viewScript) checkPartialSnapshot(table string, rows int) {
 	s.t.Helper()
-	isAnswered := func(at string) bool {
-		got, err := s.valuesOf(client.Query{SQL: sql, At: at})
-		if err == nil && !slices.Equal(got, []string{want}) {
-			s.t.Fatalf("%s at %s returned %q, want %s", sql, at, got, want)
+	options := client.ReadOptions{Follow: true, Where: fmt.Sprintf("topic == %q", topicPrefix+table)}
+	for _, err := range s.client.Read(s.t.Context(), client.ShardScope(1), options).All() {
+		s.must(err)
+		break
+	}
+	s.must(s.client.PauseSource(s.t.Context(), sourceName, false))
+	s.define(table, table, "history: true")
+	count := client.Query{SQL: "select count(*) from " + table, At: now()}
+	check := func() {
+		got, err := s.valuesOf(count)
+		if !isBeforeSnapshot(err) && !slices.Equal(got, []string{fmt.Sprint(rows)}) {
+			s.t.Fatalf("%+v returned %q, %v; want %d rows, or a refusal", count, got, err, rows)
 		}
-		return err == nil
 	}
-	var asked []string
-	testkit.Eventually(s.t, "the table has a past", func() bool {
-		asked = append(asked, now())
-		return isAnswered(asked[len(asked)-1])
+	check()
+	s.must(s.client.ResumeSource(s.t.Context(), sourceName, false))
+	testkit.Eventually(s.t, "the view no longer warns", func() bool {
+		result, err := s.client.Query(s.t.Context(), client.Query{SQL: count.SQL})
+		if err == nil && len(result.Warnings) == 0 && result.Rows[0][0] != int64(rows) {
+			s.t.Fatalf("%s returned %v without a warning", count.SQL, result.Rows)
+		}
+		return err == nil && len(result.Warnings) == 0
 	})
-	for _, at := range asked {
-		isAnswered(at)
-	}
+	check()
 }

@@ -56,7 +56,7 @@ func (b testbed) compareViews(seed uint64) {
 		if b.engine != "postgres" {
 			migration = strings.ReplaceAll(migration, `"`, "`")
 		}
-		s.exec(migration)
+		s.exec("%s", migration)
 		if strings.HasSuffix(migration, "total") {
 			s.amount = "total"
 		}
@@ -67,9 +67,16 @@ func (b testbed) compareViews(seed uint64) {
 	s.awaitEqual("select id, revision_, total, level, twice, _error from late order by id",
 		"select id, revision, total, level, level * 2, null from late order by id")
 	s.mustDo(step{sql: "drop table late"})
-	testkit.Eventually(s.t, "a query warns that the table was dropped", func() bool {
-		result, err := s.client.Query(s.t.Context(), client.Query{SQL: "select count(*) from late"})
-		return err == nil && strings.Contains(strings.Join(result.Warnings, " "), "dropped")
+	s.awaitWarning("late", "dropped")
+	s.mustDo(step{action: pauseSource})
+	s.awaitWarning("early", "paused")
+}
+
+func (s *viewScript) awaitWarning(view, cause string) {
+	s.t.Helper()
+	testkit.Eventually(s.t, "a query of "+view+" has the warning "+cause, func() bool {
+		result, err := s.client.Query(s.t.Context(), client.Query{SQL: "select count(*) from " + view})
+		return err == nil && strings.Contains(strings.Join(result.Warnings, " "), cause)
 	})
 }
 
