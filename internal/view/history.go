@@ -80,50 +80,70 @@ func (t *table) alterHistory(f *file, from, to *definition) error {
 	return t.resetStatistics(f, was, name)
 }
 
-// versionWriter records the changes of a table's rows in its history.
+// versionWriter records a batch of changes in a table's history. A version that the batch itself ends is written complete,
+// which saves an update of every index.
 type versionWriter struct {
 	f        *file
 	shard    int64
 	perEvent bool
+	changes  []change
+	// enders has, for each change, the next one that ends its versions, or nil. first has the first such change of each stream.
+	enders []*change
+	first  map[string]*change
 	// The statements take the key first.
 	purge, end, add string
 }
 
 // newVersionWriter returns nil if the table has no history.
-func (t *table) newVersionWriter(f *file, shard uint32) *versionWriter {
+func (t *table) newVersionWriter(f *file, shard uint32, changes []change) *versionWriter {
 	if !t.history {
 		return nil
 	}
+	w := &versionWriter{f: f, shard: int64(shard), perEvent: t.plan.perEvent, changes: changes}
+	w.enders = make([]*change, len(changes))
+	w.first = map[string]*change{}
+	for i := len(changes) - 1; i >= 0; i-- {
+		c := &changes[i]
+		w.enders[i] = w.first[c.key]
+		replacesRows := len(c.rows) > 0 && !w.perEvent
+		if !c.purge && (c.clear || replacesRows) {
+			w.first[c.key] = c
+		}
+	}
 	name := t.historyName(&t.def)
-	w := &versionWriter{f: f, shard: int64(shard), perEvent: t.plan.perEvent}
 	w.purge = "delete from " + name + " where key = ?1"
 	w.end = fmt.Sprintf("update %s indexed by %s set valid_to = ?2, _to = ?3 where key = ?1 and _to = %d",
 		name, t.internal(" history key"), openEnd)
-	w.add = fmt.Sprintf("insert into %s select *, ?2, null, ?4, ?3, %d from %s indexed by %s where key = ?1",
-		name, openEnd, t.name(), t.internal(" key"))
+	w.add = fmt.Sprintf("insert into %s select *, ?2, ?3, ?4, ?5, ?6 from %s indexed by %s where key = ?1",
+		name, t.name(), t.internal(" key"))
 	if w.perEvent {
-		w.add += ` and "offset" = ?3`
+		w.add += ` and "offset" = ?5`
 	}
 	return w
 }
 
-// write records a change that has just been applied to the rows.
-func (w *versionWriter) write(c *change) error {
+// write records the change at an index, which has just been applied to the rows.
+func (w *versionWriter) write(i int) error {
+	c := &w.changes[i]
 	if c.purge {
 		return w.f.exec(w.purge, c.key)
 	}
-	hasRows := len(c.rows) > 0
-	recorded := sqlite.Timestamp(time.Unix(0, c.recorded))
-	if c.clear || (hasRows && !w.perEvent) {
-		if err := w.f.exec(w.end, c.key, recorded, c.offset); err != nil {
+	if w.first[c.key] == c {
+		if err := w.f.exec(w.end, c.key, c.time(), c.offset); err != nil {
 			return err
 		}
 	}
-	if !hasRows {
+	if len(c.rows) == 0 {
 		return nil
 	}
-	return w.f.exec(w.add, c.key, recorded, c.offset, w.shard)
+	if ender := w.enders[i]; ender != nil {
+		return w.f.exec(w.add, c.key, c.time(), ender.time(), w.shard, c.offset, ender.offset)
+	}
+	return w.f.exec(w.add, c.key, c.time(), nil, w.shard, c.offset, int64(openEnd))
 }
+
+// time returns the stored form of the change's recorded time.
+func (c *change) time() string { return sqlite.Timestamp(time.Unix(0, c.recorded)) }
 
 // deleteRows deletes the rows that match a condition, and all their versions.
 func (t *table) deleteRows(f *file, condition string, args ...any) error {

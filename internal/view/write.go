@@ -113,7 +113,7 @@ func (r *runner) write(u *update) (err error) {
 
 // writeChanges applies the changes of one shard to the rows and their history, in order.
 func (t *table) writeChanges(f *file, shard uint32, changes []change) error {
-	versions := t.newVersionWriter(f, shard)
+	versions := t.newVersionWriter(f, shard, changes)
 	deleteStream := "delete from " + t.name() + " where key = ?"
 	for i := range changes {
 		c := &changes[i]
@@ -131,7 +131,7 @@ func (t *table) writeChanges(f *file, shard uint32, changes []change) error {
 		if versions == nil {
 			continue
 		}
-		if err := versions.write(c); err != nil {
+		if err := versions.write(i); err != nil {
 			return err
 		}
 	}
