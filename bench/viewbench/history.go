@@ -19,7 +19,7 @@ const (
 	plainOrders = `{kind: view, name: orders, topic: order, history: %t,
 		columns: {status: {value: data.status, type: text}, paid: {value: data.paid, type: integer}}}`
 	ruleOrders = `{kind: view, name: orders, topic: order, columns: {status: {type: text}, paid: {type: integer, initial: 0}},
-		rules: [{types: [Paid], create: true, set: {status: data.status, paid: row.paid + int(data.amount)}}]}`
+		rules: [{types: [Paid], create: true, set: {status: data.status, paid: row.paid + data.amount}}]}`
 )
 
 // orders is a log in which each stream has received one payment of 1 before each of the moments.

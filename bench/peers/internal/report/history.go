@@ -5,7 +5,8 @@ const History = "history"
 
 var historyLayout = sectionLayout{History, "Rules and history",
 	"Each stream has 100 events, or 10 on a second server. The views have the same two columns; the one with rules adds " +
-		"each payment to the row. One caller looks up random keys, now and at random past times, and checks each result. " +
+		"each payment to the row, without calling a function. " +
+		"One caller looks up random keys, now and at random past times, and checks each result. " +
 		"Memory is the server's peak anonymous memory during a build.",
 	[]row{
 		{key: "plain", workload: "build of a plain view", unit: "events/s"},
