@@ -53,7 +53,9 @@ func hadHistory(e *resource.Effect, topic string) bool {
 	return err == nil && v.History && v.Topic == topic
 }
 
-func checkRetentionWithHistory(problems *resource.Problems, d *resource.Declaration, t *resource.Topic, views map[string]*resource.View) {
+func checkRetentionWithHistory(
+	problems *resource.Problems, d *resource.Declaration, t *resource.Topic, views map[string]*resource.View,
+) {
 	var names []string
 	for name, v := range views {
 		if v.History && v.Topic == d.Name {

@@ -71,7 +71,8 @@ func (r *runner) wantedStates(ctx context.Context, m member, records []*record) 
 func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []*record, budget int) ([]change, error) {
 	changes := make([]change, len(records))
 	for i, e := range records {
-		changes[i] = change{key: string(e.Key), offset: e.Offset, recorded: e.Recorded, tombstone: e.isTombstone(), clear: e.isTombstone()}
+		changes[i] = change{key: string(e.Key), offset: e.Offset, recorded: e.Recorded, tombstone: e.isTombstone()}
+		changes[i].clear = e.isTombstone()
 	}
 	wanted, err := r.wantedStates(ctx, m, records)
 	if err != nil {

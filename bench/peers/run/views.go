@@ -65,7 +65,8 @@ func (s *section) queries(ctx context.Context, flags ...string) error {
 		return s.withServer(ctx, func(ctx context.Context, small *gesta.Server) error {
 			cmd := exec.CommandContext(ctx, filepath.Join(s.tools, "viewbench"), "-large", large.GRPC, "-pid", fmt.Sprint(large.Pid()),
 				"-small", small.GRPC, "-postgres", url, "-dir", dir, "-rows", fmt.Sprint(s.viewRows), "-events", fmt.Sprint(s.viewEvents),
-				"-rounds", fmt.Sprint(s.rounds), "-warmup", s.warmup.String(), "-measure", s.bench.measure.String(), "-small-pid", fmt.Sprint(small.Pid()))
+				"-rounds", fmt.Sprint(s.rounds), "-warmup", s.warmup.String(), "-measure", s.bench.measure.String())
+			cmd.Args = append(cmd.Args, "-small-pid", fmt.Sprint(small.Pid()))
 			cmd.Args = append(cmd.Args, flags...)
 			s.printProgress("loading", s.Settings)
 			return errors.Join(s.recordOutput(cmd), exitError(large), exitError(small))

@@ -96,7 +96,8 @@ func (x *execution) pastRows(table string) (string, error) {
 	case x.at == nil || v == nil:
 		return "", nil
 	case v.Name != table:
-		return "", fmt.Errorf("the full-text table %s has only the present, so it cannot be read with at; use like on %s", table, v.Name)
+		return "", fmt.Errorf("the full-text table %s has only the present, so it cannot be read with at; "+
+			"use like on %s", table, v.Name)
 	case v.History == nil || !slices.Contains(x.statement.views, v):
 		return "", nil // SQLite has optimized the reference away, and checkOnlyPast confirms that
 	}

@@ -120,7 +120,9 @@ func (x *execution) begin(ctx context.Context) (err error) {
 		return err
 	}
 	// A query that waits has no connection, so that a view that is building does not delay other queries.
-	r := view.Request{Views: x.statement.names, After: x.after, At: x.past, Stale: x.stale, Running: x.running, Interrupt: x.cancel}
+	r := view.Request{
+		Views: x.statement.names, After: x.after, At: x.past, Stale: x.stale, Running: x.running, Interrupt: x.cancel,
+	}
 	r.Begin = func(c *view.Catalog) error {
 		if c != x.catalog {
 			return errRestart

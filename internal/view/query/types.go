@@ -24,7 +24,8 @@ func (x *execution) addTypes() error {
 	if err != nil {
 		return err
 	}
-	edited, err := typing.Rewrite(x.sql, typing.Options{Table: x.describeTable, Replace: x.pastRows, Parameters: types, Typed: x.typed})
+	options := typing.Options{Table: x.describeTable, Replace: x.pastRows, Parameters: types, Typed: x.typed}
+	edited, err := typing.Rewrite(x.sql, options)
 	var refusal *typing.Refusal
 	switch {
 	case errors.As(err, &refusal):
