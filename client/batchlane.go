@@ -104,7 +104,7 @@ func (l *lane) backOff(ctx context.Context, k *call, n int) *Error {
 		ctx, cancel = context.WithDeadline(ctx, k.expires)
 		defer cancel()
 	}
-	if err := sleep(ctx, retryDelay(n)); err != nil {
+	if err := sleepBeforeRetry(ctx, retryDelay(n)); err != nil {
 		return abandonedError(false, err)
 	}
 	return nil

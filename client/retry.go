@@ -41,6 +41,19 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
+// minAttemptTime is the time that must remain for a retry. With less, it could only turn a definite failure into an unknown
+// outcome.
+const minAttemptTime = 5 * time.Millisecond
+
+// sleepBeforeRetry is like sleep, but waits until ctx is done if too little time would remain for another attempt.
+func sleepBeforeRetry(ctx context.Context, d time.Duration) error {
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < d+minAttemptTime {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return sleep(ctx, d)
+}
+
 // attempts accumulates the failed attempts of one call.
 type attempts struct {
 	n       int

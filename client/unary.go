@@ -65,7 +65,7 @@ func unary[M any](ctx context.Context, c *Client, kind callKind, call func(conte
 		if !c.everConnected.Load() || c.wrongServer(e, tried.n) || c.opts.NoWait && e.Details["reason"] == "starting" {
 			return none, e
 		}
-		if err := sleep(ctx, retryDelay(tried.n/c.nodes.count())); err != nil {
+		if err := sleepBeforeRetry(ctx, retryDelay(tried.n/c.nodes.count())); err != nil {
 			return none, tried.finalError(&Error{Code: CodeUnavailable, Message: "timed out waiting for a response", cause: err, final: true})
 		}
 	}
