@@ -21,6 +21,10 @@ import (
 // responseTimeout is the time within which an append must complete once all nodes are ready.
 const responseTimeout = 5 * time.Second
 
+// probeTimeout also allows for elections. A late removal can disconnect a leader, after which both remaining voters must
+// agree, and they can split their votes several times.
+const probeTimeout = 3 * responseTimeout
+
 // probe checks that every node accepts appends.
 func (w *simulation) probe() bool {
 	for _, m := range w.machines {
@@ -34,7 +38,7 @@ func (w *simulation) probe() bool {
 				break
 			}
 			if err != nil {
-				w.fail("%s accepted no append to %s within %v although all nodes are ready: %v\n%s", m.name, topic, responseTimeout, err, w.describe())
+				w.fail("%s accepted no append to %s within %v although all nodes are ready: %v\n%s", m.name, topic, probeTimeout, err, w.describe())
 				return false
 			}
 		}
@@ -42,10 +46,10 @@ func (w *simulation) probe() bool {
 	return true
 }
 
-// appendProbe appends one event within responseTimeout. Like a client, it retries an unknown outcome: a removal that
+// appendProbe appends one event within probeTimeout. Like a client, it retries an unknown outcome: a removal that
 // its caller abandoned can still take effect after the fault phase, and disconnect a leader.
 func (w *simulation) appendProbe(l *process, topic string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	e := eventwire.Event{ID: "probe-" + l.m.name, Type: "Probed"}
 	b := eventwire.AppendEvent(nil, &e)
