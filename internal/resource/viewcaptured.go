@@ -33,7 +33,7 @@ func CheckCapturedTable(definitions []*tabledef.Table) error {
 		return fmt.Errorf("topic %s can hold several tables; give each its own topic, with {table} in the topic of source %s",
 			newest.Topic, newest.Source)
 	case len(newest.Key) == 0:
-		return fmt.Errorf("table %s has no key, so its rows cannot be told apart; add a primary key", newest.QualifiedName())
+		return fmt.Errorf("table %s has no key to identify its rows; add a primary key", newest.QualifiedName())
 	case len(newest.Columns) > maxViewColumns:
 		return fmt.Errorf("table %s has %d columns, and a view can have %d; list some in exclude_columns of source %s",
 			newest.QualifiedName(), len(newest.Columns), maxViewColumns, newest.Source)

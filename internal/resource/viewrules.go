@@ -51,7 +51,7 @@ func (v *View) checkRules(report reportFunc) {
 				"move it to a rule's set, and declare the column as in {type: text}")
 		} else if c.Type == "" {
 			report("columns."+name+".type", "is missing; a view with rules needs the type of each column")
-		} else if want := c.misfitOfInitial(); want != "" {
+		} else if want := c.checkInitialValue(); want != "" {
 			report("columns."+name+".initial", "is %.60s, but a constant of type %s must be %s", c.Initial, c.Type, want)
 		}
 	}
@@ -69,8 +69,8 @@ func (v *View) checkRules(report reportFunc) {
 
 var plainDecimal = lazy.Regexp(`^-?[0-9]{1,100}(\.[0-9]{1,100})?$`)
 
-// misfitOfInitial describes the constants of the column's type if Initial is not one of them, and returns "" otherwise.
-func (c *ViewColumn) misfitOfInitial() string {
+// checkInitialValue describes the constants of the column's type if Initial is not one of them, and returns "" otherwise.
+func (c *ViewColumn) checkInitialValue() string {
 	if c.Initial == nil {
 		return ""
 	}
