@@ -150,7 +150,7 @@ func (c *Client) AddNode(ctx context.Context, node, peerAddress string) error {
 }
 
 // RemoveNode permanently removes a running, failed or expected node from the cluster. It returns once the removal is
-// committed. The node's replicas move afterwards; see [ClusterGroup].
+// committed and the node can be stopped. Its replicas are replaced afterwards; see [ClusterGroup].
 //
 // Errors: CodeNotFound; CodeConflict if the remaining nodes would have no quorum, or if a group in which the node votes
 // has no leader.

@@ -84,7 +84,7 @@ func (nr *nodeRemover) quorumsNeeding(ctx context.Context, node string, id uint6
 	}
 	var mu sync.Mutex
 	_ = forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error {
-		if !nr.survivesLossOf(ctx, number, voters[number], id) {
+		if !nr.survivesLossOf(ctx, number, voters[number], id) && !nr.isHealthyPair(ctx, number) {
 			mu.Lock()
 			defer mu.Unlock()
 			needing = append(needing, number)

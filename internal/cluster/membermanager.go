@@ -24,11 +24,12 @@ func (mm *memberManager) reconcileMembers(g *group) error {
 	mm.mu.Lock()
 	defer mm.mu.Unlock()
 	wanted, maxVoters := mm.desiredReplicas(g)
+	frozen, departing := mm.pendingRemoval(g.number)
 	// A replica on a removed node is about to be reassigned, so wait for the new placement.
-	if mm.isRemovalLocked(g.number) || slices.ContainsFunc(wanted, mm.roster.isRemoved) {
+	if frozen || slices.ContainsFunc(wanted, mm.roster.isRemoved) {
 		return nil
 	}
-	step := g.Next(wanted, maxVoters)
+	step := g.Next(g.without(wanted, departing), maxVoters)
 	if step.Transfer != 0 {
 		if !mm.leaders.prepareTransfer(g) {
 			return nil

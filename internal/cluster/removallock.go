@@ -26,6 +26,8 @@ type removalLockRequest struct {
 	Wanted []uint64 `json:"wanted,omitempty"`
 	// Attempt identifies the removal that owns the lock. Earlier versions omit it.
 	Attempt uint64 `json:"attempt,omitempty"`
+	// HandOver lets the group drop Replica instead of freezing. Earlier versions ignore it.
+	HandOver bool `json:"hand_over,omitempty"`
 }
 
 // removalLockKey identifies a lock. Each attempt has its own, so that a rejected removal cannot release the lock of an
@@ -38,8 +40,9 @@ type removalLockKey struct {
 // removalLock freezes a group's membership while the removal of replica id is pending. It was taken at the given time,
 // and ends with the removal or after removalLockTimeout.
 type removalLock struct {
-	id uint64
-	at time.Time
+	id       uint64
+	at       time.Time
+	handOver bool // see removalLockRequest.HandOver
 }
 
 // handleRemovalLock serves methodRemovalLock on a group's leader: it freezes the group's membership and returns the
@@ -62,7 +65,7 @@ func (mm *memberManager) handleRemovalLock(_ context.Context, q removalLockReque
 				err = errs.New(errs.Busy, "cannot remove the replica yet: the replication factor of %s is being reduced, which needs this replica as a voter; retry when the change completes", groupName(g.number))
 			}
 			if err == nil {
-				mm.removalLocks[key] = removalLock{q.Replica, mm.o.Clock.Now()}
+				mm.removalLocks[key] = removalLock{q.Replica, mm.o.Clock.Now(), q.HandOver}
 			}
 			return ms, err
 		}
@@ -77,14 +80,17 @@ func (g *Group) shrinksOnto(id uint64, wanted []uint64) bool {
 	return shrinks && slices.Contains(wanted, id) && slices.ContainsFunc(g.Members, func(m replica.Member) bool { return m.ID == id && m.Active })
 }
 
-// isRemovalLocked reports whether a group's membership is frozen. The caller must hold mm.mu.
-func (mm *memberManager) isRemovalLocked(group uint32) (locked bool) {
+// pendingRemoval reports whether a group's membership is frozen. If not, it returns the replica that the group should
+// drop for a handover, or 0. The caller must hold mm.mu.
+func (mm *memberManager) pendingRemoval(group uint32) (frozen bool, departing uint64) {
 	for key, lock := range mm.removalLocks {
 		if _, removed := mm.roster.meta.RemovedReplica(lock.id); removed || mm.o.Clock.Now().Sub(lock.at) > removalLockTimeout {
 			delete(mm.removalLocks, key)
 		} else if key.group == group {
-			locked = true
+			competes := departing != 0 && departing != lock.id
+			frozen = frozen || competes || !lock.handOver
+			departing = lock.id
 		}
 	}
-	return locked
+	return frozen, departing
 }

@@ -72,12 +72,19 @@ func (nr *nodeRemover) handleRemove(ctx context.Context, n removeRequest) (struc
 	if n.AcceptLoss {
 		check = nr.checkLossyRemoval
 	}
+	nr.attempt = rand.Uint64()
+	if ok && !n.AcceptLoss && m.MemberCount() > 1 && nr.probeReplica(ctx, member.Replica, metaGroup) {
+		groups := nr.groupsWith(member)
+		if err := nr.handOver(ctx, member, groups); err != nil {
+			nr.releaseLocks(ctx, groups)
+			return struct{}{}, err
+		}
+	}
 	placements := map[uint32][]uint64{}
 	for _, s := range m.Shards() {
 		placements[s.Number] = s.Replicas
 	}
 	groups := nr.groupsWith(member)
-	nr.attempt = rand.Uint64()
 	if err := check(ctx, member, groups); err != nil {
 		nr.releaseLocks(ctx, groups)
 		return struct{}{}, err
@@ -165,11 +172,15 @@ func (nr *nodeRemover) checkGroup(ctx context.Context, number uint32, member met
 	case isOnlyReplica(ms, member.Replica):
 		return errs.New(errs.Conflict, "node %s has the only replica of %s; move it to another node first (gesta shards move). %s", member.Node, groupName(number), quorumLossHint(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
-	case !nr.survivesLossOf(ctx, number, ms, member.Replica):
-		return errs.New(errs.Conflict, "without node %s, %s would lose quorum: too few other voters are reachable and caught up; restore them or add a node first. %s", member.Node, groupName(number), quorumLossHint(number)).
-			With("node", member.Node).With("group", fmt.Sprint(number))
+	case nr.survivesLossOf(ctx, number, ms, member.Replica):
+		return nil
+	case len(ms) == 2 && nr.isHealthyPair(ctx, number):
+		return errs.New(errs.Busy, "node %s has not transferred its vote in %s yet; keep it running, check that the other node "+
+			"is caught up, upgraded and not draining, and retry", member.Node, groupName(number)).
+			With("node", member.Node).With("group", fmt.Sprint(number)).With("reason", reasonHandover)
 	}
-	return nil
+	return errs.New(errs.Conflict, "without node %s, %s would lose quorum: too few other voters are reachable and caught up; restore them or add a node first. %s", member.Node, groupName(number), quorumLossHint(number)).
+		With("node", member.Node).With("group", fmt.Sprint(number))
 }
 
 // groupsWith returns the groups that include a node's replica, or are about to. A group from which the replica has

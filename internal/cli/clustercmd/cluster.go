@@ -60,7 +60,9 @@ type clusterRemoveCmd struct {
 // Help returns the detailed help for gesta cluster remove.
 func (clusterRemoveCmd) Help() string {
 	return `The command first lists what depends on the node: shards, subscriptions whose SQLite file is on it, and entity kinds that have no
-handler elsewhere. The list does not stop the removal, so review it with --dry-run first.`
+handler elsewhere. The list does not stop the removal, so review it with --dry-run first.
+
+A running node first transfers its leaderships and votes, so a cluster can shrink to one node. Keep it running until the command returns.`
 }
 
 type clusterDrainCmd struct {

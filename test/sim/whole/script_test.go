@@ -116,10 +116,40 @@ func TestRemovalKeepsAQuorum(t *testing.T) {
 		w.waitUntil(10*time.Second, "the cluster serves", w.allReady)
 		w.waitUntil(10*time.Second, "one of three is removed", func() bool { return w.remove(w.machines[0], w.machines[2]) == nil })
 		w.sleep(5 * time.Second)
-		if err := w.remove(w.machines[0], w.machines[1]); errs.CodeOf(err) != errs.Conflict {
-			w.fail("remove one of two: %v", err)
+		w.machines[1].crash(false, w.rng)
+		if err := w.remove(w.machines[0], w.machines[1]); err == nil {
+			w.fail("one of two voters was removed while it was down")
 		}
 	})
+}
+
+// Two nodes become one. Whenever either loses power during the handover, the removal can be repeated.
+func TestPowerFailureDuringHandover(t *testing.T) {
+	testkit.Slow(t, "simulates whole nodes for minutes")
+	for step := range 8 {
+		after := time.Duration(step) * 110 * time.Millisecond
+		t.Run(after.String(), func(t *testing.T) {
+			script(t, func(w *simulation) {
+				stays, goes := w.machines[step/2%2], w.machines[1-step/2%2]
+				w.waitUntil(10*time.Second, "the cluster serves", w.allReady)
+				w.waitUntil(10*time.Second, "one of three is removed", func() bool { return w.remove(stays, w.machines[2]) == nil })
+				gw := stays.running().gateway()
+				w.adminActions.Go(func() {
+					ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+					defer cancel()
+					_ = remove(ctx, gw, goes.name) // repeated below
+				})
+				w.sleep(after)
+				w.machines[step%2].crash(true, w.rng)
+				w.adminActions.Wait()
+				w.machines[step%2].start()
+				w.waitUntil(time.Minute, "one of two is removed", func() bool {
+					return stays.up() && errs.CodeOf(w.remove(stays, goes)) == errs.NotFound
+				})
+				goes.removed.Store(true)
+			})
+		})
+	}
 }
 
 // When two nodes are removed concurrently, each removal sees the other node as present. The remaining nodes must still
