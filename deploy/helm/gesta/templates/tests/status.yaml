@@ -22,6 +22,12 @@ spec:
     fsGroup: 65532
     seccompProfile:
       type: RuntimeDefault
+  {{- with .Values.image.pullSecrets }}
+  imagePullSecrets:
+    {{- range . }}
+    - name: {{ . }}
+    {{- end }}
+  {{- end }}
   containers:
     - name: status
       image: {{ include "gesta.image" . }}
