@@ -60,3 +60,11 @@ func TestTags(t *testing.T) {
 		t.Error("the unquoted tag 1.10 was accepted, although YAML parses it as 1.1")
 	}
 }
+
+func TestTestPodUsesPullSecrets(t *testing.T) {
+	all, _ := renderObjects(t, parseValues(t, "insecure: true\nimage: {pullSecrets: [registry]}"))
+	secrets := get[*core.Pod](t, all, "Pod "+name+"-status").Spec.ImagePullSecrets
+	if len(secrets) != 1 || secrets[0].Name != "registry" {
+		t.Errorf("the test pod's pull secrets are %v", secrets)
+	}
+}
