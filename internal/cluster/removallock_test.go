@@ -14,11 +14,11 @@ func TestRemovalLockExpires(t *testing.T) {
 	o := &Options{Clock: now}
 	mm := memberManager{o: o, roster: newRoster(t, o), removalLocks: map[removalLockKey]removalLock{{group: 1}: {id: 2, at: now.Now()}}}
 	now.Advance(removalLockTimeout)
-	if own, other := mm.isRemovalLocked(1), mm.isRemovalLocked(2); !own || other {
+	if own, other := isFrozen(&mm, 1), isFrozen(&mm, 2); !own || other {
 		t.Errorf("at the timeout, groups 1 and 2 are locked: %t, %t; want true, false", own, other)
 	}
 	now.Advance(time.Nanosecond)
-	if mm.isRemovalLocked(1) {
+	if isFrozen(&mm, 1) {
 		t.Error("group 1 is still locked after the timeout")
 	}
 }
@@ -41,8 +41,13 @@ func TestReleaseKeepsOtherRemovalLocks(t *testing.T) {
 		if _, err := mux.Serve(t.Context(), "cluster.spare", []byte(step.request)); err != nil {
 			t.Fatal(err)
 		}
-		if got := [2]bool{mm.isRemovalLocked(1), mm.isRemovalLocked(2)}; got != step.locked {
+		if got := [2]bool{isFrozen(&mm, 1), isFrozen(&mm, 2)}; got != step.locked {
 			t.Errorf("after %s, locked = %v, want %v", step.request, got, step.locked)
 		}
 	}
+}
+
+func isFrozen(mm *memberManager, group uint32) bool {
+	frozen, _ := mm.pendingRemoval(group)
+	return frozen
 }

@@ -32,7 +32,7 @@ func shrinkToOneNode(t *testing.T, leads, throughItself bool) {
 	for len(names) > 1 {
 		c.AwaitVoters(2, names...)
 		c.Settle()
-		leader := c.Leader(0)
+		leader := c.group(names[0], 0).Leader
 		at := slices.IndexFunc(names, func(name string) bool { return (name == leader) == leads })
 		departing := names[at]
 		names = slices.Delete(slices.Clone(names), at, at+1)
