@@ -143,6 +143,9 @@ func (s *Server) applyOnce(
 	if err := s.checkSchemaEdits(ctx, all, effects, resp, readers, opts); err != nil {
 		return nil, 0, err
 	}
+	if err := checkDescriptorEdits(effects, resp, opts); err != nil {
+		return nil, 0, err
+	}
 	if err := s.validateStoredEvents(ctx, all, effects, resp); err != nil {
 		return nil, 0, err
 	}
@@ -187,7 +190,7 @@ func (s *Server) applyOnce(
 // changesRunningWorkers reports whether an effect changes the behavior of existing subscriptions or sources.
 func changesRunningWorkers(e resource.Effect) bool {
 	return (e.New.Kind == resource.KindSubscription || e.New.Kind == resource.KindSource) && e.Action == resource.Changed ||
-		e.New.Kind == resource.KindSchema && e.Action != resource.Unchanged
+		(e.New.Kind == resource.KindSchema || e.New.Kind == resource.KindDescriptors) && e.Action != resource.Unchanged
 }
 
 // restoreSecrets replaces redaction markers with the stored passwords. It also returns the resource version that they

@@ -18,6 +18,9 @@ var deletionNotes = map[string][]string{
 		"Delivery stops, and the subscription's checkpoints and its list of parked events are deleted.",
 		"Data that was already delivered remains in the sink.",
 	},
+	resource.KindDescriptors: {
+		"The topic's Protobuf events and states are no longer converted to JSON, unless a schema or handler describes them.",
+	},
 	resource.KindSource: {
 		"Ingestion stops, and any replication slot and publication that Gesta created for the source are dropped.",
 		"The ingested events remain.",
@@ -80,6 +83,8 @@ func (s *Server) deletionLosses(ctx context.Context, r *resource.Resource) (loss
 		if c, _ := registry.Compile(r.Name, body); c.Transforms() {
 			add("these readers get events as stored, without the schema's conversions", list.ofSchema(ctx, body, false))
 		}
+	case *resource.Descriptors:
+		add("these readers get Protobuf data in binary form", list.resourcesOf(r.Name))
 	case *resource.Source:
 		if body.IsOutbox() {
 			losses = append(losses, "outbox events that the source has not ingested are lost, "+

@@ -14,7 +14,8 @@ import (
 
 // schemaViewAfter returns the schema view that applies after the effects.
 func (s *Server) schemaViewAfter(effects []resource.Effect) registry.SchemaView {
-	return registry.SchemaViewOf(s.resourcesAfter(resource.KindSchema, effects))
+	schemas := s.resourcesAfter(resource.KindSchema, effects)
+	return registry.SchemaViewOf(append(schemas, s.resourcesAfter(resource.KindDescriptors, effects)...))
 }
 
 // noteMigrations adds notes for the operator if existing events will be migrated differently, or will reach readers in

@@ -94,6 +94,8 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 ---
 {kind: schema, name: paid, topic: orders, type: Paid, versions: {1: {proto: "@paid.proto", message: shop.Paid}}}
 ---
+{kind: descriptors, name: orders, proto: "@paid.proto"}
+---
 {kind: view, name: totals, topic: orders, columns: {total: {value: data.total, type: decimal}, note: data.note}, indexes: [[total]]}
 ---
 {kind: access, name: admins, subjects: ["token:ops"], actions: [admin]}

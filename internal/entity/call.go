@@ -37,6 +37,9 @@ type Call struct {
 	FromEvents bool
 	// Background makes a past-state read wait for a handler's capacity behind all commands.
 	Background bool
+	// ForExpressions makes AsJSON convert a state as expressions read it, and only with the descriptors of handlers. The
+	// caller applies the registered ones, of which its node may have a newer version.
+	ForExpressions bool
 	// Unverified makes a past-state read build on the snapshot that commands use, even if that is stale.
 	Unverified bool
 	// Forwarded is true if the call came from another node. It is not forwarded again.

@@ -25,6 +25,8 @@ type Config struct {
 	// Refold makes an edit of a fold take effect when its handler attaches, for development on a single node. Snapshots are
 	// ignored where the history is complete, and each handler takes over its kinds, even if it cannot read all events.
 	Refold bool
+	// Descriptors describes the Protobuf messages that handlers do not. It may be nil.
+	Descriptors Descriptors
 	// Migrations returns the current schema migrations. It may be nil.
 	Migrations func() Migrations
 	// Compaction returns the compaction policy of a kind's topic. If it is nil, topics retain all events.

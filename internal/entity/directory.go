@@ -53,7 +53,7 @@ func (d *directory) collect(k *kind, migrations func() Migrations) *fleet {
 		f.add(b.process, b.profile)
 	}
 	for _, peer := range d.peers {
-		f.hasLegacyNodes = f.hasLegacyNodes || peer.Legacy
+		f.HasLegacyNodes = f.HasLegacyNodes || peer.Legacy
 		peer.addProcesses(f, k.name)
 	}
 	if len(f.processes) == 0 {
@@ -66,7 +66,7 @@ func (d *directory) collect(k *kind, migrations func() Migrations) *fleet {
 func (d *directory) update(k *kind, migrations func() Migrations, now time.Time) (attached bool) {
 	old := k.fleet
 	f := d.collect(k, migrations)
-	if slices.Equal(f.processes, old.processes) && f.hasLegacyNodes == old.hasLegacyNodes {
+	if slices.Equal(f.processes, old.processes) && f.HasLegacyNodes == old.HasLegacyNodes {
 		return false
 	}
 	lastAttach := old.LastAttach

@@ -30,7 +30,7 @@ func (k *KindConfig) canonicalJSON(s *event.State) (text string, ok bool) {
 	if !k.Schema.Has(p.Type) {
 		p.Type = k.State // the message may have been renamed
 	}
-	p = payloadAsJSON(k.Schema, p)
+	p = payloadAsJSON(k.Schema, p, false)
 	var value any
 	if !isJSON(p.ContentType) || json.Unmarshal(p.Data, &value) != nil {
 		return "", false

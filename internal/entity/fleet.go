@@ -14,8 +14,6 @@ type fleet struct {
 	processes  []process
 	profiles   []*profile // distinct
 	migrations func() Migrations
-	// hasLegacyNodes is set while a member runs a release that does not route by profile.
-	hasLegacyNodes bool
 	Deployment
 }
 
@@ -41,6 +39,8 @@ type Deployment struct {
 	Profiles uint64
 	// LastAttach increases whenever a handler attaches.
 	LastAttach uint64
+	// HasLegacyNodes is set while a member runs a release that does not route by profile.
+	HasLegacyNodes bool
 }
 
 // add adds a process with its profile to a fleet that is being built.
@@ -83,7 +83,7 @@ func (f *fleet) builds() (names []string) {
 
 // leavesNoChoice reports whether no node can serve a call better than the entity's default owner.
 func (f *fleet) leavesNoChoice(owner uint64) bool {
-	return len(f.profiles) == 0 || (len(f.profiles) == 1 && !f.hasLegacyNodes && f.hasNode(owner))
+	return len(f.profiles) == 0 || (len(f.profiles) == 1 && !f.HasLegacyNodes && f.hasNode(owner))
 }
 
 // rank orders the candidates for a call. Its fields are in order of importance, and lower values are better.
@@ -144,7 +144,7 @@ func (f *fleet) totalLoss(p *profile, calls []*Call) (total loss) {
 // visibleTo returns the part of the fleet that can serve a call. A node of an earlier release would send a declined
 // call to the same node again, so a forwarded call is confined to this node's handlers while there is such a member.
 func (f *fleet) visibleTo(call *Call) *fleet {
-	if !f.hasLegacyNodes || !call.Forwarded {
+	if !f.HasLegacyNodes || !call.Forwarded {
 		return f
 	}
 	local := &fleet{migrations: f.migrations}

@@ -3,6 +3,7 @@ package entity
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/jsondata"
@@ -16,18 +17,32 @@ const (
 	typeProtobuf = "application/protobuf"
 )
 
+// Descriptors provides the Protobuf messages that are registered for topics.
+type Descriptors interface {
+	// PayloadAsJSON converts a state or reply to JSON, or returns it unchanged.
+	PayloadAsJSON(topic string, p event.Payload, forExpressions bool) event.Payload
+	// DescriptorSet returns a topic's descriptor set, or nil.
+	DescriptorSet(topic string) *schema.Set
+}
+
 // isJSON reports whether a content type is JSON, which is the default.
 func isJSON(contentType string) bool { return contentType == "" || jsondata.IsType(contentType) }
 
 // encodePayload returns a command's payload in the encoding that the handler expects. It converts JSON to the Protobuf
 // message typ if the handler has described that message. The conversion is repeated for each handler, since builds may
 // describe the message differently; deduplication uses the caller's original payload. An error is errs.Invalid and
-// names the field.
-func (b *binding) encodePayload(call *Call, typ string) (*event.Payload, error) {
+// names the field. For a handler that declares no commands, a qualified command name selects a registered message.
+func (b *binding) encodePayload(call *Call, typ string, registered Descriptors) (*event.Payload, error) {
+	if b.conf.Commands == nil && b.conf.Schema == nil && strings.Contains(call.Command, ".") {
+		typ = call.Command
+	}
 	if typ == "" || !isJSON(call.Payload.ContentType) {
 		return &call.Payload, nil
 	}
 	data, ok, err := b.conf.Schema.Encode(typ, call.Payload.Data)
+	if !ok && registered != nil {
+		data, ok, err = registered.DescriptorSet(call.Kind).Encode(typ, call.Payload.Data)
+	}
 	if !ok {
 		return &call.Payload, nil
 	}
@@ -42,7 +57,7 @@ type stateVersion struct {
 }
 
 // ConvertToJSON converts the reply and the state in a call's outcome to JSON, if they are Protobuf messages for which
-// a handler has sent descriptors. It prefers those of the handler that served the call, because another build may lack
+// there are descriptors. It prefers those of the handler that served the call, because another build may lack
 // some fields. It leaves other payloads unchanged.
 func (d *Dispatcher) ConvertToJSON(call *Call) {
 	conf, ok := d.configs.Load(call.Kind)
@@ -56,15 +71,28 @@ func (d *Dispatcher) ConvertToJSON(call *Call) {
 		if reply.Type == "" {
 			reply.Type = kind.Commands[call.Command].ReplyType
 		}
-		reply = payloadAsJSON(kind.Schema, reply)
+		reply = payloadAsJSON(kind.Schema, reply, false)
+		reply = d.RegisteredAsJSON(call.Kind, reply, false)
 		o.Reply = &reply
 	}
 	if o.State != nil {
 		if writer, ok := d.writers.Load(stateVersion{call.Kind, o.State.Version}); ok && kind.Version != o.State.Version {
 			kind = writer.(*KindConfig)
 		}
-		o.State = &event.State{Version: o.State.Version, Payload: payloadAsJSON(kind.Schema, o.State.Payload)}
+		state := payloadAsJSON(kind.Schema, o.State.Payload, call.ForExpressions)
+		if !call.ForExpressions {
+			state = d.RegisteredAsJSON(call.Kind, state, false)
+		}
+		o.State = &event.State{Version: o.State.Version, Payload: state}
 	}
+}
+
+// RegisteredAsJSON converts a Protobuf payload with the descriptors that are registered for a kind, if possible.
+func (d *Dispatcher) RegisteredAsJSON(kind string, p event.Payload, forExpressions bool) event.Payload {
+	if d.cfg.Descriptors == nil || isJSON(p.ContentType) {
+		return p
+	}
+	return d.cfg.Descriptors.PayloadAsJSON(kind, p, forExpressions)
 }
 
 // AllowsRecreate reports whether the newest handler of a kind allows deleted entities to be recreated (the new_life
@@ -92,30 +120,38 @@ func (d *Dispatcher) DescribedEvents(kind string) (all []*gestav1.DescribedEvent
 	return all
 }
 
-// StateAsJSON returns a state as JSON. It returns false unless the state is JSON or a Protobuf message that a handler
-// on this node has described: one that writes its version or, if no node has such a handler, the newest.
-func (d *Dispatcher) StateAsJSON(kind string, s *event.State) (*event.State, bool) {
+// StateAsJSON returns a state as JSON, or false if this node cannot convert it. It uses the descriptors of a handler that
+// writes its version or, if no node has such a handler, of the newest. The registered descriptors come last.
+func (d *Dispatcher) StateAsJSON(kind string, s *event.State, forExpressions bool) (*event.State, bool) {
 	if isJSON(s.ContentType) {
 		return s, true
 	}
 	k, ok := d.writers.Load(stateVersion{kind, s.Version})
-	if !ok && !slices.Contains(d.Deployment(kind).StateVersions, s.Version) {
-		k, ok = d.configs.Load(kind)
-	}
-	if !ok {
+	if !ok && slices.Contains(d.Deployment(kind).StateVersions, s.Version) {
 		return nil, false
 	}
-	as := &event.State{Version: s.Version, Payload: payloadAsJSON(k.(*KindConfig).Schema, s.Payload)}
-	return as, isJSON(as.ContentType)
+	if !ok {
+		k, ok = d.configs.Load(kind)
+	}
+	p := s.Payload
+	if ok {
+		p = payloadAsJSON(k.(*KindConfig).Schema, p, forExpressions)
+	}
+	p = d.RegisteredAsJSON(kind, p, forExpressions)
+	return &event.State{Version: s.Version, Payload: p}, isJSON(p.ContentType)
 }
 
 // payloadAsJSON converts a Protobuf payload to JSON with the descriptors in s. It returns p unchanged if p is already
 // JSON or cannot be decoded.
-func payloadAsJSON(s *schema.Set, p event.Payload) event.Payload {
+func payloadAsJSON(s *schema.Set, p event.Payload, forExpressions bool) event.Payload {
 	if isJSON(p.ContentType) {
 		return p
 	}
-	text, ok := s.Decode(p.Type, p.Data)
+	decode := s.Decode
+	if forExpressions {
+		decode = s.DecodeForExpressions
+	}
+	text, ok := decode(p.Type, p.Data)
 	if !ok {
 		return p
 	}

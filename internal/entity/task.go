@@ -113,7 +113,7 @@ func (x *executor) fillTask(e *entity, b *binding, t *Task, active *activeTask) 
 		}
 		commandType, _ := b.conf.command(cmd.call.Command)
 		e.queue.pop()
-		payload, err := b.encodePayload(cmd.call, commandType.Type)
+		payload, err := b.encodePayload(cmd.call, commandType.Type, x.cfg.Descriptors)
 		if precheckErr := e.precheck(b, cmd); precheckErr != nil {
 			err = precheckErr
 		}

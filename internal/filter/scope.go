@@ -83,7 +83,7 @@ func (s *Scope) SetData(doc []byte) {
 
 // errOpaque prevents an unreadable state from being mistaken for a missing one, which would mean a deletion.
 var errOpaque = errs.New(errs.Invalid, "expressions cannot read the entity state because it is not JSON; "+
-	"make the handler write JSON, or provide the Protobuf schema in its hello message (field descriptors) when it attaches")
+	"for Protobuf, register its descriptors with `gesta schemas register`, or send them in the handler's hello message")
 
 // Reset drops all references to the event.
 func (s *Scope) Reset() { *s = Scope{} }

@@ -46,6 +46,8 @@ type EntityOptions struct {
 	Migrations      func() entity.Migrations
 	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)
 	PendingFields   entity.FieldSearch
+	// Descriptors is entity.Config.Descriptors.
+	Descriptors entity.Descriptors
 	// Refold is entity.Config.Refold.
 	Refold bool
 
@@ -238,13 +240,13 @@ func (es *entityService) DescribedEvents(topic string) []*gestav1.DescribedEvent
 	return es.dispatcher.DescribedEvents(topic)
 }
 
-// StateAsJSON returns a state as JSON. It succeeds if the state is already JSON, or is a Protobuf message that a
-// handler on this node has described.
-func (es *entityService) StateAsJSON(kind string, s *event.State) (*event.State, bool) {
+// StateAsJSON returns a state as JSON. It succeeds if the state is already JSON, or is a Protobuf message for
+// which this node has descriptors.
+func (es *entityService) StateAsJSON(kind string, s *event.State, forExpressions bool) (*event.State, bool) {
 	if es.dispatcher == nil {
 		return nil, false
 	}
-	return es.dispatcher.StateAsJSON(kind, s)
+	return es.dispatcher.StateAsJSON(kind, s, forExpressions)
 }
 
 // checkKind validates the name of an entity kind.

@@ -84,6 +84,7 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	c := entity.Config{
 		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
 		PendingCommands: o.PendingCommands, PendingFields: o.PendingFields, SampleEvents: log.sampleEvents, Refold: o.Refold,
+		Descriptors: o.Descriptors,
 	}
 	if er.clustered() {
 		c.ServedRemotely, c.Redispatch = er.servedRemotely, er.redispatch
@@ -306,7 +307,9 @@ func (er *entityRouter) remoteState(
 	if query.Revision > 0 {
 		q.Moment = &gestav1.StateRequest_Revision{Revision: query.Revision}
 	}
-	err := attachStateOptions(q, &peerv1.StateOptions{Unreadable: unreadable.Encode(), Unverified: query.Unverified})
+	err := attachStateOptions(q, &peerv1.StateOptions{
+		Unreadable: unreadable.Encode(), Unverified: query.Unverified, ForExpressions: query.ForExpressions,
+	})
 	if err != nil {
 		return entity.Outcome{}, err
 	}

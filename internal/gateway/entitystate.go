@@ -19,6 +19,8 @@ type StateQuery struct {
 	At        event.Point
 	// JSON, FromEvents and Background correspond to AsJSON, FromEvents and Background of entity.Call.
 	JSON, FromEvents, Background bool
+	// ForExpressions makes JSON yield the form that expressions read, in which 64-bit integers are numbers.
+	ForExpressions bool
 	// Unverified is entity.Call.Unverified.
 	Unverified bool
 	// StateVersion, if not nil, is the preferred version of the state.
@@ -32,7 +34,7 @@ type StateQuery struct {
 func (q *StateQuery) call() *entity.Call {
 	return &entity.Call{
 		Request:    entity.Request{Kind: q.Kind, Key: q.Key, AsJSON: q.JSON, StateVersion: q.StateVersion, Strict: q.Exact},
-		FromEvents: q.FromEvents, Background: q.Background, Unverified: q.Unverified,
+		FromEvents: q.FromEvents, Background: q.Background, Unverified: q.Unverified, ForExpressions: q.ForExpressions,
 	}
 }
 
@@ -80,7 +82,12 @@ func (es *entityService) State(ctx context.Context, caller Caller, q *StateQuery
 			return o, err
 		}
 	}
-	return es.router.fold(ctx, &at)
+	o, err = es.router.fold(ctx, &at)
+	if o.State != nil && q.JSON {
+		converted := es.dispatcher.RegisteredAsJSON(q.Kind, o.State.Payload, q.ForExpressions)
+		o.State = &event.State{Version: o.State.Version, Payload: converted}
+	}
+	return o, err
 }
 
 // revisionAt returns the revision of an entity's last event at or before a point.

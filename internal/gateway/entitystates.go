@@ -162,7 +162,7 @@ func (es *entityService) stateAfter(ctx, foldCtx context.Context, q *StatesQuery
 	if err != nil || l.Snapshot == nil {
 		return RevisionState{Revision: revision, Origin: OriginUnavailable, Reason: reason}, err
 	}
-	if converted, ok := es.dispatcher.StateAsJSON(q.Kind, l.Snapshot); ok {
+	if converted, ok := es.dispatcher.StateAsJSON(q.Kind, l.Snapshot, false); ok {
 		l.Snapshot = converted
 	}
 	return RevisionState{Revision: revision, Origin: OriginSnapshot, State: l.Snapshot}, nil

@@ -77,6 +77,7 @@ func applyStateOptions(q *gestav1.StateRequest, c *entity.Call) error {
 		return errs.New(errs.Invalid, "cannot decode forwarded state query: %w", err)
 	}
 	c.Unverified = options.GetUnverified()
+	c.ForExpressions = options.GetForExpressions()
 	return nil
 }
 

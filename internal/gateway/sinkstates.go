@@ -17,6 +17,8 @@ type SinkStates struct {
 	Load func(context.Context, event.LoadSpec) (event.LoadResult, error)
 	// Background makes the computation of states yield to commands.
 	Background bool
+	// ForExpressions is StateQuery.ForExpressions.
+	ForExpressions bool
 	// Refold is entity.Config.Refold.
 	Refold bool
 }
@@ -36,7 +38,7 @@ func (st SinkStates) After(
 	fits := snapshot != nil && (version == nil || snapshot.Version == *version)
 	refolds := st.Refold && version != nil && slices.Contains(attached, *version)
 	if fits && !refolds {
-		if s, ok := st.Gateway.StateAsJSON(kind, snapshot); ok {
+		if s, ok := st.Gateway.StateAsJSON(kind, snapshot, st.ForExpressions); ok {
 			return s, nil
 		}
 	}
@@ -73,7 +75,7 @@ func (st SinkStates) contradictsSnapshot(ctx context.Context, q StateQuery, fold
 	if loaded.Snapshot.Type != folded.Type || loaded.Snapshot.Version != folded.Version {
 		return false, nil
 	}
-	stored, isJSON := st.Gateway.StateAsJSON(q.Kind, loaded.Snapshot)
+	stored, isJSON := st.Gateway.StateAsJSON(q.Kind, loaded.Snapshot, st.ForExpressions)
 	if !isJSON { // only another node has the descriptors, or none
 		stored = loaded.Snapshot
 	}
@@ -91,6 +93,7 @@ func (st SinkStates) contradictsSnapshot(ctx context.Context, q StateQuery, fold
 func (st SinkStates) compute(ctx context.Context, q StateQuery) (*event.State, error) {
 	q.Exact = q.StateVersion != nil
 	q.Background = st.Background
+	q.ForExpressions = st.ForExpressions
 	o, err := st.Gateway.State(ctx, st.Caller, &q)
 	if o.State != nil && q.checkVersion(o.State) != nil {
 		return o.State, nil // see After

@@ -290,7 +290,7 @@ func (n *Node) openGateway(o *options) {
 			EnableTransactions: func(ctx context.Context) error {
 				return group.RequireFeatureLevel(ctx, meta.FeatureViews, "a transaction")
 			},
-			ClockShift: n.timerControl.CommandShift(),
+			ClockShift: n.timerControl.CommandShift(), Descriptors: n.engine.schemas,
 		},
 	})
 	n.health.Register(n.rollbackProblems)
@@ -298,6 +298,7 @@ func (n *Node) openGateway(o *options) {
 	n.health.Register(n.staleStateProblems)
 	n.states.SinkStates = gateway.SinkStates{
 		Gateway: n.gateway, Caller: subscriptionCaller, Load: n.engine.router.Load, Refold: n.config.Refold,
+		ForExpressions: true,
 	}
 	if n.config.Refold {
 		n.log.Warn("ignoring snapshots, and rebuilding views whenever a handler attaches; use --refold only for development")

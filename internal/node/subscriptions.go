@@ -62,6 +62,8 @@ func (n *Node) startSubscriptions(o *options) {
 	language := sync.OnceValue(filter.New)
 	actions, openEntitySink := n.entitySinks()
 	n.outbox = actions
+	outputStates := n.states
+	outputStates.ForExpressions = false
 	n.subscriptions = runner.NewSubscriptions(runner.Options{
 		Health: n.health, NodeState: n.nodeState, IsLocalNode: n.engine.host.OwnsFiles, IsLeader: n.engine.shards.leads, Secrets: o.secrets, Migrations: o.migrations,
 		Resources: n.engine.host.Meta().Resources, Topics: n.engine.host.Meta().SubscribedTopics, Factories: o.sinks, ShardState: n.engine.shards.load, Logger: n.log.With("part", "delivery"),
@@ -69,6 +71,7 @@ func (n *Node) startSubscriptions(o *options) {
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, SchemaView: func() event.SchemaView { return n.engine.schemas.View() },
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.WaitApplied(ctx) },
+		OutputStates:     outputStates,
 		States:           n.states, Commands: openEntitySink, Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) },
 	})
 	n.health.Register(n.subscriptions.HealthCheck())

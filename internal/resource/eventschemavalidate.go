@@ -129,9 +129,9 @@ func (d *Declaration) WithBody(body any) (*Declaration, error) {
 	if full.Body, err = Parse(d.Kind, spec); err != nil {
 		return nil, err
 	}
-	if len(spec) > MaxBytes {
+	if limit := maxBytesOf(d.Kind); len(spec) > limit {
 		return nil, Problems{d.Problem("",
-			"has %d bytes including referenced files; it can have at most %d, which is a fixed limit", len(spec), MaxBytes)}.Err()
+			"has %d bytes including referenced files; it can have at most %d, which is a fixed limit", len(spec), limit)}.Err()
 	}
 	return &full, nil
 }

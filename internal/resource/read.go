@@ -226,8 +226,8 @@ func (r *reader) accept(d *Declaration) {
 	if err := CheckName(d.Kind, d.Name); err != nil {
 		report("name", "%s", strings.TrimPrefix(err.Error(), "topic "))
 	}
-	if len(d.Spec) > MaxBytes {
-		report("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), MaxBytes)
+	if limit := maxBytesOf(d.Kind); len(d.Spec) > limit {
+		report("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), limit)
 	}
 	if d.PreviousName == d.Name {
 		report("was", "is the same as name; specify the previous name of the %s, or omit it", d.Kind)
@@ -270,6 +270,7 @@ type kind struct {
 var kinds = []kind{
 	{KindTopic, reflect.TypeFor[Topic]()}, {KindSubscription, reflect.TypeFor[Subscription]()}, {KindSource, reflect.TypeFor[Source]()},
 	{KindAccess, reflect.TypeFor[Access]()}, {KindIssuer, reflect.TypeFor[Issuer]()}, {KindSchema, reflect.TypeFor[EventSchema]()},
+	{KindDescriptors, reflect.TypeFor[Descriptors]()},
 	{KindBackup, reflect.TypeFor[Backup]()}, {KindView, reflect.TypeFor[View]()},
 }
 
@@ -281,6 +282,7 @@ const (
 	KindAccess       = "access"
 	KindIssuer       = "issuer"
 	KindSchema       = "schema"
+	KindDescriptors  = "descriptors"
 	KindBackup       = "backup"
 	KindView         = "view"
 )

@@ -61,6 +61,8 @@ type: OrderPlaced
 versions:
   0:
     json: {type: object, required: [total]}`,
+	"descriptors": `name: orders
+descriptors: "@shop.binpb"`,
 	"access": `name: billing
 subjects: ["token:billing"]
 actions: [read, append]

@@ -15,11 +15,24 @@ import (
 // as numbers instead. An Any of an unknown type is written as {"@type": URL, "@value": BASE64}. Unlike Set.Decode, JSON
 // does not recover from a panic, which must reach the expression that reads the data.
 func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
-	decoded, ok := m.set.unmarshal(m.name, data)
+	return m.set.json(m.name, data, numbers)
+}
+
+// DecodeForExpressions is like Decode, but yields what Message.JSON does with numbers.
+func (s *Set) DecodeForExpressions(name string, data []byte) (text []byte, ok bool) {
+	err := errs.Guard(func() error {
+		text, ok = s.json(name, data, true)
+		return nil
+	})
+	return text, ok && err == nil
+}
+
+func (s *Set) json(name string, data []byte, numbers bool) (text []byte, ok bool) {
+	decoded, ok := s.unmarshal(name, data)
 	if !ok {
 		return nil, false
 	}
-	types := anyTypes{m.set.types}
+	types := anyTypes{s.types}
 	if text, ok = marshalJSON(decoded, types); !ok && types.wrapUnknown(decoded) {
 		text, ok = marshalJSON(decoded, opaqueTypes{types})
 	}
@@ -35,7 +48,7 @@ func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
 	var out bytes.Buffer
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
-	if e.Encode(types.withNumbers(m.descriptor, v)) != nil {
+	if e.Encode(types.withNumbers(decoded.Descriptor(), v)) != nil {
 		return nil, false
 	}
 	return bytes.TrimSpace(out.Bytes()), true

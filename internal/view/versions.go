@@ -21,7 +21,8 @@ type stateOrigins struct {
 	Versions []uint32 `json:"state_versions,omitempty"`
 	// OldestState is the lowest of them. Release 32ad92ea stores and reads only this field.
 	OldestState *uint32 `json:"oldest_state"`
-	// Inferred is set if that release has written rows, so that Versions may be incomplete.
+	// Inferred is set if that release has written rows or may have supplied states. Versions may then be incomplete, and
+	// the 64-bit integers of Protobuf states may be text.
 	Inferred bool `json:"inferred,omitempty"`
 	// Misdeclared is Deployment.Profiles from when a handler first returned a version that it does not declare, or 0.
 	// Versions has the declared one, because another build with the same handlers would get the same states.
@@ -48,6 +49,7 @@ func (o *stateOrigins) merge(more *stateOrigins) {
 	for _, version := range more.Versions {
 		o.addVersion(version)
 	}
+	o.Inferred = o.Inferred || more.Inferred
 	o.Misdeclared = cmp.Or(o.Misdeclared, more.Misdeclared)
 	o.StaleSnapshots = o.StaleSnapshots || more.StaleSnapshots
 	o.LackedHandler = o.LackedHandler || more.LackedHandler
@@ -108,12 +110,14 @@ type stateSource struct {
 	pinned     bool
 	hasHandler bool // a handler writes the version
 	fromEvents bool
+	legacy     bool // see entity.Deployment.HasLegacyNodes
 }
 
 func (s *Store) stateSourceOf(t *table) stateSource {
 	d := s.deploymentOf(&t.def)
 	attached := d.StateVersions
 	source := stateSource{version: preferredVersion(t, attached), profiles: d.Profiles, pinned: t.def.Spec.StateVersion != nil}
+	source.legacy = d.HasLegacyNodes
 	if source.pinned || t.def.Successor {
 		version := t.version()
 		source.version = &version
@@ -138,6 +142,7 @@ func (s stateSource) record(version uint32, origins *stateOrigins) error {
 		version = *s.version
 	}
 	origins.addVersion(version)
+	origins.Inferred = s.legacy
 	return nil
 }
 
@@ -196,7 +201,7 @@ func (s *Store) selectTables(want *definition) (chosen selection) {
 // fits reports whether the table has the rows of a state version. Any table fits nil.
 func (t *table) fits(version *uint32, d entity.Deployment) bool {
 	p := &t.progress
-	isProvisional := p.LackedHandler || p.Inferred || (p.Misdeclared != 0 && p.Misdeclared != d.Profiles)
+	isProvisional := p.LackedHandler || (p.Inferred && !d.HasLegacyNodes) || (p.Misdeclared != 0 && p.Misdeclared != d.Profiles)
 	switch {
 	case version == nil:
 		return true

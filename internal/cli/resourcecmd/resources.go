@@ -106,6 +106,11 @@ func (c *ApplyCmd) Run(a *command.App) error {
 	if err != nil {
 		return err
 	}
+	return c.apply(a, texts)
+}
+
+// apply applies resources with the files that they reference, and prints the effects.
+func (c *ApplyCmd) apply(a *command.App, texts []client.Declarations) error {
 	attached, err := collectAttachments(texts)
 	if err != nil {
 		return err

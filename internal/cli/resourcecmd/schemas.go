@@ -14,6 +14,7 @@ type SchemasCmd struct {
 	Describe schemasDescribeCmd `cmd:"" name:"describe" help:"Show a schema's violations by field."`
 	Check    schemasCheckCmd    `cmd:"" name:"check" help:"Validate stored events against their schema."`
 	Draft    schemasDraftCmd    `cmd:"" name:"draft" help:"Generate schemas from the events in a topic."`
+	Register schemasRegisterCmd `cmd:"" name:"register" help:"Register the Protobuf descriptors of a topic's events and states."`
 }
 
 type schemasListCmd struct {

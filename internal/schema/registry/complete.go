@@ -18,15 +18,18 @@ import (
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
-// Complete inlines the files that a schema resource references and checks that it compiles. sent holds the uploaded
+// Complete inlines the files that a schema or descriptor set references and checks that it compiles. sent holds the uploaded
 // files by name. Resources of other kinds are returned unchanged.
 func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]byte) (*resource.Declaration,
 	resource.Problems) {
+	c := completion{ctx: ctx, decl: d, dir: path.Dir(strings.ReplaceAll(d.File(), `\`, "/")), uploaded: sent}
+	if set, is := d.Body.(*resource.Descriptors); is {
+		return c.completeDescriptors(set)
+	}
 	spec, is := d.Body.(*resource.EventSchema)
 	if !is {
 		return d, nil
 	}
-	c := completion{ctx: ctx, decl: d, dir: path.Dir(strings.ReplaceAll(d.File(), `\`, "/")), uploaded: sent}
 	full := *spec
 	full.Versions = maps.Clone(spec.Versions)
 	size := 0
@@ -155,15 +158,23 @@ func canonical(text []byte) (resource.Document, error) {
 const inline = "declaration.proto"
 
 func (c *completion) proto(field string, v *resource.SchemaVersion) {
-	name, inFile := strings.CutPrefix(v.Proto, "@")
+	if set, ok := c.compileProto(field, v.Proto); ok {
+		v.Proto = ""
+		c.storeDescriptors(field, set, v)
+	}
+}
+
+// compileProto returns the descriptor set for the value of a field proto, or records a problem.
+func (c *completion) compileProto(field, value string) (set []byte, ok bool) {
+	name, inFile := strings.CutPrefix(value, "@")
 	if !inFile {
 		name = inline
 	} else if _, ok := c.file(field, name); !ok {
-		return
+		return nil, false
 	}
 	read := func(file string) ([]byte, bool) {
 		if !inFile && file == path.Join(c.dir, inline) {
-			return []byte(v.Proto), true
+			return []byte(value), true
 		}
 		text, ok := c.uploaded[file]
 		return text, ok
@@ -175,24 +186,26 @@ func (c *completion) proto(field string, v *resource.SchemaVersion) {
 	set, err := schema.Compile(c.ctx, path.Clean(name), files)
 	if err != nil {
 		c.addProblem(field, "%s", err)
-		return
 	}
-	v.Proto = ""
-	c.storeDescriptors(field, set, v)
+	return set, err == nil
 }
 
 func (c *completion) descriptors(field string, v *resource.SchemaVersion) {
-	set, err := base64.StdEncoding.DecodeString(v.Descriptors)
-	if name, inFile := strings.CutPrefix(v.Descriptors, "@"); inFile {
-		var ok bool
-		if set, ok = c.file(field, name); !ok {
-			return
-		}
-	} else if err != nil {
-		c.addProblem(field, "is not valid base64; use @ followed by the file name")
-		return
+	if set, ok := c.readDescriptors(field, v.Descriptors); ok {
+		c.storeDescriptors(field, set, v)
 	}
-	c.storeDescriptors(field, set, v)
+}
+
+// readDescriptors returns the descriptor set for the value of a field descriptors, or records a problem.
+func (c *completion) readDescriptors(field, value string) (set []byte, ok bool) {
+	if name, inFile := strings.CutPrefix(value, "@"); inFile {
+		return c.file(field, name)
+	}
+	set, err := base64.StdEncoding.DecodeString(value)
+	if err != nil {
+		c.addProblem(field, "is not valid base64; use @ followed by the file name")
+	}
+	return set, err == nil
 }
 
 // storeDescriptors stores in v only the descriptors that its message needs.
@@ -210,14 +223,17 @@ func (c *completion) storeDescriptors(field string, description []byte, v *resou
 	v.Descriptors = base64.StdEncoding.EncodeToString(only)
 }
 
-// Files returns the files that a schema resource references, relative to the resource's own file.
+// Files returns the files that a schema or descriptor set references, relative to the resource's own file.
 func Files(d *resource.Declaration) (documents, protos, others []string) {
-	spec, is := d.Body.(*resource.EventSchema)
-	if !is {
-		return nil, nil, nil
+	var versions map[string]resource.SchemaVersion
+	switch spec := d.Body.(type) {
+	case *resource.EventSchema:
+		versions = spec.Versions
+	case *resource.Descriptors:
+		versions = map[string]resource.SchemaVersion{"": {Proto: spec.Proto, Descriptors: spec.Descriptors}}
 	}
-	for _, name := range slices.Sorted(maps.Keys(spec.Versions)) {
-		v := spec.Versions[name]
+	for _, name := range slices.Sorted(maps.Keys(versions)) {
+		v := versions[name]
 		if file, is := v.JSON.File(); is {
 			documents = append(documents, file)
 		}

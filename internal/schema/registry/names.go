@@ -99,9 +99,9 @@ func (r SchemaView) ResourceVersion() uint64 { return r.snapshot.change }
 // Fingerprint returns a fingerprint of the schemas that transform the events of the selected topics on read. It is 0 if
 // the events are read as stored.
 func (r SchemaView) Fingerprint(topics func(topic string) bool) (mark uint64) {
-	for c := range r.snapshot.transforming(topics) {
+	for id, changed := range r.snapshot.transforming(topics) {
 		h := fnv.New64a()
-		_, _ = h.Write(strconv.AppendUint([]byte(c.id+" "), c.change, 10))
+		_, _ = h.Write(strconv.AppendUint([]byte(id+" "), changed, 10))
 		mark += h.Sum64() // addition makes the order irrelevant
 	}
 	return mark
@@ -110,8 +110,8 @@ func (r SchemaView) Fingerprint(topics func(topic string) bool) (mark uint64) {
 // ChangedSince reports whether a schema that transforms the events of the selected topics has changed after the given
 // resource version.
 func (r SchemaView) ChangedSince(topics func(topic string) bool, change uint64) bool {
-	for c := range r.snapshot.transforming(topics) {
-		if c.change > change {
+	for _, changed := range r.snapshot.transforming(topics) {
+		if changed > change {
 			return true
 		}
 	}
@@ -121,15 +121,20 @@ func (r SchemaView) ChangedSince(topics func(topic string) bool, change uint64) 
 // Transforms reports whether the schema changes events on read, through migrations, aliases or Protobuf conversion.
 func (c *Schema) Transforms() bool { return len(c.steps)+len(c.Spec.Aliases) > 0 || c.hasMessages() }
 
-// transforming iterates over the schemas that change the events of the selected topics on read.
-func (e *snapshot) transforming(topics func(topic string) bool) iter.Seq[*Schema] {
-	return func(yield func(*Schema) bool) {
+// transforming yields the ID and the version of each resource that changes how the selected topics are read.
+func (e *snapshot) transforming(topics func(topic string) bool) iter.Seq2[string, uint64] {
+	return func(yield func(string, uint64) bool) {
+		for name, d := range e.described {
+			if topics(name) && !yield(d.id, d.change) {
+				return
+			}
+		}
 		for name, t := range e.topics {
 			if !topics(name) {
 				continue
 			}
 			for kind, c := range t.types {
-				if kind == c.Spec.Type && c.Transforms() && !yield(c) {
+				if kind == c.Spec.Type && c.Transforms() && !yield(c.id, c.change) {
 					return
 				}
 			}

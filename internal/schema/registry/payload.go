@@ -37,6 +37,9 @@ func (e *snapshot) payloadJSON(v *eventwire.View, numbers bool) []byte {
 	}
 	version, contentType, data := eventwire.ViewPayload(v.Event)
 	m := e.message(v.Topic, v.Type, version)
+	if d := e.described[string(v.Topic)]; m == nil && d != nil && isProtobuf(string(contentType)) {
+		m = d.message(string(v.Type))
+	}
 	if m == nil || jsondata.IsType(string(contentType)) {
 		return nil
 	}

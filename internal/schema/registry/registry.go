@@ -46,7 +46,9 @@ func New(s Store, l *slog.Logger) *Registry {
 type snapshot struct {
 	change uint64
 	topics map[string]*topic
-	// messages is set if any schema describes a Protobuf message.
+	// described has the descriptor sets by topic.
+	described map[string]*Descriptors
+	// messages is set if any schema or descriptor set describes a Protobuf message.
 	messages bool
 }
 
@@ -57,6 +59,8 @@ type topic struct {
 	migrates bool
 	// types maps each event type and alias to its schema.
 	types map[string]*Schema
+	// messages has the Protobuf messages of the schemas, by their full names.
+	messages map[string]*schema.Message
 }
 
 // Schema is a compiled schema resource with all its versions and migrations.
@@ -99,7 +103,7 @@ func (b *Registry) current() *snapshot {
 // rebuild builds a new snapshot, reusing the unchanged schemas of the previous one.
 func (b *Registry) rebuild(was *snapshot) *snapshot {
 	all, change, _ := b.store.Resources("")
-	e := &snapshot{change: change, topics: map[string]*topic{}}
+	e := &snapshot{change: change, topics: map[string]*topic{}, described: map[string]*Descriptors{}}
 	known := map[string]*Schema{}
 	for _, t := range was.topics {
 		for _, c := range t.types {
@@ -112,6 +116,11 @@ func (b *Registry) rebuild(was *snapshot) *snapshot {
 			if body, err := resource.Parse(r.Kind, r.Version().Spec); err == nil &&
 				body.(*resource.Topic).Schemas == resource.Required {
 				e.topic(r.Name).required = true
+			}
+		case resource.KindDescriptors:
+			if err := e.addDescriptors(r, was); err != nil {
+				b.logger.Error("ignoring descriptors that this version does not support; upgrade the node",
+					"topic", r.Name, "error", err)
 			}
 		case resource.KindSchema:
 			c := known[r.ID]
@@ -133,7 +142,7 @@ func (b *Registry) rebuild(was *snapshot) *snapshot {
 func (e *snapshot) topic(name string) *topic {
 	t := e.topics[name]
 	if t == nil {
-		t = &topic{types: map[string]*Schema{}}
+		t = &topic{types: map[string]*Schema{}, messages: map[string]*schema.Message{}}
 		e.topics[name] = t
 	}
 	return t
@@ -144,6 +153,7 @@ func (t *topic) add(c *Schema) {
 	for _, name := range c.Spec.Aliases {
 		t.types[name] = c
 	}
+	t.addMessages(c)
 	t.migrates = t.migrates || len(c.steps)+len(c.Spec.Aliases) > 0
 }
 

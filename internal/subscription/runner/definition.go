@@ -277,7 +277,7 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 		}
 	}
 	if s.spec.WithState {
-		pipeline.State = statesIn(m.opts.States, s.spec.StateVersion)
+		pipeline.State = statesIn(m.opts.statesFor(s.spec.To), s.spec.StateVersion)
 	}
 	if s.spec.To.ChiefOfState != nil {
 		pipeline.State = storedSnapshot

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -19,6 +20,14 @@ type States interface {
 	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32) (*event.State, error)
 	// Versions returns the state versions that the attached handlers of a kind write.
 	Versions(kind string) []uint32
+}
+
+// statesFor returns the states in the form that a sink needs.
+func (o *Options) statesFor(to *resource.To) States {
+	if to.Consumers != nil || (to.HTTP != nil && to.HTTP.Body == "") {
+		return o.OutputStates
+	}
+	return o.States
 }
 
 // statesIn returns the StateOf for a subscription's state_version.

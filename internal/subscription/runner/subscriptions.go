@@ -64,8 +64,9 @@ type Options struct {
 	SchemaView func() event.SchemaView
 	// Migrations may be nil.
 	Migrations Migrations
-	// States provides the states for subscriptions that set with_state.
-	States States
+	// States provides the states for subscriptions that set with_state, as expressions read them. OutputStates provides
+	// them as in JSON output, for sinks that pass them on. The two differ only for Protobuf.
+	States, OutputStates States
 	// Commands opens the sink that sends events as commands to entities. id is the subscription's permanent ID,
 	// and log is the value that was passed to Lead.
 	Commands func(id string, s *resource.Subscription, log Log) (subscription.Sink, error)

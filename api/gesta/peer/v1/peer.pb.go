@@ -1114,9 +1114,11 @@ type StateOptions struct {
 	// As in the message that follows a forwarded command.
 	Unreadable string `protobuf:"bytes,1004,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
 	// Build on the snapshot that commands use, without verifying it.
-	Unverified    bool `protobuf:"varint,1005,opt,name=unverified,proto3" json:"unverified,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Unverified bool `protobuf:"varint,1005,opt,name=unverified,proto3" json:"unverified,omitempty"`
+	// With as_json, convert a Protobuf state as expressions read it.
+	ForExpressions bool `protobuf:"varint,1006,opt,name=for_expressions,json=forExpressions,proto3" json:"for_expressions,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StateOptions) Reset() {
@@ -1159,6 +1161,13 @@ func (x *StateOptions) GetUnreadable() string {
 func (x *StateOptions) GetUnverified() bool {
 	if x != nil {
 		return x.Unverified
+	}
+	return false
+}
+
+func (x *StateOptions) GetForExpressions() bool {
+	if x != nil {
+		return x.ForExpressions
 	}
 	return false
 }
@@ -3091,14 +3100,15 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\x04hops\x18\xeb\a \x01(\rR\x04hops\x12\x1f\n" +
 	"\n" +
 	"unreadable\x18\xec\a \x01(\tR\n" +
-	"unreadable\"P\n" +
+	"unreadable\"z\n" +
 	"\fStateOptions\x12\x1f\n" +
 	"\n" +
 	"unreadable\x18\xec\a \x01(\tR\n" +
 	"unreadable\x12\x1f\n" +
 	"\n" +
 	"unverified\x18\xed\a \x01(\bR\n" +
-	"unverified\"T\n" +
+	"unverified\x12(\n" +
+	"\x0ffor_expressions\x18\xee\a \x01(\bR\x0eforExpressions\"T\n" +
 	"\aPayload\x12!\n" +
 	"\fcontent_type\x18\x01 \x01(\tR\vcontentType\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x12\n" +

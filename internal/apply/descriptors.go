@@ -1,0 +1,36 @@
+package apply
+
+import (
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/registry"
+)
+
+// checkDescriptorEdits rejects a descriptor set that cannot read the data of the one that it replaces.
+func checkDescriptorEdits(effects []resource.Effect, resp []*gestav1.ResourceEffect, opts applyOptions) error {
+	for i := range effects {
+		e := &effects[i]
+		if e.New.Kind != resource.KindDescriptors || e.Action != resource.Changed {
+			continue
+		}
+		resp[i].Differences = nil // two encoded sets are unreadable
+		was, err := registry.CompileDescriptors(e.Old)
+		if err != nil {
+			continue // written by a newer version
+		}
+		now, err := registry.CompileDescriptors(&e.New)
+		if err != nil {
+			return err
+		}
+		switch err := was.CheckReplacement(now); {
+		case err == nil:
+		case opts.force || opts.rollback:
+			resp[i].Notes = append(resp[i].Notes, "stored data may be read differently: "+err.Error())
+		default:
+			return errs.New(errs.Invalid, "the new descriptors of topic %s cannot read all stored data: %w; "+
+				"keep the old definition, or pass --force if no event or state depends on it", e.New.Name, err).With("field", "descriptors")
+		}
+	}
+	return nil
+}
