@@ -50,10 +50,10 @@ func TestRegisteredDescriptors(t *testing.T) {
 		f.payInProtobuf("c", "other.Paid", 9)
 		f.apply(descriptors("bank", "package bank; message Account {}"))
 		f.apply("{kind: view, name: accounts, topic: bank, with_state: true, columns: {balance: state.balance, closed: state.closed}}")
-		f.want("3", "select count(_error) from accounts")
+		f.want("3,0", "select count(*), count(balance) from accounts")
 
 		f.apply(descriptors("bank", bankMessages))
-		f.node.Await("the view is rebuilt", func() bool { return format(f.query("select count(_error) from accounts").Rows) == "0" })
+		f.node.Await("the view is rebuilt", func() bool { return format(f.query("select count(balance) from accounts").Rows) == "3" })
 		f.want("0;9;9007199254740993", "select balance from accounts where not closed order by balance")
 		const payments = "select data from events where topic = 'bank'"
 		f.want(`{"cents":0};{"cents":9007199254740993};<nil>`, payments)
