@@ -13,7 +13,7 @@ type SchemaCheck struct {
 	Version uint64
 	// Err is the reason why the commit is rejected, or nil if it is valid.
 	Err error
-	// Done, if not nil, is called with the result of the commit.
+	// Done, if not nil, is called with the result of the commit before its caller is. It may replace the error.
 	Done func(*Call)
 }
 

@@ -4,8 +4,8 @@ import "github.com/gesta-db/gesta/api/eventwire"
 
 // Cursors is the system topic in which a shard stores the checkpoints of the subscriptions that read it. System topics
 // start with @, which is invalid in user topics. Each shard has its own; they are not declared and always count as in
-// use. Except for Inbox, Outbox and Timers, only workers on the shard's leader write to them. A read of the whole shard
-// skips their events, which appear as gaps in the offsets.
+// use. Except for Inbox, Unique, Outbox and Timers, only workers on the shard's leader write to them. A read of the
+// whole shard skips their events, which appear as gaps in the offsets.
 const Cursors = "@cursors"
 
 // Tables is the system topic that holds the definitions of captured tables; see package tabledef.
@@ -22,7 +22,7 @@ const (
 func (s *Append) HoldsActions() bool { return string(s.Topic) == Outbox || string(s.Topic) == Timers }
 
 // SystemTopics lists all system topics.
-var SystemTopics = [...]string{Cursors, Decisions, InterleavedWrites, Erasures, Tables, Inbox, Outbox, Timers}
+var SystemTopics = [...]string{Cursors, Decisions, InterleavedWrites, Erasures, Tables, Inbox, Unique, Outbox, Timers}
 
 // IsSystem reports whether topic is a system topic.
 func IsSystem(topic []byte) bool { return len(topic) > 0 && topic[0] == '@' }

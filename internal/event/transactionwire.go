@@ -109,6 +109,7 @@ func (a *Append) fields(w *wire.Codec) {
 			wire.State(w, wire.Item(w, &a.EarlierStates, i), &revision)
 			w.Close()
 		}
+		ClaimsField(w, 9, &a.Claims)
 	}
 	for _, b := range events[len(a.Events):] { // only when decoding
 		id, typ, err := eventwire.ViewEvent(b)

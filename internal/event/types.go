@@ -104,6 +104,9 @@ type Append struct {
 	State *State
 	// EarlierStates is either empty or holds a snapshot after each event except the last, in order. It requires State.
 	EarlierStates []State
+	// Claims, if not nil, replaces the unique values of the stream's entity. On a guard, it records values that the entity
+	// already has, so it is accepted even if they are duplicates. A commit may consist of such guards alone.
+	Claims *Claims
 }
 
 // DecisionData is the command ID, reply and snapshot that belong to a decision's single event on a Kafka-backed topic.

@@ -37,7 +37,7 @@ const recordOverhead = 64
 // addToEntry adds an accepted task to the entry that b is building, and returns the builder for the next task. It
 // proposes the entry first if the task does not fit or must be recorded later, and starts a new entry if there is none.
 func (c *Core) addToEntry(b *builder, t *task) *builder {
-	need, notBefore := t.encodedSize(), c.notBefore(t)
+	need, notBefore := t.encodedSize()+t.claimBytes(), c.notBefore(t)
 	if b != nil && (len(b.data)+need > c.cfg.Limits.EntryBytes || b.prelude.Recorded < notBefore) {
 		c.propose(b)
 		b = nil
@@ -117,12 +117,14 @@ func (c *Core) write(b *builder, t *task) {
 			recent.add(&commit.Streams[i], t.ids[n:])
 		}
 		n += len(commit.Streams[i].Events)
-		o := c.writeStream(b, t, i, pendingHead{id: t.ids[n-1], entry: b.proposal.index}, i == len(commit.Streams)-1)
+		last := i == len(commit.Streams)-1 && t.claimEvents == 0
+		o := c.writeStream(b, t, i, pendingHead{id: t.ids[n-1], entry: b.proposal.index}, last)
 		t.call.Outcome.Streams = append(t.call.Outcome.Streams, o)
 		if commit.Transaction == nil || !commit.Streams[i].HoldsActions() {
 			t.call.Outcome.Position = c.position(o.LastOffset)
 		}
 	}
+	c.writeClaims(b, t)
 	for _, h := range t.ids {
 		c.proposed.ids.add(h)
 	}

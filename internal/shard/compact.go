@@ -226,7 +226,7 @@ func (r *entryRewriter) add(w *seglog.Records, data []byte) error {
 }
 
 // endCommit writes the remaining records of a commit. A command and its reply are dropped if any of its events is,
-// because its outcome can no longer be reproduced. Actions are not part of that outcome. A snapshot is dropped with the
+// because its outcome can no longer be reproduced. Actions and claims are not part of it. A snapshot is dropped with the
 // event at its revision. A transaction loses only its replies while any of its events remains, because a retry must not
 // execute it again for the other entities.
 func (r *entryRewriter) endCommit(index uint64) (err error) {
@@ -238,7 +238,7 @@ func (r *entryRewriter) endCommit(index uint64) (err error) {
 			if err != nil {
 				return err
 			}
-			some = !(&event.Append{Topic: v.Topic}).HoldsActions()
+			some = !(&event.Append{Topic: v.Topic}).HoldsActions() && string(v.Topic) != event.Unique
 		}
 	}
 	for i := range r.commit {

@@ -89,6 +89,20 @@
 // Both parts compare each candidate exactly, and report the first match. IDs are checked before conditions, so a retry
 // never conflicts with its own events. Removals are checked in the core, because one may be applied after the search.
 //
+// # Unique values
+//
+// A commit states all unique values of an entity ([event.Claims]), and any tombstone releases them. If they differ from
+// the recorded ones, the leader adds an event to the entity's claim stream; see package claim. It rejects the commit if
+// the entity acquires a value that another has after the commit, so entities can swap values. This check also has two
+// parts:
+//
+//   - The resolver reads the entity's newest claim event, and searches the tag index for other holders (claimsearch.go).
+//   - The core overrides those results for the streams in recentClaims, which must reach back to the resolver's offset
+//     (claims.go). It waits only if one of several holders has just released the value.
+//
+// Claim events are not part of a commit's IDs or outcome, so a retry is recognized whatever it claims. Superseded ones
+// may be removed, but the topic is never trimmed.
+//
 // # Replies that write nothing
 //
 // A conflict, a duplicate's outcome or a stream head may depend on proposed entries that can still be lost, or may come

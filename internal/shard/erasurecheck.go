@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/event/claim"
 	"github.com/gesta-db/gesta/internal/index"
 )
 
@@ -73,8 +74,8 @@ func (k *maintainer) checkErasures() (upTo uint64, err error) {
 	return c.upTo, nil
 }
 
-// segmentsToErase returns the segments whose files contain the events or actions of a completed erasure, or expired
-// events that may be copies of them.
+// segmentsToErase returns the segments whose files contain the events, claims or actions of a completed erasure, or
+// expired events that may be copies of them.
 func (s *store) segmentsToErase(e *event.Erasure) (map[uint64]bool, error) {
 	l := s.removed.load()
 	segments := map[uint64]bool{}
@@ -91,6 +92,10 @@ func (s *store) segmentsToErase(e *event.Erasure) (map[uint64]bool, error) {
 		return true
 	}
 	events := Span{Topic: []byte(e.Topic), Key: []byte(e.Key), First: e.First, End: e.End, ID: []byte(e.Event)}
+	claims := Span{Topic: uniqueTopic, Key: []byte(claim.StreamKey(events.Topic, events.Key)), First: 1, End: math.MaxUint64}
+	if err := s.eachInSpan(claims, add); err != nil {
+		return nil, err
+	}
 	if err := s.eachInSpan(events, add); err != nil || e.Event != "" {
 		return segments, err
 	}

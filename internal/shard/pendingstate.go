@@ -14,7 +14,8 @@ type pendingState struct {
 	heads      map[string]pendingHead // by streamKey
 	ids        hashSet                // hashes of event and command IDs
 	scratch    []byte                 // buffer for building keys of heads
-	recent     *recentEvents          // nil unless a condition was validated recently
+	claims     recentClaims
+	recent     *recentEvents // nil unless a condition was validated recently
 }
 
 // pendingHead is a stream's newest proposed event: its revision, its ID hash, its entry, and whether it is a tombstone.
@@ -35,6 +36,7 @@ type pendingUndo struct {
 // reset discards all pending state and continues from the given applied offset and time.
 func (p *pendingState) reset(lastOffset uint64, lastTime int64) {
 	*p = pendingState{lastOffset: lastOffset, lastTime: lastTime, heads: map[string]pendingHead{}}
+	p.claims.from = lastOffset
 }
 
 // head returns a stream's newest proposed event, or false if the stream has none in flight.
@@ -55,6 +57,7 @@ func (p *pendingState) setHead(topic, key []byte, h pendingHead) pendingUndo {
 
 // applied drops an entry's pending state, now that the index has it. lastOffset is the applied offset.
 func (p *pendingState) applied(f *proposal, lastOffset uint64) {
+	p.claims.trim(lastOffset)
 	if p.recent != nil {
 		p.recent.trim(lastOffset)
 	}
@@ -68,6 +71,7 @@ func (p *pendingState) applied(f *proposal, lastOffset uint64) {
 
 // rollback reverts the newest entry after Raft has rejected it, and continues from the offset and time before it.
 func (p *pendingState) rollback(f *proposal, lastOffset uint64, lastTime int64) {
+	p.claims.truncate(lastOffset)
 	if p.lastOffset, p.lastTime = lastOffset, lastTime; p.recent != nil {
 		p.recent.truncate(lastOffset)
 	}

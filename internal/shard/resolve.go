@@ -20,6 +20,7 @@ type resolver struct {
 	tail       *tailCache
 	tombstones *tombstoneCache
 	removed    *removalState
+	claims     claimCache
 	recentFrom *atomic.Uint64 // see Core.recentFrom
 	check      func(c *event.Commit, minSchemas uint64) (event.SchemaCheck, error)
 	aliases    func(topic []byte, types [][]byte) [][]byte
@@ -40,6 +41,9 @@ func (r *resolver) resolve(t *task) error {
 		return err
 	}
 	if err := r.searchConditions(t); err != nil {
+		return err
+	}
+	if err := r.resolveClaims(t); err != nil {
 		return err
 	}
 	t.generation = r.ix.Generation()

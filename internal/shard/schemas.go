@@ -15,7 +15,9 @@ func (r *resolver) checkSchemas(t *task) (err error) {
 	if r.check == nil || t.schemas.Version > 0 && t.schemas.Version >= t.minSchemas {
 		return nil
 	}
-	if streams := t.call.Commit.Streams; len(streams) == 0 || len(streams) == 1 && event.IsSystem(streams[0].Topic) {
+	streams := t.call.Commit.Streams
+	writesNothing := len(streams) == 0 && t.call.Commit.Transaction != nil
+	if writesNothing || (len(streams) == 1 && event.IsSystem(streams[0].Topic)) {
 		t.schemas.Version = math.MaxUint64 // system events have no schemas and never wait for them
 		return nil
 	}

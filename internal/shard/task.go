@@ -33,6 +33,13 @@ type task struct {
 	minSchemas uint64
 	// searches has an element for each of the commit's conditions.
 	searches []search
+	// claimants lists the entities whose unique values the commit sets, as found at the applied offset claimsAsOf.
+	// claimEvents is the number of those whose values change.
+	claimants   []claimant
+	claimsAsOf  uint64
+	claimEvents int
+	// claimsResolved is set while those results are usable. Unlike the other lookups, they survive a new generation.
+	claimsResolved bool
 	// unmarked lists the topics that must be marked as used before the task is accepted.
 	unmarked []string
 	// lookupErr is the error of a repeated lookup. It fails only this task.

@@ -67,6 +67,10 @@ func (s *store) planTrim(segment uint64, isOrphaned func(cursor string) bool) (r
 // durable system stream, except a cursor for which isOrphaned returns true.
 func (s *store) planTrimSegment(from, segment, firstKept uint64, topicRemovals map[string]event.TopicRemoval, isOrphaned func(cursor string) bool) (err error) {
 	failed := s.ix.EachStream(from, func(topic, key []byte, inSegment index.Head) bool {
+		if string(topic) == event.Unique {
+			err = errs.New(errs.Conflict, "cannot delete the oldest segments of the log: they record unique values")
+			return false
+		}
 		var head index.Head
 		if head, err = s.removed.load().head(s.ix, topic, key); err != nil {
 			return false

@@ -240,7 +240,7 @@ func (c *Core) replyDuplicate(t *task, o event.Outcome, same bool) {
 }
 
 // validateHeads checks a task's expected revisions, the event on which it depends, its schema validation result,
-// that none of its streams is deleted, and its conditions. A violation is queued as the reply.
+// that none of its streams is deleted, its conditions and its claims. A violation is queued as the reply.
 func (c *Core) validateHeads(t *task) verdict {
 	commit := t.call.Commit
 	unmet, changed, permanent := -1, -1, false
@@ -260,7 +260,7 @@ func (c *Core) validateHeads(t *task) verdict {
 		t.call.Err = conflict(commit.Checked(unmet), t.ends[unmet].revision, permanent)
 	case changed >= 0:
 		t.call.Err = errBaseChanged(commit.Checked(changed), t.ends[changed].revision)
-	case len(commit.Streams) == 0: // a transaction without events
+	case len(commit.Streams) == 0 && commit.Transaction != nil: // a transaction without events
 		t.call.Outcome = event.Outcome{Position: c.position(c.proposed.lastOffset), Reply: event.EncodeResults(commit.Transaction.Results)}
 	case t.schemas.Err != nil:
 		t.call.Err = t.schemas.Err
@@ -279,6 +279,10 @@ func (c *Core) validateWrite(t *task) verdict {
 		return c.reply(t, errStreamDeleted(t.call.Commit.Checked(ended), t.ends[ended].revision))
 	}
 	v := c.validateConditions(t)
+	if v == verdictAccept {
+		v = c.validateClaims(t)
+		t.claimsResolved = v != verdictResolve
+	}
 	if v == verdictAccept && c.hasUnmarkedTopics(t) {
 		return verdictResolve
 	}

@@ -48,6 +48,9 @@ func (w *simulation) check() error {
 	if err := w.checkConditions(events); err != nil {
 		return err
 	}
+	if err := w.checkClaims(events); err != nil {
+		return err
+	}
 	if err := w.linearizable(events); err != nil {
 		return err
 	}

@@ -21,7 +21,8 @@
 // outdated view. With Config.Removals, leaders remove events and each node compacts its files on its own schedule;
 // remove.go lists the invariants. With Config.Schemas, the schemas change during the run; see schemas.go. With
 // Config.Conditions, appends have conditions on types and tags; see conditions.go. With Config.Backup, the leader ships
-// its log to a faulty store, and restore plans are compared with the committed log; see backup.go.
+// its log to a faulty store, and restore plans are compared with the committed log; see backup.go. With
+// Config.Claims, entities compete for unique values; see claims.go.
 //
 // [RunMeta] simulates the meta group. Updates are sent to any node and forwarded to the leader by calls that can lose
 // responses, and lagging replicas install snapshots. [RunCopies] restores stale copies of a node's disk that the other

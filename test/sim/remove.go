@@ -24,7 +24,7 @@ import (
 
 // loggedEvent is an event that is or was in the log.
 type loggedEvent struct {
-	key              string
+	topic, key       string
 	id               string
 	offset, revision uint64
 	entry            uint64
@@ -68,7 +68,7 @@ func (w *simulation) upTo(last uint64) (r removals, err error) {
 				if err := eventwire.DecodeRecorded(walk.Payload(), &v); err != nil {
 					return r, err
 				}
-				r.events = append(r.events, loggedEvent{key: v.Key, id: v.ID, offset: v.Offset, revision: v.Revision, entry: i, recorded: v.RecordedTime})
+				r.events = append(r.events, loggedEvent{topic: v.Topic, key: v.Key, id: v.ID, offset: v.Offset, revision: v.Revision, entry: i, recorded: v.RecordedTime})
 				r.heads[v.Key] = v.Offset
 			}
 		}
@@ -325,7 +325,7 @@ func (w *simulation) checkIndex(n *node, r *removals) error {
 		}
 	}
 	for key, events := range want {
-		it := n.shard.Index().Stream([]byte(topic), []byte(key), 1, false)
+		it := n.shard.Index().Stream([]byte(events[0].topic), []byte(key), 1, false)
 		var at [32]index.Posting
 		for {
 			k, err := it.Next(at[:])

@@ -38,6 +38,11 @@ func schemasConfig(seed uint64) Config {
 func conditionsConfig(seed uint64) Config {
 	return Config{Seed: seed, Nodes: 3, Steps: *steps, Conditions: true, Removals: seed%3 == 0, Schemas: seed%3 == 1}
 }
+func claimsConfig(seed uint64) Config {
+	cfg := conditionsConfig(seed)
+	cfg.Claims = true
+	return cfg
+}
 func metaConfig(seed uint64) Config { return Config{Seed: seed, Nodes: 3, Steps: *steps} }
 
 // singleNodeConfig is shorter, because every crash rebuilds the index from a growing number of segments.
@@ -95,6 +100,17 @@ func TestConditions(t *testing.T) {
 	runAll(t, count, conditionsConfig, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.MetConditions < count || total.UnmetConditions < count || total.Duplicates == 0 || total.Sealed == 0 || total.Crashes == 0) {
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
+	}
+}
+
+// TestClaims simulates entities with unique values, in the same logs as TestConditions.
+func TestClaims(t *testing.T) {
+	var total Stats
+	count := max(3, seeds()/20)
+	runAll(t, count, claimsConfig, Run, total.add)
+	t.Logf("%d seeds: %+v", count, total)
+	if seeds() >= 250 && (total.Claims < count || total.RejectedClaims < count || total.Sealed == 0 || total.Crashes == 0) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -168,7 +184,7 @@ func TestSoak(t *testing.T) {
 	}
 	seed := from
 	for ; time.Since(began) < *soak; seed++ {
-		for _, cfg := range []Config{threeNodeConfig(seed), membershipConfig(seed), removalsConfig(seed), schemasConfig(seed), conditionsConfig(seed), singleNodeConfig(seed)} {
+		for _, cfg := range []Config{threeNodeConfig(seed), membershipConfig(seed), removalsConfig(seed), schemasConfig(seed), conditionsConfig(seed), claimsConfig(seed), singleNodeConfig(seed)} {
 			if err := run(cfg); err != nil {
 				replay(t, cfg, err, run)
 			}
@@ -247,6 +263,8 @@ func (s *Stats) add(o Stats) {
 	s.Violations += o.Violations
 	s.MetConditions += o.MetConditions
 	s.UnmetConditions += o.UnmetConditions
+	s.Claims += o.Claims
+	s.RejectedClaims += o.RejectedClaims
 }
 
 func (s *MetaStats) add(o MetaStats) {

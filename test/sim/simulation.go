@@ -30,6 +30,8 @@ type Config struct {
 	Schemas bool
 	// Conditions enables append conditions.
 	Conditions bool
+	// Claims enables unique values.
+	Claims bool
 	// Backup enables a continuous backup to a faulty store.
 	Backup bool
 	// Trace, if not nil, receives a log of every action.
@@ -47,6 +49,7 @@ type simulation struct {
 	cut               map[[2]uint64]bool // directed links that drop all messages
 	clients           []*client
 	history           []*op
+	claimCalls        []*claimCall
 	seen              map[uint64]replica.Entry // committed entries, as first applied on any node
 	leaders           map[uint64]uint64        // the leader of each term
 	desired           desiredGroup
@@ -150,6 +153,9 @@ func (w *simulation) act() error {
 	}
 	if w.cfg.Schemas && w.rng.IntN(40) == 0 {
 		return w.changeSchemas(n)
+	}
+	if w.cfg.Claims && w.rng.IntN(12) == 0 {
+		return w.changeClaims(n)
 	}
 	if w.backup != nil && !w.backup.busy && w.rng.IntN(12) == 0 {
 		return w.backup.act(n)

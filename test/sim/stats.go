@@ -19,6 +19,8 @@ type Stats struct {
 	SchemaChanges, Violations int
 	// Written commits with conditions, and appends rejected by a condition.
 	MetConditions, UnmetConditions int
+	// Written commits with unique values, and commits rejected for a duplicate.
+	Claims, RejectedClaims int
 	// Backup holds the counts of a run with Config.Backup.
 	Backup BackupStats
 }

@@ -216,6 +216,12 @@ var List = []Mutation{
 		New:  "",
 	},
 	{
+		Rule: "validate: unique values ignore the claims after the resolver's search",
+		File: "internal/shard/claims.go",
+		Old:  "	others := recent.holders[tag]\n",
+		New:  "	others := 0\n",
+	},
+	{
 		Rule: "validate: ids in memory are not consulted",
 		File: "internal/shard/validate.go",
 		Old:  "	if o, same, any := c.findDuplicate(t); any {",

@@ -114,7 +114,7 @@ func (m *Mutation) runSimulations(dir, overlay string) (string, error) {
 	}
 	began := time.Now()
 	for first := 1; time.Since(began) < *budget; first += 100 {
-		out, err := runIn(dir, *budget, binary, "-test.failfast", "-test.run=^Test(Seeds|Members|Removals|Schemas|Conditions|Meta|OneNode|Copies|Histories)$", "-seeds=100", fmt.Sprint("-seed=", first))
+		out, err := runIn(dir, *budget, binary, "-test.failfast", "-test.run=^Test(Seeds|Members|Removals|Schemas|Conditions|Claims|Meta|OneNode|Copies|Histories)$", "-seeds=100", fmt.Sprint("-seed=", first))
 		if errors.Is(err, context.DeadlineExceeded) {
 			break
 		}
