@@ -169,7 +169,7 @@ func (c *Codec) part() []byte {
 }
 
 // Open starts a nested message and reports whether it did; Close ends it. When writing, it starts one if present is
-// true. When reading, it starts one if the current field has this number.
+// true. When reading, it starts one if the current field has this number. Only Open accepts numbers above 15.
 func (c *Codec) Open(number uint32, present bool) bool {
 	if c.writing {
 		return present && c.begin(number)
@@ -196,7 +196,7 @@ func (c *Codec) Encoded(number uint32, size int, encode func(dst []byte) []byte)
 }
 
 func (c *Codec) begin(number uint32) bool {
-	c.b = append(c.b, byte(number<<3|2), 0)
+	c.b = append(binary.AppendUvarint(c.b, uint64(number<<3|2)), 0)
 	c.marks[c.depth] = mark{len(c.b), 1}
 	c.depth++
 	c.visited = false

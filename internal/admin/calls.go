@@ -106,6 +106,7 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Actions_AbandonAction_FullMethodName, permission: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/actions/{kind}/{key}/abandon"},
 	{rpc: gestav1.Actions_AbandonActions_FullMethodName, permission: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/actions/{kind}/abandon"},
 
+	{rpc: gestav1.Constraints_ListConstraints_FullMethodName, permission: authz.Observe, http: "GET /v1/constraints"},
 	{rpc: gestav1.Views_ListViews_FullMethodName, permission: authz.Observe, http: "GET /v1/views"},
 	{rpc: gestav1.Views_RebuildView_FullMethodName, permission: authz.RebuildViews, http: "POST /v1/views/{name}/rebuild"},
 

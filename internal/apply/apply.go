@@ -158,6 +158,9 @@ func (s *Server) applyOnce(
 	if err := s.checkHistories(ctx, all, effects); err != nil {
 		return nil, 0, err
 	}
+	if err := s.tryConstraints(ctx, all, effects, opts.force); err != nil {
+		return nil, 0, err
+	}
 	if err := s.noteRemovals(ctx, all, effects, resp, readers, opts.dryRun); err != nil {
 		return nil, 0, err
 	}
@@ -181,6 +184,7 @@ func (s *Server) applyOnce(
 	}
 	s.expiry.observeApplied(readers)
 	s.awaitEnforcement(ctx, all, effects, resp, change)
+	s.awaitConstraints(ctx, effects, resp)
 	if s.WaitApplied != nil && slices.ContainsFunc(effects, changesRunningWorkers) {
 		s.WaitApplied(ctx)
 	}

@@ -15,6 +15,8 @@ type Authorizer interface {
 	// AuthorizeView returns an error unless the caller may make a call that requires the given action for a view of
 	// the topic. An empty topic stands for a resource that is not a view.
 	AuthorizeView(caller admin.Caller, admitted authz.Action, topic string) error
+	// Authorize returns an error unless the caller may perform an action.
+	Authorize(caller admin.Caller, action authz.Action, topic []byte) error
 	// IsAllowed reports whether the caller may perform an action, without recording a denial.
 	IsAllowed(caller admin.Caller, action authz.Action, topic []byte) bool
 }
@@ -26,20 +28,26 @@ func (s *Server) authorize(ctx context.Context, topic string) error {
 
 // authorizeKind returns an error unless the caller may manage some resources of a kind.
 func (s *Server) authorizeKind(ctx context.Context, kind string) error {
-	if kind == resource.KindView {
+	if resource.IsManagedByTopic(kind) {
 		return nil
 	}
 	return s.authorize(ctx, "")
 }
 
+// authorizeSpec returns an error unless the caller may manage a resource with a definition. A constraint rejects
+// commands, so it also requires the permission of a handler.
+func (s *Server) authorizeSpec(ctx context.Context, kind string, spec []byte) error {
+	topic := resource.ManagedTopic(kind, spec)
+	if err := s.authorize(ctx, topic); err != nil || kind != resource.KindUnique {
+		return err
+	}
+	return s.Access.Authorize(admin.CallerOf(ctx), authz.Serve, []byte(topic))
+}
+
 // authorizeDeclared returns an error unless the caller may manage resources with these definitions.
 func (s *Server) authorizeDeclared(ctx context.Context, all []*resource.Declaration) error {
 	for _, d := range all {
-		topic := ""
-		if v, is := d.Body.(*resource.View); is {
-			topic = v.Topic
-		}
-		if err := s.authorize(ctx, topic); err != nil {
+		if err := s.authorizeSpec(ctx, d.Kind, d.Spec); err != nil {
 			return err
 		}
 	}
@@ -49,7 +57,11 @@ func (s *Server) authorizeDeclared(ctx context.Context, all []*resource.Declarat
 // authorizeStored returns an error unless the caller may manage a version of a stored resource. The error does not name
 // the view's topic, of which the caller may know nothing.
 func (s *Server) authorizeStored(ctx context.Context, r *resource.Resource, v *resource.Version) error {
-	err := s.authorize(ctx, resource.ViewTopic(r.Kind, v.Spec))
+	err := s.authorizeSpec(ctx, r.Kind, v.Spec)
+	if r.Kind == resource.KindUnique && errs.CodeOf(err) == errs.Forbidden {
+		return errs.New(errs.Forbidden, "version %d of unique constraint %s requires manage_views and serve on its topic; "+
+			"use another name, or ask an admin", v.Change, r.Name).With("constraint", r.Name)
+	}
 	if r.Kind == resource.KindView && errs.CodeOf(err) == errs.Forbidden {
 		return errs.New(errs.Forbidden, "version %d of view %s reads a topic whose views you are not permitted to manage; use another name, or ask an admin",
 			v.Change, r.Name).With("action", authz.ManageViews.String()).With("view", r.Name)
@@ -71,14 +83,14 @@ func (s *Server) authorizeReplaced(ctx context.Context, effects []resource.Effec
 
 // sees reports whether a response may mention a resource of a kind that authorizeKind has accepted.
 func (s *Server) sees(ctx context.Context, r *resource.Resource) bool {
-	return r.Kind != resource.KindView ||
-		s.Access.IsAllowed(admin.CallerOf(ctx), authz.ManageViews, []byte(resource.ViewTopic(r.Kind, r.Version().Spec)))
+	return !resource.IsManagedByTopic(r.Kind) ||
+		s.Access.IsAllowed(admin.CallerOf(ctx), authz.ManageViews, []byte(resource.ManagedTopic(r.Kind, r.Version().Spec)))
 }
 
-// deleteView deletes a view. Unless the caller may manage every view, it expects the resource version at which it has
-// checked the view's topic, because the name could meanwhile pass to a view of another.
+// deleteView deletes a view or a constraint. Unless the caller may manage every view, it expects the resource version at
+// which it has checked the topic, because the name could meanwhile pass to a resource of another.
 func (s *Server) deleteView(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
-	if s.Access.IsAllowed(admin.CallerOf(ctx), authz.ManageViews, nil) {
+	if q.GetKind() == resource.KindView && s.Access.IsAllowed(admin.CallerOf(ctx), authz.ManageViews, nil) {
 		return s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), q.Expect)
 	}
 	for try := 1; ; try++ {

@@ -26,6 +26,7 @@ var deletionNotes = map[string][]string{
 		"The ingested events remain.",
 	},
 	resource.KindSchema: {"New events are no longer validated against the schema. Stored events do not change."},
+	resource.KindUnique: {"Entities may have the same value from now on. Their events do not change."},
 	resource.KindAccess: {"The rule's subjects lose the permissions that no other rule grants them."},
 	resource.KindIssuer: {"Tokens from the issuer are no longer accepted."},
 	resource.KindBackup: {"New events are no longer backed up. The repository's contents remain."},
@@ -79,6 +80,9 @@ func (s *Server) deletionLosses(ctx context.Context, r *resource.Resource) (loss
 	switch body := body.(type) {
 	case *resource.Topic:
 		add("these readers depend on the topic", list.of(ctx, r.Name))
+		for _, name := range s.constraintsOf(r.Name) {
+			losses = append(losses, name+" is deleted with the topic")
+		}
 	case *resource.EventSchema:
 		if c, _ := registry.Compile(r.Name, body); c.Transforms() {
 			add("these readers get events as stored, without the schema's conversions", list.ofSchema(ctx, body, false))

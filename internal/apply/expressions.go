@@ -19,6 +19,8 @@ func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 		switch of := d.Body.(type) {
 		case *resource.Subscription:
 			check = func(field, text string) error { return c.check(field, text, of) }
+		case *resource.Unique:
+			check = checkConstraintExpression
 		case *resource.View:
 			check = func(field, text string) error { return c.checkView(field, text, of) }
 		case *resource.Issuer:

@@ -225,6 +225,7 @@ func (s *Server) UsersOf(topic string) (users []string) {
 			users = append(users, d.Kind+" "+d.Name)
 		}
 	}
+	users = append(users, s.constraintsOf(topic)...)
 	slices.Sort(users)
 	return slices.Compact(users)
 }

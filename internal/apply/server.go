@@ -89,6 +89,8 @@ type Options struct {
 	EstimateRemoval func(ctx context.Context, topic string, k *resource.RetentionPolicy) (Removal, error)
 	// Removed describes the events that have been removed from a topic. It may be nil.
 	Removed func(ctx context.Context, topic string) (Removed, error)
+	// ConstraintStatus returns the status of a unique constraint. It may be nil.
+	ConstraintStatus func(ctx context.Context, r *resource.Resource) *gestav1.ConstraintStatus
 	// WaitApplied waits briefly until subscriptions and sources run the current resource version. It may be nil.
 	WaitApplied func(ctx context.Context)
 	// MaintainsViews is set if this node maintains views.
@@ -239,7 +241,7 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	if err := s.cleanUpUpstream(ctx, q); err != nil {
 		return nil, err
 	}
-	if r.Kind == resource.KindView {
+	if resource.IsManagedByTopic(r.Kind) {
 		return &gestav1.DeleteResourceResponse{}, s.deleteView(ctx, q)
 	}
 	return &gestav1.DeleteResourceResponse{}, s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), q.Expect)

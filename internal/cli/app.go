@@ -71,6 +71,7 @@ type commands struct {
 	Schemas       resourcecmd.SchemasCmd       `cmd:"" name:"schemas" group:"resources" help:"Inspect the schema registry, validate stored events, and generate schemas."`
 	Sources       resourcecmd.SourcesCmd       `cmd:"" name:"sources" group:"resources" help:"Monitor and control sources: change data capture (CDC), Kafka ingestion, derived topics."`
 	Subscriptions resourcecmd.SubscriptionsCmd `cmd:"" name:"subscriptions" group:"resources" help:"Monitor and control subscriptions: projections, webhooks, consumer groups, dead letters."`
+	Unique        resourcecmd.UniqueCmd        `cmd:"" name:"unique" group:"resources" help:"Monitor unique constraints on the states of entities."`
 	Views         sqlcmd.ViewsCmd              `cmd:"" name:"views" group:"resources" help:"Monitor and rebuild views: the tables that SQL queries read."`
 
 	Access accesscmd.AccessCmd `cmd:"" name:"access" group:"access" help:"Manage access control (RBAC): enable enforcement, check permissions, block subjects."`

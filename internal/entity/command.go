@@ -33,8 +33,9 @@ type command struct {
 	duplicates []*Call  // retries with the same ID that wait for this command's outcome
 	next       *command // link in the entity's queue, task or decided list
 
-	unreadable Unreadable // those of the call, and those that loads have found since
-	placement  placement  // the latest choice of its handler
+	unreadable  Unreadable  // those of the call, and those that loads have found since
+	constraints Constraints // those of the kind when the command was sent to a handler; may be nil
+	placement   placement   // the latest choice of its handler
 
 	prevPending, nextPending *command // links in commandTable.pending
 

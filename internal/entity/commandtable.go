@@ -146,7 +146,9 @@ func (t *commandTable) endIfResolved(e *entity, cmd *command) bool {
 	case w.Err == nil:
 		t.endCommitted(e, cmd)
 	case errs.CodeOf(w.Err) != errs.Conflict, event.IsReceiptConflict(w.Err):
-		t.end(cmd, Outcome{}, mapSchemaViolation(w.Err))
+		t.end(cmd, Outcome{}, commitError(w.Err))
+	case cmd.attempts >= maxConflictRetries && event.IsConstraintsChanged(w.Err):
+		t.end(cmd, Outcome{}, errs.New(errs.Busy, "%s later", errs.As(w.Err).Message))
 	case cmd.attempts >= maxConflictRetries:
 		t.end(cmd, Outcome{}, errs.New(errs.Busy, "concurrent writes to %s/%s conflicted with the command %d times; nothing was written; retry later", e.kind.name, e.key, cmd.attempts))
 	default:

@@ -22,7 +22,8 @@ type commitBuilder struct {
 // or deletes the entity, requests its commit, unless a transaction's coordinator does. An invalid decision fails the
 // command. It returns false if it discarded a write that the handler has already applied to its session.
 func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision) bool {
-	if err := cb.checkDecision(b.conf, d, cmd.call.ReturnState); err != nil {
+	claimsValues := cmd.constraints != nil && len(d.Events) > 0 && !d.Delete
+	if err := cb.checkDecision(b.conf, d, cmd.call.ReturnState || claimsValues); err != nil {
 		cb.rejectDecision(b, e, cmd, err)
 		return len(d.Events) == 0 && !d.Delete
 	}
@@ -90,6 +91,9 @@ func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decisio
 		return badDecision(err)
 	}
 	w.append[0].Events, w.commit.Bytes = events, size
+	if err := cb.addClaims(b.conf, d, w); err != nil {
+		return badDecision(err)
+	}
 	if len(d.ActionList) > 0 {
 		if err := cb.addActions(b.conf, e, d, w); err != nil {
 			return badDecision(err)
@@ -189,7 +193,7 @@ func (cb *commitBuilder) dropInvalidState(e *entity, d *Decision) {
 	cb.faults.warn(e.kind, "entity snapshot not stored, so loading replays all events; reduce the size of the state", "key", e.key, "revision", e.snapshotAt, "error", FaultSummary(err))
 }
 
-// checkDecision validates a decision against the limits. The state is checked only if the caller requested it.
+// checkDecision validates a decision against the limits. The state is checked only if wantsState is set.
 func (cb *commitBuilder) checkDecision(conf *KindConfig, d *Decision, wantsState bool) error {
 	if len(d.ActionList) > 0 {
 		if err := conf.checkActionList(d); err != nil {

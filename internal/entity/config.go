@@ -31,6 +31,8 @@ type Config struct {
 	Migrations func() Migrations
 	// Compaction returns the compaction policy of a kind's topic. If it is nil, topics retain all events.
 	Compaction func(kind string) Compaction
+	// Constraints returns the current unique constraints of a kind, or nil if it has none. It may be nil.
+	Constraints func(kind string) Constraints
 	// PendingCommands returns the sorted names of a kind's commands for which wanted returns true, and that pending timers
 	// or actions use. It may take a long time, and may be nil.
 	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)

@@ -180,7 +180,7 @@ func (c *coordinator) committed(tx *transaction, call *event.Call) {
 	case code == errs.UnknownOutcome && len(call.Commit.Streams) == 0:
 		c.end(tx, errs.New(errs.Unavailable, "the leader of the shard did not respond; nothing was written; retry later"))
 	case call.Err != nil:
-		c.end(tx, mapSchemaViolation(call.Err))
+		c.end(tx, tx.commitError(call.Err))
 	case valid && tx.failure != nil:
 		c.end(tx, tx.failure)
 	default:

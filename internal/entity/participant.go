@@ -194,6 +194,7 @@ func (d *decisions) merge(part *event.Commit) {
 	case s.Topic == nil:
 		*s = *next
 	case len(next.Events) > 0:
+		s.Claims = next.Claims
 		earlier := slices.Clip(s.EarlierStates)
 		if s.State != nil {
 			earlier = append(earlier, *s.State)

@@ -1,5 +1,7 @@
 package entity
 
+import "github.com/gesta-db/gesta/internal/event"
+
 // invalidate discards an entity's state, because a write was not stored or another writer appended events. The entity
 // is reloaded from the log, and its unanswered commands are decided again.
 func (x *executor) invalidate(e *entity) {
@@ -45,7 +47,10 @@ func (x *executor) recoverEntity(e *entity) {
 		x.entities.dropSession(e)
 	}
 	var redo commandQueue
+	followsViolation := false
 	for cmd := e.decided.pop(); cmd != nil; cmd = e.decided.pop() {
+		cmd.redo = cmd.redo || followsViolation // the queue advances, so the attempt does not count
+		followsViolation = followsViolation || (cmd.write != nil && event.IsNotUnique(cmd.write.call.Err))
 		if !x.commands.endIfResolved(e, cmd) {
 			cmd.resetDecision()
 			redo.push(cmd)

@@ -147,6 +147,10 @@ func (x *executor) handlerCommand(cmd *command, b *binding, payload *event.Paylo
 			cmd.id = x.cfg.IDPrefix + "-" + strconv.FormatUint(x.newID(), 36)
 		}
 	}
-	return &Command{ID: cmd.id, Name: call.Command, Payload: payload, Metadata: call.Metadata, ReturnState: call.ReturnState || b.stateless, Received: call.presentedTime().UnixNano(),
+	if x.cfg.Constraints != nil {
+		cmd.constraints = x.cfg.Constraints(call.Kind)
+	}
+	wantsState := call.ReturnState || b.stateless || cmd.constraints != nil
+	return &Command{ID: cmd.id, Name: call.Command, Payload: payload, Metadata: call.Metadata, ReturnState: wantsState, Received: call.presentedTime().UnixNano(),
 		Deadline: call.deadlineNanos(), Aside: call.RequestContext}
 }

@@ -63,6 +63,7 @@ type Language struct {
 	// three appear in error messages.
 	names, member, example string
 	isForRules             bool
+	isForConstraints       bool
 }
 
 // New returns the language for event filters.

@@ -236,6 +236,11 @@ func (l *Language) node(whole *cel.Ast, e ast.Expr) (node, error) {
 		}
 	}
 	general, err := l.computed(whole.NativeRep(), e)
+	if err == nil && l.isForConstraints {
+		if normalize := normalizationOf(e); normalize != nil {
+			return direct{normalize, general}, nil
+		}
+	}
 	if err != nil || !l.isForRules {
 		return general, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
 )
@@ -59,6 +60,8 @@ type appender struct {
 	converter  PayloadConverter        // may be nil
 	tracer     Tracer                  // may be nil
 	isReserved func(topic []byte) bool // see Options.IsReserved; may be nil
+	// constraintsOf is EntityOptions.Constraints.
+	constraintsOf func(kind string) entity.Constraints
 	// canRecreate reports whether deleted entities of a kind may be recreated.
 	canRecreate func(kind string) bool
 	// enableImport holds Options.EnableHistoryImport. It becomes nil permanently once the cluster accepts imported
@@ -191,7 +194,7 @@ func (a *appender) check(caller Caller, commit *event.Commit) error {
 		if err := a.auth.Authorize(caller, authz.Append, topic); err != nil {
 			return err
 		}
-		if a.isReserved != nil && a.isReserved(topic) {
+		if a.isReserved != nil && a.isReserved(topic) && !a.releasesClaims(commit) {
 			return errs.New(errs.Forbidden, "cannot append to topic %s: it is configured with \"writers: handler\", so only its entity handler can write events; send a command instead (gesta send)", topic).
 				With("topic", string(topic))
 		}

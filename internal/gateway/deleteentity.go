@@ -109,6 +109,13 @@ func (es *entityService) deleteOnce(ctx context.Context, d *Deletion) (o event.O
 	return o, err
 }
 
+// releasesClaims reports whether a commit is a DeleteEntity in a topic with unique constraints. Such a topic must be
+// reserved for its handler, which would otherwise rule out this way to release a value. No client can set Request.
+func (a *appender) releasesClaims(commit *event.Commit) bool {
+	s := &commit.Streams[0]
+	return commit.Request != nil && s.Deletes() && a.constraintsOf != nil && a.constraintsOf(string(s.Topic)) != nil
+}
+
 // tombstone returns the commit that deletes an entity, provided that the entity is still at revision.
 func (es *entityService) tombstone(d *Deletion, revision uint64) (*event.Commit, error) {
 	id := d.ID

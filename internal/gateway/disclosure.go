@@ -64,6 +64,10 @@ func messagesOf(response proto.Message) (all []*string) {
 				all = append(all, &h.Reason)
 			}
 		}
+	case *gestav1.ListConstraintsResponse:
+		for _, c := range r.GetConstraints() {
+			all = append(all, &c.Reason)
+		}
 	case *gestav1.ListSourcesResponse:
 		for _, s := range r.GetSources() {
 			all = append(all, &s.Reason, &s.LastError)

@@ -40,8 +40,9 @@ type EntityOptions struct {
 	// LivePeers describes the other nodes that accept work. If it is nil, routing ignores their builds.
 	LivePeers func() []PeerHealth
 
-	// The next five functions configure the dispatcher. See the fields of entity.Config with the same names.
+	// The next six functions configure the dispatcher. See the fields of entity.Config with the same names.
 	EveryState      func() bool
+	Constraints     func(kind string) entity.Constraints
 	Compaction      func(kind string) entity.Compaction
 	Migrations      func() entity.Migrations
 	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)

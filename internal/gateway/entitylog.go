@@ -24,6 +24,9 @@ type entityLog struct {
 // Shard returns the shard that stores an entity.
 func (l *entityLog) Shard(topic, key []byte) uint32 { return l.ShardOf(topic, key) }
 
+// constraintRetryDelay delays the next attempt of a command that waits for a change of its constraints to take effect.
+const constraintRetryDelay = 25 * time.Millisecond
+
 // Submit queues commits. A commit whose topic no longer exists is handed to a separate goroutine, which recreates the
 // topic.
 func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
@@ -39,6 +42,10 @@ func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
 	epoch := l.topics.epoch
 	finish := func(c *event.Call) {
 		epoch.done()
+		if event.IsConstraintsChanged(c.Err) {
+			time.AfterFunc(constraintRetryDelay, func() { done(c) })
+			return
+		}
 		done(c)
 	}
 	b := l.Batch(len(calls))

@@ -82,7 +82,8 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	er.placement, er.nodes, er.ids.prefix, er.clockShift = o.Placement, o.Nodes, o.IDs, o.ClockShift
 	er.limits = l
 	c := entity.Config{
-		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
+		Constraints: o.Constraints,
+		Limits:      *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
 		PendingCommands: o.PendingCommands, PendingFields: o.PendingFields, SampleEvents: log.sampleEvents, Refold: o.Refold,
 		Descriptors: o.Descriptors,
 	}

@@ -110,6 +110,7 @@ func New(o Options) *Gateway {
 	if o.Entities != nil {
 		log := &entityLog{Router: o.Log, admission: &g.admission, topics: &g.topicManager, appender: &g.appender}
 		g.entityRouter.open(o.Entities, o.Limits, log)
+		g.appender.constraintsOf = o.Entities.Constraints
 	}
 	g.entityService = entityService{
 		dispatcher: g.entityRouter.dispatcher, router: &g.entityRouter, appender: &g.appender, log: o.Log,

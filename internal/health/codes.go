@@ -89,6 +89,12 @@ const (
 	BackupExpiryFailing Code = "backup_expiry_failing"
 )
 
+// Problems of unique constraints.
+const (
+	UniqueViolated Code = "unique_violated"
+	UniqueStalled  Code = "unique_stalled"
+)
+
 // Problems of views.
 const (
 	ViewStopped Code = "view_stopped"
@@ -156,6 +162,9 @@ var catalog = map[Code]Definition{
 	BackupGap:           {"backup", Warning, "see gesta backup status for the times that cannot be restored"},
 	BackupUnverified:    {"backup", Warning, "run gesta backup verify"},
 	BackupExpiryFailing: {"backup", Warning, "allow the backup to delete its objects"},
+
+	UniqueViolated: {"unique", Warning, "change, delete or erase the entities that gesta unique describe SUBJECT lists"},
+	UniqueStalled:  {"unique", Error, "start a handler, or correct the constraint or the entities; see gesta unique describe SUBJECT"},
 
 	ViewStopped: {"view", Error, "correct the view's definition and apply it again"},
 	ViewStalled: {"view", Error, "correct the cause; the view resumes automatically"},

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/discovery"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/constraint"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -35,6 +36,8 @@ type engine struct {
 	router  *router.Router
 	backed  *backed.Topics
 	schemas *registry.Registry
+
+	constraints *constraint.Service
 }
 
 // openEngine creates the cluster host and connects it to the peer transport. It does not open the host, because opening
@@ -71,7 +74,7 @@ func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, opts *option
 			o := shardOptions(f, c, m, opts, number)
 			o.OnLeadership = func(s *shard.Shard, term uint64) { e.router.SetLeaderTerm(number, s, term) }
 			o.Divert, o.IsKafkaBacked = e.backed.Intercept, e.backed.Has
-			o.CheckSchemas, o.JSON, o.TypeAliases = e.schemas.Check, e.schemas.Data, e.schemas.WithAliases
+			o.CheckSchemas, o.JSON, o.TypeAliases = e.checkCommit, e.schemas.Data, e.schemas.WithAliases
 			return o
 		},
 	}
@@ -89,6 +92,7 @@ func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, opts *option
 		e.peers.host, e.peers.auth = e.host, peerauth.New(e.host, bootstrap.Join, opts.clock)
 	}
 	e.schemas = registry.New(resourceStore{e.host}, log.With("part", "schemas"))
+	e.constraints = constraint.New(resourceStore{e.host})
 	e.shards = shards{e.host}
 	e.backed = e.newBackedTopics(c, opts)
 	e.router = router.New(e.routerOptions(c, m, opts))

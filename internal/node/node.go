@@ -193,6 +193,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	}
 	n.startRetention(o, actions)
 	n.startSchemas()
+	n.startConstraints()
 	repeated, err := n.dataDir.ReapplyErasures(ctx, n.erasures.Reapply)
 	if repeated > 0 {
 		n.log.Info("repeated the erasures that were requested after the restored time", "erasures", repeated)
@@ -282,6 +283,7 @@ func (n *Node) openGateway(o *options) {
 				return n.commands.DroppedFields(ctx, kind, wanted, dropped)
 			},
 
+			Constraints: n.engine.constraintsOf,
 			EnableActions: func(ctx context.Context, kinds []string) error {
 				ctx, cancel := context.WithTimeout(ctx, gateway.DefaultTimeout)
 				defer cancel()

@@ -50,7 +50,8 @@ func (n *Node) serveResources(o *options) {
 			from, left := registry.Await(ctx, change, log.Shards(), func(shard uint32) (registry.Loader, error) { return log.Shard(shard) })
 			return from.String(), left
 		},
-		WaitApplied: func(ctx context.Context) { n.consumers.WaitApplied(ctx) },
+		ConstraintStatus: n.constraintServer().Status,
+		WaitApplied:      func(ctx context.Context) { n.consumers.WaitApplied(ctx) },
 		EstimateRemoval: func(ctx context.Context, topic string, k *resource.RetentionPolicy) (declaration.Removal, error) {
 			sum, silent, err := n.retention.Forecast(ctx, topic, k)
 			return declaration.Removal{

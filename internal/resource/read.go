@@ -270,7 +270,7 @@ type kind struct {
 var kinds = []kind{
 	{KindTopic, reflect.TypeFor[Topic]()}, {KindSubscription, reflect.TypeFor[Subscription]()}, {KindSource, reflect.TypeFor[Source]()},
 	{KindAccess, reflect.TypeFor[Access]()}, {KindIssuer, reflect.TypeFor[Issuer]()}, {KindSchema, reflect.TypeFor[EventSchema]()},
-	{KindDescriptors, reflect.TypeFor[Descriptors]()},
+	{KindDescriptors, reflect.TypeFor[Descriptors]()}, {KindUnique, reflect.TypeFor[Unique]()},
 	{KindBackup, reflect.TypeFor[Backup]()}, {KindView, reflect.TypeFor[View]()},
 }
 
@@ -283,6 +283,7 @@ const (
 	KindIssuer       = "issuer"
 	KindSchema       = "schema"
 	KindDescriptors  = "descriptors"
+	KindUnique       = "unique"
 	KindBackup       = "backup"
 	KindView         = "view"
 )

@@ -74,6 +74,10 @@ audiences: [gesta]`,
 to:
   s3: {bucket: acme-backups, prefix: gesta, credentials: {secret: s3}}
 encryption: {key: {secret: backup-key}}`,
+	"unique": `name: user-email
+topic: user
+where: state.active
+value: state.email.lower()`,
 	"view": `name: loans
 topic: loan
 with_state: true

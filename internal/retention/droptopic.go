@@ -26,6 +26,9 @@ func newDropTopicsJob(w *Worker) func(context.Context) error {
 			if err := w.dropActions(ctx, topic); err != nil {
 				return err
 			}
+			if err := w.dropClaims(ctx, topic); err != nil {
+				return err
+			}
 			if err := w.TopicClosed(ctx, topic, w.Number); err != nil {
 				return err
 			}

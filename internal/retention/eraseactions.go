@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/event/claim"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -114,13 +115,16 @@ func (w *Worker) endActionStreams(ctx context.Context, sender action.Entity, tom
 	return err
 }
 
-// spansOf returns the events that an erasure removes. For a whole stream, they include the actions up to its tombstone.
+// spansOf returns the events that an erasure removes. They include the entity's superseded claims and, for a whole
+// stream, the actions up to its tombstone.
 func (w *Worker) spansOf(ctx context.Context, e *event.Erasure) ([]shard.Span, error) {
 	spans := []shard.Span{{Topic: []byte(e.Topic), Key: []byte(e.Key), First: e.First, End: e.End, ID: []byte(e.Event)}}
-	if e.Event != "" {
-		return spans, nil
+	claims, err := w.supersededClaims(claim.StreamKey(spans[0].Topic, spans[0].Key))
+	spans = append(spans, claims)
+	if err != nil || e.Event != "" {
+		return spans, err
 	}
-	err := w.eachActionStream(action.Entity{Kind: e.Topic, Key: e.Key}, func(topic string, s event.StreamHead) error {
+	err = w.eachActionStream(action.Entity{Kind: e.Topic, Key: e.Key}, func(topic string, s event.StreamHead) error {
 		span := shard.Span{Topic: []byte(topic), Key: s.Key, First: 1, End: s.Revision}
 		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: span.Topic, Key: s.Key, From: event.Point{Kind: event.End}, Backwards: true}
 		err := w.scan(ctx, spec, func(v *eventwire.View) (more bool, err error) {
@@ -209,6 +213,11 @@ func (w *Worker) dropStreams(ctx context.Context, topic string, keys map[string]
 			spans = append(spans, shard.Span{Topic: []byte(topic), Key: []byte(key), First: 1, End: o.Streams[i].LastRevision})
 		}
 	}
+	return w.eraseSpans(ctx, spans)
+}
+
+// eraseSpans removes the events of spans, and has their files rewritten.
+func (w *Worker) eraseSpans(ctx context.Context, spans []shard.Span) error {
 	var x shard.Selection
 	flush := func() (err error) {
 		if x.Len() > 0 {

@@ -10,6 +10,7 @@ import (
 // System topics are always compacted, regardless of any policy. A cursor stream keeps its last full snapshot and the
 // changes since then. Table definitions are all kept, because they describe older row events. Every other system stream
 // keeps only its newest event, except that the outbox has a policy of its own; see outbox.go.
+// Claims are all kept too, because only an erasure that finds an event also removes its tags from the index.
 
 // systemPolicy is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
 var (
@@ -26,7 +27,7 @@ func newSystemStreams() systemStreams {
 
 // modeFor returns the compaction mode of a system stream, or nil to keep its events. A cursor's key has two parts.
 func (o *systemStreams) modeFor(topic, key []byte) *shard.CompactionMode {
-	if string(topic) == event.Tables {
+	if string(topic) == event.Tables || string(topic) == event.Unique {
 		return nil
 	}
 	if string(topic) == event.Cursors && bytes.IndexByte(key, '/') > 0 {

@@ -121,7 +121,7 @@ func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 		s := segmentInfo{SegmentStats: e, topics: map[string]usage{}}
 		if e.Sealed {
 			err = f.topicsIn(&e, func(topic string, events uint64) {
-				if event.IsSystem([]byte(topic)) {
+				if event.IsSystem([]byte(topic)) && topic != event.Unique { // claims count as a topic without limits
 					s.system += events
 				} else if events > 0 {
 					s.topics[topic] = usage{events: events}

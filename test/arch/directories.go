@@ -11,7 +11,7 @@ import (
 var directories = []string{
 	"cli", "node",
 	"compat", "server",
-	"view", "retention", "apply", "action", "mirror", "subscription", "source", "connector", "backup",
+	"view", "retention", "apply", "constraint", "action", "mirror", "subscription", "source", "connector", "backup",
 	"auth", "gateway", "entity",
 	"datadir", "inspect", "cluster", "router", "shard", "replica",
 	"index", "seglog",

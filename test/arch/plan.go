@@ -78,6 +78,8 @@ var plan = map[string]rule{
 	"internal/base/vfs/faultfs": {layer: layerFoundation},
 
 	"internal/event": {layer: layerModel},
+	// claim defines the stored form of unique values.
+	"internal/event/claim": {layer: layerModel, imports: []string{"internal/event", "internal/event/action"}},
 	// action defines the stored form of the commands and timers that decisions produce.
 	"internal/event/action": {layer: layerModel, imports: []string{"internal/event"}},
 	// authz makes access decisions, independently of rule storage and authentication.
@@ -105,7 +107,7 @@ var plan = map[string]rule{
 	"internal/backup/repository": {layer: layerEngine, imports: []string{"internal/backup/objects", "internal/seglog", "internal/event"}},
 
 	"internal/replica":      {layer: layerEngine, imports: []string{"internal/seglog"}},
-	"internal/shard":        {layer: layerEngine, imports: []string{"internal/event/action", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+	"internal/shard":        {layer: layerEngine, imports: []string{"internal/event/claim", "internal/event/action", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
 	"internal/cluster/meta": {layer: layerEngine, imports: []string{"internal/event/action", "internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
 	"internal/cluster":      {layer: layerEngine, imports: []string{"internal/shard", "internal/cluster/meta", "internal/replica", "internal/event"}},
 	// The router reaches the cluster and its replicas through small interfaces.
@@ -133,7 +135,7 @@ var plan = map[string]rule{
 	"internal/resource": {layer: layerModel, imports: []string{"internal/authz", "internal/event"}},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {layer: layerServices, imports: []string{"internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"}},
+	"internal/apply": {layer: layerServices, imports: []string{"internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"}},
 
 	// The registry validates events against their schemas. It is independent of shards.
 	"internal/schema/registry": {layer: layerServices, imports: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"}},
@@ -166,6 +168,8 @@ var plan = map[string]rule{
 	// actionadmin serves the admin API for timers and actions.
 	"internal/action/actionadmin": {layer: layerServices, imports: []string{"internal/event/action", "internal/admin", "internal/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
 		"internal/action/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/subscription/subscriptionadmin", "internal/action/timers"}},
+	// constraint evaluates unique constraints, and records the values of existing entities.
+	"internal/constraint": {layer: layerServices, imports: []string{"internal/event", "internal/event/claim", "internal/filter", "internal/resource"}},
 	// outbox delivers the actions of entities.
 	"internal/action/outbox": {layer: layerServices, imports: []string{"internal/event/action", "internal/entity", "internal/event", "internal/entity/inbox", "internal/subscription"}},
 	// The built-in sink that delivers events to entities as commands. The node registers it.
@@ -201,7 +205,7 @@ var plan = map[string]rule{
 	"views":                  {layer: layerTop, imports: []string{".", "internal/node/viewnode"}}, // views for an embedded node
 
 	// retention deletes expired events. It operates on the segments of the leader's replica.
-	"internal/retention": {layer: layerServices, imports: []string{"internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
+	"internal/retention": {layer: layerServices, imports: []string{"internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
 	// holders finds the features that need, or have copies of, the events to delete.
 	"internal/retention/holders": {layer: layerServices, imports: []string{"internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"}},
 
@@ -295,7 +299,7 @@ var plan = map[string]rule{
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/node/healthadmin", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
-		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/constraint", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
 		"internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/source/placement", "internal/subscription/remotelog"}},
 	"internal/cli/bench":     {layer: layerTop, imports: []string{"client"}},
@@ -326,7 +330,7 @@ var plan = map[string]rule{
 	"internal/cli": {layer: layerTop, imports: []string{"internal/cli/command", "internal/cli/display", "internal/cli/accesscmd", "internal/cli/backupcmd",
 		"internal/cli/benchcmd", "internal/cli/clustercmd", "internal/cli/compatcmd", "internal/cli/entitycmd", "internal/cli/eventcmd",
 		"internal/cli/importcmd", "internal/cli/resourcecmd", "internal/cli/servecmd", "internal/cli/sqlcmd", "internal/node", "internal/resource"}},
-	"test/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+	"test/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/event/claim", "internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/base/vfs/crashfs", "internal/base/vfs/faultfs",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects/memstore"}},
 	"test/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
@@ -454,6 +458,8 @@ var upwardTestImports = map[string][]string{
 	"internal/source/backed": {"internal/connector/kafka", "internal/connector/kafka/kafkatest"},
 
 	"internal/view": {"internal/node", "client", ".", "gestatest", "views"}, // tests the views of real nodes
+
+	"internal/constraint": {"internal/node", "client"}, // tests constraints on real nodes
 
 	"internal/backup/restore": {"internal/node", "client"}, // starts nodes in the restored directories
 

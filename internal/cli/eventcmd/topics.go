@@ -101,6 +101,8 @@ func topicUserText(user string) string {
 		return "all entities of kind " + name + " lose their state"
 	case resource.ReaderTimers:
 		return "any pending timers and undelivered actions of kind " + name + " are discarded"
+	case resource.KindUnique:
+		return "unique constraint " + name + " is deleted too"
 	case resource.KindView:
 		return user + " loses all its rows"
 	}

@@ -97,6 +97,9 @@ func (s *state) applyResources(a *resource.ChangeSet) ([]resource.Effect, error)
 	if err := next.checkSchemas(a); err != nil {
 		return nil, err
 	}
+	if err := next.checkConstraints(); err != nil {
+		return nil, err
+	}
 	if err := next.checkBackups(a); err != nil {
 		return nil, err
 	}

@@ -247,6 +247,7 @@ func (s *state) removeTopic(name string) error {
 	s.Topics.Delete(name)
 	s.TopicsIndex = s.Index
 	if r := (ref{resource.KindTopic, name}); s.Resources.Has(r.key()) {
+		s.removeConstraints(name)
 		return s.deleteResource(&resourceDeletion{Ref: r})
 	}
 	return nil

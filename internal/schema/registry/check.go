@@ -36,7 +36,7 @@ func (b *Registry) Check(c *event.Commit, minVersion uint64) (event.SchemaCheck,
 		return event.SchemaCheck{}, err
 	}
 	checked := event.SchemaCheck{Version: max(e.change, minVersion)}
-	if len(e.topics) == 0 {
+	if len(e.topics) == 0 || len(c.Streams) == 0 {
 		return checked, nil
 	}
 	// Events ingested by a source have already happened upstream, so they are counted but never rejected. Their commit

@@ -65,7 +65,7 @@ func (b *Registry) record(ctx context.Context, log Log, change uint64, in *recor
 func latestChange(all []resource.Resource) (change uint64) {
 	for i := range all {
 		switch r := &all[i]; r.Kind {
-		case resource.KindSchema:
+		case resource.KindSchema, resource.KindUnique:
 			change = max(change, r.Version().Change)
 		case resource.KindTopic:
 			if body, err := resource.Parse(r.Kind, r.Version().Spec); err == nil &&

@@ -61,6 +61,7 @@ func (c *commit) fill(w *forwardCall) {
 		return
 	}
 	first := &m.Streams[0] // only a transaction has snapshots or an ExpectedID in other streams
+	w.claims = first.Claims
 	w.commit, w.reply, w.expectedID, w.recreateTopics = m, m.Reply, first.ExpectedID, m.RecreateTopics
 	w.state, w.states, w.receipt = first.State, first.EarlierStates, m.Receipt()
 	for i := range m.Streams {

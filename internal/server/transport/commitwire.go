@@ -27,6 +27,7 @@ type forwardCall struct {
 	reply          *event.Payload // the entity handler's response, stored with the commit
 	state          *event.State   // snapshot after the last event
 	states         []event.State  // snapshots after each event except the last
+	claims         *event.Claims  // unique values of the first stream's entity
 	expectedID     []byte         // required ID of the event at the first stream's expected revision
 	recreateTopics [][]byte       // topics whose deleted streams the commit may recreate
 	receipt        *event.Receipt // the commit's last stream, which an AppendRequest cannot express
@@ -68,6 +69,7 @@ func (w *forwardCall) fields(c *wire.Codec) {
 			c.Close()
 		}
 		c.Part(15, &w.transaction)
+		event.ClaimsField(c, 16, &w.claims)
 	}
 }
 
@@ -223,6 +225,7 @@ func (w *forwardCall) attachExtras(c *event.Commit, lim *limits.Limits) error {
 	}
 	s := &c.Streams[0]
 	s.ExpectedID, c.RecreateTopics, c.Reply, s.State = w.expectedID, append(c.RecreateTopics, w.recreateTopics...), w.reply, w.state
+	s.Claims = w.claims
 	if c.Reply != nil {
 		if n := len(c.Reply.Data); n > lim.ReplyBytes {
 			return errTooLarge("reply", n, "reply_bytes", lim.ReplyBytes)

@@ -737,7 +737,9 @@ type ForwardCall struct {
 	// Appends that store actions. They follow the streams of append, which may be empty, and precede the receipt.
 	Actions []*ActionAppend `protobuf:"bytes,14,rep,name=actions,proto3" json:"actions,omitempty"`
 	// The whole commit of a transaction, encoded by the event layer. If set, only id, shard and timeout_nanos apply.
-	Transaction   []byte `protobuf:"bytes,15,opt,name=transaction,proto3" json:"transaction,omitempty"`
+	Transaction []byte `protobuf:"bytes,15,opt,name=transaction,proto3" json:"transaction,omitempty"`
+	// The unique values of the first stream's entity after the commit, encoded by the event layer.
+	Claims        []byte `protobuf:"bytes,16,opt,name=claims,proto3,oneof" json:"claims,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -873,6 +875,13 @@ func (x *ForwardCall) GetActions() []*ActionAppend {
 func (x *ForwardCall) GetTransaction() []byte {
 	if x != nil {
 		return x.Transaction
+	}
+	return nil
+}
+
+func (x *ForwardCall) GetClaims() []byte {
+	if x != nil {
+		return x.Claims
 	}
 	return nil
 }
@@ -3062,7 +3071,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\fCallResponse\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\"B\n" +
 	"\x0eForwardRequest\x120\n" +
-	"\x05calls\x18\x01 \x03(\v2\x1a.gesta.peer.v1.ForwardCallR\x05calls\"\xa2\x04\n" +
+	"\x05calls\x18\x01 \x03(\v2\x1a.gesta.peer.v1.ForwardCallR\x05calls\"\xca\x04\n" +
 	"\vForwardCall\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n" +
@@ -3079,7 +3088,9 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\x0eearlier_states\x18\f \x03(\v2\x1b.gesta.peer.v1.CarriedStateR\rearlierStates\x120\n" +
 	"\areceipt\x18\r \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\x125\n" +
 	"\aactions\x18\x0e \x03(\v2\x1b.gesta.peer.v1.ActionAppendR\aactions\x12 \n" +
-	"\vtransaction\x18\x0f \x01(\fR\vtransaction\"\x96\x01\n" +
+	"\vtransaction\x18\x0f \x01(\fR\vtransaction\x12\x1b\n" +
+	"\x06claims\x18\x10 \x01(\fH\x00R\x06claims\x88\x01\x01B\t\n" +
+	"\a_claims\"\x96\x01\n" +
 	"\fActionAppend\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\fR\x05topic\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +
@@ -3393,6 +3404,7 @@ func file_gesta_peer_v1_peer_proto_init() {
 	if File_gesta_peer_v1_peer_proto != nil {
 		return
 	}
+	file_gesta_peer_v1_peer_proto_msgTypes[10].OneofWrappers = []any{}
 	file_gesta_peer_v1_peer_proto_msgTypes[11].OneofWrappers = []any{}
 	file_gesta_peer_v1_peer_proto_msgTypes[18].OneofWrappers = []any{
 		(*ForwardReply_Outcome)(nil),

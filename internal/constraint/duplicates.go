@@ -1,0 +1,124 @@
+package constraint
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/claim"
+)
+
+const (
+	// maxListed limits the keys and the groups of keys in a status.
+	maxListed = 20
+	// maxResolvedTags limits the tags that a search remembers as unique.
+	maxResolvedTags = 4096
+)
+
+// duplicates is the result of a search for one constraint's duplicates.
+type duplicates struct {
+	groups [][]string // the keys that share each value
+	// from follows the shared claims whose duplicates are resolved. A new duplicate would add a later one.
+	from event.Point
+}
+
+// mayBeViolated searches for the duplicates of the topic's constraints, and reports whether to do so again later.
+func (b *backfill) mayBeViolated(ctx context.Context) (again bool) {
+	set, _, loaded := b.target()
+	if !loaded {
+		return true
+	}
+	for _, c := range set.all() {
+		groups, err := b.findDuplicates(ctx, c.prefix)
+		again = again || err != nil || len(groups) > 0
+	}
+	return again
+}
+
+// findDuplicates returns the first groups of entities that share a tag with a constraint's prefix.
+func (b *backfill) findDuplicates(ctx context.Context, prefix string) (_ [][]string, err error) {
+	defer errs.Recover(&err)
+	b.mu.Lock()
+	from := b.duplicates[prefix].from
+	b.mu.Unlock()
+	found, err := b.search(ctx, prefix, from)
+	if errs.CodeOf(err) == errs.Trimmed { // the log before the first claim has expired
+		found, err = b.search(ctx, prefix, event.Point{})
+	}
+	if err != nil {
+		return nil, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.duplicates[prefix] = found
+	return found.groups, nil
+}
+
+// search reads the shared claims from a point, and looks up the current holders of their tags.
+func (b *backfill) search(ctx context.Context, prefix string, from event.Point) (duplicates, error) {
+	s := duplicateSearch{duplicates: duplicates{from: from}, leader: b.Leader, prefix: prefix, resolved: map[string]bool{}}
+	r, err := b.Log.Read(ctx, event.ReadSpec{
+		Scope: event.ScopeTopic, Topic: []byte(event.Unique), Types: [][]byte{[]byte(claim.Shared)}, From: from, ReportEnd: true,
+	})
+	if err != nil {
+		return duplicates{}, err
+	}
+	defer r.Close()
+	for len(s.groups) < maxListed {
+		batch, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		for i := 0; err == nil && i < len(batch.Events) && len(s.groups) < maxListed; i++ {
+			err = s.examine(batch.Events[i])
+		}
+		if err != nil {
+			return duplicates{}, err
+		}
+		if len(s.groups) == 0 {
+			s.from = event.Point{Kind: event.AtPosition, Position: batch.Position}
+		}
+	}
+	return s.duplicates, nil
+}
+
+// duplicateSearch is one call of backfill.search.
+type duplicateSearch struct {
+	duplicates
+	leader   *Leader
+	prefix   string
+	listed   []string        // the tag of each group
+	resolved map[string]bool // tags that have at most one holder
+}
+
+// examine adds a group if several entities still have the constraint's tag in a recorded event.
+func (s *duplicateSearch) examine(recorded []byte) error {
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+		return err
+	}
+	for _, tag := range claim.Tags(&v) {
+		if !strings.HasPrefix(tag, s.prefix) || s.resolved[tag] || slices.Contains(s.listed, tag) {
+			continue
+		}
+		keys, err := s.leader.Holders(tag, maxListed)
+		if err != nil {
+			return err
+		}
+		if len(keys) > 1 {
+			s.groups = append(s.groups, keys)
+			s.listed = append(s.listed, tag)
+			continue
+		}
+		if len(s.resolved) == maxResolvedTags {
+			clear(s.resolved)
+		}
+		s.resolved[tag] = true
+	}
+	return nil
+}

@@ -1,0 +1,67 @@
+package retention
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/claim"
+	"github.com/gesta-db/gesta/internal/shard"
+)
+
+// The hashes of an entity's unique values are its data too. The shard releases them in the commit of any tombstone, so
+// only superseded claim events are left to remove.
+
+// supersededClaims returns all events of a stream in event.Unique, except the newest.
+func (w *Worker) supersededClaims(stream string) (span shard.Span, err error) {
+	span = shard.Span{Topic: []byte(event.Unique), Key: []byte(stream), First: 1}
+	span.End, err = w.Shard.Revision(span.Topic, span.Key)
+	return span, err
+}
+
+// dropClaims releases and removes the claims of all entities of a deleted topic. Stream keys do not reveal the kind, so
+// it reads all claims of the shard.
+func (w *Worker) dropClaims(ctx context.Context, kind string) error {
+	keys := map[string]bool{}
+	all := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Unique)}
+	err := w.scan(ctx, all, func(v *eventwire.View) (more bool, err error) {
+		if holder := claim.Holder(v); holder.Kind == kind {
+			keys[holder.Key] = true
+		}
+		if len(keys) == maxDroppedStreams {
+			err = w.dropClaimsOf(ctx, kind, keys)
+			clear(keys)
+		}
+		return true, err
+	})
+	if err != nil {
+		return err
+	}
+	return w.dropClaimsOf(ctx, kind, keys)
+}
+
+// dropClaimsOf releases and removes the claims of some entities, and the earlier checkpoints, which contain keys.
+func (w *Worker) dropClaimsOf(ctx context.Context, kind string, keys map[string]bool) (err error) {
+	streams := []string{claim.CheckpointPrefix + kind}
+	for some := range slices.Chunk(slices.Sorted(maps.Keys(keys)), maxMarkersPerCommit) {
+		release := &event.Commit{FreesSpace: true}
+		for _, key := range some {
+			guard := event.Append{Topic: []byte(kind), Key: []byte(key), Claims: &event.Claims{}}
+			release.Guards = append(release.Guards, guard)
+			streams = append(streams, claim.StreamKey(guard.Topic, guard.Key))
+		}
+		if _, err := w.Log.Append(ctx, release); err != nil {
+			return err
+		}
+	}
+	spans := make([]shard.Span, len(streams))
+	for i, stream := range streams {
+		spans[i], err = w.supersededClaims(stream)
+		if err != nil {
+			return err
+		}
+	}
+	return w.eraseSpans(ctx, spans)
+}

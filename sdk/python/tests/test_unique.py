@@ -1,0 +1,26 @@
+"""Tests unique constraints on a real node."""
+
+import threading
+
+import pytest
+from gestadb import Command, Rejected
+
+from shared import TIMEOUT, Add, counter
+
+
+def test_unique_values(db, name):
+    db.apply(f"{{kind: topic, name: {name}, writers: handler}}")
+    db.apply(f"{{kind: unique, name: {name}, topic: {name}, value: state.total}}")
+    counters, stop = counter(name), threading.Event()
+    handler = threading.Thread(target=db.serve, args=[counters], kwargs={"service": name, "stop": stop})
+    handler.start()
+    try:
+        db.execute(counters, "a", Add(1))
+        with pytest.raises(Rejected) as refused:
+            db.execute(counters, "b", Add(1))
+        assert (refused.value.rejection_code, refused.value.details["constraint"]) == ("not_unique", name)
+        db.transact([Command(counters, "b", Add(1)), Command(counters, "a", Add(1))])
+        assert db.state(counters, "b").state.total == 1
+    finally:
+        stop.set()
+        handler.join(TIMEOUT)
