@@ -1,10 +1,42 @@
 package wire
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
+
+// A client sends the header CallsHeader with the value IndependentCalls to have each call of an ExecuteStream admitted
+// and canceled separately. A server that supports this returns the same header.
+const (
+	CallsHeader      = "gesta-calls"
+	IndependentCalls = "independent"
+)
+
+// CommandCost returns how many bytes an independent call counts against the limits on calls in flight. A requested
+// state counts too, because the client may be slow to read it.
+func CommandCost(requestBytes int, returnState bool) int {
+	const overhead, stateCost = 512, 64 << 10
+	if returnState {
+		return max(requestBytes+overhead, stateCost)
+	}
+	return requestBytes + overhead
+}
+
+// KindGroup returns the name under which a transaction for these kinds is admitted. It modifies kinds.
+func KindGroup(kinds []string) string {
+	slices.Sort(kinds)
+	return strings.Join(slices.Compact(kinds), ",")
+}
+
+// AppendCancel appends the cancellation of a call to a frame of an ExecuteStream.
+func AppendCancel(dst []byte, id uint64) []byte {
+	call := protowire.AppendVarint([]byte{1 << 3}, id)
+	call = append(call, 5<<3, 1)
+	return protowire.AppendBytes(append(dst, 1<<3|2), call)
+}
 
 // AppendCall appends a call to a frame of an AppendStream, ExecuteStream or LookupStream. Their calls differ only in the
 // request type.

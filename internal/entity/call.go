@@ -7,6 +7,7 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -70,8 +71,13 @@ type Call struct {
 // Cancel marks the call as abandoned by its caller, so that it is not started. A call in progress continues.
 func (c *Call) Cancel() { c.canceled.Store(true) }
 
-// isCanceled reports whether the caller has abandoned the call.
-func (c *Call) isCanceled() bool {
+// ErrCanceled returns the error for a call that was dropped because its caller had abandoned it.
+func ErrCanceled() error {
+	return errs.New(errs.Unavailable, "the caller canceled before the command was executed; nothing was written")
+}
+
+// Canceled reports whether the caller has abandoned the call.
+func (c *Call) Canceled() bool {
 	select {
 	case <-c.Abandoned:
 		return true

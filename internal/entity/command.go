@@ -72,6 +72,8 @@ func (cmd *command) expiryError(now time.Time) error {
 		return errs.New(errs.UnknownOutcome, "deadline exceeded while storing the command's result; it may have been committed; retry with the same ID")
 	case cmd.phase == phaseInTask && late:
 		return errs.New(errs.UnknownOutcome, "deadline exceeded while the handler was executing the command; it may still be committed; retry with the same ID")
+	case cmd.phase == phaseQueued && cmd.call.Canceled():
+		return ErrCanceled()
 	case cmd.phase == phaseQueued && (cmd.entity.awaitsHandler || len(cmd.entity.kind.bindings) == 0) && cmd.call.hasWaitedForHandler(now):
 		return errNoHandler(cmd.entity.kind, cmd.entity.key)
 	case late && cmd.delayedBy != "":

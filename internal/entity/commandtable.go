@@ -84,9 +84,9 @@ func (t *commandTable) drop(cmd *command) {
 // for them. It reports whether any command remains.
 func (t *commandTable) pruneQueue(e *entity) bool {
 	for first := e.queue.first; first != nil; first = e.queue.first {
-		if !first.responded && first.call.isCanceled() {
+		if !first.responded && first.call.Canceled() {
 			first.responded = true
-			t.out.complete(first.call, errs.New(errs.Unavailable, "the caller canceled before the command was executed; nothing was written"))
+			t.out.complete(first.call, ErrCanceled())
 		}
 		if !first.responded || len(first.duplicates) > 0 {
 			return true

@@ -116,6 +116,11 @@ func (c *coordinator) proceed(ev progress) {
 
 // conclude submits the commit of an attempt whose commands have their results, or the validation of its failure.
 func (c *coordinator) conclude(tx *transaction) {
+	if tx.canceled.Load() {
+		c.abort(tx)
+		c.end(tx, ErrCanceled())
+		return
+	}
 	if after, again := retryDelay(tx.failure); again || slices.ContainsFunc(tx.participants, participant.lostBase) {
 		c.abort(tx)
 		c.retry(tx, after, nil)
@@ -245,6 +250,8 @@ func (c *coordinator) resumeDelayed() {
 	c.delayed = nil
 	for _, tx := range delayed {
 		switch {
+		case tx.canceled.Load():
+			c.end(tx, ErrCanceled())
 		case !c.now.Before(tx.deadline()):
 			c.expire(tx)
 		case c.now.Before(tx.due):

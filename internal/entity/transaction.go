@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/api/position"
@@ -29,7 +30,12 @@ type Transaction struct {
 	Position position.Position
 	Repeated bool
 	Err      error
+
+	canceled atomic.Bool
 }
+
+// Cancel marks the transaction as abandoned by its caller. It is then aborted, unless its commit has been submitted.
+func (t *Transaction) Cancel() { t.canceled.Store(true) }
 
 // Digest returns the hash of the transaction's content, without the insignificant whitespace of JSON. It is stored, so
 // its definition must never change.

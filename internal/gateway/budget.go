@@ -156,6 +156,15 @@ func (b *Budget) Release(n int) {
 	}
 }
 
+// Free returns the number of bytes that can be reserved now.
+func (b *Budget) Free() int64 {
+	free := b.limit - b.Used()
+	if b.shared != nil {
+		return min(free, b.shared.Free())
+	}
+	return free
+}
+
 // Used returns the number of bytes in flight.
 func (b *Budget) Used() int64 {
 	b.mu.Lock()

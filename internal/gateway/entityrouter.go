@@ -224,6 +224,11 @@ func (er *entityRouter) dispatch(calls []*entity.Call) {
 // forwardCommand sends a command to another node. It assigns an ID if the command has none, so that a retry can be
 // deduplicated.
 func (er *entityRouter) forwardCommand(node uint64, c *entity.Call) {
+	if c.Canceled() { // while it waited for a handler, or for another attempt
+		c.Err = entity.ErrCanceled()
+		c.Done(c)
+		return
+	}
 	if c.ID == "" {
 		c.ID = er.ids.next()
 	}

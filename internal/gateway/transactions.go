@@ -72,6 +72,7 @@ func (es *entityService) Transact(ctx context.Context, caller Caller, t *Transac
 	case <-done:
 		return t.Err
 	case <-ctx.Done():
+		t.Cancel()
 		return errs.New(errs.UnknownOutcome, "outcome of the transaction is unknown; retry with the same ID: %w", ctx.Err())
 	}
 }

@@ -761,7 +761,11 @@ type ExecuteCall struct {
 	// `unknown_outcome` if its events may have been written.
 	Timeout *durationpb.Duration `protobuf:"bytes,3,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// A transaction, in place of request. It is not ordered with the other calls.
-	Transaction   *TransactRequest `protobuf:"bytes,4,opt,name=transaction,proto3" json:"transaction,omitempty"`
+	Transaction *TransactRequest `protobuf:"bytes,4,opt,name=transaction,proto3" json:"transaction,omitempty"`
+	// Cancel the earlier call with this call_id, in place of request. That call still gets its one reply: `unavailable`
+	// if it was dropped, or its outcome if it was too late. An unknown ID is ignored. It requires the response header
+	// `gesta-calls: independent`.
+	Cancel        bool `protobuf:"varint,5,opt,name=cancel,proto3" json:"cancel,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -822,6 +826,13 @@ func (x *ExecuteCall) GetTransaction() *TransactRequest {
 		return x.Transaction
 	}
 	return nil
+}
+
+func (x *ExecuteCall) GetCancel() bool {
+	if x != nil {
+		return x.Cancel
+	}
+	return false
 }
 
 // ExecuteStreamResponse is a batch of replies.
@@ -1391,12 +1402,13 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06events\x18\x03 \x01(\rR\x06events\"C\n" +
 	"\x14ExecuteStreamRequest\x12+\n" +
-	"\x05calls\x18\x01 \x03(\v2\x15.gesta.v1.ExecuteCallR\x05calls\"\xcc\x01\n" +
+	"\x05calls\x18\x01 \x03(\v2\x15.gesta.v1.ExecuteCallR\x05calls\"\xe4\x01\n" +
 	"\vExecuteCall\x12\x17\n" +
 	"\acall_id\x18\x01 \x01(\x04R\x06callId\x122\n" +
 	"\arequest\x18\x02 \x01(\v2\x18.gesta.v1.ExecuteRequestR\arequest\x123\n" +
 	"\atimeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12;\n" +
-	"\vtransaction\x18\x04 \x01(\v2\x19.gesta.v1.TransactRequestR\vtransaction\"I\n" +
+	"\vtransaction\x18\x04 \x01(\v2\x19.gesta.v1.TransactRequestR\vtransaction\x12\x16\n" +
+	"\x06cancel\x18\x05 \x01(\bR\x06cancel\"I\n" +
 	"\x15ExecuteStreamResponse\x120\n" +
 	"\areplies\x18\x01 \x03(\v2\x16.gesta.v1.ExecuteReplyR\areplies\"\xd4\x01\n" +
 	"\fExecuteReply\x12\x17\n" +

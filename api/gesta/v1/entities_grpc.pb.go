@@ -43,6 +43,10 @@ type EntitiesClient interface {
 	// for one entity are decided in the order in which they were sent, through any node. The exception is when an entity
 	// moves to another node because a handler attached or detached: commands in flight may then be decided after later
 	// ones. To prevent that, wait for each reply or set expected_revision.
+	//
+	// By default, the server stops reading while the connection has too many bytes in flight. With the request header
+	// `gesta-calls: independent`, it instead fails single calls with `busy`, leaves room for other kinds, and accepts
+	// cancellations. A server that supports this returns the same header.
 	ExecuteStream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ExecuteStreamRequest, ExecuteStreamResponse], error)
 	// Transact executes up to 32 commands for entities on one shard, and stores their results in one commit or not at
 	// all. Transactions are serializable, and the server retries conflicts. If commands fail, the error is that of the
@@ -134,6 +138,10 @@ type EntitiesServer interface {
 	// for one entity are decided in the order in which they were sent, through any node. The exception is when an entity
 	// moves to another node because a handler attached or detached: commands in flight may then be decided after later
 	// ones. To prevent that, wait for each reply or set expected_revision.
+	//
+	// By default, the server stops reading while the connection has too many bytes in flight. With the request header
+	// `gesta-calls: independent`, it instead fails single calls with `busy`, leaves room for other kinds, and accepts
+	// cancellations. A server that supports this returns the same header.
 	ExecuteStream(grpc.BidiStreamingServer[ExecuteStreamRequest, ExecuteStreamResponse]) error
 	// Transact executes up to 32 commands for entities on one shard, and stores their results in one commit or not at
 	// all. Transactions are serializable, and the server retries conflicts. If commands fail, the error is that of the

@@ -29,6 +29,8 @@ type callStream struct {
 	caller gateway.Caller
 	// pauseForReplies stops receiving while the reply budget is exhausted, that is, while the client is not reading.
 	pauseForReplies bool
+	// independent is set if the submitter admits each call itself, so that no frame waits for the request budget.
+	independent *independentCalls
 }
 
 // submitter decodes and submits the calls of a callStream.
@@ -36,7 +38,7 @@ type submitter interface {
 	// submit must answer each call exactly once with replier.put, and must not retain the calls, which alias the frame.
 	//
 	// Each call holds len(request)+callOverhead bytes of the request budget. The rest of the frame holds another
-	// overhead bytes, which submit must add to the size of one reply or release itself.
+	// overhead bytes, which submit must add to the size of one reply or release itself. Independent calls hold nothing.
 	submit(calls []rawCall, overhead int)
 }
 
@@ -95,6 +97,9 @@ func (s *callStream) handleFrame(in *rpc.Received, calls []rawCall, sub submitte
 		if err := s.unsent.Wait(s.stream.Context(), 0); err != nil {
 			return calls, err
 		}
+	}
+	if s.independent != nil {
+		return calls, s.submitIndependent(calls, sub)
 	}
 	size := len(in.Bytes()) + len(calls)*callOverhead
 	if err := s.budget.Wait(s.stream.Context(), size); err != nil {

@@ -7,7 +7,7 @@
 //   - A lookup stream answers each read or query once, within about a second. What it cannot finish, it reports as
 //     incomplete.
 //   - A connection never exceeds its limit of bytes in flight. At the limit, unary appends and commands fail with busy,
-//     and streams are not read.
+//     and streams are not read. A command stream with independent calls is always read, and fails single calls instead.
 //   - A read response contains each event's bytes exactly as the gateway's reader returned them, copied once.
 //   - Draining lets calls in flight finish, and ends unbounded streams with unavailable and the detail
 //     reason = draining.

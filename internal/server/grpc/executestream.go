@@ -24,14 +24,22 @@ type executor struct {
 // execution is a command in flight. It is stored in entity.Call.User.
 type execution struct {
 	entity.Call
-	from     *executor
-	id       uint64
-	size     int
+	from *executor
+	ticket
 	reserved int // reply budget reserved for the requested state until the reply is queued
 }
 
 func (srv *Server) executeStream(stream grpc.ServerStream) error {
 	x := &executor{callStream: callStream{pauseForReplies: true}, names: wire.Names{}, abandoned: dropOnCancel(stream.Context())}
+	if slices.Contains(metadata.ValueFromIncomingContext(stream.Context(), wire.CallsHeader), wire.IndependentCalls) {
+		x.independent = newIndependentCalls()
+		if x.abandoned != nil {
+			defer x.independent.cancelAll() // includes the transactions
+		}
+		if err := stream.SetHeader(metadata.Pairs(wire.CallsHeader, wire.IndependentCalls)); err != nil {
+			return err
+		}
+	}
 	return x.serve(srv, stream, x)
 }
 
@@ -62,12 +70,16 @@ func (x *executor) submitChunk(wires []rawCall, overhead int) {
 	calls := make([]*entity.Call, 0, len(wires))
 	for i := range wires {
 		w, c := &wires[i], &store[i]
-		c.from, c.id, c.size = x, w.id, len(w.request)+callOverhead
+		c.from = x
+		c.id = w.id
+		if x.independent == nil {
+			c.size = len(w.request) + callOverhead
+		}
 		if i == len(wires)-1 {
 			c.size += overhead
 		}
 		if w.err == nil && w.transaction {
-			x.transact(w, c.size, now)
+			x.transact(w, &c.ticket, now)
 			continue
 		}
 		if c.Err = w.err; c.Err == nil {
@@ -81,7 +93,12 @@ func (x *executor) submitChunk(wires []rawCall, overhead int) {
 			c.Deadline = now.Add(w.timeout)
 		}
 		c.Done, c.User, c.Abandoned = onExecuted, c, x.abandoned
-		if calls = x.reserveState(c, calls); c.Err != nil {
+		if x.independent != nil {
+			c.Err = x.independent.admit(x.budget, &c.ticket, c, c.Kind, wire.CommandCost(len(w.request), c.ReturnState))
+		} else {
+			calls = x.reserveState(c, calls)
+		}
+		if c.Err != nil {
 			x.reply(c)
 			continue
 		}
@@ -134,10 +151,18 @@ func onExecuted(call *entity.Call) {
 
 // reply queues a command's outcome for sending. It does not block.
 func (x *executor) reply(c *execution) {
-	x.put(c.size, func(dst []byte) []byte { return appendExecuteReply(dst, c.id, &c.Outcome, c.Err) })
+	x.answer(&c.ticket, func(dst []byte) []byte { return appendExecuteReply(dst, c.id, &c.Outcome, c.Err) })
 	if c.reserved > 0 {
 		x.unsent.Release(c.reserved)
 	}
+}
+
+// answer queues the reply to a command or a transaction.
+func (x *executor) answer(t *ticket, encode func([]byte) []byte) {
+	if t.call != nil {
+		x.independent.remove(t) // before the reply, after which the client may reuse the ID
+	}
+	x.put(t.size, encode)
 }
 
 // appendExecuteReply appends one reply of an ExecuteStreamResponse.

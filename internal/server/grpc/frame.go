@@ -25,6 +25,8 @@ type rawCall struct {
 	err     error
 	// transaction is set if request is in field 4: a gesta.v1.TransactRequest or, in a LookupStream, a QueryRequest.
 	transaction bool
+	// cancel is set for the cancellation of an earlier call. err is set too, because only some streams accept it.
+	cancel bool
 }
 
 // splitFrame splits a frame into its calls. A returned error applies to the whole frame.
@@ -53,6 +55,11 @@ func splitCall(b []byte) (c rawCall) {
 		var f wire.Field
 		rest, ok := f.Next(b)
 		switch {
+		case ok && f.Is(5, wire.Varint):
+			c.cancel = f.Value != 0
+			if c.cancel {
+				c.err = errUnknownField("calls.")
+			}
 		case f.Number > 4:
 			c.err = errUnknownField("calls.")
 			return c

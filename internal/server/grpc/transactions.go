@@ -35,24 +35,35 @@ func (srv *Server) transact(ctx context.Context, request []byte) (rpc.Encoded, e
 	return encodeResponse(size, response.Append), nil
 }
 
-// transact starts the transaction in a call of an ExecuteStream, which uses size bytes of the connection's budget.
-func (x *executor) transact(w *rawCall, size int, now time.Time) {
-	id := w.id
+// transact starts the transaction in a call of an ExecuteStream.
+func (x *executor) transact(w *rawCall, admitted *ticket, now time.Time) {
 	t, err := decodeTransaction(bytes.Clone(w.request), x.names, x.server.gw.Limits())
+	if err == nil && x.independent != nil {
+		err = x.independent.admit(x.budget, admitted, t, kindGroup(t), wire.CommandCost(len(w.request), false))
+	}
 	if err != nil {
-		r := wire.Reply{ID: id, Error: errorOf(err)}
-		x.put(size, r.Append)
+		r := wire.Reply{ID: admitted.id, Error: errorOf(err)}
+		x.answer(admitted, r.Append)
 		return
 	}
 	if w.timeout > 0 {
 		t.Deadline = now.Add(w.timeout)
 	}
 	x.server.gw.StartTransaction(x.stream.Context(), x.caller, t, func() {
-		r := wire.Reply{ID: id, Error: errorOf(t.Err)}
+		r := wire.Reply{ID: admitted.id, Error: errorOf(t.Err)}
 		if t.Err == nil {
 			response := transactResponse(t)
 			r.Transacted = &response
 		}
-		x.put(size, r.Append)
+		x.answer(admitted, r.Append)
 	})
+}
+
+// kindGroup returns the name under which a transaction is admitted.
+func kindGroup(t *gateway.Transaction) string {
+	kinds := make([]string, len(t.Commands))
+	for i, c := range t.Commands {
+		kinds[i] = c.Kind
+	}
+	return wire.KindGroup(kinds)
 }

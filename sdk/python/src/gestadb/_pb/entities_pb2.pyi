@@ -144,16 +144,18 @@ class ExecuteStreamRequest(_message.Message):
     def __init__(self, calls: _Optional[_Iterable[_Union[ExecuteCall, _Mapping]]] = ...) -> None: ...
 
 class ExecuteCall(_message.Message):
-    __slots__ = ("call_id", "request", "timeout", "transaction")
+    __slots__ = ("call_id", "request", "timeout", "transaction", "cancel")
     CALL_ID_FIELD_NUMBER: _ClassVar[int]
     REQUEST_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_FIELD_NUMBER: _ClassVar[int]
     TRANSACTION_FIELD_NUMBER: _ClassVar[int]
+    CANCEL_FIELD_NUMBER: _ClassVar[int]
     call_id: int
     request: ExecuteRequest
     timeout: _duration_pb2.Duration
     transaction: TransactRequest
-    def __init__(self, call_id: _Optional[int] = ..., request: _Optional[_Union[ExecuteRequest, _Mapping]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., transaction: _Optional[_Union[TransactRequest, _Mapping]] = ...) -> None: ...
+    cancel: bool
+    def __init__(self, call_id: _Optional[int] = ..., request: _Optional[_Union[ExecuteRequest, _Mapping]] = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., transaction: _Optional[_Union[TransactRequest, _Mapping]] = ..., cancel: bool = ...) -> None: ...
 
 class ExecuteStreamResponse(_message.Message):
     __slots__ = ("replies",)
