@@ -19,7 +19,8 @@ const (
 
 // lane multiplexes the appends, commands or lookups of all callers over one gRPC stream at a time, called a session.
 // Callers add calls to the queue, a sender goroutine batches them into frames, and one receiver goroutine per session
-// completes them. Only the sender opens and closes sessions.
+// completes them. Only the sender opens and closes sessions. A retired session takes no more calls, and is closed
+// when it has received its last reply.
 type lane struct {
 	client    *Client
 	rpc       *streamRPC
@@ -29,10 +30,11 @@ type lane struct {
 
 	mu                sync.Mutex
 	queue             []*call
-	session           *session // the current session, whose slots hold the sent calls
-	inFlightBytes     int      // total weight of the admitted calls
-	live              int      // number of incomplete calls
-	waiting           []*waiter
+	sessions          []*session         // the current session and the retired ones, whose slots hold the sent calls
+	window                               // admits appends and lookups
+	kinds             map[string]*window // admits commands
+	live              int                // number of incomplete calls
+	authFailures      authFailures
 	queues            map[streamKey]*streamQueue // streams that have calls made with Start in flight
 	pendings          map[*Pending]struct{}
 	started           bool
@@ -42,17 +44,17 @@ type lane struct {
 	unresponsiveCount int  // sessions abandoned as unresponsive since the last reply
 	sweeper           *time.Timer
 
-	wake         chan struct{} // signals the sender
-	stopped      chan struct{} // closed when the sender has returned
-	sending      []*call       // owned by the sender
-	outageState  outage        // owned by the sender
-	authFailures authFailures  // owned by the receiver while one runs, otherwise by the sender
+	wake        chan struct{} // signals the sender
+	stopped     chan struct{} // closed when the sender has returned
+	sending     []*call       // owned by the sender
+	outageState outage        // owned by the sender
 }
 
 func newLane(c *Client, rpc *streamRPC) *lane {
 	return &lane{
 		client: c, rpc: rpc, wake: make(chan struct{}, 1), stopped: make(chan struct{}),
 		queues: map[streamKey]*streamQueue{}, pendings: map[*Pending]struct{}{},
+		window: window{limit: maxInFlightBytes}, kinds: map[string]*window{},
 	}
 }
 
@@ -82,7 +84,7 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 			continue
 		}
 		tried.failed(err)
-		if !err.retryable() || l.client.wrongServer(err, tried.n) {
+		if !err.retryable() || l.client.refusedByAll(err, tried.n) {
 			return Result{}, l.failure(k, tried.finalError(err))
 		}
 		if time.Until(k.deadline) < last {
@@ -113,30 +115,12 @@ func (l *lane) backOff(ctx context.Context, k *call, n int) *Error {
 // submit queues a call, waiting first if too many bytes are in flight.
 func (l *lane) submit(ctx context.Context, k *call) *Error {
 	l.mu.Lock()
-	if l.closed {
-		l.mu.Unlock()
-		return closedError(notWrittenSuffix)
-	}
-	if err := ctx.Err(); err != nil {
-		l.mu.Unlock()
-		return abandonedError(false, err)
-	}
-	if !l.fits(k.weight()) {
-		if err := l.admit(ctx, k); err != nil { // releases l.mu
-			return err
-		}
-		l.mu.Lock()
-		if l.closed {
-			l.release(k.weight())
-			l.mu.Unlock()
-			return closedError(notWrittenSuffix)
-		}
-	} else {
-		l.inFlightBytes += k.weight()
+	defer l.mu.Unlock()
+	if err := l.admit(ctx, k); err != nil {
+		return err
 	}
 	l.live++
 	l.enqueue(k)
-	l.mu.Unlock()
 	return nil
 }
 
@@ -176,6 +160,9 @@ func (l *lane) wait(ctx context.Context, k *call) {
 		return
 	}
 	sent := k.state == callSent
+	if sent && ctx.Err() == context.Canceled { // the server enforces a deadline itself
+		l.requestCancel(k)
+	}
 	l.detach(k)
 	l.mu.Unlock()
 	k.err = abandonedError(sent, ctx.Err())
@@ -184,13 +171,13 @@ func (l *lane) wait(ctx context.Context, k *call) {
 // detach removes a call from its session slot and from the in-flight accounting, so that no other goroutine completes
 // it. l.mu must be held. The caller must then complete the call.
 func (l *lane) detach(k *call) {
-	if s := l.session; k.state == callSent && s != nil && int(k.slot) < len(s.slots) && s.slots[k.slot] == k {
+	if s := k.session; k.state == callSent && s.slots[k.slot] == k {
 		s.slots[k.slot] = abandonedCall
 	}
 	k.state = callDone
 	if k.pending == nil {
 		l.live--
-		l.release(k.weight())
+		l.release(k)
 	}
 }
 
@@ -236,7 +223,7 @@ func (l *lane) sweep() {
 	for _, k := range l.queue {
 		late(k)
 	}
-	if s := l.session; s != nil {
+	for _, s := range l.sessions {
 		if !l.closed {
 			l.checkUnresponsive(s, now)
 		}

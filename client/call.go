@@ -12,6 +12,8 @@ type call struct {
 	request     []byte             // an encoded AppendRequest, ExecuteRequest, TransactRequest or lookup
 	into        *Outcome           // receives a command's outcome before done is signaled
 	transaction *TransactionResult // replaces into if request is a TransactRequest
+	kind        string             // of a command, or the kinds of a transaction
+	returnState bool               // the command requests the state
 	query       bool               // request is a QueryRequest
 	implicit    bool               // an older node accepts request after removeImplicitFields
 	done        chan struct{}      // signals the caller of lane.do that the call has completed
@@ -19,11 +21,12 @@ type call struct {
 	expires     time.Time          // when sweep abandons the call; zero if the caller's context has a deadline
 	deadline    time.Time          // sent to the server: expires, or the context's deadline
 
-	state callState
-	slot  uint32
-	res   Result
-	found lookupResult // replaces res for a lookup
-	err   *Error
+	state   callState
+	session *session // the session that has the slot
+	slot    uint32
+	res     Result
+	found   lookupResult // replaces res for a lookup
+	err     *Error
 }
 
 // callState is the progress of one attempt of a call.
@@ -69,7 +72,7 @@ func (cl *call) encode(ctx context.Context, streams []Append, opts []AppendOptio
 	return nil
 }
 
-// weight returns the number of bytes that the call counts against maxInFlightBytes.
+// weight returns the size of the call's request.
 func (cl *call) weight() int { return len(cl.request) }
 
 // framePool recycles the buffers of outgoing frames. gRPC returns a buffer once the transport has written it.

@@ -53,7 +53,7 @@ func TestClientDoesNotMixClusters(t *testing.T) {
 	c.kill("n2")
 	// rejections that no caller sees must not cause a switch
 	for end := time.Now().Add(clusterSwitchTimeout + time.Second); time.Now().Before(end); {
-		s, err := cl.appends.defaultLane.open()
+		s, err := cl.appends.defaultLane.open(&call{})
 		if err != nil {
 			continue
 		}

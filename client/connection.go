@@ -8,6 +8,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -98,8 +99,8 @@ func (s *connStream) RecvMsg(m any) error {
 	return s.conn.withCause(err)
 }
 
-// renew replaces the gRPC connection with a new one if the node responds on it before ctx is done. Calls on the old
-// connection then fail as if it had broken.
+// renew replaces the gRPC connection with a new one if the node responds on it before ctx is done, but not on the
+// old one. Calls on the old connection then fail as if it had broken.
 func (c *connection) renew(ctx context.Context) {
 	c.mu.Lock()
 	busy := c.renewing || c.closed
@@ -109,17 +110,27 @@ func (c *connection) renew(ctx context.Context) {
 		return
 	}
 	fresh, err := grpc.NewClient(passthrough+c.addr, c.options...)
-	responsive := err == nil && respondsOn(ctx, fresh)
+	dead := err == nil && respondsOn(ctx, fresh) && !c.recovered(ctx)
 	c.mu.Lock()
 	c.renewing = false
 	spare := fresh
-	if responsive && !c.closed {
+	if dead && !c.closed {
 		spare = c.conn.Swap(fresh)
 	}
 	c.mu.Unlock()
 	if spare != nil {
 		spare.Close() // fails only if already closed
 	}
+}
+
+// recoveryTimeout is how long the old connection has to respond once a new one has.
+const recoveryTimeout = 250 * time.Millisecond
+
+// recovered reports whether the current connection responds again, as it does if the node had only paused.
+func (c *connection) recovered(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recoveryTimeout)
+	defer cancel()
+	return respondsOn(ctx, c.conn.Load())
 }
 
 // respondsOn reports whether a node sends any response to a health check on conn before ctx is done.

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"strings"
 
 	"google.golang.org/grpc/status"
@@ -21,9 +22,9 @@ var hints = []struct{ substring, advice string }{
 	{httpStatus + "401", " is behind a proxy that rejected the credentials; check that the token is correct and has not expired"},
 	{httpStatus + "403", " is behind a proxy that denied the request"},
 	{httpStatus + "408", " is behind a proxy that timed out the request"},
+	{httpStatus + "413", " is behind a proxy that refused the request as too large; raise the proxy's limit (client_max_body_size in nginx)"},
+	{httpStatus + "429", " is behind a proxy that limits the rate of requests"},
 	{httpStatus + "5", " is behind a proxy that cannot reach the server"},
-	{"unexpected HTTP status code", httpPort},
-	{"unexpected content-type", httpPort},
 	{"connection refused", " refused the connection; check that a server is running there, or start one with: gesta serve"},
 	{"certificate signed by unknown authority", hintUntrustedCA}, // also matches untyped errors from the system verifier
 	{"certificate is not trusted", hintUntrustedCA},
@@ -50,6 +51,12 @@ func hint(addr string, st *status.Status, err error) string {
 		if strings.Contains(text, h.substring) {
 			return addr + h.advice
 		}
+	}
+	if code := httpStatusOf(err); code != 0 {
+		return fmt.Sprintf("%s%s, or check why a proxy there returns status %d", addr, httpPort, code)
+	}
+	if strings.Contains(text, "unexpected content-type") {
+		return addr + httpPort
 	}
 	return addr + ": " + st.Message()
 }

@@ -64,7 +64,7 @@ type Outcome struct {
 }
 
 // Execute sends a command to an entity and returns when its outcome is durable. Like appends, the commands of all
-// callers are batched on one stream.
+// callers are batched on one stream. If ctx is canceled, the node drops the command unless it has passed it on.
 //
 // Errors:
 //   - CodeRejected if the handler rejected the command; see [RejectionOf].
@@ -89,6 +89,8 @@ func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) 
 	}
 	out := &Outcome{}
 	k.into = out
+	k.kind = command.Kind
+	k.returnState = command.ReturnState
 	if _, err := c.executes.do(ctx, k); err != nil {
 		return Outcome{}, err
 	}

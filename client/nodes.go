@@ -30,6 +30,8 @@ type node struct {
 	lastResponse atomicTime // when the node last sent an awaited message
 	// refusedLookups is when the node last refused a stream of lookups, or zero.
 	refusedLookups atomicTime
+	// limited is true if the node is behind a proxy that may limit the size and the idle time of streams.
+	limited atomic.Bool
 	// isLeader is true if the node leads a shard and has not failed since the last refresh. Guarded by nodes.mu.
 	isLeader bool
 	// removed is true once the node is no longer a member of the cluster.

@@ -273,7 +273,7 @@ func (r *Reader) handleFailure(e *Error) error {
 		r.quietSince = time.Now()
 	}
 	r.attempts.failed(e)
-	if r.client.wrongServer(e, r.attempts.n) {
+	if r.client.wrongServer(e, r.attempts.n) || (!r.opts.Follow && r.client.refusedByAll(e, r.attempts.n)) {
 		return e
 	}
 	if !r.opts.Follow && time.Since(r.quietSince) > r.client.opts.Timeout {

@@ -26,8 +26,8 @@ func (l *lane) run() {
 			l.closeSession(s)
 			s = l.flush(nil) // nothing else wakes the sender for calls queued during a migration
 		case <-l.client.ctx.Done():
-			if s != nil {
-				l.closeSession(s)
+			for len(l.sessions) > 0 {
+				l.closeSession(l.sessions[0])
 			}
 			return
 		}
@@ -37,30 +37,35 @@ func (l *lane) run() {
 // flush sends all queued calls, opening sessions as needed. It returns the current session, or nil.
 func (l *lane) flush(s *session) *session {
 	for l.client.ctx.Err() == nil {
-		if s == nil && !l.queued() {
+		l.serveRetired(s)
+		next := l.next()
+		if s == nil && next == nil {
 			return nil
 		}
 		if s == nil {
 			var err *Error
-			if s, err = l.connect(); err != nil {
+			if s, err = l.connect(next); err != nil {
 				l.failQueued(err)
 				return nil
 			}
 			l.mu.Lock()
-			l.session = s
+			l.sessions = append(l.sessions, s)
 			l.mu.Unlock()
 		}
-		if wait, left := l.migrate(s); wait {
+		if wait, left := l.migrate(s, next); wait {
 			return s
 		} else if left {
 			s = nil
 			continue
 		}
-		calls := l.take(s)
-		if len(calls) == 0 {
-			return s
+		cancels, calls := l.take(s, next != nil)
+		if len(cancels) == 0 && len(calls) == 0 {
+			if l.next() == nil {
+				return s
+			}
+			continue // a call has arrived that may need another session
 		}
-		if err := l.send(s, calls); err != nil {
+		if err := l.send(s, cancels, calls); err != nil {
 			if err != io.EOF { // on io.EOF, the stream has ended and the receiver will get the cause
 				s.cancel()
 			}
@@ -71,21 +76,58 @@ func (l *lane) flush(s *session) *session {
 	return s
 }
 
-// migrate closes a session whose node is no longer the target or whose token is stale. Order within a stream is
-// guaranteed only within one session, so the session must first receive all of its replies. wait is true if the sender
-// must send nothing until then, and left is true if the session was closed.
-func (l *lane) migrate(s *session) (wait, left bool) {
+// migrate retires a session whose node is no longer the target, whose token is stale, or that cannot take the next
+// call. The order of started calls is guaranteed only within one session, so while there are any, the session must first
+// receive all of its replies. wait is true if the sender must send nothing until then, and left is true if the session
+// was retired.
+func (l *lane) migrate(s *session, next *call) (wait, left bool) {
 	outdated := l.target() != s.node || l.rpc.readOnly && l.client.tokens.current() != s.token
+	exhausted := next != nil && !s.accepts(next)
 	l.mu.Lock()
-	s.migrating = outdated || s.staleToken
-	moving, idle := s.migrating, s.idle()
-	l.mu.Unlock()
-	if !moving || !idle {
-		return moving, false
+	defer l.mu.Unlock()
+	s.migrating = outdated || exhausted || s.staleToken
+	wait = s.migrating && len(l.pendings) > 0 && !s.idle()
+	return wait, s.migrating && !wait
+}
+
+// serveRetired sends the cancellations of the retired sessions, and closes those that are done.
+func (l *lane) serveRetired(current *session) {
+	for i := len(l.sessions) - 1; i >= 0; i-- { // only the sender changes the list
+		s := l.sessions[i]
+		if s == current {
+			continue
+		}
+		l.mu.Lock()
+		done := s.idle() || isClosed(s.ended)
+		cancels := s.takeCancels()
+		l.mu.Unlock()
+		if done {
+			s.cancel()
+			l.closeSession(s)
+		} else if len(cancels) > 0 {
+			_ = l.send(s, cancels, nil) // the receiver reports a broken stream
+		}
 	}
-	s.cancel()
-	l.closeSession(s)
-	return false, true
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// requestCancel asks the server to drop a call that has been sent. l.mu must be held.
+func (l *lane) requestCancel(k *call) {
+	switch s := k.session; {
+	case s.only != nil:
+		s.cancel()
+	case l.rpc.independent:
+		s.cancels = append(s.cancels, k.slot)
+		l.wakeSender()
+	}
 }
 
 // target returns the node to which the lane should send.
@@ -96,26 +138,35 @@ func (l *lane) target() *node {
 	return l.client.nodes.writeTarget(l.preferred.Load())
 }
 
-func (l *lane) queued() bool {
+// next returns the first queued call, or nil. Its request does not change until the sender has taken it.
+func (l *lane) next() *call {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.queue) > 0
+	i := slices.IndexFunc(l.queue, func(k *call) bool { return k.state == callQueued })
+	if i < 0 {
+		l.queue = slices.Delete(l.queue, 0, len(l.queue)) // so that the next call wakes the sender
+		return nil
+	}
+	return l.queue[i]
 }
 
-// take moves up to one frame of calls from the queue into the session's slots.
-func (l *lane) take(s *session) []*call {
+// take moves up to one frame of calls from the queue into the session's slots. The cancellations must be sent
+// first, because a call may reuse the slot of one that was answered meanwhile. It takes no calls unless the session has
+// accepted the first.
+func (l *lane) take(s *session, accepted bool) (cancels []uint32, calls []*call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.sending)
 	l.sending = l.sending[:0]
 	n, size := 0, 0
-	for n < len(l.queue) && size < frameTarget {
+	for accepted && n < len(l.queue) && size < frameTarget {
 		k := l.queue[n]
 		n++
 		if k.state != callQueued {
 			continue // abandoned while queued
 		}
-		if size > 0 && size+k.weight() > frameTarget {
+		frameFull := size > 0 && size+k.weight() > frameTarget
+		if frameFull || !s.hasRoom(k) {
 			n--
 			break
 		}
@@ -125,15 +176,22 @@ func (l *lane) take(s *session) []*call {
 		size += k.weight()
 	}
 	l.queue = slices.Delete(l.queue, 0, n)
-	return l.sending
+	return s.takeCancels(), l.sending
 }
 
 // maxServerTimeout is the longest timeout sent to the server. A call with a later deadline is resent.
 const maxServerTimeout = 10 * time.Minute
 
 // send writes one frame. The fields that it reads do not change until the calls are answered or lost.
-func (l *lane) send(s *session, calls []*call) error {
+func (l *lane) send(s *session, cancels []uint32, calls []*call) error {
 	data := framePool.Get(0)
+	if s.only != nil {
+		*data = append(*data, s.only.request...)
+		return s.stream.SendMsg(&outFrame{data})
+	}
+	for _, slot := range cancels {
+		*data = wire.AppendCancel(*data, uint64(slot))
+	}
 	now := time.Now()
 	for _, k := range calls {
 		rest := k.deadline.Sub(now)

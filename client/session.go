@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/wire"
@@ -27,9 +29,23 @@ type session struct {
 	renewed    bool    // it ended because of its token, and a newer token is available
 	staleToken bool    // a call was rejected and a newer token is available; guarded by the lane's lock
 	switchNode bool    // switch to another node; set by the receiver before it closes ended
-	migrating  bool    // the sender replaces the session once it is idle; guarded by the lane's lock
+	migrating  bool    // the sender closes the session once it is idle; guarded by the lane's lock
+	only       *call   // set if the stream is a unary RPC for this call
+
+	headers     chan struct{} // closed by the receiver after it sets the next two fields
+	accepted    bool          // the server has sent its headers, so it may have executed calls
+	independent bool          // the server accepts cancellations
+
+	// Owned by the sender.
+	sentCalls int
+	largest   int       // weight of the largest call sent
+	sentBytes int       // as counted by streamCost
+	lastUsed  time.Time // when accepts last returned true
+	checked   bool      // the sender has waited for the headers
 
 	// Guarded by the lane's lock.
+	cancels      []uint32  // slots whose cancellations have not been sent
+	lastCheck    time.Time // when checkUnresponsive last checked the connection
 	lastResponse time.Time // time of the last reply, or of the first call after being idle
 	probing      bool      // checkUnresponsive is probing the node
 	silent       bool      // abandoned as unresponsive
@@ -48,6 +64,10 @@ type streamRPC struct {
 	silence time.Duration
 	// readOnly is set for lookups, which leave retries and failover to their callers and need none of the fields below.
 	readOnly bool
+	// independent is set if the server is asked to admit and cancel each call separately.
+	independent bool
+	// unaryMethod is the RPC for a single call.
+	unaryMethod string
 	// failsOver reports whether a CodeUnavailable reply should cause a switch to another node.
 	failsOver func(e *Error) bool
 	// read decodes the response to a successful call.
@@ -58,16 +78,19 @@ type streamRPC struct {
 
 var (
 	appendRPC = streamRPC{
-		method:    gestav1.Log_AppendStream_FullMethodName,
-		desc:      grpc.StreamDesc{StreamName: "AppendStream", ClientStreams: true, ServerStreams: true},
-		silence:   1500 * time.Millisecond,
-		failsOver: func(*Error) bool { return true },
-		read:      func(_ *call, response []byte) (Result, error) { return decodeResult(response) },
-		ids:       eventIDs,
+		method:      gestav1.Log_AppendStream_FullMethodName,
+		desc:        grpc.StreamDesc{StreamName: "AppendStream", ClientStreams: true, ServerStreams: true},
+		unaryMethod: gestav1.Log_Append_FullMethodName,
+		silence:     1500 * time.Millisecond,
+		failsOver:   func(*Error) bool { return true },
+		read:        func(_ *call, response []byte) (Result, error) { return decodeResult(response) },
+		ids:         eventIDs,
 	}
 	executeRPC = streamRPC{
-		method: gestav1.Entities_ExecuteStream_FullMethodName,
-		desc:   grpc.StreamDesc{StreamName: "ExecuteStream", ClientStreams: true, ServerStreams: true},
+		method:      gestav1.Entities_ExecuteStream_FullMethodName,
+		desc:        grpc.StreamDesc{StreamName: "ExecuteStream", ClientStreams: true, ServerStreams: true},
+		unaryMethod: gestav1.Entities_Execute_FullMethodName,
+		independent: true,
 		// Handlers can be slow, and a node waits 5 seconds for one to attach before it reports that there is none.
 		silence: 6 * time.Second,
 		// a missing handler must not disrupt other kinds
@@ -82,32 +105,47 @@ var (
 	}
 )
 
-// open starts a session with the target node. After an error, nothing has been sent.
-func (l *lane) open() (*session, *Error) {
+// open starts a session with the target node that suits the call first. After an error, nothing has been sent.
+func (l *lane) open(first *call) (*session, *Error) {
 	n, token := l.target(), l.client.tokens.ensure(l.client.ctx)
+	s := &session{addr: n.addr, node: n, token: token, ended: make(chan struct{}), headers: make(chan struct{})}
 	// closeSession checks the error if calls are affected
-	ctx, cancel := context.WithCancel(context.WithValue(l.client.ctx, internalCall{}, true))
-	stream, err := n.conn.NewStream(ctx, &l.rpc.desc, l.rpc.method, grpc.ForceCodecV2(rawCodec{}))
+	ctx := context.WithValue(l.client.ctx, internalCall{}, true)
+	if l.rpc.independent {
+		ctx = metadata.AppendToOutgoingContext(ctx, wire.CallsHeader, wire.IndependentCalls)
+	}
+	desc, method := &l.rpc.desc, l.rpc.method
+	if n.needsUnary(first) {
+		s.only = first
+		desc, method = &grpc.StreamDesc{}, l.rpc.unaryMethod
+		if first.transaction != nil {
+			method = gestav1.Entities_Transact_FullMethodName
+		}
+		ctx, s.cancel = context.WithDeadline(ctx, first.deadline)
+	} else {
+		ctx, s.cancel = context.WithCancel(ctx)
+	}
+	var err error
+	s.stream, err = n.conn.NewStream(ctx, desc, method, grpc.ForceCodecV2(rawCodec{}))
 	if err != nil {
-		cancel()
+		s.cancel()
 		e, _ := errorOf(n.addr, err)
 		l.client.nodes.markFailed(n)
 		return nil, e
 	}
-	s := &session{stream: stream, cancel: cancel, addr: n.addr, node: n, token: token, ended: make(chan struct{})}
 	go l.receive(s)
 	return s, nil
 }
 
 // connect opens a session with the first node that accepts one.
-func (l *lane) connect() (*session, *Error) {
+func (l *lane) connect(first *call) (*session, *Error) {
 	if l.rpc.readOnly {
-		return l.open()
+		return l.open(first)
 	}
 	var e *Error
 	for range l.client.nodes.count() {
 		var s *session
-		if s, e = l.open(); e == nil {
+		if s, e = l.open(first); e == nil {
 			l.client.everConnected.Store(true)
 			l.client.nodes.requestRefresh()
 			return s, nil
@@ -121,6 +159,10 @@ func (l *lane) connect() (*session, *Error) {
 
 // assignSlot assigns a free slot to a call that is about to be sent.
 func (s *session) assignSlot(k *call) {
+	k.session = s
+	s.sentCalls++
+	s.largest = max(s.largest, k.weight())
+	s.sentBytes += streamCost(k)
 	if s.idle() {
 		s.lastResponse = time.Now()
 	}
@@ -147,10 +189,38 @@ func (s *session) releaseSlot(id uint64) (*call, error) {
 	return k, nil
 }
 
+// takeCancels returns the cancellations that can be sent now. The lane's lock must be held.
+func (s *session) takeCancels() []uint32 {
+	if len(s.cancels) == 0 || !isClosed(s.headers) {
+		return nil
+	}
+	cancels := s.cancels
+	s.cancels = nil
+	if !s.independent {
+		return nil
+	}
+	return cancels
+}
+
+// receiveHeaders waits for the response headers. A stream that has failed has none, and neither has that of an embedded
+// node, which has the client's version.
+func (s *session) receiveHeaders() {
+	defer close(s.headers)
+	headers, _ := s.stream.Header() // RecvMsg returns the error
+	s.accepted = headers != nil
+	s.independent = headers == nil || slices.Contains(headers[wire.CallsHeader], wire.IndependentCalls)
+	if s.accepted {
+		s.node.limited.Store(limitsRequests(headers))
+	}
+}
+
 // receive is the receiver goroutine. It completes calls until the stream ends.
 func (l *lane) receive(s *session) {
+	defer l.wakeSender()
 	defer close(s.ended)
 	defer s.cancel()
+	s.receiveHeaders()
+	l.wakeSender() // cancellations may have been waiting
 	var in inFrame
 	var replies []wire.Reply
 	var calls []*call
@@ -158,7 +228,12 @@ func (l *lane) receive(s *session) {
 		if s.err = s.stream.RecvMsg(&in); s.err != nil {
 			return
 		}
-		if replies, s.err = wire.ReadReplies(in.data, replies); s.err != nil {
+		if s.only != nil {
+			replies = []wire.Reply{{Response: in.data}}
+		} else {
+			replies, s.err = wire.ReadReplies(in.data, replies)
+		}
+		if s.err != nil {
 			return
 		}
 		calls, s.err = l.releaseSlots(s, replies, calls[:0])
@@ -209,7 +284,7 @@ func (l *lane) deliver(s *session, k *call, r *wire.Reply) (switchNode bool) {
 		switchNode = err.Code == CodeNoLeader || err.Code == CodeUnavailable && l.rpc.failsOver(err)
 	}
 	// retry on a session with the new token
-	if err != nil && l.authFailures.shouldRetry(l.client.ctx, l.client, err, s.token, false) {
+	if err != nil && l.renewToken(s, err) {
 		err = &Error{Code: CodeUnavailable, Message: err.Message}
 		l.mu.Lock()
 		s.staleToken = true
@@ -217,6 +292,18 @@ func (l *lane) deliver(s *session, k *call, r *wire.Reply) (switchNode bool) {
 	}
 	l.complete(k, res, err)
 	return switchNode
+}
+
+// renewToken reports whether e rejects the session's token and a newer one is available. l.mu must not be held.
+func (l *lane) renewToken(s *session, e *Error) bool {
+	l.mu.Lock()
+	failures := l.authFailures
+	l.mu.Unlock()
+	renewed := failures.shouldRetry(l.client.ctx, l.client, e, s.token, false) // may block
+	l.mu.Lock()
+	l.authFailures = failures
+	l.mu.Unlock()
+	return renewed
 }
 
 // idle reports whether all calls of the session have been answered. The lane's lock must be held.
@@ -235,11 +322,12 @@ func (l *lane) wakeIfIdle(s *session) {
 // closeSession waits for the receiver to exit and fails the calls that were still in flight. Only the sender calls it.
 func (l *lane) closeSession(s *session) {
 	<-s.ended
-	if !l.rpc.readOnly && !s.migrating && !s.tokenRejected() {
+	completed := s.only != nil && errors.Is(s.err, io.EOF)
+	if !l.rpc.readOnly && !s.migrating && !completed && !s.tokenRejected() {
 		l.client.nodes.markFailed(s.node)
 	}
 	l.mu.Lock()
-	l.session = nil
+	l.sessions = slices.DeleteFunc(l.sessions, func(other *session) bool { return other == s })
 	var calls []*call
 	for _, k := range s.slots {
 		if k != nil && k != abandonedCall {
@@ -258,7 +346,7 @@ func (l *lane) closeSession(s *session) {
 	}
 	if len(calls) > 0 && s.tokenRejected() {
 		e, _ := errorOf(s.addr, s.err)
-		s.renewed = l.authFailures.shouldRetry(l.client.ctx, l.client, e, s.token, false)
+		s.renewed = l.renewToken(s, e)
 	}
 	for _, k := range calls {
 		l.complete(k, Result{}, s.failure(k))
@@ -288,13 +376,20 @@ func (s *session) failure(k *call) *Error {
 	if errors.Is(s.err, wire.ErrMalformed) {
 		return &Error{Code: CodeUnknownOutcome, Message: s.addr + " sent a frame that this client cannot decode", cause: s.err, final: true}
 	}
-	e := writeErrorOf(s.addr, s.err)
-	if s.renewed { // the server answered every call that it accepted before it ended the stream
+	e, fromServer := errorOf(s.addr, s.err)
+	switch {
+	case e.Code == CodeTooLarge:
+		// The error may be about another call: a proxy limits the whole stream, and the server limits each frame.
+		largestFrame := k.weight() == s.largest && k.weight() >= frameTarget
+		alone := s.sentCalls == 1 && (fromServer || !s.accepted)
+		if alone || (largestFrame && httpStatusOf(s.err) == 0) {
+			return e
+		}
+		return lostError(e)
+	case !fromServer && s.accepted:
+		return lostError(e)
+	case s.renewed: // the server answered every call that it accepted before it ended the stream
 		return &Error{Code: CodeUnavailable, Message: e.Message}
 	}
-	if e.Code == CodeTooLarge && k.weight() < frameTarget {
-		// A different commit exceeded the server's limit and broke the shared stream.
-		e.Code = CodeUnknownOutcome
-	}
-	return e
+	return writeErrorOf(s.addr, s.err)
 }

@@ -94,23 +94,11 @@ func (l *lane) start(ctx context.Context, streams []Append, opts []AppendOption)
 
 // enter adds a call to the queues of its streams, waiting first if too many bytes are in flight.
 func (l *lane) enter(ctx context.Context, p *Pending, streams []Append) *Error {
-	if err := ctx.Err(); err != nil {
-		return abandonedError(false, err)
-	}
 	l.mu.Lock()
-	if l.fits(p.call.weight()) {
-		l.inFlightBytes += p.call.weight()
-	} else {
-		p.call.expires = p.call.deadline
-		if err := l.admit(ctx, &p.call); err != nil { // releases l.mu
-			return err
-		}
-		l.mu.Lock()
-	}
 	defer l.mu.Unlock()
-	if l.closed {
-		l.release(p.call.weight())
-		return closedError(notWrittenSuffix)
+	p.call.expires = p.call.deadline
+	if err := l.admit(ctx, &p.call); err != nil {
+		return err
 	}
 	l.live++
 	l.pendings[p] = struct{}{}
@@ -218,7 +206,7 @@ func (l *lane) handleAttempt(p *Pending, res Result, err *Error) {
 	case p.ended != nil:
 		p.tried.failed(err)
 		l.finish(p, Result{}, p.tried.finalError(abandonedError(false, p.ended)))
-	case p.shouldRetry(err) && !l.client.wrongServer(err, p.tried.n+1):
+	case p.shouldRetry(err) && !l.client.refusedByAll(err, p.tried.n+1):
 		p.tried.failed(err)
 		l.hold(p, err)
 	default:
@@ -390,7 +378,7 @@ func (l *lane) finish(p *Pending, res Result, err *Error) {
 	p.state = pendingDone
 	delete(l.pendings, p)
 	l.live--
-	l.release(p.call.weight())
+	l.release(&p.call)
 	if p.timer != nil {
 		p.timer.Stop()
 	}

@@ -77,6 +77,7 @@ func (c *Client) Transact(ctx context.Context, t Transaction) (TransactionResult
 		}
 	}
 	k := c.calls.get()
+	k.kind = kindGroup(t.Commands)
 	explicit := slices.ContainsFunc(t.Commands, func(one Command) bool { return one.Strict })
 	k.implicit = !explicit && slices.ContainsFunc(r.Commands, func(one wire.ExecuteRequest) bool { return one.Strict })
 	if k.request, k.transaction = r.Append(k.request[:0]), out; len(k.request) > maxRequest {
@@ -89,6 +90,15 @@ func (c *Client) Transact(ctx context.Context, t Transaction) (TransactionResult
 		return TransactionResult{}, err
 	}
 	return *out, nil
+}
+
+// kindGroup returns the name of the window that admits a transaction.
+func kindGroup(commands []Command) string {
+	kinds := make([]string, len(commands))
+	for i := range commands {
+		kinds[i] = commands[i].Kind
+	}
+	return wire.KindGroup(kinds)
 }
 
 // decode decodes a TransactResponse into t, which shares no memory with b afterwards.

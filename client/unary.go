@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -62,8 +63,8 @@ func unary[M any](ctx context.Context, c *Client, kind callKind, call func(conte
 		if tried.n%c.nodes.count() != 0 {
 			continue
 		}
-		if !c.everConnected.Load() || c.wrongServer(e, tried.n) || c.opts.NoWait && e.Details["reason"] == "starting" {
-			return none, e
+		if !c.everConnected.Load() || c.refusedByAll(e, tried.n) || c.opts.NoWait && e.Details["reason"] == "starting" {
+			return none, cmp.Or(tried.unknown, e)
 		}
 		if err := sleepBeforeRetry(ctx, retryDelay(tried.n/c.nodes.count())); err != nil {
 			return none, tried.finalError(&Error{Code: CodeUnavailable, Message: "timed out waiting for a response", cause: err, final: true})
@@ -71,10 +72,14 @@ func unary[M any](ctx context.Context, c *Client, kind callKind, call func(conte
 	}
 }
 
+// refusedByAll reports whether e is the refusal of a proxy or another server, and all addresses have been tried. A call
+// with a deadline then fails at once.
+func (c *Client) refusedByAll(e *Error, tries int) bool { return e.foreign && tries >= c.nodes.count() }
+
 // wrongServer reports whether all addresses have been tried and only servers other than Gesta have ever responded. The
 // addresses are then wrong, and retrying cannot help.
 func (c *Client) wrongServer(e *Error, tries int) bool {
-	return e.foreign && !c.everResponded.Load() && tries >= c.nodes.count()
+	return c.refusedByAll(e, tries) && !c.everResponded.Load()
 }
 
 // hedgeDelay is how long a node may take to respond before the call is also sent to another. It exceeds the duration of
@@ -123,7 +128,7 @@ func (c *Client) failure(ctx context.Context, addr string, kind callKind, err er
 		c.markResponded()
 		return e
 	}
-	if connectionBroke(err) {
+	if connectionBroke(err) || notProcessed(err) {
 		c.everConnected.Store(true)
 	}
 	if kind != readCall && kind != queryCall && !neverSent(err) {
@@ -147,7 +152,8 @@ func neverSent(err error) bool {
 // correct, so even a client's first call is retried.
 func connectionBroke(err error) bool {
 	st, _ := status.FromError(err)
-	return st.Code() == codes.Unavailable && strings.HasPrefix(st.Message(), "error reading from server")
+	closed := st.Code() == codes.Unavailable && strings.HasPrefix(st.Message(), "error reading from server")
+	return closed || strings.Contains(st.Message(), streamReset)
 }
 
 // connectionErrorPrefix is the prefix of gRPC's message for a failed connection.

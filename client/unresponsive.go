@@ -21,7 +21,15 @@ const (
 // partitioned or gone. If no other node is reachable, the lane keeps waiting as long as the connection works: the node
 // may be the last one running and eventually report that it has no leader. l.mu must be held.
 func (l *lane) checkUnresponsive(s *session, now time.Time) {
-	if s.probing || s.silent || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.unresponsiveCount {
+	if s.probing || s.silent || s.idle() {
+		return
+	}
+	if silence := now.Sub(s.lastResponse); silence <= l.rpc.silence<<l.unresponsiveCount {
+		// It is too early to leave the node, but a dead connection can be told from a slow handler.
+		if silence > hedgeDelay && now.Sub(s.lastCheck) > hedgeDelay {
+			s.lastCheck = now
+			l.client.background.Go(func() { l.client.checkConnection(s.node) })
+		}
 		return
 	}
 	s.probing = true
@@ -42,7 +50,7 @@ func (l *lane) resolveUnresponsive(s *session, leaderless bool) {
 	now := time.Now()
 	s.probing = false
 	switch {
-	case l.session != s || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.unresponsiveCount: // closed or responded meanwhile
+	case !slices.Contains(l.sessions, s) || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.unresponsiveCount: // closed or responded meanwhile
 	case leaderless:
 		s.lastResponse = now
 	default:

@@ -146,11 +146,13 @@ func TestConnectionErrorsAreDiagnosed(t *testing.T) {
 // A proxy's response is not mistaken for a wrong server. It is either an authorization failure or an unknown outcome.
 func TestProxyStatusCodes(t *testing.T) {
 	for code, want := range map[int]Code{
-		http.StatusUnauthorized:   CodeUnauthenticated,
-		http.StatusForbidden:      CodeForbidden,
-		http.StatusRequestTimeout: CodeUnknownOutcome,
-		http.StatusBadGateway:     CodeUnknownOutcome,
-		http.StatusNotFound:       CodeUnavailable,
+		http.StatusUnauthorized:          CodeUnauthenticated,
+		http.StatusForbidden:             CodeForbidden,
+		http.StatusRequestTimeout:        CodeUnknownOutcome,
+		http.StatusBadGateway:            CodeUnknownOutcome,
+		http.StatusRequestEntityTooLarge: CodeTooLarge,
+		http.StatusTooManyRequests:       CodeUnavailable,
+		http.StatusNotFound:              CodeUnavailable,
 	} {
 		t.Run(http.StatusText(code), func(t *testing.T) {
 			testkit.VirtualTime(t, func(t *testing.T) {
