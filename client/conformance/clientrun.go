@@ -178,6 +178,23 @@ func (r *clientRun) release(clientStep) error {
 	return err
 }
 
+// cancel cancels the current call, which must then fail.
+func (r *clientRun) cancel(clientStep) error {
+	c, err := r.current()
+	if err != nil {
+		return err
+	}
+	if _, err := r.driver.Do(r.ctx, r.client, map[string]any{"op": "cancel", "call": c.id}); err != nil {
+		return err
+	}
+	r.open = r.open[:len(r.open)-1]
+	m, err := c.Next(r.ctx)
+	if err == nil && m.Error == nil {
+		return fmt.Errorf("the driver printed %v, want an error for the canceled call", m)
+	}
+	return err
+}
+
 // current returns the newest call that has not ended.
 func (r *clientRun) current() (*Call, error) {
 	if len(r.open) == 0 {
@@ -467,6 +484,11 @@ func (r *clientRun) canceled(clientStep) error {
 	select {
 	case <-r.request.ended:
 		return nil
+	case id := <-r.request.cancels:
+		if id != r.request.id {
+			return fmt.Errorf("the client canceled call %d, want %d", id, r.request.id)
+		}
+		return nil
 	case <-r.ctx.Done():
 		return fmt.Errorf("the client did not cancel its %s call: %w", r.request.name, context.Cause(r.ctx))
 	}
@@ -486,6 +508,7 @@ func (r *clientRun) members(st clientStep) error {
 func (r *clientRun) network(st clientStep) error {
 	l := r.cluster.servers[st.words[0]].listener
 	l.setMode(st.keyword == "down", st.keyword == "freeze")
+	l.setRefusal(0)
 	switch st.keyword {
 	case "down":
 		l.cut()

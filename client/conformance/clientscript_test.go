@@ -18,6 +18,8 @@ func TestBadClientScripts(t *testing.T) {
 		"members a@d":        "unknown server",
 		"cut {}":             "takes no JSON object",
 		"status unavailable": "invalid code",
+		"reset 11":           "unknown HTTP/2 error code",
+		"refuse a 42":        "invalid HTTP status",
 		"quiet long":         "invalid duration",
 		"always often":       "invalid syntax",
 	} {

@@ -59,7 +59,8 @@
 //	set_cursor     name, position, expect?                                  → {}
 //	subscribe      name, concurrency?                                       → items, until close
 //	release                                                                 → {}
-//	execute        key, command, data, command_id?, expect?, return_state?  → {revision, reply, repeated}
+//	cancel         call                                                     → {}
+//	execute        kind?, key, command, data, command_id?, expect?, return_state?  → {revision, reply, repeated}
 //	transact       commands: [{key, command, data}]                         → {}
 //	state          key                                                      → {revision, state}
 //	delete_entity  key, command_id?                                         → {revision}
@@ -87,8 +88,11 @@
 // its commands, and data, reply and state are JSON values. With return_state, the driver must use the kind's definition.
 // Otherwise it must send the data unchanged.
 //
-// "features" lists the optional parts that the library implements. The only one is "routing", for the implicit request
-// fields strict and state_version. Only its scripts use transact and return_state.
+// "features" lists the optional parts that the library implements:
+//   - "routing": the implicit request fields strict and state_version. Only its scripts use transact and return_state.
+//   - "transport": the rules for transport failures and stalled kinds in docs/guides/testing-clients.md. Only its
+//     scripts use kind, which replaces "account".
+//   - "cancel": the operation cancel, which cancels the execute with the given id. That call prints any error.
 //
 // # Client scripts
 //
@@ -102,6 +106,7 @@
 //	result PATTERN    the current call must succeed without sending another request
 //	error PATTERN     the current call must fail without sending another request
 //	release           calls release
+//	cancel            cancels the current call, which must fail
 //
 // These steps check requests and respond to the latest one:
 //
@@ -112,13 +117,14 @@
 //	fail CODE DETAILS fails the call with a Gesta error
 //	status NAME       fails the call with a gRPC status, such as UNAVAILABLE, that has no ErrorInfo
 //	cut               closes the server's connections
+//	reset CODE        resets the server's HTTP/2 streams with a code such as ENHANCE_YOUR_CALM
 //	hang              does not respond
 //	always N          repeats the response until the call ends; the client may repeat its request at most N times
 //	eventually SERVER METHOD PATTERN          repeats the last call and reply until the request matches
 //	steadily SERVER METHOD DURATION PATTERN   repeats them for a duration; each request must match
 //	quiet DURATION    the client must send nothing, and the current call must print nothing
 //	flood RESPONSE    sends a response until flow control blocks it, which must happen within 128 MiB
-//	canceled          the client must cancel the streaming call
+//	canceled          the client must cancel the call
 //
 // METHOD is Append, Read, Head, GetCursor, SetCursor, Execute, Transact, State, Delete, Consume or Attach. The calls in
 // an AppendStream or ExecuteStream count as unary ones. A request has the additional members "headers", "deadline"
@@ -126,10 +132,11 @@
 // themselves, with the cluster ID "cluster-1". These steps change the environment:
 //
 //	members b a@c     the servers report the members b and a, with the first as leader; a advertises the address of c
-//	older SERVER      the server omits the header gesta-routing from its responses to Attach
+//	older SERVER      the server omits the response headers gesta-routing and gesta-calls
 //	down SERVER       the server closes its current and new connections
 //	drop SERVER       its current connections discard all data, and new ones work
 //	freeze SERVER     its current and new connections discard all data
+//	refuse SERVER N   it closes its gRPC connections, and answers all requests with the HTTP status N
 //	up SERVER         its new connections work again
 //	token TEXT        writes the file $token_file
 //	certificate NAME  writes a client certificate to $cert and $key; the servers use TLS and accept only the newest

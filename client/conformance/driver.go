@@ -45,6 +45,7 @@ func (m Message) String() string { return abbreviate(m) }
 
 // Call is a call that has been sent to a driver.
 type Call struct {
+	id    uint64
 	ended chan struct{} // closed after the result, the error or a failure of the driver
 	added chan struct{} // signals a new message
 
@@ -118,6 +119,7 @@ func (d *Driver) Start(client string, fields map[string]any) (*Call, error) {
 	c := &Call{ended: make(chan struct{}), added: make(chan struct{}, 1)}
 	d.mu.Lock()
 	d.lastID++
+	c.id = d.lastID
 	line, err := map[string]any{"id": d.lastID, "client": client}, d.err
 	if err == nil {
 		d.calls[d.lastID] = c

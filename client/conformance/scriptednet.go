@@ -14,6 +14,8 @@ type faultyListener struct {
 	conns  []*faultyConn
 	down   bool // close new connections at once
 	frozen bool // silence new connections
+
+	refusal atomic.Int32 // if not 0, the HTTP status with which new connections answer all requests
 }
 
 // Accept implements net.Listener.
@@ -23,10 +25,15 @@ func (l *faultyListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c := l.admit(conn); c != nil {
+		c := l.admit(conn)
+		switch {
+		case c == nil:
+			conn.Close()
+		case l.refusal.Load() != 0:
+			l.serveRefusals(c)
+		default:
 			return c, nil
 		}
-		conn.Close()
 	}
 }
 
@@ -37,7 +44,7 @@ func (l *faultyListener) admit(conn net.Conn) *faultyConn {
 	if l.down {
 		return nil
 	}
-	c := &faultyConn{Conn: conn}
+	c := &faultyConn{Conn: conn, frames: frameScanner{skip: prefaceBytes}}
 	c.silent.Store(l.frozen)
 	l.conns = append(l.conns, c)
 	return c
@@ -73,6 +80,7 @@ func (l *faultyListener) drop() {
 type faultyConn struct {
 	net.Conn
 	silent atomic.Bool
+	frames frameScanner
 }
 
 // Read implements net.Conn.
@@ -81,6 +89,7 @@ func (c *faultyConn) Read(p []byte) (int, error) {
 		n, err := c.Conn.Read(p)
 		switch {
 		case !c.silent.Load():
+			c.frames.scan(p[:n])
 			return n, err
 		case err != nil:
 			return 0, err

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -53,7 +54,7 @@ type scriptedServer struct {
 	cluster  *scriptedCluster
 	listener *faultyListener
 	grpc     *grpc.Server
-	older    atomic.Bool // the node predates routing by command fields
+	older    atomic.Bool // the node predates routing by command fields, and independent calls
 }
 
 // startCluster starts the servers. If secure is not nil, they use TLS.
@@ -124,6 +125,13 @@ func (s *scriptedServer) handle(_ any, stream grpc.ServerStream) error {
 		return stream.SendMsg(&gestav1.StatusResponse{NodeId: s.name, ClusterId: scriptedClusterID, Ready: true, Uptime: durationpb.New(time.Hour)})
 	}
 	c := &serverCall{server: s, stream: stream, actions: make(chan action), ended: make(chan struct{})}
+	independent := slices.Contains(metadata.ValueFromIncomingContext(stream.Context(), "gesta-calls"), "independent")
+	if method == gestav1.Entities_ExecuteStream_FullMethodName && independent && !s.older.Load() {
+		c.cancels = make(chan uint64, cap(s.cluster.requests))
+		if err := stream.SetHeader(metadata.Pairs("gesta-calls", "independent")); err != nil {
+			return err
+		}
+	}
 	if method == gestav1.Log_AppendStream_FullMethodName || method == gestav1.Entities_ExecuteStream_FullMethodName {
 		method, c.batched = strings.TrimSuffix(method, "Stream"), true
 		if err := stream.SendHeader(metadata.Pairs("gesta-stream", "accepted")); err != nil {
@@ -155,6 +163,7 @@ type serverCall struct {
 	name    string // as in scripts
 	method  protoreflect.MethodDescriptor
 	batched bool
+	cancels chan uint64 // the IDs of canceled calls; nil unless the calls are independent
 	actions chan action
 	ended   chan struct{}
 }
@@ -228,6 +237,13 @@ func (c *serverCall) next() (requests []*request, err error) {
 		var batch gestav1.ExecuteStreamRequest
 		err = c.stream.RecvMsg(&batch)
 		for _, one := range batch.GetCalls() {
+			if one.GetCancel() && c.cancels != nil {
+				select {
+				case c.cancels <- one.GetCallId():
+				case <-c.ended:
+				}
+				continue
+			}
 			q := &request{c, one.GetRequest(), one.GetCallId(), one.GetTimeout() != nil}
 			if one.GetTransaction() != nil {
 				transact := *c

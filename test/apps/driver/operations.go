@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -8,6 +9,7 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
@@ -29,6 +31,8 @@ type call struct {
 
 	Streams     []stream
 	CommandID   string `json:"command_id"`
+	Kind        string
+	Call        uint64 // the ID of the call to cancel
 	Command     string
 	Commands    []call
 	ReturnState bool `json:"return_state"`
@@ -75,6 +79,7 @@ type session struct {
 	cancel   func()
 	released context.Context
 	release  func()
+	commands sync.Map // the cancel function of each execute in progress, by ID
 }
 
 func connect(c *call, dial dialer) (*session, error) {
@@ -119,6 +124,7 @@ var operations = map[string]func(*session, *call) (object, error){
 	"set_cursor":    (*session).setCursor,
 	"subscribe":     (*session).subscribe,
 	"execute":       (*session).execute,
+	"cancel":        (*session).cancelCommand,
 	"transact":      (*session).transact,
 	"state":         (*session).state,
 	"delete_entity": (*session).deleteEntity,
@@ -228,7 +234,7 @@ func (s *session) subscribe(c *call) (object, error) {
 }
 
 func (c *call) rawCommand() client.Command {
-	return client.Command{Kind: accounts.Kind, Key: c.key(), Name: c.Command, Payload: client.Payload{Data: c.Data}}
+	return client.Command{Kind: cmp.Or(c.Kind, accounts.Kind), Key: c.key(), Name: c.Command, Payload: client.Payload{Data: c.Data}}
 }
 
 func (c *call) typedCommand() (client.Command, error) {
@@ -263,12 +269,23 @@ func (s *session) execute(c *call) (object, error) {
 	command.ID = c.CommandID
 	command.Expect = expect
 	command.ReturnState = c.ReturnState
-	o, err := s.db.Execute(s.ctx, command)
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	s.commands.Store(c.ID, cancel)
+	defer s.commands.Delete(c.ID)
+	o, err := s.db.Execute(ctx, command)
 	result := object{"revision": o.Revision, "repeated": o.Repeated}
 	if len(o.Reply.Data) > 0 {
 		result["reply"] = json.RawMessage(o.Reply.Data)
 	}
 	return result, err
+}
+
+func (s *session) cancelCommand(c *call) (object, error) {
+	if cancel, ok := s.commands.Load(c.Call); ok {
+		cancel.(context.CancelFunc)()
+	}
+	return object{}, nil
 }
 
 func (s *session) state(c *call) (object, error) {
