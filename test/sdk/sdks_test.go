@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -65,6 +66,9 @@ func TestSDKs(t *testing.T) {
 		})
 	})
 
+	all := append(slices.Clone(sdks), sdk{name: "go", driver: []string{testbin.Build(t, "test/apps/driver")}})
+	t.Run("proxies", func(t *testing.T) { forEach(t, all, testProxies) })
+
 	c := startCluster(t)
 	t.Run("shows", func(t *testing.T) {
 		for _, s := range sdks {
@@ -73,9 +77,7 @@ func TestSDKs(t *testing.T) {
 			}
 		}
 	})
-	t.Run("killed leader", func(t *testing.T) {
-		testKilledLeader(t, c, append(sdks, sdk{name: "go", driver: []string{testbin.Build(t, "test/apps/driver")}}))
-	})
+	t.Run("killed leader", func(t *testing.T) { testKilledLeader(t, c, all) })
 }
 
 // forEach runs a subtest for each SDK. They mostly wait, so all run at once regardless of -parallel.
@@ -233,7 +235,11 @@ func playClientScripts(t *testing.T, s sdk) {
 		t.Fatal(err)
 	}
 	d := s.startDriver(t)
-	d.OnSkip = func(s conformance.ClientScript, feature string) { t.Errorf("%s: the driver lacks %s", s.Name, feature) }
+	d.OnSkip = func(script conformance.ClientScript, feature string) {
+		if s.name != "python" || feature != "cancel" { // a thread cannot be canceled
+			t.Errorf("%s: the driver lacks %s", script.Name, feature)
+		}
+	}
 	var playing sync.WaitGroup
 	for _, script := range scripts {
 		playing.Go(func() {
