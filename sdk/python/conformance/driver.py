@@ -16,6 +16,7 @@ from account import accounts
 
 Call = dict[str, Any]
 output = threading.Lock()
+tasks: dict[object, asyncio.Task[None]] = {}
 
 
 def emit(call: Call, **message: Any) -> None:
@@ -29,7 +30,7 @@ def reporting_errors(call: Call) -> Iterator[None]:
         yield
     except GestaError as e:
         emit(call, error={"code": e.code, "message": e.message, "details": e.details, "ids": e.ids})
-    except Exception as e:
+    except (Exception, asyncio.CancelledError) as e:
         emit(call, error={"code": "driver", "message": repr(e)})
 
 
@@ -67,7 +68,7 @@ def unary(db: Any, call: Call) -> tuple[Any, Callable[[Any], Any]]:
             return db.set_cursor(call["name"], call["position"], expect=call.get("expect")), lambda _: {}
         case "execute":
             options = {"id": id, "expect": expect, "return_state": call.get("return_state", False)}
-            outcome = db.execute(accounts, key, call.get("data"), name=call["command"], **options)
+            outcome = db.execute(call.get("kind", accounts), key, call.get("data"), name=call["command"], **options)
             return outcome, lambda r: {"revision": r.revision, "reply": r.reply, "repeated": r.repeated}
         case "transact":
             commands = [Command(accounts, c["key"], c["data"], name=c["command"]) for c in call["commands"]]
@@ -110,7 +111,7 @@ def run_sync(clients: dict[str, tuple[Client, threading.Event]], call: Call) -> 
         result = {}
         match call["op"]:
             case "connect":
-                result = {"features": ["routing"]}
+                result = {"features": ["routing", "transport"]}
             case "release":
                 gate.set()
             case "read":
@@ -137,7 +138,9 @@ async def run_async(clients: dict[str, tuple[AsyncClient, asyncio.Event]], call:
         result, count = {}, 0
         match call["op"]:
             case "connect":
-                result = {"features": ["routing"]}
+                result = {"features": ["routing", "transport", "cancel"]}
+            case "cancel":
+                tasks[call["call"]].cancel()
             case "release":
                 gate.set()
             case "read":
@@ -168,11 +171,9 @@ def main_sync() -> None:
 
 async def main_async() -> None:
     clients: dict[str, tuple[AsyncClient, asyncio.Event]] = {}
-    tasks = set()
     while line := await asyncio.to_thread(sys.stdin.readline):
-        task = asyncio.create_task(run_async(clients, json.loads(line)))
-        tasks.add(task)
-        task.add_done_callback(tasks.discard)
+        call = json.loads(line)
+        tasks[call["id"]] = asyncio.create_task(run_async(clients, call))
     for db, gate in clients.values():
         gate.set()
         await db.close()

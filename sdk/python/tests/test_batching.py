@@ -4,6 +4,7 @@ import asyncio
 import functools
 import queue
 import threading
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
@@ -17,10 +18,10 @@ from gestadb import (
     Event,
     GestaError,
     Rejected,
-    _async,
     _batching,
     _cluster,
-    _sync,
+    _tasks,
+    _threads,
 )
 from gestadb._batching import CallStream
 from gestadb._pb import log_pb2
@@ -42,6 +43,8 @@ class Scripted:
 
     def __init__(self, accepts_streams):
         self.accepts_streams = accepts_streams
+        self.proxy_headers = []
+        self.stream_bytes = Counter()
         self.calls, self.unary, self.unary_error, self.headers = queue.SimpleQueue(), [], None, None
         handlers = {
             "Append": grpc.unary_unary_rpc_method_handler(self._append, log_pb2.AppendRequest.FromString),
@@ -66,7 +69,7 @@ class Scripted:
             return  # the call has already ended, so nothing would stop this thread
         if self.accepts_streams:
             assert _batching.DROP_HEADER in context.invocation_metadata()
-            context.send_initial_metadata([_batching.ACCEPTED_HEADER])
+            context.send_initial_metadata([_batching.ACCEPTED_HEADER, *self.proxy_headers])
 
         def reply(call_id, error=None, **details):
             outcome = {"error": {"code": error, "details": details}} if error else {"response": appended(STREAMED)}
@@ -74,6 +77,7 @@ class Scripted:
 
         def receive():
             for call in (call for frame in frames for call in frame.calls):
+                self.stream_bytes[outbox] += call.ByteSize()
                 answer = functools.partial(reply, call.call_id)
                 if call.request.streams[0].key == "open":
                     answer()
@@ -147,6 +151,26 @@ async def test_each_call_gets_its_own_reply(db, nodes):
     assert (await first).revision == STREAMED
 
 
+@pytest.mark.parametrize("server", [None, "envoy", "nginx"])
+@pytest.mark.parametrize("db", ["async"], indirect=True)
+@in_loop
+async def test_burst_is_batched_within_the_limit_of_a_proxy(db, nodes, monkeypatch, server):
+    monkeypatch.setattr(_batching, "ACCEPT_TIMEOUT", TIMEOUT / 4)
+    nodes[0].proxy_headers = [("server", server)] if server else []
+    await asyncio.gather(*(db.append("t", "open", Event("A", bytes(20_000))) for _ in range(125)))
+    assert len(nodes[0].unary) == 1
+    sizes = nodes[0].stream_bytes.values()
+    assert (len(sizes), max(sizes) < 1 << 20) == ((3, True) if server == "nginx" else (1, False))
+
+
+@in_loop
+async def test_burst_is_unary_if_the_server_sends_no_headers(db, nodes, monkeypatch):
+    monkeypatch.setattr(_batching, "ACCEPT_TIMEOUT", 0.05)
+    nodes[0].accepts_streams = False
+    await asyncio.gather(*(db.append("t", "open", Event("A")) for _ in range(10)))
+    assert (len(nodes[0].unary), nodes[0].stream_bytes) == (10, {})
+
+
 @in_loop
 async def test_large_and_conditional_appends_are_unary(db):
     await open_stream(db)
@@ -207,8 +231,10 @@ async def test_new_token_replaces_the_stream(db, nodes, token):
 @in_loop
 async def test_timeout_ends_only_its_call(db, nodes, timeout):
     [(task, neighbor)] = await in_flight(db, nodes[0], 1)
-    with fails("unknown_outcome"):
+    with pytest.raises(GestaError) as caught:
         await db.append("t", "k", Event("A"), timeout=timeout)
+    expired_in_queue = caught.value.code == "unavailable" and nodes[0].calls.empty()
+    assert caught.value.code == "unknown_outcome" or expired_in_queue
     neighbor.reply()
     assert (await task).revision == STREAMED
 
@@ -235,8 +261,8 @@ async def test_close_ends_the_calls_in_flight(db, nodes):
 
 @pytest.mark.parametrize("db", ["sync"], indirect=True)
 def test_close_joins_the_threads(db, monkeypatch):
-    monkeypatch.setattr(_sync, "CLOSE_TIMEOUT", TIMEOUT)
-    monkeypatch.setattr(_sync, "POLL_INTERVAL", 3600)
+    monkeypatch.setattr(_threads, "CLOSE_TIMEOUT", TIMEOUT)
+    monkeypatch.setattr(_threads, "POLL_INTERVAL", 3600)
     monkeypatch.setattr(_cluster, "DISCOVERY_RETRY_INTERVAL", 3600)
     others = set(threading.enumerate())
     asyncio.run(open_stream(db))
@@ -264,7 +290,7 @@ def test_close_can_be_called_from_a_thread_of_the_client(nodes, monkeypatch):
 @pytest.mark.parametrize("close", [False, True])
 @pytest.mark.parametrize("db", ["async"], indirect=True)
 def test_loop_outlasts_the_operations_of_its_stream(db, nodes, monkeypatch, close):
-    monkeypatch.setattr(_async, "DRAIN_TIMEOUT", TIMEOUT)
+    monkeypatch.setattr(_tasks, "DRAIN_TIMEOUT", TIMEOUT)
     round_trips = []
     status = grpc.unary_unary_rpc_method_handler(lambda request, _: round_trips.append(request) or b"")
     nodes[0].server.add_generic_rpc_handlers(
@@ -323,6 +349,15 @@ def test_unsent_calls_survive_their_stream():
     assert not stream.add("late", new_call())
 
 
+def test_timeout_is_definite_only_for_an_unsent_call():
+    stream = new_stream()
+    sent = stream.add(None, new_call())
+    stream.next_frame()
+    queued = stream.add(None, new_call())
+    assert (stream.time_out(sent).sent, stream.time_out(queued).sent) == (True, False)
+    assert not stream.next_frame()
+
+
 def test_refused_stream_takes_no_calls_until_it_is_replaced(monkeypatch):
     stream = new_stream(headers=())
     assert not stream.add(None, new_call())
@@ -365,27 +400,6 @@ def test_concurrent_calls_on_a_real_node(kind, node, name):
         await serving
 
     run(Threaded(node.client(TIMEOUT)) if kind == "sync" else node.async_client(TIMEOUT))
-
-
-def test_fork_ends_idle_streams(node, name):
-    program = f"""
-import os
-os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
-import gestadb
-from gestadb import _batching
-_batching.STREAM_LIFETIME = 3600
-db = gestadb.Client(timeout={TIMEOUT})
-def append():
-    db.append({name!r}, "k", gestadb.Event("A"))
-    return db._cluster.choose().connection.streams[_batching.APPENDS]
-while not (stream := append())._accepted:
-    pass
-if not os.fork():
-    os._exit(0)
-os.wait()
-print(stream.finished(), append() is stream)
-"""
-    assert python(node, "-c", program) == "True False\n"
 
 
 def test_interpreter_exits_with_open_streams(node, name):

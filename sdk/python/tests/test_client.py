@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 
 import pytest
 from gestadb import Append, AsyncClient, Client, Envelope, Event, RecordedEvent, Rejected, RetryAfter
+from gestadb._transports import AioPoller
 
 from shared import TIMEOUT, Add, Added, Counter, Threaded, apply, counter, event_for, fails, in_loop
 
@@ -27,8 +28,9 @@ async def take(reader, count=None):
     return events
 
 
-@pytest.fixture(params=["sync", "async"])
-def db(request, node):
+@pytest.fixture(params=["sync", "async", "bridged"])
+def db(request, node, monkeypatch):
+    monkeypatch.setattr(AioPoller, "lost", request.param == "bridged")
     return Threaded(node.client(TIMEOUT)) if request.param == "sync" else node.async_client(TIMEOUT)
 
 

@@ -4,7 +4,7 @@ import logging
 from types import SimpleNamespace
 
 import pytest
-from gestadb import TLS, Client, GestaError, _cluster, _credentials, _retry
+from gestadb import TLS, Client, GestaError, _cluster, _credentials, _retry, _threads
 from gestadb._cluster import Cluster
 from gestadb._errors import AttemptFailed
 from gestadb._pb import cluster_pb2, node_pb2
@@ -29,7 +29,6 @@ class Driver:
 def new_cluster(addrs=None, token=None, tls=None):
     driver = Driver()
     cluster = Cluster(driver, addrs, token, tls)
-    cluster.check_process()
     return cluster, driver
 
 
@@ -141,6 +140,23 @@ def test_call_is_not_retried_if_the_server_would_wait_past_the_deadline(monkeypa
     clock.monotonic = lambda: 9.5
     with pytest.raises(GestaError, match="unavailable: no handler"):
         call.failed(AttemptFailed(GestaError("unavailable", "no handler is attached"), answered=True))
+
+
+@pytest.mark.parametrize(("code", "failed_at"), [("unauthenticated", 9.999), ("busy", 0)])
+def test_no_retry_starts_in_the_last_milliseconds(monkeypatch, code, failed_at):
+    clock = SimpleNamespace(monotonic=lambda: 0)
+    monkeypatch.setattr(_retry, "time", clock)
+    monkeypatch.setattr(_threads, "time", SimpleNamespace(sleep=lambda _: setattr(clock, "monotonic", lambda: 9.999)))
+    call = Call(new_cluster(token=iter(["old", "new"]).__next__)[0], 10, "idempotent", "method", b"", bytes)
+    failures = [AttemptFailed(GestaError(code, ""), answered=True), disconnected()]
+
+    def send(*_):
+        clock.monotonic = lambda: failed_at
+        raise failures.pop(0)
+
+    with pytest.raises(GestaError) as caught:
+        _threads.Threads().call(call, send)
+    assert caught.value.code == code
 
 
 def discover(cluster, driver, answer):

@@ -20,9 +20,9 @@ from gestadb import (
 )
 from gestadb._errors import AttemptFailed
 from gestadb._pb import log_pb2
-from test_client import Threaded, fails, in_loop, take
 
 from shared import TIMEOUT
+from test_client import Threaded, fails, in_loop, take
 
 GO = QueryItem(tags=["course:go"])
 

@@ -24,7 +24,7 @@ from pydantic import BaseModel, field_validator
 from shared import ROOT, TIMEOUT, Add, Counter, counter, python
 
 
-def test_forked_process_gets_an_error_instead_of_hanging(node, name):
+def test_fork_without_grpcs_handlers_is_an_error_instead_of_a_hang(node, name):
     program = f"""
 import os, gestadb
 db = gestadb.Client(timeout={TIMEOUT})
@@ -41,7 +41,6 @@ in_child()  # an unused client survives a fork
 db.head("{name}", "k")
 in_child()
 """
-    # Without its own fork handlers, gRPC does nothing in the child that could interfere with the test.
     assert (
         python(node, "-c", "import os; os.environ['GRPC_ENABLE_FORK_SUPPORT'] = '0'" + program) == "1\ninvalid True\n"
     )
@@ -89,8 +88,7 @@ def test_async_client_created_outside_a_loop_works_in_successive_loops(node, nam
     async def last():
         async with db:
             revision = (await db.append(name, "k", Event("A"))).revision
-            with pytest.raises(GestaError, match="another event loop"):
-                await asyncio.to_thread(asyncio.run, db.head(name, "k"))
+            assert (await asyncio.to_thread(asyncio.run, db.head(name, "k"))).revision == revision
             return revision
 
     assert asyncio.run(db.append(name, "k", Event("A"))).revision == 1

@@ -1,24 +1,20 @@
-"""The client for asyncio. It performs the I/O for the state machines."""
+"""The client for asyncio."""
 
 import asyncio
 import contextlib
 import inspect
 import os
-import time
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
 from datetime import datetime
-from typing import Any, Literal, Self, TypeAlias, TypeVar, overload
+from typing import Any, Literal, Self, TypeVar, cast, overload
 
-import grpc
-import grpc.aio
 from gestadb import _consumer, _handler, _query, _read
-from gestadb._batching import CallStream, Reply, instrumented, stream_for
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
-from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options, closed_error
+from gestadb._cluster import Attempt, Cluster, closed_error
 from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
 from gestadb._entity import Entity, has_not_run
 from gestadb._erasures import Erasure
-from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
+from gestadb._errors import AttemptFailed, GestaError
 from gestadb._query import Params, QueryResult, Table
 from gestadb._resources import Effect
 from gestadb._results import (
@@ -33,238 +29,15 @@ from gestadb._results import (
     StateResult,
 )
 from gestadb._retry import Call, Reconnect
+from gestadb._tasks import Send, Tasks, _joined, _stream, _unary, running_transport
 from gestadb._transactions import Command, TransactionResult
+from gestadb._transports import Transports
 from gestadb._waits import Write
 from gestadb._writes import Append, Event, Expect, Guard
 
 S = TypeVar("S")
 C = TypeVar("C")
 T = TypeVar("T")
-
-_Stream: TypeAlias = CallStream[asyncio.Future[Reply]]
-
-DRAIN_TIMEOUT = 0.1
-
-
-class _Tasks:
-    """Opens channels and runs the background work of one client, in the event loop of its first call."""
-
-    cluster: Cluster
-
-    def __init__(self) -> None:
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._discovery: asyncio.Task[None] | None = None
-        self._closing: set[asyncio.Task[None]] = set()
-        self._streams: set[asyncio.Task[None]] = set()
-        self._batching = True
-
-    def enter(self) -> None:
-        """Bind the client to the running loop. It moves to a new loop only if the previous one has been closed."""
-        self.cluster.check_process()
-        loop = asyncio.get_running_loop()
-        if loop is self._loop:
-            return
-        if self._loop is not None:
-            if not self._loop.is_closed():
-                raise GestaError("invalid", "the client is in use in another event loop; create one for each loop")
-            self._discovery, self._closing, self._streams = None, set(), set()
-            self.cluster.reset()
-        self._loop = loop
-
-    def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any:
-        self._batching = not instrumented(grpc.aio.secure_channel, grpc.aio.insecure_channel)
-        if credentials:
-            return grpc.aio.secure_channel(target, credentials, options)
-        return grpc.aio.insecure_channel(target, options)
-
-    def close_channel(self, channel: Any) -> None:
-        with contextlib.suppress(RuntimeError):  # a read may be finalized after its loop has stopped
-            task = asyncio.get_running_loop().create_task(channel.close())
-            self._closing.add(task)
-            task.add_done_callback(self._closing.discard)
-
-    async def close(self) -> None:
-        self.cluster.closed = True
-        try:
-            if self._loop is asyncio.get_running_loop() and self._discovery:
-                for task in (tasks := [self._discovery, *self._streams]):
-                    task.cancel()
-                await asyncio.wait(tasks)  # they need their connections to drain
-        finally:
-            self.cluster.close()
-        if self._closing:
-            await asyncio.wait(self._closing)
-
-    def run_discovery(self, steps: Discovery) -> None:
-        self._discovery = asyncio.create_task(self._discover(steps), name="gestadb-discovery")
-
-    async def _discover(self, steps: Discovery) -> None:
-        result: bytes | AttemptFailed | None = None
-        with contextlib.suppress(StopIteration):
-            while True:
-                step, result = steps.send(result), None
-                if not isinstance(step, tuple):
-                    await asyncio.sleep(step)
-                    continue
-                try:
-                    with self.cluster.connect(step[0]) as attempt:
-                        async with _draining(attempt):
-                            result = await _unary(attempt, step[1], b"", PROBE_TIMEOUT)
-                except AttemptFailed as failure:
-                    result = failure
-
-    async def batched(self, attempt: Attempt, call: Call[Any]) -> bytes | None:
-        """Make a call on the connection's stream. Return None if the attempt must be a unary call instead."""
-        if not call.stream or not self._batching:
-            return None
-        assert self._loop
-        stream, future = stream_for(attempt, call.stream, self._start_stream), self._loop.create_future()
-        if not stream or not (call_id := stream.add(future, call)):
-            return None
-        if call.deadline - time.monotonic() < POLL_INTERVAL:
-            _expire(stream, future, call.deadline)
-        try:
-            reply: Reply = await future
-        finally:
-            stream.forget(call_id)
-        if isinstance(reply, AttemptFailed):
-            raise reply
-        return reply
-
-    def _start_stream(self, stream: _Stream) -> None:
-        task = asyncio.create_task(_run_stream(stream), name="gestadb-calls")
-        self._streams.add(task)
-        task.add_done_callback(self._streams.discard)
-
-
-async def _run_stream(stream: _Stream) -> None:
-    queued, cause = asyncio.Event(), None
-    stream.wake = queued.set
-
-    async def next_frame() -> bytes:
-        while not (frame := stream.next_frame()):
-            queued.clear()
-            await queued.wait()
-        return frame
-
-    def poll() -> bool:
-        for future, deadline in stream.due(time.monotonic() + 2 * POLL_INTERVAL):  # cheaper than a timer for each call
-            _expire(stream, future, deadline)
-        return stream.finished()
-
-    async with _draining(stream.attempt):
-        try:
-            async for frame in _stream(stream.attempt, stream.method, next_frame, poll, stream.opened):
-                for future, reply in stream.receive(frame):
-                    _settle(future, reply)
-        except AttemptFailed as failure:
-            cause = failure
-        finally:
-            for future, reply in stream.end(cause):
-                _settle(future, reply)
-
-
-@contextlib.asynccontextmanager
-async def _draining(attempt: Attempt) -> AsyncIterator[None]:
-    """Keep a canceled background task, and thus its loop, running until gRPC has completed the task's operations.
-
-    Otherwise, gRPC logs "Event loop is closed" for each of them in the next loop. They cannot be awaited, but they
-    complete before a later round trip on the same connection.
-    """
-    try:
-        yield
-    except asyncio.CancelledError:
-        with contextlib.suppress(AttemptFailed):
-            await _unary(attempt, "/gesta.v1.Node/Status", b"", DRAIN_TIMEOUT)
-        raise
-
-
-def _expire(stream: _Stream, future: asyncio.Future[Reply], deadline: float) -> None:
-    future.get_loop().call_later(deadline - time.monotonic(), _settle, future, stream.timed_out())
-
-
-def _settle(future: asyncio.Future[Reply], reply: Reply) -> None:
-    if not future.done():
-        future.set_result(reply)
-
-
-_GRPC_ERRORS = (grpc.RpcError, grpc.aio.BaseError, asyncio.CancelledError)
-
-
-async def _unary(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
-    try:
-        response = await attempt.connection.unary(method)(request, timeout=timeout, metadata=attempt.metadata)
-    except _GRPC_ERRORS as e:
-        raise _failure(attempt, e, attempt.connection.closed) from None
-    return require_response(attempt.node.addr, response)
-
-
-async def _joined(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
-    """Return the concatenated responses of a streaming call, which Protobuf parses as one merged message."""
-    try:
-        call = attempt.connection.channel.unary_stream(method)(request, timeout=timeout, metadata=attempt.metadata)
-        return b"".join([frame async for frame in call])
-    except _GRPC_ERRORS as e:
-        raise _failure(attempt, e, attempt.connection.closed) from None
-
-
-async def _stream(
-    attempt: Attempt,
-    method: str,
-    request: bytes | Callable[[], Awaitable[bytes | None]],
-    must_cancel: Callable[[], bool],
-    on_headers: Callable[[Any], None] | None = None,
-) -> AsyncGenerator[bytes, None]:
-    """Yield the responses of a streaming call. It is canceled when `must_cancel`, which is polled, returns True."""
-    connection, loop = attempt.connection, asyncio.get_running_loop()
-    call: Any = None
-    writer = None
-    canceled = False
-    timer: asyncio.TimerHandle
-
-    def poll() -> None:
-        nonlocal timer, canceled
-        timer = loop.call_later(POLL_INTERVAL, poll)
-        if must_cancel() or connection.closed:
-            canceled = True
-            call.cancel()
-
-    timer = loop.call_later(POLL_INTERVAL, poll)
-    try:
-        if isinstance(request, bytes):
-            call = connection.channel.unary_stream(method)(request, metadata=attempt.metadata)
-        else:
-            call = connection.channel.stream_stream(method)(metadata=attempt.metadata)
-            writer = loop.create_task(_write(call, request))
-        if on_headers:
-            on_headers(await call.initial_metadata())
-        while (frame := await call.read()) is not grpc.aio.EOF:
-            yield frame
-    except _GRPC_ERRORS as e:
-        raise _failure(attempt, e, canceled or connection.closed) from None
-    finally:
-        timer.cancel()
-        if writer:
-            writer.cancel()
-        if call is not None:
-            call.cancel()
-
-
-async def _write(call: Any, next_frame: Callable[[], Awaitable[bytes | None]]) -> None:
-    with contextlib.suppress(grpc.RpcError, grpc.aio.BaseError, asyncio.InvalidStateError):  # the reader reports it
-        while (frame := await next_frame()) is not None:
-            await call.write(frame)
-        await call.done_writing()
-
-
-def _failure(attempt: Attempt, error: BaseException, canceled_by_client: bool) -> BaseException:
-    if isinstance(error, grpc.RpcError):
-        return failure_of(attempt.node.addr, error)
-    # gRPC raises CancelledError both when the task is canceled and when only the call is.
-    task = asyncio.current_task()
-    if isinstance(error, asyncio.CancelledError) and (not canceled_by_client or (task and task.cancelling())):
-        return error
-    return AttemptFailed(GestaError("unavailable", f"the connection to {attempt.node.addr} was closed"))
 
 
 async def _sleep(seconds: float, interrupted: Callable[[], bool]) -> None:
@@ -277,19 +50,24 @@ async def _sleep(seconds: float, interrupted: Callable[[], bool]) -> None:
 class AsyncReader:
     """An async iterator over the events of a read. Iterating again after `break` resumes after the last event."""
 
-    def __init__(self, tasks: _Tasks, read: _read.Read) -> None:
-        self._tasks, self._read = tasks, read
+    def __init__(self, transports: Transports[Tasks], read: _read.Read) -> None:
+        self._transports = transports
+        self._read = read
         self._iterator: AsyncIterator[RecordedEvent] | None = None
+        self._loop: asyncio.AbstractEventLoop | None = None  # of the iterator
 
     def __aiter__(self) -> AsyncIterator[RecordedEvent]:
+        if self._iterator and self._loop is not asyncio.get_running_loop():
+            self._iterator = None
         # The loop owns the generator, so that leaving the loop cancels the call.
-        iterator, self._iterator = self._iterator or _events(self._tasks, self._read), None
+        iterator, self._iterator = self._iterator or _events(self._transports, self._read), None
         return iterator
 
     async def __anext__(self) -> RecordedEvent:
         iterator = aiter(self)
         event = await anext(iterator)
         self._iterator = iterator
+        self._loop = asyncio.get_running_loop()
         return event
 
     @property
@@ -304,7 +82,7 @@ class AsyncReader:
     async def batches(self) -> AsyncIterator[Batch]:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
-        frames = _frames(self._tasks, self._read)
+        frames = _frames(self._transports, self._read)
         while True:
             if (rest := self._read.batch()).events:
                 yield rest
@@ -324,9 +102,9 @@ class AsyncReader:
         self.close()
 
 
-async def _frames(tasks: _Tasks, read: _read.Read) -> AsyncIterator[None]:
+async def _frames(transports: Transports[Tasks], read: _read.Read) -> AsyncIterator[None]:
     """Yield whenever a frame has arrived in `read.pending`. The event loop closes abandoned generators."""
-    tasks.enter()
+    read.policy.cluster = running_transport(transports).cluster
     read.resume()
     while not read.done:
         try:
@@ -344,8 +122,8 @@ async def _frames(tasks: _Tasks, read: _read.Read) -> AsyncIterator[None]:
             await _sleep(read.failed(failure), read.overdue)
 
 
-async def _events(tasks: _Tasks, read: _read.Read) -> AsyncIterator[RecordedEvent]:
-    frames = _frames(tasks, read)
+async def _events(transports: Transports[Tasks], read: _read.Read) -> AsyncIterator[RecordedEvent]:
+    frames = _frames(transports, read)
     while True:
         for event in (pending := read.pending):
             yield event
@@ -358,15 +136,18 @@ async def _events(tasks: _Tasks, read: _read.Read) -> AsyncIterator[RecordedEven
 class AsyncClient(BaseClient[AsyncReader]):
     """A connection to a Gesta cluster for asyncio, with the same methods as `Client`.
 
-    It can be created outside an event loop. Canceling a write does not undo it.
+    Any number of event loops and forked processes can share one. Canceling a write does not undo it.
     """
 
-    def _new_driver(self) -> _Tasks:
-        self._tasks = _Tasks()
-        return self._tasks
+    _driver_class = Tasks
+    _transports: Transports[Tasks]
+
+    @property
+    def _cluster(self) -> Cluster:
+        return running_transport(self._transports).cluster
 
     def _reader(self, read: _read.Read) -> AsyncReader:
-        return AsyncReader(self._tasks, read)
+        return AsyncReader(self._transports, read)
 
     async def __aenter__(self) -> Self:
         return self
@@ -376,7 +157,8 @@ class AsyncClient(BaseClient[AsyncReader]):
 
     async def close(self) -> None:
         """Close the connections. Calls and reads in progress fail, and `subscribe` and `serve` return."""
-        await self._tasks.close()
+        for tasks in self._transports.close():
+            await tasks.close()
 
     async def append(
         self,
@@ -870,7 +652,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         task = asyncio.create_task(run(), name="gestadb-handler")
         try:
             await _sleep(limit, lambda: served.accepted or task.done())
-            if self._cluster.closed:
+            if self._transports.closed:
                 raise closed_error()
             served.check_started(limit)
             yield
@@ -890,25 +672,14 @@ class AsyncClient(BaseClient[AsyncReader]):
         with self._implicit.serving(served):
             await self._reconnect(f"handler {served.name}", attach, stop, handler=True)
 
-    async def _call(self, call: Call[T], send: Callable[[Attempt, str, bytes, float], Awaitable[bytes]] = _unary) -> T:
-        self._tasks.enter()
-        while True:
-            try:
-                with call.begin() as attempt:
-                    response = await self._tasks.batched(attempt, call)
-                    if response is None:
-                        response = await send(attempt, call.method, call.request, call.remaining())
-                return call.succeeded(response)
-            except AttemptFailed as e:
-                failure = e
-            await asyncio.sleep(call.failed(failure))
+    def _call(self, call: Call[T], send: Send = _unary) -> Awaitable[T]:
+        return cast(Tasks, call.cluster.driver).call(call, send)
 
     async def _watch(self, query: _query.Query) -> AsyncGenerator[QueryResult[Any], None]:
-        self._tasks.enter()
         policy = Reconnect(self._cluster, "live query")
 
         def closed() -> bool:
-            return self._cluster.closed
+            return self._transports.closed
 
         while not closed():
             try:
@@ -932,12 +703,11 @@ class AsyncClient(BaseClient[AsyncReader]):
         handler: bool = False,
         on_cancel: Callable[[], None] = lambda: None,
     ) -> None:
-        self._tasks.enter()
         policy = Reconnect(self._cluster, name, handler)
         canceled = False
 
         def ending() -> bool:
-            return canceled or self._cluster.closed or (stop is not None and stop.is_set())
+            return canceled or self._transports.closed or (stop is not None and stop.is_set())
 
         async def loop() -> None:
             while not ending():

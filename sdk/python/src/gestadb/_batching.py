@@ -1,12 +1,13 @@
 """The batching of concurrent calls over a shared AppendStream or ExecuteStream. The drivers perform the I/O.
 
-A stream carries calls only after the server has accepted it. Until then, and whenever it cannot take a call, the
-attempt is a unary call. So a server or proxy that refuses streams changes nothing but the speed.
+A stream carries calls only after the server has accepted it. Concurrent calls wait briefly for that. Whenever a stream
+cannot take a call, the attempt is a unary call. So a server or proxy that refuses streams changes only the speed.
 """
 
 import copy
 import functools
 import itertools
+import math
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
@@ -26,6 +27,7 @@ COMMANDS = "/gesta.v1.Entities/ExecuteStream"
 TRANSACT = "/gesta.v1.Entities/Transact"
 ACCEPTED_HEADER = ("gesta-stream", "accepted")
 DROP_HEADER = ("gesta-stream", "drop-on-cancel")  # queued commands end with their stream, as with a unary call
+INDEPENDENT_HEADER = ("gesta-calls", "independent")  # a server that echoes it admits and cancels single commands
 
 # A frame must stay below 128 KiB, the lowest limit that a server can have, because a larger one ends the stream.
 MAX_CALL_BYTES = 32 << 10
@@ -33,6 +35,9 @@ FRAME_TARGET_BYTES = 64 << 10
 MAX_FRAME_CALLS = 256
 STREAM_LIFETIME = 10.0  # so that an idle client keeps no stream, and a refused one is tried again
 MAX_SERVER_TIMEOUT = 3600.0
+ACCEPT_TIMEOUT = 1.0  # older servers send no headers before their first reply
+MAX_PROXIED_BYTES = 960 << 10  # by default, nginx cuts a request at 1 MiB
+ENTRY_OVERHEAD = 48  # covers the framing of a call, and its cancellation
 
 # A server answers every call that it has accepted before it ends a stream with one of these errors.
 _ORDERLY_ENDS = frozenset({"unavailable", "unauthenticated", "forbidden"})
@@ -50,6 +55,7 @@ def _frame_class() -> Any:
     entry.field.add(name="body", number=2, type=field.TYPE_BYTES)
     entry.field.add(name="timeout_or_error", number=3, type=field.TYPE_BYTES)
     entry.field.add(name="transaction", number=4, type=field.TYPE_BYTES)
+    entry.field.add(name="cancel", number=5, type=field.TYPE_BOOL)
     frame = file.message_type.add(name="Frame")
     frame.field.add(name="entries", number=1, type=field.TYPE_MESSAGE, type_name="Entry", label=field.LABEL_REPEATED)
     return message_factory.GetMessageClass(
@@ -68,6 +74,11 @@ def _server_timeout(remaining_ms: int) -> bytes:
     return timeout.SerializeToString()
 
 
+def _may_limit_size(headers: dict[str, str | bytes]) -> bool:
+    """Report whether a response has passed a proxy that may limit requests. Gesta sends neither of these headers."""
+    return ("date" in headers or "server" in headers) and not str(headers.get("server")).endswith("envoy")
+
+
 @dataclass(slots=True)
 class _Pending(Generic[W]):
     waiter: W
@@ -81,9 +92,12 @@ class CallStream(Generic[W]):
     It is safe for concurrent use without a lock: whoever removes a call from `_calls` completes it.
     """
 
-    def __init__(self, attempt: Attempt, method: str) -> None:
-        self.attempt, self.method, self.ended = copy.copy(attempt), method, False
-        self.attempt.metadata += (DROP_HEADER,)
+    def __init__(self, attempt: Attempt, method: str, previous: "CallStream[W] | None" = None) -> None:
+        self.attempt = copy.copy(attempt)
+        self.attempt.metadata += (DROP_HEADER, INDEPENDENT_HEADER) if method == COMMANDS else (DROP_HEADER,)
+        self.method = method
+        self.ended = False
+        self.full = False  # it has reached a proxy's limit, so its unsent calls belong on its successor
         self._metadata = attempt.metadata
         self.wake: Callable[[], None] = lambda: None  # notifies the driver's sender of new calls, or of the end
         self._addr = attempt.node.addr
@@ -92,9 +106,23 @@ class CallStream(Generic[W]):
         self._ids = itertools.count(1)
         self._calls: dict[int, _Pending[W]] = {}
         self._queue: deque[int] = deque()
+        self._cancels: deque[int] = deque()
+        self._independent = False
+        self._budget = math.inf
+        expects_acceptance = previous is None or previous._accepted
+        self._accept_by = time.monotonic() + ACCEPT_TIMEOUT if expects_acceptance else 0.0
 
     def opened(self, headers: Iterable[tuple[str, str | bytes]] | None) -> None:
-        self._accepted = ACCEPTED_HEADER in tuple(headers or ())
+        pairs = tuple(headers or ())
+        self._independent = INDEPENDENT_HEADER in pairs
+        if _may_limit_size(dict(pairs)):
+            self._budget = MAX_PROXIED_BYTES
+        self._accepted = ACCEPTED_HEADER in pairs
+        self._accept_by = 0.0
+        self.wake()
+
+    def _takes_calls(self) -> bool:
+        return (time.monotonic() < self._accept_by or self._accepted) and not self.full
 
     def retire(self) -> None:
         """Take no more calls. The stream ends when those in flight have been answered."""
@@ -107,18 +135,20 @@ class CallStream(Generic[W]):
         return not self._retired
 
     def finished(self) -> bool:
-        """Report whether the driver must cancel the stream."""
+        """Check the timeouts, and report whether the driver must cancel the stream."""
         if time.monotonic() >= self._expires:
             self.retire()
+        if self._queue and not self._takes_calls():
+            self.wake()
         return self._retired and not self._calls
 
     def add(self, waiter: W, call: Call[Any]) -> int:
         """Queue a call and return its ID, which the caller must `forget`. It is 0 if the stream cannot take it."""
-        if not self._accepted or len(call.request) > MAX_CALL_BYTES:
+        if len(call.request) > MAX_CALL_BYTES or not (self._accepted or self._is_worth_waiting(call)):
             return 0
         call_id = next(self._ids)
         self._calls[call_id] = _Pending(waiter, call)
-        if self._retired:  # checked only now, so that `finished` and `end` cannot miss the call
+        if self._retired or self.ended:  # checked only now, so that `finished` and `end` cannot miss the call
             self._calls.pop(call_id, None)
             return 0
         self._queue.append(call_id)
@@ -127,27 +157,70 @@ class CallStream(Generic[W]):
             self.wake()
         return call_id
 
+    def _is_worth_waiting(self, call: Call[Any]) -> bool:
+        """Report whether a call is part of a burst, and would still have time for a unary attempt."""
+        return self._takes_calls() and call.cluster.callers > 1 and call.remaining() > 2 * ACCEPT_TIMEOUT
+
     def forget(self, call_id: int) -> None:
-        """Stop waiting for a call. The server drops an unanswered command only when its stream is canceled."""
-        if (pending := self._calls.pop(call_id, None)) and pending.sent:
-            self.retire()
+        """Stop waiting for a call, and cancel it if it is unanswered."""
+        pending = self._calls.pop(call_id, None)
+        if not pending or not pending.sent:
+            return
+        if self._independent:
+            self._cancels.append(call_id)
+            self.wake()
+        else:
+            self.retire()  # the server drops its calls only when the whole stream is canceled
+
+    def time_out(self, call_id: int) -> AttemptFailed:
+        """Remove a call whose deadline has passed, and return its failure."""
+        pending = self._calls.pop(call_id, None)
+        error = GestaError("unavailable", f"call to {self._addr} failed: Deadline Exceeded")
+        return AttemptFailed(error, sent=not pending or pending.sent)
 
     def next_frame(self) -> bytes:
-        """Return a frame of queued calls. If it is empty, the sender must wait to be woken."""
+        """Return a frame of queued calls. If it is empty, the sender must complete `unsent`, and wait to be woken."""
         self._sender_idle = True
-        frame, size, now = _Frame(), 0, time.monotonic()
-        entries, queue = frame.entries, self._queue
-        while queue and size < FRAME_TARGET_BYTES and len(entries) < MAX_FRAME_CALLS:
-            if pending := self._calls.get(call_id := queue.popleft()):
-                call, pending.sent = pending.call, True
-                timeout = _server_timeout(int(min(call.deadline - now, MAX_SERVER_TIMEOUT) * 1000))
-                if call.method == TRANSACT:
-                    entries.add(call_id=call_id, transaction=call.request, timeout_or_error=timeout)
-                else:
-                    entries.add(call_id=call_id, body=call.request, timeout_or_error=timeout)
-                size += len(call.request)
+        frame = _Frame()
+        while self._cancels and len(frame.entries) < MAX_FRAME_CALLS:
+            frame.entries.add(call_id=self._cancels.popleft(), cancel=True)
+        if self._accepted and not self.full:
+            self._add_calls(frame.entries)
         data: bytes = frame.SerializeToString()
         return data
+
+    def _add_calls(self, entries: Any) -> None:
+        size = 0
+        now = time.monotonic()
+        queue = self._queue
+        while queue and size < FRAME_TARGET_BYTES and len(entries) < MAX_FRAME_CALLS:
+            call_id = queue.popleft()
+            pending = self._calls.get(call_id)
+            if not pending or pending.call.deadline <= now:
+                continue
+            call = pending.call
+            size += len(call.request) + ENTRY_OVERHEAD
+            if size > self._budget:
+                queue.appendleft(call_id)
+                self.retire()
+                self.full = True
+                return
+            pending.sent = True
+            if call_id not in self._calls:  # another thread has just removed it, and may have seen it as unsent
+                continue
+            timeout = _server_timeout(int(min(call.deadline - now, MAX_SERVER_TIMEOUT) * 1000))
+            if call.method == TRANSACT:
+                entries.add(call_id=call_id, transaction=call.request, timeout_or_error=timeout)
+            else:
+                entries.add(call_id=call_id, body=call.request, timeout_or_error=timeout)
+        self._budget -= size
+
+    def unsent(self) -> Iterator[W]:
+        """Remove the queued calls if the stream cannot carry them. Their reply is None."""
+        while self._queue and not self._takes_calls():
+            pending = self._calls.pop(self._queue.popleft(), None)
+            if pending:
+                yield pending.waiter
 
     def receive(self, data: bytes) -> Iterator[tuple[W, Reply]]:
         for entry in _Frame.FromString(data).entries:
@@ -159,12 +232,9 @@ class CallStream(Generic[W]):
             else:
                 yield pending.waiter, entry.body or entry.transaction
 
-    def due(self, before: float) -> list[tuple[W, float]]:
-        """Return the calls whose deadlines are before a time."""
-        return [(p.waiter, p.call.deadline) for p in self._calls.copy().values() if p.call.deadline < before]
-
-    def timed_out(self) -> AttemptFailed:
-        return AttemptFailed(GestaError("unavailable", f"call to {self._addr} failed: Deadline Exceeded"))
+    def due(self, before: float) -> list[tuple[int, W, float]]:
+        """Return the IDs, waiters and deadlines of the calls that expire before a time."""
+        return [(i, p.waiter, p.call.deadline) for i, p in self._calls.copy().items() if p.call.deadline < before]
 
     def end(self, cause: AttemptFailed | None) -> Iterator[tuple[W, Reply]]:
         """Yield the replies for the calls that were in flight when the stream ended."""
@@ -185,23 +255,12 @@ class CallStream(Generic[W]):
         return failure
 
 
-def instrumented(*factories: Callable[..., object]) -> bool:
-    """Report whether a library such as OpenTelemetry has wrapped gRPC's channel factories.
-
-    Its interceptors add a span and a traceparent to each RPC, so every call then needs an RPC of its own.
-    """
-    return any(
-        hasattr(factory, "__wrapped__") or getattr(factory, "__module__", "").partition(".")[0] != "grpc"
-        for factory in factories
-    )
-
-
-def stream_for(attempt: Attempt, method: str, start: Callable[[CallStream[W]], None]) -> CallStream[W] | None:
-    """Return the connection's stream for a method and the attempt's credentials, or start one for later attempts."""
+def stream_for(attempt: Attempt, method: str, start: Callable[[CallStream[W]], None]) -> CallStream[W]:
+    """Return the connection's stream for a method and the attempt's credentials, which it starts if necessary."""
     streams = attempt.connection.streams
     stream: CallStream[W] | None = streams.get(method)
     if stream and stream.is_current(attempt):
         return stream
-    stream = streams[method] = CallStream(attempt, method)
+    stream = streams[method] = CallStream(attempt, method, stream)
     start(stream)
-    return None
+    return stream

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Generic, Literal, TypeVar
 
-from gestadb import _erasures
+from gestadb import _erasures, _windows
 from gestadb._batching import APPENDS, COMMANDS, TRANSACT
 from gestadb._cluster import Cluster, Driver
 from gestadb._conditions import Conditions, EventQuery, add_conditions, encode_query
@@ -41,6 +41,7 @@ from gestadb._transactions import (
     set_command,
     transaction_result,
 )
+from gestadb._transports import Transports
 from gestadb._waits import StateWait, SubscriptionWait, Write, written_to
 from gestadb._writes import (
     Append,
@@ -66,6 +67,8 @@ POLL_INTERVAL = 0.1  # how often streaming calls check for a shutdown or an over
 class BaseClient(ABC, Generic[R]):
     """A client whose `read` returns an R."""
 
+    _driver_class: type[Driver]
+
     def __init__(
         self,
         addrs: str | Sequence[str] | None = None,
@@ -88,13 +91,14 @@ class BaseClient(ABC, Generic[R]):
             reveal_hidden: Store and return excluded fields, and return secrets and subclasses' fields in replies.
         """
         self._rules = Rules(strict, reveal_hidden)
-        driver = self._new_driver()
-        self._cluster = driver.cluster = Cluster(driver, addrs, token, tls)
-        self._implicit = ImplicitFields(self._cluster.seeds)
+        self._transports: Transports[Any] = Transports(self._driver_class, addrs, token, tls)
+        self._implicit = ImplicitFields(self._transports.newest.seeds)
         self._timeout = self._limit(timeout)
 
+    @property
     @abstractmethod
-    def _new_driver(self) -> Driver: ...
+    def _cluster(self) -> Cluster:
+        """The cluster of the transport for the calling process and event loop."""
 
     @abstractmethod
     def _reader(self, read: Read) -> R: ...
@@ -166,7 +170,7 @@ class BaseClient(ABC, Generic[R]):
             only.query.CopyFrom(alternatives)
         if only.ByteSize():
             request.filter.CopyFrom(only)
-        return self._reader(Read(self._cluster, request, limit, self._limit(timeout)))
+        return self._reader(Read(self._transports.newest, request, limit, self._limit(timeout)))
 
     def _limit(self, timeout: float | None) -> float:
         if timeout is None:
@@ -288,6 +292,7 @@ class BaseClient(ABC, Generic[R]):
         data, limit = request.SerializeToString(), self._limit(timeout)
         stream = None if return_state else COMMANDS  # a stream pauses while the server reserves memory for states
         call = Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [id], stream)
+        _windows.assign(call, request.kind, return_state)
         return self._implicit.with_fallback(call, request)
 
     def _transact(
@@ -305,6 +310,7 @@ class BaseClient(ABC, Generic[R]):
 
         data, limit = request.SerializeToString(), self._limit(timeout)
         call = Call(self._cluster, limit, "idempotent", TRANSACT, data, parse, [request.id], COMMANDS)
+        _windows.assign(call, ",".join(sorted({command.kind for command in request.commands})))
         return self._implicit.with_fallback(call, request)
 
     def _state(

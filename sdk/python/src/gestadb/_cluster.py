@@ -1,5 +1,6 @@
 """The nodes that a client knows, their connections, and leader discovery. The drivers perform the I/O."""
 
+import copy
 import os
 import threading
 import time
@@ -21,10 +22,12 @@ DISCOVERY_INTERVAL = 2.0
 DISCOVERY_RETRY_INTERVAL = 0.1
 DISCOVERY_LINGER = 15.0  # discovery pauses this long after the last call; keepalive then detects a silent node
 PROBE_TIMEOUT = 2.0
+RECHECK_TIMEOUT = 0.5  # for the last probe of a silent connection, after a new one has answered
 MAX_NODES = 64
+NODE_STATUS = "/gesta.v1.Node/Status"
 
 CHANNEL_OPTIONS: dict[str, int] = {
-    "grpc.enable_retries": 0,
+    "grpc.enable_retries": 1,  # without a policy, only of calls that no server has seen, as after a proxy's GOAWAY
     "grpc.service_config_disable_resolution": 1,
     "grpc.max_receive_message_length": 64 << 20,
     # The server allows one ping every 5 seconds.
@@ -48,6 +51,7 @@ class Driver(Protocol):
     def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any: ...
     def close_channel(self, channel: Any) -> None: ...
     def run_discovery(self, steps: "Discovery") -> None: ...
+    def prepare_fork(self) -> None: ...
 
 
 class Connection:
@@ -55,6 +59,7 @@ class Connection:
 
     def __init__(self, channel: Any) -> None:
         self.channel = channel
+        self.metadata: tuple[tuple[str, str], ...] = ()  # of the latest attempt
         self.users = 0
         self.closed = False
         self.streams: dict[str, Any] = {}  # the current CallStream for each method
@@ -81,12 +86,16 @@ class Node:
 class Attempt:
     """One use of a connection. Leaving its `with` block releases the connection."""
 
-    __slots__ = ("_cluster", "connection", "metadata", "node")
+    __slots__ = ("_cluster", "connection", "metadata", "node", "probe")
 
     def __init__(
-        self, cluster: "Cluster", node: Node, connection: Connection, metadata: tuple[tuple[str, str], ...]
+        self, cluster: "Cluster", node: Node, connection: Connection, metadata: tuple[tuple[str, str], ...], probe: bool
     ) -> None:
-        self._cluster, self.node, self.connection, self.metadata = cluster, node, connection, metadata
+        self._cluster = cluster
+        self.node = node
+        self.connection = connection
+        self.metadata = metadata
+        self.probe = probe
 
     def __enter__(self) -> "Attempt":
         return self
@@ -95,9 +104,9 @@ class Attempt:
         self._cluster.release(self, isinstance(error, AttemptFailed) and error.disconnected)
 
 
-Probe: TypeAlias = tuple[Node, str]
+Probe: TypeAlias = tuple[Node, str, float]
 Discovery: TypeAlias = Generator[float | Probe, bytes | AttemptFailed | None, None]
-"""Yields a time to sleep, or a node and a method to call with an empty request. It receives the call's result."""
+"""Yields a time to sleep, or the node, method and timeout of a call with an empty request, and receives its result."""
 
 
 def closed_error() -> GestaError:
@@ -118,7 +127,6 @@ class Cluster:
         ca = env("GESTA_TLS_CA") or None
         if tls is True or (tls is None and ca):
             tls = TLS()
-        self._driver = driver
         self._tls = replace(tls, ca=tls.ca or ca) if tls else None
         self.tokens = TokenCache(token) if token else None
         seeds = [addr.strip() for addr in (addrs.split(",") if isinstance(addrs, str) else addrs)]
@@ -129,15 +137,34 @@ class Cluster:
                 raise invalid("addrs", problem)
         self._nodes = [Node(addr, seed=True) for addr in dict.fromkeys(seeds)]
         self._current = self._nodes[0]
-        self._lock = threading.RLock()  # reentrant, because the garbage collector may end a read at any point
-        self._connections: set[Connection] = set()
-        self._pid: int | None = None
         self._id: str | None = None
         self._rejected_since: float | None = None
-        self._discovering = False
         self._discover_at = 0.0
-        self._last_used = 0.0
+        self._bind(driver)
+
+    def _bind(self, driver: Driver) -> None:
+        """Initialize the state that belongs to one transport."""
+        self.driver = driver
+        self._lock = threading.RLock()  # reentrant, because the garbage collector may end a read at any point
+        self._connections: set[Connection] = set()
+        self._discovering = False
+        self._discover_until = 0.0
+        self._responsive = False  # a call has succeeded since the current refresh began
+        self.callers = 0  # the attempts in flight, without probes
+        self.inherited = False  # the connections belong to a parent process
         self.closed = False
+
+    def copy_for(self, driver: Driver) -> "Cluster":
+        """Return a cluster with the same options and knowledge of the nodes, but without connections."""
+        cluster = copy.copy(self)
+        cluster._bind(driver)
+        cluster._nodes = [copy.copy(node) for node in self._nodes]
+        cluster._current = cluster._nodes[0]
+        for node in cluster._nodes:
+            node.connection = None
+            if node.addr == self._current.addr:
+                cluster._current = node
+        return cluster
 
     def _check_addr(self, addr: str) -> str | None:
         host, _, port = addr.rpartition(":")
@@ -150,49 +177,48 @@ class Cluster:
             return f"refusing to send a token to {addr} without TLS; pass tls or set GESTA_TLS_CA"
         return None
 
-    def check_process(self) -> None:
-        """Fail in the child of a process in which the client has connected, where gRPC would hang."""
-        pid = os.getpid()
-        if self._pid is None:
-            self._pid = pid
-        elif self._pid != pid:
-            raise GestaError(
-                "invalid",
-                "the client was used before this process was forked, and gRPC connections do not survive a fork; "
-                "make the first call after forking, or use the spawn start method",
-            )
+    def is_connected(self) -> bool:
+        return bool(self._connections)
 
-    def used_in_this_process(self) -> bool:
-        return self._pid == os.getpid()
+    def connections(self) -> list[Connection]:
+        return list(self._connections)
+
+    def disown(self) -> None:
+        """Stop using the connections in a child process, without closing them."""
+        self._lock = threading.RLock()
+        self.inherited = True
+        self.closed = True
 
     def choose(self) -> Node:
         """Return the node for a caller's next attempt, and keep discovery running."""
-        self._last_used = time.monotonic()
+        self._discover_until = time.monotonic() + DISCOVERY_LINGER
         if not self._discovering and self._rehearsal_addr is None:
             with self._lock:
                 start, self._discovering = not self._discovering, True
             if start:
-                self._driver.run_discovery(self._discover())
+                self.driver.run_discovery(self._discover())
         return self._current
 
-    def connect(self, node: Node) -> Attempt:
+    def connect(self, node: Node, probe: bool = False) -> Attempt:
         metadata: tuple[tuple[str, str], ...] = ((CLUSTER_HEADER, self._id),) if self._id else ()
         try:
             if self.tokens and (token := self.tokens.current()):
                 metadata += (("authorization", "Bearer " + token),)
             with self._lock:
-                if self.closed:
+                if self.closed or (probe and not self._discover_until):
                     raise closed_error()
                 connection = node.connection = node.connection or self._open(node.addr)
+                connection.metadata = metadata
                 connection.users += 1
+                self.callers += not probe
         except GestaError as e:
             raise AttemptFailed(e, sent=False) from e
-        return Attempt(self, node, connection, metadata)
+        return Attempt(self, node, connection, metadata, probe)
 
     def _open(self, addr: str) -> Connection:
         options = [*CHANNEL_OPTIONS.items(), ("grpc.enable_http_proxy", int(not is_loopback(addr)))]
         credentials = load_credentials(self._tls) if self._tls else None
-        connection = Connection(self._driver.open_channel("dns:///" + addr, credentials, options))
+        connection = Connection(self.driver.open_channel("dns:///" + addr, credentials, options))
         self._connections.add(connection)
         return connection
 
@@ -201,6 +227,7 @@ class Cluster:
         node, connection = attempt.node, attempt.connection
         with self._lock:
             connection.users -= 1
+            self.callers -= not attempt.probe
             if disconnected and node.connection is connection:
                 node.connection = None
             unused = node.connection is not connection and not connection.users
@@ -208,11 +235,13 @@ class Cluster:
             self._close(connection)
 
     def _close(self, connection: Connection) -> None:
+        if self.inherited:
+            return
         with self._lock:
             was_open, connection.closed = not connection.closed, True
             self._connections.discard(connection)
-        if was_open and self.used_in_this_process():
-            self._driver.close_channel(connection.channel)
+        if was_open:
+            self.driver.close_channel(connection.channel)
 
     def _disconnect(self, node: Node) -> None:
         """Close the node's connection, which fails the calls in flight."""
@@ -221,16 +250,18 @@ class Cluster:
         if connection:
             self._close(connection)
 
-    def reset(self) -> None:
-        """Close all connections. The next call connects again."""
-        if not self.used_in_this_process():
-            return  # never connected, or the connections and the lock belong to the parent process
+    def reset(self, only_if_idle: bool = False) -> bool:
+        """Close all connections and stop discovery until the next call. Report whether it has done so."""
         with self._lock:
-            connections, self._discovering = list(self._connections), False
+            if only_if_idle and self.callers:
+                return False
+            connections = list(self._connections)
+            self._discover_until = 0.0
             for node in self._nodes:
                 node.connection = None
         for connection in connections:
             self._close(connection)
+        return True
 
     def close(self) -> None:
         self.closed = True
@@ -240,6 +271,7 @@ class Cluster:
         return sum(node.usable for node in self._nodes)
 
     def succeeded(self) -> None:
+        self._responsive = True
         self._rejected_since = None
 
     def failed(self, node: Node) -> None:
@@ -261,7 +293,7 @@ class Cluster:
 
     def _discover(self) -> Discovery:
         """Refresh the view of the cluster periodically and after failures, for as long as the client is in use."""
-        while not self.closed and (now := time.monotonic()) - self._last_used < DISCOVERY_LINGER:
+        while not self.closed and (now := time.monotonic()) < self._discover_until:
             if now >= self._discover_at:
                 self._discover_at = now + DISCOVERY_INTERVAL
                 yield from self._refresh()
@@ -270,7 +302,8 @@ class Cluster:
 
     def _refresh(self) -> Discovery:
         asked, started = self._current, time.monotonic()
-        response = yield asked, "/gesta.v1.Cluster/Status"
+        self._responsive = False
+        response = yield asked, "/gesta.v1.Cluster/Status", PROBE_TIMEOUT
         if isinstance(response, AttemptFailed):
             if not response.answered and time.monotonic() - started >= PROBE_TIMEOUT:
                 yield from self._abandon(asked)
@@ -285,24 +318,46 @@ class Cluster:
             member = members.get(node.addr)
             if not node.usable and member and member.state != "silent":
                 # From the client's network, an advertised address may lead nowhere, or to another server.
-                response = yield node, "/gesta.v1.Node/Status"
+                response = yield node, NODE_STATUS, PROBE_TIMEOUT
                 if isinstance(response, bytes):
                     found = node_pb2.StatusResponse.FromString(response)
                     node.usable = (found.cluster_id, found.node_id) == (status.cluster_id, member.node_id)
         leader = _main_leader(status)
         for node in self._nodes:
             if node.addr == leader and node.usable and node is not self._current:
-                response = yield node, "/gesta.v1.Node/Status"
+                response = yield node, NODE_STATUS, PROBE_TIMEOUT
                 if isinstance(response, bytes):
                     self._current = node
 
     def _abandon(self, silent: Node) -> Discovery:
-        """Move the calls of a frozen or partitioned node to one that answers."""
-        for node in self._nodes:
-            if node.usable and node is not silent and isinstance((yield node, "/gesta.v1.Node/Status"), bytes):
-                self._current = node
-                self._disconnect(silent)
+        """Move the calls of a frozen node or a dead connection to a new connection that answers."""
+        others = [node for node in self._nodes if node.usable and node is not silent]
+        for node in [*others, silent]:
+            trial = Node(node.addr, seed=False)  # the node's existing connection may have died too
+            response = yield trial, NODE_STATUS, PROBE_TIMEOUT
+            if node is not silent:
+                switch = isinstance(response, bytes)
+            elif _has_answered(response):
+                response = yield silent, NODE_STATUS, RECHECK_TIMEOUT  # the node may only have been slow
+                switch = not _has_answered(response) and not self._responsive
+            else:
+                switch = False
+            if switch:
+                self._switch(silent, node, trial.connection)
                 return
+            self._disconnect(trial)
+
+    def _switch(self, silent: Node, node: Node, connection: Connection | None) -> None:
+        """Send new calls over a node's new connection, and fail those on the silent one."""
+        with self._lock:
+            obsolete = [silent.connection]
+            silent.connection = None
+            if node.connection and not node.connection.users:
+                obsolete.append(node.connection)
+            node.connection = connection if connection in self._connections else None
+            self._current = node
+        for old in filter(None, obsolete):
+            self._close(old)
 
     def _set_members(self, addrs: list[str]) -> None:
         with self._lock:
@@ -317,6 +372,10 @@ class Cluster:
                 self._current = nodes[0]
         for node in removed:
             self._disconnect(node)
+
+
+def _has_answered(response: bytes | AttemptFailed | None) -> bool:
+    return not isinstance(response, AttemptFailed) or response.answered or response.refused
 
 
 def _main_leader(status: cluster_pb2.ClusterStatusResponse) -> str | None:

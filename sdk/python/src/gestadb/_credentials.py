@@ -77,6 +77,10 @@ class TokenCache:
     def expire(self) -> None:
         self._expires = 0.0
 
+    def reset_lock(self) -> None:
+        """Replace the lock, which a thread of the parent process may hold, or which may predate gevent's patches."""
+        self._lock = threading.Lock()
+
     def _refresh(self) -> None:
         try:
             self._token = self._fetch()

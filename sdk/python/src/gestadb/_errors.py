@@ -175,6 +175,8 @@ class AttemptFailed(Exception):
         self.answered = answered  # the error is from a Gesta server, not from the transport
         self.sent = sent  # the server may have received the request
         self.disconnected = False  # the connection has failed, not only this call
+        self.refused = False  # a proxy or gRPC has definitely rejected the request, before any server handled it
+        self.http_status = 0  # of a proxy's response
 
 
 _CODES: dict[grpc.StatusCode, ErrorCode] = {
@@ -182,15 +184,20 @@ _CODES: dict[grpc.StatusCode, ErrorCode] = {
     grpc.StatusCode.NOT_FOUND: "not_found",
     grpc.StatusCode.UNAUTHENTICATED: "unauthenticated",
     grpc.StatusCode.PERMISSION_DENIED: "forbidden",
-    grpc.StatusCode.RESOURCE_EXHAUSTED: "too_large",
+    grpc.StatusCode.RESOURCE_EXHAUSTED: "unavailable",
     grpc.StatusCode.UNIMPLEMENTED: "unsupported",
     grpc.StatusCode.UNAVAILABLE: "unavailable",
     grpc.StatusCode.CANCELLED: "unavailable",
     grpc.StatusCode.DEADLINE_EXCEEDED: "unavailable",
 }
+_HTTP_CODES: dict[int, ErrorCode] = {401: "unauthenticated", 403: "forbidden", 404: "unsupported", 413: "too_large"}
+_HTTP_TIMEOUTS = (408, 499)  # the proxy may have forwarded the request
 # gRPC reports these conditions only in the text of a status.
 _NOT_CONNECTED = ("failed to connect to all addresses", "DNS resolution failed", "errors resolving")
-_INTERRUPTED = ("RST_STREAM", "Stream removed", "http2 header with status", "error from Core", "ping timeout")
+_INTERRUPTED = ("Stream removed", "error from Core", "ping timeout")
+_HTTP_STATUS = re.compile(r"http2 header with status: (\d+)")
+_REFUSED_STREAM = re.compile(r"RST_STREAM with error code 7\b")
+_OVERSIZED_RESPONSE = re.compile(r"(^|CLIENT: )Received message larger than max")
 # An older node rejects these features with messages that name neither the feature nor the node.
 _UNKNOWN_FIELDS = {"request has unknown field 6 ": "append conditions", "filter has a field that": "reads with a query"}
 _HINTS = {
@@ -208,16 +215,40 @@ def failure_of(addr: str, rpc_error: Any) -> AttemptFailed:
                 error = GestaError(error.code, f"node {addr} does not support {feature}; upgrade it", error.details)
         return AttemptFailed(error, answered=True)
     status, text = rpc_error.code(), rpc_error.details() or ""
-    code = _CODES.get(status, "internal")
-    if code == "internal" and any(part in text for part in _INTERRUPTED):
-        code = "unavailable"
-    failure = AttemptFailed(GestaError(code, f"call to {addr} failed: {text or status.name}"))
+    failure = _classify(status, text, f"call to {addr} failed: {text or status.name}")
     failure.disconnected = status == grpc.StatusCode.UNAVAILABLE
     if failure.disconnected and text.startswith(_NOT_CONNECTED):
         failure.sent = False
         reason = text.rpartition("last error: ")[2]
         hint = next((hint for part, hint in _HINTS.items() if part in reason), "check the address and TLS settings")
-        failure.error = GestaError(code, f"cannot connect to {addr}; {hint}: {reason}")
+        failure.error = GestaError("unavailable", f"cannot connect to {addr}; {hint}: {reason}")
+    return failure
+
+
+def _classify(status: grpc.StatusCode, text: str, message: str) -> AttemptFailed:
+    """Classify a failure that no Gesta server has reported. Unless it proves otherwise, a write may be stored."""
+    http = _HTTP_STATUS.search(text)
+    if http:
+        return _http_failure(int(http[1]), message)
+    if "RST_STREAM" in text:  # gRPC maps some resets to the statuses of refusals
+        return AttemptFailed(GestaError("unavailable", message), sent=not _REFUSED_STREAM.search(text))
+    code = _CODES.get(status, "internal")
+    if status == grpc.StatusCode.RESOURCE_EXHAUSTED and "larger than max" in text:
+        code = "too_large"
+    elif "no message received" in text.lower() or (code == "internal" and any(part in text for part in _INTERRUPTED)):
+        code = "unavailable"
+    failure = AttemptFailed(GestaError(code, message))
+    failure.refused = code in _HTTP_CODES.values() and not _OVERSIZED_RESPONSE.search(text)
+    return failure
+
+
+def _http_failure(status: int, message: str) -> AttemptFailed:
+    throttled = status == 429
+    failure = AttemptFailed(GestaError(_HTTP_CODES.get(status, "unavailable"), message), sent=not throttled)
+    failure.http_status = status
+    failure.refused = 300 <= status < 500 and not throttled and status not in _HTTP_TIMEOUTS
+    if failure.refused:
+        failure.error.message += "; a proxy has refused the request, so check its configuration"
     return failure
 
 

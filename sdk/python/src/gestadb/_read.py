@@ -107,7 +107,8 @@ class Read:
             raise self._last or GestaError("unavailable", f"{policy.node.addr} did not respond in {self._timeout:g} s")
         if policy.renew_token(failure):
             return 0
-        if error.code not in RETRYABLE or policy.switched_cluster(error):
+        retryable = policy.may_succeed_elsewhere(failure) if failure.refused else error.code in RETRYABLE
+        if not retryable or policy.switched_cluster(error):
             raise error
         self._last = error
         return policy.next_node(MAX_BACKOFF)

@@ -18,12 +18,11 @@ MAX_BACKOFF = 0.5
 MIN_RECONNECT_DELAY = 0.05  # limits the rate if a server accepts a stream and then ends it
 MAX_OUTAGE_BACKOFF = 2.0
 OUTAGE_RESET_INTERVAL = 10.0  # a stream that lasted this long was established, even if it received nothing
+MIN_ATTEMPT_TIME = 0.005
 MAX_REQUEST = 32 << 20
 MAX_TIMEOUT = 365 * 86400.0  # gRPC overflows on much larger values
 
 RETRYABLE = frozenset({"busy", "no_leader", "unavailable", "unknown_outcome"})
-# Without an ErrorInfo, these codes can occur only before the server has handled the request.
-_NOT_HANDLED = frozenset({"unsupported", "unauthenticated", "forbidden", "too_large"})
 
 
 def backoff(rounds: int, maximum: float) -> float:
@@ -73,6 +72,11 @@ class Policy:
         )
         return True
 
+    def may_succeed_elsewhere(self, failure: AttemptFailed) -> bool:
+        """Report whether to repeat a refused call on another node, which may be newer or have another proxy."""
+        specific = failure.refused and failure.error.code in ("unsupported", "unavailable")
+        return specific and self.failures + 1 < self.cluster.size()
+
     def next_node(self, max_backoff: float) -> float:
         """Move to the next node, and return the time to wait, which is 0 until all nodes have failed."""
         self.cluster.failed(self.node)
@@ -93,13 +97,17 @@ class Call(Policy, Generic[T]):
         "_kind",
         "_last",
         "_parse",
+        "_previous",
         "_timeout",
         "_unknown",
+        "admitted",
         "deadline",
         "fallback",
         "method",
         "request",
         "stream",
+        "weight",
+        "window",
     )
 
     def __init__(
@@ -124,6 +132,28 @@ class Call(Policy, Generic[T]):
         self.deadline = time.monotonic() + self._timeout
         self._last: GestaError | None = None  # the last attempt that is known to have failed
         self._unknown: GestaError | None = None  # an attempt that may have been stored
+        self._previous: GestaError | None = None  # the last attempt
+        self.window = ""  # see _windows
+        self.weight = 0
+        self.admitted = False
+
+    def _margin(self) -> float:
+        """Return the time that an attempt needs. A later one would time out, and make a known outcome unknown."""
+        return min(self._timeout / 8, 0.25)
+
+    def check_time_for_retry(self) -> None:
+        """Raise the final error if the deadline is too close, as after a late wakeup or a slow token function."""
+        if self._previous and self.remaining() < max(self._margin() / 2, MIN_ATTEMPT_TIME):
+            raise self._final(self._last or self._previous)
+
+    def admission_timeout(self) -> float:
+        return max(self.remaining() - self._margin(), 0)
+
+    def check_admitted(self) -> None:
+        """Raise an error unless the call has entered its window in time for an attempt."""
+        if not self.admitted or self.remaining() < self._margin() / 2:
+            message = f"timed out behind this client's other commands for {self.window}; nothing was written"
+            raise self._final(GestaError("unavailable", f"{message}; check that a handler is attached and responds"))
 
     def remaining(self) -> float:
         return max(self.deadline - time.monotonic(), 0)
@@ -133,7 +163,7 @@ class Call(Policy, Generic[T]):
         return self._parse(response)
 
     def failed(self, failure: AttemptFailed) -> float:
-        error = failure.error
+        error = self._previous = failure.error
         if self.renew_token(failure):
             return 0
         if self.fallback and error.code == "unsupported" and "field" in error.details:
@@ -141,23 +171,23 @@ class Call(Policy, Generic[T]):
             if request is not None:
                 self.request = request
                 return 0
-        if self._kind != "read" and failure.sent and not failure.answered and error.code not in _NOT_HANDLED:
+        if self._kind != "read" and failure.sent and not failure.answered and not failure.refused:
             error = GestaError("unknown_outcome", f"no response; the write may have been committed: {error.message}")
         if error.code == "unknown_outcome":
             self._unknown = error
         if self.cluster.closed:
             raise self._final(closed_error())
-        if error.code == "unsupported" and not failure.answered and self.failures + 1 < self.cluster.size():
-            return self.next_node(MAX_BACKOFF)  # during a rolling upgrade, another node may implement the call
-        if error.code not in RETRYABLE or self.switched_cluster(error) or (self._unknown and self._kind == "write"):
+        if self.may_succeed_elsewhere(failure):
+            return self.next_node(MAX_BACKOFF)
+        retryable = error.code in RETRYABLE and not failure.refused
+        if not retryable or self.switched_cluster(error) or (self._unknown and self._kind == "write"):
             raise self._final(error)
         delay = self.next_node(MAX_BACKOFF)
         timed_out = not failure.answered and not self.remaining()  # says less than the error before it
         if error is not self._unknown and not timed_out:
             self._last = error
-        # An attempt just before the deadline could only time out, which would make a known outcome unknown.
         waited = min(time.monotonic() - self.began, 1) if failure.answered else 0  # the server may wait as long again
-        if self.remaining() - delay <= max(min(self._timeout / 8, 0.25), waited):
+        if self.remaining() - delay <= max(self._margin(), waited):
             raise self._final(self._last or error)
         return delay
 
@@ -199,6 +229,7 @@ class Reconnect(Policy):
             log.warning("%s: the token was rejected; waiting for a new one: %s", self._name, error)
             return float(min(1 << min(self.rejections - 1, 6), 60))
         interrupted = error.code == "internal" and self._accepted and (self._handler or not failure.answered)
+        interrupted |= failure.http_status == 413 and self._accepted  # a proxy limits the total size of a stream
         if (self.switched_cluster(error) and not self._handler) or not (error.code in RETRYABLE or interrupted):
             raise error
         outage = "lost its connection; reconnecting" if self._accepted else "is waiting for a server"

@@ -1,27 +1,24 @@
-"""The client for threads. It performs the I/O for the state machines, and uses no event loop."""
+"""The client for threads. It uses no event loop."""
 
 import contextlib
 import inspect
 import os
 import queue
 import signal
-import sys
 import threading
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
-from typing import Any, Literal, Self, TypeAlias, TypeVar, overload
+from typing import Any, Literal, Self, TypeVar, cast, overload
 
-import grpc
 from gestadb import _consumer, _handler, _query, _read
-from gestadb._batching import CallStream, Reply, instrumented, stream_for
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
-from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options, closed_error
+from gestadb._cluster import Attempt, Cluster, closed_error
 from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
 from gestadb._entity import Entity, has_not_run
 from gestadb._erasures import Erasure
-from gestadb._errors import USER_ERRORS, AttemptFailed, GestaError, failure_of, invalid, require_response
+from gestadb._errors import USER_ERRORS, AttemptFailed, GestaError, invalid
 from gestadb._query import Params, QueryResult, Table
 from gestadb._resources import Effect
 from gestadb._results import (
@@ -36,202 +33,15 @@ from gestadb._results import (
     StateResult,
 )
 from gestadb._retry import Call, Reconnect
+from gestadb._threads import Send, Threads, _joined, _unary
 from gestadb._transactions import Command, TransactionResult
+from gestadb._transports import Transports
 from gestadb._waits import Write
 from gestadb._writes import Append, Event, Expect, Guard
 
 S = TypeVar("S")
 C = TypeVar("C")
 T = TypeVar("T")
-
-_Stream: TypeAlias = CallStream[queue.SimpleQueue[Reply]]
-
-CLOSE_TIMEOUT = 2.0  # how long `close` waits for threads, one of which may be in a token function
-
-_open_streams: dict[_Stream, threading.Thread] = {}  # of all clients
-
-
-def _end_idle_streams() -> None:
-    """Prepare for a fork. gRPC works in the child, for a new client, only if no thread was waiting in it."""
-    for stream, thread in _open_streams.copy().items():
-        stream.retire()
-        stream.wake()
-        if stream.finished():
-            thread.join(1)
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=_end_idle_streams)
-
-
-class _Threads:
-    """Opens channels and runs the background work of one client. Its threads exit when they have nothing to do."""
-
-    cluster: Cluster
-
-    def __init__(self) -> None:
-        self._lock = threading.RLock()
-        self._watched: dict[Any, Callable[[], bool]] = {}
-        self._watching = False
-        self._batching = True
-        self._threads: set[threading.Thread] = set()
-        self._closed = threading.Event()
-
-    def close(self) -> None:
-        """Disconnect and wait for the threads. gRPC can hang in a process that was forked while one was running."""
-        self.cluster.close()
-        if not self.cluster.used_in_this_process() or sys.is_finalizing():
-            return
-        self._closed.set()
-        deadline, joined = time.monotonic() + CLOSE_TIMEOUT, {threading.current_thread()}
-        while threads := self._threads.copy() - joined:  # a thread may have started another
-            for thread in threads:
-                thread.join(max(deadline - time.monotonic(), 0))
-            joined |= threads
-
-    def _start(self, name: str, run: Callable[..., None], *args: object) -> None:
-        thread = threading.Thread(target=run, args=args, name=name, daemon=True)
-        thread.start()
-        self._track(thread)
-
-    def _track(self, thread: threading.Thread) -> None:
-        self._threads.difference_update([old for old in self._threads.copy() if not old.is_alive()])
-        self._threads.add(thread)
-
-    def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any:
-        self._batching = not instrumented(grpc.secure_channel, grpc.insecure_channel)
-        return (
-            grpc.secure_channel(target, credentials, options) if credentials else grpc.insecure_channel(target, options)
-        )
-
-    def close_channel(self, channel: Any) -> None:
-        channel.close()
-
-    def run_discovery(self, steps: Discovery) -> None:
-        self._start("gestadb-discovery", self._discover, steps)
-
-    def _discover(self, steps: Discovery) -> None:
-        result: bytes | AttemptFailed | None = None
-        with contextlib.suppress(StopIteration):
-            while True:
-                step, result = steps.send(result), None
-                if not isinstance(step, tuple):
-                    self._closed.wait(step)
-                    continue
-                try:
-                    with self.cluster.connect(step[0]) as attempt:
-                        result = _unary(attempt, step[1], b"", PROBE_TIMEOUT)
-                except AttemptFailed as failure:
-                    result = failure
-
-    def batched(self, attempt: Attempt, call: Call[Any]) -> bytes | None:
-        """Make a call on the connection's stream. Return None if the attempt must be a unary call instead."""
-        if not call.stream or not self._batching:
-            return None
-        stream = stream_for(attempt, call.stream, self._start_stream)
-        replies: queue.SimpleQueue[Reply] = queue.SimpleQueue()
-        if not stream or not (call_id := stream.add(replies, call)):
-            return None
-        try:
-            reply = replies.get(timeout=min(call.remaining(), threading.TIMEOUT_MAX))
-        except queue.Empty:
-            reply = stream.timed_out()
-        finally:
-            stream.forget(call_id)
-        if isinstance(reply, AttemptFailed):
-            raise reply
-        return reply
-
-    def _start_stream(self, stream: _Stream) -> None:
-        with contextlib.suppress(RuntimeError):  # no thread can start at exit, and the calls then remain unary
-            self._start("gestadb-calls", self._run_stream, stream)
-
-    def _run_stream(self, stream: _Stream) -> None:
-        wakeups, cause = queue.SimpleQueue[None](), None
-        stream.wake = lambda: wakeups.put(None)
-        _open_streams[stream] = threading.current_thread()
-
-        def requests() -> Iterator[bytes]:
-            self._track(threading.current_thread())  # gRPC's sender
-            while not (stream.ended or stream.finished()):
-                if frame := stream.next_frame():
-                    yield frame
-                else:
-                    wakeups.get()
-
-        try:
-            for frame in self.frames(stream.attempt, stream.method, requests(), stream.finished, stream.opened):
-                for replies, reply in stream.receive(frame):
-                    replies.put(reply)
-        except AttemptFailed as failure:
-            cause = failure
-        finally:
-            for replies, reply in stream.end(cause):
-                replies.put(reply)
-            del _open_streams[stream]
-
-    def frames(
-        self,
-        attempt: Attempt,
-        method: str,
-        request: bytes | Iterator[bytes],
-        must_cancel: Callable[[], bool],
-        on_headers: Callable[[Any], None] | None = None,
-    ) -> Generator[bytes, None, None]:
-        """Yield the responses of a streaming call. It is canceled when `must_cancel`, which is polled, returns True."""
-        channel, call = attempt.connection.channel, None
-        try:
-            stub = channel.unary_stream(method) if isinstance(request, bytes) else channel.stream_stream(method)
-            call = stub(request, metadata=attempt.metadata)
-            with self._lock:
-                self._watched[call] = must_cancel
-                start, self._watching = not self._watching, True
-            if start:
-                self._start("gestadb-streams", self._watch)
-            if on_headers:
-                on_headers(call.initial_metadata())
-            yield from call
-        except (grpc.RpcError, ValueError) as e:
-            raise _failure(attempt, e) from None
-        finally:
-            if call is not None:
-                self._watched.pop(call, None)
-                call.cancel()
-
-    def _watch(self) -> None:
-        while not self._closed.wait(POLL_INTERVAL):  # closing the channels has canceled all calls
-            with self._lock:
-                watched = self._watched.copy()
-                if not watched:
-                    self._watching = False
-                    return
-            for call, must_cancel in watched.items():
-                if must_cancel():
-                    call.cancel()
-
-
-def _unary(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
-    try:
-        response = attempt.connection.unary(method)(request, timeout, attempt.metadata)
-    except (grpc.RpcError, ValueError) as e:
-        raise _failure(attempt, e) from None
-    return require_response(attempt.node.addr, response)
-
-
-def _joined(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
-    """Return the concatenated responses of a streaming call, which Protobuf parses as one merged message."""
-    try:
-        return b"".join(attempt.connection.channel.unary_stream(method)(request, timeout, attempt.metadata))
-    except (grpc.RpcError, ValueError) as e:
-        raise _failure(attempt, e) from None
-
-
-def _failure(attempt: Attempt, error: Exception) -> Exception:
-    if isinstance(error, grpc.RpcError):
-        return failure_of(attempt.node.addr, error)
-    if attempt.connection.closed:  # gRPC raises ValueError for a closed channel
-        return AttemptFailed(GestaError("unavailable", f"the connection to {attempt.node.addr} was closed"))
-    return error
 
 
 def _sleep(seconds: float, interrupted: Callable[[], bool]) -> None:
@@ -269,13 +79,14 @@ def _stop_condition(stop: threading.Event | None) -> Iterator[Callable[[], bool]
 class Reader:
     """An iterator over the events of a read. Iterating again after `break` resumes after the last event."""
 
-    def __init__(self, threads: _Threads, read: _read.Read) -> None:
-        self._threads, self._read = threads, read
+    def __init__(self, transports: Transports[Threads], read: _read.Read) -> None:
+        self._transports = transports
+        self._read = read
         self._iterator: Iterator[RecordedEvent] | None = None
 
     def __iter__(self) -> Iterator[RecordedEvent]:
         # The loop owns the generator, so that leaving the loop cancels the call.
-        iterator, self._iterator = self._iterator or _events(self._threads, self._read), None
+        iterator, self._iterator = self._iterator or _events(self._transports, self._read), None
         return iterator
 
     def __next__(self) -> RecordedEvent:
@@ -296,7 +107,7 @@ class Reader:
     def batches(self) -> Iterator[Batch]:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
-        frames = _frames(self._threads, self._read)
+        frames = _frames(self._transports, self._read)
         while True:
             if (rest := self._read.batch()).events:
                 yield rest
@@ -316,11 +127,12 @@ class Reader:
         self.close()
 
 
-def _frames(threads: _Threads, read: _read.Read) -> Generator[None, None, None]:
+def _frames(transports: Transports[Threads], read: _read.Read) -> Generator[None, None, None]:
     """Yield whenever a frame has arrived in `read.pending`."""
-    threads.cluster.check_process()
     read.resume()
     while not read.done:
+        threads = transports.get()
+        read.policy.cluster = threads.cluster
         try:
             request = read.request()
             with (
@@ -336,11 +148,12 @@ def _frames(threads: _Threads, read: _read.Read) -> Generator[None, None, None]:
                 else:
                     read.ended()
         except AttemptFailed as failure:
-            _sleep(read.failed(failure), read.overdue)
+            if not threads.cluster.inherited:
+                _sleep(read.failed(failure), read.overdue)
 
 
-def _events(threads: _Threads, read: _read.Read) -> Iterator[RecordedEvent]:
-    frames = _frames(threads, read)
+def _events(transports: Transports[Threads], read: _read.Read) -> Iterator[RecordedEvent]:
+    frames = _frames(transports, read)
     try:
         while True:
             yield from (pending := read.pending)
@@ -353,17 +166,24 @@ def _events(threads: _Threads, read: _read.Read) -> Iterator[RecordedEvent]:
 
 
 class Client(BaseClient[Reader]):
-    """A connection to a Gesta cluster. It is safe for concurrent use, so a process needs only one.
+    """A connection to a Gesta cluster. Threads, greenlets and forked processes can share one.
 
     Calls retry with the same IDs and fail over to other nodes until their timeout, and then raise `GestaError`.
     """
 
-    def _new_driver(self) -> _Threads:
-        self._threads = _Threads()
-        return self._threads
+    _driver_class = Threads
+    _transports: Transports[Threads]
+
+    @property
+    def _threads(self) -> Threads:
+        return self._transports.get()
+
+    @property
+    def _cluster(self) -> Cluster:
+        return self._transports.get().cluster
 
     def _reader(self, read: _read.Read) -> Reader:
-        return Reader(self._threads, read)
+        return Reader(self._transports, read)
 
     def __enter__(self) -> Self:
         return self
@@ -373,7 +193,8 @@ class Client(BaseClient[Reader]):
 
     def close(self) -> None:
         """Close the connections. Calls and reads in progress fail, and `subscribe` and `serve` return."""
-        self._threads.close()
+        for threads in self._transports.close():
+            threads.close()
 
     def append(
         self,
@@ -885,27 +706,17 @@ class Client(BaseClient[Reader]):
         with self._implicit.serving(served):
             self._reconnect(f"handler {served.name}", attach, stopping, handler=True)
 
-    def _call(self, call: Call[T], send: Callable[[Attempt, str, bytes, float], bytes] = _unary) -> T:
-        self._cluster.check_process()
-        while True:
-            try:
-                with call.begin() as attempt:
-                    response = self._threads.batched(attempt, call)
-                    if response is None:
-                        response = send(attempt, call.method, call.request, call.remaining())
-                return call.succeeded(response)
-            except AttemptFailed as e:
-                failure = e
-            time.sleep(call.failed(failure))
+    def _call(self, call: Call[T], send: Send = _unary) -> T:
+        return cast(Threads, call.cluster.driver).call(call, send)
 
     def _watch(self, query: _query.Query) -> Generator[QueryResult[Any], None, None]:
-        self._cluster.check_process()
         policy = Reconnect(self._cluster, "live query")
 
         def closed() -> bool:
-            return self._cluster.closed
+            return self._transports.closed
 
         while not closed():
+            policy.cluster = self._cluster  # it changes in a forked process
             try:
                 with (
                     policy.begin() as attempt,
@@ -928,11 +739,10 @@ class Client(BaseClient[Reader]):
         stopping: Callable[[], bool],
         handler: bool = False,
     ) -> None:
-        self._cluster.check_process()
         policy = Reconnect(self._cluster, name, handler)
 
         def ending() -> bool:
-            return stopping() or self._cluster.closed
+            return stopping() or policy.cluster.closed
 
         while not ending():
             failure = None
