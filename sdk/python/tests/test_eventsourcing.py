@@ -1,6 +1,7 @@
 """Runs the adapter for the package `eventsourcing` against real nodes."""
 
 import json
+import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -9,7 +10,7 @@ from unittest.mock import patch
 
 import pytest
 from eventsourcing.dcb import tests as upstream
-from eventsourcing.dcb.api import DCBAppendCondition, DCBEvent
+from eventsourcing.dcb.api import DCBAppendCondition, DCBEvent, DCBQuery, DCBQueryItem
 from eventsourcing.dcb.application import DCBApplication
 from eventsourcing.dcb.domain import Decision, EnduringObject, Group, InitialDecision, Tagged
 from eventsourcing.dcb.persistence import DCBMapper
@@ -171,3 +172,73 @@ def test_invalid_input(db, name):
         Recorder(db, name).append([])
     with pytest.raises(ProgrammingError):
         Recorder(db, name).read(after=-1)
+
+
+def tagged(*numbers, type="Seen"):
+    return DCBEvent(type, b"", [f"t{n}" for n in numbers])
+
+
+def any_of(count):
+    return DCBQuery([DCBQueryItem(tags=[f"t{n}"]) for n in range(count)])
+
+
+@pytest.mark.parametrize("size", [17, 128, 129, 400])
+def test_large_queries_agree_with_a_model(db, name, size):
+    rng = random.Random(size)
+    recorder = Recorder(db, name)
+    recorder.append([tagged(*rng.sample(range(2 * size), 2), type=rng.choice("AB")) for _ in range(100)])
+    stored = list(recorder.read())
+    query = any_of(size)
+    for item in query.items:
+        item.types = rng.choice([[], ["A"], ["B"]])
+    if size == 17:
+        query.items[0].types = [*map(str, range(300)), "A"]
+    expected = [
+        found
+        for found in stored
+        if any(i.tags[0] in found.event.tags and found.event.type in (i.types or "AB") for i in query.items)
+    ]
+    assert list(recorder.read(query)) == expected
+    for limit in (0, 1, 5):
+        assert list(recorder.read(query, after=expected[2].position, limit=limit)) == expected[3 : 3 + limit]
+    with recorder.subscribe(query) as subscription:
+        assert [next(subscription) for _ in expected] == expected
+    for n in (0, size - 1):
+        condition = DCBAppendCondition(any_of(size), recorder.read(query).head)
+        recorder.append([tagged(size)])
+        recorder.append([tagged(n)], condition)
+        with pytest.raises(IntegrityError):
+            recorder.append([EVENT], condition)
+
+
+def interleave(monkeypatch, db, method, actions):
+    """Run the next action, if any remain, before each call of a client's method."""
+    original = getattr(db, method)
+    pending = iter(actions)
+
+    def call(*args, **options):
+        next(pending, list)()
+        return original(*args, **options)
+
+    monkeypatch.setattr(db, method, call)
+
+
+def test_large_read_sees_no_partial_commit(db, name, monkeypatch):
+    recorder = Recorder(db, name)
+    recorder.append([EVENT])
+    interleave(monkeypatch, db, "read", [list, lambda: recorder.append([tagged(0), tagged(20)])])
+    response = recorder.read(any_of(30))
+    assert list(response) == []
+    assert len(list(recorder.read(any_of(30), after=response.head))) == 2
+
+
+def test_large_condition_sees_concurrent_writes(db, name, monkeypatch):
+    def write(tag):
+        return lambda: db.append(name, "", Event("Seen", tags=[tag]))
+
+    recorder = Recorder(db, name)
+    interleave(monkeypatch, db, "commit", [write("other"), list, write("other"), write("t299")])
+    recorder.append([EVENT], DCBAppendCondition(any_of(300)))
+    with pytest.raises(IntegrityError):
+        recorder.append([EVENT], DCBAppendCondition(any_of(300)))
+    assert [found.event for found in recorder.read()].count(EVENT) == 1

@@ -4,6 +4,7 @@ It requires the extra `gestadb[eventsourcing]`. Set PERSISTENCE_MODULE to `gesta
 """
 
 import contextlib
+import time
 from collections.abc import Iterator, Sequence
 from typing import Self, TypeVar
 
@@ -24,8 +25,9 @@ from gestadb import _position
 from gestadb._conditions import AppendCondition, QueryItem, condition_failed
 from gestadb._entity import TOMBSTONE
 from gestadb._errors import GestaError
+from gestadb._large_queries import MAX_CONDITIONS, Cover, split
 from gestadb._read import topic_missing
-from gestadb._results import RecordedEvent
+from gestadb._results import CommitResult, RecordedEvent
 from gestadb._sync import Client
 from gestadb._writes import Append, Event
 
@@ -46,28 +48,66 @@ class Recorder(DCBRecorder):
     def read(
         self, query: DCBQuery | None = None, *, after: int | None = None, limit: int | None = None
     ) -> DCBReadResponse:
-        events: list[DCBSequencedEvent] = []
-        head = None
-        with self._persistence_errors(), _ignoring_missing_topic():
-            reader = self.client.read(
-                self.topic, query=_items(query), where=_NO_TOMBSTONES, after=self._token(after), limit=limit
-            )
-            events = _sequenced(list(reader), after)
-            head = self._offset(reader.head) if reader.head else None
+        with self._persistence_errors():
+            found, head = self._read(split(_items(query)), after, limit)
+        events = _sequenced(found, after)
         if limit is not None:
             head = events[-1].position if events else None
         return SimpleDCBReadResponse(iter(events), head or None)
 
+    def _read(
+        self, parts: list[list[QueryItem]], after: int | None, limit: int | None
+    ) -> tuple[list[RecordedEvent], int | None]:
+        """Return the events that match any part of a query, and the offset up to which that result is complete."""
+        events: dict[int, RecordedEvent] = {}
+        heads = []
+        with _ignoring_missing_topic():
+            for part in parts:
+                reader = self.client.read(
+                    self.topic, query=part, where=_NO_TOMBSTONES, after=self._token(after), limit=limit
+                )
+                events.update((event.offset, event) for event in reader)
+                heads.append(self._offset(reader.head) if reader.head else 0)
+            head = min(heads)  # a later read may have seen a commit that an earlier one has missed
+            return [events[offset] for offset in sorted(events) if offset <= head][:limit], head
+        return [], None
+
     def append(self, events: Sequence[DCBEvent], condition: DCBAppendCondition | None = None) -> int:
         append = Append(self.topic, "", [Event(e.type, e.data, tags=list(dict.fromkeys(e.tags))) for e in events])
         with self._persistence_errors():
-            conditions = []
-            if condition is not None:
-                items, after = _items(condition.fail_if_events_match), self._token(condition.after)
-                conditions.append(AppendCondition(self.topic, items, after))
-            result = self.client.commit([append], condition=conditions)
+            result = self.client.commit([append]) if condition is None else self._commit_if(append, condition)
         self._log = self._log or _position.split(result.position)[0]
         return result.streams[0].last_offset
+
+    def _commit_if(self, append: Append, condition: DCBAppendCondition) -> CommitResult:
+        parts = split(_items(condition.fail_if_events_match))
+        after = self._token(condition.after)
+        conditions = [AppendCondition(self.topic, part, after) for part in parts]
+        if len(conditions) <= MAX_CONDITIONS:
+            return self.client.commit([append], condition=conditions)
+        exact = MAX_CONDITIONS - 1
+        return self._commit_covered(append, conditions[:exact], parts[exact:], condition.after)
+
+    def _commit_covered(
+        self, append: Append, conditions: list[AppendCondition], rest: list[list[QueryItem]], after: int | None
+    ) -> CommitResult:
+        """Check the rest of a large condition by reading, and commit unless a possible match has been written since."""
+        cover = Cover(rest)
+        deadline = time.monotonic() + self.client._timeout
+        events, head = self._read(rest, after, 1)
+        while not any(map(cover.matches, events)):
+            checked = max(head or 0, after or 0)
+            unchanged = AppendCondition(self.topic, cover.query, self._token(checked))
+            try:
+                return self.client.commit([append], condition=[*conditions, unchanged])
+            except GestaError as error:
+                if error.code != "conflict" or error.details.get("condition") != str(len(conditions)):
+                    raise
+            if time.monotonic() >= deadline:
+                problem = f"topic {self.topic} changes too often to check a condition of this size"
+                raise GestaError("busy", f"{problem}; nothing was written, so retry, or use fewer query items")
+            events, head = self._read([cover.query], checked, None)
+        raise IntegrityError(f"an event of topic {self.topic} matches the append condition")
 
     def subscribe(self, query: DCBQuery | None = None, *, after: int | None = None) -> DCBSubscription[Self]:
         with self._persistence_errors():
@@ -114,8 +154,9 @@ class Recorder(DCBRecorder):
 class _Subscription(DCBSubscription[R]):
     def __init__(self, recorder: R, query: DCBQuery | None, after: int | None) -> None:
         super().__init__(recorder, query, after)
+        self._cover = Cover(split(_items(query)))
         self._reader = recorder.client.read(
-            recorder.topic, query=_items(query), where=_NO_TOMBSTONES, after=recorder._token(after), follow=True
+            recorder.topic, query=self._cover.query, where=_NO_TOMBSTONES, after=recorder._token(after), follow=True
         )
         self._events = self._follow(after)
 
@@ -124,7 +165,7 @@ class _Subscription(DCBSubscription[R]):
             for batch in self._reader.batches():
                 if batch.position:
                     self._recorder._offset(batch.position)
-                yield from _sequenced(batch.events, after)
+                yield from _sequenced(list(filter(self._cover.matches, batch.events)), after)
 
     def __next__(self) -> DCBSequencedEvent:
         if self._has_been_stopped:
