@@ -16,7 +16,7 @@ check() {
 	shift
 	"$pip" --python "$venv/bin/python" install --quiet --no-compile "$(grep '^pytest==' requirements-dev.txt)" "$@"
 	"$venv/bin/python" -c 'import google.protobuf as p; print("protobuf", p.__version__)'
-	PYTHONPATH=$PWD/src "$venv/bin/python" -m pytest -q -p no:cacheprovider tests/test_batching.py tests/test_client.py tests/test_entity.py tests/test_hidden_values.py tests/test_pitfalls.py tests/test_values.py
+	PYTHONPATH=$PWD/src "$venv/bin/python" -m pytest -q -p no:cacheprovider tests/test_batching.py tests/test_client.py tests/test_entity.py tests/test_hidden_values.py tests/test_pitfalls.py tests/test_protobuf.py tests/test_values.py
 }
 
 check oldest -r requirements-oldest.txt

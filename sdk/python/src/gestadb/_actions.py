@@ -102,7 +102,7 @@ def write_action(action: object, kind: str, key: str, commands: Mapping[str, typ
     )
     if action.data is not None:
         declared = commands.get(action.command) if kind == sender else None
-        send.payload.content_type, send.payload.data = _codec.encode(action.data, declared, rules, action.command)
+        _codec.set_payload(send.payload, action.data, _codec.encode(action.data, declared, rules, action.command))
     return pb.Action(name=name, send=send)
 
 

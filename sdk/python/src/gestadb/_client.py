@@ -40,6 +40,7 @@ from gestadb._transactions import (
     rules_for,
     set_command,
     transaction_result,
+    wants_json,
 )
 from gestadb._transports import Transports
 from gestadb._waits import StateWait, SubscriptionWait, Write, written_to
@@ -278,7 +279,7 @@ class BaseClient(ABC, Generic[R]):
         timeout: float | None,
     ) -> Call[Outcome[Any]]:
         id = utf8("id", id) or new_id()
-        request = entities_pb2.ExecuteRequest(id=id, return_state=return_state, as_json=True)
+        request = entities_pb2.ExecuteRequest(id=id, return_state=return_state, as_json=wants_json(entity))
         rules = rules_for(entity, self._rules)
         set_command(request, entity, key, command, name, expect, metadata, rules)
         self._implicit.set_strict(request)
@@ -322,7 +323,7 @@ class BaseClient(ABC, Generic[R]):
         timeout: float | None,
     ) -> Call[StateResult[Any]]:
         request = entities_pb2.StateRequest(
-            kind=_kind(entity), key=string("key", key), as_json=True, from_events=from_events
+            kind=_kind(entity), key=string("key", key), as_json=wants_json(entity), from_events=from_events
         )
         self._implicit.set_state_version(request, entity)
         if isinstance(at, int) and is_revision(at):

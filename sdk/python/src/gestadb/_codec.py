@@ -1,4 +1,4 @@
-"""The one encoding of events, commands, replies and states: bytes as they are, and everything else as JSON.
+"""The one encoding of events, commands, replies and states: JSON, except for bytes and Protobuf messages.
 
 A value is encoded by pydantic, decoded again, and compared with the original. Only if it has changed is it encoded with
 the additions in _writer, so the JSON of every other value is pydantic's. What still changes is reported.
@@ -15,7 +15,7 @@ from typing import Any, Generic, TypeVar, cast
 
 import pydantic
 import pydantic_core
-from gestadb import _numbers, _schema
+from gestadb import _numbers, _protobuf, _schema
 from gestadb._compare import (
     SECRETS,
     SEQUENCES,
@@ -31,6 +31,7 @@ from gestadb._compare import (
 )
 from gestadb._errors import GestaError, invalid
 from gestadb._findings import DEFAULT, REVEAL, Effect, Finding, Rules, dotted
+from gestadb._pb import entities_pb2
 from gestadb._round_trip import (
     EXCLUDED_FIELD,
     ITERATOR,
@@ -301,7 +302,39 @@ class Codec(Generic[T]):
         return invalid("data", f"cannot encode {self._name}: {error}")
 
 
-codec_for = cast(Callable[[type[Any]], Codec[Any]], functools.lru_cache(maxsize=1024)(Codec))
+class _MessageCodec(Codec[T]):
+    """Encodes a generated Protobuf class, whose messages hide nothing and are read back unchanged."""
+
+    def __init__(self, cls: type[T]) -> None:
+        self._cls = cls
+        self.content_type = _protobuf.CONTENT_TYPE
+
+    @property
+    def omits_fields(self) -> bool:
+        return False
+
+    def encode(self, value: T, mode: Mode) -> Encoded:
+        return Encoded(_protobuf.encode(self._cls, value))
+
+    def encode_and_read(self, value: T, mode: Mode) -> Encoded:
+        return self.round_trip(value)
+
+    def round_trip(self, value: T, mode: Mode = Mode.STORE) -> Encoded:
+        data = _protobuf.encode(self._cls, value)
+        return Encoded(data, self.decode(self.content_type, data))
+
+    def decode(self, content_type: str, data: bytes) -> T:
+        return cast(T, _protobuf.decode(self._cls, data, is_json(content_type)))
+
+    def decode_undeclared(self, content_type: str, data: bytes, event_type: str, strict: bool) -> T:
+        return self.decode(content_type, data)
+
+
+def _new_codec(cls: type[T]) -> Codec[T]:
+    return _MessageCodec(cls) if _protobuf.name_of(cls) else Codec(cls)
+
+
+codec_for = cast(Callable[[type[Any]], Codec[Any]], functools.lru_cache(maxsize=1024)(_new_codec))
 
 _WRITER = Writer(lambda cls: codec_for(cls)._schema)
 _ANY = pydantic.TypeAdapter[Any](Any)
@@ -450,6 +483,8 @@ def encode(
         return "", b""
     cls: type = type(value)
     codec = codec_for(cls)
+    if declared and codec.content_type == _protobuf.CONTENT_TYPE and _protobuf.name_of(declared):
+        codec = codec_for(declared)  # refuses another message, whose bytes the reader could misinterpret
     mode = mode_of(rules)
     encoded = None
     if declared and declared is not cls and codec.content_type == codec_for(declared).content_type == JSON:
@@ -461,6 +496,13 @@ def encode(
     if encoded.findings:
         rules.report(encoded.findings, cls, "" if _is_class(cls) else name or "")
     return codec.content_type, encoded.data
+
+
+def set_payload(into: entities_pb2.Payload, value: object, encoded: tuple[str, bytes]) -> None:
+    """Fill in a command or a reply, given its content type and encoding."""
+    into.content_type, into.data = encoded
+    if encoded[0] == _protobuf.CONTENT_TYPE:
+        into.type = _protobuf.name_of(type(value))
 
 
 def _encode_as(declared: type[Any], value: object, mode: Mode) -> Encoded | None:

@@ -7,6 +7,7 @@ from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
 from typing import Any, Generic, TypeVar
 
+from gestadb import _protobuf
 from gestadb._actions import Action, write_action
 from gestadb._codec import Codec, codec_for, encode_reply, mode_of, redact
 from gestadb._compare import difference
@@ -74,6 +75,8 @@ def has_not_run(result: object) -> bool:
 
 
 def same(a: object, b: object) -> bool:
+    if _protobuf.name_of(type(a)) and type(a) is type(b):  # with NaN, a message may not equal itself
+        return a == b or repr(a) == repr(b)
     return a == b or (repr(a) == repr(b) and not difference(a, b))  # a class need not define equality
 
 
@@ -84,7 +87,8 @@ class Entity(Generic[S, C, E]):
     an event. Both are synchronous and pure: they may be called again with the same arguments, in any process.
 
     `commands` and `events` map stored names to classes. An event with schema versions maps to {version: class}.
-    `sends` lists the kinds that its actions may address, including its own for timers.
+    `sends` lists the kinds that its actions may address, including its own for timers. `replies` maps command names to
+    the generated Protobuf classes of their replies, so that the server can convert them to JSON.
 
     `strict` refuses a value that a reader would not get back, and a command with a field that no attached build
     declares, instead of warning. `reveal_hidden` stores and returns excluded fields, and returns secrets and
@@ -103,6 +107,7 @@ class Entity(Generic[S, C, E]):
         decide: Callable[[S, C, Context], Decision[E]],
         fold: Callable[[S, E], S],
         initial: Callable[[], S] | None = None,
+        replies: Mapping[str, type[Any]] | None = None,
         sends: Collection[str] = (),
         envelope: Callable[[E, Context], Envelope] | None = None,
         ignored: Mapping[str, Collection[int]] | None = None,
@@ -136,11 +141,19 @@ class Entity(Generic[S, C, E]):
         self._commands = {name: codec_for(cls) for name, cls in commands.items()}
         self._events: dict[tuple[str, int], type[Any]] = {}
         self._emitted: dict[type[Any], tuple[str, int]] = {}
+        replies = replies or {}
+        for name, cls in replies.items():
+            if name not in commands or not _protobuf.name_of(cls):
+                raise self._invalid("replies", f"replies[{name!r}] must map a command to a generated Protobuf class")
+        state_type = state_type or _protobuf.name_of(state) or kind
         self._kind = runtime_pb2.EntityKind(
             name=kind,
-            commands=[{"name": name} for name in commands],
+            commands=[
+                {"name": name, "type": _protobuf.name_of(cls), "reply_type": _protobuf.name_of(replies.get(name))}
+                for name, cls in commands.items()
+            ],
             ignored=[{"name": name, "versions": versions} for name, versions in self._ignored.items()],
-            state={"name": state_type or kind, "version": state_version, "reads": sorted(self._old_states)},
+            state={"name": state_type, "version": state_version, "reads": sorted(self._old_states)},
             snapshots={"every": snapshot_every} if snapshot_every else {"never": True},
             sends=sorted(set(sends)),
             new_life=new_life,
@@ -156,6 +169,8 @@ class Entity(Generic[S, C, E]):
                 duration.FromNanoseconds(round(seconds * 1e9))
         for name, versions in events.items():
             self._add_event(name, versions if isinstance(versions, Mapping) else {0: versions})
+        classes = [state, *commands.values(), *replies.values(), *self._emitted]
+        self._messages = [cls for cls in classes if _protobuf.name_of(cls)]
         for name, function in (("decide", decide), ("fold", fold)):
             if inspect.iscoroutinefunction(function):
                 raise self._invalid(name, f"{name} must be synchronous and pure, not an async function")
@@ -205,7 +220,8 @@ class Entity(Generic[S, C, E]):
             codec_for(cls)  # fails now for a class that cannot be encoded
             self._events[name, version] = cls
             self._emitted[cls] = name, version
-        self._kind.events.add(name=name, versions=sorted(versions))
+        newest = versions.get(max(versions, default=0))
+        self._kind.events.add(name=name, versions=sorted(versions), type=_protobuf.name_of(newest))
 
     def _command_name(self, command: object) -> str:
         names = [name for name, cls in self._command_classes.items() if cls is type(command)]

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 import pydantic
 import pydantic_core
+from gestadb import _protobuf
 from gestadb._codec import JSON, codec_for
 from gestadb._errors import GestaError
 from gestadb._schema import CLASSES, TYPE, ZONES, Node, _paths, _read_aliases
@@ -56,10 +57,13 @@ class Fields(NamedTuple):
 
     paths: list[str]
     shape: Shape | None
+    message: type[Any] | None = None  # a Protobuf class, whose fields the server reads from its descriptor
 
     def covers(self, content_type: str, data: bytes) -> bool:
         """Report whether the handler is known to read every field of a payload."""
-        if content_type != JSON:
+        if self.message and content_type == _protobuf.CONTENT_TYPE:
+            return _protobuf.has_all_fields(self.message, data)
+        if self.message or content_type != JSON:
             return not data
         try:
             return self.shape is None or self.shape.covers(pydantic_core.from_json(data))
@@ -69,6 +73,8 @@ class Fields(NamedTuple):
 
 def command_fields(cls: type[Any], registered: Collection[type[Any]]) -> Fields | None:
     """Return the fields of a command or event, or None if they cannot be listed. `registered` has its kind's types."""
+    if _protobuf.name_of(cls):
+        return Fields([], None, cls)
     walk = _Walk()
     try:
         root = walk.level([(codec_for(cls)._schema._schema, {})], registered)

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, Self, TypeVar
 
-from gestadb import _codec
+from gestadb import _codec, _protobuf
 from gestadb._actions import Action, Cancel, Send, Timer, write_action
 from gestadb._backup import clone
 from gestadb._entity import Context, Decision, Entity, same
@@ -145,7 +145,9 @@ class Given(Generic[S, C, E]):
             description += (
                 f", returned the actions {[*map(_describe, entity._write_actions(decision.actions, context.key))]}"
             )
-        if decision.reply is not None:
+        if _protobuf.name_of(type(decision.reply)):
+            description += f", replied {decision.reply!r}"
+        elif decision.reply is not None:
             description += f", replied {entity._write_reply(decision.reply)[1].decode(errors='replace')}"
         return decision, description + (" and deleted the entity" if decision.delete else "")
 
@@ -240,6 +242,8 @@ def _encode(entity: Entity[Any, Any, Any], name: str, command: object) -> tuple[
 
 
 def _same_reply(entity: Entity[Any, Any, Any], a: object, b: object) -> bool:
+    if _protobuf.name_of(type(a)):  # different messages can have the same bytes
+        return same(a, b)
     return bool(_codec.decode(*entity._write_reply(a), None) == _codec.decode(*entity._write_reply(b), None))
 
 

@@ -7,7 +7,9 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeAlias, cast
 
+from gestadb import _protobuf
 from gestadb._backup import Backup, clone
+from gestadb._codec import set_payload
 from gestadb._entity import INCOMPLETE, TOMBSTONE, Context, Entity
 from gestadb._errors import USER_ERRORS, GestaError, Rejected, RetryAfter, describe, invalid, truncate, utf8
 from gestadb._fields import Fields, command_fields
@@ -58,6 +60,7 @@ class Service:
         hello = pb.Hello(
             service=name, build=build, process=process, protocol=PROTOCOL_VERSION, credit=CREDIT, kinds=kinds
         )
+        hello.descriptors = _protobuf.descriptor_set(cls for entity in entities for cls in entity._messages)
         self.hello = pb.HandlerFrame(hello=hello).SerializeToString()
 
     def _describe(self, entity: AnyEntity) -> pb.EntityKind:
@@ -80,9 +83,13 @@ class Service:
                 )
         for event in kind.events:
             for version in event.versions:
-                fields = command_fields(entity._events[event.name, version], registered)
-                if fields:
-                    event.fields[version].CopyFrom(pb.CommandFields(paths=fields.paths))
+                cls = entity._events[event.name, version]
+                fields = command_fields(cls, registered)
+                message = _protobuf.name_of(cls)
+                inherits_type = event.type and not message  # the server would read the fields of that message
+                if fields and not inherits_type:
+                    other = message if message != event.type else ""
+                    event.fields[version].CopyFrom(pb.CommandFields(paths=fields.paths, type=other))
         return kind
 
     def failed(self, error: BaseException) -> bool:
@@ -350,7 +357,7 @@ def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptanc
         if decided.actions:
             into.actions.extend(entity._write_actions(decided.actions, key))
         if decided.reply is not None:
-            into.reply.content_type, into.reply.data = entity._write_reply(decided.reply)
+            set_payload(into.reply, decided.reply, entity._write_reply(decided.reply))
         return events
     except Rejected as e:
         details = {name: value for name, value in entity._redact(e).details.items() if name != "rejection_code"}

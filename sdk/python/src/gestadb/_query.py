@@ -8,7 +8,7 @@ from decimal import Decimal
 from typing import Any, TypeAlias, TypeVar, cast
 
 import pydantic_core
-from gestadb import _codec
+from gestadb import _codec, _protobuf
 from gestadb._errors import AttemptFailed, GestaError, invalid, utf8
 from gestadb._findings import Rules
 from gestadb._pb import queries_pb2
@@ -192,6 +192,8 @@ def _convert(codec: _codec.Codec[Any], index: int, row: dict[str, queries_pb2.Va
 
 
 def _codec_for(into: type[Any]) -> _codec.Codec[Any]:
+    if _protobuf.name_of(into):
+        raise invalid("into", "cannot decode rows into a Protobuf message; use a dataclass or a pydantic model")
     try:
         return _codec.codec_for(into)
     except GestaError as e:

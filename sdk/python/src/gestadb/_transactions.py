@@ -91,6 +91,11 @@ def rules_for(entity: Entity[Any, Any, Any] | str, client: Rules) -> Rules:
     return client | entity._rules if isinstance(entity, Entity) else client
 
 
+def wants_json(entity: Entity[Any, Any, Any] | str) -> bool:
+    """Report whether the server should convert Protobuf results. A caller with the classes needs the binary form."""
+    return not (isinstance(entity, Entity) and entity._messages)
+
+
 def set_command(
     into: entities_pb2.ExecuteRequest | entities_pb2.TransactionCommand,
     entity: Entity[Any, Any, Any] | str,
@@ -102,8 +107,7 @@ def set_command(
     rules: Rules,
 ) -> None:
     declared = entity._command_classes.get(name) if name and isinstance(entity, Entity) else None
-    payload = into.payload
-    payload.content_type, payload.data = _codec.encode(command, declared, rules, name)
+    _codec.set_payload(into.payload, command, _codec.encode(command, declared, rules, name))
     if isinstance(entity, Entity):
         name = name or entity._command_name(command)
     elif not name:
@@ -124,6 +128,8 @@ def add_commands(
     for c in commands:
         if not isinstance(c, Command):
             raise invalid("commands", f"commands must be gestadb.Command(entity, key, command), not {c!r}")
+        if not wants_json(c.entity):
+            request.as_json = False
         rules.append(rules_for(c.entity, client))
         set_command(request.commands.add(), c.entity, c.key, c.command, c.name, c.expect, c.metadata, rules[-1])
     return rules
