@@ -120,7 +120,7 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Backups_ResumeBackup_FullMethodName, permission: authz.Operate, http: "POST /v1/backups/{name}/resume"},
 	{rpc: gestav1.Backups_VerifyBackup_FullMethodName, permission: authz.Operate, http: "POST /v1/backups/{name}/verify"},
 
-	// The server lists only the views whose topics the caller may read.
+	// The server lists only the views that the caller may query.
 	{rpc: gestav1.Queries_ListTables_FullMethodName, permission: authz.Discover, http: "GET /v1/query/tables"},
 
 	{rpc: gestav1.Schemas_ListSchemas_FullMethodName, permission: authz.Observe, http: "GET /v1/schemas"},

@@ -110,6 +110,9 @@ func (s *Server) applyOnce(
 	if err := s.authorizeReplaced(ctx, effects); err != nil {
 		return nil, 0, err
 	}
+	if err := s.authorizeExposed(ctx, effects); err != nil {
+		return nil, 0, err
+	}
 	resp := make([]*gestav1.ResourceEffect, len(effects))
 	for i := range effects {
 		if resp[i], err = s.effect(ctx, &effects[i], &a.Items[i], all[i]); err != nil {

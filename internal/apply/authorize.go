@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"slices"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
@@ -76,6 +77,28 @@ func (s *Server) authorizeReplaced(ctx context.Context, effects []resource.Effec
 			if err := s.authorizeStored(ctx, old, old.Version()); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// authorizeExposed returns an error if the caller changes a view that others may query, without the permission to read
+// its topic. The view's definition decides what they see.
+func (s *Server) authorizeExposed(ctx context.Context, effects []resource.Effect) error {
+	for i := range effects {
+		r := &effects[i].New
+		if r.Kind != resource.KindView || effects[i].Action == resource.Unchanged {
+			continue
+		}
+		topic := resource.ViewTopic(r.Kind, r.Version().Spec)
+		if s.Access.IsAllowed(admin.CallerOf(ctx), authz.Read, []byte(topic)) {
+			continue
+		}
+		stored, _, _ := s.store.Resources(resource.KindAccess)
+		if slices.ContainsFunc(resource.Rules(stored), func(rule authz.Rule) bool { return rule.Exposes(r.Name) }) {
+			return errs.New(errs.Forbidden, "an access rule grants query on view %s, so defining it also requires read on "+
+				"topic %s; use another name, or ask an admin", r.Name, topic).
+				With("action", authz.Read.String()).With("topic", topic).With("view", r.Name)
 		}
 	}
 	return nil

@@ -17,6 +17,7 @@ const (
 	Admin                         // apply resources; includes all other actions
 	Erase                         // delete and erase the streams of topics, and view the receipts
 	ManageViews                   // apply, view, rebuild and delete the views of topics
+	Query                         // query views without reading their topics
 )
 
 // Implicit actions. Rules do not name them, because they follow from other permissions.
@@ -53,7 +54,9 @@ func (a Action) general() Action {
 }
 
 // actionNames lists the names of the grantable actions, in the order of their values.
-var actionNames = []string{"read", "append", "execute", "serve", "consume", "operate", "observe", "admin", "erase", "manage_views"}
+var actionNames = []string{
+	"read", "append", "execute", "serve", "consume", "operate", "observe", "admin", "erase", "manage_views", "query",
+}
 
 // Actions returns the names of the actions that rules can grant.
 func Actions() []string { return slices.Clone(actionNames) }
@@ -64,7 +67,7 @@ func ParseAction(name string) Action { return Action(slices.Index(actionNames, n
 // String returns the action's name.
 func (a Action) String() string {
 	switch a = a.general(); {
-	case a >= Read && a <= ManageViews:
+	case a >= Read && a <= Query:
 		return actionNames[a-1]
 	case a == Describe:
 		return "describe"

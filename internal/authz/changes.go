@@ -8,7 +8,7 @@ import (
 // permission is one action on the names that one pattern matches.
 type permission struct {
 	action  Action
-	scope   string // topic, subscription, source or cursor; empty for the whole cluster
+	scope   string // topic, subscription, source, view or cursor; empty for the whole cluster
 	pattern string
 }
 
@@ -26,6 +26,8 @@ func (r *Rule) permissions() (all []permission) {
 		switch {
 		case a.TopicScoped():
 			add(a, "topic", r.Topics)
+		case a == Query:
+			add(a, "view", r.Views)
 		case a == Consume:
 			add(a, "subscription", r.Subscriptions)
 		case a == Operate && r.LimitsOperate():

@@ -22,8 +22,8 @@ type Overgrant struct {
 // Overgrant returns how the rule exceeds its scope, or nil if it does not.
 func (r *Rule) Overgrant() *Overgrant {
 	admin := slices.Contains(r.Actions, Admin)
-	restricted := restricts(r.Topics) || restricts(r.Subscriptions) || restricts(r.Sources)
-	if !restricted && (!admin || len(r.Topics)+len(r.Subscriptions)+len(r.Sources) == 0) {
+	restricted := restricts(r.Topics) || restricts(r.Subscriptions) || restricts(r.Sources) || restricts(r.Views)
+	if !restricted && (!admin || len(r.Topics)+len(r.Subscriptions)+len(r.Sources)+len(r.Views) == 0) {
 		return nil
 	}
 	return r.ClusterWide(admin && restricted)

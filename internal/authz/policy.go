@@ -255,14 +255,15 @@ func (p *Policy) RulesOf(identity *Identity) (all []string) {
 }
 
 // ActionsOf returns the actions that an identity may perform on at least one resource. For compatibility, Admin stands
-// for Erase and ManageViews, which are listed only if a rule names them.
+// for Erase, ManageViews and Query, which are listed only if a rule names them.
 func (p *Policy) ActionsOf(identity *Identity) (all []string) {
 	r := p.permissionsOf(identity)
 	for i, name := range actionNames {
 		a := Action(i + 1)
-		may := r.override != nil && r.override.Allowed && !a.ManagesData()
+		listedForAdmin := a <= Admin
+		may := r.override != nil && r.override.Allowed && listedForAdmin
 		for _, rule := range r.rules {
-			may = may || r.override == nil && (slices.Contains(rule.Actions, a) || slices.Contains(rule.Actions, Admin) && !a.ManagesData())
+			may = may || r.override == nil && (slices.Contains(rule.Actions, a) || slices.Contains(rule.Actions, Admin) && listedForAdmin)
 		}
 		if may {
 			all = append(all, name)

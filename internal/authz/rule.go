@@ -19,6 +19,8 @@ type Rule struct {
 	Sources []string
 	// Cursors holds the names and patterns of cursors that the subjects may use although others own them.
 	Cursors []string
+	// Views holds the names and patterns of views, for Query.
+	Views []string
 }
 
 // allows reports whether the rule grants an action on the named topic or subscription, or on all of them if the name is
@@ -42,12 +44,19 @@ func (r *Rule) allows(a Action, target []byte, workers map[string][]string) bool
 		return false
 	case a == Consume:
 		return covers(r.Subscriptions, target)
+	case a == Query:
+		return covers(r.Views, target)
 	case a.TopicScoped():
 		return covers(r.Topics, target)
 	case a == Operate && r.LimitsOperate():
 		return r.operates(string(target), workers)
 	}
 	return true
+}
+
+// Exposes reports whether the rule grants Query on a view by name, as opposed to through Admin.
+func (r *Rule) Exposes(view string) bool {
+	return slices.Contains(r.Actions, Query) && covers(r.Views, []byte(view))
 }
 
 // covers reports whether any pattern matches the name. For an empty name, it reports whether one matches all names.

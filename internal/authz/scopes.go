@@ -7,9 +7,9 @@ import (
 
 // Scope describes where an identity may perform one action. The lists hold names and patterns.
 type Scope struct {
-	Action                         Action
-	Cluster                        bool // the action is allowed on the cluster itself
-	Topics, Subscriptions, Sources []string
+	Action                                Action
+	Cluster                               bool // the action is allowed on the cluster itself
+	Topics, Subscriptions, Sources, Views []string
 }
 
 // ScopesOf returns the scope of each action that an identity may perform now. In permissive mode, nothing is limited.
@@ -23,12 +23,13 @@ func (p *Policy) ScopesOf(identity *Identity) (all []Scope) {
 	case r.override != nil:
 		return nil
 	}
-	for a := Read; a <= ManageViews; a++ {
+	for a := Read; a <= Query; a++ {
 		s := Scope{Action: a}
 		for _, rule := range rules {
 			s.add(rule, p.Workers)
 		}
-		if s.Cluster || len(s.Topics)+len(s.Subscriptions)+len(s.Sources) > 0 {
+		if s.Cluster || len(s.Topics)+len(s.Subscriptions)+len(s.Sources)+len(s.Views) > 0 {
+			s.Views = simplify(s.Views)
 			s.Topics, s.Subscriptions, s.Sources = simplify(s.Topics), simplify(s.Subscriptions), simplify(s.Sources)
 			all = append(all, s)
 		}
@@ -40,7 +41,7 @@ func (p *Policy) ScopesOf(identity *Identity) (all []Scope) {
 func (s *Scope) add(r *Rule, workers map[string][]string) {
 	everything := []string{"*"}
 	if slices.Contains(r.Actions, Admin) {
-		r = &Rule{Actions: []Action{s.Action, Read, Consume}, Topics: everything, Subscriptions: everything}
+		r = &Rule{Actions: []Action{s.Action, Read, Consume}, Topics: everything, Subscriptions: everything, Views: everything}
 	}
 	switch {
 	case !slices.Contains(r.Actions, s.Action):
@@ -48,6 +49,8 @@ func (s *Scope) add(r *Rule, workers map[string][]string) {
 		s.Topics = append(s.Topics, r.Topics...)
 	case s.Action == Consume:
 		s.Subscriptions = append(s.Subscriptions, r.Subscriptions...)
+	case s.Action == Query:
+		s.Views = append(s.Views, r.Views...)
 	case s.Action != Operate:
 		s.Cluster = true
 	case !r.LimitsOperate() || covers(r.Topics, nil):

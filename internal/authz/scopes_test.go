@@ -13,6 +13,7 @@ func TestScopesAgreeWithDecisions(t *testing.T) {
 		{Actions: []Action{Read, Append}, Topics: []string{"orders*"}},
 		{Actions: []Action{Execute, Serve, Observe}, Topics: []string{"*"}},
 		{Actions: []Action{Consume}, Subscriptions: []string{"mail"}},
+		{Actions: []Action{Query}, Views: []string{"orders*"}},
 		{Actions: []Action{Operate}},
 		{Actions: []Action{Erase, ManageViews, Operate}, Topics: []string{"orders*"}},
 		{Actions: []Action{Operate, Read}, Topics: []string{"orders"}},
@@ -41,6 +42,7 @@ func TestScopesAgreeWithDecisions(t *testing.T) {
 				for _, a := range []Action{Read, Append, Execute, Serve, Erase, ManageViews} {
 					check(a, name, covers(scopes[a].Topics, []byte(name)))
 				}
+				check(Query, name, covers(scopes[Query].Views, []byte(name)))
 				check(Consume, name, covers(scopes[Consume].Subscriptions, []byte(name)))
 				check(Operate, SubscriptionTarget+name, covers(scopes[Operate].Subscriptions, []byte(name)))
 				check(Operate, SubscriptionTarget+"@actions."+name, covers(scopes[Operate].Subscriptions, []byte("@actions."+name)))

@@ -15,7 +15,7 @@ type Access struct {
 	Subjects []string `json:"subjects"`
 	// Actions lists the granted actions. `observe` and `admin` always apply to the whole cluster, and `admin` includes
 	// all other actions. To limit `operate`, grant it in a rule of its own that lists topics, subscriptions or sources.
-	Actions []string `json:"actions" enum:"read,append,execute,serve,consume,operate,observe,admin,erase,manage_views"`
+	Actions []string `json:"actions" enum:"read,append,execute,serve,consume,operate,observe,admin,erase,manage_views,query"`
 	// Topics lists the topics and entity kinds to which the actions `read`, `append`, `execute`, `serve`, `erase` and
 	// `manage_views` apply. It is required if the rule grants any of these actions. It limits `operate` to the
 	// subscriptions that read, and the sources that write, only these topics. Use * as a wildcard.
@@ -28,6 +28,9 @@ type Access struct {
 	// Cursors lists the cursors that the subjects may view, move and delete even if another subject created them. It
 	// requires the action `read`. Use * as a wildcard.
 	Cursors []string `json:"cursors,omitempty"`
+	// Views lists the views to which the action `query` applies. It is required if the rule grants `query`. Use * as a
+	// wildcard.
+	Views []string `json:"views,omitempty"`
 }
 
 func (a *Access) setDefaults() {}
@@ -66,7 +69,15 @@ func (a *Access) check(report reportFunc) {
 	if !slices.Contains(r.Actions, authz.Read) && len(a.Cursors) > 0 {
 		report("cursors", "is set, but read is not among the actions: using cursors requires read")
 	}
-	scopes := map[string][]string{"topics": a.Topics, "subscriptions": a.Subscriptions, "sources": a.Sources, "cursors": a.Cursors}
+	switch queries := slices.Contains(r.Actions, authz.Query); {
+	case queries && len(a.Views) == 0:
+		report("views", `is missing; list the views that may be queried, or use ["*"] for all`)
+	case !queries && len(a.Views) > 0:
+		report("views", "is set, but query is not among the actions: it limits only query")
+	}
+	scopes := map[string][]string{
+		"topics": a.Topics, "subscriptions": a.Subscriptions, "sources": a.Sources, "cursors": a.Cursors, "views": a.Views,
+	}
 	for field, patterns := range scopes {
 		for _, p := range patterns {
 			if authz.FindSecret(p) != "" {
@@ -101,7 +112,10 @@ func CheckSubject(s string) string {
 
 // Rule converts the resource to the form that the authorizer uses.
 func (a *Access) Rule(name string) authz.Rule {
-	r := authz.Rule{Name: name, Subjects: a.Subjects, Topics: a.Topics, Subscriptions: a.Subscriptions, Sources: a.Sources, Cursors: a.Cursors}
+	r := authz.Rule{
+		Name: name, Subjects: a.Subjects,
+		Topics: a.Topics, Subscriptions: a.Subscriptions, Sources: a.Sources, Cursors: a.Cursors, Views: a.Views,
+	}
 	for _, action := range a.Actions {
 		r.Actions = append(r.Actions, authz.ParseAction(action))
 	}
@@ -166,4 +180,13 @@ func GrantsDataManagement(d Item) bool {
 	}
 	body, err := Parse(d.Kind, d.Spec)
 	return err == nil && slices.ContainsFunc(body.(*Access).Rule(d.Name).Actions, authz.Action.ManagesData)
+}
+
+// GrantsQuery reports whether an item is an access rule with query, which an earlier release would ignore.
+func GrantsQuery(d Item) bool {
+	if d.Kind != KindAccess {
+		return false
+	}
+	body, err := Parse(d.Kind, d.Spec)
+	return err == nil && len(body.(*Access).Views) > 0
 }

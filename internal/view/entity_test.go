@@ -181,11 +181,11 @@ func TestOldTableServesDuringBuild(t *testing.T) {
 		n.want("balances", "select n from balances", "2")
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
-		everything := func(string) bool { return true }
+		everything := func(_, _ string) bool { return true }
 		if err := n.store.Resolve(ctx, "b.sum", everything); err == nil || !strings.Contains(err.Error(), "no handler") {
 			t.Errorf("waiting for the new column: %v", err)
 		}
-		c.must(n.store.Resolve(t.Context(), "sum", func(string) bool { return false }))
+		c.must(n.store.Resolve(t.Context(), "sum", func(_, _ string) bool { return false }))
 
 		c.serve(accounts(-1, 0, 1))
 		c.must(n.store.Resolve(t.Context(), "sum", everything))

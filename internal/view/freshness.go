@@ -11,6 +11,7 @@ import (
 //	Behind                            wait, then fail     stale: accept; live: wait
 //	Stalled, or a leader is missing   wait, then fail     warn
 //	Outdated definition or states     warn                warn
+//	Outdated, and in Request.Current  wait, then fail     wait, then fail
 //	Deleted                           wait for the drop   wait for the drop
 //
 // Queries do not need the meta group's quorum. Without it, they warn that the definitions may have changed.
@@ -45,6 +46,8 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		switch {
 		case difference == deleted:
 			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
+		case difference == redefined && slices.Contains(n.current, name):
+			v.waitFor, v.obstacle = t, "its new definition is being built"
 		case t.foreign || (n.marks != nil && !s.isValid(t)):
 			v.waitFor, v.obstacle = t, "its table is being replaced"
 		case v.exact && s.file.upgrading && len(t.def.Spec.Search) > 0:

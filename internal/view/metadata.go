@@ -117,13 +117,14 @@ func (s *Store) isCurrent(c *comparison) bool {
 }
 
 // compareDefinitions returns the current comparison. It parses resources only after a change. The caller must not hold
-// the lock.
-func (s *Store) compareDefinitions() *comparison {
+// the lock. With strict, it also compares metadata that may be older than the file, which is the source of the access rules.
+func (s *Store) compareDefinitions(strict bool) *comparison {
 	m := &s.metadata
 	if c := m.compared.Load(); s.isCurrent(c) {
 		return c
 	}
-	if !m.refreshed.Load() && !s.o.Meta.IsSoleVoter() {
+	trusted := m.refreshed.Load() || s.o.Meta.IsSoleVoter()
+	if !trusted && !strict {
 		return noDifferences
 	}
 	m.comparing.Lock()
@@ -147,7 +148,11 @@ func (s *Store) compareDefinitions() *comparison {
 			}
 		}
 	})
-	m.compared.Store(c)
+	if trusted {
+		m.compared.Store(c)
+	} else {
+		s.requestRefresh()
+	}
 	return c
 }
 

@@ -83,6 +83,8 @@ func (s *Store) Stalled(view string) (stalled bool) {
 type Request struct {
 	// Views lists the views that the query reads. Those that do not exist are ignored.
 	Views []string
+	// Current lists those of Views that must not be read with an outdated definition.
+	Current []string
 	// After is the position that the views must have reached. If it is nil, they must reflect every acknowledged write.
 	After position.List
 	// At is the position of a query of the past. It replaces the offsets that the views must have reached, but they must
@@ -118,6 +120,7 @@ type Snapshot struct {
 	published uint64               // see Store.published
 	probes    uint64               // see findings.count
 	stale     bool
+	current   []string // see Request.Current
 	// unconfirmed is set if the meta group has not confirmed the definitions in time.
 	unconfirmed bool
 	interrupt   func(error)
@@ -127,7 +130,7 @@ type Snapshot struct {
 // r.Begin. If ctx is done first, the error names a view and the cause. The caller must release the snapshot.
 func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 	for {
-		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, interrupt: r.Interrupt}
+		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, current: r.Current, interrupt: r.Interrupt}
 		for _, name := range r.Views {
 			if t := n.Catalog.Tables[name]; t != nil && !slices.Contains(n.tables, t.t) {
 				n.tables = append(n.tables, t.t)
@@ -145,7 +148,7 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 			return nil, err
 		}
 		n.marks = targets
-		definitions := s.compareDefinitions()
+		definitions := s.compareDefinitions(len(n.current) > 0)
 		began, waited := false, false
 		failed := s.await(ctx, func() (cause func() error) {
 			if s.Catalog() != n.Catalog || (definitions != noDifferences && !s.isCurrent(definitions)) {
@@ -351,7 +354,7 @@ func (n *Snapshot) WaitChange(ctx context.Context) error {
 
 // HasChanged reports whether a running live query may now get other rows or warnings than those of the snapshot.
 func (n *Snapshot) HasChanged() (changed bool) {
-	definitions := n.store.compareDefinitions()
+	definitions := n.store.compareDefinitions(len(n.current) > 0)
 	n.store.inspect(func() {
 		changed = n.hasOtherRows() || !slices.Equal(n.assess(true, definitions).warnings, n.Warnings)
 	})
@@ -371,13 +374,13 @@ func (n *Snapshot) hasOtherRows() bool {
 func (n *Snapshot) Precedes(other *Snapshot) bool { return n.published < other.published }
 
 // Resolve waits until the catalog has a table or column that a statement names, if a view's definition has it. It considers
-// only the views whose topics allowed accepts. If the catalog is unchanged afterward, the name does not exist.
-func (s *Store) Resolve(ctx context.Context, name string, allowed func(topic string) bool) error {
+// only the views that allowed accepts. If the catalog is unchanged afterward, the name does not exist.
+func (s *Store) Resolve(ctx context.Context, name string, allowed func(view, topic string) bool) error {
 	_ = s.refresh(ctx) // without a quorum, a misspelled name is still reported as such
 	views, _, _ := s.o.Meta.Resources(resource.KindView)
 	var wanted []definition
 	for i := range views {
-		if d, err := s.definitionOf(&views[i]); err == nil && d.defines(name) && allowed(d.Spec.Topic) {
+		if d, err := s.definitionOf(&views[i]); err == nil && d.defines(name) && allowed(d.Name, d.Spec.Topic) {
 			wanted = append(wanted, d)
 		}
 	}

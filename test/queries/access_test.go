@@ -36,6 +36,7 @@ func TestQueriesCannotWriteOrReachFiles(t *testing.T) {
 const (
 	salariesView = "{kind: view, name: salaries, topic: salary, columns: {amount: data.amount, name: data.name}, search: [name]}"
 	readerRule   = "{kind: access, name: reader, subjects: [token:reader], actions: [read], topics: [loan]}"
+	queryRule    = "{kind: access, name: reader, subjects: [token:reader], actions: [query], views: ['loan*']}"
 )
 
 // enforce enables access control, and returns a client that may read only the topic loan.
@@ -47,10 +48,22 @@ func enforce(f *fixture) (admin, reader *fixture) {
 	return admin, connect(f.t, f.node, token.Secret)
 }
 
+// withEachPermission runs a test for a caller that may read the topic loan, and for one that may only query its view.
+func withEachPermission(t *testing.T, test func(t *testing.T, admin, reader *fixture, rule string)) {
+	for name, rule := range map[string]string{"read": readerRule, "query": queryRule} {
+		t.Run(name, func(t *testing.T) {
+			testcluster.Run(t, func(t *testing.T) {
+				admin, reader := enforce(startLibrary(t))
+				admin.apply(rule)
+				test(t, admin, reader, rule)
+			})
+		})
+	}
+}
+
 // A caller gets the same response whether or not a view that it may not read exists.
 func TestOtherViewsAreInvisible(t *testing.T) {
-	testcluster.Run(t, func(t *testing.T) {
-		admin, reader := enforce(startLibrary(t))
+	withEachPermission(t, func(t *testing.T, admin, reader *fixture, rule string) {
 		const unusedSubquery = "select 1 from (select (select 1 from Salaries) as unused)"
 		statements := []string{
 			"select * from salaries", "select count(*) from main.SALARIES", "select absent from salaries", "select amount from salaries",
@@ -84,7 +97,7 @@ func TestOtherViewsAreInvisible(t *testing.T) {
 				t.Errorf("%s\n with the view: %s\n without: %s", sql, got, before[sql])
 			}
 		}
-		reader.want("loan", "select distinct topic from events")
+		reader.want(map[string]string{readerRule: "loan", queryRule: ""}[rule], "select distinct topic from events")
 		var names []string
 		for _, table := range must(reader.Tables(t.Context()))(t) {
 			names = append(names, table.Name)
@@ -97,8 +110,7 @@ func TestOtherViewsAreInvisible(t *testing.T) {
 }
 
 func TestLosingPermissionEndsQueries(t *testing.T) {
-	testcluster.Run(t, func(t *testing.T) {
-		admin, reader := enforce(startLibrary(t))
+	withEachPermission(t, func(t *testing.T, admin, reader *fixture, rule string) {
 		const sql = "select count(*) from loans"
 		reader.want("3", sql)
 		next := reader.watch(sql)
@@ -107,7 +119,7 @@ func TestLosingPermissionEndsQueries(t *testing.T) {
 		revoked := false
 		for _, err = range reader.QueryBatches(t.Context(), client.Query{SQL: endless + "select i from n cross join loans"}) {
 			if !revoked {
-				admin.apply(strings.Replace(readerRule, "[loan]", "[other]", 1))
+				admin.apply(strings.Replace(rule, "loan", "other", 1))
 				revoked = true
 			}
 		}

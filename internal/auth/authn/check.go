@@ -71,6 +71,7 @@ func (s *Server) WhoAmI(ctx context.Context, _ *gestav1.WhoAmIRequest) (*gestav1
 	for _, scope := range p.ScopesOf(identity) {
 		r.Permissions = append(r.Permissions, &gestav1.Permission{
 			Action: scope.Action.String(), Cluster: scope.Cluster, Topics: scope.Topics, Subscriptions: scope.Subscriptions, Sources: scope.Sources,
+			Views: scope.Views,
 		})
 	}
 	if identity.AuthErr != nil {

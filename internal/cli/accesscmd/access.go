@@ -77,8 +77,8 @@ type accessCheckCmd struct {
 	command.OutputFlag `embed:""`
 	Group              []string `name:"group" placeholder:"GROUP" help:"Group that the subject belongs to, as group:ISSUER/NAME. Repeatable."`
 	Subject            string   `arg:"" name:"subject" help:"Subject to check: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone."`
-	Action             string   `arg:"" name:"action" help:"Permission to check: read, append, execute (send commands to entities), serve (attach a handler), consume (from a subscription), operate (control nodes, shards, sources and subscriptions), observe (view status), erase, manage_views or admin."`
-	Topic              string   `arg:"" name:"topic" optional:"" help:"Name of the topic, entity kind or subscription to check. For operate, use subscription/NAME, source/NAME or topic/NAME if the name is ambiguous. Omit it to check whether the subject has the permission for every one of them."`
+	Action             string   `arg:"" name:"action" help:"Permission to check: read, append, execute (send commands to entities), serve (attach a handler), consume (from a subscription), operate (control nodes, shards, sources and subscriptions), observe (view status), erase, manage_views, query or admin."`
+	Topic              string   `arg:"" name:"topic" optional:"" help:"Name of the topic, entity kind, subscription or view to check. For operate, use subscription/NAME, source/NAME or topic/NAME if the name is ambiguous. Omit it to check whether the subject has the permission for every one of them."`
 }
 
 type accessBlockCmd struct {

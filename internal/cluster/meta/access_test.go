@@ -75,6 +75,7 @@ func TestAccessRulesRequireFeatureLevel(t *testing.T) {
 		`{"actions":["operate","read"],"topics":["a"]}`:         FeatureResources,
 		`{"actions":["operate"],"sources":["a"]}`:               FeatureMirrors,
 		`{"actions":["read","erase"],"topics":["a"]}`:           FeatureViews,
+		`{"actions":["query"],"views":["a"]}`:                   FeatureDeployments,
 		`{"actions":["manage_views","operate"],"topics":["a"]}`: FeatureViews,
 	} {
 		item := resource.Item{Kind: resource.KindAccess, Name: "a", Spec: []byte(spec)}

@@ -52,6 +52,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureDeployments, "a view or subscription with state_version"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, isConstraint):
 		return FeatureDeployments, "a unique constraint"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.GrantsQuery):
+		return FeatureDeployments, "an access rule with query"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.ExtendsView):
 		return FeatureDeployments, "a view with rules, captured or history"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.IsDescriptors):

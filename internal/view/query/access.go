@@ -65,7 +65,7 @@ func (x *execution) authorizeCompiled(a sqlite.Access) error {
 func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 	if !joinsByName.MatchString(x.sql) {
 		stmt, err := prepareQuery(x.conn, x.sql, func(a sqlite.Access) error {
-			if t := x.catalog.Owner(a.Table); t != nil && x.mayRead(t.Topic) {
+			if t := x.catalog.Owner(a.Table); t != nil && x.mayQuery(t) {
 				s.addView(t)
 				return nil
 			}
@@ -129,7 +129,7 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 		}
 		kind, name := x.missingName(e.Message)
 		t := x.catalog.Owner(name)
-		if kind != "table" || t == nil || !x.mayRead(t.Topic) || slices.Contains(s.views, t) {
+		if kind != "table" || t == nil || !x.mayQuery(t) || slices.Contains(s.views, t) {
 			return x.describeMistake(c, s, e)
 		}
 		s.addView(t)
@@ -209,7 +209,7 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 		hint = "; add history: true to the definition of view " + v.Name
 	}
 	if kind == "table" && hint == "" && !x.mayRead("") {
-		hint = "; a view is visible only to callers who may read its topic"
+		hint = "; a view is visible only to callers who may read its topic, or query it"
 	}
 	if sizePattern.MatchString(e.Message) {
 		hint = sizeHint
@@ -242,7 +242,7 @@ func (x *execution) knownNames(c *conn, s *statement, kind string) (names []stri
 	case "table":
 		names = append(names, eventsName)
 		for _, t := range x.catalog.Tables {
-			if !x.mayRead(t.Topic) {
+			if !x.mayQuery(t) {
 				continue
 			}
 			if names = append(names, t.Name); len(t.Search) > 0 {

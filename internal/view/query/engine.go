@@ -171,16 +171,17 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.
 	refresh, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	// Every view has a key, so this waits for all new views. Without a quorum, list what the node has.
-	_ = e.Views.Resolve(refresh, "key", q.mayRead)
+	_ = e.Views.Resolve(refresh, "key", q.mayQueryView)
 	tables := map[string]*gestav1.Table{eventsName: {Name: eventsName, PrimaryKey: []string{"topic", "key", "offset"}}}
 	for _, c := range eventColumns {
 		tables[eventsName].Columns = append(tables[eventsName].Columns, &gestav1.Column{Name: c.Name, Type: c.Type})
 	}
 	for name, v := range e.Views.Catalog().Tables {
-		if !q.mayRead(v.Topic) {
+		if !q.mayQuery(v) {
 			continue
 		}
-		t := &gestav1.Table{Name: name, Topic: v.Topic, Search: v.Search, PrimaryKey: v.PrimaryKey(), History: v.History != nil}
+		t := &gestav1.Table{Name: name, Topic: v.Topic, Search: v.Search, PrimaryKey: v.PrimaryKey()}
+		t.History = v.History != nil && q.mayQuery(v.History)
 		if v.HistoryOf != nil {
 			t.HistoryOf = v.HistoryOf.Name
 		}

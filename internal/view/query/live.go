@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/retry"
@@ -103,7 +102,8 @@ func (q *request) runOnce(ctx context.Context) *liveResult {
 // nextResult waits for a change, and returns the result after it. It fails as soon as the caller loses a permission.
 func (q *request) nextResult(ctx context.Context, g *liveGroup, last *liveState, joined time.Time) (*liveResult, error) {
 	for _, v := range last.statement.views {
-		grant, err := q.Gateway.Grant(q.caller, authz.Read, []byte(v.Topic))
+		action, target := last.statement.permission(v)
+		grant, err := q.Gateway.Grant(q.caller, action, target)
 		if err != nil {
 			return nil, err
 		}
@@ -133,10 +133,8 @@ func (q *request) nextResult(ctx context.Context, g *liveGroup, last *liveState,
 	if err != nil {
 		return nil, err
 	}
-	for _, v := range last.statement.views { // a grant is revoked only after the policy has changed
-		if err := q.Gateway.Allow(q.caller, authz.Read, []byte(v.Topic)); err != nil {
-			return nil, err
-		}
+	if err := q.checkViews(last.statement); err != nil { // a grant is revoked only after the policy has changed
+		return nil, err
 	}
 	return result, nil
 }

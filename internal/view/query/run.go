@@ -29,6 +29,7 @@ type execution struct {
 	statement *statement
 	conn      *conn
 	stmt      *sqlite.Stmt
+	maskKey   string         // of stmt, which is not masked until it runs
 	snapshot  *view.Snapshot // nil if the statement reads no view
 	events    eventSource
 	// past is the position that at has in the shards of the views, and versionWarnings describes their history.
@@ -68,7 +69,7 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 		return err
 	}
 	x.conn.attach(x)
-	x.conn.Authorize(x.authorizeCompiled)
+	x.conn.Authorize(x.authorizeMasked)
 	if err := x.checkVersions(); err != nil {
 		return x.convertError(err)
 	}
@@ -101,7 +102,7 @@ func (x *execution) release() {
 	x.endTurn()
 	if x.stmt != nil {
 		x.stmt.Reset()
-		x.conn.keep(x.statement.sql, x.stmt)
+		x.conn.keep(x.maskKey+x.statement.sql, x.stmt)
 		x.stmt = nil
 	}
 	if x.conn != nil {
@@ -122,6 +123,7 @@ func (x *execution) begin(ctx context.Context) (err error) {
 	// A query that waits has no connection, so that a view that is building does not delay other queries.
 	r := view.Request{
 		Views: x.statement.names, After: x.after, At: x.past, Stale: x.stale, Running: x.running, Interrupt: x.cancel,
+		Current: x.statement.restricted,
 	}
 	r.Begin = func(c *view.Catalog) error {
 		if c != x.catalog {
@@ -150,7 +152,9 @@ func (x *execution) begin(ctx context.Context) (err error) {
 
 // readRows sends the result, except for its last part, which it returns.
 func (x *execution) readRows(args []any) (part *gestav1.QueryResponse, err error) {
-	if x.stmt = x.conn.prepared[x.statement.sql]; x.stmt == nil {
+	x.maskKey = x.statement.maskKey()
+	x.stmt = x.conn.prepared[x.maskKey+x.statement.sql]
+	if x.stmt == nil {
 		if x.stmt, err = x.conn.Prepare(x.statement.sql); err != nil {
 			return nil, err
 		}
@@ -216,16 +220,12 @@ func (x *execution) sendPart(part *gestav1.QueryResponse, size int) error {
 
 // checkAccess fails if the caller has lost a permission since the query began.
 func (x *execution) checkAccess() error {
-	topics := x.events.topicsRead()
-	for _, v := range x.statement.views {
-		topics = append(topics, v.Topic)
-	}
-	for _, topic := range topics {
+	for _, topic := range x.events.topicsRead() {
 		if err := x.Gateway.Allow(x.caller, authz.Read, []byte(topic)); err != nil {
 			return err
 		}
 	}
-	return nil
+	return x.checkViews(x.statement)
 }
 
 // convertError returns the error that the caller receives for a failure of SQLite or of a callback.

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
-// A live query cannot read events, so its result is the same for all callers who may read its views. Identical live queries
-// therefore share their executions. Each sends the results itself, so none waits for another's client.
+// A live query cannot read events, so its result is the same for all callers with the same access to its views. Identical
+// live queries therefore share their executions. Each sends the results itself, so none waits for another's client.
 
 // resultLifetime is how long a group keeps a result for its slow members.
 const resultLifetime = 5 * time.Second
@@ -182,10 +182,8 @@ func (q *request) accepts(result *liveResult, last *liveState) bool {
 	if result.statement == nil { // an error from compiling depends on the caller's permissions
 		return false
 	}
-	for _, v := range result.statement.views {
-		if !q.mayRead(v.Topic) {
-			return false
-		}
+	if !q.mayShare(result.statement) {
+		return false
 	}
 	if result.err != nil {
 		return errs.CodeOf(result.err) != errs.Invalid

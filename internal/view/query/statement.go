@@ -20,8 +20,8 @@ const (
 	maxCachedBytes      = 8 * limits.KiB
 )
 
-// statement is what is known about valid SQL before it runs. It is immutable, and shared by the callers who may read its
-// views.
+// statement is what is known about valid SQL before it runs. It is immutable, and shared by the callers who have the same
+// access to its views.
 type statement struct {
 	catalog *view.Catalog
 	// sql is the text to run; see types.go and counts.go.
@@ -30,6 +30,7 @@ type statement struct {
 	parameters []string
 	views      []*view.Table
 	names      []string // of views
+	restricted []string // the names of the restricted views; see restricted.go
 	events     bool
 	// countsByType means that a count depends on the types of events, so that they must be migrated.
 	countsByType bool
@@ -56,6 +57,7 @@ type statementKey struct {
 	parameters string // see appendSignature
 	typed      bool
 	past       bool
+	restricted bool
 }
 
 // appendSignature appends the names and types of the parameters.
@@ -81,19 +83,32 @@ func (s *statement) addView(t *view.Table) {
 // compile sets x.statement. It returns errRestart if a missing table or column may exist now.
 func (x *execution) compile(wait context.Context) error {
 	signature := appendSignature(make([]byte, 0, 64), x.params)
-	x.mu.RLock()
-	s := x.statements[statementKey{x.sql, string(signature), x.typed, x.at != nil}]
-	x.mu.RUnlock()
-	isCurrent := s != nil && s.catalog == x.catalog && !s.isOutdated()
-	if !isCurrent || slices.ContainsFunc(s.views, func(t *view.Table) bool { return !x.mayRead(t.Topic) }) {
+	key := statementKey{sql: x.sql, parameters: string(signature), typed: x.typed, past: x.at != nil}
+	s := x.cached(key)
+	if s == nil {
 		var err error
 		if s, err = x.analyze(wait); err != nil {
 			return x.resolve(wait, err)
 		}
-		x.remember(statementKey{x.sql, string(signature), x.typed, x.at != nil}, s)
+		key.restricted = len(s.restricted) > 0
+		x.remember(key, s)
 	}
 	if x.statement = s; x.follow && s.events {
 		return errLiveEvents()
+	}
+	return nil
+}
+
+// cached returns a current statement that the caller may use, or nil.
+func (x *execution) cached(key statementKey) *statement {
+	for _, restricted := range []bool{false, true} {
+		key.restricted = restricted
+		x.mu.RLock()
+		s := x.statements[key]
+		x.mu.RUnlock()
+		if s != nil && s.catalog == x.catalog && !s.isOutdated() && x.mayShare(s) {
+			return s
+		}
 	}
 	return nil
 }
@@ -122,7 +137,7 @@ func (x *execution) resolve(ctx context.Context, err error) error {
 		ctx, cancel = context.WithTimeout(ctx, refreshTimeout)
 		defer cancel()
 	}
-	switch waitErr := x.Views.Resolve(ctx, missing.name, x.mayRead); {
+	switch waitErr := x.Views.Resolve(ctx, missing.name, x.mayQueryView); {
 	case waitErr != nil && !x.stale:
 		return waitErr
 	case x.Views.Catalog() != x.catalog:
@@ -148,6 +163,9 @@ func (x *execution) analyze(wait context.Context) (s *statement, err error) {
 		return nil, x.convertError(err)
 	}
 	x.statement, x.stmt, s.parameters = s, stmt, stmt.Parameters()
+	if err := x.restrict(s); err != nil {
+		return nil, err
+	}
 	for _, c := range stmt.Columns() {
 		column := &gestav1.Column{Name: strings.ToValidUTF8(c.Name, "\uFFFD"), Type: c.Type, KeyOf: keyOf(x.catalog.Owner(c.Table), c.Origin)}
 		s.columns = append(s.columns, column)

@@ -36,6 +36,9 @@ type Access struct {
 // ErrNotQuery is returned for a statement that does anything but read.
 var ErrNotQuery = errors.New("the statement is not a query")
 
+// ErrReadAsNull is the result of an authorizer that replaces a column with NULL instead of failing the statement.
+var ErrReadAsNull = errors.New("the column is read as NULL")
+
 type sandbox struct {
 	Limits
 	authorize func(Access) error
@@ -97,6 +100,9 @@ func onAuthorize(tls *libc.TLS, _ uintptr, action int32, first, second, _, _ uin
 	}
 	if err == nil {
 		return lib.SQLITE_OK
+	}
+	if errors.Is(err, ErrReadAsNull) {
+		return lib.SQLITE_IGNORE
 	}
 	if c.cause == nil {
 		c.cause = err
