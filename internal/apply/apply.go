@@ -133,6 +133,9 @@ func (s *Server) applyOnce(
 	if err := s.checkCapturedTables(ctx, all, effects, resp); err != nil {
 		return nil, 0, err
 	}
+	if err := s.checkOwnerships(ctx, all, effects, resp); err != nil {
+		return nil, 0, err
+	}
 	noteEmptyScopes(all, resp)
 	s.noteKafkaLoops(effects, resp)
 	s.noteRedisPrefixes(effects, resp)

@@ -24,7 +24,10 @@ type connectivityCheck struct {
 
 // uncheckedKinds lists the kinds that checkAll skips. They depend on no other system, except for backups; see
 // prepareBackups.
-var uncheckedKinds = []string{resource.KindAccess, resource.KindSchema, resource.KindUnique, resource.KindDescriptors, resource.KindBackup, resource.KindView}
+var uncheckedKinds = []string{
+	resource.KindAccess, resource.KindSchema, resource.KindDescriptors, resource.KindBackup, resource.KindView,
+	resource.KindUnique, resource.KindOwnership,
+}
 
 // checkAll checks that the caller may apply each changed resource, and that the systems it names are usable. A failed
 // check is an error, unless this is a dry run or forced, in which case it is a note.

@@ -21,6 +21,9 @@ var deletionNotes = map[string][]string{
 	resource.KindDescriptors: {
 		"The topic's Protobuf events and states are no longer converted to JSON, unless a schema or handler describes them.",
 	},
+	resource.KindOwnership: {
+		"Its owners can no longer be erased. Erasures in progress continue, and receipts remain.",
+	},
 	resource.KindSource: {
 		"Ingestion stops, and any replication slot and publication that Gesta created for the source are dropped.",
 		"The ingested events remain.",

@@ -23,6 +23,11 @@ func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 			check = checkConstraintExpression
 		case *resource.View:
 			check = func(field, text string) error { return c.checkView(field, text, of) }
+		case *resource.Ownership:
+			check = func(field, text string) error {
+				_, err := c.valuesOf(variables{}).Value(text, field)
+				return err
+			}
 		case *resource.Issuer:
 			check = c.claims
 		}

@@ -67,6 +67,8 @@ type Options struct {
 	TrySource func(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) (notes []string, err error)
 	TrySink   func(ctx context.Context, s *resource.Subscription, timeout time.Duration) (notes []string, err error)
 	TryIssuer func(ctx context.Context, i *resource.Issuer) (notes []string, err error)
+	// TryOwners validates an entry of an ownership, and tests it on recent events.
+	TryOwners func(ctx context.Context, t resource.OwnedTopic, by event.SchemaView) (notes []string, err error)
 	// PrepareBackup checks the store of a backup on all nodes and, unless dryRun is set, creates its repository. The
 	// results are as for TrySource.
 	PrepareBackup func(ctx context.Context, r *resource.Resource, dryRun bool) (notes []string, err error)

@@ -98,6 +98,8 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 ---
 {kind: view, name: totals, topic: orders, columns: {total: {value: data.total, type: decimal}, note: data.note}, indexes: [[total]]}
 ---
+{kind: ownership, name: buyer, topics: [{topic: orders, owners: [data.buyer]}]}
+---
 {kind: access, name: admins, subjects: ["token:ops"], actions: [admin]}
 ---
 {kind: backup, name: offsite, to: {directory: '` + t.TempDir() + `'}, encryption: {key: {secret: backup-key}}}

@@ -18,6 +18,9 @@ import (
 // current state.
 const Erasures = "@erasures"
 
+// OwnerErasures is the system topic that records the erasures of owners; see package ownership.
+const OwnerErasures = "@ownererasures"
+
 // RemovesHistoryName is the metadata name that, with the value "true", makes a tombstone remove the earlier events.
 const RemovesHistoryName = "removes_history"
 

@@ -30,6 +30,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node/clusteradmin"
 	"github.com/gesta-db/gesta/internal/node/healthadmin"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/ownership"
 	grpcserver "github.com/gesta-db/gesta/internal/server/grpc"
 	"github.com/gesta-db/gesta/internal/server/otlp"
 	"github.com/gesta-db/gesta/internal/server/rpc"
@@ -76,11 +77,12 @@ type Node struct {
 	commands      *actionadmin.CommandFinder
 	sources       *source.Sources
 	policies      *retention.Policies
-	retention     *retention.Topics         // set before requests are served
-	sourceServer  *source.Server            // set before requests are served
-	verifier      *verify.Server            // set before requests are served
-	backups       *backup.Server            // set before requests are served
-	erasures      *retention.Erasures       // set before requests are served
+	retention     *retention.Topics   // set before requests are served
+	sourceServer  *source.Server      // set before requests are served
+	verifier      *verify.Server      // set before requests are served
+	backups       *backup.Server      // set before requests are served
+	erasures      *retention.Erasures // set before requests are served
+	owners        *ownership.Service
 	consumers     *subscriptionadmin.Server // set before requests are served
 
 	views ViewService // nil if the node maintains no views
@@ -192,6 +194,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	n.startRetention(o, actions)
+	n.startOwners(o)
 	n.startSchemas()
 	n.startConstraints()
 	repeated, err := n.dataDir.ReapplyErasures(ctx, n.erasures.Reapply)

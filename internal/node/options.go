@@ -22,6 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/retention/holders"
+	"github.com/gesta-db/gesta/internal/retention/ownership"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/internal/shard"
@@ -44,6 +45,7 @@ type options struct {
 	incarnations func() uint64
 	shard        func(*shard.Options)
 	retention    func(*retention.Options)
+	ownership    func(*ownership.Options)
 	extraServers []ExtraServer
 	workers      []Workers
 	checks       []func() gateway.Check

@@ -42,6 +42,9 @@ func (n *Node) serveResources(o *options) {
 			return n.engine.host.Meta().RequireFeatureLevel(ctx, meta.FeatureMirrors,
 				"a JSON Schema with ignored keywords or formats, ECMA-262 patterns, or references by $id")
 		},
+		TryOwners: func(ctx context.Context, t resource.OwnedTopic, by event.SchemaView) ([]string, error) {
+			return n.owners.Try(ctx, t, by)
+		},
 		PrepareBackup: func(ctx context.Context, r *resource.Resource, dryRun bool) ([]string, error) {
 			return n.backups.Prepare(ctx, r, dryRun)
 		},

@@ -272,6 +272,7 @@ var kinds = []kind{
 	{KindAccess, reflect.TypeFor[Access]()}, {KindIssuer, reflect.TypeFor[Issuer]()}, {KindSchema, reflect.TypeFor[EventSchema]()},
 	{KindDescriptors, reflect.TypeFor[Descriptors]()}, {KindUnique, reflect.TypeFor[Unique]()},
 	{KindBackup, reflect.TypeFor[Backup]()}, {KindView, reflect.TypeFor[View]()},
+	{KindOwnership, reflect.TypeFor[Ownership]()},
 }
 
 // The resource kinds.
@@ -286,6 +287,7 @@ const (
 	KindUnique       = "unique"
 	KindBackup       = "backup"
 	KindView         = "view"
+	KindOwnership    = "ownership"
 )
 
 // indexOf returns the index of the named kind in kinds, or -1.

@@ -55,6 +55,11 @@ topic: customers
 postgres:
   url: {secret: shop-db}
   tables: [public.customers]`,
+	"ownership": `name: user
+topics:
+  - {topic: user, owners: [key]}
+  - {topic: follow, owners: [data.user, data.target]}
+  - {topic: order, tag_prefix: "customer:"}`,
 	"schema": `name: order-placed
 topic: orders
 type: OrderPlaced

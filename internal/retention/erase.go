@@ -30,6 +30,8 @@ type eraseRequest struct {
 	Erase, Now bool `json:",omitempty"`
 	// Expedite only advances the deadline of a stream that is already deleted. It removes no further events.
 	Expedite bool `json:",omitempty"`
+	// Reschedule only advances the deadline of a recorded erasure; see Erasures.ExpediteTopic.
+	Reschedule bool `json:",omitempty"`
 	// Dry only reports the events that would be removed.
 	Dry bool `json:",omitempty"`
 	// Reads lists the states from which the topic's handlers can load an entity, or is nil if no handler is known.
@@ -49,15 +51,18 @@ func (q *eraseRequest) erasesStream() bool { return q.Erase && q.Event == "" && 
 
 // execute records an erasure in the log and returns it with its offset. The offset is 0 if nothing was written.
 func (w *Worker) execute(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
-	if q.Event == "" && !q.Expedite {
+	if q.Event == "" && !q.Expedite && !q.Reschedule {
 		if err := w.countActions(ctx, q); err != nil {
 			return e, 0, err
 		}
 	}
 	for range maxAppendAttempts {
-		if q.Event != "" {
+		switch {
+		case q.Reschedule:
+			e, offset, err = w.reschedule(ctx, q)
+		case q.Event != "":
 			e, offset, err = w.eraseEvent(ctx, q)
-		} else {
+		default:
 			e, offset, err = w.eraseStream(ctx, q)
 		}
 		appended := errs.CodeOf(err) == errs.Conflict && errs.As(err).Details["actual_revision"] != ""

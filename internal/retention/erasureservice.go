@@ -301,6 +301,12 @@ func (s *Erasures) sendToLeaders(ctx context.Context, info *TopicInfo, requests 
 	}
 }
 
+// CheckTopic returns an error if a topic's events cannot be erased.
+func (s *Erasures) CheckTopic(ctx context.Context, topic string) error {
+	_, err := s.validate(ctx, []eraseRequest{{Topic: topic, Key: "-", Erase: true, Dry: true}})
+	return err
+}
+
 // topic looks up a topic, and rejects a Kafka-backed one, whose events cannot be deleted here.
 func (s *Erasures) topic(ctx context.Context, name string) (TopicInfo, error) {
 	if err := event.CheckTopic(name); err != nil {
@@ -322,7 +328,7 @@ func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) 
 	if err := s.findReimports(ctx, &info, requests); err != nil {
 		return nil, err
 	}
-	if len(requests) > 1 && requests[0].Event != "" && !requests[0].Dry {
+	if len(requests) > 1 && requests[0].Event != "" && !requests[0].Dry && !requests[0].Reschedule {
 		all, err = s.eraseTogether(ctx, &info, requests)
 	} else {
 		all, err = s.executeLocal(ctx, &info, requests)

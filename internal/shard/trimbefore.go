@@ -20,7 +20,7 @@ func (s *Shard) TrimBefore(ctx context.Context, segment uint64) error {
 }
 
 // durableTopics lists the system topics whose state outlives the surrounding events.
-var durableTopics = [...]string{event.Cursors, event.Erasures, event.Tables}
+var durableTopics = [...]string{event.Cursors, event.Erasures, event.OwnerErasures, event.Tables}
 
 // TrimDroppingCursors is like TrimBefore, but may also drop the cursors for which isOrphaned returns true, because
 // their resource no longer exists.

@@ -21,6 +21,7 @@ inputs:
       - gesta.v1.Resources.ApplyResources
       - gesta.v1.Erasures.Erase
       - gesta.v1.Erasures.ListErasures
+      - gesta.v1.Owners
       - gesta.v1.Queries.Query
       - gesta.v1.Queries.ListTables
       - gesta.v1.Cluster.Status

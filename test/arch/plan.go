@@ -204,6 +204,8 @@ var plan = map[string]rule{
 	"internal/node/viewnode": {layer: layerTop, imports: []string{"internal/node", "internal/view", "internal/view/query"}},
 	"views":                  {layer: layerTop, imports: []string{".", "internal/node/viewnode"}}, // views for an embedded node
 
+	// ownership finds the streams of an owner, and has retention erase them.
+	"internal/retention/ownership": {layer: layerServices, imports: []string{"internal/retention", "internal/admin", "internal/authz", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router"}},
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {layer: layerServices, imports: []string{"internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
 	// holders finds the features that need, or have copies of, the events to delete.
@@ -301,7 +303,7 @@ var plan = map[string]rule{
 	"internal/node": {layer: layerTop, imports: []string{"internal/node/healthadmin", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/constraint", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
-		"internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/source/placement", "internal/subscription/remotelog"}},
+		"internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/retention/ownership", "internal/source/placement", "internal/subscription/remotelog"}},
 	"internal/cli/bench":     {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/demo":      {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/tabular":   {layer: layerTop},
@@ -460,6 +462,8 @@ var upwardTestImports = map[string][]string{
 	"internal/view": {"internal/node", "client", ".", "gestatest", "views"}, // tests the views of real nodes
 
 	"internal/constraint": {"internal/node", "client"}, // tests constraints on real nodes
+
+	"internal/retention/ownership": {"internal/node", "client"}, // erases owners on real nodes
 
 	"internal/backup/restore": {"internal/node", "client"}, // starts nodes in the restored directories
 

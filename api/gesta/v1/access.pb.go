@@ -179,7 +179,7 @@ func (x *WhoAmIResponse) GetPermissions() []*Permission {
 // Permission is the scope in which a caller may perform an action. In a pattern, an asterisk matches any string.
 type Permission struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The action: read, append, execute, serve, consume, operate, observe, admin, erase or manage_views.
+	// The action: read, append, execute, serve, consume, operate, observe, admin, erase, manage_views or query.
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
 	// True if the action is allowed on the cluster itself. It applies to operate, observe and admin.
 	Cluster bool `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
@@ -189,7 +189,9 @@ type Permission struct {
 	// a rule covers through their topics.
 	Subscriptions []string `protobuf:"bytes,4,rep,name=subscriptions,proto3" json:"subscriptions,omitempty"`
 	// The names and patterns of sources, for operate. It includes the sources that a rule covers through their topics.
-	Sources       []string `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"`
+	Sources []string `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"`
+	// The names and patterns of views, for query.
+	Views         []string `protobuf:"bytes,6,rep,name=views,proto3" json:"views,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -255,6 +257,13 @@ func (x *Permission) GetSubscriptions() []string {
 func (x *Permission) GetSources() []string {
 	if x != nil {
 		return x.Sources
+	}
+	return nil
+}
+
+func (x *Permission) GetViews() []string {
+	if x != nil {
+		return x.Views
 	}
 	return nil
 }
@@ -506,7 +515,7 @@ type AccessRefusal struct {
 	Program string `protobuf:"bytes,3,opt,name=program,proto3" json:"program,omitempty"`
 	// The requested action.
 	Action string `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
-	// The topic, entity kind or subscription. Empty means all of them, or the cluster.
+	// The topic, entity kind, subscription or view. Empty means all of them, or the cluster.
 	Topic string `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
 	// Why the request was denied.
 	Reason string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -852,7 +861,7 @@ type CheckAccessRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The subject: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone.
 	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
-	// The action: read, append, execute, serve, consume, operate, observe, admin, erase or manage_views.
+	// The action: read, append, execute, serve, consume, operate, observe, admin, erase, manage_views or query.
 	Action string `protobuf:"bytes,2,opt,name=action,proto3" json:"action,omitempty"`
 	// The topic, entity kind or subscription. Empty means all of them, or the cluster.
 	Topic string `protobuf:"bytes,3,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -1702,14 +1711,15 @@ const file_gesta_v1_access_proto_rawDesc = "" +
 	"\aactions\x18\x06 \x03(\tR\aactions\x12\x16\n" +
 	"\x06closed\x18\a \x01(\bR\x06closed\x12\x18\n" +
 	"\aproblem\x18\b \x01(\tR\aproblem\x126\n" +
-	"\vpermissions\x18\t \x03(\v2\x14.gesta.v1.PermissionR\vpermissions\"\x96\x01\n" +
+	"\vpermissions\x18\t \x03(\v2\x14.gesta.v1.PermissionR\vpermissions\"\xac\x01\n" +
 	"\n" +
 	"Permission\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\bR\acluster\x12\x16\n" +
 	"\x06topics\x18\x03 \x03(\tR\x06topics\x12$\n" +
 	"\rsubscriptions\x18\x04 \x03(\tR\rsubscriptions\x12\x18\n" +
-	"\asources\x18\x05 \x03(\tR\asources\"C\n" +
+	"\asources\x18\x05 \x03(\tR\asources\x12\x14\n" +
+	"\x05views\x18\x06 \x03(\tR\x05views\"C\n" +
 	"\x10GetAccessRequest\x12/\n" +
 	"\x05since\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05since\"\xe1\x02\n" +
 	"\x11GetAccessResponse\x12\x16\n" +

@@ -101,6 +101,7 @@ func (p *Plan) erasuresToReapply() (all []datadir.UndoneErasure) {
 // erased. It accepts entries concurrently and in any order.
 type erasureScan struct {
 	candidates []repository.Erasure
+	requests   map[erasureRequest]bool // of the candidates
 	// streams holds the streams from which individual events are erased, by topic and key. The maps are constant.
 	streams map[string]map[string]*streamState
 
@@ -108,6 +109,12 @@ type erasureScan struct {
 	// recorded holds the newest request time of each candidate's name in the logs.
 	recorded map[string]time.Time
 	removed  map[uint32]*removedEvents // by shard; empty unless individual events are erased
+}
+
+// erasureRequest identifies a request by the erasure's name and its time in Unix nanoseconds.
+type erasureRequest struct {
+	name string
+	time int64
 }
 
 // streamState describes a stream at the cut.
@@ -127,7 +134,9 @@ type storedEvent struct {
 func newErasureScan(candidates []repository.Erasure) *erasureScan {
 	s := &erasureScan{candidates: candidates, streams: map[string]map[string]*streamState{}, recorded: map[string]time.Time{}}
 	s.removed = map[uint32]*removedEvents{}
+	s.requests = map[erasureRequest]bool{}
 	for _, e := range candidates {
+		s.requests[erasureRequest{e.Name(), e.Requested.UnixNano()}] = true
 		if s.recorded[e.Name()] = (time.Time{}); e.Event == "" {
 			continue
 		}
@@ -232,7 +241,9 @@ func (s *erasureScan) addErasure(recorded []byte) error {
 	}
 	if e.Requested.IsZero() { // it was committed with its tombstone, and gets a deadline later
 		e.Requested = r.RecordedTime
-	} else if e.Due.IsZero() { // a deletion
+	} else if e.Due.IsZero() && !s.requests[erasureRequest{r.Key, e.Requested.UnixNano()}] {
+		// A deletion does not cover an erasure, unless it is the same request, which has been given a deadline since.
+		// Repeating that one would also erase the events that follow the deletion.
 		return nil
 	}
 	s.mu.Lock()

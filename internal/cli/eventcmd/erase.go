@@ -19,6 +19,7 @@ type EraseCmd struct {
 	command.OutputFlag `embed:""`
 	File               string   `name:"file" short:"f" placeholder:"FILE" help:"File that lists the streams to erase, one per line; - reads standard input."`
 	Event              []string `name:"event" sep:"none" placeholder:"ID" help:"Erase only the event with this ID. Repeatable. The latest event of a stream cannot be erased this way, because it records the stream's revision; append another event first."`
+	Owner              []string `name:"owner" sep:"none" placeholder:"OWNERSHIP/ID" help:"Erase every stream that a resource of kind ownership assigns to this owner, for example user/u-17."`
 	Now                bool     `name:"now" help:"Rewrite the log files immediately, without waiting for the deduplication window to pass. If a producer then retries the append of an erased event, the event is written again, so make sure that no producer is still retrying."`
 	Yes                bool     `name:"yes" help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
 	Stream             []string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, for example customers/ann. With --event, TOPIC selects the events without a key."`
@@ -38,6 +39,7 @@ You can append to an erased stream again; the new events follow a tombstone even
 Examples:
 
     gesta erase customers/ann --yes
+    gesta erase --owner user/u-17 --yes
     gesta erase -f leaving.txt --yes
     gesta erase orders/42 --event 5f3c --yes
     gesta erase journal --event 9b1e --yes`
@@ -48,7 +50,8 @@ type ErasuresCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
 	Wait               bool     `name:"wait" help:"Wait until the events have been removed from the files of every cluster member."`
-	Stream             []string `arg:"" name:"stream" help:"Stream as TOPIC/KEY, or TOPIC for all erasures in a topic."`
+	Owner              []string `name:"owner" sep:"none" placeholder:"OWNERSHIP/ID" help:"Show the receipt for all streams of this owner, for example user/u-17."`
+	Stream             []string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, or TOPIC for all erasures in a topic."`
 }
 
 type streamsDeleteCmd struct {
@@ -116,6 +119,9 @@ func deletionResult(e *client.Erasure) string {
 
 // Run executes the command.
 func (c *EraseCmd) Run(a *command.App) error {
+	if len(c.Owner) > 0 {
+		return c.eraseOwner(a)
+	}
 	streams, err := c.streams(a)
 	if err != nil {
 		return err
@@ -286,6 +292,12 @@ const erasurePollInterval = time.Second
 
 // Run executes the command.
 func (c *ErasuresCmd) Run(a *command.App) error {
+	if len(c.Owner) > 0 {
+		return c.showOwner(a)
+	}
+	if len(c.Stream) == 0 {
+		return errs.New(errs.Invalid, "no streams specified; pass TOPIC/KEY, TOPIC or --owner")
+	}
 	server, err := a.Connect(c.Remote)
 	if err != nil {
 		return err

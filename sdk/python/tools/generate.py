@@ -17,6 +17,7 @@ FILES = [
     "cursors",
     "entities",
     "erasures",
+    "owners",
     "event",
     "log",
     "node",

@@ -19,11 +19,13 @@ import { type Cursor as CursorMessage, Cursors } from "./gen/gesta/v1/cursors_pb
 import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type Erasure as ErasureMessage, Erasures } from "./gen/gesta/v1/erasures_pb.js";
 import { type ExpectationSchema, Log, StreamState } from "./gen/gesta/v1/log_pb.js";
+import { Owners } from "./gen/gesta/v1/owners_pb.js";
 import { Queries } from "./gen/gesta/v1/queries_pb.js";
 import { Resources } from "./gen/gesta/v1/resources_pb.js";
 import { Subscriptions } from "./gen/gesta/v1/subscriptions_pb.js";
 import { decodeMessage, encodeMessage } from "./messages.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
+import { type EraseOwnerOptions, type OwnerErasure, ownerErasureOf } from "./owners.js";
 import { type Params, Query, type QueryChannel, type QueryOptions, type QueryResult, requireComplete, type Row, watch, type WatchOptions } from "./query.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
 import { type ApplyOptions, type Effect, retryApply } from "./resources.js";
@@ -461,6 +463,27 @@ export class Client {
     const [receipt] = (await this.#call(Erasures.method.listErasures, request, options)).erasures;
     if (!receipt || receipt.eventId) throw new GestaError("not_found", `stream ${request.topic}/${key} has not been erased`, { details: { topic: request.topic, key } });
     return erasureOf(receipt);
+  }
+
+  /**
+   * Permanently erases every stream that an ownership resource assigns to an owner, and returns the receipt. The cluster
+   * completes the request in the background.
+   */
+  async eraseOwner(ownership: string, owner: string, options: EraseOwnerOptions = {}): Promise<OwnerErasure> {
+    checkMembers(options, [...callOptions, "now", "dryRun", "id"], "options");
+    const id = checkString(options.id ?? "", "id") || randomUUID();
+    const names = { ownership: checkString(ownership, "ownership"), owner: checkString(owner, "owner") };
+    const request = { ...names, now: Boolean(options.now), dryRun: Boolean(options.dryRun), id };
+    const { erasure } = await this.#call(Owners.method.eraseOwner, request, options, { ids: [id] });
+    return ownerErasureOf(erasure);
+  }
+
+  /** Returns the current receipt of an erased owner. Fails with `not_found` if there is none. */
+  async ownerErasure(ownership: string, owner: string, options: CallOptions = {}): Promise<OwnerErasure> {
+    checkMembers(options, callOptions, "options");
+    const request = { ownership: checkString(ownership, "ownership"), owner: checkString(owner, "owner") };
+    const { erasure } = await this.#call(Owners.method.getOwnerErasure, request, options);
+    return ownerErasureOf(erasure);
   }
 
   /**

@@ -11,6 +11,7 @@ from gestadb._credentials import TLS
 from gestadb._entity import Context, Decision, Entity, Envelope
 from gestadb._erasures import Erasure, ErasureHolder
 from gestadb._errors import ErrorCode, GestaError, Park, Rejected, RetryAfter
+from gestadb._owners import OwnerErasure, OwnerErasureTopic
 from gestadb._query import Column, QueryResult, Table, TableColumn
 from gestadb._resources import Effect
 from gestadb._results import (
@@ -63,6 +64,8 @@ __all__ = [
     "Guard",
     "Head",
     "Outcome",
+    "OwnerErasure",
+    "OwnerErasureTopic",
     "Park",
     "QueryItem",
     "QueryResult",

@@ -19,6 +19,7 @@ from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
 from gestadb._entity import Entity, has_not_run
 from gestadb._erasures import Erasure
 from gestadb._errors import USER_ERRORS, AttemptFailed, GestaError, invalid
+from gestadb._owners import OwnerErasure
 from gestadb._query import Params, QueryResult, Table
 from gestadb._resources import Effect
 from gestadb._results import (
@@ -566,6 +567,26 @@ class Client(BaseClient[Reader]):
     def erasure(self, topic: Entity[Any, Any, Any] | str, key: str, *, timeout: float | None = None) -> Erasure:
         """Return the current receipt of an erased stream, with all remaining copies, or fail with `not_found`."""
         return self._call(self._erasure(topic, key, timeout))
+
+    def erase_owner(
+        self,
+        ownership: str,
+        owner: str,
+        *,
+        now: bool = False,
+        dry_run: bool = False,
+        id: str | None = None,
+        timeout: float | None = None,
+    ) -> OwnerErasure:
+        """Permanently erase every stream that an ownership resource assigns to an owner, and return the receipt.
+
+        The cluster completes the request in the background. `dry_run` returns a preview, and erases nothing.
+        """
+        return self._call(self._erase_owner(ownership, owner, now, dry_run, id, timeout))
+
+    def owner_erasure(self, ownership: str, owner: str, *, timeout: float | None = None) -> OwnerErasure:
+        """Return the current receipt of an erased owner, or fail with `not_found`."""
+        return self._call(self._owner_erasure(ownership, owner, timeout))
 
     def subscribe(
         self,

@@ -1,0 +1,102 @@
+package retention
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// ExpediteTopic sets a deadline for every deletion of a topic that has none. With now, it also makes all pending erasures
+// due. It removes no further events, and requires feature level 9.
+//
+// It returns the erasure of each shard that will complete last. Replicas apply removals in order, so its receipt covers
+// all the others.
+func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) ([]event.Erasure, error) {
+	info, err := s.topic(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	last := map[uint32]event.Erasure{}
+	q := listRequest{Topic: topic, Limit: maxErasuresPerCall, Coverage: true}
+	for {
+		page, err := s.listShards(ctx, q, info.Shards)
+		if err != nil {
+			return nil, err
+		}
+		if len(page) == 0 {
+			return slices.Collect(maps.Values(last)), nil
+		}
+		slices.SortFunc(page, func(a, b eraseResult) int { return cmp.Compare(a.Name(), b.Name()) })
+		page = page[:min(len(page), q.Limit)]
+		q.After = page[len(page)-1].Name()
+		page, err = s.expedite(ctx, page, now)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range page {
+			if other, known := last[e.Shard]; !known || completesAfter(&e.Erasure, &other) {
+				last[e.Shard] = e.Erasure
+			}
+		}
+	}
+}
+
+// expedite implements ExpediteTopic for a page of erasures, and returns them with their new deadlines.
+func (s *Erasures) expedite(ctx context.Context, page []eraseResult, now bool) (all []eraseResult, err error) {
+	var requests []eraseRequest
+	for _, e := range page {
+		if e.Removal == 0 && (now || e.Due.IsZero()) {
+			requests = append(requests, eraseRequest{Topic: e.Topic, Key: e.Key, Event: e.Event, Now: now, Reschedule: true})
+		} else {
+			all = append(all, e)
+		}
+	}
+	if len(requests) == 0 {
+		return all, nil
+	}
+	changed, err := s.execute(ctx, requests)
+	return append(all, changed...), err
+}
+
+// completesAfter reports whether a's events leave the files of a shard after b's.
+func completesAfter(a, b *event.Erasure) bool {
+	byRemoval := cmp.Compare(cmp.Or(a.Removal, math.MaxUint64), cmp.Or(b.Removal, math.MaxUint64))
+	return cmp.Or(byRemoval, a.Due.Compare(b.Due)) > 0
+}
+
+// reschedule advances the deadline of a recorded erasure, even if its stream has newer events.
+func (w *Worker) reschedule(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
+	e = event.Erasure{Topic: q.Topic, Key: q.Key, Event: q.Event}
+	r, err := w.newest(ctx, event.Erasures, e.Name())
+	if err != nil || r == nil {
+		return e, 0, err
+	}
+	e, err = event.ParseErasure(r.Key, r.Data)
+	if err != nil || e.Removal > 0 {
+		return e, 0, err
+	}
+	if !e.Removed { // the erasure job has yet to complete the record
+		return e, 0, errs.New(errs.Busy, "a deletion in topic %s is in progress; retry", q.Topic)
+	}
+	due := w.Clock.Now().UTC()
+	if !q.Now {
+		due = w.dueAfter(due, e.Requested)
+	}
+	if e.Due.IsZero() {
+		if err := w.eraseJob.checkCapacity(); err != nil {
+			return e, 0, err
+		}
+	} else if !due.Before(e.Due) {
+		return e, 0, nil
+	}
+	e.Due = due
+	commit := event.NewErasure(newID(), &e)
+	commit.Streams[0].Expect = event.Expect{Kind: event.Exact, Revision: r.Revision}
+	outcome, err := w.Log.Append(ctx, commit)
+	return e, outcome.Position.Offset, err
+}

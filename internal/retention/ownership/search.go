@@ -1,0 +1,143 @@
+package ownership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// maxScannedEvents is the number of events after which a search pauses, so that its position is stored and other
+// requests advance.
+const maxScannedEvents = 250_000
+
+// errPaused reports that a search has stopped before the end of its topic.
+var errPaused = errors.New("the search is paused")
+
+// find advances a search, and calls found for each event of the owner. After an error, including errPaused, the next call
+// may repeat some events.
+func (s *Service) find(ctx context.Context, owner string, q *search, found func(target) error) error {
+	topic, exists, err := s.Router.Topic(ctx, []byte(q.Topic))
+	if err != nil || !exists {
+		return err
+	}
+	m, err := s.newMatcher(q.OwnedTopic, s.Schemas())
+	if err != nil {
+		return err
+	}
+	if q.Positions == nil {
+		q.Positions = map[uint32]position.Position{}
+		if err := s.findByKey(ctx, owner, q, found); err != nil {
+			return err
+		}
+	}
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(q.Topic)}
+	shards := topic.Shards()
+	if q.isLookup() {
+		spec.Scope = event.ScopeStream
+		spec.Key = []byte(owner)
+		shards = []uint32{topic.ShardOf(spec.Key)}
+	} else if len(q.Owners) == 0 {
+		spec.Tags = [][]byte{[]byte(q.TagPrefix + owner)}
+	}
+	scanned := 0
+	visit := func(recorded []byte, v *eventwire.View) error {
+		scanned++
+		if scanned > maxScannedEvents+s.Limits.CommitEvents { // a position is reached only after a whole commit
+			return errPaused
+		}
+		owners, err := m.owners(recorded, v)
+		if slices.Contains(owners, owner) {
+			return found(targetOf(v))
+		}
+		if err != nil && q.Unchecked == "" {
+			q.Unchecked = fmt.Sprintf("the event at offset %d of shard %d: %v", v.Offset, topic.ShardOf(v.Key), err)
+		}
+		return nil
+	}
+	for _, shard := range shards {
+		reached, err := s.resume(ctx, shard, q.Positions[shard], spec, visit)
+		if reached.Shard != 0 {
+			q.Positions[shard] = reached
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findByKey finds the stream whose key is the owner's ID, even if its events have expired or been deleted.
+func (s *Service) findByKey(ctx context.Context, owner string, q *search, found func(target) error) error {
+	if !q.usesKey() {
+		return nil
+	}
+	preview, err := s.Erasures.Erase(ctx, &gestav1.EraseRequest{Topic: q.Topic, Keys: []string{owner}, DryRun: true})
+	if err != nil || preview.GetErasures()[0].GetDue() == nil {
+		return err
+	}
+	return found(target{Key: owner})
+}
+
+func targetOf(v *eventwire.View) target {
+	if len(v.Key) == 0 {
+		return target{Event: string(v.ID)}
+	}
+	return target{Key: string(v.Key)}
+}
+
+// sampleEvents is the number of a topic's newest events in each shard that Try examines.
+const sampleEvents = 1000
+
+// Try compiles an entry of an ownership, and warns about each part that names no owner in the topic's newest events.
+func (s *Service) Try(ctx context.Context, t resource.OwnedTopic, schemas event.SchemaView) (notes []string, _ error) {
+	all, err := s.newMatcher(t, schemas)
+	if err != nil {
+		return nil, err
+	}
+	try := func(name string, m *matcher) {
+		if s.missesSample(ctx, t.Topic, m) {
+			notes = append(notes, fmt.Sprintf("warning: %s names no owner in the latest events of topic %s; check its spelling",
+				name, t.Topic))
+		}
+	}
+	for _, x := range all.values {
+		try(x.String(), &matcher{values: []*filter.Value{x}, schemas: schemas})
+	}
+	if t.TagPrefix != "" {
+		try("tag_prefix", &matcher{tagPrefix: all.tagPrefix, schemas: schemas})
+	}
+	return notes, nil
+}
+
+// missesSample reports whether a topic's newest events could be read, and none of them has an owner.
+func (s *Service) missesSample(ctx context.Context, name string, m *matcher) bool {
+	topic, err := s.Router.ExistingTopic(ctx, []byte(name))
+	if err != nil {
+		return false
+	}
+	spec := event.ReadSpec{
+		Scope: event.ScopeTopic, Topic: []byte(name), From: event.Point{Kind: event.End}, Backwards: true, Limit: sampleEvents,
+	}
+	hasEvents := false
+	for _, shard := range topic.Shards() {
+		_, err := s.read(ctx, shard, spec, func(recorded []byte, v *eventwire.View) error {
+			hasEvents = hasEvents || string(v.Type) != event.Tombstone
+			if owners, _ := m.owners(recorded, v); len(owners) > 0 {
+				return errPaused
+			}
+			return nil
+		})
+		if err != nil {
+			return false
+		}
+	}
+	return hasEvents
+}

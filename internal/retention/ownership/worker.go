@@ -1,0 +1,290 @@
+package ownership
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/router"
+)
+
+const (
+	// maxBatchTargets is the limit of one call to Erasures.Erase.
+	maxBatchTargets = 1000
+	// maxHolders limits the reasons in a list of holders, which can differ for each stream.
+	maxHolders = 100
+	// pollInterval is how often the worker retries, and looks for requests of which it was not notified.
+	pollInterval = 2 * time.Second
+)
+
+// holderEvent is the kind of holder that describes an event that could not be erased.
+const holderEvent = "event"
+
+// worker executes the requests during one term.
+type worker struct {
+	*Service
+	pending  map[string]bool // by the record's key
+	position position.Position
+	failing  bool // a step of the last round failed
+}
+
+// RunOnLeader executes the requests until ctx is done, if the shard is the one that stores them.
+func (s *Service) RunOnLeader(ctx context.Context, lead router.LeaderHandle) {
+	if lead.Shard != router.FirstShard {
+		return
+	}
+	s.leader.Store(&lead)
+	defer s.leader.Store(nil)
+	w := &worker{Service: s, pending: map[string]bool{}}
+	progress := s.Health.NewProgress()
+	defer s.Health.Register(func() []health.Problem {
+		return progress.Problems(health.ErasureStalled, strconv.Itoa(int(lead.Shard)))
+	})()
+	failure := ""
+	for ctx.Err() == nil {
+		advanced, err := w.round(ctx, progress)
+		if err == nil {
+			failure = ""
+		} else if ctx.Err() == nil && err.Error() != failure {
+			failure = err.Error()
+			s.Logger.Warn("the erasure of an owner failed; retrying", "error", err)
+		}
+		if advanced {
+			continue
+		}
+		select {
+		case <-s.wake:
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// round takes one step of each pending request, so that none blocks the others.
+func (w *worker) round(ctx context.Context, progress *health.Progress) (advanced bool, failure error) {
+	if w.Meta.FeatureLevel() < meta.FeatureDeployments {
+		return false, nil
+	}
+	if err := w.readRequests(ctx); err != nil {
+		progress.Fail(err)
+		return false, err
+	}
+	for _, key := range slices.Sorted(maps.Keys(w.pending)) {
+		progress.Working("erasing the streams of an owner")
+		err := errs.Guard(func() error { return w.step(ctx, key) })
+		if err != nil {
+			failure = err
+			progress.Fail(err)
+			continue
+		}
+		advanced = true
+		if failure == nil && !w.failing { // other requests must not hide one that keeps failing
+			progress.Advance()
+		}
+	}
+	w.failing = failure != nil
+	if !w.failing {
+		progress.Idle()
+	}
+	return advanced, failure
+}
+
+// readRequests updates w.pending from the records that were written since the last call.
+func (w *worker) readRequests(ctx context.Context) (err error) {
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.OwnerErasures), KeyPrefix: []byte(recordPrefix)}
+	w.position, err = w.resume(ctx, router.FirstShard, w.position, spec, func(_ []byte, v *eventwire.View) error {
+		if string(v.Type) == typePending {
+			w.pending[string(v.Key)] = true
+		} else {
+			delete(w.pending, string(v.Key))
+		}
+		return nil
+	})
+	return err
+}
+
+// step erases a record's stored batch or, if there is none, searches for the next one. It stores the result.
+func (s *Service) step(ctx context.Context, key string) error {
+	r, err := s.loadRecord(ctx, key)
+	if err != nil || r.Request.Finished {
+		return err
+	}
+	ctx = admin.WithCaller(ctx, admin.Caller{Identity: &authz.Identity{Subject: r.Request.Subject}})
+	var next *batch
+	if r.Erased < r.Stored {
+		err = s.eraseBatch(ctx, r)
+	} else {
+		next, err = s.nextBatch(ctx, r)
+	}
+	if err != nil {
+		return err
+	}
+	err = s.save(ctx, r, next)
+	if errs.CodeOf(err) == errs.Conflict { // the next step continues from the newer record
+		return nil
+	}
+	return err
+}
+
+// nextBatch continues the search until it has a batch, pauses, or completes a pass that has found nothing.
+func (s *Service) nextBatch(ctx context.Context, r *record) (*batch, error) {
+	if err := s.Meta.Refresh(ctx); err != nil { // the search needs the current migrations
+		return nil, err
+	}
+	q := &r.Request
+	for q.Next < len(q.Searches) {
+		b, err := s.collect(ctx, r.Owner, &q.Searches[q.Next])
+		paused := errors.Is(err, errPaused)
+		if err != nil && !paused {
+			return nil, err
+		}
+		if !paused {
+			q.Next++
+		}
+		if len(b.Targets) > 0 {
+			q.Found = true
+			return b, nil
+		}
+		if paused {
+			return nil, nil
+		}
+	}
+	if q.Found {
+		q.Next = 0
+		q.Found = false
+		return nil, nil
+	}
+	q.Finished = true
+	return nil, s.expediteDeletions(ctx, q)
+}
+
+// collect returns the next batch of a search, which may be empty, and errPaused if the topic has more events.
+func (s *Service) collect(ctx context.Context, owner string, q *search) (*batch, error) {
+	b := &batch{ID: rand.Text(), Topic: q.Topic}
+	seen := map[target]bool{}
+	room := s.Limits.CommitBytes / 16 // JSON escapes can multiply the size by six
+	err := s.find(ctx, owner, q, func(t target) error {
+		if seen[t] {
+			return nil
+		}
+		if len(seen) == maxBatchTargets || room < 0 {
+			return errPaused
+		}
+		seen[t] = true
+		room -= len(t.Key) + len(t.Event) + 2
+		b.Targets = append(b.Targets, t)
+		return nil
+	})
+	return b, err
+}
+
+// expediteDeletions covers the events that were hidden before the search reached them.
+func (s *Service) expediteDeletions(ctx context.Context, r *request) error {
+	for i := range r.Searches {
+		q := &r.Searches[i]
+		if q.isLookup() {
+			continue
+		}
+		last, err := s.Erasures.ExpediteTopic(ctx, q.Topic, r.Now)
+		if err != nil && errs.CodeOf(err) != errs.NotFound {
+			return err
+		}
+		for _, e := range last {
+			q.Deletions = append(q.Deletions, target{Key: e.Key, Event: e.Event})
+		}
+	}
+	return nil
+}
+
+func (s *Service) eraseBatch(ctx context.Context, r *record) error {
+	b, err := s.loadBatch(ctx, r, r.Erased)
+	if err != nil {
+		return err
+	}
+	var keys, events []string
+	for _, t := range b.Targets {
+		if t.Event == "" {
+			keys = append(keys, t.Key)
+		} else {
+			events = append(events, t.Event)
+		}
+	}
+	r.Erased++
+	if err := s.erase(ctx, r, b, keys, nil); err != nil {
+		return err
+	}
+	return s.erase(ctx, r, b, nil, events)
+}
+
+// erase erases either streams or events of a batch. One target can fail a call, which is then split to isolate it.
+func (s *Service) erase(ctx context.Context, r *record, b *batch, keys, events []string) error {
+	count := len(keys) + len(events)
+	if count == 0 {
+		return nil
+	}
+	q := &gestav1.EraseRequest{Topic: b.Topic, Keys: keys, EventIds: events, Now: r.Request.Now, Id: b.ID}
+	response, err := s.Erasures.Erase(ctx, q)
+	switch code := errs.CodeOf(err); {
+	case err == nil:
+		return r.noteErasures(response.GetErasures())
+	case code != errs.Conflict && code != errs.NotFound:
+		return err
+	case count > 1:
+		if err := s.erase(ctx, r, b, keys[:len(keys)/2], events[:len(events)/2]); err != nil {
+			return err
+		}
+		return s.erase(ctx, r, b, keys[len(keys)/2:], events[len(events)/2:])
+	case code == errs.Conflict && len(events) == 1:
+		r.Request.Refused = addHolder(r.Request.Refused, refusedEvent(b.Topic, events[0]))
+	}
+	return nil // otherwise the target is gone, or an earlier attempt has erased it
+}
+
+func refusedEvent(topic, id string) retention.Holder {
+	return retention.Holder{
+		Kind: holderEvent, Name: topic + " " + id,
+		Reason: "the newest event without a key cannot be erased; append another one to the topic, and repeat the request",
+	}
+}
+
+// noteErasures records the holders of new erasures. It fails while a search could still find their events.
+func (r *record) noteErasures(all []*gestav1.Erasure) error {
+	for _, e := range all {
+		if e.GetState() == retention.StateRequested {
+			return errs.New(errs.Busy, "the erased events of topic %s are not hidden yet", e.GetTopic())
+		}
+		for _, h := range e.GetHolders() {
+			r.Holders = addHolder(r.Holders, holderOf(h))
+		}
+	}
+	return nil
+}
+
+func holderOf(h *gestav1.ErasureHolder) retention.Holder {
+	return retention.Holder{Kind: h.GetKind(), Name: h.GetName(), Reason: h.GetReason()}
+}
+
+// addHolder adds a holder to a set. Beyond maxHolders, it adds no further reasons for a place that the set has.
+func addHolder(all []retention.Holder, h retention.Holder) []retention.Holder {
+	covers := func(known retention.Holder) bool {
+		return known.Kind == h.Kind && known.Name == h.Name && (known.Reason == h.Reason || len(all) >= maxHolders)
+	}
+	if slices.ContainsFunc(all, covers) {
+		return all
+	}
+	return append(all, h)
+}
