@@ -47,6 +47,19 @@ func AppendJSON(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 	return append(appendData(dst, &r.Event), '}'), nil
 }
 
+// AppendJSONWithCaller is like AppendJSON, but includes the event's caller if it has one.
+func AppendJSONWithCaller(dst []byte, r *eventwire.Recorded) ([]byte, error) {
+	dst, err := AppendJSON(dst, r)
+	if err != nil || r.Caller.IsZero() {
+		return dst, err
+	}
+	dst = appendText(dst[:len(dst)-1], attrCaller, r.Caller.Subject)
+	if r.Caller.Via != "" {
+		dst = appendText(dst, attrCallerVia, r.Caller.Via)
+	}
+	return append(dst, '}'), nil
+}
+
 // appendSource writes the event's source. The placeholder for a missing source names the stream, within which the ID is
 // unique.
 func appendSource(dst []byte, r *eventwire.Recorded) []byte {

@@ -52,6 +52,8 @@ func AliasRecorded(b []byte, r *Recorded) error {
 				r.State = new(State)
 			}
 			ok = mergeState(content(b, v, next), r.State)
+		case tagCaller:
+			ok = mergeCaller(content(b, v, next), &r.Caller)
 		}
 		if !ok {
 			return malformed("a field of a recorded event", i)

@@ -81,15 +81,41 @@ func AppendRecorded(dst, event []byte, offset, revision uint64, topic, key []byt
 // AppendBegins marks an encoded recorded event as the first of its stream.
 func AppendBegins(recorded []byte) []byte { return append(recorded, tagBegins, 1) }
 
-// AppendEndsCommit marks an encoded recorded event as the last of its commit. The mark follows all other fields, and
-// takes EndsCommitSize bytes.
-func AppendEndsCommit(recorded []byte) []byte { return append(recorded, tagEnds, 1) }
+// AppendEndsCommit marks an encoded recorded event as the last of its commit. The mark takes EndsCommitSize bytes.
+// Like slices.Insert, it may modify recorded if that has spare capacity.
+func AppendEndsCommit(recorded []byte) []byte {
+	return slices.Insert(recorded, insertionPoint(recorded, tagEnds), tagEnds, 1)
+}
+
+// insertionPoint returns the index at which a field keeps the ascending order that ViewRecorded requires.
+func insertionPoint(recorded []byte, tag uint64) (at int) {
+	for i := 0; i < len(recorded); {
+		found, _, next := field(recorded, i)
+		if next < 0 {
+			return len(recorded)
+		}
+		if found <= tag {
+			at = next
+		}
+		i = next
+	}
+	return at
+}
 
 // EndsCommitSize is the number of bytes that AppendEndsCommit adds.
 const EndsCommitSize = 2
 
-// AppendState adds the state after the event to an encoded recorded event.
+// AppendState adds the state after the event to an encoded recorded event. Like slices.Insert, it may modify recorded
+// if that has spare capacity.
 func AppendState(recorded []byte, s *State) []byte {
+	at := insertionPoint(recorded, tagState)
+	if at == len(recorded) {
+		return appendStateField(recorded, s)
+	}
+	return slices.Insert(recorded, at, appendStateField(nil, s)...)
+}
+
+func appendStateField(recorded []byte, s *State) []byte {
 	size := sizeString(s.Type) + sizeString(s.ContentType)
 	if s.Version != 0 {
 		size += 1 + sizeVarint(uint64(s.Version))

@@ -218,6 +218,7 @@ func FuzzDecodeRecorded(f *testing.F) {
 		want := Recorded{
 			Event: toWire(p.GetEvent()), Offset: p.GetOffset(), Revision: p.GetRevision(), Topic: p.GetTopic(), Key: p.GetKey(),
 			RecordedTime: time.Unix(0, int64(p.GetRecordedUnixNanos())).UTC(), Begins: p.GetBegins(), EndsCommit: p.GetEndsCommit(),
+			Caller: Caller{Subject: p.GetCaller().GetSubject(), Via: p.GetCaller().GetVia()},
 		}
 		if s := p.GetState(); s != nil {
 			want.State = &State{Type: s.GetType(), Version: s.GetVersion(), ContentType: s.GetContentType(), Data: s.GetData()}

@@ -60,6 +60,8 @@ type Recorded struct {
 	// State is the snapshot that was stored with the event. It is nil unless the read requested states and there is
 	// one.
 	State *State
+	// Caller is who wrote the event. It is zero unless the audit resource listed the topic at that time.
+	Caller Caller `json:",omitzero"`
 }
 
 // State is a snapshot of a stream's state, as encoded by its writer (gesta.v1.CarriedState).
@@ -93,6 +95,10 @@ const (
 	tagBegins   = 7 << 3
 	tagState    = 8<<3 | 2
 	tagEnds     = 9 << 3
+	tagCaller   = 10<<3 | 2
+
+	tagCallerSubject = 1<<3 | 2
+	tagCallerVia     = 2<<3 | 2
 
 	tagStateType        = 1<<3 | 2
 	tagStateVersion     = 2 << 3

@@ -12,6 +12,8 @@ type View struct {
 	Begins bool
 	// EndsCommit is Recorded.EndsCommit. It is never set in a stored event.
 	EndsCommit bool
+	// EncodedCaller is the encoded gesta.v1.Caller, or nil. The method Caller decodes it.
+	EncodedCaller []byte
 	// JSON optionally converts the event's data to JSON, and returns nil if no conversion applies. An empty, non-nil
 	// result means that the data is too large or invalid. ViewRecorded leaves JSON nil.
 	JSON func(*View) []byte
@@ -45,6 +47,8 @@ func ViewRecorded(b []byte, v *View) error {
 			v.Begins = n != 0
 		case tagEnds:
 			v.EndsCommit = n != 0
+		case tagCaller:
+			v.EncodedCaller = content(b, n, next)
 		}
 	}
 	var err error

@@ -306,7 +306,9 @@ type Erasure struct {
 	// The number of pending timers and undelivered commands of the entity that were discarded. Unset if there were none.
 	UndeliveredActions *uint64 `protobuf:"varint,12,opt,name=undelivered_actions,json=undeliveredActions,proto3,oneof" json:"undelivered_actions,omitempty"`
 	// What later builds of the handler must do, if a single event of an entity is erased. Only Erase sets it.
-	Warning       *string `protobuf:"bytes,13,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
+	Warning *string `protobuf:"bytes,13,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
+	// Who made the request. Set only if an audit resource existed at that time.
+	Caller        *Caller `protobuf:"bytes,14,opt,name=caller,proto3,oneof" json:"caller,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -430,6 +432,13 @@ func (x *Erasure) GetWarning() string {
 		return *x.Warning
 	}
 	return ""
+}
+
+func (x *Erasure) GetCaller() *Caller {
+	if x != nil {
+		return x.Caller
+	}
+	return nil
 }
 
 // ErasureHolder is a location that may still have a copy of erased events.
@@ -766,7 +775,7 @@ var File_gesta_v1_erasures_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\n" +
-	"\x17gesta/v1/erasures.proto\x12\bgesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"f\n" +
+	"\x17gesta/v1/erasures.proto\x12\bgesta.v1\x1a\x14gesta/v1/event.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"f\n" +
 	"\x13DeleteStreamRequest\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x17\n" +
@@ -782,7 +791,7 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12\x0e\n" +
 	"\x02id\x18\x06 \x01(\tR\x02id\">\n" +
 	"\rEraseResponse\x12-\n" +
-	"\berasures\x18\x01 \x03(\v2\x11.gesta.v1.ErasureR\berasures\"\xf4\x03\n" +
+	"\berasures\x18\x01 \x03(\v2\x11.gesta.v1.ErasureR\berasures\"\xae\x04\n" +
 	"\aErasure\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x19\n" +
@@ -797,10 +806,12 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	" \x01(\x04R\brevision\x12\x16\n" +
 	"\x06before\x18\v \x01(\bR\x06before\x124\n" +
 	"\x13undelivered_actions\x18\f \x01(\x04H\x00R\x12undeliveredActions\x88\x01\x01\x12\x1d\n" +
-	"\awarning\x18\r \x01(\tH\x01R\awarning\x88\x01\x01B\x16\n" +
+	"\awarning\x18\r \x01(\tH\x01R\awarning\x88\x01\x01\x12-\n" +
+	"\x06caller\x18\x0e \x01(\v2\x10.gesta.v1.CallerH\x02R\x06caller\x88\x01\x01B\x16\n" +
 	"\x14_undelivered_actionsB\n" +
 	"\n" +
-	"\b_warning\"O\n" +
+	"\b_warningB\t\n" +
+	"\a_caller\"O\n" +
 	"\rErasureHolder\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -856,6 +867,7 @@ var file_gesta_v1_erasures_proto_goTypes = []any{
 	(*ListErasuresRequest)(nil),         // 8: gesta.v1.ListErasuresRequest
 	(*ListErasuresResponse)(nil),        // 9: gesta.v1.ListErasuresResponse
 	(*timestamppb.Timestamp)(nil),       // 10: google.protobuf.Timestamp
+	(*Caller)(nil),                      // 11: gesta.v1.Caller
 }
 var file_gesta_v1_erasures_proto_depIdxs = []int32{
 	4,  // 0: gesta.v1.DeleteStreamResponse.erasure:type_name -> gesta.v1.Erasure
@@ -864,20 +876,21 @@ var file_gesta_v1_erasures_proto_depIdxs = []int32{
 	10, // 3: gesta.v1.Erasure.requested:type_name -> google.protobuf.Timestamp
 	10, // 4: gesta.v1.Erasure.due:type_name -> google.protobuf.Timestamp
 	5,  // 5: gesta.v1.Erasure.holders:type_name -> gesta.v1.ErasureHolder
-	4,  // 6: gesta.v1.ListErasuresResponse.erasures:type_name -> gesta.v1.Erasure
-	0,  // 7: gesta.v1.Erasures.DeleteStream:input_type -> gesta.v1.DeleteStreamRequest
-	2,  // 8: gesta.v1.Erasures.Erase:input_type -> gesta.v1.EraseRequest
-	6,  // 9: gesta.v1.Erasures.DeleteTopic:input_type -> gesta.v1.ErasuresDeleteTopicRequest
-	8,  // 10: gesta.v1.Erasures.ListErasures:input_type -> gesta.v1.ListErasuresRequest
-	1,  // 11: gesta.v1.Erasures.DeleteStream:output_type -> gesta.v1.DeleteStreamResponse
-	3,  // 12: gesta.v1.Erasures.Erase:output_type -> gesta.v1.EraseResponse
-	7,  // 13: gesta.v1.Erasures.DeleteTopic:output_type -> gesta.v1.ErasuresDeleteTopicResponse
-	9,  // 14: gesta.v1.Erasures.ListErasures:output_type -> gesta.v1.ListErasuresResponse
-	11, // [11:15] is the sub-list for method output_type
-	7,  // [7:11] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	11, // 6: gesta.v1.Erasure.caller:type_name -> gesta.v1.Caller
+	4,  // 7: gesta.v1.ListErasuresResponse.erasures:type_name -> gesta.v1.Erasure
+	0,  // 8: gesta.v1.Erasures.DeleteStream:input_type -> gesta.v1.DeleteStreamRequest
+	2,  // 9: gesta.v1.Erasures.Erase:input_type -> gesta.v1.EraseRequest
+	6,  // 10: gesta.v1.Erasures.DeleteTopic:input_type -> gesta.v1.ErasuresDeleteTopicRequest
+	8,  // 11: gesta.v1.Erasures.ListErasures:input_type -> gesta.v1.ListErasuresRequest
+	1,  // 12: gesta.v1.Erasures.DeleteStream:output_type -> gesta.v1.DeleteStreamResponse
+	3,  // 13: gesta.v1.Erasures.Erase:output_type -> gesta.v1.EraseResponse
+	7,  // 14: gesta.v1.Erasures.DeleteTopic:output_type -> gesta.v1.ErasuresDeleteTopicResponse
+	9,  // 15: gesta.v1.Erasures.ListErasures:output_type -> gesta.v1.ListErasuresResponse
+	12, // [12:16] is the sub-list for method output_type
+	8,  // [8:12] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_erasures_proto_init() }
@@ -885,6 +898,7 @@ func file_gesta_v1_erasures_proto_init() {
 	if File_gesta_v1_erasures_proto != nil {
 		return
 	}
+	file_gesta_v1_event_proto_init()
 	file_gesta_v1_erasures_proto_msgTypes[4].OneofWrappers = []any{}
 	file_gesta_v1_erasures_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}

@@ -161,7 +161,9 @@ type RecordedEvent struct {
 	State *CarriedState `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
 	// True if the read returns no further event of this event's commit. Set only in reads with commit_ends; it is not
 	// part of the stored event.
-	EndsCommit    bool `protobuf:"varint,9,opt,name=ends_commit,json=endsCommit,proto3" json:"ends_commit,omitempty"`
+	EndsCommit bool `protobuf:"varint,9,opt,name=ends_commit,json=endsCommit,proto3" json:"ends_commit,omitempty"`
+	// Who wrote the event. Set only if the audit resource listed the topic at that time.
+	Caller        *Caller `protobuf:"bytes,10,opt,name=caller,proto3" json:"caller,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -259,6 +261,68 @@ func (x *RecordedEvent) GetEndsCommit() bool {
 	return false
 }
 
+func (x *RecordedEvent) GetCaller() *Caller {
+	if x != nil {
+		return x.Caller
+	}
+	return nil
+}
+
+// Caller is the authenticated origin of a write. Only the server sets it.
+type Caller struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The subject that made the request, or began its chain of actions: for example token:billing, anonymous or server.
+	Subject string `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	// Empty for a direct request. Otherwise action:KIND, timer:KIND, source:NAME, subscription:NAME, audit or restore.
+	Via           string `protobuf:"bytes,2,opt,name=via,proto3" json:"via,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Caller) Reset() {
+	*x = Caller{}
+	mi := &file_gesta_v1_event_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Caller) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Caller) ProtoMessage() {}
+
+func (x *Caller) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_event_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Caller.ProtoReflect.Descriptor instead.
+func (*Caller) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_event_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Caller) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *Caller) GetVia() string {
+	if x != nil {
+		return x.Via
+	}
+	return ""
+}
+
 // CarriedState is an entity snapshot stored in a commit, encoded as the entity's handler would encode it.
 type CarriedState struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -276,7 +340,7 @@ type CarriedState struct {
 
 func (x *CarriedState) Reset() {
 	*x = CarriedState{}
-	mi := &file_gesta_v1_event_proto_msgTypes[2]
+	mi := &file_gesta_v1_event_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -288,7 +352,7 @@ func (x *CarriedState) String() string {
 func (*CarriedState) ProtoMessage() {}
 
 func (x *CarriedState) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_event_proto_msgTypes[2]
+	mi := &file_gesta_v1_event_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -301,7 +365,7 @@ func (x *CarriedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedState.ProtoReflect.Descriptor instead.
 func (*CarriedState) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_event_proto_rawDescGZIP(), []int{2}
+	return file_gesta_v1_event_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *CarriedState) GetType() string {
@@ -349,7 +413,7 @@ const file_gesta_v1_event_proto_rawDesc = "" +
 	"\x04tags\x18\t \x03(\tR\x04tags\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa9\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd3\x02\n" +
 	"\rRecordedEvent\x12%\n" +
 	"\x05event\x18\x01 \x01(\v2\x0f.gesta.v1.EventR\x05event\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x1a\n" +
@@ -360,7 +424,12 @@ const file_gesta_v1_event_proto_rawDesc = "" +
 	"\x06begins\x18\a \x01(\bR\x06begins\x12,\n" +
 	"\x05state\x18\b \x01(\v2\x16.gesta.v1.CarriedStateR\x05state\x12\x1f\n" +
 	"\vends_commit\x18\t \x01(\bR\n" +
-	"endsCommit\"s\n" +
+	"endsCommit\x12(\n" +
+	"\x06caller\x18\n" +
+	" \x01(\v2\x10.gesta.v1.CallerR\x06caller\"4\n" +
+	"\x06Caller\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12\x10\n" +
+	"\x03via\x18\x02 \x01(\tR\x03via\"s\n" +
 	"\fCarriedState\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12!\n" +
@@ -381,24 +450,26 @@ func file_gesta_v1_event_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_event_proto_rawDescData
 }
 
-var file_gesta_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_gesta_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_gesta_v1_event_proto_goTypes = []any{
 	(*Event)(nil),                 // 0: gesta.v1.Event
 	(*RecordedEvent)(nil),         // 1: gesta.v1.RecordedEvent
-	(*CarriedState)(nil),          // 2: gesta.v1.CarriedState
-	nil,                           // 3: gesta.v1.Event.MetadataEntry
-	(*timestamppb.Timestamp)(nil), // 4: google.protobuf.Timestamp
+	(*Caller)(nil),                // 2: gesta.v1.Caller
+	(*CarriedState)(nil),          // 3: gesta.v1.CarriedState
+	nil,                           // 4: gesta.v1.Event.MetadataEntry
+	(*timestamppb.Timestamp)(nil), // 5: google.protobuf.Timestamp
 }
 var file_gesta_v1_event_proto_depIdxs = []int32{
-	4, // 0: gesta.v1.Event.time:type_name -> google.protobuf.Timestamp
-	3, // 1: gesta.v1.Event.metadata:type_name -> gesta.v1.Event.MetadataEntry
+	5, // 0: gesta.v1.Event.time:type_name -> google.protobuf.Timestamp
+	4, // 1: gesta.v1.Event.metadata:type_name -> gesta.v1.Event.MetadataEntry
 	0, // 2: gesta.v1.RecordedEvent.event:type_name -> gesta.v1.Event
-	2, // 3: gesta.v1.RecordedEvent.state:type_name -> gesta.v1.CarriedState
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	3, // 3: gesta.v1.RecordedEvent.state:type_name -> gesta.v1.CarriedState
+	2, // 4: gesta.v1.RecordedEvent.caller:type_name -> gesta.v1.Caller
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_event_proto_init() }
@@ -412,7 +483,7 @@ func file_gesta_v1_event_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_event_proto_rawDesc), len(file_gesta_v1_event_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -717,7 +717,7 @@ type ForwardCall struct {
 	Append []byte `protobuf:"bytes,3,opt,name=append,proto3" json:"append,omitempty"`
 	// The caller's remaining timeout in nanoseconds, or 0 for none.
 	TimeoutNanos uint64 `protobuf:"varint,4,opt,name=timeout_nanos,json=timeoutNanos,proto3" json:"timeout_nanos,omitempty"`
-	// The caller as identified by the forwarding node. May be empty.
+	// The commit's gesta.v1.Caller: its via, a line feed and its subject. Empty if there is none.
 	Caller string `protobuf:"bytes,5,opt,name=caller,proto3" json:"caller,omitempty"`
 	// A 32-byte digest that identifies the request in place of its events. May be empty.
 	Request []byte `protobuf:"bytes,6,opt,name=request,proto3" json:"request,omitempty"`
@@ -736,7 +736,7 @@ type ForwardCall struct {
 	Receipt *Receipt `protobuf:"bytes,13,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	// Appends that store actions. They follow the streams of append, which may be empty, and precede the receipt.
 	Actions []*ActionAppend `protobuf:"bytes,14,rep,name=actions,proto3" json:"actions,omitempty"`
-	// The whole commit of a transaction, encoded by the event layer. If set, only id, shard and timeout_nanos apply.
+	// The whole commit of a transaction, encoded by the event layer. If set, it replaces append and its additions.
 	Transaction []byte `protobuf:"bytes,15,opt,name=transaction,proto3" json:"transaction,omitempty"`
 	// The unique values of the first stream's entity after the commit, encoded by the event layer.
 	Claims        []byte `protobuf:"bytes,16,opt,name=claims,proto3,oneof" json:"claims,omitempty"`
@@ -1047,7 +1047,10 @@ type CommandLosses struct {
 	// The number of consecutive actions that led to the command.
 	Hops uint32 `protobuf:"varint,1003,opt,name=hops,proto3" json:"hops,omitempty"`
 	// The entity's events that a build was found unable to read, as a JSON object with the versions of each type.
-	Unreadable    string `protobuf:"bytes,1004,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
+	Unreadable string `protobuf:"bytes,1004,opt,name=unreadable,proto3" json:"unreadable,omitempty"`
+	// The fields of the command's gesta.v1.Caller.
+	Caller        string `protobuf:"bytes,1006,opt,name=caller,proto3" json:"caller,omitempty"`
+	CallerVia     string `protobuf:"bytes,1007,opt,name=caller_via,json=callerVia,proto3" json:"caller_via,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1113,6 +1116,20 @@ func (x *CommandLosses) GetHops() uint32 {
 func (x *CommandLosses) GetUnreadable() string {
 	if x != nil {
 		return x.Unreadable
+	}
+	return ""
+}
+
+func (x *CommandLosses) GetCaller() string {
+	if x != nil {
+		return x.Caller
+	}
+	return ""
+}
+
+func (x *CommandLosses) GetCallerVia() string {
+	if x != nil {
+		return x.CallerVia
 	}
 	return ""
 }
@@ -3103,7 +3120,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\fR\x04data\x12\x1d\n" +
 	"\n" +
-	"not_before\x18\x05 \x01(\x03R\tnotBefore\"\xa8\x01\n" +
+	"not_before\x18\x05 \x01(\x03R\tnotBefore\"\xe1\x01\n" +
 	"\rCommandLosses\x12\x17\n" +
 	"\x06losses\x18\xe8\a \x01(\rR\x06losses\x12\x15\n" +
 	"\x05aside\x18\xe9\a \x01(\fR\x05aside\x121\n" +
@@ -3111,7 +3128,10 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\x04hops\x18\xeb\a \x01(\rR\x04hops\x12\x1f\n" +
 	"\n" +
 	"unreadable\x18\xec\a \x01(\tR\n" +
-	"unreadable\"z\n" +
+	"unreadable\x12\x17\n" +
+	"\x06caller\x18\xee\a \x01(\tR\x06caller\x12\x1e\n" +
+	"\n" +
+	"caller_via\x18\xef\a \x01(\tR\tcallerVia\"z\n" +
 	"\fStateOptions\x12\x1f\n" +
 	"\n" +
 	"unreadable\x18\xec\a \x01(\tR\n" +

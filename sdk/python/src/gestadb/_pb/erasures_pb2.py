@@ -12,10 +12,11 @@ from google.protobuf.internal import builder as _builder
 _sym_db = _symbol_database.Default()
 
 
+from gestadb._pb import event_pb2 as gesta_dot_v1_dot_event__pb2
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = POOL.AddSerializedFile(b'\n\x17gesta/v1/erasures.proto\x12\x08gesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"N\n\x13\x44\x65leteStreamRequest\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x0f\n\x07\x64ry_run\x18\x03 \x01(\x08\x12\n\n\x02id\x18\x04 \x01(\t\":\n\x14\x44\x65leteStreamResponse\x12\"\n\x07\x65rasure\x18\x01 \x01(\x0b\x32\x11.gesta.v1.Erasure\"h\n\x0c\x45raseRequest\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0c\n\x04keys\x18\x02 \x03(\t\x12\x11\n\tevent_ids\x18\x03 \x03(\t\x12\x0b\n\x03now\x18\x04 \x01(\x08\x12\x0f\n\x07\x64ry_run\x18\x05 \x01(\x08\x12\n\n\x02id\x18\x06 \x01(\t\"4\n\rEraseResponse\x12#\n\x08\x65rasures\x18\x01 \x03(\x0b\x32\x11.gesta.v1.Erasure\"\x81\x03\n\x07\x45rasure\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x10\n\x08\x65vent_id\x18\x03 \x01(\t\x12\r\n\x05state\x18\x04 \x01(\t\x12\x0e\n\x06\x65vents\x18\x05 \x01(\x04\x12)\n\x05since\x18\x06 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12-\n\trequested\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\'\n\x03\x64ue\x18\x08 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12(\n\x07holders\x18\t \x03(\x0b\x32\x17.gesta.v1.ErasureHolder\x12\x10\n\x08revision\x18\n \x01(\x04\x12\x0e\n\x06\x62\x65\x66ore\x18\x0b \x01(\x08\x12 \n\x13undelivered_actions\x18\x0c \x01(\x04H\x00\x88\x01\x01\x12\x14\n\x07warning\x18\r \x01(\tH\x01\x88\x01\x01\x42\x16\n\x14_undelivered_actionsB\n\n\x08_warning\";\n\rErasureHolder\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x0e\n\x06reason\x18\x03 \x01(\t\"<\n\x1a\x45rasuresDeleteTopicRequest\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0f\n\x07\x64ry_run\x18\x02 \x01(\x08\"\xd6\x01\n\x1b\x45rasuresDeleteTopicResponse\x12\x0e\n\x06\x65vents\x18\x01 \x01(\x04\x12\x0f\n\x07used_by\x18\x02 \x03(\t\x12\x0c\n\x04\x64one\x18\x03 \x01(\x08\x12 \n\x13undelivered_actions\x18\x04 \x01(\x04H\x00\x88\x01\x01\x12+\n\x1eundelivered_actions_incomplete\x18\x05 \x01(\x08H\x01\x88\x01\x01\x42\x16\n\x14_undelivered_actionsB!\n\x1f_undelivered_actions_incomplete\"P\n\x13ListErasuresRequest\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0c\n\x04keys\x18\x02 \x03(\t\x12\r\n\x05\x61\x66ter\x18\x03 \x01(\t\x12\r\n\x05limit\x18\x04 \x01(\r\"I\n\x14ListErasuresResponse\x12#\n\x08\x65rasures\x18\x01 \x03(\x0b\x32\x11.gesta.v1.Erasure\x12\x0c\n\x04next\x18\x02 \x01(\t2\xbe\x02\n\x08\x45rasures\x12M\n\x0c\x44\x65leteStream\x12\x1d.gesta.v1.DeleteStreamRequest\x1a\x1e.gesta.v1.DeleteStreamResponse\x12\x38\n\x05\x45rase\x12\x16.gesta.v1.EraseRequest\x1a\x17.gesta.v1.EraseResponse\x12Z\n\x0b\x44\x65leteTopic\x12$.gesta.v1.ErasuresDeleteTopicRequest\x1a%.gesta.v1.ErasuresDeleteTopicResponse\x12M\n\x0cListErasures\x12\x1d.gesta.v1.ListErasuresRequest\x1a\x1e.gesta.v1.ListErasuresResponseBW\n\x14io.github.gestadb.v1B\rErasuresProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
+DESCRIPTOR = POOL.AddSerializedFile(b'\n\x17gesta/v1/erasures.proto\x12\x08gesta.v1\x1a\x14gesta/v1/event.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"N\n\x13\x44\x65leteStreamRequest\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x0f\n\x07\x64ry_run\x18\x03 \x01(\x08\x12\n\n\x02id\x18\x04 \x01(\t\":\n\x14\x44\x65leteStreamResponse\x12\"\n\x07\x65rasure\x18\x01 \x01(\x0b\x32\x11.gesta.v1.Erasure\"h\n\x0c\x45raseRequest\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0c\n\x04keys\x18\x02 \x03(\t\x12\x11\n\tevent_ids\x18\x03 \x03(\t\x12\x0b\n\x03now\x18\x04 \x01(\x08\x12\x0f\n\x07\x64ry_run\x18\x05 \x01(\x08\x12\n\n\x02id\x18\x06 \x01(\t\"4\n\rEraseResponse\x12#\n\x08\x65rasures\x18\x01 \x03(\x0b\x32\x11.gesta.v1.Erasure\"\xb3\x03\n\x07\x45rasure\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0b\n\x03key\x18\x02 \x01(\t\x12\x10\n\x08\x65vent_id\x18\x03 \x01(\t\x12\r\n\x05state\x18\x04 \x01(\t\x12\x0e\n\x06\x65vents\x18\x05 \x01(\x04\x12)\n\x05since\x18\x06 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12-\n\trequested\x18\x07 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12\'\n\x03\x64ue\x18\x08 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12(\n\x07holders\x18\t \x03(\x0b\x32\x17.gesta.v1.ErasureHolder\x12\x10\n\x08revision\x18\n \x01(\x04\x12\x0e\n\x06\x62\x65\x66ore\x18\x0b \x01(\x08\x12 \n\x13undelivered_actions\x18\x0c \x01(\x04H\x00\x88\x01\x01\x12\x14\n\x07warning\x18\r \x01(\tH\x01\x88\x01\x01\x12%\n\x06\x63\x61ller\x18\x0e \x01(\x0b\x32\x10.gesta.v1.CallerH\x02\x88\x01\x01\x42\x16\n\x14_undelivered_actionsB\n\n\x08_warningB\t\n\x07_caller\";\n\rErasureHolder\x12\x0c\n\x04kind\x18\x01 \x01(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x0e\n\x06reason\x18\x03 \x01(\t\"<\n\x1a\x45rasuresDeleteTopicRequest\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0f\n\x07\x64ry_run\x18\x02 \x01(\x08\"\xd6\x01\n\x1b\x45rasuresDeleteTopicResponse\x12\x0e\n\x06\x65vents\x18\x01 \x01(\x04\x12\x0f\n\x07used_by\x18\x02 \x03(\t\x12\x0c\n\x04\x64one\x18\x03 \x01(\x08\x12 \n\x13undelivered_actions\x18\x04 \x01(\x04H\x00\x88\x01\x01\x12+\n\x1eundelivered_actions_incomplete\x18\x05 \x01(\x08H\x01\x88\x01\x01\x42\x16\n\x14_undelivered_actionsB!\n\x1f_undelivered_actions_incomplete\"P\n\x13ListErasuresRequest\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0c\n\x04keys\x18\x02 \x03(\t\x12\r\n\x05\x61\x66ter\x18\x03 \x01(\t\x12\r\n\x05limit\x18\x04 \x01(\r\"I\n\x14ListErasuresResponse\x12#\n\x08\x65rasures\x18\x01 \x03(\x0b\x32\x11.gesta.v1.Erasure\x12\x0c\n\x04next\x18\x02 \x01(\t2\xbe\x02\n\x08\x45rasures\x12M\n\x0c\x44\x65leteStream\x12\x1d.gesta.v1.DeleteStreamRequest\x1a\x1e.gesta.v1.DeleteStreamResponse\x12\x38\n\x05\x45rase\x12\x16.gesta.v1.EraseRequest\x1a\x17.gesta.v1.EraseResponse\x12Z\n\x0b\x44\x65leteTopic\x12$.gesta.v1.ErasuresDeleteTopicRequest\x1a%.gesta.v1.ErasuresDeleteTopicResponse\x12M\n\x0cListErasures\x12\x1d.gesta.v1.ListErasuresRequest\x1a\x1e.gesta.v1.ListErasuresResponseBW\n\x14io.github.gestadb.v1B\rErasuresProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -23,26 +24,26 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'gestadb._pb.erasures_pb2', 
 if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['DESCRIPTOR']._options = None
   _globals['DESCRIPTOR']._serialized_options = b'\n\024io.github.gestadb.v1B\rErasuresProtoP\001Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1'
-  _globals['_DELETESTREAMREQUEST']._serialized_start=70
-  _globals['_DELETESTREAMREQUEST']._serialized_end=148
-  _globals['_DELETESTREAMRESPONSE']._serialized_start=150
-  _globals['_DELETESTREAMRESPONSE']._serialized_end=208
-  _globals['_ERASEREQUEST']._serialized_start=210
-  _globals['_ERASEREQUEST']._serialized_end=314
-  _globals['_ERASERESPONSE']._serialized_start=316
-  _globals['_ERASERESPONSE']._serialized_end=368
-  _globals['_ERASURE']._serialized_start=371
-  _globals['_ERASURE']._serialized_end=756
-  _globals['_ERASUREHOLDER']._serialized_start=758
-  _globals['_ERASUREHOLDER']._serialized_end=817
-  _globals['_ERASURESDELETETOPICREQUEST']._serialized_start=819
-  _globals['_ERASURESDELETETOPICREQUEST']._serialized_end=879
-  _globals['_ERASURESDELETETOPICRESPONSE']._serialized_start=882
-  _globals['_ERASURESDELETETOPICRESPONSE']._serialized_end=1096
-  _globals['_LISTERASURESREQUEST']._serialized_start=1098
-  _globals['_LISTERASURESREQUEST']._serialized_end=1178
-  _globals['_LISTERASURESRESPONSE']._serialized_start=1180
-  _globals['_LISTERASURESRESPONSE']._serialized_end=1253
-  _globals['_ERASURES']._serialized_start=1256
-  _globals['_ERASURES']._serialized_end=1574
+  _globals['_DELETESTREAMREQUEST']._serialized_start=92
+  _globals['_DELETESTREAMREQUEST']._serialized_end=170
+  _globals['_DELETESTREAMRESPONSE']._serialized_start=172
+  _globals['_DELETESTREAMRESPONSE']._serialized_end=230
+  _globals['_ERASEREQUEST']._serialized_start=232
+  _globals['_ERASEREQUEST']._serialized_end=336
+  _globals['_ERASERESPONSE']._serialized_start=338
+  _globals['_ERASERESPONSE']._serialized_end=390
+  _globals['_ERASURE']._serialized_start=393
+  _globals['_ERASURE']._serialized_end=828
+  _globals['_ERASUREHOLDER']._serialized_start=830
+  _globals['_ERASUREHOLDER']._serialized_end=889
+  _globals['_ERASURESDELETETOPICREQUEST']._serialized_start=891
+  _globals['_ERASURESDELETETOPICREQUEST']._serialized_end=951
+  _globals['_ERASURESDELETETOPICRESPONSE']._serialized_start=954
+  _globals['_ERASURESDELETETOPICRESPONSE']._serialized_end=1168
+  _globals['_LISTERASURESREQUEST']._serialized_start=1170
+  _globals['_LISTERASURESREQUEST']._serialized_end=1250
+  _globals['_LISTERASURESRESPONSE']._serialized_start=1252
+  _globals['_LISTERASURESRESPONSE']._serialized_end=1325
+  _globals['_ERASURES']._serialized_start=1328
+  _globals['_ERASURES']._serialized_end=1646
 # @@protoc_insertion_point(module_scope)

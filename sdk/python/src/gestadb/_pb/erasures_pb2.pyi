@@ -1,3 +1,4 @@
+from gestadb._pb import event_pb2 as _event_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
@@ -47,7 +48,7 @@ class EraseResponse(_message.Message):
     def __init__(self, erasures: _Optional[_Iterable[_Union[Erasure, _Mapping]]] = ...) -> None: ...
 
 class Erasure(_message.Message):
-    __slots__ = ("topic", "key", "event_id", "state", "events", "since", "requested", "due", "holders", "revision", "before", "undelivered_actions", "warning")
+    __slots__ = ("topic", "key", "event_id", "state", "events", "since", "requested", "due", "holders", "revision", "before", "undelivered_actions", "warning", "caller")
     TOPIC_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     EVENT_ID_FIELD_NUMBER: _ClassVar[int]
@@ -61,6 +62,7 @@ class Erasure(_message.Message):
     BEFORE_FIELD_NUMBER: _ClassVar[int]
     UNDELIVERED_ACTIONS_FIELD_NUMBER: _ClassVar[int]
     WARNING_FIELD_NUMBER: _ClassVar[int]
+    CALLER_FIELD_NUMBER: _ClassVar[int]
     topic: str
     key: str
     event_id: str
@@ -74,7 +76,8 @@ class Erasure(_message.Message):
     before: bool
     undelivered_actions: int
     warning: str
-    def __init__(self, topic: _Optional[str] = ..., key: _Optional[str] = ..., event_id: _Optional[str] = ..., state: _Optional[str] = ..., events: _Optional[int] = ..., since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., requested: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[ErasureHolder, _Mapping]]] = ..., revision: _Optional[int] = ..., before: bool = ..., undelivered_actions: _Optional[int] = ..., warning: _Optional[str] = ...) -> None: ...
+    caller: _event_pb2.Caller
+    def __init__(self, topic: _Optional[str] = ..., key: _Optional[str] = ..., event_id: _Optional[str] = ..., state: _Optional[str] = ..., events: _Optional[int] = ..., since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., requested: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[ErasureHolder, _Mapping]]] = ..., revision: _Optional[int] = ..., before: bool = ..., undelivered_actions: _Optional[int] = ..., warning: _Optional[str] = ..., caller: _Optional[_Union[_event_pb2.Caller, _Mapping]] = ...) -> None: ...
 
 class ErasureHolder(_message.Message):
     __slots__ = ("kind", "name", "reason")

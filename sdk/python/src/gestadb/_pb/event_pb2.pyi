@@ -36,7 +36,7 @@ class Event(_message.Message):
     def __init__(self, id: _Optional[str] = ..., type: _Optional[str] = ..., schema_version: _Optional[int] = ..., content_type: _Optional[str] = ..., data: _Optional[bytes] = ..., time: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., source: _Optional[str] = ..., metadata: _Optional[_Mapping[str, str]] = ..., tags: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class RecordedEvent(_message.Message):
-    __slots__ = ("event", "offset", "revision", "topic", "key", "recorded_unix_nanos", "begins", "state", "ends_commit")
+    __slots__ = ("event", "offset", "revision", "topic", "key", "recorded_unix_nanos", "begins", "state", "ends_commit", "caller")
     EVENT_FIELD_NUMBER: _ClassVar[int]
     OFFSET_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
@@ -46,6 +46,7 @@ class RecordedEvent(_message.Message):
     BEGINS_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     ENDS_COMMIT_FIELD_NUMBER: _ClassVar[int]
+    CALLER_FIELD_NUMBER: _ClassVar[int]
     event: Event
     offset: int
     revision: int
@@ -55,7 +56,16 @@ class RecordedEvent(_message.Message):
     begins: bool
     state: CarriedState
     ends_commit: bool
-    def __init__(self, event: _Optional[_Union[Event, _Mapping]] = ..., offset: _Optional[int] = ..., revision: _Optional[int] = ..., topic: _Optional[str] = ..., key: _Optional[str] = ..., recorded_unix_nanos: _Optional[int] = ..., begins: bool = ..., state: _Optional[_Union[CarriedState, _Mapping]] = ..., ends_commit: bool = ...) -> None: ...
+    caller: Caller
+    def __init__(self, event: _Optional[_Union[Event, _Mapping]] = ..., offset: _Optional[int] = ..., revision: _Optional[int] = ..., topic: _Optional[str] = ..., key: _Optional[str] = ..., recorded_unix_nanos: _Optional[int] = ..., begins: bool = ..., state: _Optional[_Union[CarriedState, _Mapping]] = ..., ends_commit: bool = ..., caller: _Optional[_Union[Caller, _Mapping]] = ...) -> None: ...
+
+class Caller(_message.Message):
+    __slots__ = ("subject", "via")
+    SUBJECT_FIELD_NUMBER: _ClassVar[int]
+    VIA_FIELD_NUMBER: _ClassVar[int]
+    subject: str
+    via: str
+    def __init__(self, subject: _Optional[str] = ..., via: _Optional[str] = ...) -> None: ...
 
 class CarriedState(_message.Message):
     __slots__ = ("type", "version", "content_type", "data")

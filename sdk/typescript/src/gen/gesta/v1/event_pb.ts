@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/event.proto.
  */
 export const file_gesta_v1_event: GenFile = /*@__PURE__*/
-  fileDesc("ChRnZXN0YS92MS9ldmVudC5wcm90bxIIZ2VzdGEudjEihwIKBUV2ZW50EgoKAmlkGAEgASgJEgwKBHR5cGUYAiABKAkSFgoOc2NoZW1hX3ZlcnNpb24YAyABKA0SFAoMY29udGVudF90eXBlGAQgASgJEgwKBGRhdGEYBSABKAwSKAoEdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGc291cmNlGAcgASgJEi8KCG1ldGFkYXRhGAggAygLMh0uZ2VzdGEudjEuRXZlbnQuTWV0YWRhdGFFbnRyeRIMCgR0YWdzGAkgAygJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLWAQoNUmVjb3JkZWRFdmVudBIeCgVldmVudBgBIAEoCzIPLmdlc3RhLnYxLkV2ZW50Eg4KBm9mZnNldBgCIAEoBBIQCghyZXZpc2lvbhgDIAEoBBINCgV0b3BpYxgEIAEoCRILCgNrZXkYBSABKAkSGwoTcmVjb3JkZWRfdW5peF9uYW5vcxgGIAEoBhIOCgZiZWdpbnMYByABKAgSJQoFc3RhdGUYCCABKAsyFi5nZXN0YS52MS5DYXJyaWVkU3RhdGUSEwoLZW5kc19jb21taXQYCSABKAgiUQoMQ2FycmllZFN0YXRlEgwKBHR5cGUYASABKAkSDwoHdmVyc2lvbhgCIAEoDRIUCgxjb250ZW50X3R5cGUYAyABKAkSDAoEZGF0YRgEIAEoDEJUChRpby5naXRodWIuZ2VzdGFkYi52MUIKRXZlbnRQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
+  fileDesc("ChRnZXN0YS92MS9ldmVudC5wcm90bxIIZ2VzdGEudjEihwIKBUV2ZW50EgoKAmlkGAEgASgJEgwKBHR5cGUYAiABKAkSFgoOc2NoZW1hX3ZlcnNpb24YAyABKA0SFAoMY29udGVudF90eXBlGAQgASgJEgwKBGRhdGEYBSABKAwSKAoEdGltZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGc291cmNlGAcgASgJEi8KCG1ldGFkYXRhGAggAygLMh0uZ2VzdGEudjEuRXZlbnQuTWV0YWRhdGFFbnRyeRIMCgR0YWdzGAkgAygJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASL4AQoNUmVjb3JkZWRFdmVudBIeCgVldmVudBgBIAEoCzIPLmdlc3RhLnYxLkV2ZW50Eg4KBm9mZnNldBgCIAEoBBIQCghyZXZpc2lvbhgDIAEoBBINCgV0b3BpYxgEIAEoCRILCgNrZXkYBSABKAkSGwoTcmVjb3JkZWRfdW5peF9uYW5vcxgGIAEoBhIOCgZiZWdpbnMYByABKAgSJQoFc3RhdGUYCCABKAsyFi5nZXN0YS52MS5DYXJyaWVkU3RhdGUSEwoLZW5kc19jb21taXQYCSABKAgSIAoGY2FsbGVyGAogASgLMhAuZ2VzdGEudjEuQ2FsbGVyIiYKBkNhbGxlchIPCgdzdWJqZWN0GAEgASgJEgsKA3ZpYRgCIAEoCSJRCgxDYXJyaWVkU3RhdGUSDAoEdHlwZRgBIAEoCRIPCgd2ZXJzaW9uGAIgASgNEhQKDGNvbnRlbnRfdHlwZRgDIAEoCRIMCgRkYXRhGAQgASgMQlQKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQgpFdmVudFByb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw", [file_google_protobuf_timestamp]);
 
 /**
  * Event is an event as submitted by its producer. The envelope is CloudEvents 1.0, with the stream's key as `subject`.
@@ -160,6 +160,13 @@ export type RecordedEvent = Message<"gesta.v1.RecordedEvent"> & {
    * @generated from field: bool ends_commit = 9;
    */
   endsCommit: boolean;
+
+  /**
+   * Who wrote the event. Set only if the audit resource listed the topic at that time.
+   *
+   * @generated from field: gesta.v1.Caller caller = 10;
+   */
+  caller?: Caller;
 };
 
 /**
@@ -168,6 +175,34 @@ export type RecordedEvent = Message<"gesta.v1.RecordedEvent"> & {
  */
 export const RecordedEventSchema: GenMessage<RecordedEvent> = /*@__PURE__*/
   messageDesc(file_gesta_v1_event, 1);
+
+/**
+ * Caller is the authenticated origin of a write. Only the server sets it.
+ *
+ * @generated from message gesta.v1.Caller
+ */
+export type Caller = Message<"gesta.v1.Caller"> & {
+  /**
+   * The subject that made the request, or began its chain of actions: for example token:billing, anonymous or server.
+   *
+   * @generated from field: string subject = 1;
+   */
+  subject: string;
+
+  /**
+   * Empty for a direct request. Otherwise action:KIND, timer:KIND, source:NAME, subscription:NAME, audit or restore.
+   *
+   * @generated from field: string via = 2;
+   */
+  via: string;
+};
+
+/**
+ * Describes the message gesta.v1.Caller.
+ * Use `create(CallerSchema)` to create a new message.
+ */
+export const CallerSchema: GenMessage<Caller> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_event, 2);
 
 /**
  * CarriedState is an entity snapshot stored in a commit, encoded as the entity's handler would encode it.
@@ -209,5 +244,5 @@ export type CarriedState = Message<"gesta.v1.CarriedState"> & {
  * Use `create(CarriedStateSchema)` to create a new message.
  */
 export const CarriedStateSchema: GenMessage<CarriedState> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_event, 2);
+  messageDesc(file_gesta_v1_event, 3);
 
