@@ -72,6 +72,23 @@ func reply(t *testing.T, out client.Outcome, err error) (n int) {
 	return n
 }
 
+func TestEmbeddedCaller(t *testing.T) {
+	db := open(t, t.TempDir()).Client()
+	if _, err := db.EnsureResources(t.Context(), "{kind: audit, name: main, callers: [notes], topic: audit}"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := db.Append(t.Context(), client.Append{Topic: "notes", Events: []client.Event{{Type: "Noted"}}}); err != nil {
+		t.Fatal(err)
+	}
+	for _, topic := range []string{"notes", "audit"} {
+		r := db.Read(t.Context(), client.TopicScope(topic), client.ReadOptions{})
+		if e, err := r.Next(); err != nil || e.Caller.Subject != "server" {
+			t.Errorf("%s: %+v, %v", topic, e, err)
+		}
+		_ = r.Close()
+	}
+}
+
 // An embedded node decides commands in-process, and retains its data across a restart.
 func TestNode(t *testing.T) {
 	data, kind := t.TempDir(), counters(nil)

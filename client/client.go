@@ -25,6 +25,9 @@ type Event = eventwire.Event
 // Recorded is a stored event, with its offset, revision, topic, key and recorded time.
 type Recorded = eventwire.Recorded
 
+// Caller is the authenticated origin of an event or an erasure.
+type Caller = eventwire.Caller
+
 // DefaultAddr is the default gRPC address of a server.
 const DefaultAddr = "127.0.0.1:7070"
 

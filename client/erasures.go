@@ -33,6 +33,8 @@ type Erasure struct {
 	Holders []ErasureHolder `json:"holders,omitempty"`
 	// Warning describes what later builds of the handler must do, if a single event of an entity is erased.
 	Warning string `json:"warning,omitempty"`
+	// Caller is who made the request. It is zero unless an audit resource existed at that time.
+	Caller Caller `json:"caller,omitzero"`
 }
 
 // ErasureHolder identifies a place that may still have a copy of erased events.
@@ -141,6 +143,7 @@ func erasureOf(m *gestav1.Erasure) Erasure {
 		Topic: m.GetTopic(), Key: m.GetKey(), EventID: m.GetEventId(), State: m.GetState(), Events: m.GetEvents(),
 		Since: timeOf(m.GetSince()), Requested: timeOf(m.GetRequested()), Due: timeOf(m.GetDue()), Revision: m.GetRevision(),
 		Before: m.GetBefore(), UndeliveredActions: m.GetUndeliveredActions(), Warning: m.GetWarning(),
+		Caller: Caller{Subject: m.GetCaller().GetSubject(), Via: m.GetCaller().GetVia()},
 	}
 	for _, h := range m.GetHolders() {
 		e.Holders = append(e.Holders, ErasureHolder{h.GetKind(), h.GetName(), h.GetReason()})

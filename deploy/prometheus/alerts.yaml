@@ -272,7 +272,7 @@ groups:
           description: "{{ $labels.code }} {{ $labels.subject }}. Run gesta status for the cause and the remedy."
           runbook_url: "https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#{{ $labels.code }}"
       - alert: GestaWarning
-        expr: 'max by (job, code, subject) (gesta_problems{code=~"command_field_dropped|commands_missing|entities_expiring|event_field_ignored|node_unchecked|retention_paused|rollback_limited|schema_violated|source_paused|source_warning|stale_snapshots|subscription_paused|subscription_rolled_back|token_expiring|under_replicated|unique_violated|view_warning"} > 0)'
+        expr: 'max by (job, code, subject) (gesta_problems{code=~"audit_gap|command_field_dropped|commands_missing|entities_expiring|event_field_ignored|node_unchecked|retention_paused|rollback_limited|schema_violated|source_paused|source_warning|stale_snapshots|subscription_paused|subscription_rolled_back|token_expiring|under_replicated|unique_violated|view_warning"} > 0)'
         for: 15m
         labels: {severity: ticket}
         annotations:

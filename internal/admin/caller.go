@@ -2,8 +2,10 @@ package admin
 
 import (
 	"context"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Caller describes the origin of a request.
@@ -23,6 +25,20 @@ type Caller struct {
 	Forwarded bool
 	// Local is set for calls from a program that embeds the node.
 	Local bool
+
+	// Relay is set if the server passes on writes whose event.Caller it has already determined.
+	Relay bool
+}
+
+// Subject returns the name under which the caller's requests are recorded.
+func (c *Caller) Subject() string {
+	switch {
+	case c.Identity == nil && c.Local:
+		return event.ServerSubject
+	case c.Identity == nil || c.Identity.Subject == "":
+		return event.AnonymousSubject
+	}
+	return strings.ToValidUTF8(c.Identity.Subject, "\uFFFD") // readers could not decode the event otherwise
 }
 
 // Token is a secret that is redacted when printed.

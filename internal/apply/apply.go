@@ -137,6 +137,7 @@ func (s *Server) applyOnce(
 		return nil, 0, err
 	}
 	noteEmptyScopes(all, resp)
+	s.noteCallerTopics(all, resp)
 	s.noteKafkaLoops(effects, resp)
 	s.noteRedisPrefixes(effects, resp)
 	if err := s.checkAccessRules(ctx, effects, resp, opts); err != nil {
@@ -182,6 +183,9 @@ func (s *Server) applyOnce(
 	if err := s.checkSchemaSupport(ctx, all, effects); err != nil {
 		return nil, 0, err
 	}
+	if err := s.checkCallerSupport(ctx, all); err != nil {
+		return nil, 0, err
+	}
 	before := planned - 1
 	a.Expect = &before
 	_, change, err := s.store.ApplyResources(ctx, a)
@@ -189,6 +193,7 @@ func (s *Server) applyOnce(
 		return nil, 0, err
 	}
 	s.expiry.observeApplied(readers)
+	s.confirmAudit(ctx, resp)
 	s.awaitEnforcement(ctx, all, effects, resp, change)
 	s.awaitConstraints(ctx, effects, resp)
 	if s.WaitApplied != nil && slices.ContainsFunc(effects, changesRunningWorkers) {

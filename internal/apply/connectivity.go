@@ -26,7 +26,7 @@ type connectivityCheck struct {
 // prepareBackups.
 var uncheckedKinds = []string{
 	resource.KindAccess, resource.KindSchema, resource.KindDescriptors, resource.KindBackup, resource.KindView,
-	resource.KindUnique, resource.KindOwnership,
+	resource.KindUnique, resource.KindOwnership, resource.KindAudit,
 }
 
 // checkAll checks that the caller may apply each changed resource, and that the systems it names are usable. A failed

@@ -31,6 +31,7 @@ var deletionNotes = map[string][]string{
 	resource.KindSchema: {"New events are no longer validated against the schema. Stored events do not change."},
 	resource.KindUnique: {"Entities may have the same value from now on. Their events do not change."},
 	resource.KindAccess: {"The rule's subjects lose the permissions that no other rule grants them."},
+	resource.KindAudit:  {"Callers and operations are no longer recorded. The audit log remains, and can then be erased."},
 	resource.KindIssuer: {"Tokens from the issuer are no longer accepted."},
 	resource.KindBackup: {"New events are no longer backed up. The repository's contents remain."},
 	resource.KindView:   {"Every node deletes the view's table, and queries that read it fail. The events remain."},

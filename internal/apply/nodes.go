@@ -65,6 +65,9 @@ type outcome struct {
 
 // ServePeers registers the handlers for other nodes' requests.
 func (s *Server) ServePeers(mux *peer.Mux) {
+	methodConfirm.Handle(mux, func(ctx context.Context, _ peer.Empty) (peer.Empty, error) {
+		return peer.Empty{}, s.store.Refresh(ctx)
+	})
 	methodCheck.Handle(mux, func(ctx context.Context, body json.RawMessage) (outcome, error) {
 		var r checkRequest
 		if err := json.Unmarshal(body, &r); err != nil || len(r.Versions) == 0 { // it may be from a later version

@@ -80,6 +80,8 @@ type Options struct {
 	// AllowExtendedSchema returns an error unless all nodes can compile every JSON Schema that this one can. It may be
 	// nil.
 	AllowExtendedSchema func(ctx context.Context) error
+	// AllowCaller returns an error unless all nodes support the variable caller in expressions. It may be nil.
+	AllowCaller func(ctx context.Context) error
 	// HandlerService returns the service that has a handler for an entity kind, or "" if there is none. It may be nil.
 	HandlerService func(kind string) string
 	// SnapshotType returns the snapshot type and version that a kind's newest handler writes, or "" if they are
@@ -242,6 +244,9 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	}
 	if err := s.cleanUpUpstream(ctx, q); err != nil {
 		return nil, err
+	}
+	if r.Kind == resource.KindAudit {
+		defer s.awaitPeers(ctx)
 	}
 	if resource.IsManagedByTopic(r.Kind) {
 		return &gestav1.DeleteResourceResponse{}, s.deleteView(ctx, q)

@@ -32,6 +32,8 @@ type Call struct {
 	Receipt *event.Receipt
 	// Part is set if the command belongs to a transaction.
 	Part *Part
+	// Caller becomes the commit's caller. The gateway sets it, and handlers do not see it.
+	Caller event.Caller
 	// Hops is the number of consecutive actions that led to the command, or 0 if it was not sent by an action.
 	Hops int
 	// FromEvents requests a state folded from all events, without snapshots.

@@ -91,6 +91,7 @@ func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decisio
 		return badDecision(err)
 	}
 	w.append[0].Events, w.commit.Bytes = events, size
+	w.commit.Caller = cmd.call.Caller
 	if err := cb.addClaims(b.conf, d, w); err != nil {
 		return badDecision(err)
 	}

@@ -220,6 +220,7 @@ func (tx *transaction) emptyCommit() *event.Commit {
 // commands. If it is too large with the snapshots that are due, it has only those that are required.
 func (tx *transaction) commit(lim *limits.Limits) (*event.Commit, error) {
 	c := tx.emptyCommit()
+	c.Caller = tx.Commands[0].Caller
 	ordered := make([]*participant, len(tx.Commands))
 	for i := range tx.participants {
 		ordered[tx.participants[i].commands[0]] = &tx.participants[i]

@@ -70,6 +70,8 @@ type Erasure struct {
 	// Requested is the time of the request. Due is when the files must be rewritten, or zero if there is no deadline.
 	Requested time.Time `json:"requested"`
 	Due       time.Time `json:"due,omitzero"`
+	// Caller made the request. It is zero unless an audit resource existed at that time.
+	Caller Caller `json:"caller,omitzero"`
 	// Reimport lists the sources that may ingest the stream's events again, because a recovery or restore has rewound
 	// them. The erasure is not complete until it is repeated after they have caught up.
 	Reimport []string `json:"reimport,omitempty"`

@@ -32,6 +32,8 @@ type Commit struct {
 	Request *[32]byte
 	// Reply is the response to the command, or nil. It is stored for duplicates and requires a CommandID.
 	Reply *Payload
+	// Caller is stored with the events that the leader's AuditPolicy selects. It is not part of the digest.
+	Caller Caller
 	// RecreateTopics lists the topics in which the commit may recreate deleted streams, because the entity kind allows
 	// it or the commit copies such streams.
 	RecreateTopics [][]byte

@@ -53,6 +53,7 @@ var variables = []variable{
 	{"revision", cel.IntType}, {"offset", cel.IntType}, {"schema_version", cel.IntType},
 	{"time", cel.TimestampType}, {"recorded", cel.TimestampType},
 	{"tags", cel.ListType(cel.StringType)}, {"metadata", cel.MapType(cel.StringType, cel.StringType)}, {"data", cel.DynType},
+	{"caller", cel.MapType(cel.StringType, cel.StringType)},
 }
 
 // Language compiles expressions. It is safe for concurrent use. Creating one takes milliseconds, so callers should

@@ -131,8 +131,16 @@ func (a *vars) ResolveName(name string) (any, bool) {
 		return types.Int(a.view.Offset), true
 	case "recorded":
 		return types.Timestamp{Time: time.Unix(0, a.view.Recorded).UTC()}, true
+	case "caller":
+		return types.NewStringStringMap(types.DefaultTypeAdapter, a.caller()), true
 	}
 	return a.resolveDecoded(name)
+}
+
+// caller returns the fields of the event's caller, which are empty if it is unknown. They alias the encoded event.
+func (a *vars) caller() map[string]string {
+	c := a.view.Caller()
+	return map[string]string{"subject": c.Subject, "via": c.Via}
 }
 
 func (a *vars) resolveDecoded(name string) (any, bool) {

@@ -84,6 +84,11 @@ func (p path) eval(s *Scope) (Result, error) {
 			text, present := s.vars.decode().Metadata[p.steps[0].name]
 			return optional(text, present && p.steps[0].index < 0), nil
 		}
+	case "caller":
+		if len(p.steps) == 1 {
+			text, present := s.vars.caller()[p.steps[0].name]
+			return optional(text, present), nil
+		}
 	case "tags":
 		if tags := s.vars.decode().Tags; len(p.steps) == 1 {
 			at := p.steps[0].index

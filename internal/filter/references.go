@@ -23,6 +23,17 @@ func (x *Value) References(variable string) []Reference {
 	return found[variable]
 }
 
+// Uses reports whether an expression refers to a variable. The expression is parsed, but its types are not checked.
+func (l *Language) Uses(text, variable string) bool {
+	parsed, issues := l.env.Parse(text)
+	if issues.Err() != nil {
+		return false
+	}
+	found := map[string][]Reference{}
+	collectReferences(ast.NavigateAST(parsed.NativeRep()), nil, found)
+	return len(found[variable]) > 0
+}
+
 // Strings returns the string literals in the expression.
 func (x *Value) Strings() (all []string) {
 	ast.PostOrderVisit(x.tree.Expr(), ast.NewExprVisitor(func(e ast.Expr) {

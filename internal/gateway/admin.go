@@ -9,6 +9,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Admin returns the registry of admin API servers. Register servers before the first call arrives, for example with
@@ -33,8 +34,8 @@ func (g *Gateway) registerAdminServers(o *Options) {
 	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g, catalog: o.Topics, log: o.Log, clock: o.Clock})
 }
 
-// Call authorizes and serves an admin API call. A blocking call, such as a consumer's pull, is canceled when the caller
-// loses its permission.
+// Call authorizes, audits and serves an admin API call. A blocking call, such as a consumer's pull, is canceled when
+// the caller loses its permission.
 func (g *Gateway) Call(ctx context.Context, caller Caller, c *admin.Call, request proto.Message) (proto.Message, error) {
 	grant, err := g.auth.Grant(caller, c.Permission, c.Topic(request))
 	if err != nil {
@@ -46,7 +47,9 @@ func (g *Gateway) Call(ctx context.Context, caller Caller, c *admin.Call, reques
 	}
 	ctx, end := grant.WithContext(admin.WithCaller(ctx, caller))
 	defer end()
-	response, err := g.admin.Serve(ctx, c, request)
+	response, err := g.Audit().Call(ctx, caller, c, request, func() (proto.Message, error) {
+		return g.admin.Serve(event.WithCaller(ctx, event.Caller{Subject: caller.Subject()}), c, request)
+	})
 	if err != nil && grant.Err() != nil {
 		return nil, grant.Err()
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/admin/audit"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -59,6 +60,7 @@ type appender struct {
 	listener   Listener
 	converter  PayloadConverter        // may be nil
 	tracer     Tracer                  // may be nil
+	audit      *audit.Log              // may be nil
 	isReserved func(topic []byte) bool // see Options.IsReserved; may be nil
 	// constraintsOf is EntityOptions.Constraints.
 	constraintsOf func(kind string) entity.Constraints
@@ -79,6 +81,7 @@ func (a *appender) Submit(ctx context.Context, caller Caller, calls []*Call) {
 	defer func() { a.topics.orderMu.RUnlock() }()
 	for _, c := range calls {
 		a.start(c, now)
+		a.setCaller(&caller, c.Commit)
 		err := a.check(caller, c.Commit)
 		if err == nil && a.converter != nil {
 			a.converter.Encode(c.Commit)

@@ -73,6 +73,8 @@ func (r *commitEndReader) Next(ctx context.Context) (event.Batch, error) {
 // mark replaces an event with a marked copy, because the original may be shared with other readers.
 func (r *commitEndReader) mark(i int) {
 	start := len(r.marked)
-	r.marked = eventwire.AppendEndsCommit(append(r.marked, r.events[i]...))
-	r.events[i] = slices.Clip(r.marked[start:])
+	size := len(r.events[i]) + eventwire.EndsCommitSize
+	r.marked = slices.Grow(r.marked, size)[:start+size]
+	room := r.marked[start : start : start+size]
+	r.events[i] = eventwire.AppendEndsCommit(append(room, r.events[i]...))
 }

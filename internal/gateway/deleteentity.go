@@ -19,6 +19,8 @@ type Deletion struct {
 	HasExpected bool
 	// Metadata is stored with the tombstone.
 	Metadata []event.Pair
+
+	caller event.Caller
 }
 
 // maxDeleteAttempts is how many times a deletion is attempted when it conflicts with concurrent writes.
@@ -45,6 +47,7 @@ func (es *entityService) DeleteEntity(ctx context.Context, caller Caller, d *Del
 	if o, ok, err := es.findPriorDeletion(ctx, d); ok || err != nil {
 		return o, err
 	}
+	d.caller = es.appender.eventCaller(&caller, event.Caller{})
 	o, err = es.deleteWithRetry(ctx, d)
 	if code := errs.CodeOf(err); code == errs.Gone || code == errs.Conflict {
 		// An earlier attempt with the same ID may have been committed since the first check. If so, return its outcome.
@@ -105,7 +108,7 @@ func (es *entityService) deleteOnce(ctx context.Context, d *Deletion) (o event.O
 		return o, err
 	}
 	// Execute permission suffices; Append is not required
-	o, _, err = es.appender.Append(ctx, Caller{Identity: authz.Server()}, commit)
+	o, _, err = es.appender.Append(ctx, Relay(), commit)
 	return o, err
 }
 
@@ -130,6 +133,6 @@ func (es *entityService) tombstone(d *Deletion, revision uint64) (*event.Commit,
 	digest := event.RequestDigest(event.Tombstone, &event.Payload{})
 	return &event.Commit{
 		Streams:   []event.Append{{Topic: []byte(d.Kind), Key: []byte(d.Key), Expect: event.Expect{Kind: event.Exact, Revision: revision}, State: &event.State{Payload: event.Payload{Type: event.Tombstone}}, Events: events}},
-		CommandID: []byte(d.ID), Request: &digest, Bytes: size,
+		CommandID: []byte(d.ID), Request: &digest, Bytes: size, Caller: d.caller,
 	}, nil
 }

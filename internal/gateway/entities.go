@@ -136,7 +136,7 @@ func (es *entityService) Execute(caller Caller, calls []*entity.Call) {
 	}
 }
 
-// checkCall authorizes and validates a command before it is dispatched.
+// checkCall authorizes and validates a command before it is dispatched, and sets its caller.
 func (es *entityService) checkCall(caller Caller, c *entity.Call) error {
 	if es.dispatcher == nil {
 		return errNoEntities()
@@ -144,6 +144,7 @@ func (es *entityService) checkCall(caller Caller, c *entity.Call) error {
 	if c.Forwarded {
 		return nil
 	}
+	c.Caller = es.appender.eventCaller(&caller, c.Caller)
 	if err := es.admission.admitAppend(); err != nil {
 		return err
 	}

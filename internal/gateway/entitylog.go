@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
@@ -72,7 +71,7 @@ func (l *entityLog) Submit(calls []*event.Call, done func(*event.Call)) {
 func (l *entityLog) recreateAndAppend(c *event.Call, done func(*event.Call)) {
 	ctx, cancel := context.WithTimeout(context.Background(), DefaultTimeout)
 	defer cancel()
-	o, _, err := l.appender.append(ctx, Caller{Identity: authz.Server()}, c.Commit)
+	o, _, err := l.appender.append(ctx, Relay(), c.Commit)
 	c.Outcome, c.Err = o, err
 	done(c)
 }

@@ -8,6 +8,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/admin/audit"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/limits"
@@ -23,6 +24,8 @@ type Options struct {
 	Cursors Cursors
 	// IsReserved reports whether only the entity handler may append to a topic. If nil, no topic is reserved.
 	IsReserved func(topic []byte) bool
+	// Audit provides the audit policy, and records administrative calls. If nil, nothing is recorded.
+	Audit *audit.Log
 	// Retention returns a topic's retention policy and, if all is set, its status on each shard. If nil, all events are
 	// retained.
 	Retention func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep
@@ -96,7 +99,7 @@ func New(o Options) *Gateway {
 	g.appender = appender{
 		log: o.Log, topics: &g.topicManager, admission: &g.admission, auth: o.Authorizer, clock: o.Clock,
 		listener: *o.Listener, converter: o.Converter, tracer: o.Tracer, isReserved: o.IsReserved,
-		canRecreate: g.entityRouter.allowsRecreate, finish: g.appender.onCallDone,
+		canRecreate: g.entityRouter.allowsRecreate, finish: g.appender.onCallDone, audit: o.Audit,
 	}
 	if o.EnableHistoryImport != nil {
 		g.appender.enableImport.Store(&o.EnableHistoryImport)

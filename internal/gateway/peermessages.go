@@ -28,12 +28,12 @@ func encodeForwarded(c *entity.Call) ([]byte, error) {
 		size += len(p.Name) + len(p.Value)
 	}
 	body := c.Append(make([]byte, 0, size))
-	if c.Crashes == 0 && len(c.RequestContext) == 0 && c.Receipt == nil && c.Hops == 0 && len(c.Unreadable) == 0 {
+	if c.Crashes == 0 && len(c.RequestContext) == 0 && c.Receipt == nil && c.Hops == 0 && len(c.Unreadable) == 0 && c.Caller.IsZero() {
 		return body, nil
 	}
 	body, err := proto.MarshalOptions{}.MarshalAppend(body, &peerv1.CommandLosses{
 		Losses: uint32(c.Crashes), Aside: c.RequestContext, Receipt: receiptMessage(c.Receipt), Hops: uint32(c.Hops),
-		Unreadable: c.Unreadable.Encode(),
+		Unreadable: c.Unreadable.Encode(), Caller: c.Caller.Subject, CallerVia: c.Caller.Via,
 	})
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "cannot forward command to the node that owns %s/%s: %w", c.Kind, c.Key, err)
@@ -49,6 +49,7 @@ func decodeForwarded(body []byte) (*entity.Call, error) {
 	c := &entity.Call{
 		Forwarded: true, Crashes: int(extras.GetLosses()), RequestContext: extras.GetAside(),
 		Receipt: receiptOf(extras.GetReceipt()), Hops: int(extras.GetHops()),
+		Caller: event.Caller{Subject: extras.GetCaller(), Via: extras.GetCallerVia()},
 	}
 	requestErr := c.Read(body, wire.Options{})
 	eventsErr := c.Unreadable.Decode(extras.GetUnreadable())

@@ -26,9 +26,5 @@ func (s *readService) WithState(ctx context.Context, recorded []byte) ([]byte, e
 		return recorded, err
 	}
 	state := eventwire.State{Type: snapshot.Type, Version: snapshot.Version, ContentType: snapshot.ContentType, Data: snapshot.Data}
-	if v.EndsCommit { // keep the fields in ascending order
-		recorded = slices.Clip(recorded[:len(recorded)-eventwire.EndsCommitSize])
-		return eventwire.AppendEndsCommit(eventwire.AppendState(recorded, &state)), nil
-	}
 	return eventwire.AppendState(slices.Clip(recorded), &state), nil
 }

@@ -34,6 +34,7 @@ const (
 	DiskFull            Code = "disk_full"
 	CertificateExpiring Code = "certificate_expiring"
 	TokenExpiring       Code = "token_expiring"
+	AuditGap            Code = "audit_gap"
 	NoLeader            Code = "no_leader"
 	QuorumAtRisk        Code = "quorum_at_risk"
 	UnderReplicated     Code = "under_replicated"
@@ -115,6 +116,7 @@ var catalog = map[Code]Definition{
 	DiskFull:            {"node", Error, freeSpaceRemedy},
 	CertificateExpiring: {"certificate", Warning, "replace the certificate's files; the node reloads them"},
 	TokenExpiring:       {"token", Warning, "replace the token with gesta tokens rotate, or revoke it if it is unused"},
+	AuditGap:            {"node", Warning, "save the lines with \"audit record not stored\" from the log of node SUBJECT"},
 	NoLeader:            {"shard", Error, "bring a majority of the shard's voters back; see gesta cluster status"},
 	QuorumAtRisk:        {"shard", Warning, "bring the missing voters back before you stop another node; see gesta cluster status"},
 	UnderReplicated:     {"shard", Warning, "add or start a node, cancel a move with gesta shards cancel, or lower the factor with gesta shards replicate"},

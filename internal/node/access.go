@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/admin/audit"
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/auth/oidc"
 	"github.com/gesta-db/gesta/internal/authz"
@@ -29,6 +30,17 @@ func (c *Config) loopbackOnly(o *options) bool {
 	return !slices.ContainsFunc(all, func(a address) bool { return a.addr != "" && !authn.IsLoopback(a.addr) })
 }
 
+// newAuditLog creates the audit log, and registers its health check.
+func (n *Node) newAuditLog(o *options) *audit.Log {
+	group := n.engine.host.Meta()
+	log := audit.New(audit.Options{
+		Policy: group.AuditPolicy, Refresh: group.Refresh, Submit: n.engine.router.Submit,
+		EventBytes: n.config.Limits.EventBytes, Node: n.ID(), Clock: o.clock, Logger: n.log.With("part", "audit"),
+	})
+	n.health.Register(log.Problems)
+	return log
+}
+
 // initAuthn creates the authentication server. It must run before the gateway is created.
 func (n *Node) initAuthn(o *options) {
 	host, peers, log := n.engine.host, n.engine.peers, n.log.With("part", "access")
@@ -47,6 +59,7 @@ func (n *Node) initAuthn(o *options) {
 		OnDenial: func(r authz.Denial) {
 			n.metrics.rejected.WithLabelValues(r.Action).Add(float64(r.Count))
 			n.log.Warn("request denied", "caller", r.Subject, "addr", r.Addr, "program", r.Program, "action", r.Action, "topic", r.Topic, "reason", r.Reason, "times", r.Count)
+			n.gateway.Audit().Denied(r)
 		},
 	}
 	if peers != nil {

@@ -21,7 +21,7 @@ import (
 // checkCommit validates a commit against the schemas and the unique constraints of at least a resource version.
 func (e *engine) checkCommit(commit *event.Commit, minVersion uint64) (event.SchemaCheck, error) {
 	checked, err := e.schemas.Check(commit, minVersion)
-	if err == nil {
+	if err == nil && !commit.IsAuditRecord() { // otherwise a constraint on the audit log could never be deleted
 		e.constraints.Check(commit, &checked)
 	}
 	return checked, err

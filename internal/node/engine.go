@@ -74,6 +74,7 @@ func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, opts *option
 			o := shardOptions(f, c, m, opts, number)
 			o.OnLeadership = func(s *shard.Shard, term uint64) { e.router.SetLeaderTerm(number, s, term) }
 			o.Divert, o.IsKafkaBacked = e.backed.Intercept, e.backed.Has
+			o.AuditPolicy = func() *event.AuditPolicy { return e.host.Meta().AuditPolicy() }
 			o.CheckSchemas, o.JSON, o.TypeAliases = e.checkCommit, e.schemas.Data, e.schemas.WithAliases
 			return o
 		},

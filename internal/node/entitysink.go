@@ -19,26 +19,27 @@ import (
 // Callers for the server's own requests, which access control never denies.
 var (
 	serverCaller = gateway.Caller{Identity: authz.Server()}
-	// subscriptionCaller is the caller for commands and state queries made by subscriptions.
+	// subscriptionCaller is the caller for state queries made by subscriptions.
 	subscriptionCaller = gateway.Caller{Name: "subscription", Identity: authz.Server()}
 )
 
 // entitySinks returns the outbox, and the function that opens the sink of a subscription that delivers events to
 // entities as commands. Such a subscription always runs on the leader of the shard that it reads.
-func (n *Node) entitySinks() (*outbox.Outbox, func(string, *resource.Subscription, runner.Log) (subscription.Sink, error)) {
+func (n *Node) entitySinks() (*outbox.Outbox, func(string, string, *resource.Subscription, runner.Log) (subscription.Sink, error)) {
 	receipts := inbox.LogStore{Router: n.engine.router, Meta: n.engine.host.Meta()}
 	execute := func(ctx context.Context, c *entity.Call) (entity.Outcome, error) {
-		return n.gateway.ExecuteOne(ctx, subscriptionCaller, c)
+		return n.gateway.ExecuteOne(ctx, gateway.Relay(), c)
 	}
 	actions := outbox.New(outbox.Options{
 		Execute: execute, Receipts: inbox.CreatingStore{LogStore: receipts}, Place: receipts.Place,
 		Finished: n.metrics.actionMetrics(), Logger: n.log.With("part", "actions"),
 	})
-	return actions, func(id string, s *resource.Subscription, log runner.Log) (subscription.Sink, error) {
+	return actions, func(id, name string, s *resource.Subscription, log runner.Log) (subscription.Sink, error) {
 		lead, _ := log.(router.LeaderHandle)
 		if s.Topic == event.Outbox {
 			return actions.Sink(lead.Shard), nil
 		}
-		return commands.Open(id, s, commands.Options{Execute: execute, Receipts: receipts, Term: lead.Term})
+		caller := event.Caller{Subject: event.ServerSubject, Via: event.ViaSubscription + name}
+		return commands.Open(id, s, commands.Options{Execute: execute, Receipts: receipts, Caller: caller, Term: lead.Term})
 	}
 }

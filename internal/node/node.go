@@ -264,7 +264,7 @@ func (n *Node) openGateway(o *options) {
 		Retention: func(ctx context.Context, t *gateway.Topic, all bool) *gestav1.TopicKeep {
 			return n.retention.Describe(ctx, t, all)
 		},
-		Authorizer: n.access, Authenticator: n.authn,
+		Authorizer: n.access, Authenticator: n.authn, Audit: n.newAuditLog(o),
 		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, IsReserved: group.Reserved, ClusterReady: n.clusterReady, Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
 		Identity: gateway.Identity{
 			NodeID: i.Node, ClusterID: i.Cluster, ClusterName: n.config.Cluster.Name, Version: o.version, Started: time.Now(),

@@ -270,7 +270,7 @@ type kind struct {
 var kinds = []kind{
 	{KindTopic, reflect.TypeFor[Topic]()}, {KindSubscription, reflect.TypeFor[Subscription]()}, {KindSource, reflect.TypeFor[Source]()},
 	{KindAccess, reflect.TypeFor[Access]()}, {KindIssuer, reflect.TypeFor[Issuer]()}, {KindSchema, reflect.TypeFor[EventSchema]()},
-	{KindDescriptors, reflect.TypeFor[Descriptors]()}, {KindUnique, reflect.TypeFor[Unique]()},
+	{KindDescriptors, reflect.TypeFor[Descriptors]()}, {KindUnique, reflect.TypeFor[Unique]()}, {KindAudit, reflect.TypeFor[Audit]()},
 	{KindBackup, reflect.TypeFor[Backup]()}, {KindView, reflect.TypeFor[View]()},
 	{KindOwnership, reflect.TypeFor[Ownership]()},
 }
@@ -282,6 +282,7 @@ const (
 	KindSource       = "source"
 	KindAccess       = "access"
 	KindIssuer       = "issuer"
+	KindAudit        = "audit"
 	KindSchema       = "schema"
 	KindDescriptors  = "descriptors"
 	KindUnique       = "unique"

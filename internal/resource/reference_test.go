@@ -72,6 +72,9 @@ descriptors: "@shop.binpb"`,
 subjects: ["token:billing"]
 actions: [read, append]
 topics: [invoices]`,
+	"audit": `name: main
+callers: [account, "shop-*"]
+topic: audit`,
 	"issuer": `name: company
 issuer: https://login.example.com/
 audiences: [gesta]`,

@@ -45,6 +45,7 @@ func (f *trimmer) reappend(ctx context.Context, topic, key string, build func(*e
 		return err
 	}
 	c := build(r)
+	c.Caller = r.Caller
 	c.FreesSpace, c.Streams[0].Expect = true, event.Expect{Kind: event.Exact, Revision: r.Revision}
 	_, err = f.Log.Append(ctx, c)
 	return err

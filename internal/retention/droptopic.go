@@ -7,6 +7,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
 )
 
@@ -55,7 +56,11 @@ const dropPollInterval = 50 * time.Millisecond
 // DeleteTopic deletes a topic and all its events.
 func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTopicRequest) (*gestav1.ErasuresDeleteTopicResponse, error) {
 	name := q.GetTopic()
-	if _, err := s.topic(ctx, name); err != nil {
+	info, err := s.topic(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if err := info.Audit.CheckChange([]byte(name), event.CallerOf(ctx)); err != nil {
 		return nil, err
 	}
 	events, err := s.o.TopicEvents(ctx, name)

@@ -39,6 +39,8 @@ type eraseRequest struct {
 	// ID identifies the request and becomes the ID of its tombstones, so that a retry does not delete newer events. It
 	// is empty if the request is never retried.
 	ID string `json:",omitempty"`
+	// Caller is stored in the receipt and the tombstone.
+	Caller event.Caller `json:",omitzero"`
 
 	duplicate bool     // set if an earlier attempt of this request succeeded
 	reimport  []string // the value for Erasure.Reimport
@@ -295,6 +297,7 @@ func statesText(s *event.SnapshotSelector) string {
 // writeErasure appends an erasure to the log, in the same commit as the tombstone if there is one. last is the recorded
 // time of the newest affected event.
 func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Erasure, last time.Time, commit *event.Commit) (event.Erasure, uint64, error) {
+	e.Caller = q.Caller
 	if e.Requested = w.Clock.Now().UTC(); q.Erase {
 		if e.Due = e.Requested; !q.Now {
 			e.Due = w.dueAfter(e.Requested, last)
@@ -332,6 +335,7 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 			return e, 0, err
 		}
 	}
+	commit.Caller = q.Caller
 	o, err := w.Log.Append(ctx, commit)
 	if errs.CodeOf(err) == errs.Invalid && errs.As(err).Details["field"] == "id" {
 		err = errs.New(errs.Conflict, "an earlier attempt of this request already deleted %s/%s, and another request has deleted the stream again since then; this retry deleted nothing, so send a new request to delete any newer events", q.Topic, q.Key)

@@ -26,6 +26,8 @@ type TopicInfo struct {
 	Shards []uint32
 	// Kafka is the Kafka topic that backs this topic, or empty if there is none.
 	Kafka string
+	// Audit is the cluster's audit policy, or nil.
+	Audit *event.AuditPolicy
 	// Reads lists the states from which handlers can load the topic's entities, or is nil if no handler is known.
 	Reads *event.SnapshotSelector
 }
@@ -238,6 +240,9 @@ func (s *Erasures) validate(ctx context.Context, requests []eraseRequest) (Topic
 	if err != nil {
 		return info, err
 	}
+	if err := info.Audit.CheckChange([]byte(requests[0].Topic), event.CallerOf(ctx)); err != nil {
+		return info, err
+	}
 	for i := range requests {
 		if requests[i].Key == "" && requests[i].Event == "" {
 			return info, errs.New(errs.Invalid, "key is required: events without a key cannot be deleted as a stream; erase them by ID, or delete the topic").With("field", "key")
@@ -274,6 +279,9 @@ func (s *Erasures) sendToLeaders(ctx context.Context, info *TopicInfo, requests 
 	open := make([]int, len(requests))
 	for i := range open {
 		open[i], requests[i].Reads = i, info.Reads
+		if info.Audit != nil {
+			requests[i].Caller = event.CallerOf(ctx)
+		}
 	}
 	for {
 		some := make([]eraseRequest, len(open))
@@ -478,6 +486,9 @@ func erasureMessage(f *eraseResult, state string, holders []Holder) *gestav1.Era
 		return m
 	}
 	m.Requested = timeMessage(f.Requested)
+	if !f.Caller.IsZero() {
+		m.Caller = &gestav1.Caller{Subject: f.Caller.Subject, Via: f.Caller.Via}
+	}
 	if f.Event == "" {
 		m.Revision = f.End
 	}

@@ -14,6 +14,7 @@ import (
 // Reapply erases streams and events without delay, and returns once readers no longer receive them. A second call with
 // the same id erases nothing more. Streams of one topic are erased together if they are adjacent in all.
 func (s *Erasures) Reapply(ctx context.Context, id string, all []datadir.UndoneErasure) error {
+	ctx = event.WithCaller(ctx, event.Caller{Subject: event.ServerSubject, Via: event.ViaRestore})
 	for len(all) > 0 {
 		first, n := all[0], 1
 		q := &gestav1.EraseRequest{Topic: first.Topic, Keys: []string{first.Key}, Now: true, Id: id}

@@ -107,7 +107,9 @@ func (ts *Topics) Place(ctx context.Context, topic string) (TopicInfo, error) {
 		return TopicInfo{}, err
 	}
 	shardOf := func(key string) uint32 { return t.ShardOf([]byte(key)) }
-	return TopicInfo{ShardOf: shardOf, Shards: t.Shards(), Kafka: t.Kafka, Reads: ts.readableStates(topic)}, nil
+	return TopicInfo{
+		ShardOf: shardOf, Shards: t.Shards(), Kafka: t.Kafka, Reads: ts.readableStates(topic), Audit: ts.Meta.AuditPolicy(),
+	}, nil
 }
 
 // readableStates returns the snapshot type and versions from which a topic's entities are loaded, or nil if they are

@@ -26,7 +26,7 @@ type admission struct {
 // admit reserves queue space for a call, which release or finish must return. It fails if appends are being rejected,
 // or with errs.Busy if the queue is full.
 func (a *admission) admit(call *event.Call) error {
-	if e := a.rejection.Load(); e != nil && !(call.Commit.FreesSpace && e.Code == errs.NoSpace) {
+	if e := a.rejection.Load(); e != nil && !(call.Commit.MayUseReserve() && e.Code == errs.NoSpace) {
 		return e
 	}
 	if n := a.queued.Add(int64(call.Commit.Bytes)); n > a.limit {

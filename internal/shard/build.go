@@ -60,7 +60,7 @@ func (c *Core) notBefore(t *task) int64 {
 
 // encodedSize returns an estimate of the bytes that the task's records take in an entry, erring on the high side.
 func (t *task) encodedSize() int {
-	n := 3*recordOverhead + len(t.call.Commit.CommandID) + t.call.Commit.Bytes
+	n := 3*recordOverhead + len(t.call.Commit.CommandID) + t.call.Commit.Bytes + t.callerBytes
 	for i := range t.call.Commit.Streams {
 		s := &t.call.Commit.Streams[i]
 		n += len(s.Events) * (len(s.Topic) + len(s.Key) + recordOverhead)
@@ -140,6 +140,7 @@ func (c *Core) writeStream(b *builder, t *task, i int, h pendingHead, last bool)
 	revision := t.baseRevision(i)
 	o := event.StreamOutcome{FirstRevision: revision + 1, FirstOffset: p.lastOffset + 1}
 	attached := s.Decisions
+	caller := t.callerOf(s)
 	for j := range s.Events {
 		revision++
 		if len(attached) > 0 && attached[0].EventIndex == j {
@@ -158,6 +159,7 @@ func (c *Core) writeStream(b *builder, t *task, i int, h pendingHead, last bool)
 		if j == 0 && revision > 1 && t.ends[i].revision == 0 {
 			b.data = eventwire.AppendBegins(b.data)
 		}
+		b.data = eventwire.AppendCaller(b.data, caller)
 		seglog.EndRecord(b.data, start, b.shard, b.proposal.index)
 	}
 	b.prelude.Events += uint32(len(s.Events))

@@ -33,6 +33,9 @@ func (s *Shard) Submit(calls []*event.Call) {
 
 // prefetch reserves queue space for a task and performs its disk lookups. On error, no space remains reserved.
 func (s *Shard) prefetch(t *task) error {
+	if err := s.applyAuditPolicy(t); err != nil {
+		return err
+	}
 	if err := s.acquire(); err != nil {
 		return err
 	}

@@ -54,6 +54,8 @@ type Options struct {
 	// is Kafka-backed. Both may be nil.
 	Divert        func([]*event.Call) []*event.Call
 	IsKafkaBacked func(topic string) bool
+	// AuditPolicy, if set, returns the current audit policy.
+	AuditPolicy func() *event.AuditPolicy
 	// JSON, if set, converts an event's non-JSON payload to JSON for filter expressions.
 	JSON func(*eventwire.View) []byte
 	// LogListener and IndexListener receive notifications from the log and the index.

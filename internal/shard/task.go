@@ -33,6 +33,9 @@ type task struct {
 	minSchemas uint64
 	// searches has an element for each of the commit's conditions.
 	searches []search
+	// audit is the policy at the time of submission, and callerBytes the size of the callers that it selects.
+	audit       *event.AuditPolicy
+	callerBytes int
 	// claimants lists the entities whose unique values the commit sets, as found at the applied offset claimsAsOf.
 	// claimEvents is the number of those whose values change.
 	claimants   []claimant

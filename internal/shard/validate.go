@@ -66,7 +66,7 @@ func (c *Core) validateQueue() {
 // checkRejection returns the error with which appends are currently rejected. A commit that helps to free space is
 // allowed while disk space is low.
 func (c *Core) checkRejection(t *task) error {
-	if t.call.Commit.FreesSpace && errs.CodeOf(c.rejection) == errs.NoSpace {
+	if t.call.Commit.MayUseReserve() && errs.CodeOf(c.rejection) == errs.NoSpace {
 		return nil
 	}
 	return c.rejection

@@ -37,6 +37,7 @@ type commitBuilder struct {
 	// name is invalid.
 	source, fallbackTopic string
 	limits                limits.Limits
+	caller                event.Caller
 	// verbatim disables deduplication by event ID and content type defaults, because the events are already stored
 	// upstream.
 	verbatim bool
@@ -52,6 +53,7 @@ type commitBuilder struct {
 func newCommitBuilder(key, source, fallbackTopic string, lim *limits.Limits, writerID string) *commitBuilder {
 	b := &commitBuilder{key: key, source: source, fallbackTopic: fallbackTopic, limits: *lim, prefix: writerID + "-"}
 	b.limits.CommitStreams = b.limits.CommitEvents // a transaction may change any number of rows
+	b.caller = event.Caller{Subject: event.ServerSubject, Via: event.ViaSource + source}
 	return b
 }
 
@@ -93,6 +95,7 @@ func (b *commitBuilder) build(w *Write) (*event.Commit, error) {
 	}
 	c := event.NewSystem(event.Cursors, b.key, event.Expect{Kind: event.Exact, Revision: w.Expect}, &moved, whole)
 	c.NotBefore = w.notBefore
+	c.Caller = b.caller
 	if err := b.addDefinitions(c, w.Tables); err != nil {
 		return nil, err
 	}

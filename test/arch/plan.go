@@ -85,7 +85,8 @@ var plan = map[string]rule{
 	// authz makes access decisions, independently of rule storage and authentication.
 	"internal/authz": {layer: layerModel},
 	// admin defines the admin API calls, independently of their servers and callers.
-	"internal/admin": {layer: layerModel, imports: []string{"internal/authz"}},
+	"internal/admin":       {layer: layerModel, imports: []string{"internal/authz", "internal/event"}},
+	"internal/admin/audit": {layer: layerServices, imports: []string{"internal/admin", "internal/authz", "internal/event", "internal/resource"}},
 	// converts Protobuf messages to JSON; independent of events
 	"internal/schema": {layer: layerModel},
 	// reads and writes Confluent's wire format
@@ -119,7 +120,7 @@ var plan = map[string]rule{
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
+	"internal/gateway": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
 
 	// healthadmin collects the problems of all members.
 	"internal/node/healthadmin": {layer: layerServices, imports: []string{"internal/admin"}},
@@ -235,7 +236,7 @@ var plan = map[string]rule{
 
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {layer: layerServers, imports: []string{
-		"internal/compat/...", "internal/server/apidocs", "internal/schema",
+		"internal/compat/...", "internal/admin/audit", "internal/server/apidocs", "internal/schema",
 		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/connector/kafka", "internal/connector/mysql", "internal/base/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
@@ -300,7 +301,7 @@ var plan = map[string]rule{
 	"internal/cluster/discovery/kubernetes": {layer: layerServers},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {layer: layerTop, imports: []string{"internal/node/healthadmin", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
+	"internal/node": {layer: layerTop, imports: []string{"internal/node/healthadmin", "internal/admin/audit", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/constraint", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
 		"internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/retention/ownership", "internal/source/placement", "internal/subscription/remotelog"}},
@@ -366,6 +367,7 @@ var plan = map[string]rule{
 	// Tests of the examples in other languages.
 	"test/sdk": {layer: layerTop, imports: []string{"client", "client/conformance", "internal/cli/localcluster"}},
 
+	"test/audit":      {layer: layerTop},
 	"test/projection": {layer: layerTop},
 	"test/queries":    {layer: layerTop},
 	// Tests of the Committed mode, which use only its HTTP API.

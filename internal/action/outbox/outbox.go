@@ -32,6 +32,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -75,6 +76,8 @@ type Entry struct {
 	// Parked is set by the admin API if delivery waits for an operator to replay or abandon the action.
 	Parked bool
 
+	// caller is the caller of the command: the subject that began the chain, if it is known.
+	caller event.Caller
 	// previous, if not nil, is probably the pair's newest receipt; see deliver.
 	previous *storedReceipt
 }
@@ -92,6 +95,13 @@ func Read(shard uint32, v *eventwire.View) (*Entry, error) {
 		return nil, err
 	}
 	e := &Entry{Action: *a, Shard: shard, Stream: string(v.Key), Offset: v.Offset, Sequence: inbox.Sequence{Recorded: v.Recorded, Revision: v.Revision}}
+	if subject := v.Caller().Subject; subject != "" {
+		via := event.ViaAction
+		if a.Due != 0 {
+			via = event.ViaTimer
+		}
+		e.caller = event.Caller{Subject: strings.Clone(subject), Via: via + a.From.Kind}
+	}
 	if v.Revision == 1 || v.Begins {
 		e.previous = &storedReceipt{}
 	}
@@ -147,7 +157,7 @@ func (o *Outbox) deliver(ctx context.Context, e *Entry) (*event.Receipt, error) 
 			Request: entity.Request{
 				Kind: e.To.Kind, Key: e.To.Key, Command: e.Command, Payload: e.Payload, ID: e.ID, Metadata: e.Metadata,
 			},
-			Hops: e.Hops, Receipt: r,
+			Hops: e.Hops, Receipt: r, Caller: e.caller,
 		})
 		return err == nil && out.Events > 0 && !out.Repeated, err
 	})
@@ -290,5 +300,7 @@ func (e *Entry) failureReport(reporter action.Entity, err error) *event.Commit {
 	// With an event ID of its own, an attempt that loses a race fails on the receipt rather than as a reused ID.
 	stored := report.OutboxEvent()
 	stored.ID = rand.Text()
-	return event.NewSystem(event.Outbox, action.OutboxKey(report.From, report.To), event.Expect{}, stored, nil)
+	commit := event.NewSystem(event.Outbox, action.OutboxKey(report.From, report.To), event.Expect{}, stored, nil)
+	commit.Caller = e.caller
+	return commit
 }

@@ -56,6 +56,7 @@ func (l *memoryLog) append(c *event.Commit) error {
 		stream := [2]string{string(s.Topic), string(s.Key)}
 		l.heads[stream]++
 		encoded := eventwire.AppendRecorded(nil, s.Events[0].Bytes, uint64(len(l.events)+1), l.heads[stream], s.Topic, s.Key, l.now().UnixNano())
+		encoded = eventwire.AppendCaller(encoded, c.Caller)
 		var r eventwire.Recorded
 		if err := eventwire.AliasRecorded(encoded, &r); err != nil {
 			return err

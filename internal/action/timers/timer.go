@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
@@ -31,6 +32,8 @@ type Timer struct {
 	Stream                 string
 	StreamRevision, Offset uint64
 	Recorded               int64
+
+	subject string // began the timer's chain of actions; empty if that is unknown
 }
 
 // Decode decodes a recorded event of event.Timers. It returns nil for any type other than action.Set, and for a timer
@@ -45,7 +48,10 @@ func Decode(recorded []byte) (*Timer, error) {
 	if err != nil {
 		return nil, nil
 	}
-	return &Timer{Action: a, Stream: string(v.Key), StreamRevision: v.Revision, Offset: v.Offset, Recorded: v.Recorded}, nil
+	return &Timer{
+		Action: a, Stream: string(v.Key), StreamRevision: v.Revision, Offset: v.Offset, Recorded: v.Recorded,
+		subject: strings.Clone(v.Caller().Subject),
+	}, nil
 }
 
 // entry returns the timer's entry in the queue.
@@ -56,6 +62,7 @@ func (t *Timer) entry() entry { return entry{t.Due, t.Offset} }
 func (t *Timer) supersede(e *event.Event) *event.Commit {
 	c := event.NewSystem(event.Timers, t.Stream, event.Expect{Kind: event.Exact, Revision: t.StreamRevision}, e, nil)
 	c.AlreadyStored = true
+	c.Caller.Subject = t.subject
 	return c
 }
 

@@ -289,6 +289,19 @@ func TestCopyForward(t *testing.T) {
 	})
 }
 
+func TestCopyKeepsCaller(t *testing.T) {
+	run(t, func(f *fixture) {
+		a := action.Action{ID: "a", Due: f.log.now().Add(5 * day).UnixNano()}
+		set := event.NewSystem(event.Timers, a.TimerKey(), event.Expect{}, a.SetEvent(), nil)
+		set.Caller.Subject = "token:ann"
+		f.write(set)
+		commits, err := copies(f.Context(), Log{Replica: f.log}, f.log.encoded, 100)
+		if err != nil || len(commits) != 1 || commits[0].Caller != set.Caller {
+			f.Errorf("copies: %+v, %v", commits, err)
+		}
+	})
+}
+
 func TestUndecodableTimerDoesNotBlockOthers(t *testing.T) {
 	run(t, func(f *fixture) {
 		f.write(event.NewSystem(event.Timers, "bad", event.Expect{}, &event.Event{ID: "x", Type: action.Set, Data: []byte{0xff}}, nil))

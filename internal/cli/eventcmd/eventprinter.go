@@ -3,6 +3,7 @@ package eventcmd
 import (
 	"strconv"
 
+	"github.com/gesta-db/gesta/api/cloudevents"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
@@ -16,6 +17,7 @@ type eventPrinter struct {
 	spansShards func() bool // reports whether to show a shard column; called before the first row
 	shards      bool
 	commitEnds  bool // show a column that marks the end of each commit
+	withCaller  bool
 }
 
 func newEventPrinter(env command.Env, o command.OutputFlag, topics bool, spansShards func() bool) *eventPrinter {
@@ -28,7 +30,7 @@ func newEventPrinter(env command.Env, o command.OutputFlag, topics bool, spansSh
 // write prints an event that was read from the given shard.
 func (p *eventPrinter) write(e *client.Recorded, shard uint32) error {
 	if p.lines != nil {
-		return writeEvent(p.lines, e)
+		return p.writeJSON(e)
 	}
 	if p.table.Columns == nil {
 		p.shards = p.spansShards()
@@ -45,10 +47,32 @@ func (p *eventPrinter) write(e *client.Recorded, shard uint32) error {
 		row = append(row, "")
 	}
 	row = append(row, display.TimeText(e.RecordedTime), e.Type)
+	if p.withCaller {
+		row = append(row, callerText(e.Caller))
+	}
 	if p.topics {
 		row = append(row, e.Topic)
 	}
 	return p.table.Row(append(row, e.Key, display.DataText(&e.Event))...)
+}
+
+func (p *eventPrinter) writeJSON(e *client.Recorded) error {
+	if !p.withCaller {
+		return writeEvent(p.lines, e)
+	}
+	line, err := cloudevents.AppendJSONWithCaller(nil, e)
+	if err != nil {
+		return err
+	}
+	return p.lines.Write(line)
+}
+
+// callerText formats a caller for a table.
+func callerText(c client.Caller) string {
+	if c.Via == "" {
+		return c.Subject
+	}
+	return c.Subject + " via " + c.Via
 }
 
 func (p *eventPrinter) columns() []display.Column {
@@ -61,6 +85,9 @@ func (p *eventPrinter) columns() []display.Column {
 		columns = append(columns, display.Column{Title: "commit"})
 	}
 	columns = append(columns, display.Column{Title: "time"}, display.Column{Title: "type", Min: 8})
+	if p.withCaller {
+		columns = append(columns, display.Column{Title: "caller", Min: 24})
+	}
 	if p.topics {
 		columns = append(columns, display.Column{Title: "topic", Min: 8})
 	}

@@ -18,7 +18,7 @@ type filterFlags struct {
 	Tag       []string    `name:"tag" sep:"none" placeholder:"TAG" help:"Select events with this tag. If repeated, events must have all of the tags."`
 	Query     []queryItem `name:"query" sep:"none" placeholder:"type=TYPE,tag=TAG" help:"Select events that have one of the listed types, if any, and all of the listed tags; * selects all events. Escape a comma or backslash in a value with a backslash. If repeated, events must match any of the queries."`
 	KeyPrefix string      `name:"key-prefix" placeholder:"PREFIX" help:"Select events whose key starts with this prefix."`
-	Where     string      `name:"where" placeholder:"CEL" help:"Select events that match this CEL expression, for example data.total > 100. Available fields: id, type, topic, key, revision, offset, source, time, recorded, content_type, schema_version, tags, metadata and data."`
+	Where     string      `name:"where" placeholder:"CEL" help:"Select events that match this CEL expression, for example data.total > 100. Available fields: id, type, topic, key, revision, offset, source, time, recorded, content_type, schema_version, tags, metadata, caller and data."`
 	Schema    string      `name:"schema" enum:"stored,latest" default:"stored" placeholder:"stored|latest" help:"Return events as they were written (stored), or converted to the latest schema version by the schema's migrations (latest). --where is evaluated on the same form (default stored)."`
 }
 

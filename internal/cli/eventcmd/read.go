@@ -24,6 +24,7 @@ type ReadCmd struct {
 	Follow      bool                  `name:"follow" short:"f" xor:"endless,order" help:"Keep running and print new events as they are recorded."`
 	Stale       bool                  `name:"stale" help:"Read from the connected node's own replica without contacting the leader. Works without a leader, but may miss the latest events."`
 	CommitEnds  bool                  `name:"commit-ends" xor:"commits" help:"Mark the last matching event of each commit, in the COMMIT column or with the JSON attribute gestacommitend."`
+	WithCaller  bool                  `name:"with-caller" help:"Show who wrote each event, in the CALLER column or the JSON attributes gestacaller and gestacallervia. An audit resource selects the topics that record callers."`
 	Cursor      string                `name:"cursor" xor:"direction" placeholder:"NAME" help:"Resume from this cursor (unless --from is set) and advance it past the printed events. The cursor is created if it does not exist."`
 	Shard       uint32                `name:"shard" placeholder:"N" help:"Read all events in shard N instead of a topic."`
 
@@ -64,6 +65,7 @@ func (c *ReadCmd) Run(a *command.App) error {
 	r := &readRun{App: a, cmd: c, server: server, scope: scope, name: from.String()}
 	r.printer = newEventPrinter(a.Env, c.OutputFlag, c.Shard > 0, r.spansShards)
 	r.printer.commitEnds = c.CommitEnds
+	r.printer.withCaller = c.WithCaller
 	if c.Cursor != "" {
 		if r.cursor, err = openCursorTracker(a, server, c.Cursor); err != nil {
 			return err

@@ -48,7 +48,7 @@ Examples:
 type HistoryCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
-	Kind               string `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, issuer or backup."`
+	Kind               string `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, audit, issuer or backup."`
 	Name               string `arg:"" name:"name" help:"Resource name."`
 }
 
@@ -59,7 +59,7 @@ type RollbackCmd struct {
 	DryRun             bool `name:"dry-run" help:"Preview the changes without applying them."`
 	confirmFlag        `embed:""`
 	Expect             *uint64 `name:"expect" placeholder:"N" help:"Roll back only if no resource has changed since resource version N, as printed by the last apply or dry run."`
-	Kind               string  `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, issuer or backup."`
+	Kind               string  `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, audit, issuer or backup."`
 	Name               string  `arg:"" name:"name" help:"Resource name."`
 	Change             uint64  `arg:"" name:"version" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
 }
@@ -70,7 +70,7 @@ type DeleteCmd struct {
 	DryRun         bool    `name:"dry-run" help:"Report the consequences and the affected readers, without deleting anything."`
 	Expect         *uint64 `name:"expect" placeholder:"N" help:"Delete only if no resource has changed since resource version N, as printed by the last apply or dry run."`
 	Force          bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot in the upstream database. For a schema, delete it even if its migrations, aliases or Protobuf messages apply to stored events; readers then get events as they were written, without conversion."`
-	Kind           string  `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, issuer or backup."`
+	Kind           string  `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, audit, issuer or backup."`
 	Name           string  `arg:"" name:"name" help:"Resource name."`
 }
 

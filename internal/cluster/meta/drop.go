@@ -23,6 +23,9 @@ type topicOnShard struct {
 
 // dropTopic removes a topic that may have events.
 func (s *state) dropTopic(name string) error {
+	if err := s.checkNotAuditLog(name); err != nil {
+		return err
+	}
 	t, ok := s.Topics.Get(name)
 	if !ok {
 		return errs.New(errs.NotFound, "topic %s not found", name).With("topic", name)

@@ -50,6 +50,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.PinsStateVersion):
 		return FeatureDeployments, "a view or subscription with state_version"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, isAudit):
+		return FeatureDeployments, "an audit resource"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, isConstraint):
 		return FeatureDeployments, "a unique constraint"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.GrantsQuery):

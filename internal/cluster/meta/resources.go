@@ -91,6 +91,9 @@ func (s *state) applyResources(a *resource.ChangeSet) ([]resource.Effect, error)
 	if err := next.checkSourceCycles(a); err != nil {
 		return nil, err
 	}
+	if err := next.applyAudit(a); err != nil {
+		return nil, err
+	}
 	if err := next.checkKafkaLoops(a); err != nil {
 		return nil, err
 	}

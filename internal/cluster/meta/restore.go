@@ -68,6 +68,7 @@ func NewRestoredState(b BackupStates) (*RestoredState, error) {
 	s.Feature, s.ResourcesIndex, s.TopicsIndex = max(s.Feature, next.Feature, newest.Feature), s.Index, s.Index
 	s.Members, s.Removed, s.Expected = newest.Members, newest.Removed, nil
 	s.copyAccess(newest)
+	s.restoreAuditTopic()
 	s.Cursors = ordered.Map[Cursor]{}
 	for _, c := range b.Cursors {
 		s.Cursors.Set(c.Name, c)

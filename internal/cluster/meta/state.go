@@ -23,6 +23,8 @@ type Topic struct {
 	Used bool `json:"used,omitzero"`
 	// Reserved is set if only the topic's entity handler may append.
 	Reserved bool `json:"reserved,omitzero"`
+	// Audit is set if the topic is or has been the audit log.
+	Audit bool `json:"audit,omitempty"`
 	// Kafka is the Kafka topic that backs this topic, or empty if there is none.
 	Kafka string `json:"kafka,omitzero"`
 }
@@ -232,6 +234,9 @@ func (s *state) useTopics(names []string) error {
 
 // deleteTopic deletes a topic that has never been used, together with its resource.
 func (s *state) deleteTopic(name string) error {
+	if err := s.checkNotAuditLog(name); err != nil {
+		return err
+	}
 	if s.Topics.At(name).Used {
 		return errs.New(errs.Conflict, "topic %s has events or an append in flight; this operation deletes only empty topics", name).With("topic", name)
 	}

@@ -27,6 +27,7 @@ type summary struct {
 	kafkaBacked map[string]uint32              // the shard of each Kafka-backed topic
 	deleting    map[string][]uint32            // the deleted topics that shards have not removed yet
 	forWorkers  ordered.Map[resource.Resource] // see WorkerView
+	audit       auditSummary
 	resourceIDs multiset
 	eventTypes  multiset // the event types that schemas describe; see describedTypes
 }
@@ -77,6 +78,7 @@ func (x *summary) countResource(key string, r *resource.Resource, sign int) {
 	} else if concernsWorkers(r) {
 		x.forWorkers.Set(key, *r)
 	}
+	x.audit.count(key, r, sign)
 	x.resourceIDs.add(r.ID, sign)
 	for _, t := range describedTypes(r) {
 		x.eventTypes.add(t.topic+"/"+t.name, sign)

@@ -132,7 +132,7 @@ func (s *Server) serveRoute(r route, w http.ResponseWriter, q *http.Request) {
 		}
 		call := &request{session: own, ctx: ctx, http: q}
 		defer func() { s.Memory.Release(call.reserved) }()
-		result, err = r.serve(call)
+		result, err = r.serveAudited(call)
 		return err
 	})
 	errs.LogPanic(s.Logger, err)

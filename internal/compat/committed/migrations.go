@@ -130,6 +130,7 @@ func (s *session) migrateDelivery(ctx context.Context, events []subscription.Eve
 			return nil, err
 		}
 		events[i].Recorded = eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &e), v.Offset, v.Revision, v.Topic, v.Key, v.Recorded)
+		events[i].Recorded = eventwire.AppendCaller(events[i].Recorded, v.Caller())
 		if err := eventwire.ViewRecorded(events[i].Recorded, v); err != nil {
 			return nil, err
 		}

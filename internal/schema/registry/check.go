@@ -40,8 +40,8 @@ func (b *Registry) Check(c *event.Commit, minVersion uint64) (event.SchemaCheck,
 		return checked, nil
 	}
 	// Events ingested by a source have already happened upstream, so they are counted but never rejected. Their commit
-	// starts with the source's checkpoint.
-	past := event.IsSystem(c.Streams[0].Topic)
+	// starts with the source's checkpoint. Nor is an audit record rejected, or the schema could never be removed.
+	past := event.IsSystem(c.Streams[0].Topic) || c.IsAuditRecord()
 	var found []indexedViolation
 	for i := range c.Streams {
 		s := &c.Streams[i]

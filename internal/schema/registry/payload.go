@@ -87,7 +87,7 @@ func rewritten(recorded []byte, v *eventwire.View, change func(*eventwire.Event)
 	return recordedAs(v, &e)
 }
 
-// recordedAs encodes e with the position and recorded time of v.
+// recordedAs encodes e with the position, recorded time and caller of v.
 func recordedAs(v *eventwire.View, e *eventwire.Event) []byte {
 	made := eventwire.AppendEvent(nil, e)
 	out := eventwire.AppendRecorded(nil, made, v.Offset, v.Revision, v.Topic, v.Key, v.Recorded)
@@ -97,7 +97,7 @@ func recordedAs(v *eventwire.View, e *eventwire.Event) []byte {
 	if v.EndsCommit {
 		out = eventwire.AppendEndsCommit(out)
 	}
-	return out
+	return eventwire.AppendCaller(out, v.Caller())
 }
 
 // Encode converts the JSON payloads of a commit to Protobuf where their schema requires it. It modifies c, which must

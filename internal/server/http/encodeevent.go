@@ -22,6 +22,7 @@ type eventEncoder struct {
 	cloudEvents bool // encode as a CloudEvent instead of native JSON
 	singleLine  bool // encode on a single line
 	base64      bool // always encode the data in base64
+	withCaller  bool // include the event's caller
 	// If truncates is set, data that is longer than maxData bytes is replaced with a preview.
 	truncates bool
 	maxData   uint64
@@ -37,10 +38,13 @@ func (enc eventEncoder) append(dst, recorded []byte, view *eventwire.Recorded) (
 	if err := eventwire.AliasRecorded(recorded, view); err != nil {
 		return dst, errs.New(errs.Corrupt, "cannot decode stored event: %w", err)
 	}
+	if !enc.withCaller {
+		view.Caller = eventwire.Caller{}
+	}
 	if !enc.cloudEvents {
 		return enc.native(dst, view), nil
 	}
-	grown, err := cloudevents.AppendJSON(dst, view)
+	grown, err := cloudevents.AppendJSONWithCaller(dst, view)
 	if err != nil {
 		return dst, fmt.Errorf("cannot encode event as a CloudEvent: %w", err)
 	}
@@ -68,6 +72,7 @@ func (enc eventEncoder) native(dst []byte, r *eventwire.Recorded) []byte {
 	if r.Source != "" {
 		dst = jsonquote.Append(append(dst, `,"source":`...), r.Source)
 	}
+	dst = appendCaller(dst, r.Caller)
 	dst = appendMetadata(dst, r.Metadata)
 	dst = appendTags(dst, r.Tags)
 	if r.ContentType != "" {
@@ -81,6 +86,16 @@ func appendTime(dst []byte, t time.Time) []byte {
 	dst = append(dst, '"')
 	dst = t.UTC().AppendFormat(dst, time.RFC3339Nano)
 	return append(dst, '"')
+}
+
+// appendCaller appends the "caller" member of an event, unless the caller is unknown.
+func appendCaller(dst []byte, c eventwire.Caller) []byte {
+	if c.IsZero() {
+		return dst
+	}
+	dst = jsonquote.Append(append(dst, `,"caller":{"subject":`...), c.Subject)
+	dst = jsonquote.Append(append(dst, `,"via":`...), c.Via)
+	return append(dst, '}')
 }
 
 // appendMetadata appends the "metadata" member of an event, unless it is empty.

@@ -89,6 +89,7 @@ paths:
         - {$ref: '#/components/parameters/envelope'}
         - {$ref: '#/components/parameters/schema'}
         - {$ref: '#/components/parameters/commitEnds'}
+        - {$ref: '#/components/parameters/withCaller'}
         - {$ref: '#/components/parameters/text'}
         - {$ref: '#/components/parameters/until'}
         - {$ref: '#/components/parameters/maxScan'}
@@ -169,6 +170,7 @@ paths:
         - {$ref: '#/components/parameters/envelope'}
         - {$ref: '#/components/parameters/schema'}
         - {$ref: '#/components/parameters/commitEnds'}
+        - {$ref: '#/components/parameters/withCaller'}
         - {$ref: '#/components/parameters/order'}
         - {$ref: '#/components/parameters/text'}
         - {$ref: '#/components/parameters/until'}
@@ -1086,6 +1088,8 @@ components:
       {name: stale, in: query, schema: {type: boolean, default: false}, description: 'Read from the local replica without confirming with the leader. A stale read is faster and works without a leader, but may miss recent events. It still returns only committed events.'}
     commitEnds:
       {name: commit_ends, in: query, schema: {type: boolean, default: false}, description: 'Mark the last matching event of each commit with `ends_commit`, or with `gestacommitend` in a CloudEvent. Not supported for backwards reads, or for a bounded search with text or where.'}
+    withCaller:
+      {name: with_caller, in: query, schema: {type: boolean, default: false}, description: 'Include who wrote each event, if that was recorded: as `caller`, or as `gestacaller` and `gestacallervia` in a CloudEvent.'}
     envelope:
       {name: envelope, in: query, schema: {enum: [gesta, cloudevents]}, description: 'The JSON format of each event. The default is gesta.'}
     schema:
@@ -1374,6 +1378,13 @@ components:
         schema_version: {type: integer, minimum: 1, description: 'The version of the data''s schema.'}
         recorded_time: {type: string, format: date-time, description: 'The time at which the server stored the event.'}
         ends_commit: {type: boolean, description: 'With commit_ends, true for the last matching event of a commit.'}
+        caller:
+          type: object
+          description: 'With with_caller, who wrote the event. It is absent unless the audit resource listed the topic at that time.'
+          required: [subject, via]
+          properties:
+            subject: {type: string, description: 'The subject that made the request, or began its chain of actions.'}
+            via: {type: string, description: 'How the request led to the event, such as timer:order. Empty for a direct request.'}
         time: {type: string, format: date-time, description: 'The time at which the event occurred, according to the producer.'}
         source: {type: string, description: 'The producer, as a URI reference.'}
         metadata: {type: object, additionalProperties: {type: string}, description: 'Names and values, such as correlation_id.'}

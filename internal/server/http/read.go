@@ -71,7 +71,7 @@ func checkStream(c *call) error {
 // read completes r from the request, whose query may use only the allowed parameters and those common to all reads, and
 // responds with a page or a streaming response.
 func (srv *Server) read(w http.ResponseWriter, c *call, r readParams, allowed ...string) error {
-	q, err := parseQuery(c.Request, slices.Concat(allowed, searchParameters, dataParameters)...)
+	q, err := parseQuery(c.Request, slices.Concat(allowed, searchParameters, dataParameters, []string{"with_caller"})...)
 	if err != nil {
 		return err
 	}
@@ -106,6 +106,9 @@ func (r *readParams) parse(c *call, q query) (err error) {
 		return err
 	}
 	if r.spec.Commits, err = q.boolean("commit_ends", false); err != nil {
+		return err
+	}
+	if r.encoder.withCaller, err = q.boolean("with_caller", false); err != nil {
 		return err
 	}
 	if r.format == formatPage || r.format == formatBatch {

@@ -56,6 +56,9 @@ func (t *Transport) Recall(to uint64, shard uint32) {
 // fill implements callPayload.
 func (c *commit) fill(w *forwardCall) {
 	m := c.call.Commit
+	if !m.Caller.IsZero() {
+		w.caller = m.Caller.Via + callerSeparator + m.Caller.Subject
+	}
 	if w.shard = c.shard; m.Transaction != nil {
 		w.transaction = event.EncodeTransactionCommit(m)
 		return

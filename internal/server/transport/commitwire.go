@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"slices"
+	"strings"
 	"time"
 	"unsafe"
 
@@ -35,13 +36,17 @@ type forwardCall struct {
 
 	transaction []byte // non-nil if the commit is a transaction's, in which case it replaces all other parts
 
+	caller string // the via, callerSeparator and the subject; it applies to a transaction too
+
 	command []byte // non-nil if the call is an entity command instead of a commit
 	err     error  // set if this call, but not the frame, is malformed
 }
 
+// callerSeparator cannot occur in the names that a via contains.
+const callerSeparator = "\n"
+
 // fields encodes or decodes the message, depending on the direction of c.
 func (w *forwardCall) fields(c *wire.Codec) {
-	var caller []byte // unused field
 	for c.Fields("forwarded commit") {
 		wire.Number(c, 1, &w.id)
 		uint32Field(c, 2, &w.shard)
@@ -52,7 +57,7 @@ func (w *forwardCall) fields(c *wire.Codec) {
 		}
 		c.Part(3, &w.request)
 		wire.Number(c, 4, &w.timeout)
-		c.Part(5, &caller)
+		c.Text(5, &w.caller)
 		c.Part(6, &w.digest)
 		payloadField(c, 7, &w.reply)
 		stateField(c, 8, &w.state)
@@ -163,6 +168,18 @@ func splitCall(b []byte) (w forwardCall) {
 
 // decodeCommit decodes a forwarded commit, with the same validation as for a client's request.
 func (w *forwardCall) decodeCommit(lim *limits.Limits, newID func() string) (*event.Commit, error) {
+	c, err := w.decodeContent(lim, newID)
+	if err != nil {
+		return nil, err
+	}
+	if via, subject, ok := strings.Cut(w.caller, callerSeparator); ok {
+		c.Caller = event.Caller{Subject: subject, Via: via}
+	}
+	return c, nil
+}
+
+// decodeContent decodes the parts of a commit whose encoding differs between transactions and other commits.
+func (w *forwardCall) decodeContent(lim *limits.Limits, newID func() string) (*event.Commit, error) {
 	if w.err != nil {
 		return nil, w.err
 	}

@@ -42,6 +42,8 @@ type Receipts interface {
 type Options struct {
 	Execute  Execute
 	Receipts Receipts
+	// Caller is the caller of the commands.
+	Caller event.Caller
 	// Term is the Raft term in which the lane runs.
 	Term uint64
 }
@@ -125,7 +127,7 @@ func (o *Sink) mistakesPlaceholder(e *subscription.Event, c *entity.Call) bool {
 func (o *Sink) send(ctx context.Context, e *subscription.Event, c *entity.Call) error {
 	execute := func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
 		// An attempt that has timed out may still refer to its call, so each has its own.
-		out, err := o.options.Execute(ctx, &entity.Call{Request: c.Request, Receipt: r})
+		out, err := o.options.Execute(ctx, &entity.Call{Request: c.Request, Receipt: r, Caller: o.options.Caller})
 		if err != nil && isDuplicate(err) {
 			return false, nil
 		}

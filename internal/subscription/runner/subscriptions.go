@@ -69,7 +69,7 @@ type Options struct {
 	States, OutputStates States
 	// Commands opens the sink that sends events as commands to entities. id is the subscription's permanent ID,
 	// and log is the value that was passed to Lead.
-	Commands func(id string, s *resource.Subscription, log Log) (subscription.Sink, error)
+	Commands func(id, name string, s *resource.Subscription, log Log) (subscription.Sink, error)
 	// ShardState returns the offset of a shard's newest event and reports whether appends are queued, in which case
 	// deliveries yield briefly.
 	ShardState func(number uint32) (newest uint64, busy bool)
@@ -299,7 +299,7 @@ func (m *Subscriptions) openWorker(r *laneRunner, delivers bool, logger *slog.Lo
 	switch {
 	case err != nil, !delivers && !s.isTransactional():
 	case s.spec.To.Entity != nil:
-		sink.Sink, err = m.opts.Commands(s.id, s.spec, r.log)
+		sink.Sink, err = m.opts.Commands(s.id, s.name, s.spec, r.log)
 	case s.spec.To.Kind() == "":
 		sink.Sink = m.groups.NewSink(s.id, existsIn(r.log))
 	default:

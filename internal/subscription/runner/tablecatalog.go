@@ -189,6 +189,7 @@ func trimmedDefinition(e *subscription.Event, h tableHistory) (*subscription.Eve
 	}
 	trimmed := &subscription.Event{ReadAt: e.ReadAt}
 	trimmed.Recorded = eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &decoded), offset, v.Revision-1, v.Topic, v.Key, v.Recorded)
+	trimmed.Recorded = eventwire.AppendCaller(trimmed.Recorded, v.Caller())
 	if err := eventwire.ViewRecorded(trimmed.Recorded, &trimmed.View); err != nil {
 		return nil, err
 	}

@@ -174,6 +174,9 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.
 	_ = e.Views.Resolve(refresh, "key", q.mayQueryView)
 	tables := map[string]*gestav1.Table{eventsName: {Name: eventsName, PrimaryKey: []string{"topic", "key", "offset"}}}
 	for _, c := range eventColumns {
+		if c.Hidden {
+			continue
+		}
 		tables[eventsName].Columns = append(tables[eventsName].Columns, &gestav1.Column{Name: c.Name, Type: c.Type})
 	}
 	for name, v := range e.Views.Catalog().Tables {

@@ -29,6 +29,8 @@ const (
 	tagsColumn
 	metadataColumn
 	dataColumn
+	callerColumn
+	callerViaColumn
 )
 
 var eventColumns = []sqlite.Column{
@@ -39,6 +41,8 @@ var eventColumns = []sqlite.Column{
 	sourceColumn: {Name: "source", Type: "text"}, contentTypeColumn: {Name: "content_type", Type: "text"},
 	schemaVersionColumn: {Name: "schema_version", Type: "integer"},
 	tagsColumn:          {Name: "tags", Type: "json"}, metadataColumn: {Name: "metadata", Type: "json"}, dataColumn: {Name: "data", Type: "json"},
+	callerColumn:    {Name: "_caller", Type: "text", Hidden: true},
+	callerViaColumn: {Name: "_caller_via", Type: "text", Hidden: true},
 }
 
 // eventColumn returns the index of a column, or -1.
@@ -139,6 +143,14 @@ func (c *cursor) Column(i int, r sqlite.Result) error {
 		r.TextBytes(v.ID)
 	case recordedColumn:
 		c.setTime(r, time.Unix(0, v.Recorded))
+	case callerColumn:
+		if caller := v.Caller(); !caller.IsZero() {
+			r.Text(caller.Subject)
+		}
+	case callerViaColumn:
+		if caller := v.Caller(); !caller.IsZero() {
+			r.Text(caller.Via)
+		}
 	case typeColumn:
 		if err := c.migrate(); err != nil {
 			return err

@@ -124,7 +124,12 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 	}
 	if name == eventsName {
 		for _, c := range eventColumns {
+			// A hidden column prevents some joins from being optimized, so it is declared only if it may be used.
+			if c.Hidden && !strings.Contains(strings.ToLower(x.sql), c.Name) {
+				continue
+			}
 			add(c.Name, c.Type, c.Name == "key", typing.TextKey)
+			columns[len(columns)-1].Hidden = c.Hidden
 		}
 		return columns, nil
 	}

@@ -179,7 +179,11 @@ func (s *Stmt) Parameters() []string {
 
 // Column describes a column of a result. If its values come from a table unchanged, it has that column's type, and Table
 // and Origin name that column.
-type Column struct{ Name, Type, Table, Origin string }
+type Column struct {
+	Name, Type, Table, Origin string
+	// Hidden makes * omit a column of a virtual table.
+	Hidden bool
+}
 
 // Columns returns the columns of the result.
 func (s *Stmt) Columns() []Column {

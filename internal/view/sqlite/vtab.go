@@ -114,7 +114,11 @@ func onConnect(tls *libc.TLS, db, index uintptr, _ int32, _, out, _ uintptr) int
 	t := c.tables[index]
 	var columns []string
 	for _, column := range t.columns {
-		columns = append(columns, Quote(column.Name)+" "+Declaration(column.Type))
+		declaration := Declaration(column.Type)
+		if column.Hidden {
+			declaration = "hidden " + declaration
+		}
+		columns = append(columns, Quote(column.Name)+" "+declaration)
 	}
 	sql, free := c.cString("create table t(" + strings.Join(columns, ", ") + ")")
 	defer free()
