@@ -161,7 +161,7 @@ export interface StateResult<State = unknown> {
 const MAX_REQUEST_BYTES = 32 << 20;
 
 // A RecordedEvent can be appended again, so its additional members are allowed.
-const eventMembers = ["type", "data", "id", "version", "contentType", "time", "source", "metadata", "tags", "topic", "key", "revision", "offset", "recorded"];
+const eventMembers = ["type", "data", "id", "version", "contentType", "time", "source", "metadata", "tags", "topic", "key", "revision", "offset", "recorded", "caller"];
 const callOptions = ["signal", "timeoutMs"];
 const watchOptions = ["signal", "row", "after", "stale", "typed"];
 const commitOptions = [...callOptions, "id", "noCreate", "newLife", "guards", "condition"];

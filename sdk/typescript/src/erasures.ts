@@ -1,6 +1,7 @@
 // Erasure receipts.
 
 import { toNumber } from "./codec.js";
+import type { Caller } from "./events.js";
 import type { Erasure as ErasureMessage } from "./gen/gesta/v1/erasures_pb.js";
 import type { CallOptions } from "./options.js";
 import { dateOf } from "./time.js";
@@ -37,6 +38,8 @@ export interface Erasure {
   /** The time at which the files will be rewritten. */
   due: Date | undefined;
   holders: ErasureHolder[];
+  /** Who made the request. It is absent unless an audit resource existed at that time. */
+  caller?: Caller;
 }
 
 /** @internal */
@@ -52,5 +55,6 @@ export function erasureOf(receipt: ErasureMessage): Erasure {
     requested: receipt.requested && dateOf(receipt.requested),
     due: receipt.due && dateOf(receipt.due),
     holders: receipt.holders.map(({ kind, name, reason }) => ({ kind, name, reason })),
+    ...(receipt.caller && { caller: { subject: receipt.caller.subject, via: receipt.caller.via } }),
   };
 }

@@ -47,6 +47,16 @@ export interface RecordedEvent {
   source: string;
   metadata: Record<string, string>;
   tags: string[];
+  /** Who wrote the event. It is absent unless the audit resource listed the topic at that time. */
+  caller?: Caller;
+}
+
+/** The authenticated origin of a write. Only the server sets it. */
+export interface Caller {
+  /** Who made the request or began its chain of actions, such as "token:billing". */
+  subject: string;
+  /** How the request led to the write, such as "timer:order". It is "" for a direct request. */
+  via: string;
 }
 
 export const MAX_UINT32 = 2 ** 32 - 1;
@@ -102,6 +112,7 @@ export function decodeEvent(r: FieldReader, raw: boolean): RecordedEvent {
     else if (r.field === 4) e.topic = r.string();
     else if (r.field === 5) e.key = r.string();
     else if (r.field === 6) e.recorded.setTime(Number(r.fixed64() / 1_000_000n));
+    else if (r.field === 10) e.caller = decodeCaller(r.message());
   }
   return e;
 }
@@ -120,6 +131,15 @@ function decodeEnvelope(r: FieldReader, e: RecordedEvent, raw: boolean): void {
     else if (r.field === 9) e.tags.push(r.string());
   }
   e.data = raw ? new Uint8Array(data) : decode({ contentType: e.contentType, data });
+}
+
+function decodeCaller(r: FieldReader): Caller {
+  const caller = { subject: "", via: "" };
+  while (r.next()) {
+    if (r.field === 1) caller.subject = r.string();
+    else if (r.field === 2) caller.via = r.string();
+  }
+  return caller;
 }
 
 function decodeTimestamp(r: FieldReader): Date {

@@ -39,7 +39,7 @@ export { entity } from "./entity.js";
 export type { EraseOptions, Erasure, ErasureHolder } from "./erasures.js";
 export type { Details, ErrorCode } from "./errors.js";
 export { GestaError, Park, park, reject, Rejection, Retry, retryAfter } from "./errors.js";
-export type { Envelope, NewEvent, RecordedEvent } from "./events.js";
+export type { Caller, Envelope, NewEvent, RecordedEvent } from "./events.js";
 export type { CallOptions, ClientOptions, Logger, TlsOptions, TokenSource } from "./options.js";
 export type { EraseOwnerOptions, OwnerErasure, OwnerErasureTopic } from "./owners.js";
 export type { Column, Params, QueryOptions, QueryResult, Row, WatchOptions } from "./query.js";

@@ -97,6 +97,17 @@ describe("an application", () => {
     await erasing;
   });
 
+  test("reports callers", async () => {
+    await db.append("signed", "ann", [{ type: "Joined" }]);
+    await db.apply("{kind: audit, name: main, callers: [signed]}");
+    await db.append("signed", "ann", [{ type: "Moved" }]);
+    const [joined, moved] = await db.read({ topic: "signed", key: "ann" }).toArray();
+    assert.ok(!("caller" in joined));
+    assert.deepEqual(moved.caller, { subject: "anonymous", via: "" });
+    await db.append("signed", "bob", [moved]);
+    assert.deepEqual((await db.erase("signed", "ann")).caller, moved.caller);
+  });
+
   test("erases a stream", async () => {
     await db.append("members", "ann", [{ type: "Joined" }, { type: "Moved" }]);
     await assert.rejects(db.erasure("members", "ann"), { code: "not_found" });

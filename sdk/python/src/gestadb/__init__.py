@@ -17,6 +17,7 @@ from gestadb._resources import Effect
 from gestadb._results import (
     AppendResult,
     Batch,
+    Caller,
     CommitResult,
     Cursor,
     Delivery,
@@ -41,6 +42,7 @@ __all__ = [
     "AsyncClient",
     "AsyncReader",
     "Batch",
+    "Caller",
     "Cancel",
     "Client",
     "Column",

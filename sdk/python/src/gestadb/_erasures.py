@@ -7,6 +7,7 @@ from typing import Any, Literal, cast
 from gestadb._cluster import Cluster
 from gestadb._errors import GestaError
 from gestadb._pb import erasures_pb2
+from gestadb._results import Caller
 from gestadb._retry import Call
 from gestadb._writes import new_id
 
@@ -19,6 +20,15 @@ class ErasureHolder:
     name: str
     reason: str
     """Why the copy remains, or what to do about it."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Requester:
+    subject: str
+    via: str
+
+
+_UNKNOWN = _Requester("", "")
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +50,8 @@ class Erasure:
     due: datetime | None
     """The time at which the files will be rewritten."""
     holders: tuple[ErasureHolder, ...]
+    caller: Caller = _UNKNOWN
+    """Who made the request. Its subject is "" unless an audit resource existed at that time."""
 
 
 def erase(cluster: Cluster, timeout: float, topic: str, key: str, now: bool, id: str | None) -> Call[Erasure]:
@@ -77,4 +89,5 @@ def _receipt(erasure: erasures_pb2.Erasure) -> Erasure:
         requested=erasure.requested.ToDatetime(UTC) if erasure.HasField("requested") else None,
         due=erasure.due.ToDatetime(UTC) if erasure.HasField("due") else None,
         holders=tuple(ErasureHolder(h.kind, h.name, h.reason) for h in erasure.holders),
+        caller=_Requester(erasure.caller.subject, erasure.caller.via),
     )

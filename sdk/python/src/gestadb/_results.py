@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from operator import attrgetter
 from types import FunctionType
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, Protocol, TypeVar
 
 from gestadb import _codec
 from gestadb._pb import consumers_pb2, entities_pb2, event_pb2
@@ -26,6 +26,18 @@ def _event_field(name: str) -> Any:
     return property(attrgetter("event." + name))
 
 
+class Caller(Protocol):
+    """The authenticated origin of a write. Only the server sets it."""
+
+    @property
+    def subject(self) -> str:
+        """Who made the request or began its chain of actions, such as "token:billing". It is "" if that is unknown."""
+
+    @property
+    def via(self) -> str:
+        """How the request led to the write, such as "timer:order". It is "" for a direct request."""
+
+
 class RecordedEvent(ABC):
     """A stored event. It keeps its whole batch in memory, so copy the fields of events that you retain."""
 
@@ -42,6 +54,8 @@ class RecordedEvent(ABC):
     source: str = _event_field("source")
     raw: bytes = _event_field("data")
     """The data as it is stored."""
+    caller: Caller
+    """Who wrote the event. Its subject is "" unless the audit resource listed the topic at that time."""
     event: event_pb2.Event
     """Internal; use the properties instead."""
     recorded_unix_nanos: int
@@ -125,6 +139,7 @@ class Delivery(RecordedEvent):
             recorded.offset,
         )
         self.event, self.recorded_unix_nanos = recorded.event, recorded.recorded_unix_nanos
+        self.caller = recorded.caller
 
     @property
     def state(self) -> Snapshot | None:
