@@ -61,6 +61,20 @@ test("the console shows how an account reached its balance", async (t) => {
   await see(page, "Revision 6 of 6");
 });
 
+test("the timeline shows the caller of each event that has one", async (t) => {
+  const send = (command: string, data: object) => demo.api("POST", `/v1/entities/account/zoe/commands/${command}`, data);
+  await send("Open", { owner: "Zoe" });
+  await demo.apply("kind: audit\nname: main\ncallers: [account]\n");
+  t.after(() => demo.api("DELETE", "/v1/resources/audit/main"));
+  await send("Deposit", { amount: 40 });
+  const page = await open(t, demo, "#/topics/account/stream?key=zoe");
+  await expectTexts(page.locator(".timeline-caller"), ["Caller admin"]);
+  await checkScreen(page, "time-travel-caller");
+  await button(page, "Previous revision").click();
+  await see(page, "Revision 1 of 2");
+  assert.equal(await page.locator(".timeline-caller").count(), 0);
+});
+
 test("the slider reaches any revision of a long history", async (t) => {
   const balance = async (revision: number) => (await demo.api<{ state: { data: { balance: number } } }>("GET", `/v1/entities/account/a-0/state?revision=${revision}`)).state.data.balance;
   const page = await open(t, demo, "#/topics/account/stream?key=a-0");

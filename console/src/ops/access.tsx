@@ -14,7 +14,7 @@ import { list } from "./reasons";
 type AccessStatus = Result<"/v1/access">;
 type Rule = Partial<Record<"subjects" | "actions" | "topics" | "subscriptions" | "sources" | "cursors", string[]>>;
 
-const actions = ["read", "append", "execute", "serve", "erase", "manage_views", "consume", "operate", "observe", "admin"];
+const actions = ["read", "query", "append", "execute", "serve", "erase", "manage_views", "consume", "operate", "observe", "admin"];
 
 const unconfirmed = (nodes: string[]) => (nodes.length > 0 ? ` The change has not been confirmed by ${list(nodes)}.` : "");
 

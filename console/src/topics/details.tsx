@@ -6,7 +6,7 @@ import { formatBytes, formatNumber } from "../lib/format";
 import { correlationLink, hrefWith, topicLink, useRoute } from "../lib/router";
 import { keyLabel, visible } from "../lib/text";
 import { Async, Button, CopyButton, Empty, ErrorNotice, Facts, JsonView, Notice, Segmented, Tabs, TextView, Time } from "../ui";
-import { decodeBase64, eventIdentity, hexBytes, payloadOf, readEvent, type Payload, type RecordedEvent, type StreamId } from "./events";
+import { callerLabel, decodeBase64, eventIdentity, hexBytes, payloadOf, readEvent, type Payload, type RecordedEvent, type StreamId } from "./events";
 import { Related } from "./related";
 
 /** Larger data is loaded only on request. */
@@ -15,7 +15,7 @@ const detailBytes = 64 * 1024;
 /** Loads an event. The data is null if the stream does not have it. */
 export function useEvent(stream: StreamId, revision: number): Loaded<RecordedEvent | null> {
   return useQuery(`${revision}/${stream.topic}/${stream.key}`, (signal) =>
-    readEvent(stream, revision, { max_data_bytes: detailBytes }, signal).catch((error: unknown) => (ApiError.from(error).code === "trimmed" ? null : Promise.reject(error))),
+    readEvent(stream, revision, { max_data_bytes: detailBytes, with_caller: true }, signal).catch((error: unknown) => (ApiError.from(error).code === "trimmed" ? null : Promise.reject(error))),
   );
 }
 
@@ -62,6 +62,7 @@ function Metadata({ event }: { event: RecordedEvent }) {
           ["Offset", formatNumber(event.offset)],
           ["Recorded", <Time value={event.recorded_time} style="full" />],
           ["Occurred", event.time && <Time value={event.time} style="full" />],
+          ["Caller", callerLabel(event)],
           ["Source", text(event.source)],
           ["Content type", text(event.content_type)],
           ["Schema version", event.schema_version],

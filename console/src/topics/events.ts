@@ -21,6 +21,11 @@ export const previewBytes = 512;
 /** Identifies an event among all shards. A stream is on one shard, in which offsets are unique. */
 export const eventIdentity = (event: RecordedEvent): string => `${event.offset}/${event.topic}/${event.key}`;
 
+/** Describes an event's authenticated caller, if it was recorded. */
+export function callerLabel({ caller }: RecordedEvent): string | undefined {
+  return caller && visible(caller.via ? `${caller.subject} via ${caller.via}` : caller.subject);
+}
+
 /** Returns a recorded time as text that sorts correctly. A Date would lose the nanoseconds. */
 const sortable = (time: string) => time.slice(0, 19) + time.slice(20, -1).padEnd(9, "0");
 

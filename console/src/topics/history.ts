@@ -69,7 +69,7 @@ export function useHistory(stream: StreamId, bounds: Bounds, ranges: [from: numb
     const index = missing as number;
     const [from, to] = [Math.max(bounds.first, index * blockSize + 1), lastOf(index)];
     const [page, states] = await Promise.all([
-      readStream(stream, { from, limit: to - from + 1, max_data_bytes: previewBytes }, signal),
+      readStream(stream, { from, limit: to - from + 1, max_data_bytes: previewBytes, with_caller: true }, signal),
       // The state panel reports errors when it loads the selected revision by itself.
       stream.key === "" ? [] : readStates(stream, from, to, signal).catch(() => []),
     ]);

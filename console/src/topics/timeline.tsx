@@ -7,7 +7,7 @@ import { members } from "../lib/json";
 import { hrefWith, navigate, useRoute } from "../lib/router";
 import { visible } from "../lib/text";
 import { Button, ErrorNotice, Panel } from "../ui";
-import { readStream, type StreamId } from "./events";
+import { callerLabel, readStream, type StreamId } from "./events";
 import type { Bounds, History, State } from "./history";
 import { stateJson } from "./state";
 import { parseTimeInput, startingPoint, timeHelp } from "./timeinput";
@@ -70,6 +70,11 @@ export function Timeline({ stream, bounds, revision, history, select }: Timeline
             Revision {formatNumber(revision)} of {formatNumber(head)}
           </strong>{" "}
           <span class="muted time">{formatTime(event?.recorded_time, "full")}</span>
+          {event?.caller && (
+            <span class="timeline-caller" title={callerLabel(event)}>
+              <span class="muted">Caller</span> {callerLabel(event)}
+            </span>
+          )}
         </div>
         <form
           class="panel-actions"
