@@ -58,6 +58,13 @@ func TestSDKs(t *testing.T) {
 	})
 	t.Run("client scripts", func(t *testing.T) { forEach(t, sdks, playClientScripts) })
 	t.Run("rehearsal", func(t *testing.T) { forEach(t, sdks, testRehearsal) })
+	t.Run("python protobuf", func(t *testing.T) {
+		for _, s := range sdks {
+			if s.name == "python" {
+				testPythonProtobuf(t, s)
+			}
+		}
+	})
 	t.Run("read sides", func(t *testing.T) {
 		forEach(t, sdks, func(t *testing.T, s sdk) {
 			if s.search != nil {
