@@ -231,10 +231,8 @@ async def test_new_token_replaces_the_stream(db, nodes, token):
 @in_loop
 async def test_timeout_ends_only_its_call(db, nodes, timeout):
     [(task, neighbor)] = await in_flight(db, nodes[0], 1)
-    with pytest.raises(GestaError) as caught:
+    with fails("unknown_outcome"):
         await db.append("t", "k", Event("A"), timeout=timeout)
-    expired_in_queue = caught.value.code == "unavailable" and nodes[0].calls.empty()
-    assert caught.value.code == "unknown_outcome" or expired_in_queue
     neighbor.reply()
     assert (await task).revision == STREAMED
 
@@ -347,15 +345,6 @@ def test_unsent_calls_survive_their_stream():
     replies = dict(stream.end(None))
     assert (replies["sent"].sent, replies["sent"].answered, replies["queued"]) == (True, False, None)
     assert not stream.add("late", new_call())
-
-
-def test_timeout_is_definite_only_for_an_unsent_call():
-    stream = new_stream()
-    sent = stream.add(None, new_call())
-    stream.next_frame()
-    queued = stream.add(None, new_call())
-    assert (stream.time_out(sent).sent, stream.time_out(queued).sent) == (True, False)
-    assert not stream.next_frame()
 
 
 def test_refused_stream_takes_no_calls_until_it_is_replaced(monkeypatch):

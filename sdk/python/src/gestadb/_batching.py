@@ -174,9 +174,9 @@ class CallStream(Generic[W]):
 
     def time_out(self, call_id: int) -> AttemptFailed:
         """Remove a call whose deadline has passed, and return its failure."""
-        pending = self._calls.pop(call_id, None)
+        self._calls.pop(call_id, None)
         error = GestaError("unavailable", f"call to {self._addr} failed: Deadline Exceeded")
-        return AttemptFailed(error, sent=not pending or pending.sent)
+        return AttemptFailed(error, sent=self._accepted)
 
     def next_frame(self) -> bytes:
         """Return a frame of queued calls. If it is empty, the sender must complete `unsent`, and wait to be woken."""

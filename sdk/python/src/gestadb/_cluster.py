@@ -189,6 +189,11 @@ class Cluster:
         self.inherited = True
         self.closed = True
 
+    def check_process(self) -> None:
+        """Fail an attempt that has continued in a child process, where its call would hang."""
+        if self.inherited:
+            raise AttemptFailed(GestaError("unavailable", "the connection belongs to the parent process"))
+
     def choose(self) -> Node:
         """Return the node for a caller's next attempt, and keep discovery running."""
         self._discover_until = time.monotonic() + DISCOVERY_LINGER

@@ -196,8 +196,7 @@ class Threads:
             stub = channel.unary_stream(method) if isinstance(request, bytes) else channel.stream_stream(method)
             for frame in responses(lambda: stub(request, metadata=attempt.metadata), started):
                 yield frame
-                if self.cluster.inherited:
-                    raise AttemptFailed(GestaError("unavailable", "the connection belongs to the parent process"))
+                self.cluster.check_process()
         except (grpc.RpcError, ValueError) as e:
             raise _failure(attempt, e) from None
         finally:

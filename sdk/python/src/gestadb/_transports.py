@@ -116,7 +116,8 @@ def _before_fork() -> None:
     drivers = [driver for client in _live_clients() for driver in client.all()]
     for driver in drivers:
         driver.prepare_fork()
-    if AioPoller.is_running() and not any(driver.cluster.is_connected() for driver in drivers):
+    connected = any(driver.cluster.is_connected() for driver in drivers)
+    if _clients and not connected and AioPoller.is_running():
         gc.collect()  # the poller stops when the last finished call has been collected
     AioPoller.running_at_fork = AioPoller.is_running()
 

@@ -1,11 +1,12 @@
 """Under gevent, waiting calls block no other greenlet, can be interrupted, and do not prevent a fork."""
 
+import asyncio
 import os
 
 import gevent
 from gestadb import Event
 
-from application import TOPIC, db, work
+from application import TOPIC, async_work, db, work
 from shared import Add, counter
 
 entity = counter(TOPIC + "-counter")
@@ -17,7 +18,7 @@ commands = [gevent.spawn(db.execute, entity, "k", Add(1), return_state=bool(n % 
 for return_state in (False, True):
     with gevent.Timeout(0.1, False):
         db.execute(entity, "interrupted", Add(1), return_state=return_state)
-assert work() == 3
+assert work() == asyncio.run(async_work()) == 3
 
 pid = os.fork()
 if not pid:
