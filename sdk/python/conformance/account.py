@@ -105,7 +105,9 @@ def decide(account: Account, command: Any, ctx: Context) -> Decision[Any]:
 
 def rejection(account: Account, name: str, command: Any) -> str | None:
     if name == "Open":
-        return "already_open" if account.owner else None
+        if account.owner:
+            return "already_open"
+        return "invalid_owner" if not command.owner or command.limit < 0 else None
     if not account.owner:
         return "not_open"
     if name in ("Deposit", "Withdraw", "Transfer", "Hold") and command.amount <= 0:
