@@ -11,12 +11,12 @@ from gestadb import (
     Event,
     GestaError,
     QueryItem,
-    _async,
     _conditions,
     _errors,
     _position,
     _read,
-    _sync,
+    _tasks,
+    _threads,
 )
 from gestadb._errors import AttemptFailed
 from gestadb._pb import log_pb2
@@ -217,7 +217,7 @@ async def test_decide_ends_with_the_last_conflict(db, name, other, monkeypatch):
 
 @in_loop
 async def test_decide_does_not_repeat_a_commit_whose_response_was_lost(db, name, monkeypatch):
-    module, lost, calls = _sync if isinstance(db, Threaded) else _async, [], []
+    module, lost, calls = _threads if isinstance(db, Threaded) else _tasks, [], []
     check = module.require_response
 
     def lose_first(addr, response):
