@@ -77,16 +77,17 @@ func (l *lane) flush(s *session) *session {
 }
 
 // migrate retires a session whose node is no longer the target, whose token is stale, or that cannot take the next
-// call. The order of started calls is guaranteed only within one session, so while there are any, the session must first
-// receive all of its replies. wait is true if the sender must send nothing until then, and left is true if the session
-// was retired.
+// call. The order of appends is guaranteed only within one session, so before a change of node, and while there are
+// started calls, the session must first receive all of its replies. wait is true if the sender must send nothing until
+// then, and left is true if the session was retired.
 func (l *lane) migrate(s *session, next *call) (wait, left bool) {
 	outdated := l.target() != s.node || l.rpc.readOnly && l.client.tokens.current() != s.token
 	exhausted := next != nil && !s.accepts(next)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s.migrating = outdated || exhausted || s.staleToken
-	wait = s.migrating && len(l.pendings) > 0 && !s.idle()
+	ordered := len(l.pendings) > 0 || (!l.rpc.independent && (outdated || s.staleToken))
+	wait = s.migrating && ordered && !s.idle()
 	return wait, s.migrating && !wait
 }
 
