@@ -142,7 +142,7 @@ func (s *Sink[C]) Commit(ctx context.Context, id subscription.Lane, known subscr
 			return err
 		}
 	}
-	l.known.Counter, l.known.Lost = known.Counter+1, false
+	l.known = subscription.Row{Counter: known.Counter + 1, Cursor: next, Paused: known.Paused}
 	l.finish(ctx)
 	return nil
 }

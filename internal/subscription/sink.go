@@ -3,10 +3,15 @@ package subscription
 import (
 	"context"
 	"iter"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
+
+// MaxConnAge limits how long a sink reuses a connection. Its address may lead to another server by then, while the
+// former one still accepts writes. With an idle lane's periodic Verify, a sink follows such a change within a minute.
+const MaxConnAge = 30 * time.Second
 
 // Sink is an at-least-once destination. It does not store the checkpoint, so it may receive an event more than once.
 type Sink interface {
@@ -40,7 +45,7 @@ type TxSink interface {
 	// Commit locks the row, writes the events (there may be none) and the next checkpoint, and increments the counter,
 	// all in one transaction.
 	//
-	// It returns ErrCheckpointConflict if the counter differs from known's, if the row is paused and there are events,
+	// It returns ErrCheckpointConflict if the row differs from known, if the row is paused and there are events,
 	// or if the table has been dropped or replaced and known.Lost is not set. It returns ErrOutcomeUnknown if the
 	// transaction may have committed, in which case Load reveals the outcome. After any error but ErrOutcomeUnknown,
 	// nothing was written.

@@ -125,6 +125,7 @@ func BenchmarkMirrorLoad(b *testing.B) {
 		b.StartTimer()
 		err = s.Commit(b.Context(), lane, row, []byte("next"), batch)
 		row.Counter++
+		row.Cursor = []byte("next")
 	}
 	if err != nil {
 		b.Fatal(err)

@@ -3,10 +3,12 @@ package readside
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // maxTagsPerConn is the number of tags that share a connection. It is high enough to batch their writes, and below a
@@ -24,16 +26,18 @@ type connPool struct {
 // connection is a reference-counted connection shared by several tags.
 type connection struct {
 	*grpc.ClientConn
-	to   chiefofstate.Handler
-	tags int
+	to     chiefofstate.Handler
+	tags   int
+	opened time.Time
 }
 
-// acquire returns a connection to a handler. The caller must release it.
+// acquire returns a connection to a handler. The caller must release it. It shares only recent connections, so that a
+// sink that renews its handler does not receive the same one again.
 func (c *connPool) acquire(to chiefofstate.Handler) (*connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, one := range c.all {
-		if one.to == to && one.tags < maxTagsPerConn {
+		if one.to == to && one.tags < maxTagsPerConn && time.Since(one.opened) < subscription.MaxConnAge/2 {
 			one.tags++
 			return one, nil
 		}
@@ -42,7 +46,7 @@ func (c *connPool) acquire(to chiefofstate.Handler) (*connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	one := &connection{conn, to, 1}
+	one := &connection{conn, to, 1, time.Now()}
 	c.all = append(c.all, one)
 	return one, nil
 }

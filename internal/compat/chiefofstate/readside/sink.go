@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -34,7 +35,12 @@ type header struct{ name, value string }
 
 // sink delivers events to a read handler.
 type sink struct {
+	// Deliveries hold inUse for reading, and renew holds it to replace the handler.
+	inUse sync.RWMutex
 	handler
+	opened  time.Time
+	connect func() (handler, error)
+
 	id      string
 	tags    int
 	timeout time.Duration
@@ -54,12 +60,15 @@ func (r *ReadSides) Sinks(k chiefofstate.Keepalive) subscription.Factory {
 		to := s.To.ChiefOfState
 		at := chiefofstate.Handler{Host: to.Host, Port: to.Port, TLS: to.TLS, HTTP: to.Protocol == "http", Dialer: r.dialer}
 		o := &sink{id: to.ReadSide, tags: max(s.Lanes, 1), timeout: time.Duration(to.Timeout), gateway: &r.gateway}
-		var err error
-		if at.HTTP {
-			o.handler = newHTTPHandler(at)
-		} else {
-			o.handler, err = newGRPCHandler(at, all)
+		o.connect = func() (handler, error) {
+			if at.HTTP {
+				return newHTTPHandler(at), nil
+			}
+			return newGRPCHandler(at, all)
 		}
+		var err error
+		o.handler, err = o.connect()
+		o.opened = time.Now()
 		return subscription.OpenedSink{Sink: o}, err
 	}
 }
@@ -67,8 +76,32 @@ func (r *ReadSides) Sinks(k chiefofstate.Keepalive) subscription.Factory {
 // Close releases the sink's connections.
 func (o *sink) Close() { o.close() }
 
+// renew replaces a handler whose connections have expired. A tag delivers in order, so the handler is rarely in use.
+func (o *sink) renew() error {
+	if !o.inUse.TryLock() {
+		return nil
+	}
+	defer o.inUse.Unlock()
+	if time.Since(o.opened) <= subscription.MaxConnAge {
+		return nil
+	}
+	next, err := o.connect()
+	if err != nil {
+		return transientFailure("connection", err)
+	}
+	o.close()
+	o.handler = next
+	o.opened = time.Now()
+	return nil
+}
+
 // Deliver sends the events one at a time.
 func (o *sink) Deliver(ctx context.Context, events []subscription.Event) error {
+	if err := o.renew(); err != nil {
+		return err
+	}
+	o.inUse.RLock()
+	defer o.inUse.RUnlock()
 	for i := range events {
 		if string(events[i].View.Type) == event.Tombstone {
 			continue // Chief of State handlers have no concept of entity deletion

@@ -5,10 +5,9 @@ import (
 	"net/http"
 	"sync"
 	"time"
-)
 
-// maxConnAge limits how long connections are reused, so that the host name is resolved again periodically.
-const maxConnAge = 5 * time.Minute
+	"github.com/gesta-db/gesta/internal/subscription"
+)
 
 // client sends requests over a transport that is replaced as a whole. The zero value is ready to use.
 type client struct {
@@ -26,7 +25,7 @@ func (c *client) do(request *http.Request) (*http.Response, error) {
 func (c *client) current(now time.Time) *http.Transport {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.transport != nil && now.Sub(c.since) > maxConnAge {
+	if c.transport != nil && now.Sub(c.since) > subscription.MaxConnAge {
 		c.dropTransport()
 	}
 	if c.transport == nil {

@@ -290,7 +290,7 @@ func TestOldConnectionsAreClosed(t *testing.T) {
 	var c client
 	now := time.Now()
 	first := c.current(now)
-	if c.current(now.Add(maxConnAge)) != first || c.current(now.Add(maxConnAge+1)) == first {
+	if c.current(now.Add(subscription.MaxConnAge)) != first || c.current(now.Add(subscription.MaxConnAge+1)) == first {
 		t.Error("want connections to be reused for exactly 5 minutes")
 	}
 }

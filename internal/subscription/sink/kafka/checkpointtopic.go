@@ -23,7 +23,7 @@ var minimalSettings = map[string]string{"cleanup.policy": "compact"}
 
 // ensureCheckpointTopic creates the checkpoint topic if it is missing, and rejects one whose cleanup policy would lose
 // checkpoints.
-func (l *TxSink) ensureCheckpointTopic(ctx context.Context) error {
+func (l *TxSink) ensureCheckpointTopic(ctx context.Context) (*kafka.Topic, error) {
 	name := l.config.Cursors
 	found, err := l.cluster.Topic(ctx, name)
 	if err == nil && found == nil {
@@ -36,9 +36,9 @@ func (l *TxSink) ensureCheckpointTopic(ctx context.Context) error {
 		}
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return checkCheckpointTopic(name, found)
+	return found, checkCheckpointTopic(name, found)
 }
 
 func checkCheckpointTopic(name string, t *kafka.Topic) error {

@@ -14,6 +14,7 @@ type Sink struct {
 	baseSink
 	turn   chan struct{}
 	writer *kafka.Writer // nil before the first delivery and after a failure
+	opened time.Time     // when writer was created
 }
 
 var _ subscription.Sink = (*Sink)(nil)
@@ -40,7 +41,11 @@ func (s *Sink) deliver(ctx context.Context, events []subscription.Event) (err er
 	if err := s.topics.ensure(ctx, records); err != nil {
 		return err
 	}
+	if time.Since(s.opened) > subscription.MaxConnAge {
+		s.Close()
+	}
 	if s.writer == nil {
+		s.opened = time.Now()
 		if s.writer, err = s.brokers.Write(optionsOf(s.config)...); err != nil {
 			return err
 		}

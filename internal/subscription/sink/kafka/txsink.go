@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -39,6 +40,8 @@ type laneState struct {
 	wrote      []string        // the known topics to which the last transaction wrote events
 	fencing    fencing
 	lost       bool // an operator must decide how to continue
+	// cluster identifies the cluster of the producer. Verify uses it concurrently.
+	cluster atomic.Pointer[clusterIdentity]
 }
 
 func (h *laneState) closeProducer() {
@@ -82,9 +85,11 @@ func (l *TxSink) load(ctx context.Context, lane subscription.Lane, h *laneState)
 	if err := h.fencing.wait(ctx); err != nil {
 		return row, err
 	}
-	if err := l.ensureCheckpointTopic(ctx); err != nil {
+	checkpoints, err := l.ensureCheckpointTopic(ctx)
+	if err != nil {
 		return row, err
 	}
+	h.cluster.Store(&clusterIdentity{checkpoints.ID, time.Now()})
 	var topic *kafka.Topic
 	if l.builder.topic != "" {
 		if topic, err = l.topics.describe(ctx, l.builder.topic); err != nil {
@@ -126,6 +131,9 @@ func (l *TxSink) Commit(ctx context.Context, lane subscription.Lane, known subsc
 func (l *TxSink) commit(ctx context.Context, lane subscription.Lane, h *laneState, known subscription.Row, next []byte, events []subscription.Event) error {
 	if h.producer == nil || h.checkpoint.Counter != known.Counter || h.checkpoint.Paused && len(events) > 0 || h.lost && !known.Lost {
 		return subscription.ErrCheckpointConflict
+	}
+	if err := l.Verify(ctx, lane, known); err != nil {
+		return err
 	}
 	now, cursor, err := h.checkpoint.advance(lane, l.config.Cursors, l.name, next)
 	if err != nil {
@@ -207,7 +215,7 @@ func (l *TxSink) Pause(ctx context.Context, lane subscription.Lane, paused bool)
 }
 
 func (l *TxSink) pause(ctx context.Context, lane subscription.Lane, paused bool) error {
-	if err := l.ensureCheckpointTopic(ctx); err != nil {
+	if _, err := l.ensureCheckpointTopic(ctx); err != nil {
 		return err
 	}
 	if !paused { // read with another ID, so that an unpaused lane is not fenced

@@ -70,6 +70,8 @@ type Pool struct {
 
 	infoMu sync.Mutex
 	info   *ServerInfo
+	// infoTime is when info was read. It expires like a connection.
+	infoTime time.Time
 }
 
 // ServerInfo describes a database server.
@@ -104,6 +106,7 @@ func OpenPool(url string, secretURL bool, settings SessionSettings) (*Pool, erro
 	of.SetMaxOpenConns(maxConnections)
 	of.SetMaxIdleConns(maxConnections)
 	of.SetConnMaxIdleTime(idleConnection)
+	of.SetConnMaxLifetime(subscription.MaxConnAge)
 	return of, nil
 }
 
@@ -131,7 +134,7 @@ var minVersion = map[bool][3]int{false: {8, 0, 17}, true: {10, 5, 0}}
 func (p *Pool) detectServer(ctx context.Context, s *Session) (*ServerInfo, error) {
 	p.infoMu.Lock()
 	defer p.infoMu.Unlock()
-	if p.info != nil {
+	if p.info != nil && time.Since(p.infoTime) < subscription.MaxConnAge {
 		return p.info, nil
 	}
 	results, err := s.Query(ctx, "select version(), @@max_allowed_packet")
@@ -149,6 +152,7 @@ func (p *Pool) detectServer(ctx context.Context, s *Session) (*ServerInfo, error
 			Message: "unsupported server version " + versionString + "; MySQL 8.0.17 or MariaDB 10.5 or later is required"}
 	}
 	p.info = info
+	p.infoTime = time.Now()
 	return info, nil
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -42,6 +43,9 @@ func openPool(url string, secretURL bool) (*pool, error) {
 	}
 	if !strings.Contains(url, "pool_max_conns") {
 		config.MaxConns = defaultMaxConns
+	}
+	if !strings.Contains(url, "pool_max_conn_lifetime=") {
+		config.MaxConnLifetime = subscription.MaxConnAge
 	}
 	if config.ConnConfig.ValidateConnect == nil { // after a failover, the old primary may be up but read-only
 		config.ConnConfig.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite

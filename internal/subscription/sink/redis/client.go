@@ -32,8 +32,14 @@ type client struct {
 	database uint64
 	options  []redigo.DialOption
 	secrets  redact.Redactor
-	idle     chan redigo.Conn
+	idle     chan connection
 	pinned   redigo.Conn // if set, the only connection to use
+}
+
+// connection is a connection that may be reused until it expires.
+type connection struct {
+	redigo.Conn
+	expires time.Time
 }
 
 // newClient parses a URL. If it is secret, errors contain no part of it, and otherwise no password.
@@ -57,7 +63,7 @@ func newClient(address string, secret bool, config *tls.Config) (*client, error)
 	}
 	c := &client{
 		address: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), database: database,
-		secrets: redact.Of(redact.Passwords(address)...), idle: make(chan redigo.Conn, 1),
+		secrets: redact.Of(redact.Passwords(address)...), idle: make(chan connection, 1),
 		options: []redigo.DialOption{
 			redigo.DialUsername(u.User.Username()), redigo.DialPassword(password),
 			redigo.DialReadTimeout(commandTimeout), redigo.DialWriteTimeout(commandTimeout),
@@ -103,15 +109,11 @@ func (c *client) withConn(ctx context.Context, f func(redigo.Conn) error) (err e
 	if c.pinned != nil {
 		return c.failure(f(c.pinned))
 	}
-	var conn redigo.Conn
-	select {
-	case conn = <-c.idle:
-	default:
-		if conn, err = c.connect(ctx); err != nil {
-			return c.failure(fmt.Errorf("cannot connect to Redis: %w", err))
-		}
+	conn, err := c.acquire(ctx)
+	if err != nil {
+		return c.failure(fmt.Errorf("cannot connect to Redis: %w", err))
 	}
-	if err = f(conn); err == nil {
+	if err = f(conn.Conn); err == nil {
 		select {
 		case c.idle <- conn:
 			return nil
@@ -120,6 +122,20 @@ func (c *client) withConn(ctx context.Context, f func(redigo.Conn) error) (err e
 	}
 	_ = conn.Close() // nothing is buffered
 	return c.failure(err)
+}
+
+// acquire returns the idle connection, or a new one if there is none or it has expired.
+func (c *client) acquire(ctx context.Context) (connection, error) {
+	select {
+	case conn := <-c.idle:
+		if time.Now().Before(conn.expires) {
+			return conn, nil
+		}
+		_ = conn.Close() // nothing is buffered
+	default:
+	}
+	conn, err := c.connect(ctx)
+	return connection{conn, time.Now().Add(subscription.MaxConnAge)}, err
 }
 
 // do runs one command that writes nothing.

@@ -1,6 +1,8 @@
 package sqlsink
 
 import (
+	"bytes"
+
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/connector/sqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -29,9 +31,11 @@ func (r *Checkpoint) TableLost() bool { return r.Stored.Exists && r.Stored != r.
 func (r *Checkpoint) retired() bool { return r.Paused && r.Saved && len(r.Cursor) == 0 }
 
 // Check returns ErrCheckpointConflict if the row differs from the worker's copy or does not permit writing that many
-// events.
+// events. The counter alone is not sufficient: while an address moves, a pool has connections to two servers, whose
+// counters can be equal at different positions.
 func (r *Checkpoint) Check(known subscription.Row, events int) error {
-	if r.Counter != known.Counter || r.Paused && events > 0 || r.TableLost() && !known.Lost {
+	differs := r.Counter != known.Counter || !bytes.Equal(r.Cursor, known.Cursor)
+	if differs || (r.Paused && events > 0) || (r.TableLost() && !known.Lost) {
 		return subscription.ErrCheckpointConflict
 	}
 	return nil

@@ -60,6 +60,11 @@ func testVerifyAndList(t *testing.T, db *Database) {
 	if err := verify(); err != nil {
 		t.Error(err)
 	}
+	ofOtherServer := subscription.Row{Counter: w.Row.Counter, Cursor: []byte("at 5")}
+	err = w.sink.Commit(t.Context(), w.Lane, ofOtherServer, []byte("at 6"), nil)
+	if !errors.Is(err, subscription.ErrCheckpointConflict) {
+		t.Errorf("a commit after the same counter at another position returned %v", err)
+	}
 	for _, change := range []string{"update gesta_cursors set counter = 0", "drop table orders", "drop table gesta_cursors"} {
 		db.Exec("update gesta_cursors set counter = 1", change)
 		if err := verify(); !errors.Is(err, subscription.ErrCheckpointConflict) {
