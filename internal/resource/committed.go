@@ -1,6 +1,7 @@
 package resource
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,26 @@ const (
 // MetadataEntityKey is the metadata entry that holds the key of a captured Committed entity. Without it, the entity's
 // key is the stream key.
 const MetadataEntityKey = "entity_key"
+
+// Further metadata entries of captured entities.
+const (
+	// MetadataGeneration marks an entity that webhooks receive with a generation. That is always 1, because a snapshot
+	// deletes missing rows individually.
+	MetadataGeneration = "generation"
+	// MetadataHexKey holds the key with its bytea parts in hex, as clients see it. In MetadataEntityKey, they are base64
+	// as in the data, so that SQL syncables can match the two.
+	MetadataHexKey = "hex_key"
+	// MetadataPartial marks an upsert that lacks unchanged values, because the table no longer had them.
+	MetadataPartial = "partial"
+)
+
+// EntityKey returns the key by which Committed's clients know the entity in an event.
+func EntityKey(streamKey string, metadata map[string]string) string {
+	if key, captured := metadata[MetadataEntityKey]; captured {
+		return cmp.Or(metadata[MetadataHexKey], key)
+	}
+	return streamKey
+}
 
 // These metadata entries keep a scrub from erasing entities for which no deletion was proposed or captured.
 const (
@@ -43,6 +64,8 @@ type CommittedRows struct {
 	JSONColumns []string `json:"json_columns,omitempty"`
 	// SchemaVersion is the schema_version of the `upsert` and `delete` events. Default: none.
 	SchemaVersion int `json:"schema_version,omitempty" min:"1" max:"1000000"`
+	// ExactFormat makes webhooks receive the entities with a `generation`, and with `bytea` key parts in hex.
+	ExactFormat bool `json:"exact_format,omitempty"`
 }
 
 // CommittedWebhook makes a webhook use Committed's request format and status codes.
@@ -122,4 +145,19 @@ func (a *ChangeSet) UsesCommitted() bool {
 		s, is := body.(*Source)
 		return is && (len(s.Committed) > 0 || s.Postgres != nil && s.Postgres.ManagePublication)
 	})
+}
+
+// ExtendsCommitted reports whether an item is a source with exact_format, or a SQL sink with select.
+func ExtendsCommitted(item Item) bool {
+	if item.Kind != KindSource && item.Kind != KindSubscription {
+		return false
+	}
+	body, _ := Parse(item.Kind, item.Spec) // an invalid item is rejected later
+	switch body := body.(type) {
+	case *Source:
+		return slices.ContainsFunc(body.Committed, func(rows CommittedRows) bool { return rows.ExactFormat })
+	case *Subscription:
+		return body.To != nil && body.To.TableMapping() != nil && body.To.TableMapping().hasSelect()
+	}
+	return false
 }

@@ -1,6 +1,9 @@
 package resource
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // The conversions that Committed applies to a value before it sends it to a database.
 const (
@@ -18,6 +21,8 @@ const (
 
 // CommittedValue describes how a Committed syncable fills a column or an argument of a statement.
 type CommittedValue struct {
+	// Select is a JSONPath. The value is replaced with the list of its matches. Default: none.
+	Select string `json:"select,omitempty"`
 	// As selects the conversion of the value. The database then parses and rounds the result. Default: none.
 	As string `json:"as,omitempty" enum:"text,number,integer,bytes,json"`
 	// Missing is the message with which an event fails if it lacks the value. Default: the event does not fail.
@@ -44,4 +49,15 @@ func (t *Table) HasConditionsOrConversions() bool {
 		found = found || slices.ContainsFunc(list, func(s Statement) bool { return s.When != "" || s.Committed != nil })
 	}
 	return found
+}
+
+// hasSelect reports whether a column or an argument has a JSONPath.
+func (t *Table) hasSelect() bool {
+	values := slices.Collect(maps.Values(t.CommittedColumns))
+	for _, list := range t.Statements {
+		for _, s := range list {
+			values = append(values, s.Committed...)
+		}
+	}
+	return slices.ContainsFunc(values, func(v CommittedValue) bool { return v.Select != "" })
 }

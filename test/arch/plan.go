@@ -93,9 +93,10 @@ var plan = map[string]rule{
 	"internal/schema/framing": {layer: layerModel},
 
 	// seglog is independent of events, and index is independent of the log, so each can be replaced on its own.
-	"internal/seglog": {layer: layerStorage},
-	"internal/index":  {layer: layerStorage},
-	"internal/filter": {layer: layerStorage}, // evaluates event filters; independent of the log
+	"internal/seglog":          {layer: layerStorage},
+	"internal/index":           {layer: layerStorage},
+	"internal/filter/jsonpath": {layer: layerStorage},
+	"internal/filter":          {layer: layerStorage}, // evaluates event filters; independent of the log
 
 	"internal/view/sqlite": {layer: layerStorage}, // SQLite connections for views and queries
 
@@ -236,7 +237,7 @@ var plan = map[string]rule{
 
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {layer: layerServers, imports: []string{
-		"internal/compat/...", "internal/admin/audit", "internal/server/apidocs", "internal/schema",
+		"internal/compat/...", "internal/admin/audit", "internal/server/apidocs", "internal/schema", "internal/filter/jsonpath",
 		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/connector/kafka", "internal/connector/mysql", "internal/base/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
@@ -267,7 +268,7 @@ var plan = map[string]rule{
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
 	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription", "internal/resource"}},
 	// sqlsink is the sink for any SQL database. It links no driver.
-	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable"}},
+	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/filter/jsonpath", "internal/event/tabledef", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable"}},
 	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
 	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/source", "internal/resource"}},
 	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/connector/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},

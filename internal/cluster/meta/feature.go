@@ -58,6 +58,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureDeployments, "an access rule with query"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.IsOwnership):
 		return FeatureDeployments, "an ownership"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.ExtendsCommitted):
+		return FeatureDeployments, "a Committed syncable with a wildcard path, or a source with exact_format"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.ExtendsView):
 		return FeatureDeployments, "a view with rules, captured or history"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.IsDescriptors):

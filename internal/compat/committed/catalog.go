@@ -33,6 +33,8 @@ type version struct {
 	// Inherited is the offset of the last entity that the type had before the ingestable wrote to it.
 	Columns   map[string][]string `json:"columns,omitempty"`
 	Inherited map[string]uint64   `json:"inherited,omitempty"`
+	// ExactFormat lists the types that an ingestable captures with resource.CommittedRows.ExactFormat.
+	ExactFormat []string `json:"exact_format,omitempty"`
 	// Converts is set for a SQL syncable that applies Committed's rules for values. It is not set if an older release
 	// stored the document, or was a member at that time.
 	Converts bool `json:"converts,omitempty"`
@@ -54,6 +56,8 @@ type entry struct {
 	id       string
 	revision uint64     // of the ID's stream
 	versions []*version // oldest first; empty if the document does not exist
+	// formerFormat is set for a type that has been captured without resource.CommittedRows.ExactFormat.
+	formerFormat bool
 }
 
 func (e entry) key() string { return string(e.kind) + "/" + e.id }
@@ -139,6 +143,14 @@ func (c *catalog) apply(recorded *eventwire.Recorded) error {
 		return errs.New(errs.Internal, "revision %d of %s in topic %s is not a valid document: %v", e.revision, e.key(), documentsTopic, err)
 	}
 	c.entries[e.key()] = e.with(v)
+	if v.Ingestable == nil {
+		return nil
+	}
+	for _, t := range v.Ingestable.Topics {
+		typ := c.get(document.KindType, t.Rows.Topic)
+		typ.formerFormat = !slices.Contains(v.ExactFormat, typ.id)
+		c.entries[typ.key()] = typ
+	}
 	return nil
 }
 

@@ -144,9 +144,4 @@ func entitiesAfter(topic string, at position.Position) event.ReadSpec {
 }
 
 // entityKey returns the key of the entity in an event.
-func entityKey(e *eventwire.Recorded) string {
-	if key, captured := e.Metadata[resource.MetadataEntityKey]; captured {
-		return key
-	}
-	return e.Key
-}
+func entityKey(e *eventwire.Recorded) string { return resource.EntityKey(e.Key, e.Metadata) }

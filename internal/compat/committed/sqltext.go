@@ -36,8 +36,10 @@ func tableMapping(c *catalog, dialect document.Dialect, v *version) resource.Tab
 	mapping.CommittedColumns = map[string]resource.CommittedValue{}
 	for _, c := range t.Columns {
 		part, key := slices.Index(t.Key, c.Name), projection.KeyExpression
-		if as := c.Conversion(); v.Converts && (as == resource.AsBytes || as != "" && part < 0) { // the sink must be able to compare keys
-			mapping.CommittedColumns[c.Name] = resource.CommittedValue{As: as}
+		as := c.Conversion()
+		converts := as == resource.AsBytes || (as != "" && part < 0) // the sink must be able to compare keys
+		if v.Converts && (converts || c.Select != "") {
+			mapping.CommittedColumns[c.Name] = resource.CommittedValue{Select: c.Select, As: as}
 		}
 		if part < 0 {
 			columns[c.Name] = resource.Column{Value: v.expression(c, c.Value)}
@@ -74,7 +76,7 @@ func rowStatements(dialect document.Dialect, v *version) map[string]resource.Sta
 		names, parameters, updates = append(names, name), append(parameters, parameter), append(updates, update)
 		var how []resource.CommittedValue
 		if v.Converts {
-			how = append(how, resource.CommittedValue{As: c.Conversion()})
+			how = append(how, resource.CommittedValue{Select: c.Select, As: c.Conversion()})
 		}
 		insert.Args, insert.Committed = append(insert.Args, v.expression(c, c.Value)), append(insert.Committed, how...)
 		if c.Name == t.KeyColumn {

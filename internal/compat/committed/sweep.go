@@ -131,8 +131,14 @@ func (s *session) sweepPart(ctx context.Context, topic string, from position.Pos
 		key := entityKey(e)
 		delete(stale, key)
 		if _, captured := e.Metadata[resource.MetadataEntityKey]; captured && e.Type == resource.TypeUpsert && e.Offset <= done.Offset {
+			metadata := map[string]string{resource.MetadataReconciled: "true"}
+			for _, name := range []string{resource.MetadataEntityKey, resource.MetadataHexKey, resource.MetadataGeneration} {
+				if value, set := e.Metadata[name]; set {
+					metadata[name] = value
+				}
+			}
 			stale[key] = event.AppendSpec{Topic: topic, Key: e.Key, Events: []event.Event{{
-				Type: resource.TypeDelete, SchemaVersion: e.SchemaVersion, Metadata: map[string]string{resource.MetadataEntityKey: key, resource.MetadataReconciled: "true"},
+				Type: resource.TypeDelete, SchemaVersion: e.SchemaVersion, Metadata: metadata,
 			}}}
 			if len(stale) == maxScrubKeys {
 				done = at

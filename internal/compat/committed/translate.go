@@ -3,6 +3,7 @@ package committed
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -73,6 +74,7 @@ func (s *session) source(ctx context.Context, c *catalog, v *version) (*resource
 	var tables []string
 	for _, t := range in.Topics {
 		rows := withColumns(t.Rows, v.Columns[t.Rows.Topic])
+		rows.ExactFormat = slices.Contains(v.ExactFormat, rows.Topic)
 		rows.Topic, rows.SchemaVersion = nameOf(rows.Topic), c.get(document.KindType, rows.Topic).current().Number
 		spec.Committed, tables = append(spec.Committed, rows), append(tables, rows.Tables...)
 	}

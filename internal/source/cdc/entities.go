@@ -36,6 +36,8 @@ type entityMapping struct {
 	fields  []entityField
 	keys    []entityField // nil if the relation lacks one of the columns
 	version uint32
+	exact   bool // see resource.CommittedRows.ExactFormat
+	hexKey  bool // the key has a bytea part, and exact is set
 }
 
 type entityField struct {
@@ -60,7 +62,7 @@ func (r *Events) mapEntities(rows *resource.CommittedRows, rel *Relation, t *Tab
 		}
 		return f
 	}
-	m := &entityMapping{version: uint32(rows.SchemaVersion)}
+	m := &entityMapping{version: uint32(rows.SchemaVersion), exact: rows.ExactFormat}
 	for _, name := range slices.Sorted(maps.Keys(rows.Fields)) {
 		if i := columnIndex(rel, rows.Fields[name]); i >= 0 && !t.columns[i].excluded {
 			m.fields = append(m.fields, field(name, i))
@@ -80,6 +82,8 @@ func (r *Events) mapEntities(rows *resource.CommittedRows, rel *Relation, t *Tab
 		}
 		m.keys = append(m.keys, field(name, i))
 	}
+	hasBytes := slices.ContainsFunc(m.keys, func(f entityField) bool { return f.kind == tabledef.Bytes })
+	m.hexKey = m.exact && hasBytes && r.db.Engine == tabledef.Postgres
 	return m
 }
 
@@ -117,12 +121,21 @@ func (r *Events) entity(t *Table, typ string, row []Cell, at Position) source.Ev
 	if !known {
 		return r.refuse(t, row, "the change lacks a column of the entity key; use columns of the table's primary key", at)
 	}
+	metadata := map[string]string{resource.MetadataEntityKey: key}
+	if t.entities.exact {
+		metadata[resource.MetadataGeneration] = "1"
+	}
+	if t.entities.hexKey {
+		metadata[resource.MetadataHexKey], _ = t.entities.formatKey(row, true) // known, like key
+	}
 	r.data = r.data[:0]
 	if typ == resource.TypeUpsert {
 		r.data = append(r.data, '{')
 		for i := range t.entities.fields {
 			if f := &t.entities.fields[i]; row[f.column].Kind != Unchanged {
 				r.data = f.appendValue(append(appendComma(r.data), f.member...), &row[f.column])
+			} else {
+				metadata[resource.MetadataPartial] = "true"
 			}
 		}
 		r.data = append(r.data, '}')
@@ -132,18 +145,25 @@ func (r *Events) entity(t *Table, typ string, row []Cell, at Position) source.Ev
 	}
 	return source.Event{
 		Topic: t.topic, Key: t.key(row), Type: typ, SchemaVersion: t.entities.version, Data: r.arena.Copy(r.data), Time: at.Time(),
-		Metadata: map[string]string{resource.MetadataEntityKey: key}, Table: t.shape,
+		Metadata: metadata, Table: t.shape,
 	}
 }
 
 // key returns a row's entity key: the text of its only column, or a JSON array of strings for several. known is false
 // if the row lacks one of them.
-func (m *entityMapping) key(row []Cell) (key string, known bool) {
+func (m *entityMapping) key(row []Cell) (key string, known bool) { return m.formatKey(row, false) }
+
+// formatKey is like key, but can write binary parts in PostgreSQL's hex format instead of base64.
+func (m *entityMapping) formatKey(row []Cell, inHex bool) (key string, known bool) {
 	parts := make([]string, len(m.keys))
 	for i := range m.keys {
 		f := &m.keys[i]
 		if row[f.column].Kind == Unchanged {
 			return "", false
+		}
+		if cell := &row[f.column]; inHex && f.kind == tabledef.Bytes && cell.Kind == Text {
+			parts[i] = `\x` + strings.TrimPrefix(string(cell.Text), `\x`)
+			continue
 		}
 		value := f.appendValue(nil, &row[f.column])
 		if value[0] == '"' {

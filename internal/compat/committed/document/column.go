@@ -13,6 +13,8 @@ type Column struct {
 	Name, Type string
 	// Value is the CEL expression for the mapping's jsonPath. It is empty in a projection.
 	Value string
+	// Select is the jsonPath if it selects a list of matches, which Value cannot express.
+	Select string
 }
 
 // columnType matches a SQL type with optional attributes, such as NUMERIC(12,2) NOT NULL or ENUM('a','b'). It keeps

@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter/jsonpath"
 )
 
 // null is the CEL literal.
@@ -12,12 +14,28 @@ const null = "null"
 
 // ParsePath translates a JSONPath. It reports false if the path is invalid or can select more than one value.
 func ParsePath(text string) (Path, bool) {
-	p := Path{text, pathExpression(text)}
+	p := Path{Text: text, Expression: pathExpression(text)}
 	return p, p.Expression != "" && !strings.ContainsAny(text, "*?")
 }
 
 // path returns a required path.
 func (s *section) path(key string) Path { return s.asPath(key, s.required(key)) }
+
+// valuePath returns a required path that selects one value or a list of matches.
+func (s *section) valuePath(key string) Path {
+	text := s.required(key)
+	if expression := pathExpression(text); expression != "" {
+		return Path{Text: text, Expression: expression}
+	}
+	path, err := jsonpath.Parse(text)
+	switch {
+	case err != nil:
+		s.fail(key, "is %.80q, which is not a path such as $.items[0].sku or $.items[*].sku: %s", text, err)
+	case path.IsSingular():
+		s.fail(key, "is %.80q; write the path of one value without spaces, escapes and negative indexes", text)
+	}
+	return Path{Text: text, Expression: "data", Select: text}
+}
 
 func (s *section) asPath(key, text string) Path {
 	p, ok := ParsePath(text)

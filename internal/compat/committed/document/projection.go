@@ -35,9 +35,11 @@ const (
 	Ignore      = "ignore"
 )
 
-// Path is a JSONPath that selects one value, and its translation to CEL.
+// Path is a JSONPath and its translation to CEL.
 type Path struct {
 	Text, Expression string
+	// Select is Text if the path selects a list of matches. Expression is then the whole data.
+	Select string
 }
 
 // Clause compares a value in an entity's data with a literal.
@@ -164,7 +166,7 @@ func (p *Projection) definitions() (all []string) {
 	}
 	describe := func(owner string, fields []Field) {
 		for _, f := range fields {
-			all = append(all, fmt.Sprintf("%s %q %q %q", owner, f.Name, f.From.Expression, f.Join))
+			all = append(all, fmt.Sprintf("%s %q %q %q", owner, f.Name, f.From.Expression+f.From.Select, f.Join))
 		}
 	}
 	for _, s := range p.Sources {

@@ -118,7 +118,7 @@ func (r *projectionReader) addSource(s *section) *Source {
 	}
 	if len(source.Key) == 0 {
 		for _, name := range r.Key {
-			source.Key = append(source.Key, Path{"$." + name, "data[" + strconv.Quote(name) + "]"})
+			source.Key = append(source.Key, Path{Text: "$." + name, Expression: "data[" + strconv.Quote(name) + "]"})
 		}
 	} else if len(source.Key) != len(r.Key) {
 		s.fail("keyPath", "has %d paths, but primaryKey has %d columns; specify one path for each", len(source.Key), len(r.Key))
@@ -192,7 +192,7 @@ func (r *projectionReader) readField(s *section, name string, forms ...string) F
 	f := Field{Name: name}
 	switch s.exactlyOne(forms...) {
 	case "from":
-		f.From = s.path("from")
+		f.From = s.valuePath("from")
 	case "value":
 		_, f.Literal = s.literal("value")
 	case "null":

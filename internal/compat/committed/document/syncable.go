@@ -93,10 +93,13 @@ func readWebhook(s *section, delivery Delivery) *Webhook {
 func readTable(s *section, delivery Delivery) *Table {
 	t := &Table{Delivery: delivery, Database: s.required("db"), Name: s.required("table"), Key: s.names("primaryKey"), KeyColumn: s.text("keyColumn")}
 	for _, m := range s.list("mappings") {
-		c, path := Column{Name: m.required("column"), Type: m.required("type")}, m.required("jsonPath")
-		switch c.Value = pathExpression(path); {
-		case c.Value == "":
-			m.fail("jsonPath", "is %.80q; only $, fields and list indexes are supported, as in $.items[0].sku", path)
+		c := Column{Name: m.required("column"), Type: m.required("type")}
+		path := m.valuePath("jsonPath")
+		c.Value, c.Select = path.Expression, path.Select
+		isColumn := func(name string) bool { return strings.EqualFold(strings.TrimSpace(name), c.Name) }
+		switch {
+		case c.Select != "" && (isColumn(t.KeyColumn) || slices.ContainsFunc(t.Key, isColumn)):
+			m.fail("jsonPath", "is %.80q, which selects a list; a key column needs one value", path.Text)
 		case !columnType.MatchString(c.Type):
 			m.fail("type", "is %.80q, which is not a SQL type such as VARCHAR(128)", c.Type)
 		case t.Column(c.Name).Name != "":

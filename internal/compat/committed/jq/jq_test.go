@@ -19,6 +19,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestRun(t *testing.T) {
+	t.Setenv("TZ", "Asia/Tokyo")
 	r := NewRunner([]string{os.Args[0], "worker"})
 	defer r.Close()
 	for _, c := range []struct{ program, input, want string }{
@@ -27,7 +28,11 @@ func TestRun(t *testing.T) {
 		{`undefined`, ``, `is invalid`},
 		{`{a: "\([now])"}`, ``, `is invalid: now is not allowed`},
 		{`{$ENV}`, ``, `is invalid: $ENV is not allowed`},
-		{`def f: todate; f`, ``, `is invalid: todate is not allowed`},
+		{`def f: now; f`, ``, `is invalid: now is not allowed`},
+		{`.at |= todate`, `{"at": 86400}`, `{"at":"1970-01-02T00:00:00Z"}`},
+		{`{todate: .todate}`, `{}`, `{"todate":null}`},
+		{`[fromdate, (strptime("%FT%TZ") | mktime)]`, `"1970-01-02T00:00:00Z"`, `[86400,86400]`},
+		{`[strflocaltime("%H"), localtime == gmtime]`, `86400`, `["00",true]`},
 		{`error`, `"private"`, `fails: error: private`},
 		{`empty`, `1`, `gives no result`},
 		{`repeat(.)`, `1`, `gives several results`},
@@ -35,6 +40,9 @@ func TestRun(t *testing.T) {
 		{`(. * 600000000) as $s | {a: last(range(1e18)), b: $s}`, `"x"`, `needs more than 512 MiB`},
 		{`. + 1`, `1`, `2`},
 	} {
+		if want := strings.Contains(c.input+c.want, "86400"); UsesDates(c.program) != want {
+			t.Errorf("UsesDates(%s) is not %t", c.program, want)
+		}
 		out, err := r.Run(t.Context(), c.program, []byte(c.input))
 		if f, is := errors.AsType[*Failure](err); is {
 			out, err = []byte(f.Error()), nil

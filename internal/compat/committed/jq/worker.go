@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/itchyny/gojq"
+
+	"github.com/gesta-db/gesta/internal/base/lazy"
 )
 
 // The exit codes of a worker whose program has exceeded a limit.
@@ -29,6 +31,7 @@ const maxCachedPrograms = 64
 // Serve makes the process a worker until in is closed. It exits the process if a program exceeds a limit.
 func Serve(in io.Reader, out io.Writer) error {
 	debug.SetMemoryLimit(maxMemory / 2) // so that garbage does not reach the limit
+	time.Local = time.UTC               // so that localtime has the same result on every node
 	requests, responses, compiled := gob.NewDecoder(in), gob.NewEncoder(out), map[string]*gojq.Code{}
 	for {
 		var q request
@@ -113,11 +116,15 @@ func evaluate(q request, compiled map[string]*gojq.Code) (r response) {
 	return r
 }
 
-// impure lists the builtins whose results do not depend on the input alone, and the date functions.
+// impure lists the builtins whose results do not depend on the input alone.
 var impure = []string{
 	"now", "env", "$ENV", "input", "inputs", "input_line_number", "input_filename", "modulemeta",
-	"gmtime", "localtime", "mktime", "strftime", "strflocaltime", "strptime", "todate", "fromdate", "todateiso8601", "fromdateiso8601",
 }
+
+var dateFunction = lazy.Regexp(`(^|[^\w.$"])((gm|local|mk|strf|strflocal|strp)time|(to|from)date(iso8601)?)\s*([^\w\s:]|\s\w|$)`)
+
+// UsesDates reports whether a program may call a date function, which earlier releases reject.
+func UsesDates(program string) bool { return dateFunction().MatchString(program) }
 
 func compile(program string) (*gojq.Code, error) {
 	query, err := gojq.Parse(program)
@@ -125,7 +132,7 @@ func compile(program string) (*gojq.Code, error) {
 		return nil, err
 	}
 	if name := findImpure(reflect.ValueOf(query)); name != "" {
-		return nil, fmt.Errorf("%s is not allowed, because a migration cannot use the clock, dates, the environment or further input", name)
+		return nil, fmt.Errorf("%s is not allowed, because a migration cannot use the clock, the environment or further input", name)
 	}
 	return gojq.Compile(query)
 }

@@ -20,7 +20,8 @@ type arg struct {
 
 // required returns the argument for a path that the entity must have.
 func required(p document.Path, conversion string) arg {
-	return arg{p.Expression, resource.CommittedValue{As: conversion, Missing: "the entity's data has no value at " + p.Text}}
+	missing := "the entity's data has no value at " + p.Text
+	return arg{p.Expression, resource.CommittedValue{Select: p.Select, As: conversion, Missing: missing}}
 }
 
 // joined returns parts with a separator between them.

@@ -29,11 +29,7 @@ func committedMessage(to *resource.CommittedWebhook, events []subscription.Event
 			op = resource.TypeDelete
 		}
 		body = append(body, `{"op":"`+op+`"`...)
-		key, captured := e.Metadata[resource.MetadataEntityKey]
-		if !captured {
-			key = e.Key
-		}
-		if key != "" {
+		if key := resource.EntityKey(e.Key, e.Metadata); key != "" {
 			body = append(base64.StdEncoding.AppendEncode(append(body, `,"key":"`...), []byte(key)), '"')
 		}
 		body = jsonquote.AppendUnvalidated(append(body, `,"type":{"id":`...), []byte(to.TypeID))
@@ -41,6 +37,10 @@ func committedMessage(to *resource.CommittedWebhook, events []subscription.Event
 		body = append(body, `,"version":`+itoa(uint64(e.SchemaVersion))+`}`...)
 		if data := jsondata.Value(e.Data); data != nil && op == resource.TypeUpsert {
 			body = append(append(body, `,"data":`...), data...)
+		}
+		_, captured := e.Metadata[resource.MetadataEntityKey]
+		if captured && e.Metadata[resource.MetadataGeneration] != "" {
+			body = append(body, `,"generation":1`...)
 		}
 		body = append(body, '}')
 	}

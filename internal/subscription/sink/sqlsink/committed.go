@@ -2,14 +2,18 @@ package sqlsink
 
 import (
 	"encoding/base64"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"math"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/filter/jsonpath"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -17,11 +21,28 @@ import (
 // and rounding to the database.
 type converted struct {
 	*filter.Value
-	how resource.CommittedValue
+	how  resource.CommittedValue
+	path *jsonpath.Path // nil without how.Select
+}
+
+func (c *compiler) converted(field string, value *filter.Value, how resource.CommittedValue) converted {
+	if how.Select == "" {
+		return converted{Value: value, how: how}
+	}
+	path, err := jsonpath.Parse(how.Select)
+	if err != nil {
+		c.errorf(field, "has the invalid path %.80q: %s", how.Select, err)
+	}
+	return converted{value, how, path}
 }
 
 func (c converted) eval(m *mapping) (filter.Result, error) {
 	v, err := c.Eval(&m.scope)
+	if err == nil && c.path != nil {
+		var matches []byte
+		matches, err = c.path.Select(v.AppendJSON(nil))
+		v = filter.Result{Kind: filter.JSON, Text: string(matches)}
+	}
 	switch {
 	case err != nil:
 		return v, err
@@ -29,8 +50,34 @@ func (c converted) eval(m *mapping) (filter.Result, error) {
 		return v, errors.New(c.how.Missing)
 	case v.Kind == filter.None, c.how.As == "":
 		return v, nil
+	case c.how.As == resource.AsBytes && string(m.event.View.Type) == resource.TypeDelete:
+		// A client names a captured row by the key that webhooks receive.
+		digits, isHex := strings.CutPrefix(v.Text, `\x`)
+		if raw, err := hex.DecodeString(digits); isHex && err == nil {
+			return filter.Result{Kind: filter.Bytes, Text: string(raw)}, nil
+		}
 	}
 	return convert(v, c.how.As)
+}
+
+// clearMissing makes the missing values of an entity null, because an upsert replaces the whole entity.
+func (m *mapping) clearMissing(values []filter.Result) error {
+	if !slices.ContainsFunc(values, func(v filter.Result) bool { return v.Kind == filter.None }) {
+		return nil
+	}
+	var e eventwire.Event
+	if err := eventwire.AliasEvent(m.event.View.Event, &e); err != nil {
+		return MappingFailure("", err)
+	}
+	if e.Metadata[resource.MetadataPartial] != "" {
+		return nil // a deletion, a later change or a snapshot follows
+	}
+	for i := range values {
+		if values[i].Kind == filter.None {
+			values[i].Kind = filter.Null
+		}
+	}
+	return nil
 }
 
 // keyedByEntity reports whether t is the mapping of a Committed syncable, which finds the row of a deletion by the
@@ -46,11 +93,11 @@ func keyedByEntity(t *resource.Table) bool {
 }
 
 // convertColumns applies Committed's conversions to the columns that have one.
-func convertColumns(columns []Column, conversions map[string]resource.CommittedValue) {
-	for i, c := range columns {
-		if how, listed := conversions[c.Name]; listed {
-			e, _ := c.value.(expression) // fails only if the expression is invalid
-			columns[i].value = converted{e.Value, how}
+func (c *compiler) convertColumns(columns []Column, conversions map[string]resource.CommittedValue) {
+	for i, column := range columns {
+		if how, listed := conversions[column.Name]; listed {
+			e, _ := column.value.(expression) // fails only if the expression is invalid
+			columns[i].value = c.converted("committed_columns."+column.Name, e.Value, how)
 		}
 	}
 }

@@ -84,8 +84,8 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 		}
 		p.unchanged = c.value("columns", "data.unchanged")
 		c.version(p)
-		convertColumns(p.Keys, t.CommittedColumns)
-		convertColumns(p.Columns, t.CommittedColumns)
+		c.convertColumns(p.Keys, t.CommittedColumns)
+		c.convertColumns(p.Columns, t.CommittedColumns)
 	}
 	return p, c.err
 }

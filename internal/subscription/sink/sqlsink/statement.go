@@ -34,10 +34,11 @@ func (c *compiler) statements(p *Plan, from map[string]resource.Statements) {
 			ready := &Statement{Number: len(p.Statements), Field: c.at + "." + field, SQL: s.SQL}
 			ready.when = c.condition(field, s.When)
 			for i, arg := range s.Args {
-				ready.args = append(ready.args, converted{Value: c.value(field, arg)})
+				var how resource.CommittedValue
 				if i < len(s.Committed) {
-					ready.args[i].how = s.Committed[i]
+					how = s.Committed[i]
 				}
+				ready.args = append(ready.args, c.converted(field, c.value(field, arg), how))
 			}
 			p.statements[kind], p.Statements = append(p.statements[kind], ready), append(p.Statements, ready)
 		}

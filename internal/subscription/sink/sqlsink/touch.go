@@ -51,6 +51,7 @@ type source interface {
 type mapping struct {
 	*Plan
 	lane  subscription.Lane
+	event *subscription.Event
 	scope filter.Scope
 	batch *Batch
 }
@@ -134,6 +135,7 @@ func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.
 }
 
 func (m *mapping) setEvent(e *subscription.Event) {
+	m.event = e
 	m.scope.Set(&e.View, e.StateData())
 }
 
@@ -269,6 +271,9 @@ func (m *mapping) values() (values []filter.Result, err error) {
 		if values[i], err = c.value.eval(m); err != nil {
 			return nil, MappingFailure(c.Name, err)
 		}
+	}
+	if m.entities && m.fields == nil {
+		return values, m.clearMissing(values)
 	}
 	if m.fields != nil {
 		if values, err = m.appendFields(values); err != nil {
