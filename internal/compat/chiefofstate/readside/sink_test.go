@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -228,5 +229,26 @@ func TestOverHTTP(t *testing.T) {
 	server.Close()
 	if f := faultOf(t, s.Deliver(testcluster.Context(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultTransient {
 		t.Errorf("stopped handler: got fault %d", f)
+	}
+}
+
+func TestConnectionsExpire(t *testing.T) {
+	h, clients := &readHandler{}, make(chan string, 3)
+	h.reachable(func(ctx context.Context, _ *cospb.HandleReadSideRequest) (bool, error) {
+		from, _ := peer.FromContext(ctx)
+		clients <- from.Addr.String()
+		return true, nil
+	})
+	at, _ := serveRead(t, h)
+	s := open(t, Definition{ID: "a", Handler: at}, 1).(*sink)
+	for _, age := range []time.Duration{0, 0, 2 * subscription.MaxConnAge} {
+		s.opened = time.Now().Add(-age)
+		s.handler.(*grpcHandler).conn.opened = s.opened
+		if err := s.Deliver(testcluster.Context(t), []subscription.Event{stored(t, "a")}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if from := []string{<-clients, <-clients, <-clients}; from[0] != from[1] || from[1] == from[2] {
+		t.Errorf("the calls came from %v; want a new connection only for the last", from)
 	}
 }
