@@ -50,7 +50,8 @@ type commands struct {
 	Import importcmd.ImportCmd `cmd:"" name:"import" group:"events" help:"Import events from a file of CloudEvents, plain JSON, CSV or TSV."`
 	Export eventcmd.ExportCmd  `cmd:"" name:"export" group:"events" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
 
-	ImportJournal compatcmd.ImportJournalCmd `cmd:"" name:"import-journal" group:"events" help:"Migrate a Chief of State journal from PostgreSQL."`
+	ImportJournal   compatcmd.ImportJournalCmd   `cmd:"" name:"import-journal" group:"events" help:"Migrate a Chief of State journal from PostgreSQL."`
+	ImportCommitted compatcmd.ImportCommittedCmd `cmd:"" name:"import-committed" group:"events" help:"Migrate the documents and proposals of a running Committed server."`
 
 	Topics  eventcmd.TopicsCmd  `cmd:"" name:"topics" group:"events" help:"Manage topics, and show their retention and compaction status."`
 	Streams eventcmd.StreamsCmd `cmd:"" name:"streams" group:"events" help:"List and delete streams."`

@@ -484,5 +484,6 @@ var upwardTestImports = map[string][]string{
 	"internal/compat/goethe": {"internal/cli", "internal/node"}, // uses a real node and kills the binary
 	"internal/compat/bkes":   {"internal/cli"},                  // runs the binary with a broker
 
-	"internal/compat/committed": {"internal/node"}, // tests the server on a real node
+	"internal/compat/committed/importer": {"client", "internal/node"}, // imports into a real node
+	"internal/compat/committed":          {"internal/node"},           // tests the server on a real node
 }

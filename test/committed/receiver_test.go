@@ -21,7 +21,8 @@ type entity struct {
 		ID, Name string
 		Version  int
 	}
-	Data json.RawMessage
+	Data       json.RawMessage
+	Generation int
 }
 
 // delivery is a webhook request.

@@ -105,6 +105,9 @@ func TestPipelines(t *testing.T) {
 		{"projection model", projectionModel, "both", "postgres"},
 		{"projection lifecycle", projectionLifecycle, "both", ""},
 		{"value rules", valueRules, "both", ""},
+		{"paths", paths, "both", ""},
+		{"binary keys", binaryKeys, "postgres", ""},
+		{"migration", migration, "postgres", ""},
 	}
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {

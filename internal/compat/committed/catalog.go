@@ -40,6 +40,8 @@ type version struct {
 	Converts bool `json:"converts,omitempty"`
 
 	*document.Document `json:"-"`
+	// start is where a new syncable starts. It is not stored, because it matters only when the subscription is created.
+	start position.Position
 	// message returns the Protobuf message of a type that has one.
 	message func() (*schema.Message, error)
 }

@@ -53,13 +53,22 @@ func (a documentAPI) list(r *request) (any, error) {
 	return all, nil
 }
 
-func (a documentAPI) post(r *request) (any, error) {
+// postedVersion returns the document in the request's body, without parsing it.
+func (r *request) postedVersion() (*version, error) {
 	text, err := r.body(document.MaxBytes, "request_too_large")
 	if err != nil {
 		return nil, err
 	}
 	mimeType, _, _ := mime.ParseMediaType(r.http.Header.Get("Content-Type")) // anything but JSON is TOML
-	return a.configure(r, cmp.Or(mimeType, "text/toml"), string(text))
+	return &version{MimeType: cmp.Or(mimeType, "text/toml"), Text: string(text)}, nil
+}
+
+func (a documentAPI) post(r *request) (any, error) {
+	v, err := r.postedVersion()
+	if err != nil {
+		return nil, err
+	}
+	return a.configure(r, v.MimeType, v.Text)
 }
 
 func (a documentAPI) configure(r *request, mimeType, text string) (any, error) {

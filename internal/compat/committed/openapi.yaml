@@ -12,6 +12,7 @@ tags:
   - {name: database, description: A database is a named connection for syncables.}
   - {name: ingestable, description: An ingestable captures tables as entities.}
   - {name: syncable, description: A syncable delivers entities to a table or a webhook.}
+  - {name: import, description: The routes that `gesta import-committed` calls. Committed does not have them.}
   - {name: cluster, description: The nodes and their status.}
 security:
   - bearer: []
@@ -339,6 +340,48 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Proposal"}}}}
       responses:
         "200": {description: Committed}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/import:
+    get:
+      tags: [import]
+      summary: Describe the imported commits
+      responses:
+        "200": {description: "The progress: `commits`, `entities` and `checksum`. With an `obstacle`, no more can be imported."}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      tags: [import]
+      summary: Store commits of a Committed server with their type versions
+      description: Skips those that are stored already. Fails with 409 `import_conflict` unless the batch continues the progress.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object}
+            example:
+              after: {commits: 0, entities: 0, checksum: ""}
+              commits: [{index: 8, entities: [{typeId: orders, version: 1, key: "1", data: {id: 1}}]}]
+      responses:
+        "200": {description: The new progress}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/import/ingestable/{id}:
+    post:
+      tags: [import]
+      summary: Create an ingestable unless its replication slot exists
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      requestBody: {$ref: "#/components/requestBodies/Document"}
+      responses:
+        "200": {description: Stored and in effect, content: {application/json: {schema: {$ref: "#/components/schemas/Posted"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/import/syncable/{id}:
+    post:
+      tags: [import]
+      summary: Create a syncable that starts after the imported commits
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      requestBody: {$ref: "#/components/requestBodies/Document"}
+      responses:
+        "200": {description: Stored and in effect, content: {application/json: {schema: {$ref: "#/components/schemas/Posted"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/scrub:
     post:

@@ -48,38 +48,68 @@ func propose(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var streams []event.AppendSpec
-	members := map[int][]int{} // the indexes of each stream's entities
-	indexes := map[[2]string]int{}
+	p := newProposal()
 	for i, entity := range entities {
 		typ := c.get(document.KindType, entity.TypeID)
 		if !typ.exists() {
 			return nil, newProblem(http.StatusBadRequest, "type_not_found", "entities[%d].typeId is %.80q, but there is no type with that ID", i, entity.TypeID)
 		}
-		e := event.Event{Type: resource.TypeUpsert, SchemaVersion: uint32(typ.current().Number), Data: entity.Data}
-		if entity.Delete {
-			e.Type, e.Data = resource.TypeDelete, nil
-		} else if typ.current().Type.Protobuf {
-			if err := checkProtoJSON(typ.current(), i, entity.Data); err != nil {
-				return nil, err
-			}
+		if err := p.add(i, entity, typ, typ.current().Number, nil); err != nil {
+			return nil, err
 		}
-		stream := [2]string{entity.TypeID, entity.Key}
-		if _, known := indexes[stream]; !known {
-			indexes[stream], streams = len(streams), append(streams, event.AppendSpec{Topic: nameOf(entity.TypeID), Key: entity.Key})
-		}
-		streams[indexes[stream]].Events = append(streams[indexes[stream]].Events, e)
-		members[indexes[stream]] = append(members[indexes[stream]], i)
 	}
-	switch err = r.append(r.ctx, streams...); {
+	return nil, p.write(r)
+}
+
+// proposal groups entities into the streams of one commit.
+type proposal struct {
+	streams []event.AppendSpec
+	indexes map[[2]string]int // the index in streams of each type and key
+	members map[int][]int     // the indexes of each stream's entities
+}
+
+// newProposal returns a proposal whose commit starts with the given streams.
+func newProposal(first ...event.AppendSpec) *proposal {
+	return &proposal{streams: first, indexes: map[[2]string]int{}, members: map[int][]int{}}
+}
+
+// add adds the ith entity, under a version of its type.
+func (p *proposal) add(i int, entity proposedEntity, of entry, number int, metadata map[string]string) error {
+	typ := of.versions[number-1]
+	if len(entity.Data) == 0 && !typ.Type.Validate && slices.ContainsFunc(of.versions, (*version).enforcesJSONSchema) {
+		entity.Data = []byte("null") // the topic's schema requires JSON in every version
+	}
+	e := event.Event{Type: resource.TypeUpsert, SchemaVersion: uint32(typ.Number), Data: entity.Data, Metadata: metadata}
+	if entity.Delete {
+		e.Type, e.Data = resource.TypeDelete, nil
+	} else if typ.Type.Protobuf {
+		if err := checkProtoJSON(typ, i, entity.Data); err != nil {
+			return err
+		}
+	}
+	stream := [2]string{entity.TypeID, entity.Key}
+	at, known := p.indexes[stream]
+	if !known {
+		at = len(p.streams)
+		p.indexes[stream] = at
+		p.streams = append(p.streams, event.AppendSpec{Topic: nameOf(entity.TypeID), Key: entity.Key})
+	}
+	p.streams[at].Events = append(p.streams[at].Events, e)
+	p.members[at] = append(p.members[at], i)
+	return nil
+}
+
+func (p *proposal) write(r *request) error {
+	err := r.append(r.ctx, p.streams...)
+	switch {
 	case errs.CodeOf(err) == errs.TooLarge:
-		return nil, withCode(err, http.StatusRequestEntityTooLarge, "proposal_too_large").forEntities(members)
+		return withCode(err, http.StatusRequestEntityTooLarge, "proposal_too_large").forEntities(p.members)
 	case errs.CodeOf(err) == errs.Invalid && errs.As(err).Details["schema"] != "":
-		return nil, withCode(err, http.StatusBadRequest, "schema_validation_failed").forEntities(members)
+		return withCode(err, http.StatusBadRequest, "schema_validation_failed").forEntities(p.members)
 	case errs.CodeOf(err) == errs.Invalid:
-		return nil, problemOf(err).forEntities(members)
+		return problemOf(err).forEntities(p.members)
 	}
-	return nil, err
+	return err
 }
 
 // commitPath matches the start of a field's path in a commit.

@@ -80,6 +80,10 @@ func documentRoutes(prefix string) []route {
 func currentRoutes() []route {
 	return append(documentRoutes("/v1"),
 		route{http.MethodPost, "/v1/scrub", requestTimeout, startScrub},
+		route{http.MethodGet, "/v1/import", requestTimeout, getImportStatus},
+		route{http.MethodPost, "/v1/import", configureTimeout, importCommits},
+		route{http.MethodPost, "/v1/import/ingestable/{id}", configureTimeout, importIngestable},
+		route{http.MethodPost, "/v1/import/syncable/{id}", configureTimeout, importSyncable},
 		route{http.MethodGet, "/v1/ingestable/{id}/status", requestTimeout, getIngestableStatus},
 		route{http.MethodGet, "/v1/syncable/{id}/status", requestTimeout, getSyncableStatus},
 		route{http.MethodGet, "/v1/syncable/{id}/errors?since&limit", requestTimeout, listDeadLetters},

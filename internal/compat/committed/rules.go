@@ -73,7 +73,7 @@ func nextNumber(e entry, d *document.Document) (int, error) {
 	if d.Type == nil {
 		return was.Number + 1, nil
 	}
-	if d.Name == was.Name && d.Type.Schema == was.Type.Schema && d.Type.SchemaType == was.Type.SchemaType && d.Type.Validate == was.Type.Validate {
+	if d.IsSameVersion(was.Document) {
 		return was.Number, nil
 	}
 	if !d.Type.Migration {

@@ -1,6 +1,7 @@
 package committed
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -116,14 +117,20 @@ func (s *session) scan(ctx context.Context, spec event.ReadSpec, visit func(e *e
 	return err
 }
 
-// endOf returns the position after a topic's last entity, or the zero position if it has none.
-func (s *session) endOf(ctx context.Context, topic string) (end position.Position, err error) {
-	spec := entitiesAfter(topic, end)
+// lastEvent returns the last event of a read and the position after it, or zero values.
+func (s *session) lastEvent(ctx context.Context, spec event.ReadSpec) (last eventwire.Recorded, end position.Position, err error) {
 	spec.Backwards, spec.From = true, event.Point{Kind: event.End}
-	err = s.scan(ctx, spec, func(_ *eventwire.Recorded, at position.Position) bool {
-		end = at
+	err = s.scan(ctx, spec, func(e *eventwire.Recorded, at position.Position) bool {
+		last, end = *e, at
+		last.Data = bytes.Clone(e.Data)
 		return false
 	})
+	return last, end, err
+}
+
+// endOf returns the position after a topic's last entity, or the zero position if it has none.
+func (s *session) endOf(ctx context.Context, topic string) (end position.Position, err error) {
+	_, end, err = s.lastEvent(ctx, entitiesAfter(topic, end))
 	return end, err
 }
 

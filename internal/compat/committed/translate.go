@@ -49,6 +49,8 @@ func resourceFile(kind, id string, spec any) *gestav1.ResourceFile {
 	return &gestav1.ResourceFile{Text: text}
 }
 
+func (v *version) enforcesJSONSchema() bool { return v.Type.Validate && !v.Type.Protobuf }
+
 // typeResources returns a type's topic, and its schema if any version has a JSON Schema to validate.
 func typeResources(e entry) []*gestav1.ResourceFile {
 	files := []*gestav1.ResourceFile{resourceFile(resource.KindTopic, e.id, resource.Topic{})}
@@ -56,7 +58,7 @@ func typeResources(e entry) []*gestav1.ResourceFile {
 	validates := false
 	for _, v := range e.versions {
 		text := "{}"
-		if v.Type.Validate && !v.Type.Protobuf {
+		if v.enforcesJSONSchema() {
 			text, validates = string(schema.WithStandardFormats([]byte(v.Type.Schema))), true
 		}
 		spec.Versions[strconv.Itoa(v.Number)] = resource.SchemaVersion{JSON: resource.Document(text)}
@@ -90,6 +92,9 @@ func (s *session) subscription(ctx context.Context, c *catalog, d *version) (spe
 	spec = &resource.Subscription{
 		Topic: nameOf(d.Delivery().Topic), Types: []string{resource.TypeUpsert, resource.TypeDelete}, Schema: resource.SchemaStored,
 		From: resource.FromStart, Order: resource.OrderStrict, OnError: resource.OnErrorParkEvent, To: &resource.To{},
+	}
+	if d.start.Offset > 0 {
+		spec.From = "pos:" + d.start.String()
 	}
 	if d.Delivery().AlwaysCurrent {
 		spec.Schema = "latest" // see Server.Migrations

@@ -50,3 +50,9 @@ func readType(head, migration *section) *Type {
 	}
 	return t
 }
+
+// IsSameVersion reports whether posting one type after the other keeps the version number.
+func (d *Document) IsSameVersion(other *Document) bool {
+	a, b := d.Type, other.Type
+	return d.Name == other.Name && a.Schema == b.Schema && a.SchemaType == b.SchemaType && a.Validate == b.Validate
+}

@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -33,5 +36,19 @@ func TestRounded(t *testing.T) {
 		if got := rounded(number); got != want {
 			t.Errorf("%s became %s, want %s", number, got, want)
 		}
+	}
+}
+
+func TestRemovedFieldBecomesNull(t *testing.T) {
+	p := compile(t, `{"table": "t", "delete": "type == \"delete\"", "columns": {"n": "data.n"},
+		"upsert": {"id": "type == \"delete\" ? dyn(metadata.entity_key) : data.id"}}`)
+	whole := eventAt(t, 1, "upsert", "a", `{"id": "a"}`)
+	partial := whole
+	partial.View.Event = eventwire.AppendEvent(nil, &eventwire.Event{
+		Type: "upsert", Data: []byte(`{"id": "a"}`), Metadata: map[string]string{resource.MetadataPartial: "true"},
+	})
+	b, err := p.Touches(subscription.Lane{}, []subscription.Event{whole, partial})
+	if err != nil || b.Touches[0].Values[0].Kind != filter.Null || b.Touches[1].Values[0].Kind != filter.None {
+		t.Errorf("got %+v, %v; want null, and then no change", b.Touches, err)
 	}
 }

@@ -1,0 +1,259 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/compat/committed"
+	"github.com/gesta-db/gesta/internal/compat/committed/document"
+)
+
+const (
+	// quietPeriod is how long Committed must receive no proposal before a copy counts as complete.
+	quietPeriod = 3 * time.Second
+	// probeTimeout is how long a running Committed may take to answer a health check.
+	probeTimeout = 5 * time.Second
+)
+
+// Options configures a run.
+type Options struct {
+	From, To Server
+	// WorkDir keeps the state between runs.
+	WorkDir string
+	// TypesDir has a file for each version of each type, unless WithoutSchemas is set. It may be empty.
+	TypesDir       string
+	WithoutSchemas bool
+	// Listener receives the webhooks' requests. Committed reaches it at WebhookURL.
+	Listener   net.Listener
+	WebhookURL string
+	// ExcludedDocuments holds names of the form KIND/ID.
+	ExcludedDocuments []string
+	ExcludedIndexes   []uint64
+	// Finish asserts that Committed's writers are stopped.
+	Finish bool
+	// Progress reports a number of commits, and the completed fraction if that is not negative.
+	Progress func(verb string, commits int64, fraction float64)
+}
+
+// migration holds the state of one run.
+type migration struct {
+	Options
+	state    state
+	spools   map[string]*spool // by the ID of the webhook
+	receiver *receiver
+	merger   *merger
+	loader   *loader
+}
+
+// inWorkDir calls run while it has exclusive use of the work directory.
+func (m *migration) inWorkDir(run func() error) error {
+	if err := os.MkdirAll(m.WorkDir, 0o700); err != nil {
+		return errs.New(errs.Invalid, "cannot create the work directory: %w; set --work-dir", err)
+	}
+	lock, err := vfs.OS().Lock(filepath.Join(m.WorkDir, lockFile))
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	return run()
+}
+
+// Abort removes the temporary webhooks from Committed, and their spools. It does not change Gesta.
+func Abort(ctx context.Context, o Options) error {
+	m := &migration{Options: o}
+	return m.inWorkDir(func() error { return m.removeUnused(ctx) })
+}
+
+// Run starts or continues a migration. After an error, only the report's stage is valid unless that is StageVerified
+// or later.
+func Run(ctx context.Context, o Options) (Report, error) {
+	m := &migration{Options: o, spools: map[string]*spool{}}
+	err := m.inWorkDir(func() error { return m.run(ctx) })
+	return m.state.Report, err
+}
+
+func (m *migration) run(ctx context.Context) error {
+	if err := m.loadState(); err != nil {
+		return err
+	}
+	target, err := m.To.importStatus(ctx)
+	if err != nil {
+		return err
+	}
+	report := &m.state.Report
+	if report.Stage != StageCopying && target.ImportProgress != report.ImportProgress {
+		return errs.New(errs.Conflict, "%s does not have the commits that were verified; correct --to, "+
+			"or start again with another --work-dir", m.To.URL)
+	}
+	for report.Stage != StageComplete {
+		var next Stage
+		switch report.Stage {
+		case StageCopying:
+			next, err = StageVerified, m.copy(ctx, target)
+		case StageVerified:
+			next, err = StageDetached, m.removeUnused(ctx)
+		case StageDetached:
+			next, err = StageComplete, m.takeOver(ctx)
+		default:
+			err = errs.New(errs.Corrupt, "%s has the unknown stage %.40q; use another --work-dir", stateFile, report.Stage)
+		}
+		if err != nil || (report.Stage == StageCopying && !m.Finish) {
+			return err
+		}
+		report.Stage = next
+		if err := m.saveState(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copy copies the types and the log. With Finish, it also verifies that the copy is complete.
+func (m *migration) copy(ctx context.Context, target committed.ImportStatus) (err error) {
+	if m.From.URL == m.To.URL {
+		return errs.New(errs.Invalid, "--from and --to are the same server; start Gesta at another address")
+	}
+	if target.Obstacle != "" {
+		return errs.New(errs.Conflict, "cannot import into %s, because %s; %s", m.To.URL, target.Obstacle, emptyTarget)
+	}
+	m.state.Report = Report{Stage: StageCopying, Types: []TypeReport{}}
+	c, err := m.readCatalog(ctx)
+	if err != nil {
+		return err
+	}
+	versions, err := m.readTypes(ctx, c)
+	if err != nil {
+		return err
+	}
+	if err := m.copyTypes(ctx, versions); err != nil {
+		return err
+	}
+	defer m.closeSpools()
+	if err := m.openSpools(c.of(document.KindType)); err != nil {
+		return err
+	}
+	m.receiver = &receiver{spools: m.spools}
+	server := &http.Server{Handler: m.receiver, ReadTimeout: requestTimeout}
+	go func() { _ = server.Serve(m.Listener) }() // a failure stalls the webhooks, which is reported
+	defer func() {
+		_ = server.Close() // Committed repeats the requests in flight
+		err = cmp.Or(err, m.saveState())
+	}()
+	if err := m.removeUnused(ctx); err != nil {
+		return err
+	}
+	if err := m.postWebhooks(ctx); err != nil {
+		return err
+	}
+	m.merger = newMerger(m.spools, c, m.ExcludedIndexes)
+	m.loader = &loader{to: m.To, stored: target.ImportProgress}
+	err = m.copyLog(ctx, c)
+	if err == nil && m.Finish {
+		m.state.Catalog = c
+		err = m.verifyStopped(ctx, c)
+	}
+	m.describeCopy(versions)
+	return err
+}
+
+// copyLog copies the commits up to the current head of Committed's log.
+func (m *migration) copyLog(ctx context.Context, c catalog) error {
+	head, err := m.catchUp(ctx)
+	if err != nil {
+		return err
+	}
+	// A type that was created before the head would be missing from the commits.
+	now, err := m.readCatalog(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.Equal(c, now) {
+		return errs.New(errs.Conflict, "Committed's documents have changed during the run")
+	}
+	err = m.merger.readTo(head, func(commit committed.ImportedCommit) error {
+		m.Progress("writing", int64(m.loader.added.Commits), float64(commit.Index)/float64(head))
+		return cmp.Or(ctx.Err(), m.loader.add(ctx, commit))
+	})
+	if err != nil {
+		return err
+	}
+	m.state.Report.Index = head
+	return m.loader.verify(ctx)
+}
+
+// verifyStopped checks that Committed has delivered the copied proposals, and receives no further ones.
+func (m *migration) verifyStopped(ctx context.Context, c catalog) error {
+	last := m.merger.lastProposal
+	for _, syncable := range c {
+		if !syncable.skipsHistory() {
+			continue
+		}
+		status, err := m.await(ctx, syncable.ID, last, "repair it, or pass --exclude "+syncable.String())
+		if err != nil {
+			return err
+		}
+		if status.DeadLetters > 0 {
+			m.state.Report.omit("the dead letters of %s (%d): only Committed can replay them", syncable, status.DeadLetters)
+		}
+		note := syncable.String() + ": it continues after the imported commits; rebuild it to deliver them again"
+		m.state.Report.Notes = append(m.state.Report.Notes, note)
+	}
+	if err := retry.Sleep(ctx, quietPeriod); err != nil {
+		return err
+	}
+	if err := m.copyLog(ctx, c); err != nil {
+		return err
+	}
+	if m.merger.lastProposal != last {
+		return errs.New(errs.Conflict, "Committed is still receiving proposals, most recently at index %d; stop its writers",
+			m.merger.lastProposal)
+	}
+	return nil
+}
+
+// takeOver starts the ingestables and syncables in Gesta. As long as Committed captures changes, both would write them
+// to the same tables.
+func (m *migration) takeOver(ctx context.Context) error {
+	if err := m.copyDocuments(ctx, document.KindDatabase); err != nil {
+		return err
+	}
+	if ingestables := m.state.Catalog.of(document.KindIngestable); len(ingestables) > 0 && m.isCommittedRunning(ctx) {
+		return errs.New(errs.Conflict, "the copy is verified, but Committed still runs its ingestables; %s",
+			stopInstructions(ingestables))
+	}
+	for _, kind := range []document.Kind{document.KindIngestable, document.KindSyncable} {
+		if err := m.copyDocuments(ctx, kind); err != nil {
+			return err
+		}
+	}
+	var status struct{ ParkedWorkers []struct{ Kind, ID string } }
+	if err := m.To.get(ctx, "/v1/cluster/status", &status); err != nil {
+		return err
+	}
+	for _, w := range status.ParkedWorkers {
+		if w.Kind == "ingest" {
+			return errs.New(errs.Conflict, "ingestable %.80s is parked; remove the cause that %s/status reports, "+
+				"and delete the ingestable so that it is posted again", w.ID, m.To.URL+pathOf(document.KindIngestable, w.ID))
+		}
+	}
+	m.state.Catalog = nil
+	return nil
+}
+
+func (m *migration) isCommittedRunning(ctx context.Context) bool {
+	if m.From.URL == m.To.URL { // Gesta has taken over the address
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	return errs.CodeOf(m.From.send(ctx, http.MethodGet, "/health", "", nil, nil)) != errs.Unavailable
+}
