@@ -56,6 +56,7 @@ func benchUpsert(b *testing.B, kind string) {
 					measure("ledger", func() error {
 						err := s.Commit(b.Context(), s.Lane, s.Row, nil, ready)
 						s.Row.Counter++
+						s.Row.Cursor = nil
 						return err
 					})
 				},

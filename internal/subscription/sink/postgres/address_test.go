@@ -15,7 +15,7 @@ func TestBusyConnectionsExpire(t *testing.T) {
 	s := open(t, db.url, `{"statements": {"A": {"sql": "insert into sessions values (pg_backend_pid())"}}}`)
 	reconnected := testkit.PollFor(time.Minute, func() bool {
 		s.Write(sqlsinktest.Event{"A", "a", "{}"})
-		return db.rows("select count(distinct id) from sessions") != "1"
+		return db.rows("select count(distinct id) as n from sessions") == `[{"n":2}]`
 	})
 	if !reconnected {
 		t.Error("the sink still uses its first connection")

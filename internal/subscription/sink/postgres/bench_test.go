@@ -50,6 +50,7 @@ func BenchmarkUpsert(b *testing.B) {
 					measure("ledger", func() error {
 						err := s.Commit(b.Context(), s.Lane, s.Row, nil, ready)
 						s.Row.Counter++
+						s.Row.Cursor = nil
 						return err
 					})
 				},

@@ -47,6 +47,7 @@ func BenchmarkUpsert(b *testing.B) {
 						b.Fatal(err)
 					}
 					s.Row.Counter++
+					s.Row.Cursor = nil
 					ledger += time.Since(begin)
 					continue
 				}
