@@ -179,6 +179,7 @@ test-sdk: build ## run the Python and TypeScript SDKs' own tests, and the librar
 
 test-sdk-matrix: build ## run the SDK tests of all releases, and test the Python SDK with Superset and its oldest and newest dependencies
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk releases all
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk node-hosts
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk dependencies
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk python-hosts
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk adapters

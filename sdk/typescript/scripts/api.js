@@ -4,8 +4,9 @@
 import { readFileSync } from "node:fs";
 import ts from "typescript";
 
-const entries = Object.entries(JSON.parse(readFileSync("package.json", "utf8")).exports).filter(([, files]) => files.types);
-const program = ts.createProgram(entries.map(([, files]) => files.types), { module: ts.ModuleKind.NodeNext, types: [], noLib: true });
+const entries = Object.entries(JSON.parse(readFileSync("package.json", "utf8")).exports).filter(([, files]) => files.default);
+const typesOf = (files) => files.default.replace(/\.js$/, ".d.ts");
+const program = ts.createProgram(entries.map(([, files]) => typesOf(files)), { module: ts.ModuleKind.NodeNext, types: [], noLib: true });
 const checker = program.getTypeChecker();
 const printer = ts.createPrinter({ removeComments: true });
 
@@ -77,7 +78,7 @@ function addMembers(path, declaration) {
 }
 
 for (const [entry, files] of entries) {
-  for (const exported of checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(files.types)))) {
+  for (const exported of checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(typesOf(files))))) {
     const path = `gestadb${entry.slice(1)}.${exported.name}`;
     names.set(resolve(exported), path);
     const isValue = resolve(exported).flags & ts.SymbolFlags.Value && !exported.declarations.some(ts.isTypeOnlyExportDeclaration);

@@ -12,3 +12,4 @@ const node = (...args) => execFileSync(process.execPath, args, { env, stdio: ["i
 const tsc = "node_modules/typescript/bin/tsc";
 if (!existsSync(tsc)) node(process.env.npm_execpath, "ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund");
 node(tsc);
+node("scripts/commonjs.js");

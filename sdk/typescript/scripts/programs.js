@@ -25,4 +25,5 @@ for (const [section, title] of [["getting-started", "typescript"], ["reference",
 const compilerOptions = { target: "es2023", lib: ["es2023"], module: "nodenext", types: ["node"], strict: true, skipLibCheck: true };
 writeFileSync("build/tsconfig.json", JSON.stringify({ compilerOptions }));
 tsc();
+await import("./commonjs.js");
 tsc("--project", "build");

@@ -20,7 +20,7 @@ export const bytes: StandardSchemaV1<Uint8Array> = {
   "~standard": {
     version: 1,
     vendor: "gestadb",
-    validate: (value) => (value instanceof Uint8Array ? { value } : { issues: [{ message: "expected a Uint8Array" }] }),
+    validate: (value) => (types.isUint8Array(value) ? { value } : { issues: [{ message: "expected a Uint8Array" }] }),
   },
 };
 
@@ -80,7 +80,7 @@ export function encodeTyped(value: unknown, field: string, report: Report = refu
 
 function stringify(value: unknown, scan: Scan): Payload {
   if (value === undefined) return NO_PAYLOAD;
-  if (value instanceof Uint8Array) return { contentType: "application/octet-stream", data: value };
+  if (types.isUint8Array(value)) return { contentType: "application/octet-stream", data: value };
   checkJson(value, scan);
   const text = (scan.replaces ? JSON.stringify(value, replace) : JSON.stringify(value)) as string | undefined;
   if (text === undefined) throw unencodable(scan, "the value", "its toJSON method must return a value");

@@ -4,12 +4,12 @@ import { readFileSync } from "node:fs";
 import { createConnection } from "node:net";
 
 import type { DescMethod } from "@bufbuild/protobuf";
-import * as grpc from "@grpc/grpc-js";
 
 import { Batcher } from "./batch.js";
 import { messageOf } from "./errors.js";
 import { Entities } from "./gen/gesta/v1/entities_pb.js";
 import { Node } from "./gen/gesta/v1/node_pb.js";
+import { grpc } from "./grpc.js";
 import { hostOf, isLoopback, type TlsOptions } from "./options.js";
 import { canceled, type Failure, failureOf, unavailable } from "./status.js";
 import { Stream } from "./stream.js";

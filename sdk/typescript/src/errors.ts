@@ -1,4 +1,4 @@
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 
 /** An error code. See docs/reference/errors.md for the meaning of each and its remedy. */
 export type ErrorCode =
@@ -136,7 +136,7 @@ export function invalid(field: string, problem: string, cause?: unknown): GestaE
 /** Returns the message of a thrown value, which need not be an Error. */
 export function messageOf(thrown: unknown): string {
   try {
-    return String(thrown instanceof Error ? (thrown.message as unknown) : thrown);
+    return String(thrown instanceof Error || types.isNativeError(thrown) ? (thrown.message as unknown) : thrown);
   } catch {
     return "unknown error";
   }

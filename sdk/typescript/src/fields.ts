@@ -1,5 +1,7 @@
 // Lists the fields that a handler reads from a command's data.
 
+import { types } from "node:util";
+
 import { decode, type Payload, type Schema } from "./codec.js";
 import { isObject } from "./compare.js";
 import { levelOf } from "./levels.js";
@@ -78,7 +80,7 @@ function listPaths(shape: Shape | undefined, path: string): string[] {
 /** Reports whether the handler is known to read every field of a payload. */
 export function covers({ shape }: Fields, payload: Payload): boolean {
   const value = decode(payload);
-  return !(value instanceof Uint8Array) && shapeCovers(shape, value);
+  return !types.isUint8Array(value) && shapeCovers(shape, value);
 }
 
 function shapeCovers(shape: Shape | undefined, value: unknown): boolean {

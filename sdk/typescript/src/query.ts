@@ -1,3 +1,5 @@
+import { types } from "node:util";
+
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { timestampFromDate } from "@bufbuild/protobuf/wkt";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
@@ -176,8 +178,8 @@ function encodeValue(value: unknown, field: string): MessageInitShape<typeof Val
     if (BigInt.asIntN(64, value) !== value) throw invalid(field, "exceeds a signed 64-bit integer; pass it as a string");
     return { kind: { case: "integer", value } };
   }
-  if (value instanceof Date) return { kind: { case: "timestamp", value: timestampFromDate(checkDate(value, field)) } };
-  if (value instanceof Uint8Array) return { kind: { case: "blob", value } };
+  if (types.isDate(value)) return { kind: { case: "timestamp", value: timestampFromDate(checkDate(value, field)) } };
+  if (types.isUint8Array(value)) return { kind: { case: "blob", value } };
   const json = Buffer.from(encode(value, field).data).toString();
   // An object such as a decimal number or a URL encodes itself as a string.
   return { kind: json.startsWith('"') ? { case: "text", value: JSON.parse(json) as string } : { case: "json", value: json } };

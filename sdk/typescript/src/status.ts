@@ -1,10 +1,13 @@
 // Converts gRPC statuses to errors.
 
-import { status as Status, type StatusObject } from "@grpc/grpc-js";
+import type { StatusObject } from "@grpc/grpc-js";
 
 import { type ErrorCode, GestaError } from "./errors.js";
 import { decodeEntry } from "./events.js";
+import { grpc } from "./grpc.js";
 import { FieldReader } from "./protobuf.js";
+
+const Status = grpc.status;
 
 /** The metadata key that names the expected cluster, and the `reason` with which another cluster rejects a call. */
 export const CLUSTER_HEADER = "gesta-cluster";
@@ -39,7 +42,7 @@ export function canceled(signal: AbortSignal, origin: "lost" | "refused"): Failu
 }
 
 /** The statuses that a proxy or gRPC itself produces before the server's handler runs. */
-const refusals: Partial<Record<Status, ErrorCode>> = {
+const refusals: Partial<Record<grpc.status, ErrorCode>> = {
   [Status.UNAUTHENTICATED]: "unauthenticated",
   [Status.PERMISSION_DENIED]: "forbidden",
   [Status.UNIMPLEMENTED]: "unsupported",

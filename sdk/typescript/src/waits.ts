@@ -1,5 +1,7 @@
 // Waits for a subscription and for an entity's state.
 
+import { types } from "node:util";
+
 import type { Cluster } from "./cluster.js";
 import { checkString } from "./codec.js";
 import { GestaError, invalid } from "./errors.js";
@@ -73,7 +75,7 @@ export async function waitForState<T extends { state: unknown; revision: number 
 
 function satisfies(predicate: (state: unknown) => unknown, state: unknown): boolean {
   const verdict = predicate(state);
-  if (verdict instanceof Promise) throw invalid("predicate", "must be synchronous, because a promise is always truthy");
+  if (types.isPromise(verdict)) throw invalid("predicate", "must be synchronous, because a promise is always truthy");
   return Boolean(verdict);
 }
 

@@ -60,3 +60,13 @@ test("CommonJS can require the package, and an unused client does not keep the p
   const program = 'const { Client } = require("gestadb"); new Client(); console.log(typeof require("gestadb/testing").given)';
   assert.equal(await run(process.execPath, ["--input-type=commonjs", "--no-warnings", "-e", program]), "function\n");
 });
+
+test("import and require load the same copy", async () => {
+  const program = 'import("gestadb").then(({ Client }) => console.log(Client === require("gestadb").Client))';
+  assert.equal(await run(process.execPath, ["--input-type=commonjs", "--no-warnings", "-e", program]), "true\n");
+});
+
+test("a loader without ES modules can use the package", async () => {
+  const program = 'require("./test/hosts/project/required.cjs")().then(() => console.log("ok"))';
+  assert.equal(await run(process.execPath, ["--input-type=commonjs", "--no-experimental-require-module", "-e", program]), "ok\n");
+});
