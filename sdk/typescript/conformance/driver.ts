@@ -36,6 +36,8 @@ interface Call {
   name: string;
   position: string;
   concurrency?: number;
+  kind?: string;
+  call: number;
   command: string;
   data: unknown;
   return_state?: boolean;
@@ -50,6 +52,8 @@ interface Session {
 }
 
 const sessions = new Map<string, Session>();
+/** The commands in progress, by the ID of their call. */
+const executing = new Map<number, AbortController>();
 
 const print = (message: object) => process.stdout.write(JSON.stringify(message) + "\n");
 const itemOf = ({ topic, key, revision, id, type, data }: RecordedEvent) => ({ topic, key, revision, id, type, data });
@@ -84,10 +88,24 @@ function subscribe({ db, released }: Session, { id, name, concurrency }: Call) {
   return db.subscribe(name, handle, { concurrency });
 }
 
+async function execute({ db }: Session, call: Call) {
+  const controller = new AbortController();
+  const command = { type: call.command, data: call.data };
+  const options = { id: call.command_id, expect: call.expect as number | undefined, returnState: call.return_state, signal: controller.signal };
+  executing.set(call.id, controller);
+  try {
+    if (call.kind) return await db.execute(call.kind, call.key, command, options);
+    // The command is known only at run time, where the entity's schemas validate it.
+    return await db.execute(accounts, call.key, command as never, options);
+  } finally {
+    executing.delete(call.id);
+  }
+}
+
 async function run(call: Call): Promise<unknown> {
   if (call.op === "connect") {
     sessions.set(call.client, connect(call));
-    return { features: ["routing"] };
+    return { features: ["routing", "transport", "cancel"] };
   }
   const session = sessions.get(call.client);
   if (!session) throw new Error(`unknown client ${call.client}`);
@@ -116,8 +134,9 @@ async function run(call: Call): Promise<unknown> {
     case "subscribe":
       return subscribe(session, call);
     case "execute":
-      // The command is known only at run time, where the entity's schemas validate it.
-      return db.execute(accounts, key, { type: call.command, data: call.data } as never, { id, expect: call.expect as number | undefined, returnState: call.return_state });
+      return execute(session, call);
+    case "cancel":
+      return executing.get(call.call)?.abort();
     case "transact":
       return db.transact(call.commands.map((one) => ({ entity: accounts.kind, key: one.key, command: { type: one.command, data: one.data } })));
     case "state":

@@ -19,12 +19,32 @@ export const MAX_BATCH_BYTES = 32 << 10;
 const IDLE_TIMEOUT_MS = 50;
 /** The longest timeout that a server accepts. */
 const MAX_SERVER_TIMEOUT_MS = 3_600_000;
+/** How much a stream carries through a proxy. By default, nginx cuts a request after 1 MiB. */
+const MAX_PROXIED_BYTES = 960 << 10;
+/** Covers the framing of a call and its cancellation. */
+const CALL_OVERHEAD = 48;
+
+const CALLS_HEADER = "gesta-calls";
+/** Asks the server to admit and cancel each command on its own, and to drop the queued ones if their stream is canceled. */
+export const commandStreamHeaders = { [CALLS_HEADER]: "independent", "gesta-stream": "drop-on-cancel" };
+
+/** Reports whether the server has confirmed that it can cancel single commands of a stream. */
+export function canCancelCalls({ headers }: Stream): boolean {
+  return headers?.get(CALLS_HEADER).includes("independent") ?? false;
+}
+
+/** Reports whether a proxy may limit the size of a stream. Gesta sends neither header, and Envoy has no limit. */
+function mayBeLimited({ headers }: Stream): boolean {
+  if (!headers) return true;
+  const server = headers.get("server").join();
+  return server ? !server.endsWith("envoy") : headers.get("date").length > 0;
+}
 
 interface Call {
   request: Uint8Array;
   deadline: number;
   sent: boolean;
-  resolve: (response: Uint8Array) => void;
+  resolve: (response: Uint8Array | undefined) => void;
   reject: (failure: Failure) => void;
   timer: NodeJS.Timeout | undefined;
   detach: (() => void) | undefined;
@@ -37,28 +57,40 @@ interface Call {
 export class Batcher {
   readonly #address: string;
   readonly #stream: Stream;
+  readonly #carriesCommands: boolean;
   readonly #calls = new Map<number, Call>();
   readonly #batch = new FieldWriter();
   readonly #idleTimer = setTimeout(() => this.#closeIfIdle(), IDLE_TIMEOUT_MS).unref();
   #idleSince = performance.now();
   #lastId = 0;
   #lastSentId = 0;
+  #sentCount = 0;
+  #sentBytes = 0;
+  #maxBytes = MAX_PROXIED_BYTES;
+  readonly #canceledIds: number[] = []; // of sent commands, until the server has been notified
   #sending = false;
+  #retired = false;
   #closing = false;
 
-  constructor(address: string, stream: Stream) {
+  constructor(address: string, stream: Stream, carriesCommands: boolean) {
     this.#address = address;
     this.#stream = stream;
+    this.#carriesCommands = carriesCommands;
     void this.#receive();
+    void stream.answered.then(() => {
+      if (!mayBeLimited(stream)) this.#maxBytes = Infinity;
+      this.#scheduleSend();
+    });
   }
 
   /** Reports whether the stream takes calls. While the process was blocked, an idle one may have ended unnoticed. */
   get open(): boolean {
-    return !this.#closing && !this.#stream.finished && (this.#calls.size > 0 || performance.now() - this.#idleSince < IDLE_TIMEOUT_MS);
+    if (this.#retired || this.#closing || this.#stream.finished) return false;
+    return this.#calls.size > 0 || performance.now() - this.#idleSince < IDLE_TIMEOUT_MS;
   }
 
-  /** Returns the encoded response to a request. Rejects with a Failure. */
-  call(request: Uint8Array, timeoutMs: number, signal: AbortSignal | undefined): Promise<Uint8Array> {
+  /** Returns the encoded response to a request, or undefined if it was not sent and needs another stream. Rejects with a Failure. */
+  call(request: Uint8Array, timeoutMs: number, signal: AbortSignal | undefined): Promise<Uint8Array | undefined> {
     return new Promise((resolve, reject) => {
       const id = ++this.#lastId;
       const call: Call = { request, deadline: performance.now() + timeoutMs, sent: false, resolve, reject, timer: undefined, detach: undefined };
@@ -67,11 +99,29 @@ export class Batcher {
       if (timeoutMs !== Infinity) {
         call.timer = setTimeout(() => this.#take(id)?.reject(unavailable(`${this.#address} did not respond in time`, origin())), Math.max(Math.ceil(timeoutMs), 1));
       }
-      if (signal) call.detach = onAbort(signal, () => this.#take(id)?.reject(canceled(signal, origin())));
-      if (this.#sending) return;
-      this.#sending = true;
-      process.nextTick(this.#send); // callers that resumed together share a batch
+      if (signal) call.detach = onAbort(signal, () => this.#cancel(id, canceled(signal, origin())));
+      this.#scheduleSend();
     });
+  }
+
+  #cancel(id: number, failure: Failure): void {
+    const call = this.#take(id);
+    call?.reject(failure);
+    if (!call?.sent || !this.#carriesCommands) return;
+    this.#canceledIds.push(id);
+    this.#scheduleSend();
+  }
+
+  #scheduleSend(): void {
+    if (this.#sending) return;
+    this.#sending = true;
+    process.nextTick(this.#send); // callers that resumed together share a batch
+  }
+
+  /** Returns the unsent calls to their callers. The stream is closed when the others have ended. */
+  #retire(): void {
+    this.#retired = true;
+    while (this.#lastSentId < this.#lastId) this.#take(++this.#lastSentId)?.resolve(undefined);
   }
 
   /** Removes a call, unless it has already ended. */
@@ -92,16 +142,36 @@ export class Batcher {
   readonly #send = (): void => {
     const w = this.#batch;
     const now = performance.now();
+    if (this.#canceledIds.length > 0 && this.#stream.accepted) this.#writeCancellations();
     while (this.#lastSentId < this.#lastId && w.length < MAX_BATCH_BYTES && !this.#stream.finished) {
-      const call = this.#calls.get(++this.#lastSentId);
+      const call = this.#calls.get(this.#lastSentId + 1);
+      const bytes = call ? call.request.length + CALL_OVERHEAD : 0;
+      if (this.#sentBytes + bytes > this.#maxBytes) {
+        if (this.#stream.accepted) this.#retire(); // otherwise, the response headers may lift the limit
+        break;
+      }
+      this.#lastSentId++;
       if (!call) continue;
       call.sent = true;
+      this.#sentCount++;
+      this.#sentBytes += bytes;
       writeCall(w, this.#lastSentId, call.request, call.deadline - now);
     }
     this.#sending = w.length > 0;
     if (this.#sending) this.#stream.send(w.copy(), this.#send);
     w.reset();
   };
+
+  #writeCancellations(): void {
+    if (!canCancelCalls(this.#stream)) return this.#retire(); // an older node drops commands only with their stream
+    const w = this.#batch;
+    while (this.#canceledIds.length > 0 && w.length < MAX_BATCH_BYTES) {
+      const entry = w.begin(1);
+      w.varint(1, this.#canceledIds.pop() as number);
+      w.varint(5, 1);
+      w.end(entry);
+    }
+  }
 
   async #receive(): Promise<void> {
     let failure = unavailable(`the call to ${this.#address} ended without a response`, "lost");
@@ -111,14 +181,16 @@ export class Batcher {
       }
     } catch (error) {
       // A server that rejects a stream has executed none of its calls. If it ends the stream later, it first answers all
-      // that it has accepted, but gRPC may discard those replies.
-      failure = error instanceof Failure && !this.#stream.accepted ? error : unavailable(messageOf(error), "lost");
+      // that it has accepted, but gRPC may discard those replies. A size limit may have let the first calls pass.
+      const rejected = error instanceof Failure && !this.#stream.accepted && (error.error.code !== "too_large" || this.#sentCount <= 1);
+      failure = rejected ? error : unavailable(messageOf(error), "lost");
     }
     this.#stream.cancel();
     const { code, message, details, cause } = failure.error;
     for (const [id, { sent }] of this.#calls) {
+      if (!sent && code === "too_large") this.#take(id)?.resolve(undefined); // another call was too large
       const origin = !sent && failure.origin === "lost" ? "refused" : failure.origin;
-      this.#take(id)?.reject(new Failure(new GestaError(code, message, { details, cause }), origin));
+      this.#take(id)?.reject(new Failure(new GestaError(code, message, { details, cause }), origin, failure.permanent));
     }
     clearTimeout(this.#idleTimer);
   }

@@ -243,7 +243,7 @@ export class Client {
     };
     // Only in a unary call does the server continue a long search for a condition.
     const batch = request.conditions.length === 0 ? Log.method.appendStream : undefined;
-    const response = await this.#write(Log.method.append, request, options, ids, batch);
+    const response = await this.#write(Log.method.append, request, options, { ids, batch });
     return {
       streams: response.streams.map((s) => ({
         revision: toNumber(s.lastRevision, "revision"),
@@ -344,9 +344,10 @@ export class Client {
     const request = Object.assign(entityWrite(entity, key, options), { command: name, payload, returnState: Boolean(options.returnState), asJson: typeof entity === "string", strict: false });
     request.strict = this.#cluster.implicit.isStrict(request);
     if (request.returnState) Object.assign(request, this.#preferredVersion(entity));
-    // On a stream, the server cannot withdraw a canceled command, and one that waits for its state can block the others.
-    const batch = options.signal || request.returnState ? undefined : Entities.method.executeStream;
-    const response = await this.#write(Entities.method.execute, request, options, [request.id], batch);
+    // On a stream, a command that waits for its state can block the others.
+    const batch = request.returnState ? undefined : Entities.method.executeStream;
+    const write = { ids: [request.id], batch, kind: request.kind, returnsState: request.returnState };
+    const response = await this.#write(Entities.method.execute, request, options, write);
     return writtenTo([{ topic: request.kind, key }], {
       reply: response.reply && decode(response.reply),
       state: response.state && stateOf(entity, response.state),
@@ -368,7 +369,8 @@ export class Client {
     const id = checkString(options.id ?? "", "id") || randomUUID();
     const encoded = encodeCommands(commands, this.#cluster.settings).map((one) => Object.assign(one, { strict: this.#cluster.implicit.isStrict(one) }));
     const request = { id, commands: encoded, asJson: commands.some(({ entity }) => typeof entity === "string") };
-    const { results, position, repeated } = await this.#call(Entities.method.transact, request, options, { ids: [id] });
+    const kinds = [...new Set(encoded.map(({ kind }) => kind))].sort();
+    const { results, position, repeated } = await this.#call(Entities.method.transact, request, options, { ids: [id], kind: kinds.join() });
     const streams = request.commands.map(({ kind, key }) => ({ topic: kind, key }));
     const written = streams.filter((_, i) => results[i]?.events);
     return writtenTo(written.length > 0 ? written : streams, {
@@ -553,16 +555,15 @@ export class Client {
     return await unary(this.#cluster, method, encoded, decode, options, write);
   }
 
-  /** Is like `#call`, for an append or a command. Unless it is large, it is sent over the streaming method `batch`. */
+  /** Is like `#call`, for an append or a command. Unless it is large, it is sent over the streaming method `write.batch`. */
   #write<I extends DescMessage, O extends DescMessage>(
     method: DescMethod & { input: I; output: O },
     request: NoInfer<MessageInitShape<I>>,
     options: CallOptions,
-    ids: readonly string[],
-    batch: DescMethod | undefined,
+    write: Write,
   ): Promise<MessageShape<O>> {
     const encoded = checkSize(encodeMessage<I>(method.input, request));
-    const write = { ids, batch: encoded.length <= MAX_BATCH_BYTES ? batch : undefined };
+    if (encoded.length > MAX_BATCH_BYTES) write.batch = undefined;
     return unary(this.#cluster, method, encoded, (bytes) => decodeMessage<O>(method.output, bytes), options, write);
   }
 }

@@ -7,6 +7,7 @@ import { ImplicitFields } from "./implicit.js";
 import { hostOf, isLoopback, type Settings } from "./options.js";
 import { CLUSTER_HEADER } from "./status.js";
 import { Tokens } from "./tokens.js";
+import { Windows } from "./windows.js";
 
 /** How often the cluster's status is fetched while the client is in use, since leadership can move without a failure. */
 const DISCOVERY_INTERVAL_MS = 2000;
@@ -27,6 +28,7 @@ export class Cluster {
   readonly tokens: Tokens;
   readonly settings: Settings;
   readonly implicit: ImplicitFields;
+  readonly windows = new Windows();
 
   readonly #closing = new AbortController();
   readonly #seeds: Connection[];

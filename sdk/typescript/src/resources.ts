@@ -36,7 +36,8 @@ export async function retryApply<T>(cluster: Cluster, { signal, timeoutMs }: Cal
     try {
       return await apply({ signal, timeoutMs: Math.max(deadline - performance.now(), 1) });
     } catch (error) {
-      if (!(error instanceof GestaError) || !isTransient(error)) throw error;
+      if (!(error instanceof GestaError) || error.code === "invalid") throw error;
+      if (!isTransient(error)) throw unknown ?? error;
       if (error.code === "unknown_outcome") unknown = error;
       if (interruption(cluster, signal) || deadline - performance.now() < 2 * MAX_RETRY_DELAY_MS) throw unknown ?? error;
       await sleep(backoff(round, MAX_RETRY_DELAY_MS), signal, cluster.closed);
@@ -45,5 +46,6 @@ export async function retryApply<T>(cluster: Cluster, { signal, timeoutMs }: Cal
 }
 
 function isTransient({ code, details }: GestaError): boolean {
+  if ("http_status" in details) return false; // a proxy has refused the call
   return ["busy", "no_leader", "unavailable", "unknown_outcome"].includes(code) || (code === "conflict" && "actual" in details);
 }

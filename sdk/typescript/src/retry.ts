@@ -9,10 +9,13 @@ import { type CallOptions, checkTimeout } from "./options.js";
 import { CLUSTER_HEADER, Failure } from "./status.js";
 import type { Stream } from "./stream.js";
 import { backoff, deadlineMargin, sleep, within } from "./time.js";
+import { weightOf } from "./windows.js";
 
 export const MAX_RETRY_DELAY_MS = 500;
 /** The time that a server needs to end a waiting command with its cause rather than with an unknown outcome. */
 const MIN_SLOW_ATTEMPT_MS = 1000;
+/** With less time left, an attempt could only turn a definite failure into an unknown outcome. */
+const MIN_ATTEMPT_MS = 5;
 const MAX_RECONNECT_DELAY_MS = 2000;
 /** How long a stream must go without a failure before the next one counts as a new outage. */
 const OUTAGE_RESET_MS = 10_000;
@@ -23,6 +26,9 @@ export interface Write {
   ids: readonly string[];
   /** The streaming method over which the write is batched with others. */
   batch?: DescMethod | undefined;
+  /** For commands, their kind, which names the window that they occupy. A transaction joins its kinds. */
+  kind?: string;
+  returnsState?: boolean;
 }
 
 /** Accumulates the failed attempts of a call, and determines the error that it ends with. */
@@ -103,11 +109,39 @@ export async function unary<T>(cluster: Cluster, method: DescMethod, request: Ui
   const { signal } = options;
   const timeoutMs = checkTimeout(options.timeoutMs ?? cluster.settings.timeoutMs);
   const deadline = performance.now() + timeoutMs;
-  const margin = deadlineMargin(timeoutMs);
+  const call = { method, request, decode, signal, write, deadline, margin: deadlineMargin(timeoutMs) };
+  if (write?.kind === undefined) return await retry(cluster, call);
+  const { windows } = cluster;
+  const { kind } = write;
+  const weight = weightOf(request, write.returnsState);
+  const admitted = windows.tryAcquire(kind, weight) || (await windows.acquire(kind, weight, timeoutMs - 2 * call.margin, signal, cluster.closed));
+  if (!admitted) {
+    const message = `timed out behind this client's earlier commands for ${kind}; nothing was written; check the kind's handler`;
+    throw interruption(cluster, signal) ?? new GestaError("unavailable", message);
+  }
+  try {
+    return await retry(cluster, call);
+  } finally {
+    windows.release(kind, weight);
+  }
+}
+
+interface Call<T> {
+  method: DescMethod;
+  request: Uint8Array;
+  decode: (response: Uint8Array) => T;
+  signal: AbortSignal | undefined;
+  write: Write | undefined;
+  deadline: number;
+  margin: number;
+}
+
+async function retry<T>(cluster: Cluster, { method, request, decode, signal, write, deadline, margin }: Call<T>): Promise<T> {
+  const needsCancellation = signal !== undefined && write?.kind !== undefined && write.batch !== undefined;
   const remaining = () => deadline - performance.now();
   const attempts = new Attempts(write);
   let renewed = false;
-  for (;;) {
+  for (let first = true; ; first = false) {
     const stopped = interruption(cluster, signal);
     if (stopped) throw attempts.error(stopped);
     const node = cluster.current;
@@ -115,13 +149,21 @@ export async function unary<T>(cluster: Cluster, method: DescMethod, request: Ui
     let token: string | undefined;
     let failure: Failure;
     try {
-      if (cluster.tokens.stale) await ensureToken(cluster, remaining(), signal);
-      if (!node.ready) await node.connect(remaining(), signal, cluster.closed);
+      const immediate = first && !cluster.tokens.stale && node.ready;
+      if (!immediate) {
+        if (cluster.tokens.stale) await ensureToken(cluster, remaining(), signal);
+        await node.connect(remaining(), signal, cluster.closed);
+      }
+      if (needsCancellation && node.cancelsCalls === undefined) await within(node.negotiate(cluster.headers()), remaining() / 2, signal);
       if (signal?.aborted) continue;
+      if (!immediate && remaining() < MIN_ATTEMPT_MS) throw attempts.error();
       token = cluster.tokens.current;
       const headers = cluster.headers();
-      const batcher = write?.batch && node.batcher(write.batch, headers);
-      const response = decode(await (batcher ? batcher.call(request, remaining(), signal) : node.call(method, request, headers, remaining(), signal)));
+      const batch = needsCancellation && !node.cancelsCalls ? undefined : write?.batch;
+      const batcher = batch && node.batcher(batch, headers);
+      const encoded = await (batcher ? batcher.call(request, remaining(), signal) : node.call(method, request, headers, remaining(), signal));
+      if (!encoded) continue;
+      const response = decode(encoded);
       cluster.succeeded(node);
       return response;
     } catch (error) {
@@ -141,9 +183,9 @@ export async function unary<T>(cluster: Cluster, method: DescMethod, request: Ui
       continue;
     }
     const nodes = cluster.size;
-    // During a rolling upgrade, another node may implement the call.
-    const tryOthers = failure.error.code === "unsupported" && failure.origin === "refused" && attempts.count < nodes;
-    if (switchesCluster(cluster, failure) || !(failure.retryable || tryOthers)) throw attempts.error();
+    // During a rolling upgrade, another node may implement the call. Another address may also have another proxy.
+    const retryable = failure.permanent ? attempts.count < nodes : failure.retryable;
+    if (switchesCluster(cluster, failure) || !retryable) throw attempts.error();
     cluster.failed(node);
     if (attempts.outcomeUnknown && write?.ids.length === 0) throw attempts.error();
     // A server that waited, for example for a handler, answers shortly before the deadline and would wait again.
@@ -216,6 +258,7 @@ export class Reconnector {
     const outage = this.#accepted ? "lost its connection; reconnecting" : "is waiting for a server";
     const round = this.#countFailure(bounded ? undefined : `${outage}: ${failure?.message ?? "closed by the server"}`) / cluster.size;
     if (!Number.isInteger(round)) return;
+    if (bounded && !this.#accepted && failure?.permanent) throw failure.error;
     if (bounded && !cluster.everConnected && failure?.error.cause) throw failure.error;
     await this.#sleep(backoff(round, bounded ? MAX_RETRY_DELAY_MS : MAX_RECONNECT_DELAY_MS));
   }

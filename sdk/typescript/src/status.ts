@@ -12,12 +12,16 @@ const Status = grpc.status;
 /** The metadata key that names the expected cluster, and the `reason` with which another cluster rejects a call. */
 export const CLUSTER_HEADER = "gesta-cluster";
 
+export const MAX_RESPONSE_BYTES = 64 << 20;
+
 /** The failure of one attempt. */
 export class Failure extends Error {
   constructor(
     readonly error: GestaError,
     /** `server` if a node reported the error, `lost` if the request may have arrived, and `refused` if it did not. */
     readonly origin: "server" | "lost" | "refused",
+    /** Whether this address would refuse the call again, although another one may accept it. */
+    readonly permanent = false,
   ) {
     super(error.message);
   }
@@ -61,15 +65,37 @@ export function serverFailure(address: string, error: GestaError): Failure {
   return new Failure(error, "server");
 }
 
+/** The messages with which gRPC reports that no server has processed a call. */
+const notSent = /^(Stream refused by server|Channel closed before call started|Failed to start HTTP\/2 stream|No connection established)/;
+
+/** Classifies the status of a failed call. Unless it proves that the request was not processed, the call is lost. */
 export function failureOf(address: string, status: StatusObject): Failure {
   const error = serverError(status);
   if (error) return serverFailure(address, error);
   // gRPC reports a unary call that ended without a message or an error as unimplemented, although it was handled.
   if (status.details === "No message received") return unavailable(`the call to ${address} ended without a response`, "lost");
-  const tooLarge = status.code === Status.RESOURCE_EXHAUSTED && status.details.includes("larger than max");
-  const code = tooLarge ? "too_large" : refusals[status.code];
-  const message = describe(address, status.details);
-  return code ? new Failure(new GestaError(code, message), "refused") : unavailable(message, "lost");
+  const { details } = status;
+  const message = describe(address, details);
+  if (notSent.test(details)) return unavailable(message, "refused");
+  // gRPC reports a reset with INADEQUATE_SECURITY as a denied permission.
+  if (details === "Protocol not secure enough") return unavailable(message, "lost");
+  if (status.code === Status.RESOURCE_EXHAUSTED && details.includes("larger than max")) {
+    const ofResponse = details.endsWith(` vs ${MAX_RESPONSE_BYTES})`);
+    return new Failure(new GestaError("too_large", message), ofResponse ? "lost" : "refused");
+  }
+  const code = refusals[status.code];
+  if (code) return new Failure(new GestaError(code, message), "refused", code === "unsupported");
+  return httpFailure(Number(/^Received HTTP status code (\d+)/.exec(details)?.[1]), message);
+}
+
+/** Classifies the HTTP status of a proxy's response, which is NaN if there was none. */
+function httpFailure(status: number, message: string): Failure {
+  if (status === 413) return new Failure(new GestaError("too_large", `${message}; raise the proxy's limit on request bodies`), "refused");
+  if (status === 429) return unavailable(message, "refused");
+  const refused = status >= 300 && status < 499 && status !== 408;
+  if (!refused) return unavailable(message, "lost");
+  const details = { http_status: String(status) };
+  return new Failure(new GestaError("unavailable", `${message}; check that the proxy forwards gRPC to Gesta`, { details }), "refused", true);
 }
 
 /** Returns the error in a status's google.rpc.ErrorInfo, if it has one from Gesta. */

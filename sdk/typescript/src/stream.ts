@@ -4,9 +4,11 @@ import { type Failure, unavailable } from "./status.js";
 
 /** A streaming call. Messages are pulled on demand, so flow control stops the server when the consumer is slow. */
 export class Stream {
-  /** Whether the server has sent its response headers, which precede its first message. */
+  /** Whether the server has sent its response headers, which precede its first message. A proxy's error page does not count. */
   accepted = false;
   headers: Metadata | undefined;
+  /** Resolves when the call has been accepted or has ended. */
+  readonly answered: Promise<void>;
 
   readonly #call: ClientDuplexStream<Uint8Array, Buffer>;
   #wake: (() => void) | undefined;
@@ -17,9 +19,14 @@ export class Stream {
 
   constructor(call: ClientDuplexStream<Uint8Array, Buffer>) {
     this.#call = call;
-    call.on("metadata", (headers: Metadata) => {
-      this.accepted = true;
-      this.headers = headers;
+    this.answered = new Promise((resolve) => {
+      call.on("status", () => resolve());
+      call.on("metadata", (headers: Metadata) => {
+        if (!headers.get("content-type").join().startsWith("application/grpc")) return;
+        this.accepted = true;
+        this.headers = headers;
+        resolve();
+      });
     });
     call.on("readable", () => this.#wake?.());
     call.on("end", () => {
@@ -38,7 +45,10 @@ export class Stream {
   async receive(): Promise<Buffer | undefined> {
     for (;;) {
       const message = this.#canceled ? null : (this.#call.read() as Buffer | null);
-      if (message) return message;
+      if (message) {
+        this.accepted = true;
+        return message;
+      }
       if (this.#failure) throw this.#failure;
       if (this.#finished && this.#drained) return undefined;
       await new Promise<void>((resolve) => (this.#wake = resolve));
