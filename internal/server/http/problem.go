@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
@@ -44,10 +45,20 @@ func problemOf(err error) problem {
 		Type:  "https://github.com/gesta-db/gesta/blob/main/docs/reference/errors.md#" + string(e.Code),
 		Title: row.Meaning, Status: row.HTTP, Detail: e.Message, Code: e.Code, Field: e.Details["field"], Details: e.Details,
 	}
+	if isHandlerFailure(e) {
+		p.Title = "the application's handler failed"
+	}
 	if errors.As(err, &own) {
 		p.Status, p.Title = own.status, own.title
 	}
 	return p
+}
+
+// isHandlerFailure reports whether an internal error was caused by an entity's handler, and not by Gesta.
+func isHandlerFailure(e *errs.Error) bool {
+	reason := e.Details["reason"]
+	violatesSchema := e.Details["schema"] != ""
+	return e.Code == errs.Internal && (strings.HasPrefix(reason, "handler_") || reason == "replay" || violatesSchema)
 }
 
 // writeProblem responds with the problem document for err and related headers, such as Retry-After.
