@@ -137,15 +137,16 @@ func TestDescribe(t *testing.T) {
 		return d
 	}
 	d := document()
-	if !Describe(d) {
-		t.Error("nothing was added")
-	}
+	Describe(d)
 	schema := d["components"].(object)["r"].(object)["content"].(object)["application/json"].(object)["schema"].(object)
 	properties := schema["properties"].(object)
 	if !reflect.DeepEqual(properties["node_id"], object{"type": "mine"}) || properties["uptime_seconds"] == nil || len(schema["required"].([]any)) != len(properties)-3 { // node_id and two optional fields
 		t.Error(schema)
 	}
-	if Describe(d) {
+	twice := document()
+	Describe(twice)
+	Describe(twice)
+	if !reflect.DeepEqual(twice, d) {
 		t.Error("a complete document was modified")
 	}
 }

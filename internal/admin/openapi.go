@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -9,20 +10,18 @@ import (
 )
 
 // Describe adds the admin API calls, parameters and properties that are missing from an OpenAPI document, which is
-// given as decoded JSON. It leaves existing descriptions unchanged, and reports whether it added anything.
-func Describe(document map[string]any) (added bool) {
-	d := openAPI{document, false}
+// given as decoded JSON. It leaves existing descriptions unchanged.
+func Describe(document map[string]any) {
+	d := openAPI{document}
 	for _, c := range Calls() {
 		if c.Verb != "" {
 			d.call(c)
 		}
 	}
-	return d.added
 }
 
 type openAPI struct {
 	document object
-	added    bool
 }
 
 // child returns the object at a key of o, creating it if necessary.
@@ -47,7 +46,6 @@ func (d *openAPI) call(c *Call) {
 	if c.Verb == "GET" {
 		item["head"] = operation(c, "head"+string(c.Method.Name()))
 	}
-	d.added = true
 }
 
 // tag adds the tag of a call's service to the document. The documentation page shows only calls with a known tag.
@@ -72,7 +70,6 @@ func (d *openAPI) complete(c *Call, described object) {
 		list, _ := described["parameters"].([]any)
 		if !slices.ContainsFunc(list, func(one any) bool { return d.resolve(one)["name"] == p.(object)["name"] }) {
 			described["parameters"] = append(list, p)
-			d.added = true
 		}
 	}
 }
@@ -92,12 +89,13 @@ func (d *openAPI) mergeProperties(described, generated object) {
 			d.mergeProperties(at, inner)
 			continue
 		}
-		for member, schema := range inner {
+		for _, member := range slices.Sorted(maps.Keys(inner)) {
+			schema := inner[member]
 			if known := d.resolve(at[member]); known != nil {
 				d.mergeProperties(known, schema.(object))
 				continue
 			}
-			at[member], d.added = schema, true
+			at[member] = schema
 			if required, _ := generated["required"].([]any); slices.Contains(required, any(member)) {
 				list, _ := described["required"].([]any)
 				described["required"] = append(list, member)

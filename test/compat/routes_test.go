@@ -74,6 +74,9 @@ func (d openAPI) members(v any, depth int) any {
 	if depth == maxDepth {
 		return all
 	}
+	if len(s) == 1 && s["description"] != nil { // allows any value, including every array and object
+		return map[string]any{"each": map[string]any{}, "each member": map[string]any{}}
+	}
 	needed := map[string]bool{}
 	for _, name := range list(s["required"]) {
 		needed[name.(string)] = true

@@ -62,6 +62,6 @@ func toJSON(description func() ([]byte, error)) ([]byte, error) {
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
-	err = e.Encode(document)
+	err = e.Encode(JSONFirst(document))
 	return text.Bytes(), err
 }

@@ -2,6 +2,7 @@ package http
 
 import (
 	"embed"
+	"math"
 	"net/http"
 	"sync"
 
@@ -23,8 +24,8 @@ func serveDocs(path string) handler {
 	return func(w http.ResponseWriter, _ *call) error { return documentation[path](w) }
 }
 
-// openAPI returns the complete OpenAPI document, and whether anything was added to openapi.yaml.
-var openAPI = sync.OnceValues(func() (document map[string]any, more bool) {
+// openAPI returns the complete OpenAPI document.
+var openAPI = sync.OnceValue(func() (document map[string]any) {
 	text, err := docFiles.ReadFile("openapi.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &document)
@@ -32,14 +33,42 @@ var openAPI = sync.OnceValues(func() (document map[string]any, more bool) {
 	if err != nil {
 		panic(err) // tests catch an invalid embedded file
 	}
-	return document, admin.Describe(document)
+	admin.Describe(document)
+	addImpliedTypes(document)
+	return document
 })
 
-// openAPIYAML returns the OpenAPI document as YAML. If admin.Describe added nothing to it, that is the embedded file.
-var openAPIYAML = sync.OnceValues(func() ([]byte, error) {
-	document, more := openAPI()
-	if !more {
-		return docFiles.ReadFile("openapi.yaml")
+// openAPIYAML returns the OpenAPI document as YAML.
+var openAPIYAML = sync.OnceValues(func() ([]byte, error) { return yaml.Marshal(apidocs.JSONFirst(openAPI())) })
+
+// addImpliedTypes adds to every schema what code generators do not infer: that an integer may need 64 bits, and that
+// an enumeration or a constant is a string.
+func addImpliedTypes(value any) {
+	switch value := value.(type) {
+	case []any:
+		for _, element := range value {
+			addImpliedTypes(element)
+		}
+	case map[string]any:
+		maximum, bounded := value["maximum"].(int)
+		if firstOf(value["type"]) == "integer" && (!bounded || maximum > math.MaxInt32) {
+			value["format"] = "int64"
+		}
+		_, isEnum := firstOf(value["enum"]).(string)
+		_, isConst := value["const"].(string)
+		if value["type"] == nil && (isEnum || isConst) {
+			value["type"] = "string"
+		}
+		for _, member := range value {
+			addImpliedTypes(member)
+		}
 	}
-	return yaml.Marshal(document)
-})
+}
+
+// firstOf returns the first element of a list, and any other value unchanged.
+func firstOf(value any) any {
+	if list, ok := value.([]any); ok && len(list) > 0 {
+		return list[0]
+	}
+	return value
+}

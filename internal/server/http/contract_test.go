@@ -32,7 +32,7 @@ type contract struct {
 }
 
 var sharedContract = sync.OnceValue(func() *contract {
-	document, _ := openAPI()
+	document := openAPI()
 	return &contract{doc: toJSONTypes(document).(map[string]any), seen: map[string]bool{}}
 })
 
@@ -421,6 +421,7 @@ func TestOpenAPIJSONMatchesYAML(t *testing.T) {
 func generatedContract() *contract {
 	document := map[string]any{"components": handWrittenSpec()["components"]}
 	admin.Describe(document)
+	addImpliedTypes(document)
 	return &contract{doc: toJSONTypes(document).(map[string]any), seen: map[string]bool{}}
 }
 

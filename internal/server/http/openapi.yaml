@@ -1209,12 +1209,8 @@ components:
       required: [sql]
       properties:
         sql: {type: string, description: 'One read-only statement in SQLite''s dialect.'}
-        params:
+        params: # without a type, because a generated Java client cannot encode the array of a oneOf
           description: 'The values of positional parameters as an array, or of named ones as an object. A value that is an array or object is passed as JSON text.'
-          oneOf:
-            - {type: array, items: {}}
-            - {type: object, additionalProperties: {}}
-            - {type: 'null'}
         after: {type: [string, 'null'], description: 'A position. The query sees at least this position, without asking the leader.'}
         at: {type: [string, 'null'], description: 'Run the statement as of a past point: `time:2006-01-02T15:04:05Z`, `time:2006-01-02` (midnight UTC), `-2h` or `pos:…`. Every view in the statement needs `history: true`. It cannot be combined with after, stale or a live query.'}
         stale: {type: [boolean, 'null'], description: 'Use whatever the node has. This works without a quorum. It cannot be combined with after.'}
