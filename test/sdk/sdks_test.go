@@ -72,6 +72,11 @@ func TestSDKs(t *testing.T) {
 			}
 		})
 	})
+	for _, s := range sdks {
+		if s.name == "typescript" {
+			t.Run("typescript protobuf", func(t *testing.T) { testTypeScriptProtobuf(t, s) })
+		}
+	}
 
 	all := append(slices.Clone(sdks), sdk{name: "go", driver: []string{testbin.Build(t, "test/apps/driver")}})
 	t.Run("proxies", func(t *testing.T) { forEach(t, all, testProxies) })
@@ -108,7 +113,7 @@ func installPython(t *testing.T, dir string) []sdk {
 
 func installTypeScript(t *testing.T, dir string) []sdk {
 	testbin.InstallSDK(t, "typescript", dir)
-	sources := copyFiles(t, dir, "sdk/typescript/conformance/*.ts", "test/sdk/testdata/shows.ts.txt")
+	sources := copyFiles(t, dir, "sdk/typescript/conformance/*.ts", "test/sdk/testdata/shows.ts.txt", "test/sdk/testdata/protobuf.ts.txt")
 	s := sdk{name: "typescript", dir: dir, driver: []string{"node", "driver.js"}, handler: []string{"node", "handler.js"}}
 	for _, name := range copyFiles(t, dir+"/example", "examples/typescript/src/account.ts", "examples/typescript/src/search.ts") {
 		sources = append(sources, "example/"+name)

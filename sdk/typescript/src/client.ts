@@ -7,7 +7,7 @@ import { create, type DescMessage, type DescMethod, fromBinary, type MessageInit
 import { MAX_BATCH_BYTES } from "./batch.js";
 import { untyped } from "./changes.js";
 import { Cluster } from "./cluster.js";
-import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber } from "./codec.js";
+import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber, type TypedPayload } from "./codec.js";
 import { type AppendCondition, encodeConditions, type EventQuery } from "./conditions.js";
 import { decide } from "./decide.js";
 import type { CommandInput } from "./definition.js";
@@ -349,7 +349,7 @@ export class Client {
     const write = { ids: [request.id], batch, kind: request.kind, returnsState: request.returnState };
     const response = await this.#write(Entities.method.execute, request, options, write);
     return writtenTo([{ topic: request.kind, key }], {
-      reply: response.reply && decode(response.reply),
+      reply: response.reply && replyOf(entity, response.reply),
       state: response.state && stateOf(entity, response.state),
       revision: toNumber(response.revision, "revision"),
       position: response.position,
@@ -368,13 +368,18 @@ export class Client {
     checkMembers(options, [...callOptions, "id"], "options");
     const id = checkString(options.id ?? "", "id") || randomUUID();
     const encoded = encodeCommands(commands, this.#cluster.settings).map((one) => Object.assign(one, { strict: this.#cluster.implicit.isStrict(one) }));
-    const request = { id, commands: encoded, asJson: commands.some(({ entity }) => typeof entity === "string") };
+    const entities = commands.map(({ entity }) => entity);
+    const request = { id, commands: encoded, asJson: entities.some((entity) => typeof entity === "string") };
     const kinds = [...new Set(encoded.map(({ kind }) => kind))].sort();
     const { results, position, repeated } = await this.#call(Entities.method.transact, request, options, { ids: [id], kind: kinds.join() });
     const streams = request.commands.map(({ kind, key }) => ({ topic: kind, key }));
     const written = streams.filter((_, i) => results[i]?.events);
     return writtenTo(written.length > 0 ? written : streams, {
-      results: results.map(({ reply, revision, events }) => ({ reply: reply && decode(reply), revision: toNumber(revision, "revision"), eventCount: events })),
+      results: results.map(({ reply, revision, events }, i) => ({
+        reply: reply && replyOf(entities[i] ?? "", reply),
+        revision: toNumber(revision, "revision"),
+        eventCount: events,
+      })),
       position,
       repeated,
     });
@@ -594,6 +599,14 @@ function entityWrite(entity: AnyEntity | string, key: string, { id, expect = "an
     metadata: checkMetadata(metadata, "metadata"),
     ...(expect !== "any" && { expectedRevision: BigInt(expect === "none" ? 0 : checkInteger(expect, "expect")) }),
   };
+}
+
+function replyOf(entity: AnyEntity | string, reply: TypedPayload): unknown {
+  try {
+    return typeof entity === "string" || !reply.type ? decode(reply) : modelOf(entity).readReply(reply);
+  } catch (cause) {
+    throw new GestaError("internal", `the call succeeded, but the handler's reply does not fit this definition: ${messageOf(cause)}`, { cause });
+  }
 }
 
 function stateOf(entity: AnyEntity | string, state: EntityState): unknown {

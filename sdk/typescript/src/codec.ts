@@ -1,4 +1,5 @@
-// The one codec for events, commands, replies and states: bytes are stored as they are, and everything else as JSON.
+// The one codec for events, commands, replies and states: bytes are stored as they are, values with a Protobuf schema as
+// Protobuf, and everything else as JSON.
 
 import { types } from "node:util";
 
@@ -8,6 +9,7 @@ import { type Change, refuse, type Report } from "./changes.js";
 import { className, difference, differences, droppedKey, hasToJson, isObject, isPlain, type Members, ownValue, type Path } from "./compare.js";
 import { GestaError, invalid, messageOf } from "./errors.js";
 import { hasLongNumber, isLargeInteger, isRounded, parseQuoting } from "./numbers.js";
+import { protoOf } from "./proto-codec.js";
 import { revive } from "./revive.js";
 import { hideKeys } from "./shapes.js";
 import { resolveUnions, stripped } from "./unions.js";
@@ -39,6 +41,12 @@ export type Encoded<T> = T extends Uint8Array
 export interface Payload {
   contentType: string;
   data: Uint8Array;
+}
+
+/** The data of a command or a reply. */
+export interface TypedPayload extends Payload {
+  /** The full name of the Protobuf message, if it is one. */
+  type?: string;
 }
 
 const JSON_TYPE = "application/json";
@@ -250,6 +258,8 @@ export interface Encoding {
  * the schema returns for the value itself.
  */
 export function encodeAs(schema: Schema, value: unknown, field: string, report: Report = refuse): Encoding {
+  const message = protoOf(schema)?.roundTrip(value, field);
+  if (message) return { input: message.decoded, ...message }; // there is nothing to normalize
   const input = normalize(schema, value, field);
   const scan = newScan(field, true, report);
   scan.root = { schema, value: input };
@@ -306,6 +316,8 @@ export function decodeAs(schema: Schema, payload: Payload, field: string): unkno
 
 function read(schema: Schema, { contentType, data }: Payload, field: string): { text: string; value: unknown } {
   if (isBytes(schema)) return { text: "", value: new Uint8Array(data) };
+  const proto = protoOf(schema);
+  if (proto) return { text: "", value: proto.decode(data, isJson(contentType), field) };
   if (!isJson(contentType)) throw invalid(field, `expected JSON, got the content type ${contentType}`);
   if (data.length === 0) return { text: "", value: validate(schema, normalize(schema, undefined, field), field) };
   let text: string;

@@ -77,6 +77,8 @@ export interface EntityDefinition<S extends Schema, C extends CommandSchemas, E 
   initial: () => NoInfer<Output<S>>;
   commands: C;
   events: E;
+  /** Maps command names to the `protobuf` schemas of their replies. Other replies are JSON. */
+  replies?: { readonly [K in keyof NoInfer<C>]?: Schema };
   /**
    * Refuses a value that would not be read back as it is, and a command with a field that no attached build declares,
    * instead of warning. So does a strict client.
@@ -92,7 +94,7 @@ export interface EntityDefinition<S extends Schema, C extends CommandSchemas, E 
   fold: (state: Output<S>, event: EntityEvent<E>) => NoInfer<Output<S>>;
   /** Maps event types to the versions that are not folded. An empty list ignores all versions that `events` lacks. */
   ignored?: Readonly<Record<string, readonly number[]>>;
-  /** The type name that is stored with snapshots. The default is the kind. */
+  /** The type name that is stored with snapshots. The default is the name of the Protobuf message, or the kind. */
   stateType?: string;
   /** Increase it when older snapshots no longer fit. They are then ignored, unless `oldStates` converts them. */
   stateVersion?: number;

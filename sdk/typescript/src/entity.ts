@@ -7,6 +7,10 @@ import { Model } from "./model.js";
 /** The reply of a decision, as the caller receives it. */
 type ReplyOf<D> = D extends Rejection | Retry ? never : "reply" extends keyof D ? Encoded<D["reply"]> : undefined;
 
+/** The same for a kind with `replies`, whose Protobuf messages arrive unchanged. */
+type DeclaredReplyOf<D> = D extends Rejection | Retry ? never : "reply" extends keyof D ? Received<D["reply"]> : undefined;
+type Received<T> = T extends { $typeName: string } ? T : Encoded<T>;
+
 /** An entity kind. Create one with {@link entity}. */
 export interface Entity<State = unknown, C = unknown, E = unknown, Reply = unknown> {
   readonly kind: string;
@@ -25,9 +29,9 @@ export interface Entity<State = unknown, C = unknown, E = unknown, Reply = unkno
 export type AnyEntity = Pick<Entity, "kind" | "~types">;
 
 /** Defines an entity kind. Throws `invalid` for a mistake in the definition. */
-export function entity<S extends Schema, C extends CommandSchemas, E extends EventSchemas, D extends Decision<E> | Rejection | Retry>(
-  definition: EntityDefinition<S, C, E, D>,
-): Entity<Output<S>, C, E, ReplyOf<D>> {
+export function entity<S extends Schema, C extends CommandSchemas, E extends EventSchemas, D extends Decision<E> | Rejection | Retry, R = unknown>(
+  definition: EntityDefinition<S, C, E, D> & { replies?: R },
+): Entity<Output<S>, C, E, unknown extends R ? ReplyOf<D> : DeclaredReplyOf<D>> {
   const model = new Model(definition as unknown as Model["definition"]);
   return { kind: model.kind, model, parseEvent: (event) => model.parseEvent(event) as EntityEvent<E> | undefined };
 }

@@ -2,9 +2,10 @@
 
 import { types } from "node:util";
 
-import { decode, type Payload, type Schema } from "./codec.js";
+import { decode, type Schema, type TypedPayload } from "./codec.js";
 import { isObject } from "./compare.js";
 import { levelOf } from "./levels.js";
+import { type ProtoCodec, protoOf } from "./proto-codec.js";
 
 // A schema that exceeds a limit, such as a recursive one, is declared to the greatest depth that fits.
 const MAX_DEPTH = 16;
@@ -27,10 +28,14 @@ interface Shape {
 export interface Fields {
   paths: string[];
   shape: Shape | undefined;
+  /** For Protobuf, whose fields the server reads from the descriptor. */
+  proto?: ProtoCodec;
 }
 
 /** Returns the fields of a command or an event, or undefined if they cannot be listed. */
 export function commandFields(schema: Schema): Fields | undefined {
+  const proto = protoOf(schema);
+  if (proto) return { paths: [], shape: undefined, proto };
   if (levelOf([schema]).opaque) return undefined;
   let fields: Fields | undefined;
   let previousCount = 0;
@@ -78,7 +83,8 @@ function listPaths(shape: Shape | undefined, path: string): string[] {
 }
 
 /** Reports whether the handler is known to read every field of a payload. */
-export function covers({ shape }: Fields, payload: Payload): boolean {
+export function covers({ shape, proto }: Fields, payload: TypedPayload): boolean {
+  if (proto) return payload.type === proto.name && proto.covers(payload.data);
   const value = decode(payload);
   return !types.isUint8Array(value) && shapeCovers(shape, value);
 }

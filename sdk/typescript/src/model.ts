@@ -1,9 +1,11 @@
-import { create } from "@bufbuild/protobuf";
+import { types } from "node:util";
+
+import { create, createRegistry, isMessage, type Registry } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
 import type { Action } from "./actions.js";
 import { type Change, ignore, type Policy, type Report, Warnings } from "./changes.js";
-import { checkArray, checkFlag, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, decodeReceived, encode, encodeAgain, encodeAs, encodeTyped, type Payload, type Schema, synchronous } from "./codec.js";
+import { checkArray, checkFlag, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, decodeReceived, encode, encodeAgain, encodeAs, encodeTyped, type Payload, type Schema, synchronous, type TypedPayload } from "./codec.js";
 import { difference } from "./compare.js";
 import type { CommandSchemas, Context, EntityDefinition, EventSchemas } from "./definition.js";
 import { encodeAction, type StoredAction } from "./encode-action.js";
@@ -14,6 +16,7 @@ import type { Event } from "./gen/gesta/v1/event_pb.js";
 import { type EntityKind, EntityKindSchema } from "./gen/gesta/v1/runtime_pb.js";
 import { normalizeEvent, reportStripped } from "./normalize.js";
 import { defaults } from "./options.js";
+import { filesOf, PROTOBUF_TYPE, ProtoCodec, protoOf } from "./proto-codec.js";
 import { checkpoint, sharedObjects } from "./shared.js";
 
 /** The type of the event that deletes an entity. */
@@ -22,7 +25,7 @@ export const TOMBSTONE = "gesta.deleted";
 export const INCOMPLETE_STATE = ":incomplete";
 
 const definitionMembers = [
-  ...["kind", "state", "initial", "commands", "events", "sends", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],
+  ...["kind", "state", "initial", "commands", "events", "replies", "sends", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],
   ...["snapshotEvery", "idleMs", "timeoutMs", "newLife", "checkReplay", "concurrency", "queue", "entityQueue", "strict", "allowUnreadable"],
 ];
 const eventMembers = ["type", "data", "version", "id", "time", "source", "metadata", "tags"];
@@ -43,7 +46,7 @@ export interface Accepted {
   /** `emitted` is the data as `decide` returned it, without the defaults, which may be random. */
   events: { stored: Event; emitted: Payload; decoded: DecodedEvent }[];
   actions: StoredAction[];
-  reply: Payload | undefined;
+  reply: TypedPayload | undefined;
   delete: boolean;
 }
 
@@ -52,9 +55,14 @@ export class Model {
   readonly kind: string;
   /** The description of the kind for the server. */
   readonly description: EntityKind;
+  /** The Protobuf messages in the definition. */
+  readonly messages: ProtoCodec[];
 
   readonly #commands: Map<string, Schema>;
   readonly #events = new Map<string, Map<number, Schema>>();
+  readonly #replies = new Map<string, Schema>();
+  /** The types in the files of `messages`, and in their imports. */
+  readonly #registry: Registry;
   readonly #ignored: Map<string, readonly number[]>;
   readonly #stateType: string;
   readonly #stateVersion: number;
@@ -74,8 +82,12 @@ export class Model {
     checkSchema(d.state, "state");
     this.#commands = new Map(entries(d.commands, "commands").map(([name, schema]) => [name, checkSchema(schema, `commands.${name}`)]));
     for (const [type, versions] of entries(d.events, "events")) this.#addEvent(type, versions);
+    for (const [command, schema] of entries(d.replies ?? {}, "replies")) this.#addReply(command, schema);
+    const schemas = [this.#commands, this.#replies, ...this.#events.values()].flatMap((group) => [...group.values()]);
+    this.messages = [d.state, ...schemas].flatMap((schema) => protoOf(schema) ?? []);
+    this.#registry = createRegistry(...filesOf(this.messages));
     this.#ignored = new Map(entries(d.ignored ?? {}, "ignored"));
-    this.#stateType = checkString(d.stateType ?? d.kind, "stateType");
+    this.#stateType = checkString(d.stateType ?? protoOf(d.state)?.name ?? d.kind, "stateType");
     this.#stateVersion = uint32(d.stateVersion, "stateVersion");
     this.#strict = checkFlag(d.strict, "strict");
     this.description = this.#describe();
@@ -85,11 +97,18 @@ export class Model {
   #addEvent(type: string, schemas: EventSchemas[string]): void {
     const field = `events.${type}`;
     if (type.startsWith("gesta.")) throw invalid(field, "the prefix gesta. is reserved");
-    const versions = isSchema(schemas) ? [["0", schemas] as const] : entries(schemas, field);
+    const versions = isSchema(schemas) || isDescriptor(schemas) ? [["0", schemas] as const] : entries(schemas, field);
     if (versions.length === 0 || versions.some(([version]) => !/^\d+$/.test(version))) {
       throw invalid(field, "must be a Standard Schema, or an object that maps versions to schemas");
     }
     this.#events.set(type, new Map(versions.map(([version, schema]) => [uint32(Number(version), field), checkSchema(schema, `${field}.${version}`)])));
+  }
+
+  #addReply(command: string, schema: unknown): void {
+    const field = `replies.${command}`;
+    if (!this.#commands.has(command)) throw invalid(field, "must be the name of a command");
+    if (!isSchema(schema) || !protoOf(schema)) throw invalid(field, "must be the result of protobuf(); a JSON reply needs no schema");
+    this.#replies.set(command, schema);
   }
 
   #describe(): EntityKind {
@@ -97,8 +116,16 @@ export class Model {
     const every = d.snapshotEvery;
     return create(EntityKindSchema, {
       name: this.kind,
-      commands: [...this.#commands.keys()].sort().map((name) => ({ name })),
-      events: [...this.#events].map(([name, versions]) => ({ name, versions: [...versions.keys()] })),
+      commands: [...this.#commands.keys()].sort().map((name) => ({
+        name,
+        type: messageName(this.#commands.get(name)),
+        replyType: messageName(this.#replies.get(name)),
+      })),
+      events: [...this.#events].map(([name, versions]) => ({
+        name,
+        versions: [...versions.keys()],
+        type: messageName(versions.get(Math.max(...versions.keys()))),
+      })),
       ignored: [...this.#ignored].map(([name, versions]) => ({ name, versions: checkArray(versions, `ignored.${name}`).map((v) => uint32(v, `ignored.${name}`)) })),
       state: { name: this.#stateType, version: this.#stateVersion, reads: Object.keys(d.oldStates ?? {}).map((v) => uint32(Number(v), "oldStates")) },
       ...(every === "never" && { snapshots: { policy: { case: "never", value: true } } }),
@@ -144,6 +171,8 @@ export class Model {
 
   #writeCommand(type: string, data: unknown, field: string, report: Report): Payload {
     const schema = this.#commandSchema(type);
+    const proto = protoOf(schema);
+    if (proto) return writeMessage(proto, data, field);
     const encoding = encodeAs(schema, data, field, report);
     reportStripped(schema, encoding, field, report);
     return encoding.payload;
@@ -151,6 +180,8 @@ export class Model {
 
   /** Is like `writeCommand`, but leaves it to `decide` to reject an unknown or malformed command. */
   encodeCommand(type: string, data: unknown, field = "data", policy: Policy = defaults): Payload {
+    // A malformed message has no encoding that decide could reject.
+    if (protoOf(this.#commands.get(type))) return this.writeCommand(type, data, field, policy);
     if (data === undefined) return encode(data, field);
     const report = this.reporter(policy, `command ${type}`);
     const changes: Change[] = [];
@@ -174,9 +205,33 @@ export class Model {
   encodeAction(action: Action, key: string, field: string, policy: Policy = defaults): StoredAction {
     const encodeData = (kind: string, type: string, data: unknown, path: string): Payload => {
       if (kind === this.kind) return this.encodeCommand(type, data, path, policy);
+      if (this.messages.length > 0 && isMessage(data)) return writeMessage(this.#findMessage(data.$typeName, path), data, path);
       return encode(data, path, this.reporter(policy, `command ${type} for ${kind} in an action`));
     };
     return encodeAction(action, { kind: this.kind, key, encode: encodeData }, field);
+  }
+
+  #findMessage(name: string, field: string): ProtoCodec {
+    const message = this.#registry.getMessage(name);
+    if (!message) throw invalid(field, `${name} is not in the .proto files of ${this.kind} or their imports; pass the result of toJson() instead`);
+    return new ProtoCodec(message);
+  }
+
+  /** Encodes the reply to a command. */
+  writeReply(command: string, reply: unknown, report: Report): TypedPayload {
+    const proto = protoOf(this.#replies.get(command));
+    if (proto) {
+      if (!isMessage(reply)) throw invalid("reply", `must be a ${proto.name}; use create() of @bufbuild/protobuf`);
+      return writeMessage(proto, reply, "reply");
+    }
+    if (this.messages.length > 0 && isMessage(reply)) throw invalid("reply", `is a ${reply.$typeName}; declare it as replies.${command}`);
+    return encode(reply, "reply", report);
+  }
+
+  /** Decodes a reply. A message that `replies` lacks stays encoded. */
+  readReply(reply: TypedPayload): unknown {
+    const schema = reply.type && [...this.#replies.values()].find((one) => messageName(one) === reply.type);
+    return schema ? decodeAs(schema, reply, "reply") : decode(reply);
   }
 
   /** Decides a command. Throws if `decide` does, or if it returns something that cannot be stored and read back. */
@@ -207,7 +262,7 @@ export class Model {
     return {
       events: checkArray(events, "events").map((event, i) => this.writeEvent(event, `events.${i}`, policy)),
       actions: checkArray(actions, "actions").map((action, i) => this.#writeAction(action, key, `actions.${i}`, policy)),
-      reply: reply === undefined ? undefined : encode(reply, "reply", this.reporter(policy, `reply to ${command}`)),
+      reply: reply === undefined ? undefined : this.writeReply(command, reply, this.reporter(policy, `reply to ${command}`)),
       delete: Boolean(deletes),
     };
   }
@@ -256,8 +311,10 @@ export class Model {
     return versions !== undefined && !this.#events.get(type)?.has(version) && (versions.length === 0 || versions.includes(version));
   }
 
-  parseEvent({ type, version, data }: Pick<RecordedEvent, "type" | "version" | "data">): DecodedEvent | undefined {
+  parseEvent({ type, version, data, contentType = PROTOBUF_TYPE }: Pick<RecordedEvent, "type" | "version" | "data"> & { contentType?: string }): DecodedEvent | undefined {
     if (type === TOMBSTONE || this.#skips(type, version)) return undefined;
+    const isProtobuf = protoOf(this.eventSchema(type, version, "")) !== undefined;
+    if (isProtobuf && types.isUint8Array(data)) return this.#decodeEvent(type, version, { contentType, data });
     const { data: encoded } = encodeAgain(data, "data");
     return this.#decodeEvent(type, version, { contentType: "", data: encoded });
   }
@@ -275,10 +332,17 @@ export class Model {
     return this.fold(state, this.readEvent(event));
   }
 
+  /** Encodes a state without reading it back. */
+  encodeState(state: unknown, report: Report): Payload {
+    return protoOf(this.definition.state)?.encode(state, "state") ?? encodeTyped(state, "state", report);
+  }
+
   /** Encodes a state as a snapshot. Throws if the snapshot would be loaded as a different state, and reports hidden data. */
   writeState(state: unknown, revision: number, report: Report = this.reporter(defaults, "state")): EntityState {
-    const payload = encodeTyped(state, "state", report);
-    const advice = "the state must survive JSON and its schema unchanged, so the schema must declare each property and its exact type";
+    const payload = this.encodeState(state, report);
+    const advice = protoOf(this.definition.state)
+      ? "build the state and its nested messages with create(), and round the value of a float field with Math.fround()"
+      : "the state must survive JSON and its schema unchanged, so the schema must declare each property and its exact type";
     let loaded: unknown;
     try {
       loaded = decodeAs(this.definition.state, payload, "state");
@@ -289,7 +353,7 @@ export class Model {
     const field = difference(state, loaded, "state");
     if (field) throw invalid(field, `changes when it is stored and loaded; ${advice}`);
     // A schema may reorder members. Encoding its output gives the same bytes after a replay, which checkReplay requires.
-    return create(EntityStateSchema, { type: this.#stateType, version: this.#stateVersion, ...encodeTyped(loaded, "state", ignore), revision: BigInt(revision) });
+    return create(EntityStateSchema, { type: this.#stateType, version: this.#stateVersion, ...this.encodeState(loaded, ignore), revision: BigInt(revision) });
   }
 
   /** Decodes a snapshot of the current version, or of one in `oldStates`. */
@@ -304,11 +368,24 @@ export class Model {
   }
 }
 
+function messageName(schema: Schema | undefined): string {
+  return protoOf(schema)?.name ?? "";
+}
+
+function writeMessage(proto: ProtoCodec, value: unknown, field: string): TypedPayload {
+  return { type: proto.name, ...proto.roundTrip(value, field).payload };
+}
+
+function isDescriptor(value: unknown): boolean {
+  return (value as { kind?: unknown } | null | undefined)?.kind === "message" && !isSchema(value);
+}
+
 function isSchema(value: unknown): value is Schema {
   return typeof (value as Partial<Schema> | null | undefined)?.["~standard"]?.validate === "function";
 }
 
 function checkSchema(value: unknown, field: string): Schema {
+  if (isDescriptor(value)) throw invalid(field, "is a Protobuf descriptor; pass it to protobuf() of gestadb/protobuf");
   if (!isSchema(value)) throw invalid(field, "must be a Standard Schema, such as a zod, valibot or arktype schema");
   return value;
 }

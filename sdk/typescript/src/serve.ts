@@ -11,6 +11,7 @@ import type { LocalBuild } from "./implicit.js";
 import { decodeMessage, encodeMessage } from "./messages.js";
 import type { Model } from "./model.js";
 import { checkTimeout, type Logger, type Settings } from "./options.js";
+import { descriptorSet } from "./proto-codec.js";
 import { FieldWriter } from "./protobuf.js";
 import { asFailure, Reconnector } from "./retry.js";
 import { type Failure, unavailable } from "./status.js";
@@ -81,6 +82,7 @@ export async function serve(cluster: Cluster, entities: readonly AnyEntity[], op
       process: checkString(options.process ?? "", "process"),
       credit: checkInteger(options.credit ?? 1024, "credit", 1, MAX_UINT32),
       kinds: [...models.values()].map((model) => describe(model, cluster.settings, build)),
+      descriptors: descriptorSet([...models.values()].flatMap((model) => model.messages)),
     },
   });
   const cacheBytes = checkInteger(options.cacheBytes ?? 64 << 20, "cacheBytes");
@@ -129,7 +131,10 @@ function describe(model: Model, { strict, logger }: Settings, build: LocalBuild)
   for (const event of kind.events) {
     for (const version of event.versions) {
       const fields = commandFields(model.eventSchema(event.name, version, ""));
-      if (fields) event.fields[version] = create(CommandFieldsSchema, { paths: fields.paths });
+      const type = fields?.proto?.name ?? "";
+      const inheritsType = type === "" && event.type !== ""; // the server would read the fields of that message
+      if (!fields || inheritsType) continue;
+      event.fields[version] = create(CommandFieldsSchema, { paths: fields.paths, type: type === event.type ? "" : type });
     }
   }
   return kind;

@@ -4,7 +4,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
 import { type Change, ignore, type Policy } from "./changes.js";
-import { encodeTyped, NO_PAYLOAD, toNumber } from "./codec.js";
+import { NO_PAYLOAD, toNumber } from "./codec.js";
 import { messageOf, Rejection, Retry, stackOf, truncate } from "./errors.js";
 import type { EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type Command, type DecisionSchema, type Evict, type ResultSchema, type Task, TaskBase } from "./gen/gesta/v1/runtime_pb.js";
@@ -282,6 +282,6 @@ function snapshot(session: Session): EntityState {
 /** Updates the size estimate of a state if many events have been folded since it was last encoded. */
 function measure(session: Session): void {
   if (session.foldedBytes < (16 << 10) + 2 * session.stateBytes) return;
-  session.stateBytes = encodeTyped(session.state, "state", ignore).data.length;
+  session.stateBytes = session.model.encodeState(session.state, ignore).data.length;
   session.foldedBytes = 0;
 }

@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 
 import { type Action, type ActionCommand, cancel, send, timer } from "../actions.js";
 import { ignore } from "../changes.js";
-import { checkMembers, decode, encode, type Payload } from "../codec.js";
+import { checkMembers, decode, type Payload } from "../codec.js";
 import { difference } from "../compare.js";
 import type { CommandInput, Context, EventInput } from "../definition.js";
 import { type Entity, modelOf } from "../entity.js";
@@ -11,6 +11,7 @@ import { GestaError, reject, Rejection, Retry } from "../errors.js";
 import type { NewEvent } from "../events.js";
 import type { Event } from "../gen/gesta/v1/event_pb.js";
 import type { Accepted, Model } from "../model.js";
+import { protoOf } from "../proto-codec.js";
 import { describeAction, refusal } from "./actions.js";
 
 /** @internal The default time of a command. */
@@ -69,8 +70,8 @@ export class Step {
     /** The revision of the last tombstone, or 0. */
     private readonly deletedAt: number,
     readonly decided?: Decided,
-    /** The key and the time of the command that was decided. */
-    private readonly context = { key: "", now: 0 },
+    /** The name, key and time of the command that was decided. */
+    private readonly context = { type: "", key: "", now: 0 },
   ) {}
 
   /** Whether the entity has been deleted and cannot be recreated. */
@@ -82,6 +83,12 @@ export class Step {
     return this.deletedAt + this.events.length;
   }
 
+  /** The reply of the accepted command, as its caller receives it. */
+  get reply(): unknown {
+    const { reply } = this.#accepted();
+    return reply && this.model.readReply(reply);
+  }
+
   when(command: { type: string; data?: unknown }, overrides: Partial<Context> = {}): Step {
     checkMembers(command, ["type", "data"], "command");
     return this.decide(command.type, this.model.encodeCommand(command.type, command.data), overrides);
@@ -91,16 +98,16 @@ export class Step {
   decide(type: string, payload: Payload, { key = "key", id = "command", metadata = {}, now = new Date(START_TIME_MS) }: Partial<Context>): Step {
     const { model, revision } = this;
     if (this.gone) assert.fail("the entity is deleted; the server returns gone unless the kind sets newLife");
-    const context = { key, now: new Date(now).getTime() };
+    const context = { type, key, now: new Date(now).getTime() };
     const decide = (state: unknown) => model.decide(state, type, payload, { kind: model.kind, key, id, revision, metadata: { ...metadata }, now: new Date(now) });
 
     const state = this.replay();
     const snapshot = model.writeState(state, revision);
     const decided = decide(state);
     assertSame(state, model.readState(snapshot), "decide modified the state");
-    assertSame(describe(decide(state)), describe(decided), "decide is not deterministic");
+    assertSame(describe(model, decide(state)), describe(model, decided), "decide is not deterministic");
     const restored = model.readState(snapshot);
-    assertSame(describe(decide(restored)), describe(decided), "the decision differs on a state that is restored from a snapshot");
+    assertSame(describe(model, decide(restored)), describe(model, decided), "the decision differs on a state that is restored from a snapshot");
     if (decided instanceof Rejection || decided instanceof Retry) return new Step(model, this.events, this.deletedAt, decided, context);
     const refused = refusal(decided, model.description.sends);
     if (refused) assert.fail(`the server would refuse the decision for ${type} of ${model.kind}/${key}: ${refused}`);
@@ -132,20 +139,22 @@ export class Step {
 
   emits(...events: NewEvent[]): this {
     const decided = this.#accepted().events;
-    const actual = decided.map(({ stored }, i) => describeEvent(stored, events[i] ?? {}));
+    const actual = decided.map(({ stored }, i) => describeEvent(this.model, stored, events[i] ?? {}));
     const expected = events.map((event, i) => {
       const { stored, emitted } = this.model.writeEvent(event, `events.${i}`);
       const other = decided[i];
       // The same data may have received another random default.
       const same = other && difference(decode(emitted), decode(other.emitted), "$") === undefined;
-      return describeEvent(same ? { ...stored, data: other.stored.data } : stored, event);
+      return describeEvent(this.model, same ? { ...stored, data: other.stored.data } : stored, event);
     });
     assertSame(actual, expected, "unexpected events");
     return this;
   }
 
   replies(reply: unknown): this {
-    assertSame(decodeOptional(this.#accepted().reply), decode(encode(reply, "reply", ignore)), "unexpected reply");
+    const { model } = this;
+    const expected = reply === undefined ? undefined : model.readReply(model.writeReply(this.context.type, reply, ignore));
+    assertSame(this.reply, expected, "unexpected reply");
     return this;
   }
 
@@ -203,27 +212,27 @@ export class Step {
 
   #fail(expected: string): never {
     if (!this.decided) throw new GestaError("invalid", "call when() before asserting an outcome");
-    assert.fail(`expected ${expected}, got ${show(describe(this.decided))}`);
+    assert.fail(`expected ${expected}, got ${show(describe(this.model, this.decided))}`);
   }
 }
 
-const decodeOptional = (payload: Payload | undefined) => payload && decode(payload);
 const show = (value: unknown) => inspect(value, { depth: null });
 
-function describe(decided: Decided): object {
+function describe(model: Model, decided: Decided): object {
   if (decided instanceof Rejection) return { rejection: decided.code, message: decided.message, details: decided.details };
   if (decided instanceof Retry) return { retryAfterMs: decided.delayMs, message: decided.message };
   const actions = decided.actions.length > 0 && { actions: decided.actions.map((action) => describeAction(action)) };
-  const events = decided.events.map(({ stored, emitted }) => describeEvent({ ...stored, ...emitted }));
-  return { events, ...actions, reply: decodeOptional(decided.reply), delete: decided.delete };
+  const events = decided.events.map(({ stored, emitted }) => describeEvent(model, { ...stored, ...emitted }));
+  return { events, ...actions, reply: decided.reply && model.readReply(decided.reply), delete: decided.delete };
 }
 
 /** Describes an event as it is stored. With `only`, it omits the envelope members that `only` lacks. */
-function describeEvent(event: Event, only?: object): object {
+function describeEvent(model: Model, event: Event, only?: object): object {
   const { id, source, metadata, tags, time } = event;
   const envelope = Object.entries({ id, source, metadata, tags, time: time && `${time.seconds}s ${time.nanos}ns` });
   const shown = envelope.filter(([name, value]) => (only ? name in only : Object.keys(value ?? "").length > 0));
-  return { type: event.type, version: event.schemaVersion, data: decode(event), ...Object.fromEntries(shown) };
+  const data = protoOf(model.eventSchema(event.type, event.schemaVersion, "")) ? model.readEvent(event).data : decode(event);
+  return { type: event.type, version: event.schemaVersion, data, ...Object.fromEntries(shown) };
 }
 
 function assertSame(actual: unknown, expected: unknown, problem: string): void {

@@ -1,7 +1,7 @@
 import assert from "node:assert";
 
 import type { ActionFailure } from "../actions.js";
-import { checkInteger, checkMembers, decode, encode, NO_PAYLOAD, type Payload } from "../codec.js";
+import { checkInteger, checkMembers, encode, NO_PAYLOAD, type Payload } from "../codec.js";
 import type { CommandInput, Context, EntityEvent } from "../definition.js";
 import { type AnyEntity, type Entity, modelOf } from "../entity.js";
 import { GestaError, invalid, messageOf, reject, Rejection, Retry } from "../errors.js";
@@ -207,7 +207,7 @@ class Simulation implements World {
     if (decided instanceof Rejection) return new GestaError("rejected", decided.message, { details: { ...decided.details, rejection_code: decided.code } });
     if (!decided || decided instanceof Retry) return new GestaError("unavailable", `entity ${path} asked for a retry`);
     commit.add(path, decided);
-    return { reply: decided.reply && decode(decided.reply), revision: step.revision, eventCount: step.revision - revision };
+    return { reply: step.reply, revision: step.revision, eventCount: step.revision - revision };
   }
 
   #nextId(): string {
