@@ -144,6 +144,14 @@ If a write fails without a code, for example because the connection was lost, tr
 	}
 	for _, r := range errs.Table() {
 		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\nResolution: %s. Retry: %s.\n", r.Code, capitalize(r.Meaning), r.Remedy, r.Retry)
+		if r.Code == errs.Internal {
+			b.WriteString(handlerFailureNote)
+		}
 	}
 	return b.String()
 }
+
+const handlerFailureNote = `
+A failure of an entity's handler also has this code, although it is not a bug in Gesta. Its message names the handler.
+Check the handler's log, and see [Failure handling](entities.md#failure-handling).
+`
