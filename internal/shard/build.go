@@ -37,7 +37,7 @@ const recordOverhead = 64
 // addToEntry adds an accepted task to the entry that b is building, and returns the builder for the next task. It
 // proposes the entry first if the task does not fit or must be recorded later, and starts a new entry if there is none.
 func (c *Core) addToEntry(b *builder, t *task) *builder {
-	need, notBefore := t.encodedSize()+t.claimBytes(), c.notBefore(t)
+	need, notBefore := t.encodedSize(), c.notBefore(t)
 	if b != nil && (len(b.data)+need > c.cfg.Limits.EntryBytes || b.prelude.Recorded < notBefore) {
 		c.propose(b)
 		b = nil
@@ -60,7 +60,7 @@ func (c *Core) notBefore(t *task) int64 {
 
 // encodedSize returns an estimate of the bytes that the task's records take in an entry, erring on the high side.
 func (t *task) encodedSize() int {
-	n := 3*recordOverhead + len(t.call.Commit.CommandID) + t.call.Commit.Bytes + t.callerBytes
+	n := 3*recordOverhead + len(t.call.Commit.CommandID) + t.call.Commit.Bytes + t.callerBytes + t.claimBytes()
 	for i := range t.call.Commit.Streams {
 		s := &t.call.Commit.Streams[i]
 		n += len(s.Events) * (len(s.Topic) + len(s.Key) + recordOverhead)

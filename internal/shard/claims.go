@@ -102,6 +102,9 @@ func (c *Core) validateClaims(t *task) verdict {
 	if t.claimEvents == 0 && len(t.call.Commit.Streams) == 0 {
 		return c.reply(t, nil)
 	}
+	if err := c.checkSize(t); err != nil { // now with the claim events
+		return c.reply(t, err)
+	}
 	return verdictAccept
 }
 
@@ -158,7 +161,7 @@ func (c *Core) isHeldByOther(t *task, e *claimant, i int) (held, known bool) {
 	return true, true
 }
 
-// claimBytes returns an estimate of the bytes that a validated task's claim events take in an entry.
+// claimBytes returns an estimate of the bytes that a task's claim events take in an entry, once it is validated.
 func (t *task) claimBytes() (n int) {
 	for i := range t.claimants {
 		if e := &t.claimants[i]; e.event.Bytes != nil {
