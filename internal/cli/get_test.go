@@ -100,6 +100,12 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 ---
 {kind: ownership, name: buyer, topics: [{topic: orders, owners: [data.buyer]}]}
 ---
+{kind: audit, name: main, callers: [orders]}
+---
+{kind: topic, name: user, writers: handler}
+---
+{kind: unique, name: email, topic: user, where: state.active, value: "[state.tenant, state.email]"}
+---
 {kind: access, name: admins, subjects: ["token:ops"], actions: [admin]}
 ---
 {kind: backup, name: offsite, to: {directory: '` + t.TempDir() + `'}, encryption: {key: {secret: backup-key}}}
@@ -123,8 +129,8 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 	}
 	for addr, want := range map[string]string{from: "unchanged", to: "created"} {
 		out := mustRun(t, false, strings.NewReader(exported), "apply", "--force", "-o", "json", "-", "--addr", addr).out
-		if strings.Count(out, `"action":"`+want+`"`) != 12 {
-			t.Errorf("want 12 resources to be %s, got %s", want, out)
+		if strings.Count(out, `"action":"`+want+`"`) != 17 {
+			t.Errorf("want 17 resources to be %s, got %s", want, out)
 		}
 	}
 	if again := mustRun(t, false, nil, "get", "-o", "yaml", "--addr", to).out; again != exported {

@@ -154,7 +154,8 @@ func TestMalformedCallsAreRejected(t *testing.T) {
 		"unknown in a reply":   {in(7, 9<<3, 1), errs.Invalid},
 		"unknown in a state":   {in(8, 9<<3, 1), errs.Invalid},
 		"unknown in its data":  {in(8, in(2, 9<<3, 1)...), errs.Invalid},
-		"of a newer release":   {[]byte{0x82, 1, 0}, errs.Unsupported}, // field 16
+		"of a newer release":   {[]byte{0xfa, 1, 0}, errs.Unsupported}, // field 31
+		"empty claim":          {[]byte{0x82, 1, 2, 0x12, 0}, errs.Invalid},
 		"a caller, and digest": {append(in(5, 'x'), in(6, make([]byte, 32)...)...), ""},
 	} {
 		call := append([]byte{1 << 3, 7}, c.b...)

@@ -8,6 +8,12 @@ from gestadb import Command, Rejected
 from shared import TIMEOUT, Add, counter
 
 
+@pytest.fixture
+def db(node):
+    with node.client(TIMEOUT) as client:
+        yield client
+
+
 def test_unique_values(db, name):
     db.apply(f"{{kind: topic, name: {name}, writers: handler}}")
     db.apply(f"{{kind: unique, name: {name}, topic: {name}, value: state.total}}")
