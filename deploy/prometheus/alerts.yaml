@@ -117,7 +117,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Subscription is lagging"
-          description: "The oldest undelivered event of {{ $labels.subscription }} is more than 15 minutes old."
+          description: "The oldest undelivered event of {{ $labels.subscription }} is older than 15 minutes and its expected_delay."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#subscription_behind
       - alert: GestaSubscriptionParked
         expr: 'max by (subscription) (label_replace(gesta_problems{code="subscription_parked"} > 0, "subscription", "$1", "subject", "(.*)"))'
@@ -264,7 +264,7 @@ groups:
           description: "Backup {{ $labels.backup }} fails to delete expired objects."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#backup_expiry_failing
       - alert: GestaError
-        expr: 'max by (job, code, subject) (gesta_problems{code=~"no_fitting_build|replica_stalled|unique_stalled|view_stalled|view_stopped"} > 0)'
+        expr: 'max by (job, code, subject) (gesta_problems{code=~"commands_failing|data_directory_failed|no_fitting_build|replica_stalled|requests_failing|unique_stalled|view_stalled|view_stopped"} > 0 unless gesta_problems{code=~"commands_failing|requests_failing",severity="warning"} > 0)'
         for: 5m
         labels: {severity: page}
         annotations:
@@ -272,7 +272,7 @@ groups:
           description: "{{ $labels.code }} {{ $labels.subject }}. Run gesta status for the cause and the remedy."
           runbook_url: "https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#{{ $labels.code }}"
       - alert: GestaWarning
-        expr: 'max by (job, code, subject) (gesta_problems{code=~"audit_gap|command_field_dropped|commands_missing|entities_expiring|event_field_ignored|node_unchecked|retention_paused|rollback_limited|schema_violated|source_paused|source_warning|stale_snapshots|subscription_paused|subscription_rolled_back|token_expiring|under_replicated|unique_violated|view_warning"} > 0)'
+        expr: 'max by (job, code, subject) (gesta_problems{code=~"audit_gap|command_field_dropped|commands_failing|commands_missing|configuration_invalid|entities_expiring|event_field_ignored|node_unchecked|requests_failing|resource_unusable|retention_paused|rollback_limited|schema_violated|snapshots_failing|source_paused|source_warning|stale_snapshots|subscription_paused|subscription_rolled_back|subscription_skipping|token_expiring|under_replicated|unique_violated|view_warning"} > 0)'
         for: 15m
         labels: {severity: ticket}
         annotations:

@@ -79,6 +79,17 @@ const (
 	ErasureStalled           Code = "erasure_stalled"
 )
 
+// Sustained failures, and failed probes.
+const (
+	RequestsFailing      Code = "requests_failing"
+	CommandsFailing      Code = "commands_failing"
+	SnapshotsFailing     Code = "snapshots_failing"
+	SubscriptionSkipping Code = "subscription_skipping"
+	DataDirectoryFailed  Code = "data_directory_failed"
+	ConfigurationInvalid Code = "configuration_invalid"
+	ResourceUnusable     Code = "resource_unusable"
+)
+
 // Problems of backups.
 const (
 	BackupStopped       Code = "backup_stopped"
@@ -115,11 +126,11 @@ var catalog = map[Code]Definition{
 	DiskLow:             {"node", Warning, freeSpaceRemedy},
 	DiskFull:            {"node", Error, freeSpaceRemedy},
 	CertificateExpiring: {"certificate", Warning, "replace the certificate's files; the node reloads them"},
-	TokenExpiring:       {"token", Warning, "replace the token with gesta tokens rotate, or revoke it if it is unused"},
+	TokenExpiring:       {"token", Warning, "replace the token with gesta tokens rotate NAME, or revoke it if it is unused"},
 	AuditGap:            {"node", Warning, "save the lines with \"audit record not stored\" from the log of node SUBJECT"},
 	NoLeader:            {"shard", Error, "bring a majority of the shard's voters back; see gesta cluster status"},
 	QuorumAtRisk:        {"shard", Warning, "bring the missing voters back before you stop another node; see gesta cluster status"},
-	UnderReplicated:     {"shard", Warning, "add or start a node, cancel a move with gesta shards cancel, or lower the factor with gesta shards replicate"},
+	UnderReplicated:     {"shard", Warning, "add or start a node, cancel a move with gesta shards cancel SUBJECT, or lower the factor with gesta shards replicate SUBJECT N"},
 	ReplicaLagging:      {"replica", Warning, "check the node's disk and network"},
 	ReplicaStalled:      {"replica", Error, "check the node's disk, its network and its log"},
 	ReplicaStopped:      {"replica", Error, "correct the cause, then restart the node"},
@@ -127,7 +138,7 @@ var catalog = map[Code]Definition{
 
 	SubscriptionStopped:      {"subscription", Error, "correct the cause, then run gesta subscriptions resume SUBJECT"},
 	SubscriptionStalled:      {"subscription", Error, "correct the cause, and delivery resumes automatically; see gesta subscriptions describe SUBJECT"},
-	SubscriptionBehind:       {"subscription", Warning, "speed up the sink or its consumers"},
+	SubscriptionBehind:       {"subscription", Warning, "speed up the sink or its consumers, or set expected_delay if the delay is normal"},
 	SubscriptionParked:       {"subscription", Warning, "correct the cause, then run gesta subscriptions replay SUBJECT"},
 	SubscriptionPaused:       {"subscription", Warning, "run gesta subscriptions resume SUBJECT"},
 	SubscriptionFilterFailed: {"subscription", Warning, "correct the filter, then restart the subscription from before the skipped events, which delivers all later events again"},
@@ -157,12 +168,20 @@ var catalog = map[Code]Definition{
 	EntitiesExpiring:         {"topic", Warning, "replace the limits with keep.state, or accept the loss with keep.expire_entities: true"},
 	ErasureStalled:           {"shard", Error, "correct the cause; the erasure resumes automatically"},
 
-	BackupStopped:       {"backup", Error, "see gesta backup status"},
+	RequestsFailing:      {"node", Error, "resolve the other problems first, then see the error's code in docs/reference/errors.md"},
+	CommandsFailing:      {"entity", Error, "start a handler for SUBJECT, or see its log and correct it or roll it back"},
+	SnapshotsFailing:     {"entity", Warning, "see the node's log; make the state smaller, or raise limits.state_bytes"},
+	SubscriptionSkipping: {"subscription", Warning, "correct the sink or the events; see gesta subscriptions describe SUBJECT"},
+	DataDirectoryFailed:  {"node", Error, "restore the directory's mount or permissions; if files were deleted, see docs/operations/runbook.md#data_directory_failed before you stop the node"},
+	ConfigurationInvalid: {"node", Warning, "correct the file before the node restarts; the check repeats every 30 seconds"},
+	ResourceUnusable:     {"resource", Warning, "correct the node's secret or its access to the external system; the check repeats every 30 seconds"},
+
+	BackupStopped:       {"backup", Error, "see gesta backup status --backup SUBJECT"},
 	BackupStalled:       {"backup", Error, "correct the cause; uploads resume automatically"},
-	BackupPaused:        {"backup", Warning, "run gesta backup resume"},
-	BackupCorrupt:       {"backup", Error, "run gesta backup verify"},
-	BackupGap:           {"backup", Warning, "see gesta backup status for the times that cannot be restored"},
-	BackupUnverified:    {"backup", Warning, "run gesta backup verify"},
+	BackupPaused:        {"backup", Warning, "run gesta backup resume --backup SUBJECT"},
+	BackupCorrupt:       {"backup", Error, "run gesta backup verify --backup SUBJECT"},
+	BackupGap:           {"backup", Warning, "see gesta backup status --backup SUBJECT for the times that cannot be restored"},
+	BackupUnverified:    {"backup", Warning, "run gesta backup verify --backup SUBJECT"},
 	BackupExpiryFailing: {"backup", Warning, "allow the backup to delete its objects"},
 
 	UniqueViolated: {"unique", Warning, "change, delete or erase the entities that gesta unique describe SUBJECT lists"},

@@ -3,13 +3,18 @@
 // A component registers a check with the node's [Registry]. The check returns the component's current problems on this
 // node. The status command, the API, the console, the gesta_problems metric and the alerts all derive from the registry.
 //
-// Two rules decide what a component reports. Anything that cannot run is a problem. Anything that has work and makes no
-// progress for [StallThreshold] is a problem; see [Progress] and [Problem.Transient].
+// Four rules decide what is a problem:
+//
+//   - Anything that cannot run.
+//   - Anything that has work and makes no progress for [StallThreshold]; see [Progress] and [Problem.Transient].
+//   - Sustained failures, refusals or skips that are not the caller's fault; see [Registry.Failed].
+//   - Anything that would fail after a restart or a failover; see [Probe].
 package health
 
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -46,6 +51,17 @@ type Problem struct {
 
 	// Nodes lists the nodes that report the problem. Checks leave it empty.
 	Nodes []string `json:"nodes,omitempty"`
+}
+
+// Stopped returns the problem of a component that waits for an operator. If the cause names the command that continues
+// it, the default remedy does not apply, because a plain resume would stop it again.
+func Stopped(code Code, cause string) Problem {
+	p := Problem{Code: code, Cause: cause}
+	if strings.Contains(cause, "`gesta ") {
+		p.Remedy = "follow the steps in the cause; first see docs/operations/runbook.md#" + string(code) +
+			" for what they lose or repeat"
+	}
+	return p
 }
 
 // key identifies a problem.

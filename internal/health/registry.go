@@ -25,6 +25,10 @@ type Registry struct {
 
 	mu     sync.Mutex
 	checks []*Check
+	// reported is the result of the last evaluation.
+	reported map[key]Problem
+
+	failures failures
 
 	evaluating sync.Mutex        // serializes Problems
 	firstSeen  map[key]time.Time // the conditions of the last evaluation
@@ -32,7 +36,10 @@ type Registry struct {
 
 // NewRegistry returns a registry that treats work without progress for threshold as stalled.
 func NewRegistry(c clock.Clock, threshold time.Duration) *Registry {
-	return &Registry{clock: c, threshold: threshold}
+	r := &Registry{clock: c, threshold: threshold}
+	r.failures.series = map[Operation]*series{}
+	r.Register(r.sustainedFailures)
+	return r
 }
 
 // Now returns the time on the registry's clock.
@@ -50,6 +57,9 @@ func (r *Registry) Threshold() time.Duration {
 	}
 	return r.threshold
 }
+
+// interval returns the period of probes, which is also the unit in which failures are counted.
+func (r *Registry) interval() time.Duration { return r.Threshold() / 2 }
 
 // Register adds a check, and returns a function that removes it.
 func (r *Registry) Register(check Check) (unregister func()) {
@@ -97,7 +107,27 @@ func (r *Registry) Problems() []Problem {
 		}
 	}
 	r.firstSeen = seen
-	return Merge(problems)
+	problems = Merge(problems)
+	reported := make(map[key]Problem, len(problems))
+	for _, p := range problems {
+		reported[p.key()] = p
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reported = reported
+	return problems
+}
+
+// Reported returns a problem of the last evaluation. Components derive their displayed states from it, so that those
+// agree with the list of problems.
+func (r *Registry) Reported(code Code, subject string) (p Problem, ok bool) {
+	if r == nil {
+		return p, false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p, ok = r.reported[key{code, subject}]
+	return p, ok
 }
 
 // WithDefaults returns p with the severity and the remedy of its code, unless it has its own.

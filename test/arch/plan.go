@@ -45,7 +45,7 @@ var foundation = map[string]rule{
 	"internal/base/text/userinput":   {layer: layerFoundation, imports: []string{"internal/base/errs"}},
 	"internal/base/text/yamltext":    {layer: layerFoundation, imports: []string{"internal/base/text/usertext"}},
 	"internal/event/tabledef":        {layer: layerFoundation}, // describes captured tables, for sources and sinks
-	"internal/health":                {layer: layerFoundation, imports: []string{"internal/base/clock"}},
+	"internal/health":                {layer: layerFoundation, imports: []string{"internal/base/clock", "internal/base/errs"}},
 	"internal/connector/sqllex":      {layer: layerFoundation},                                          // the SQL lexer
 	"internal/base/tlsmux":           {layer: layerFoundation},                                          // serves TLS and plaintext on one address
 	"internal/peer":                  {layer: layerFoundation, imports: []string{"internal/base/errs"}}, // typed requests between nodes
