@@ -140,6 +140,12 @@ func Open(ctx context.Context, o Options) (*Repository, error) {
 	return r, nil
 }
 
+// Ping checks that the store has a repository. It needs no key.
+func Ping(ctx context.Context, o Options) error {
+	_, err := newRepository(o).readDescriptor(ctx)
+	return err
+}
+
 func (r *Repository) readDescriptor(ctx context.Context) ([]byte, error) {
 	raw, err := r.store.Get(ctx, descriptorKey)
 	if errs.CodeOf(err) == errs.NotFound {
