@@ -16,12 +16,32 @@ func (dl *deadLetters) unparkDeleted(stream subscription.HoldKey) {
 	maps.DeleteFunc(dl.retries.notes, func(p subscription.HoldKey, _ failureNote) bool { return p.Stream() == stream })
 	for p, h := range dl.progress.Holds {
 		if p.Stream() == stream && h.Parked() && !h.Refused {
-			h.Attempts, h.Since, h.RetryAt = 0, 0, dl.now.Add(removalDelay).UnixMilli()
-			dl.progress.Holds[p] = h
-			dl.retries.scheduleRetry(dl.now.Add(removalDelay))
-			dl.writes.changed(dl.now)
-			dl.health.redactLast()
+			dl.unpark(p, dl.now.Add(removalDelay))
 		}
+	}
+}
+
+// unpark schedules a retry of a hold whose event is deleted.
+func (dl *deadLetters) unpark(p subscription.HoldKey, at time.Time) {
+	h := dl.progress.Holds[p]
+	h.Attempts, h.Since = 0, 0
+	h.Attributed = 0
+	h.RetryAt = at.UnixMilli()
+	dl.progress.Holds[p] = h
+	dl.retries.scheduleRetry(at)
+	dl.writes.changed(dl.now)
+	dl.health.redactLast()
+}
+
+// HasHolds reports whether the checkpoint is loaded and has a hold.
+func (c *Core) HasHolds() bool { return c.stored.load == ioDone && len(c.progress.Holds) > 0 }
+
+// Erased records that an event has been erased. If a hold is still parked at it, the stream continues.
+func (c *Core) Erased(now time.Time, p subscription.HoldKey, revision uint64) {
+	c.now = now
+	if h, ok := c.progress.Holds[p]; ok && h.Parked() && h.Revision == revision {
+		delete(c.retries.notes, p.Event(revision))
+		c.deadLetters.unpark(p, now)
 	}
 }
 

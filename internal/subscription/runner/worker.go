@@ -95,6 +95,8 @@ type worker struct {
 	account                          memoryAccount
 	postponed                        []subscription.PostponedChange // as of the last checkPostponed
 
+	erasures erasureCheck
+
 	monitor monitor
 	tables  atomic.Pointer[tableCatalog] // the catalog of the latest unitReader, for status reports
 	// awaitsRebuild publishes Core.AwaitsRebuild to other goroutines.
@@ -228,6 +230,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 		}
 		if !k.Load && len(k.Deliver)+len(k.Streams) == 0 && k.Write == nil {
 			w.processCommands()
+			k.Wake = subscription.Earliest(k.Wake, w.unparkErased(ctx))
 			return subscription.Earliest(subscription.Earliest(k.Wake, w.copyCheckpointToLog(ctx)), subscription.Earliest(w.checkTrimmed(ctx), w.verifyCheckpoint(ctx)))
 		}
 	}
