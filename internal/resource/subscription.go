@@ -59,6 +59,10 @@ type Subscription struct {
 	// deletion. The hold starts when the event is recorded, or when the subscription is created or restarted if that is
 	// later. It is not added to the topic's keep.age.
 	Hold Duration `json:"hold,omitempty" default:"7d"`
+	// ExpectedDelay is how long events may wait before the subscription is reported as stalled or behind, for example 26h
+	// for a consumer that runs every night. It does not affect delivery, and cannot shorten the defaults. Default: 1m
+	// without progress, or 15m behind.
+	ExpectedDelay Duration `json:"expected_delay,omitempty"`
 
 	// To is the destination. Set exactly one of its fields. Default: a consumer group.
 	To *To `json:"to,omitempty"`

@@ -95,6 +95,8 @@ type Hold struct {
 	Attributed int `json:"proven,omitempty"`
 	// RetryAt is the time of the next retry, or 0 if the hold is parked. RetryAt and Since are in Unix milliseconds.
 	RetryAt int64 `json:"next,omitempty"`
+	// Requested is set if the consumer asked for the delay until RetryAt.
+	Requested bool `json:"requested,omitempty"`
 	// Reason is the part of the failure that is safe to store.
 	Reason string `json:"reason,omitempty"`
 	// EncryptedReason is the reason that a consumer gave for parking the event, encrypted with the event as the key.

@@ -64,6 +64,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureDeployments, "a view with rules, captured or history"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.IsDescriptors):
 		return FeatureDeployments, "a topic's descriptor set"
+	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.ExpectsDelay):
+		return FeatureDeployments, "a subscription with expected_delay"
 	case c.Access != nil && c.Access.Rotate != nil:
 		return FeatureViews, "rotating a token"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.KeepsStructuredCloudEvents):

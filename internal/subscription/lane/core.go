@@ -67,6 +67,8 @@ type Work struct {
 // Counts holds a worker's counters. Attempts and Failures count deliveries, and the other fields count events.
 type Counts struct {
 	Delivered, Attempts, Failures, Parked, Skipped uint64
+	// PolicySkips counts the events or commits that the error policy has skipped, as opposed to an operator.
+	PolicySkips uint64
 }
 
 // NewCore returns a Core that has not yet loaded its checkpoint.

@@ -276,6 +276,7 @@ func (fh *failureHandler) applyErrorPolicy(p subscription.HoldKey, h subscriptio
 	case fh.settings.OnError == StopAll:
 		fh.health.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Attempts, h.Reason, ResumeHint))
 	case fh.settings.OnError == SkipEvent:
+		fh.counts.PolicySkips++
 		fh.deadLetters.skipHeld(p)
 	case fh.settings.OnError == ParkEvent && p.EventRevision == 0:
 		alone := p.Event(h.Revision)

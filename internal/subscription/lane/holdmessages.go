@@ -37,6 +37,7 @@ func (q *retries) recordHoldFailure(p subscription.HoldKey, h subscription.Hold,
 		h.Since = q.now.UnixMilli()
 	}
 	h.Reason, h.EncryptedReason = TruncateReason(f.StoredReason()), ""
+	h.Requested = f.Fault == subscription.FaultEvent && f.RetryAfter > 0
 	if f.Reason == parkedByConsumer {
 		stored := e.Stored
 		if stored == nil {

@@ -339,7 +339,7 @@ func (o *optionSimulation) offsetOf(key string, revision uint64) uint64 {
 // receipt would name the subscription unless its sink has confirmed the deletion.
 func (o *optionSimulation) checkStatus() {
 	s := o.worker.core.Status(o.now)
-	texts, held := []string{s.Reason, s.LastError, o.worker.core.Blockage().Cause}, map[string]bool{}
+	texts, held := []string{s.Reason, s.LastError, o.worker.core.Blockage(o.now).Cause}, map[string]bool{}
 	for _, h := range s.Held {
 		texts, held[h.Key] = append(texts, h.Reason, h.Detail), true
 		if h.Parked() && !o.blamed[h.Offset] && !o.erased[h.Offset] {

@@ -14,16 +14,20 @@ type Blockage struct {
 }
 
 // Blockage returns the lane's oldest unfinished operation: a failing event, a failing checkpoint write or a call to the
-// sink. Parked events are not included, because they are not retried.
-func (c *Core) Blockage() (oldest Blockage) {
+// sink. Parked events are not included, because they are not retried. A requested delay counts only from its end.
+func (c *Core) Blockage(now time.Time) (oldest Blockage) {
 	consider := func(since time.Time, cause string) {
 		if !since.IsZero() && (oldest.Since.IsZero() || since.Before(oldest.Since)) {
 			oldest = Blockage{since, cause}
 		}
 	}
 	for _, h := range c.progress.Holds {
-		if isRetrying(h) {
+		switch {
+		case !isRetrying(h):
+		case !h.Requested:
 			consider(time.UnixMilli(h.Since), h.Reason)
+		case h.RetryAt <= now.UnixMilli():
+			consider(time.UnixMilli(h.RetryAt), h.Reason)
 		}
 	}
 	if f := c.health.lastFailure; f != nil && !oldest.Since.IsZero() {
@@ -43,4 +47,21 @@ func (c *Core) Blockage() (oldest Blockage) {
 		consider(since, "the sink does not respond")
 	}
 	return oldest
+}
+
+// RequestedDelay returns the last delay that the sink has requested for the whole lane, or 0 if a delivery has succeeded
+// since.
+func (c *Core) RequestedDelay() time.Duration {
+	if h := c.health; h.lastFailure != nil && (h.sinkDown || h.attempts > 0) {
+		return h.lastFailure.RetryAfter
+	}
+	return 0
+}
+
+// LastFailure returns the part of the last failure that quotes no event, or "" if there has been none.
+func (c *Core) LastFailure() string {
+	if f := c.health.lastFailure; f != nil {
+		return f.StoredReason()
+	}
+	return ""
 }

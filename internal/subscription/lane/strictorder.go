@@ -90,6 +90,7 @@ func (fh *failureHandler) waitsForSink(f *subscription.Failure) bool {
 func (fh *failureHandler) applyErrorPolicyStrict(it *item, f *subscription.Failure) bool {
 	switch fh.settings.OnError {
 	case SkipEvent:
+		fh.counts.PolicySkips++
 		fh.deadLetters.skipFirst(it)
 		return true
 	case ParkEvent:

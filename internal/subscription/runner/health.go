@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -77,7 +78,10 @@ func (m *Subscriptions) HealthCheck() health.Check {
 			all = append(all, m.placementProblems(&d.pinned[i])...)
 		}
 		for _, r := range m.lanes.All() {
-			for _, p := range r.problems(m.opts.Health.Threshold()) {
+			problems := r.problems(m.opts.Health.Threshold())
+			r.rememberDelay(problems)
+			m.recordSkips(r)
+			for _, p := range problems {
 				p.Cause = fmt.Sprintf("%s (shard %d, lane %d)", p.Cause, r.lane.Shard, r.lane.Number)
 				all = append(all, about(r.name(), p))
 			}
@@ -85,6 +89,49 @@ func (m *Subscriptions) HealthCheck() health.Check {
 		}
 		return all
 	}
+}
+
+// rememberDelay stores the problem, if there is one, that the lane's status must reflect.
+func (r *laneRunner) rememberDelay(problems []health.Problem) {
+	for _, p := range problems {
+		if p.Code == health.SubscriptionStalled || p.Code == health.SubscriptionBehind {
+			p = about(r.name(), p).WithDefaults()
+			r.delay.Store(&p)
+			return
+		}
+	}
+	r.delay.Store(nil)
+}
+
+// applyProblems corrects the status of a lane that is stalled or behind although no delivery has failed.
+func (m *Subscriptions) applyProblems(r *laneRunner, s *lane.Status) {
+	p := r.delay.Load()
+	if p == nil || (s.State != subscription.Running && s.State != subscription.Starting) {
+		return
+	}
+	if _, ok := m.opts.Health.Reported(p.Code, p.Subject); !ok {
+		return
+	}
+	s.Reason = cmp.Or(s.Reason, p.Cause)
+	if p.Severity == health.Error {
+		s.State = subscription.Retrying
+	}
+}
+
+// recordSkips passes the events that the error policy has skipped since the last call to the registry.
+func (m *Subscriptions) recordSkips(r *laneRunner) {
+	w, _ := r.Worker()
+	if w == nil {
+		return
+	}
+	s := w.monitor.last.Load()
+	if s == nil || s.Counts.PolicySkips == w.monitor.recordedSkips {
+		return
+	}
+	op := health.Operation{Code: health.SubscriptionSkipping, Subject: r.name(), Failures: "events skipped by on_error"}
+	cause := s.lastFailure
+	m.opts.Health.Failed(op, s.Counts.PolicySkips-w.monitor.recordedSkips, func() string { return cause })
+	w.monitor.recordedSkips = s.Counts.PolicySkips
 }
 
 // definitionProblems reports a subscription that is paused, or that cannot be parsed because of err. One that its
@@ -141,11 +188,13 @@ func (r *laneRunner) problems(threshold time.Duration) []health.Problem {
 	if s == nil {
 		return w.monitor.loop.Problems(health.SubscriptionStalled, "")
 	}
-	return slices.Concat(w.deliveryProblems(r.name(), s, threshold), parkedProblems(r.name(), s.Held), s.filterProblems())
+	delivery := w.deliveryProblems(r.name(), s, threshold, time.Duration(r.sub.spec.ExpectedDelay))
+	return slices.Concat(delivery, parkedProblems(r.name(), s.Held), s.filterProblems())
 }
 
 // deliveryProblems returns the most serious reason why the lane does not deliver its events in time, if there is one.
-func (w *worker) deliveryProblems(name string, s *sample, threshold time.Duration) []health.Problem {
+// expected is the delay that the subscription declares.
+func (w *worker) deliveryProblems(name string, s *sample, threshold, expected time.Duration) []health.Problem {
 	stalled := func(since time.Time, cause string) []health.Problem {
 		return []health.Problem{{Code: health.SubscriptionStalled, Since: since, Cause: deliveries(name) + " are stalled: " + cause}}
 	}
@@ -153,17 +202,27 @@ func (w *worker) deliveryProblems(name string, s *sample, threshold time.Duratio
 	case s.State == subscription.Ahead:
 		return []health.Problem{{Code: health.SubscriptionStopped, Cause: s.Reason, Remedy: "see docs/operations/runbook.md before you change the target"}}
 	case s.State == subscription.Stopped:
-		return []health.Problem{{Code: health.SubscriptionStopped, Cause: s.Reason}}
-	case s.LacksHandler && s.busy:
+		return []health.Problem{health.Stopped(health.SubscriptionStopped, withName(s.Reason, name))}
+	case s.LacksHandler && s.busy && expected <= threshold:
 		return []health.Problem{{Code: health.SubscriptionStalled, Cause: deliveries(name) + " are waiting because no handler is attached"}}
 	case s.atHoldLimit:
-		return stalled(time.Time{}, fmt.Sprintf("%d streams are parked or failing, which is the maximum; first error: %s",
+		problems := stalled(time.Time{}, fmt.Sprintf("%d streams are parked or failing, which is the maximum; first error: %s",
 			lane.MaxHolds, s.Held[0].Reason))
+		problems[0].Remedy = "correct the cause, then run gesta subscriptions replay " + name
+		return problems
 	}
-	if since, _, is := w.monitor.delivery.Stalled(); is {
-		return stalled(since, w.stallCause(s))
+	if since, _, is := w.monitor.delivery.Stalled(); is && !s.excuses(since, threshold, expected) {
+		problems := stalled(since, w.stallCause(s))
+		if w.set.Mode.Is(lane.Consumers) {
+			problems[0].Remedy = "start or correct the consumers, or set expected_delay if the wait is normal; " +
+				"see gesta subscriptions describe " + name
+			if s.requested > 0 { // they keep asking for more time
+				problems[0].Code = health.SubscriptionBehind
+			}
+		}
+		return problems
 	}
-	if b := s.blockage; !b.Since.IsZero() && s.at.Sub(b.Since) >= threshold {
+	if b := s.blockage; !b.Since.IsZero() && s.at.Sub(b.Since) >= threshold && !s.excuses(b.Since, threshold, expected) {
 		return stalled(b.Since, b.Cause)
 	}
 	for _, p := range []*health.Progress{w.monitor.loop, w.monitor.reading} {
@@ -178,11 +237,29 @@ func (w *worker) deliveryProblems(name string, s *sample, threshold time.Duratio
 	if _, ok := action.KindOf(name); ok {
 		maxAge = maxActionAge
 	}
-	if age := s.at.Sub(s.Oldest); !s.Oldest.IsZero() && age > maxAge {
+	if age := s.at.Sub(s.Oldest); !s.Oldest.IsZero() && age > max(maxAge, expected)+s.requested {
 		cause := fmt.Sprintf("%s are %s behind", deliveries(name), age.Round(time.Second))
 		return []health.Problem{{Code: health.SubscriptionBehind, Severity: health.Warning, Cause: cause, Transient: true}}
 	}
 	return nil
+}
+
+// excuses reports whether a wait that began at since is within a requested or an expected delay. The expected delay
+// also counts from the oldest event, so that a failover does not extend it.
+func (s *sample) excuses(since time.Time, threshold, expected time.Duration) bool {
+	if s.requested > 0 && s.at.Sub(since) < s.requested+threshold {
+		return true
+	}
+	return expected > 0 && s.at.Sub(subscription.Earliest(since, s.Oldest)) < expected
+}
+
+// withName completes the commands in a reason with the subscription's name, so that they can be run as shown.
+func withName(reason, name string) string {
+	return strings.NewReplacer(
+		"subscriptions resume`", "subscriptions resume "+name+"`",
+		"subscriptions restart NAME", "subscriptions restart "+name,
+		"subscriptions rebuild NAME", "subscriptions rebuild "+name,
+	).Replace(reason)
 }
 
 // stallCause explains why a lane that has work has completed none.
@@ -237,11 +314,13 @@ type sample struct {
 	lane.Status
 	at             time.Time
 	blockage       lane.Blockage
-	pending        bool   // the lane has work other than its blockage
-	busy           bool   // the lane has work
-	atHoldLimit    bool   // no further stream can be parked or retried
-	waitsForMemory bool   // see overdraftReason
-	postponed      string // see postponedReason
+	requested      time.Duration // see Core.RequestedDelay
+	lastFailure    string        // see Core.LastFailure
+	pending        bool          // the lane has work other than its blockage
+	busy           bool          // the lane has work
+	atHoldLimit    bool          // no further stream can be parked or retried
+	waitsForMemory bool          // see overdraftReason
+	postponed      string        // see postponedReason
 	filterFailedAt time.Time
 	failuresBefore uint64 // Counts.Failures when the lane last completed an event
 }
@@ -254,6 +333,8 @@ type monitor struct {
 	requests chan struct{} // asks the worker's loop for a sample
 	active   atomic.Bool   // the loop has woken since the last sample
 	last     atomic.Pointer[sample]
+	// recordedSkips is the value of Counts.PolicySkips that the health check has last seen.
+	recordedSkips uint64
 
 	loop     *health.Progress // a request for a sample is unanswered
 	delivery *health.Progress // events are pending
@@ -281,7 +362,8 @@ func (m *monitor) latest() *sample {
 func (w *worker) takeSample() {
 	now, m := time.Now(), &w.monitor
 	s := &sample{
-		Status: w.core.Status(now), at: now, blockage: w.core.Blockage(), filterFailedAt: now,
+		Status: w.core.Status(now), at: now, blockage: w.core.Blockage(now), filterFailedAt: now,
+		requested: w.core.RequestedDelay(), lastFailure: w.core.LastFailure(),
 		waitsForMemory: w.account.overdraft.Load() == overdraftAwaited, postponed: postponedReason(w.postponed),
 	}
 	s.FilterErrors, s.atHoldLimit = w.pipeline.filterErrors(), len(s.Held) >= lane.MaxHolds

@@ -30,8 +30,9 @@ type laneRunner struct {
 	remote bool // the shard may be led by another node
 
 	currentName atomic.Pointer[string]
-	head        atomic.Uint64    // last known end of the shard
-	opening     *health.Progress // the lane has no worker yet
+	head        atomic.Uint64                  // last known end of the shard
+	opening     *health.Progress               // the lane has no worker yet
+	delay       atomic.Pointer[health.Problem] // why the lane was stalled or behind at the last health check, or nil
 	idleLag     idleLag
 	unreadLag   idleLag // the events beyond the window of a stopped worker
 }

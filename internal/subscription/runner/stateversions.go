@@ -107,7 +107,7 @@ func (m *Subscriptions) stateVersionProblems(r *laneRunner) (all []health.Proble
 			kind, s.StateVersions[kind], slices.Max(versions))
 		if _, canRebuild := w.pipeline.TxSink.(subscription.Rebuilder); !canRebuild {
 			p.Remedy = "run gesta subscriptions restart " + r.name() +
-				" --from POINT with a point before the deployment, which delivers all later events again"
+				" --from POINT --yes with a point before the deployment, which delivers all later events again"
 		}
 		all = append(all, p)
 	}

@@ -111,6 +111,7 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) lane.Status {
 			s.Reason = s.Incomplete
 		}
 	}
+	m.applyProblems(r, &s)
 	return s
 }
 
