@@ -18,7 +18,7 @@ var sourceDocs = []metricDoc{
 	{Name: "gesta_source_lag_bytes", Labels: bySource,
 		Help: "Replication lag in bytes of the upstream log. Absent if it is unknown."},
 	{Name: "gesta_source_held_bytes", Labels: bySource,
-		Help: "Bytes of log that the upstream retains for this source. The upstream disk must have room for them."},
+		Help: "Bytes of log that the upstream retains for this source. The upstream disk must have room for them. Absent if it is unknown."},
 	{Name: "gesta_source_events_total", Kind: "counter", Labels: bySource,
 		Help: "Events ingested since the source started on this node."},
 	{Name: "gesta_source_refused_total", Kind: "counter", Labels: bySource,
@@ -38,8 +38,8 @@ type sourceSum struct {
 	lagUnknown bool
 }
 
-// sourceLagMetrics is the number of leading sourceDocs that measure lag. An unknown lag is never reported as 0.
-const sourceLagMetrics = 2
+// sourceLagMetrics is the number of leading sourceDocs that are measured upstream. An unknown value is never 0.
+const sourceLagMetrics = 3
 
 func (s *sourceSum) add(part *gestav1.SourceStatus) {
 	s.states[part.GetState()]++

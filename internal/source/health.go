@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -43,7 +44,10 @@ func (m *Sources) HealthCheck() health.Check {
 	return func() []health.Problem {
 		all := slices.Clone(unreadable())
 		for _, r := range m.all.All() {
-			for _, p := range r.problems(m.opts.Health.Threshold()) {
+			problems := r.problems(m.opts.Health.Threshold())
+			isStall := func(p health.Problem) bool { return p.Code == health.SourceStalled }
+			r.monitor.stalled.Store(slices.ContainsFunc(problems, isStall))
+			for _, p := range problems {
 				p.Subject, p.Cause = r.def.name, sensitive.Redact(p.Cause)
 				all = append(all, p)
 			}
@@ -52,8 +56,24 @@ func (m *Sources) HealthCheck() health.Check {
 	}
 }
 
-// monitor holds what the health check remembers about a source. Only the check uses it.
+// status returns a source's status on one shard, corrected by its problems. A connector that hangs reports no error,
+// and keeps the lag of its last change.
+func (m *Sources) status(r *sourceRunner) *gestav1.SourceStatus {
+	s := r.sample().SourceStatus
+	if !r.monitor.stalled.Load() || (s.State != Running && s.State != Starting) {
+		return s
+	}
+	if p, ok := m.opts.Health.Reported(health.SourceStalled, s.Source); ok {
+		s.State, s.Reason = Retrying, "ingestion is stalled: "+p.Cause
+		s.LagSeconds = max(s.LagSeconds, m.opts.Health.Now().Sub(p.Since).Seconds())
+		s.LagUnknown = true
+	}
+	return s
+}
+
+// monitor holds what the health check remembers about a source. Only the check writes it.
 type monitor struct {
+	stalled    atomic.Bool // the source is stalled on this shard
 	progress   *health.Progress
 	last       sample
 	ingestedAt time.Time // when the number of events last grew
@@ -91,7 +111,7 @@ func (r *sourceRunner) problems(threshold time.Duration) (all []health.Problem) 
 		cause += "; until it is resumed, " + r.def.pauseEffect()
 		all = append(all, health.Problem{Code: health.SourcePaused, Cause: cause})
 	case s.GetState() == Stopped:
-		all = append(all, health.Problem{Code: health.SourceStopped, Cause: s.GetReason()})
+		all = append(all, health.Stopped(health.SourceStopped, s.GetReason()))
 	case s.startErr != nil:
 		all = append(all, health.Problem{Code: health.SourceStalled, Cause: "cannot start: " + s.startErr.Error()})
 	case stalled != nil:
@@ -127,6 +147,8 @@ func (m *monitor) track(s *sample, recovery time.Duration) {
 		m.progress.Working("connecting to the upstream")
 	case s.feed.Err != nil:
 		m.fail("reading from the upstream", s.feed.Err)
+	case s.GetReason() == reasonNoPosition:
+		m.progress.Working("establishing the start position")
 	case core.lastErr != nil && time.Since(core.openedAt) < recovery:
 	case core.writing:
 		m.progress.Working("appending to the log")
@@ -157,5 +179,8 @@ func (s *sample) advancedSince(last *sample) bool {
 		return false
 	}
 	now, was := &s.feed, &last.feed
+	if s.GetReason() == reasonNoPosition { // every attempt writes a checkpoint
+		return now.Read != was.Read
+	}
 	return s.GetCommits() != last.GetCommits() || now.Position != was.Position || now.Read != was.Read || now.LagBytes < was.LagBytes || now.Lag < was.Lag
 }

@@ -30,6 +30,12 @@ func TestMonitor(t *testing.T) {
 			"no progress while reading the changes that the upstream has not sent yet",
 		},
 		"one shard is unreadable": {func(s *sample, _ uint64) { s.feed.Err = reset }, "reading from the upstream: connection reset"},
+		"slot creation times out repeatedly": {func(s *sample, n uint64) {
+			s.Reason, s.Commits = reasonNoPosition, n/10
+			if n%30 == 0 {
+				s.core.open, s.core.upstreamErr = false, reset
+			}
+		}, "establishing the start position: connection reset"},
 		"fails after each connection": {func(s *sample, n uint64) {
 			if s.core.lastErr, s.core.openedAt, s.Commits = reset, time.Now(), n; n%2 == 0 {
 				s.core.open, s.core.upstreamErr = false, reset

@@ -153,7 +153,7 @@ func snapshotsOf(tables []TableProgress) (all []*gestav1.TableSnapshot) {
 func (m *Sources) Status(name string) []*gestav1.SourceStatus {
 	var all []*gestav1.SourceStatus
 	for _, r := range m.local(name) {
-		all = append(all, r.sample().SourceStatus)
+		all = append(all, m.status(r))
 	}
 	return all
 }
@@ -174,7 +174,7 @@ func (r *sourceRunner) sample() sample {
 	case reason != nil:
 		s.State, s.Reason, s.LastError, s.startErr = Retrying, reason.Error(), reason.Error(), reason
 	case s.State == Running && r.def.isDatabase() && !s.core.positioned:
-		s.Reason = reasonNoPosition
+		s.Reason, s.LagUnknown = reasonNoPosition, true
 	}
 	if s.Refused > 0 && r.def.isDatabase() {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%d changes could not be stored, so copies of the data may lack them; "+

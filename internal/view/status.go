@@ -265,6 +265,8 @@ func (s *Store) status(ctx context.Context, r *resource.Resource) *gestav1.ViewS
 	})
 	if err != nil {
 		m.State, m.Reason = stateStalled, err.Error()
+	} else if p, ok := s.o.Health.Reported(health.ViewStalled, r.Name); ok {
+		m.State, m.Reason = stateStalled, p.Cause
 	}
 	if serving == nil {
 		return m
@@ -274,8 +276,11 @@ func (s *Store) status(ctx context.Context, r *resource.Resource) *gestav1.ViewS
 	var reached position.List
 	s.inspect(func() { reached = positionOf(serving) })
 	for _, p := range reached {
-		if end, err := s.o.Feed.End(ctx, p.Shard, true); err == nil && end.Offset > p.Offset {
-			m.LagEvents += end.Offset - p.Offset
+		end, err := s.o.Feed.End(ctx, p.Shard, true)
+		if err == nil {
+			m.LagEvents += end.Offset - min(p.Offset, end.Offset)
+		} else if m.State == stateReady {
+			m.State, m.Reason = stateStalled, fmt.Sprintf("cannot read shard %d, so the lag is unknown: %v", p.Shard, err)
 		}
 		m.Position = reached.String()
 	}

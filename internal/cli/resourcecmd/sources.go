@@ -117,7 +117,7 @@ func (c *sourcesDescribeCmd) Run(a *command.App) error {
 			total = display.Thousands(s.RowsTotal)
 		}
 		stored := display.Thousands(s.HeldBytes)
-		if s.State == "paused" && s.HeldBytes == 0 {
+		if (s.State == "paused" || s.LagUnknown) && s.HeldBytes == 0 {
 			stored = "unknown" // only a source with a wal_limit queries its upstream while it is paused
 		}
 		err := a.PrintDetails(c.OutputFlag, "source", s.Source, "shard", display.Number(uint64(s.Shard)), "state", s.State, "reason", s.Reason, "phase", s.Phase,

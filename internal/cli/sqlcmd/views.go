@@ -60,7 +60,7 @@ func (c *viewsListCmd) Run(a *command.App) error {
 		display.Column{Title: "rows", Right: true}, display.Column{Title: "size", Right: true}, display.Column{Title: "lag", Right: true},
 		display.Column{Title: "errors", Right: true}, display.Column{Title: "reason", Min: 12})
 	for _, v := range views {
-		more, err := l.Add(v, v.View, v.Node, stateText(v), display.Thousands(v.Rows), display.BytesText(v.SizeBytes), display.Thousands(v.LagEvents),
+		more, err := l.Add(v, v.View, v.Node, stateText(v), display.Thousands(v.Rows), display.BytesText(v.SizeBytes), lagText(v, display.Thousands(v.LagEvents)),
 			display.Thousands(v.ErrorRows), v.Reason)
 		if !more || err != nil {
 			return err
@@ -98,7 +98,7 @@ func (c *viewsDescribeCmd) Run(a *command.App) error {
 		if v.Reason != "" {
 			details = append(details, "reason", v.Reason)
 		}
-		details = append(details, "rows", display.Thousands(v.Rows), "size", display.BytesText(v.SizeBytes), "lag", display.Count(v.LagEvents, "event"),
+		details = append(details, "rows", display.Thousands(v.Rows), "size", display.BytesText(v.SizeBytes), "lag", lagText(v, display.Count(v.LagEvents, "event")),
 			"errors", display.Count(v.ErrorRows, "row"))
 		if len(v.ErrorKeys) > 0 {
 			details = append(details, "error keys", strings.Join(v.ErrorKeys, ", "))
@@ -201,4 +201,12 @@ func noteUnreachable(a *command.App, nodes []string) {
 	if len(nodes) > 0 {
 		a.Note("warning: no status from %s", strings.Join(nodes, ", "))
 	}
+}
+
+// lagText returns the formatted lag, unless it is 0 only because a view that is not ready could not measure it.
+func lagText(v client.ViewStatus, lag string) string {
+	if v.LagEvents == 0 && v.State != "ready" {
+		return display.UnknownLag
+	}
+	return lag
 }
