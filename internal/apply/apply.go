@@ -140,6 +140,7 @@ func (s *Server) applyOnce(
 	s.noteCallerTopics(all, resp)
 	s.noteKafkaLoops(effects, resp)
 	s.noteRedisPrefixes(effects, resp)
+	s.noteParkedStreams(ctx, all, effects, resp)
 	if err := s.checkAccessRules(ctx, effects, resp, opts); err != nil {
 		return nil, 0, err
 	}

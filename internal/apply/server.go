@@ -95,6 +95,8 @@ type Options struct {
 	Removed func(ctx context.Context, topic string) (Removed, error)
 	// ConstraintStatus returns the status of a unique constraint. It may be nil.
 	ConstraintStatus func(ctx context.Context, r *resource.Resource) *gestav1.ConstraintStatus
+	// Lanes returns the status of a subscription. It may be nil.
+	Lanes func(context.Context, *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error)
 	// WaitApplied waits briefly until subscriptions and sources run the current resource version. It may be nil.
 	WaitApplied func(ctx context.Context)
 	// MaintainsViews is set if this node maintains views.

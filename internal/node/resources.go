@@ -57,7 +57,10 @@ func (n *Node) serveResources(o *options) {
 			return from.String(), left
 		},
 		ConstraintStatus: n.constraintServer().Status,
-		WaitApplied:      func(ctx context.Context) { n.consumers.WaitApplied(ctx) },
+		Lanes: func(ctx context.Context, q *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error) {
+			return n.consumers.ListSubscriptions(ctx, q)
+		},
+		WaitApplied: func(ctx context.Context) { n.consumers.WaitApplied(ctx) },
 		EstimateRemoval: func(ctx context.Context, topic string, k *resource.RetentionPolicy) (declaration.Removal, error) {
 			sum, silent, err := n.retention.Forecast(ctx, topic, k)
 			return declaration.Removal{
