@@ -26,6 +26,9 @@ type Dir struct {
 	mu       sync.Mutex
 	identity Identity // guarded by mu; see Identity
 	lock     io.Closer
+	lockFile fs.FileInfo // nil on a simulated file system
+	checking sync.Mutex  // keeps Check from writing after Close
+	closed   bool        // guarded by checking
 	// Fresh is true if this process initialized the directory.
 	Fresh bool
 	// DropTokens is true if a forced recovery that completes during this start must revoke all tokens.
@@ -57,6 +60,7 @@ func OpenWith(fsys vfs.FS, dir, nodeID string, random func() uint64) (*Dir, erro
 		return nil, err
 	}
 	f := &Dir{dir: dir, fs: fsys, lock: lock}
+	f.lockFile, _ = os.Stat(f.Path(lockName))
 	// The previous process may have been killed after renaming a file but before syncing the directory.
 	if err = fsys.SyncDir(dir); err == nil {
 		err = f.loadOrCreateIdentity(nodeID, random)
@@ -234,4 +238,9 @@ func (d *Dir) remove(name string) error {
 }
 
 // Close releases the lock.
-func (d *Dir) Close() error { return d.lock.Close() }
+func (d *Dir) Close() error {
+	d.checking.Lock()
+	defer d.checking.Unlock()
+	d.closed = true
+	return d.lock.Close()
+}

@@ -278,10 +278,8 @@ func (c *coordinator) expire(tx *transaction) {
 func (c *coordinator) end(tx *transaction, err error) {
 	tx.done, tx.Err = true, err
 	delete(c.active, tx)
-	if notify := c.cfg.Listener.Executed; notify != nil {
-		for _, call := range tx.Commands {
-			notify(call.Kind, c.now.Sub(call.Received), tx.Repeated, err)
-		}
+	for _, call := range tx.Commands {
+		c.cfg.Listener.callDone(call, c.now, tx.Repeated, err)
 	}
 	c.out.step.Finished = append(c.out.step.Finished, tx.Transaction)
 }

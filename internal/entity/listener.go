@@ -6,6 +6,8 @@ import "time"
 type Listener struct {
 	// Executed is called for each completed command and state query.
 	Executed func(kind string, elapsed time.Duration, repeated bool, err error)
+	// Answered is like Executed, but omits duplicates and receives the call, which it must not retain.
+	Answered func(call *Call, elapsed time.Duration, err error)
 	// Loaded is called after an entity is loaded, with the number of events and the duration.
 	Loaded func(kind string, events int, elapsed time.Duration)
 	// Evicted is called when an entity is evicted from memory, with the reason "idle" or "budget".
@@ -29,4 +31,15 @@ type Listener struct {
 	Reported func([]Serving)
 	// Attached is called with the number of handlers whenever one attaches, detaches or starts draining.
 	Attached func(n int)
+}
+
+// callDone reports a call that has completed with err.
+func (l *Listener) callDone(call *Call, now time.Time, repeated bool, err error) {
+	elapsed := now.Sub(call.Received)
+	if l.Executed != nil {
+		l.Executed(call.Kind, elapsed, repeated, err)
+	}
+	if l.Answered != nil && !repeated {
+		l.Answered(call, elapsed, err)
+	}
 }

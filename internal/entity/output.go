@@ -59,8 +59,8 @@ func (o *output) complete(call *Call, err error) {
 		o.progress = append(o.progress, progress{call: call})
 		return
 	}
-	if notify := o.cfg.Listener.Executed; notify != nil && call.Part == nil && !isMoved(err) {
-		notify(call.Kind, o.now.Sub(call.Received), call.Outcome.Repeated, err)
+	if call.Part == nil && !isMoved(err) {
+		o.cfg.Listener.callDone(call, o.now, call.Outcome.Repeated, err)
 	}
 	o.step.Done = append(o.step.Done, call)
 }

@@ -53,6 +53,7 @@ func (g *Gateway) Call(ctx context.Context, caller Caller, c *admin.Call, reques
 	if err != nil && grant.Err() != nil {
 		return nil, grant.Err()
 	}
+	g.listener.adminCallDone(ctx, err)
 	return response, g.disclose(ctx, caller, response, err)
 }
 
@@ -61,7 +62,11 @@ func (g *Gateway) Identify(ctx context.Context, c authz.Credential) (*authz.Iden
 	if g.authenticator == nil {
 		return &authz.Identity{Addr: c.Addr, Program: c.Program}, nil
 	}
-	return g.authenticator.Identify(ctx, c)
+	identity, err := g.authenticator.Identify(ctx, c)
+	if c.HasAuthorization() {
+		g.listener.authenticationDone(ctx, err)
+	}
+	return identity, err
 }
 
 // Allow authorizes an action for which the gateway has no method of its own.

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -12,6 +13,9 @@ import (
 // Budget limits bytes in flight: requests received but not yet answered, or responses not yet sent. Each connection has
 // its own Budget, nested in one that all connections of the node share.
 type Budget struct {
+	// Acquired, if set on a shared budget, is called when it admits or refuses an Acquire. It must not block.
+	Acquired func(err error)
+
 	setting string // name of the setting that controls the limit
 	limit   int64
 	shared  *Budget // parent budget shared by all connections; nil if there is none
@@ -69,10 +73,14 @@ func NewReplies(l *limits.Limits) *Budget {
 // admitted if nothing else is in flight.
 func (b *Budget) Acquire(n int) error {
 	full, _ := b.reserve(int64(n))
-	if full == nil {
-		return nil
+	var err error
+	if full != nil {
+		err = full.busyError()
 	}
-	return full.busyError()
+	if shared := cmp.Or(b.shared, b); shared.Acquired != nil && (full == nil || full == shared) {
+		shared.Acquired(err)
+	}
+	return err
 }
 
 // busyError returns the Busy error that reports this budget as exhausted.

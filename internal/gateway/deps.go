@@ -88,6 +88,10 @@ type Listener struct {
 	// ReadBatch is called for each batch with the time spent waiting for it. If live is set, the reader had already
 	// caught up, so the time was spent waiting for new events.
 	ReadBatch func(waited time.Duration, events, bytes int, live bool)
+	// RequestDone receives the outcomes of other requests. topic is the entity kind of a state query.
+	RequestDone func(r Request, topic string, err error)
+	// Forwarded is called when another node has executed a command, or could not be reached.
+	Forwarded func(kind string, err error)
 	// TopicCreated and TopicDeleted receive the name of the topic.
 	TopicCreated func(name string)
 	TopicDeleted func(name string)

@@ -62,6 +62,8 @@ const serviceConflictWait = time.Second
 // entityRouter sends commands and state queries to the node that runs their entity, and serves those that other nodes
 // send to this one. It neither authorizes nor validates them. It is safe for concurrent use.
 type entityRouter struct {
+	listener Listener
+
 	dispatcher *entity.Dispatcher // runs this node's entities; nil if entities are disabled
 	placement  Placement          // may be nil
 	nodes      Nodes              // may be nil
@@ -269,10 +271,16 @@ func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err er
 		if e := r.GetError(); c.Crashes > 0 && er.dispatcher != nil && (e == nil || e.GetCode() == string(errs.Rejected)) {
 			er.dispatcher.ForgetCrashes(c)
 		}
+		if r.GetError() == nil { // the owner reports its own failures
+			er.listener.forwarded(c.Kind, nil)
+		}
 		completeFromReply(c, r)
 	case errs.CodeOf(err) == errs.Unavailable && er.clock.Now().Add(delay).Before(c.Deadline) && !er.admission.draining.Load():
 		er.retries.put(c, delay, er.dispatch)
 	default:
+		if errs.CodeOf(err) == errs.Unavailable {
+			er.listener.forwarded(c.Kind, err)
+		}
 		c.Err = err
 		c.Done(c)
 	}

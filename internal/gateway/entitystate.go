@@ -49,7 +49,14 @@ func (q *StateQuery) checkVersion(s *event.State) error {
 }
 
 // State returns an entity's current state, or its state at a revision or starting point.
-func (es *entityService) State(ctx context.Context, caller Caller, q *StateQuery) (o entity.Outcome, err error) {
+func (es *entityService) State(ctx context.Context, caller Caller, q *StateQuery) (entity.Outcome, error) {
+	o, err := es.state(ctx, caller, q)
+	es.router.listener.requestDone(ctx, RequestState, q.Kind, err)
+	return o, err
+}
+
+// state is State without notifying the listener. Views and subscriptions report their own stalls.
+func (es *entityService) state(ctx context.Context, caller Caller, q *StateQuery) (o entity.Outcome, err error) {
 	if es.dispatcher == nil {
 		return o, errNoEntities()
 	}

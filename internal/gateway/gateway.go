@@ -80,6 +80,7 @@ type Gateway struct {
 	tracer        Tracer // may be nil
 	identity      Identity
 	admin         admin.Servers
+	listener      *Listener
 
 	clusterReady func() (bool, []string) // may be nil
 	checks       []func() Check
@@ -91,7 +92,7 @@ func New(o Options) *Gateway {
 	o.setDefaults()
 	g := &Gateway{
 		auth: o.Authorizer, authenticator: o.Authenticator, limits: o.Limits, tracer: o.Tracer, identity: o.Identity,
-		clusterReady: o.ClusterReady, checks: o.Checks,
+		clusterReady: o.ClusterReady, checks: o.Checks, listener: o.Listener,
 	}
 	g.topicManager = topicManager{
 		catalog: o.Topics, log: o.Log, admission: &g.admission, listener: *o.Listener, epoch: newAppendEpoch(nil),
@@ -108,8 +109,8 @@ func New(o Options) *Gateway {
 		log: o.Log, admission: &g.admission, auth: o.Authorizer, limits: o.Limits, listener: *o.Listener,
 		formConverter: o.Converter, language: sync.OnceValue(filter.New),
 	}
-	g.queryService = queryService{admission: &g.admission, auth: o.Authorizer}
-	g.entityRouter = entityRouter{admission: &g.admission, clock: o.Clock}
+	g.queryService = queryService{admission: &g.admission, auth: o.Authorizer, listener: o.Listener}
+	g.entityRouter = entityRouter{admission: &g.admission, clock: o.Clock, listener: *o.Listener}
 	if o.Entities != nil {
 		log := &entityLog{Router: o.Log, admission: &g.admission, topics: &g.topicManager, appender: &g.appender}
 		g.entityRouter.open(o.Entities, o.Limits, log)

@@ -22,6 +22,7 @@ type QueryEngine interface {
 type queryService struct {
 	admission *admission
 	auth      Authorizer
+	listener  *Listener
 	engine    QueryEngine // nil on a node without views
 }
 
@@ -46,8 +47,16 @@ func (s *queryService) Query(ctx context.Context, caller Caller, q *gestav1.Quer
 	}
 	ctx, end := grant.WithContext(ctx)
 	defer end()
-	if err = s.engine.Query(ctx, caller, q, send); err != nil && grant.Err() != nil {
+	var sendErr error
+	err = s.engine.Query(ctx, caller, q, func(part *gestav1.QueryResponse) error {
+		sendErr = send(part)
+		return sendErr
+	})
+	if err != nil && grant.Err() != nil {
 		return grant.Err()
+	}
+	if sendErr == nil {
+		s.listener.requestDone(ctx, RequestQuery, "", err)
 	}
 	return err
 }

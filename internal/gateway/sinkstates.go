@@ -94,7 +94,7 @@ func (st SinkStates) compute(ctx context.Context, q StateQuery) (*event.State, e
 	q.Exact = q.StateVersion != nil
 	q.Background = st.Background
 	q.ForExpressions = st.ForExpressions
-	o, err := st.Gateway.State(ctx, st.Caller, &q)
+	o, err := st.Gateway.state(ctx, st.Caller, &q)
 	if o.State != nil && q.checkVersion(o.State) != nil {
 		return o.State, nil // see After
 	}

@@ -2,9 +2,9 @@ package node
 
 import (
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/health"
@@ -22,7 +22,8 @@ const (
 type nodeCertificate struct {
 	audience string // "clients" or "nodes"
 	setting  string
-	leaf     *x509.Certificate // nil if not configured
+	leaf     *x509.Certificate   // nil if not configured
+	chain    []*x509.Certificate // starts with leaf
 }
 
 // presented returns this node's client-facing certificate, followed by its peer certificate.
@@ -36,6 +37,7 @@ func (cs *certificates) presented() [2]nodeCertificate {
 	}
 	k := cs.current()
 	all[0].leaf, all[1].leaf = k.serverCert.Leaf, k.peerCert.Leaf
+	all[0].chain, all[1].chain = k.serverChain, k.peerChain
 	return all
 }
 
@@ -45,8 +47,8 @@ func expiryWarningStart(issued, expires time.Time) time.Time {
 	return expires.Add(-min(expiryWarningPeriod, expires.Sub(issued)/4))
 }
 
-// expiryProblems returns a problem for each certificate that has expired or expires soon. That includes the CA that
-// signed the peer certificate, whose expiry invalidates every certificate that it signed.
+// expiryProblems returns a problem for each certificate that has expired or expires soon. That includes the CAs,
+// whose expiry invalidates every certificate that they signed.
 func (cs *certificates) expiryProblems(node string) (problems []health.Problem) {
 	if cs == nil {
 		return nil
@@ -72,6 +74,16 @@ func (cs *certificates) expiryProblems(node string) (problems []health.Problem) 
 			cause = fmt.Sprintf("the certificate in %s expired at %s and %s reject it", c.setting, end, c.audience)
 		}
 		add(c.leaf, c.audience, cause, "replace the file (no restart is needed)")
+		for _, ca := range c.chain[1:] {
+			cause := fmt.Sprintf("the CA certificate %q in the chain of %s is valid until %s, after which %s reject the chain",
+				ca.Subject, c.setting, ca.NotAfter.UTC().Format(time.RFC3339), c.audience)
+			add(ca, c.audience, cause, "replace the file with a chain whose CAs are renewed (no restart is needed)")
+		}
+	}
+	if ca := cs.current().lastClientCA; ca != nil {
+		cause := fmt.Sprintf("no CA in tls.client_ca is valid after %s, so all client certificates are rejected from then on",
+			ca.NotAfter.UTC().Format(time.RFC3339))
+		add(ca, "client_ca", cause, "add a new CA to the file on every node, then give the clients certificates signed by it")
 	}
 	if signer := cs.current().signer; signer != nil {
 		add(signer, "ca", fmt.Sprintf("the CA in tls.peer_ca that signed %s expires at %s, after which nodes reject every certificate that it signed", all[1].setting, signer.NotAfter.UTC().Format(time.RFC3339)),
@@ -86,21 +98,6 @@ func (cs *certificates) expiryWarnings() (notes []string) {
 		notes = append(notes, p.Cause+"; "+p.Remedy)
 	}
 	return notes
-}
-
-// signerOf returns the CA in the given PEM data that signed leaf. If there are several, it returns the one that expires
-// last. It returns nil if there is none, or if leaf is self-signed.
-func signerOf(leaf *x509.Certificate, authorities string) (signer *x509.Certificate) {
-	for rest := []byte(authorities); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			return signer
-		}
-		c, err := x509.ParseCertificate(block.Bytes)
-		if err == nil && !c.Equal(leaf) && leaf.CheckSignatureFrom(c) == nil && (signer == nil || c.NotAfter.After(signer.NotAfter)) {
-			signer = c
-		}
-	}
 }
 
 // peerCertExpired returns an explanation if other nodes reject this one because its peer certificate has expired, and
@@ -129,12 +126,12 @@ func (cs *certificates) logExpiryWarnings(log *slog.Logger) {
 
 // expiryGauge registers the gauge that exports the certificates' expiry times.
 func (m *metrics) expiryGauge(of *certificates) {
-	m.group([]metricDoc{{Name: "gesta_certificate_expiry_seconds", Help: "Expiry time of this node's client-facing or peer certificate, in seconds since the Unix epoch; 0 if there is none.", Labels: []string{"use"}}},
+	m.group([]metricDoc{{Name: "gesta_certificate_expiry_seconds", Help: "Earliest expiry time in this node's client-facing or peer certificate chain, in seconds since the Unix epoch; 0 if there is none.", Labels: []string{"use"}}},
 		func(emit func(int, float64, ...string)) {
 			for _, c := range of.presented() {
 				at := 0.0
 				if c.leaf != nil {
-					at = float64(c.leaf.NotAfter.Unix())
+					at = float64(slices.MinFunc(c.chain, compareExpiry).NotAfter.Unix())
 				}
 				emit(0, at, c.audience)
 			}

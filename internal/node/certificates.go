@@ -27,14 +27,18 @@ type tlsMaterial struct {
 	peerCAPEM  string            // contents of the peer CA file
 	signer     *x509.Certificate // the CA that signed peerCert; nil if it is not in the file
 	clientCAs  *x509.CertPool    // CAs for client certificates; nil if none are requested
+
+	serverChain, peerChain []*x509.Certificate // the parsed serverCert and peerCert
+	lastClientCA           *x509.Certificate   // the client CA that expires last, if any
 }
 
 // certificates supplies the TLS material for each new connection. It reloads the files when they change, so that
 // certificates can be renewed without a restart.
 type certificates struct {
-	config *Config
-	clock  clock.Clock
-	log    *slog.Logger
+	config  *Config
+	clock   clock.Clock
+	log     *slog.Logger
+	initial tlsMaterial // as loaded at startup
 
 	mu          sync.Mutex
 	lastCheck   time.Time
@@ -61,6 +65,7 @@ func openCertificates(c *Config, on clock.Clock, log *slog.Logger) (*certificate
 	s := &certificates{config: c, clock: on, log: log, lastCheck: on.Now(), fingerprint: c.tlsFilesFingerprint()}
 	var err error
 	s.keys, err = c.readKeys()
+	s.initial = s.keys
 	return s, err
 }
 
@@ -170,9 +175,14 @@ func (c *Config) ClientTLS() (*tls.Config, error) {
 	return &tls.Config{Certificates: []tls.Certificate{k.serverCert}, RootCAs: k.peerCAs, MinVersion: tls.VersionTLS12}, err
 }
 
+// tlsFiles returns the names of the TLS files. Those that are not configured are empty.
+func (c *Config) tlsFiles() []string {
+	return []string{c.TLSCert, c.TLSKey, c.Cluster.PeerCA, c.Cluster.PeerCert, c.Cluster.PeerKey, c.TLSClientCA}
+}
+
 // tlsFilesFingerprint returns a string that changes whenever one of the TLS files changes.
 func (c *Config) tlsFilesFingerprint() (states string) {
-	for _, name := range []string{c.TLSCert, c.TLSKey, c.Cluster.PeerCA, c.Cluster.PeerCert, c.Cluster.PeerKey, c.TLSClientCA} {
+	for _, name := range c.tlsFiles() {
 		if i, err := os.Stat(name); err == nil {
 			states += fmt.Sprint(i.ModTime().UnixNano(), i.Size())
 		}
@@ -187,9 +197,12 @@ func (c *Config) readKeys() (k tlsMaterial, err error) {
 			return k, invalidSetting("tls.cert", "and tls.key cannot be loaded: %w", err)
 		}
 	}
-	if k.clientCAs, _, err = readCAs("tls.client_ca", c.TLSClientCA); err != nil {
+	k.serverChain = chainOf(k.serverCert)
+	var clientCAPEM string
+	if k.clientCAs, clientCAPEM, err = readCAs("tls.client_ca", c.TLSClientCA); err != nil {
 		return k, err
 	}
+	k.lastClientCA = lastToExpire(parseAuthorities(clientCAPEM))
 	if k.peerCAs, k.peerCAPEM, err = readCAs("tls.peer_ca", c.Cluster.PeerCA); err != nil || k.peerCAs == nil {
 		return k, err
 	}
@@ -200,7 +213,8 @@ func (c *Config) readKeys() (k tlsMaterial, err error) {
 			return k, invalidSetting(setting, "and tls.peer_key cannot be loaded: %w", err)
 		}
 	}
-	k.signer = signerOf(k.peerCert.Leaf, k.peerCAPEM)
+	k.peerChain = chainOf(k.peerCert)
+	k.signer = signerOf(k.peerChain, k.peerCAPEM)
 	return k, checkPeerKeyUsage(setting, k.peerCert.Leaf)
 }
 

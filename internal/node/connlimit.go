@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 const (
@@ -23,6 +25,8 @@ type connLimiter struct {
 	limit int64
 	log   *slog.Logger
 	open  atomic.Int64
+	// accepted is called for each new connection, with an error if it was refused.
+	accepted func(error)
 
 	mu       sync.Mutex
 	rejected int
@@ -31,7 +35,7 @@ type connLimiter struct {
 
 // newConnLimiter returns a limiter for a process whose open file limit is files. Zero means unlimited.
 func newConnLimiter(files uint64, log *slog.Logger) *connLimiter {
-	return &connLimiter{limit: maxClientConnections(files), log: log}
+	return &connLimiter{limit: maxClientConnections(files), log: log, accepted: func(error) {}}
 }
 
 func maxClientConnections(files uint64) int64 {
@@ -59,6 +63,7 @@ func (l *countedListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		if l.connections.open.Add(1) <= l.connections.limit {
+			l.connections.accepted(nil)
 			return &countedConn{Conn: conn, connections: l.connections}, nil
 		}
 		l.connections.open.Add(-1)
@@ -68,6 +73,8 @@ func (l *countedListener) Accept() (net.Conn, error) {
 }
 
 func (c *connLimiter) recordRejection() {
+	c.accepted(errs.New(errs.Busy, "the open file limit allows only %d client connections; raise it, for example with "+
+		"LimitNOFILE", c.limit).With("reason", "open_file_limit"))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.rejected++

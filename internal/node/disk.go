@@ -55,11 +55,18 @@ type diskMonitor struct {
 	last    atomic.Pointer[gateway.Disk]
 	below   atomic.Bool
 	failed  bool
+	// logLost is set while the only copy of a log writes to a file that is no longer in the data directory.
+	logLost atomic.Bool
+	fenced  bool // appends are rejected because of logLost
 }
 
 // poll checks free space once. To avoid flapping, appends resume only when free space exceeds the minimum by one
 // sixteenth.
 func (m *diskMonitor) poll() {
+	m.updateFence()
+	if m.fenced {
+		return
+	}
 	free, err := m.fs.Free(m.dir)
 	if err != nil {
 		if !m.failed {
@@ -80,6 +87,22 @@ func (m *diskMonitor) poll() {
 		m.setLowSpace(nil)
 		m.log.Info("free disk space recovered; accepting appends again", "free", approxSizeText(free))
 	}
+}
+
+// updateFence makes the node reject the appends that a restart would lose.
+func (m *diskMonitor) updateFence() {
+	lost := m.logLost.Load()
+	if lost == m.fenced {
+		return
+	}
+	m.fenced = lost
+	if !lost {
+		m.gateway.RejectAppends(nil)
+		return
+	}
+	m.log.Error("log files were deleted or moved; rejecting appends", "data", m.dir)
+	m.gateway.RejectAppends(errs.New(errs.Unavailable,
+		"log files in %s were deleted or moved, so a restart would lose new events; see gesta status", m.dir))
 }
 
 func (m *diskMonitor) rejectAppends(free uint64) {

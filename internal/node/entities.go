@@ -80,6 +80,14 @@ func (n *Node) entityListener() *entity.Listener {
 		countBreaker(kind, open)
 		n.breakers.record(kind, open)
 	}
+	countFault := l.Faulted
+	l.Faulted = func(kind, what string) {
+		countFault(kind, what)
+		if what == "state" {
+			n.recordSnapshotFailure(kind)
+		}
+	}
+	l.Answered = n.recordCommand
 	l.FaultCause = n.breakers.recordFault
 	missing := new(missingCommands)
 	l.MissingCommands = missing.record

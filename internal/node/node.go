@@ -151,6 +151,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	if err := n.initAdminAuth(o); err != nil {
 		return err
 	}
+	n.recordRefusals()
 	o.onListen(n)
 	n.logStartup(c.exposed(c.clientAddresses()))
 	n.startPush(ctx, o.version)
@@ -208,7 +209,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	c.warnIfPermissive(n.log, n.authorizer.Policy())
 	n.listeners.open(n.gateway)
 	n.starting.gateway.Store(n.gateway)
-	n.startBackground()
+	n.startBackground(o)
 	n.startWebhooks(hooks, o.network)
 	for _, workers := range o.workers {
 		n.engine.router.RegisterWorker(workers(n.gateway, n.components))
@@ -265,7 +266,7 @@ func (n *Node) openGateway(o *options) {
 			return n.retention.Describe(ctx, t, all)
 		},
 		Authorizer: n.access, Authenticator: n.authn, Audit: n.newAuditLog(o),
-		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, IsReserved: group.Reserved, ClusterReady: n.clusterReady, Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
+		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, IsReserved: group.Reserved, ClusterReady: n.clusterReady, Limits: &n.config.Limits, Clock: o.clock, Listener: n.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
 		Identity: gateway.Identity{
 			NodeID: i.Node, ClusterID: i.Cluster, ClusterName: n.config.Cluster.Name, Version: o.version, Started: time.Now(),
 			CORSAnyOrigin: slices.Contains(splitList(n.config.Web.CORSOrigins), "*"),
@@ -366,7 +367,7 @@ func (n *Node) fail(err error) {
 }
 
 // startBackground starts the node's background tasks, including the periodic checks of disk space and readiness.
-func (n *Node) startBackground() {
+func (n *Node) startBackground(o *options) {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stopBackground = stop
 	publishReadiness := func() {
@@ -378,6 +379,7 @@ func (n *Node) startBackground() {
 		n.subscriptions.Follow(ctx, func() map[uint32]runner.Log { return remotelog.Shards(n.engine.router, n.engine.schemas.Data) })
 	})
 	n.serving.Go(func() { n.authn.Run(ctx) })
+	n.startProbes(ctx, o)
 	n.serving.Go(func() { n.problems.Run(ctx) })
 	n.serving.Go(func() { n.resources.Run(ctx) })
 	n.serving.Go(func() {

@@ -70,6 +70,8 @@ type options struct {
 	openS3     func(*resource.BackupS3) (objects.Store, error)
 	// certificates is loaded from the settings. It is nil without TLS.
 	certificates *certificates
+	// configSources is where the settings came from, if that is known.
+	configSources Sources
 	// health is the node's registry of problems.
 	health *health.Registry
 	// onListen is called once the node's addresses are bound, before the node logs anything.

@@ -6,8 +6,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -77,14 +75,18 @@ const (
 // sourceRow returns the row of a source that connects to a server.
 func sourceRow(name string, start func(*site, *shared)) row {
 	return row{name: name, start: start, realTime: true,
-		refuses: sourceStalls(serverRefuses, refusedCause), hangs: sourceStalls(serverHangs, silentCause), diskFull: sourceStalls(fillDisk, lowDiskCause),
+		refuses: sourceStalls(failsProbe(serverRefuses, refusedCause), refusedCause), hangs: sourceStalls(serverHangs, silentCause), diskFull: sourceStalls(fillDisk, lowDiskCause),
 		nodeRemoved: followsLeader, secretMissing: sourceStalls(removeSecret(sourceControl), secretCause), handlerMissing: noHandler}
 }
 
 // sinkRow returns the row of a sink that connects to a server.
 func sinkRow(name string, start func(*site, *shared), diskFull cell) row {
+	refuses := failsProbe(serverRefuses, refusedCause)
+	if name == "webhook sink" { // a single node does not probe it
+		refuses = serverRefuses
+	}
 	return row{name: name, start: start, realTime: true,
-		refuses: sinkStalls(serverRefuses, refusedCause), hangs: sinkStalls(serverHangs, silentCause), diskFull: diskFull,
+		refuses: sinkStalls(refuses, refusedCause), hangs: sinkStalls(serverHangs, silentCause), diskFull: diskFull,
 		nodeRemoved: followsLeader, secretMissing: sinkStalls(removeSecret(subscriptionControl("x")), secretCause), handlerMissing: noHandler}
 }
 
@@ -143,6 +145,12 @@ var matrix = []row{
 		refuses: sinkStalls(targetRefuses, "consumers return errors"), hangs: sinkStalls(targetHangs, "acknowledge"), diskFull: because("a full disk still accepts checkpoints, which release events for deletion"),
 		nodeRemoved: followsLeader, secretMissing: noSecret, handlerMissing: sinkStalls(detach, "no consumer is connected")},
 
+	{name: "issuer", start: startIssuer, realTime: true,
+		refuses:     raises(serverRefuses, health.ResourceUnusable, "issuer/x", refusedCause),
+		hangs:       because("a probe times out after 10 seconds of real time, and then fails in the same way"),
+		diskFull:    because("it keeps its keys in memory"),
+		nodeRemoved: because("every node fetches the keys"), secretMissing: noSecret, handlerMissing: noHandler},
+
 	{name: "timers", start: startTimers,
 		refuses:     logOnly,
 		hangs:       raises(withDueTimer(logHangs), health.TimersStalled, "1", "no progress while firing timers"),
@@ -172,7 +180,7 @@ var matrix = []row{
 		hangs:         raises(onFollower(func(_ *site, m *member) func() { return m.disk.syncs.hang() }), health.ReplicaStalled, "n3/1", "disk|writ"),
 		diskFull:      raises(onFollower(func(_ *site, m *member) func() { return m.fill() }), health.DiskFull, "n3", "free"),
 		nodeRemoved:   raises(replaceNode, health.UnderReplicated, "1", "removed"),
-		secretMissing: because("its certificates are checked when the node starts"), handlerMissing: noHandler},
+		secretMissing: because("TestFailingProbes covers the files that a node reads when it starts"), handlerMissing: noHandler},
 }
 
 // TestMatrix puts each obstacle in the way of each component that can run in virtual time.
@@ -217,20 +225,51 @@ func (r *row) test(t *testing.T, all *shared) {
 			}
 			continue
 		}
-		s.awaitHealthy("before the obstacle: " + c.name)
-		began, remove, cause := time.Now(), c.obstruct(s), regexp.MustCompile(c.cause)
-		s.Await(c.name+" raises "+string(c.code)+" with the cause "+c.cause, func() bool {
+		c.test(s, c.name)
+	}
+}
+
+// test checks that the obstacle raises its problem, and that removing it clears all problems.
+func (c cell) test(s *site, name string) {
+	s.awaitHealthy("before the obstacle: " + name)
+	began, remove, cause := time.Now(), c.obstruct(s), regexp.MustCompile(c.cause)
+	s.Await(name+" raises "+string(c.code)+" with the cause "+c.cause, func() bool {
+		return slices.ContainsFunc(s.problems(), func(p client.Problem) bool {
+			found := p.Code == string(c.code) && p.Subject == c.subject && cause.MatchString(p.Cause)
+			if found {
+				s.t.Logf("%s, after %s: %s", name, time.Since(began).Round(time.Second), p.Cause)
+			}
+			return found
+		})
+	})
+	s.Await("the displayed state agrees with the problem", func() bool { return !s.looksHealthy(c.code) })
+	remove()
+	s.awaitHealthy("after the obstacle: " + name)
+}
+
+// looksHealthy reports whether the source or subscription that has a problem is listed as running, or a source with a
+// known lag.
+func (s *site) looksHealthy(code health.Code) bool {
+	switch code {
+	case health.SourceStalled:
+		all, err := s.client.Sources(s.t.Context(), "x")
+		return err != nil || all[0].State == "running" || !all[0].LagUnknown
+	case health.SubscriptionStalled:
+		all, err := s.client.SubscriptionLanes(s.t.Context(), "x")
+		return err != nil || all[0].State == "running"
+	}
+	return false
+}
+
+// failsProbe returns an obstacle that also waits until o has failed the probe of the resource x.
+func failsProbe(o obstacle, cause string) obstacle {
+	return thenWork(o, func(s *site) {
+		s.Await("the probe fails with "+cause, func() bool {
 			return slices.ContainsFunc(s.problems(), func(p client.Problem) bool {
-				found := p.Code == string(c.code) && p.Subject == c.subject && cause.MatchString(p.Cause)
-				if found {
-					t.Logf("%s, after %s: %s", c.name, time.Since(began).Round(time.Second), p.Cause)
-				}
-				return found
+				return p.Code == string(health.ResourceUnusable) && strings.Contains(p.Cause, cause)
 			})
 		})
-		remove()
-		s.awaitHealthy("after the obstacle: " + c.name)
-	}
+	})
 }
 
 // awaitHealthy waits until the cluster has had no problem for longer than the threshold, so that none is pending.
@@ -326,13 +365,15 @@ func (c control) tryResume(s *site) {
 	_ = c.resume(s.client, ctx)
 }
 
-// removeSecret returns an obstacle that restarts a component without its secret. A running one has already read it.
+// removeSecret returns an obstacle that restarts a component without its secret. A running one has already read it,
+// so only its probe fails until then.
 func removeSecret(c control) obstacle {
 	return func(s *site) func() {
-		file := filepath.Join(s.secrets, "key")
-		c.restart(s, func() { s.must(os.Rename(file, file+".removed")) })
+		restore := failsProbe(loseSecret, secretCause)(s)
+		restore() // pausing a transactional sink needs the secret
+		c.restart(s, func() { restore = loseSecret(s) })
 		return func() {
-			s.must(os.Rename(file+".removed", file))
+			restore()
 			s.Await("the component has found its secret", func() bool {
 				return !slices.ContainsFunc(s.problems(), func(p client.Problem) bool { return strings.Contains(p.Cause, secretCause) })
 			})

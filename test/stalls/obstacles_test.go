@@ -139,9 +139,10 @@ func (w gatedWriter) Write(b []byte) (int, error) {
 // disk is a node's file system.
 type disk struct {
 	vfs.FS
-	full     atomic.Bool // no space is reported as free
-	syncs    gate        // syncs of the shards' segments
-	rewrites gate        // creation of the files to which segments are compacted
+	full      atomic.Bool // no space is reported as free
+	syncs     gate        // syncs of the shards' segments
+	creations gate        // creation of any file
+	rewrites  gate        // creation of the files to which segments are compacted
 }
 
 func (d *disk) Free(dir string) (uint64, error) {
@@ -152,6 +153,9 @@ func (d *disk) Free(dir string) (uint64, error) {
 }
 
 func (d *disk) Create(name string) (vfs.File, error) {
+	if err := d.creations.pass(); err != nil {
+		return nil, &fs.PathError{Op: "create", Path: name, Err: err}
+	}
 	if strings.Contains(name, "/compact/") {
 		if err := d.rewrites.pass(); err != nil {
 			return nil, &fs.PathError{Op: "create", Path: name, Err: err}

@@ -65,6 +65,12 @@ func readToken(file string) (string, error) {
 	return token, nil
 }
 
+// CheckTokenFile returns an error unless the operator-supplied file still contains a valid token.
+func (a *AdminAuth) CheckTokenFile() error {
+	_, err := readToken(a.file)
+	return err
+}
+
 // IsAdmin reports whether the caller presented the node's admin token or the operator-supplied token.
 func (a *AdminAuth) IsAdmin(caller admin.Caller) bool { return a.TokenSource(caller.Token) != "" }
 

@@ -320,7 +320,8 @@ func (i *issuer) verifySignature(ctx context.Context, t *parsedToken, wait bool)
 	case signed:
 		return nil
 	case keys == nil:
-		return errs.New(errs.Unavailable, "cannot validate the token: the keys of issuer %.200q are unavailable; see the node's log", t.Issuer)
+		return errs.New(errs.Unavailable, "cannot validate the token: the keys of issuer %.200q are unavailable; see the node's log", t.Issuer).
+			With("reason", "issuer_unavailable")
 	case named:
 		return signatureErr
 	case asked && i.problem() == "":

@@ -32,6 +32,7 @@ type ServeCmd struct {
 	// DerivedSecrets supplies the secrets that a compatibility mode defines; see redact.Store.
 	DerivedSecrets func(name string) (value string, defined bool, err error) `kong:"-"`
 	nodeOptions    []node.Option
+	sources        node.Sources // set by Load
 }
 
 // SetNodeOptions sets options that take precedence over those that the command passes to the node.
@@ -144,7 +145,8 @@ func (c *ServeCmd) LoadWithDataDir(a *command.App, defaults map[string]string, d
 		defaults["data"] = dir
 		env = slices.DeleteFunc(slices.Clone(env), func(pair string) bool { return strings.HasPrefix(pair, "GESTA_DATA=") })
 	}
-	return node.LoadConfig(node.Sources{Defaults: defaults, File: c.Config, Env: env, Flags: c.ExplicitFlags()})
+	c.sources = node.Sources{Defaults: defaults, File: c.Config, Env: env, Flags: c.ExplicitFlags()}
+	return node.LoadConfig(c.sources)
 }
 
 // Serve runs a server until the command is interrupted.
@@ -153,6 +155,7 @@ func (c *ServeCmd) Serve(a *command.App, config node.Config, log *slog.Logger, e
 	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
 	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv, Derived: c.DerivedSecrets}
 	opts := append(Connectors(secrets, dir), node.WithConsole(console.Files()), node.WithVersion(a.Version), node.WithLogger(log))
+	opts = append(opts, node.WithConfigSources(c.sources))
 	opts = append(opts, extra...)
 	return node.Run(a.Ctx, config, append(opts, c.nodeOptions...)...)
 }

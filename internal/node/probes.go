@@ -1,0 +1,160 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/auth/oidc"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// This file repeats the inexpensive checks of startup and of apply, so that what would break a restart or a failover is
+// a problem beforehand.
+
+// WithConfigSources makes the node report a problem if its configuration file can no longer be loaded.
+func WithConfigSources(s Sources) Option { return func(o *options) { o.configSources = s } }
+
+// startProbes runs the probes until ctx is done.
+func (n *Node) startProbes(ctx context.Context, o *options) {
+	local := append(n.dataProbes(), n.settingProbes(o)...)
+	n.health.RegisterProbes(ctx, func() []health.Probe { return local })
+	n.health.RegisterProbes(ctx, health.Cached(func() ([]health.Probe, <-chan struct{}) {
+		all, _, changed := n.engine.host.Meta().Resources("")
+		return n.resourceProbes(o, all), changed
+	}))
+}
+
+// dataProbes returns the probes of the data directory.
+func (n *Node) dataProbes() []health.Probe {
+	wasLost := false
+	checkLogs := func(context.Context) error {
+		err := n.engine.host.CheckFiles()
+		lost := errors.Is(err, shard.ErrActiveSegmentMissing)
+		n.disk.logLost.Store(lost && wasLost && len(n.engine.host.OtherVoters()) == 0)
+		wasLost = lost
+		return err
+	}
+	return []health.Probe{{
+		Code: health.DataDirectoryFailed, Subject: n.ID(), Effect: "node " + n.ID() + " cannot use its data directory",
+		Run: func(context.Context) error { return n.dataDir.Check() },
+	}, {
+		Code: health.DataDirectoryFailed, Subject: n.ID(), Effect: "node " + n.ID() + " has lost files of its logs",
+		Run: checkLogs,
+	}}
+}
+
+// settingProbes returns a probe for each group of files that the node reads when it starts.
+func (n *Node) settingProbes(o *options) (probes []health.Probe) {
+	add := func(name string, check func() error, files ...string) {
+		if canReread(files) {
+			probes = append(probes, health.Probe{
+				Code: health.ConfigurationInvalid, Subject: n.ID() + "/" + name,
+				Effect: "node " + n.ID() + " would not work after a restart",
+				Run:    func(context.Context) error { return check() },
+			})
+		}
+	}
+	c := &n.config
+	add("config", func() error {
+		_, err := LoadConfig(o.configSources)
+		return n.withoutContents(o.configSources.File, err)
+	}, o.configSources.File)
+	add("webhooks", func() error {
+		_, err := c.readWebhooks()
+		return n.withoutContents(c.Webhooks, err)
+	}, c.Webhooks)
+	add("admin_token_file", n.access.Admin.CheckTokenFile, c.AdminTokenFile)
+	if n.certificates != nil {
+		add("tls", func() error {
+			self, _ := n.engine.host.Meta().Member(n.engine.host.Identity().Replica)
+			return n.certificates.checkFiles(self.Peer)
+		}, c.tlsFiles()...)
+	}
+	return probes
+}
+
+// withoutContents logs the error from loading a file, and returns one that cannot quote the file's credentials.
+func (n *Node) withoutContents(file string, err error) error {
+	if err == nil {
+		return nil
+	}
+	n.log.Warn("failed to load a file that the next start requires", "file", file, "error", err)
+	return errs.New(errs.Invalid, "%s is unreadable or invalid; the node's log has the error", file)
+}
+
+// canReread reports whether at least one file is named, and none is a pipe or a device.
+func canReread(files []string) bool {
+	for _, name := range files {
+		if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+			return false
+		}
+	}
+	return strings.Join(files, "") != ""
+}
+
+// resourceProbes returns a probe for each active resource that uses an external system. Any node may have to run it.
+func (n *Node) resourceProbes(o *options, all []resource.Resource) (probes []health.Probe) {
+	for i := range all {
+		r := &all[i]
+		check := n.resourceCheck(o, r)
+		if check == nil {
+			continue
+		}
+		run := func(ctx context.Context) error {
+			if err := check(ctx); err != nil { // driver errors can span several lines
+				return errors.New(strings.Join(strings.Fields(sensitive.Redact(err.Error())), " "))
+			}
+			return nil
+		}
+		probes = append(probes, health.Probe{
+			Code: health.ResourceUnusable, Subject: r.Kind + "/" + r.Name, Version: r.Version().Change,
+			Effect: r.Kind + " " + r.Name + " fails its check on node " + n.ID(), Run: run,
+		})
+	}
+	return probes
+}
+
+// resourceCheck returns the function that tests a resource on this node, or nil if it needs none. The components
+// themselves report the definitions that they cannot parse.
+func (n *Node) resourceCheck(o *options, r *resource.Resource) func(context.Context) error {
+	if r.Paused || r.Kind == resource.KindSchema || r.Kind == resource.KindDescriptors { // large, and never external
+		return nil
+	}
+	body, err := resource.Parse(r.Kind, r.Version().Spec)
+	if b, ok := body.(interface{ IsExternal() bool }); err != nil || !ok || !b.IsExternal() {
+		return nil
+	}
+	switch spec := body.(type) {
+	case *resource.Issuer:
+		return func(ctx context.Context) error {
+			_, err := oidc.CheckIssuer(ctx, spec)
+			return err
+		}
+	case *resource.Backup:
+		return n.backups.Pinger(spec)
+	case *resource.Source, *resource.Topic:
+		if !o.idleConnectors {
+			return func(ctx context.Context) error { return n.sources.Ping(ctx, r) }
+		}
+	case *resource.Subscription:
+		if !o.idleConnectors && !spec.Disabled {
+			return func(ctx context.Context) error {
+				return subscription.PingSink(ctx, o.sinks[spec.To.Kind()], spec, n.shouldConnect(spec))
+			}
+		}
+	}
+	return nil
+}
+
+// shouldConnect reports whether a probe connects to a sink. One with an expected delay may be offline. A webhook has no
+// session that could outlast its credentials, so on a single node its deliveries test everything.
+func (n *Node) shouldConnect(s *resource.Subscription) bool {
+	return s.ExpectedDelay == 0 && (s.To.HTTP == nil || len(n.engine.otherMembers()) > 0)
+}
