@@ -10,7 +10,7 @@ import { Ago, Async, Badge, Button, Command, Empty, ErrorNotice, Facts, Icon, No
 import { groupName, needsAttention, nodeLink, type Backup, type ClusterNode, type ClusterStatus, type Group } from "./model";
 import { Confirm, Message, Requires, Section, Status } from "./parts";
 import { backupHealth } from "./diagnosis";
-import { live, useIfObserver } from "./queries";
+import { live, useIfObserver, useProblems } from "./queries";
 import { diskHealth, faultTolerance, groupHealth, isAvailable, nodeHealth } from "./tolerance";
 
 const close = () => navigate(href(["cluster"]));
@@ -176,6 +176,7 @@ function Shards({ cluster, selected }: { cluster: ClusterStatus; selected: strin
 }
 
 function Backups({ backups, selected }: { backups: Backup[]; selected: string | null }) {
+  const problems = useProblems();
   if (backups.length === 0) {
     return (
       <Empty icon={DatabaseBackup} title="No backup is configured">
@@ -192,7 +193,7 @@ function Backups({ backups, selected }: { backups: Backup[]; selected: string | 
       selected={(backup) => backup.name === selected}
       columns={[
         { title: "Name", cell: (backup) => backup.name },
-        { title: "Status", cell: (backup) => <Status health={backupHealth(backup, Date.now())} /> },
+        { title: "Status", cell: (backup) => <Status health={backupHealth(backup, problems)} /> },
         { title: "Location", optional: true, grow: true, mono: true, cell: (backup) => backup.location },
         { title: "Size", numeric: true, optional: true, cell: (backup) => formatBytes(backup.stored_bytes) },
         { title: "Last backup", numeric: true, cell: (backup) => <Ago value={backup.recovery_point} /> },
@@ -365,8 +366,9 @@ function ShardPanel({ shard, cluster }: { shard: number; cluster: Loaded<Cluster
 }
 
 function BackupPanel({ name, backups }: { name: string; backups: Loaded<{ backups: Backup[] }> }) {
+  const problems = useProblems();
   const backup = backups.data?.backups.find((one) => one.name === name);
-  const health = backup && backupHealth(backup, Date.now());
+  const health = backup && backupHealth(backup, problems);
   const details = (backup: Backup) => (
     <>
       {backup.reason && (

@@ -2,14 +2,14 @@
 
 import { formatDuration, plural } from "../lib/format";
 import { sentence } from "../lib/text";
-import { actionTarget, age, maxLag, sum, type Backup, type Health, type Source, type Subscription } from "./model";
+import { actionTarget, age, problemOf, sum, withProblem, type Backup, type Health, type Problem, type Source, type Subscription } from "./model";
 import { explainFailure } from "./reasons";
 
 const are = (count: number, noun: string) => `${plural(count, noun)} ${count === 1 ? "is" : "are"}`;
 const join = (...sentences: (string | false)[]) => sentences.filter(Boolean).join(" ");
 
 /** Explains in a few sentences why a subscription is not delivering everything. It is empty if nothing is wrong. */
-export function diagnose({ name, definition, lanes, held, parked, state, reason, lag, lagSeconds }: Subscription): string {
+export function diagnose({ name, definition, lanes, held, parked, state, reason, lag, lagSeconds, problem }: Subscription): string {
   const noun = actionTarget(name) ? "action" : "event";
   const stalled = reason.startsWith("delivery is stalled: ");
   const cause = stalled ? lanes.find((lane) => lane.reason === reason)?.last_error : (held.find((event) => event.parked) ?? held[0])?.reason;
@@ -20,8 +20,9 @@ export function diagnose({ name, definition, lanes, held, parked, state, reason,
   else if (state === "retrying" && /^(revision \d+ of|stream) /.test(reason) && failing > 0) headline = "";
   else if (state === "stopped") headline = `Delivery has stopped. ${headline}`;
   else if (reason.startsWith("paused by an operator")) headline = "An operator paused delivery.";
+  else if (reason === "" && held.length === 0 && problem) headline = sentence(problem.cause);
 
-  const delayed = state !== "running" || reason !== "" || lagSeconds > maxLag.subscription;
+  const delayed = state !== "running" || reason !== "";
   return join(
     headline,
     parked > 0 && `${are(parked, noun)} parked.`,
@@ -32,23 +33,29 @@ export function diagnose({ name, definition, lanes, held, parked, state, reason,
 }
 
 /** Explains why a source is not ingesting everything. It is empty if nothing is wrong. */
-export function diagnoseSource({ state, reason, shards, lagSeconds = 0 }: Source): string {
+export function diagnoseSource({ state, reason, shards, problem }: Source): string {
   const refused = sum(shards, (shard) => shard.refused);
   return join(
     state === "stopped" && "Ingestion has stopped.",
     sentence(reason),
-    lagSeconds > maxLag.source && `The source is ${formatDuration(lagSeconds)} behind.`,
+    reason === "" && (problem?.code === "source_behind" || problem?.kind === "resource") && sentence(problem.cause),
     refused > 0 && `${plural(refused, "change")} could not be stored; see the gesta.refused events.`,
     ...new Set(shards.flatMap((shard) => shard.warnings.map(sentence))),
   );
 }
 
-export function backupHealth(backup: Backup, now: number): Health {
+/** The age of the recovery point at which the bundled alert fires, in seconds. */
+const maxBackupAge = 900;
+
+export const backupHealth = (backup: Backup, problems: Problem[]): Health =>
+  withProblem(backupState(backup, Date.now()), problemOf(problems, "backup", backup.name));
+
+function backupState(backup: Backup, now: number): Health {
   if (backup.state === "diverged") return { tone: "error", label: "Diverged" };
   if (backup.damaged_objects > 0) return { tone: "error", label: "Corrupt" };
   if (backup.state === "retrying") return { tone: "warning", label: "Retrying" };
   if (backup.state === "paused") return { tone: "warning", label: "Paused" };
-  if (age(backup.recovery_point, now) > maxLag.backup) return { tone: "warning", label: "Behind" };
+  if (age(backup.recovery_point, now) > maxBackupAge) return { tone: "warning", label: "Behind" };
   if (backup.state === "running") return { tone: "ok", label: "Running" };
   return { tone: "neutral", label: backup.state === "uploading" ? "Uploading" : "Starting" };
 }

@@ -13,6 +13,7 @@ export type Lane = Result<"/v1/subscriptions">["lanes"][number];
 export type Held = Lane["held"][number];
 export type SourceShard = Result<"/v1/sources">["sources"][number];
 export type Backup = Result<"/v1/backups">["backups"][number];
+export type Problem = Result<"/v1/problems">["problems"][number];
 export type Schema = Result<"/v1/schemas">["schemas"][number];
 
 export interface Health {
@@ -28,6 +29,8 @@ interface Flow {
   state: string;
   reason: string;
   health: Health;
+  /** The most serious problem that the server reports, other than a pause. */
+  problem?: Problem;
 }
 
 export interface Subscription extends Flow {
@@ -49,8 +52,24 @@ export interface Source extends Flow {
   lagSeconds?: number;
 }
 
-/** The lag at which the bundled alerts fire, in seconds. */
-export const maxLag = { subscription: 900, source: 300, backup: 900 };
+/** Returns the most serious problem of a resource, other than a pause. The server lists errors first. */
+export function problemOf(problems: Problem[], kind: string, name: string): Problem | undefined {
+  return problems.find((problem) => {
+    if (problem.code.endsWith("_paused")) return false;
+    if (problem.code.startsWith("actions_")) return problem.subject === actionTarget(name);
+    if (problem.kind === "resource") return problem.subject.replace(/^topic\//, "source/") === `${kind}/${name}`;
+    return problem.kind === kind && problem.subject === name;
+  });
+}
+
+/** Returns a health that is at least as serious as a problem. The label comes from the code, as in source_stalled. */
+export function withProblem(health: Health, problem: Problem | undefined): Health {
+  if (!problem || health.tone === "error") return health;
+  const tone = problem.severity === "warning" ? "warning" : "error";
+  if (health.tone === "warning") return { ...health, tone };
+  const words = problem.code === "resource_unusable" ? "check failed" : problem.code.split("_").slice(1).join(" ");
+  return { tone, label: words.replace(/^./, (first) => first.toUpperCase()) };
+}
 
 /** The states of lanes and sources, most serious first. */
 const states: Record<string, Health> = {
@@ -91,7 +110,7 @@ function stalledAt(lane: Lane): Held[] {
   return lane.held.some((other) => heldId(other) === heldId(event)) ? [] : [event];
 }
 
-export function summarizeSubscriptions(all: Lane[], definitions: Definition[], now: number): Subscription[] {
+export function summarizeSubscriptions(all: Lane[], definitions: Definition[], now: number, problems: Problem[] = []): Subscription[] {
   return groupBy(all, (lane) => lane.subscription).map(([name, lanes]) => {
     const { state, reason } = worst(lanes);
     const held = lanes.flatMap((lane) => [...stalledAt(lane), ...lane.held]);
@@ -105,9 +124,9 @@ export function summarizeSubscriptions(all: Lane[], definitions: Definition[], n
     if (state === "running") {
       if (parked > 0) health = { tone: "warning", label: `${formatNumber(parked)} parked` };
       else if (held.length > 0) health = { tone: "warning", label: `${formatNumber(held.length)} failing` };
-      else if (lagSeconds > maxLag.subscription) health = { tone: "warning", label: "Behind" };
-      else if (reason !== "") health = { tone: lagSeconds > 0 ? "warning" : "neutral", label: "Waiting" };
+      else if (reason !== "") health = { tone: "neutral", label: "Waiting" };
     }
+    const problem = problemOf(problems, "subscription", name);
     const definition = definitions.find((one) => one.name === name);
     return {
       kind: "subscription",
@@ -116,7 +135,8 @@ export function summarizeSubscriptions(all: Lane[], definitions: Definition[], n
       definition: definition && actionTarget(name) ? { ...definition, inputs: [], input_patterns: [] } : definition,
       state,
       reason,
-      health,
+      health: withProblem(health, problem),
+      problem,
       lanes,
       held,
       parked,
@@ -127,12 +147,13 @@ export function summarizeSubscriptions(all: Lane[], definitions: Definition[], n
   });
 }
 
-export function summarizeSources(all: SourceShard[], definitions: Definition[]): Source[] {
+export function summarizeSources(all: SourceShard[], definitions: Definition[], problems: Problem[]): Source[] {
   return groupBy(all, (shard) => shard.source).map(([name, shards]) => {
     const { state, reason } = worst(shards);
     const lagSeconds = state === "running" && !shards.some((shard) => shard.lag_unknown) ? Math.max(...shards.map((shard) => shard.lag_seconds)) : undefined;
-    const health: Health = (lagSeconds ?? 0) > maxLag.source ? { tone: "warning", label: "Behind" } : stateHealth(state);
-    return { kind: "source", name, definition: definitions.find((definition) => definition.name === name), state, reason, health, shards, lagSeconds };
+    const problem = problemOf(problems, "source", name);
+    const health = withProblem(stateHealth(state), problem);
+    return { kind: "source", name, definition: definitions.find((definition) => definition.name === name), state, reason, health, problem, shards, lagSeconds };
   });
 }
 

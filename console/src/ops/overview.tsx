@@ -11,7 +11,7 @@ import { backupHealth } from "./diagnosis";
 import { flowLink, needsAttention, sum, typeName, type Backup, type ClusterStatus, type Subscription } from "./model";
 import { Requires, Status } from "./parts";
 import { Problems } from "./problems";
-import { live, useActivity, useFlows, useIfObserver, type FlowList } from "./queries";
+import { live, useActivity, useFlows, useIfObserver, useProblems, type FlowList } from "./queries";
 import { faultTolerance } from "./tolerance";
 
 type Topic = Result<"/v1/topics">["topics"][number];
@@ -101,12 +101,13 @@ function Lag({ flows }: { flows?: FlowList }) {
 }
 
 function LastBackup({ backups }: { backups?: Backup[] }) {
+  const problems = useProblems();
   const [newest] = backups?.toSorted((a, b) => Date.parse(b.recovery_point ?? "1970") - Date.parse(a.recovery_point ?? "1970")) ?? [];
   return (
     <Tile label="Last backup" link={href(["cluster"], { backup: newest?.name })} value={backups && !newest ? "None" : formatAgo(newest?.recovery_point)}>
       {newest ? (
         <>
-          <Status health={backupHealth(newest, Date.now())} /> <span class="truncate">{newest.name}</span>
+          <Status health={backupHealth(newest, problems)} /> <span class="truncate">{newest.name}</span>
         </>
       ) : (
         backups && "No backup is configured"

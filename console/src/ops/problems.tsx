@@ -1,15 +1,12 @@
 import { ChevronRight, CircleCheck } from "lucide";
-import type { Result } from "../api/client";
 import { useGet } from "../api/hooks";
 import { formatAgo, formatNumber } from "../lib/format";
 import { href, topicLink } from "../lib/router";
 import { sentence } from "../lib/text";
 import { ErrorNotice, Icon, Loading, Panel, toneIcons } from "../ui";
-import { flowLink, nodeLink, resourceLink } from "./model";
+import { flowLink, nodeLink, resourceLink, type Problem } from "./model";
 import { Message } from "./parts";
 import { live } from "./queries";
-
-type Problem = Result<"/v1/problems">["problems"][number];
 
 /** Returns the page on which an operator can examine a problem's subject. */
 function problemLink({ code, kind, subject }: Problem): string {
@@ -25,13 +22,15 @@ function problemLink({ code, kind, subject }: Problem): string {
     case "subscription":
       return flowLink(kind, subject);
     case "entity":
-      return code.startsWith("actions_") ? flowLink("subscription", `@actions.${subject}`) : ["handler_failing", "no_fitting_build", "command_field_dropped", "event_field_ignored", "rollback_limited"].includes(code) ? href(["handlers"]) : topicLink(subject);
+      return code.startsWith("actions_") ? flowLink("subscription", `@actions.${subject}`) : ["handler_failing", "commands_failing", "no_fitting_build", "command_field_dropped", "event_field_ignored", "rollback_limited"].includes(code) ? href(["handlers"]) : topicLink(subject);
     case "topic":
       return topicLink(subject);
     case "schema":
       return href(["resources", "schemas"], { schema: subject === "(none)" ? undefined : subject });
     case "view":
       return resourceLink(kind, subject);
+    case "resource":
+      return href(["resources", ...subject.split("/")]);
     case "token":
       return href(["access"]);
     default:
@@ -50,7 +49,7 @@ export function Problems() {
         <Icon icon={CircleCheck} />
         <div>
           <h2>No problems found</h2>
-          <p class="muted">Every node has checked its disk, its replicas and its background work.</p>
+          <p class="muted">Every node has checked its requests, its background work and what a failover needs.</p>
         </div>
       </section>
     );

@@ -31,7 +31,7 @@ export function SubscriptionPanel({ name, flows, onClose }: PanelProps) {
   // Only a request for one subscription returns the target's own messages.
   const query = useQuery(`subscription ${name}`, async (signal) => ({ started: Date.now(), ...(await get("/v1/subscriptions", { name }, { signal })) }), live);
   const definitions = flows.data?.subscriptions.flatMap((one) => one.definition ?? []);
-  const [subscription] = query.data && (definitions || flows.error) ? summarizeSubscriptions(query.data.lanes, definitions ?? [], Date.now()) : [];
+  const [subscription] = query.data && (definitions || flows.error) ? summarizeSubscriptions(query.data.lanes, definitions ?? [], Date.now(), flows.data?.problems) : [];
   const refresh = () => (query.refresh(), flows.refresh());
 
   const [request, setRequest] = useState<Request>();
