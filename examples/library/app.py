@@ -12,12 +12,11 @@ from fastapi.exceptions import RequestValidationError
 from fastapi.responses import HTMLResponse, RedirectResponse, Response
 from fastapi.sse import EventSourceResponse
 from fastapi.staticfiles import StaticFiles
-from gestadb import AsyncClient, Command, GestaError
+from gestadb import AsyncClient, Command, GestaError, Rejected
 from jinja2 import Environment, FileSystemLoader
 from pydantic import NaiveDatetime
 
 from books import Add, Lend, Shelve, books
-from emails import Claim, email_key, emails
 from members import MAX_LOANS, Borrow, Join, Leave, Return, members
 
 HERE = Path(__file__).parent
@@ -26,7 +25,7 @@ db = AsyncClient(strict=True)
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
-    async with db, db.serving(members, books, emails, service="library"):
+    async with db, db.serving(members, books, service="library"):
         await db.apply(HERE / "resources.yaml")
         yield
 
@@ -79,8 +78,7 @@ async def list_members() -> Response:
 
 @app.post("/members/{key}")
 async def join(key: UUID, form: Annotated[Join, Form()]) -> Response:
-    claim = Command(emails, email_key(form.email), Claim(taken=True))
-    await db.transact([Command(members, str(key), form), claim], id=f"join-{key}")
+    await db.execute(members, str(key), form, id=f"join-{key}")
     return see(f"/members/{key}")
 
 
@@ -93,17 +91,14 @@ async def show_member(key: str, q: str = "") -> Response:
 
 @app.post("/members/{key}/erasure")
 async def erase_member(key: str) -> Response:
-    member = (await db.state(members, key)).state
-    if member.active:  # otherwise, an earlier attempt was interrupted after this step
-        release = Command(emails, email_key(member.email), Claim(taken=False))
-        await db.transact([Command(members, key, Leave()), release], id=f"leave-{key}")
-    await db.erase(members, key, now=True)
+    await db.execute(members, key, Leave())
+    await db.erase_owner("member", key, now=True)
     return see(f"/members/{key}/erasure")
 
 
 @app.get("/members/{key}/erasure")
 async def show_receipt(key: str) -> Response:
-    return page("receipt.html", receipt=await db.erasure(members, key))
+    return page("receipt.html", receipt=await db.owner_erasure("member", key))
 
 
 # Loans
@@ -155,7 +150,8 @@ async def statistics() -> Response:
 @app.exception_handler(GestaError)
 async def gesta_error(request: Request, error: GestaError) -> Response:
     status = {"invalid": 400, "too_large": 400, "not_found": 404, "rejected": 409, "gone": 410}.get(error.code, 503)
-    return page("error.html", status, code=error.code, message=error.message, key=request.path_params.get("key"))
+    code = "not_unique" if isinstance(error, Rejected) and error.rejection_code == "not_unique" else error.code
+    return page("error.html", status, code=code, message=error.message, key=request.path_params.get("key"))
 
 
 @app.exception_handler(RequestValidationError)

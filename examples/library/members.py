@@ -35,7 +35,6 @@ class Member:
 class Join(BaseModel):
     name: Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=100)]
     email: Annotated[str, StringConstraints(strip_whitespace=True, max_length=254, pattern=r"^[^@\s]+@[^@\s]+$")]
-    salt: str = ""  # random and never stored, so that the transaction's hash cannot confirm a guess of an erased name
 
 
 @dataclass
@@ -101,6 +100,8 @@ def decide(member: Member, command: Join | Borrow | Return | Remind | Leave, ctx
             raise Rejected("exists", "This member has already joined.")
         case Join(name=name, email=email):
             return Decision([Joined(name, email)])
+        case Leave() if member.name and not member.active:  # an interrupted deletion is being repeated
+            return Decision([])
         case _ if not member.active:
             raise Rejected("no_member", "There is no such member.")
 

@@ -1,3 +1,22 @@
+kind: topic
+name: member
+writers: handler
+---
+kind: unique
+name: member-email
+topic: member
+where: state.active
+value: state.email.lower()
+---
+kind: ownership
+name: member
+topics: [{topic: member, owners: [key]}]
+---
+kind: audit
+name: library
+callers: [member, book]
+topic: audit
+---
 kind: view
 name: books
 topic: book

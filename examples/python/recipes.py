@@ -1,11 +1,22 @@
 """The Python code of the application guides in docs/guides."""
 
-import hmac
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any
 
-from gestadb import ActionFailure, Cancel, Client, Command, Context, Decision, Entity, Erasure, Rejected, Send, Timer
+from gestadb import (
+    ActionFailure,
+    Cancel,
+    Client,
+    Command,
+    Context,
+    Decision,
+    Entity,
+    OwnerErasure,
+    Rejected,
+    Send,
+    Timer,
+)
 
 
 @dataclass(frozen=True)
@@ -124,39 +135,13 @@ orders = Entity(
 
 
 @dataclass(frozen=True)
-class Claim:
-    """The state of an address, and also the command and the event that set it."""
-
-    taken: bool = False
-
-
-def decide_address(address: Claim, command: Claim, ctx: Context) -> Decision[Claim]:
-    if address.taken and command.taken:
-        raise Rejected("taken", "the address belongs to another member")
-    return Decision([command])
-
-
-addresses = Entity(
-    "address",
-    state=Claim,
-    state_version=1,
-    commands={"Claim": Claim},
-    events={"Claimed": Claim},
-    decide=decide_address,
-    fold=lambda address, event: event,
-    strict=True,
-)
-
-
-@dataclass(frozen=True)
 class Member:
     email: str = ""
 
 
 @dataclass(frozen=True)
 class SetEmail:
-    old: str
-    new: str
+    email: str
 
 
 @dataclass(frozen=True)
@@ -170,9 +155,7 @@ class EmailSet:
 
 
 def decide_member(member: Member, command: SetEmail, ctx: Context) -> Decision[EmailSetV0 | EmailSet]:
-    if command.old != member.email:  # a member must not release the address of another
-        raise Rejected("changed", "the member has another address")
-    return Decision([EmailSet(command.new)])
+    return Decision([EmailSet(command.email)])
 
 
 members = Entity(
@@ -186,22 +169,31 @@ members = Entity(
     strict=True,
 )
 
-SECRET = b"example"  # an application reads it from its configuration
+MEMBER_RESOURCES = """
+kind: topic
+name: member
+writers: handler
+---
+kind: unique
+name: member-email
+topic: member
+where: state.email != ""
+value: state.email.lower()
+---
+kind: ownership
+name: member
+topics:
+  - {topic: member, owners: [key]}
+  - {topic: wallet, owners: [key]}
+  - {topic: order, owners: [data.wallet]}
+"""
 
 
-def address_key(email: str) -> str:
-    return hmac.digest(SECRET, email.lower().encode(), "sha256").hex()
+def change_email(db: Client, member: str, email: str) -> None:
+    """Assign a member an address. The command is rejected with not_unique if another member has it."""
+    db.execute(members, member, SetEmail(email))
 
 
-def change_email(db: Client, member: str, old: str, new: str, request_id: str | None = None) -> None:
-    """Assign a member an address that no other member has. Either address may be empty."""
-    release = [Command(addresses, address_key(old), Claim(taken=False))] if old else []
-    claim = [Command(addresses, address_key(new), Claim(taken=True))] if new else []
-    db.transact([Command(members, member, SetEmail(old, new)), *release, *claim], id=request_id)
-
-
-def forget(db: Client, member: str) -> Erasure:
-    """Release a member's address, and erase the member."""
-    if email := db.state(members, member).state.email:
-        change_email(db, member, email, "")
-    return db.erase(members, member)
+def forget(db: Client, member: str) -> OwnerErasure:
+    """Erase a member with their wallet and orders."""
+    return db.erase_owner("member", member)

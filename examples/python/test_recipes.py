@@ -4,7 +4,7 @@ import threading
 import unittest
 from datetime import timedelta
 
-from gestadb import Delivery, GestaError, Rejected
+from gestadb import Delivery, Rejected
 from gestadb.testing import World, given, server
 
 import recipes
@@ -34,11 +34,11 @@ class RecipesTest(unittest.TestCase):
 
     def test_old_event_is_read(self) -> None:
         member = given(recipes.members, EmailSetV0("a@example.com"))
-        member.when(SetEmail("a@example.com", "b@example.com")).emits(EmailSet("b@example.com"))
+        member.when(SetEmail("b@example.com")).emits(EmailSet("b@example.com"))
 
     def test_on_a_node(self) -> None:
         db = self.enterContext(self.enterContext(server()).client(120))
-        kinds = recipes.wallets, recipes.orders, recipes.members, recipes.addresses
+        kinds = recipes.wallets, recipes.orders, recipes.members
         self.enterContext(db.serving(*kinds, service="recipes", timeout=120))
         db.apply(RESOURCES)
         delivered: list[Delivery] = []
@@ -56,11 +56,14 @@ class RecipesTest(unittest.TestCase):
         self.assertRaises(Rejected, recipes.transfer, db, "ann", "bob", 30, "t-2")
         self.assertEqual(db.state(recipes.wallets, "bob").state.balance, 30)
 
-        recipes.change_email(db, "m-1", "", "a@example.com")
-        self.assertRaises(Rejected, recipes.change_email, db, "m-2", "", "A@example.com")
-        self.assertRaises(Rejected, recipes.change_email, db, "m-2", "a@example.com", "b@example.com")
-        self.assertEqual(recipes.forget(db, "m-1").events, 2)
-        with self.assertRaises(GestaError) as repeated:
-            recipes.forget(db, "m-1")
-        self.assertEqual(repeated.exception.code, "gone")
-        recipes.change_email(db, "m-2", "", "A@example.com")
+        db.apply(recipes.MEMBER_RESOURCES)
+        recipes.change_email(db, "ann", "a@example.com")
+        with self.assertRaises(Rejected) as taken:
+            recipes.change_email(db, "bob", "A@example.com")
+        self.assertEqual(taken.exception.rejection_code, "not_unique")
+        preview = db.erase_owner("member", "ann", dry_run=True)
+        self.assertEqual((preview.state, [topic.events for topic in preview.topics]), ("", [1, 2, 0]))
+        recipes.forget(db, "ann")
+        while db.owner_erasure("member", "ann").state == "requested":
+            stop.wait(0.05)
+        recipes.change_email(db, "bob", "A@example.com")

@@ -4,11 +4,7 @@ package recipes
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
@@ -140,14 +136,10 @@ func decideOrder(o Order, command any, about *client.About) (decision, error) {
 	return decision{}, nil // the command no longer matters
 }
 
-// The commands and events of members and addresses. Claim is both, and also the state of an address.
+// The command and events of members.
 type (
-	Claim struct {
-		Taken bool `json:"taken"`
-	}
 	SetEmail struct {
-		Old string `json:"old"`
-		New string `json:"new"`
+		Email string `json:"email"`
 	}
 	EmailSetV0 struct {
 		Address string `json:"address"`
@@ -162,33 +154,13 @@ type Member struct {
 	Email string `json:"email"`
 }
 
-// Addresses allows each e-mail address one owner at a time.
-var Addresses = &client.Entity[Claim, Claim, any]{
-	Kind:     "address",
-	Strict:   true,
-	Commands: client.Commands[Claim]{"Claim": Claim{}},
-	Events:   client.Events[any]{"Claimed": {0: Claim{}}},
-	Decide: func(state, c Claim, _ *client.About) (decision, error) {
-		if state.Taken && c.Taken {
-			return decision{}, client.Reject("taken", "the address belongs to another member")
-		}
-		return emit(c)
-	},
-	Fold: func(_ Claim, event any) Claim { return event.(Claim) },
-
-	StateVersion: 1,
-}
-
-// Members checks the old address, so that a member cannot release that of another.
+// Members has no code for unique addresses; see MemberResources.
 var Members = &client.Entity[Member, SetEmail, any]{
 	Kind:     "member",
 	Strict:   true,
 	Commands: client.Commands[SetEmail]{"SetEmail": SetEmail{}},
-	Decide: func(m Member, c SetEmail, _ *client.About) (decision, error) {
-		if c.Old != m.Email {
-			return decision{}, client.Reject("changed", "the member has another address")
-		}
-		return emit(EmailSet{c.New})
+	Decide: func(_ Member, c SetEmail, _ *client.About) (decision, error) {
+		return emit(EmailSet(c))
 	},
 	Events: client.Events[any]{"EmailSet": {0: EmailSetV0{}, 1: EmailSet{}}},
 	Fold: func(_ Member, event any) Member {
@@ -201,43 +173,33 @@ var Members = &client.Entity[Member, SetEmail, any]{
 	StateVersion: 1,
 }
 
-// secret is the key of the address hash. An application reads it from its configuration.
-var secret = []byte("example")
+// MemberResources keeps addresses unique, and declares which streams belong to a member.
+const MemberResources = `
+kind: topic
+name: member
+writers: handler
+---
+kind: unique
+name: member-email
+topic: member
+where: state.email != ""
+value: state.email.lower()
+---
+kind: ownership
+name: member
+topics:
+  - {topic: member, owners: [key]}
+  - {topic: wallet, owners: [key]}
+  - {topic: order, owners: [data.wallet]}
+`
 
-// addressKey returns the key of an address's entity, which does not reveal the address.
-func addressKey(email string) string {
-	h := hmac.New(sha256.New, secret)
-	h.Write([]byte(strings.ToLower(email)))
-	return hex.EncodeToString(h.Sum(nil))
-}
-
-// ChangeEmail assigns a member an address that no other member has. Either address may be empty.
-func ChangeEmail(ctx context.Context, db *client.Client, member, from, to, requestID string) error {
-	set, err1 := Members.Command(member, SetEmail{from, to})
-	release, err2 := Addresses.Command(addressKey(from), Claim{Taken: false})
-	claim, err3 := Addresses.Command(addressKey(to), Claim{Taken: true})
-	if err := errors.Join(err1, err2, err3); err != nil {
-		return err
-	}
-	commands := []client.Command{set}
-	if from != "" {
-		commands = append(commands, release)
-	}
-	if to != "" {
-		commands = append(commands, claim)
-	}
-	_, err := db.Transact(ctx, client.Transaction{ID: requestID, Commands: commands})
+// ChangeEmail assigns a member an address. The command is rejected with not_unique if another member has it.
+func ChangeEmail(ctx context.Context, db *client.Client, member, email string) error {
+	_, err := Members.Send(ctx, db, member, SetEmail{email}, "")
 	return err
 }
 
-// Forget releases a member's address and erases the member.
-func Forget(ctx context.Context, db *client.Client, member string) ([]client.Erasure, error) {
-	m, _, err := Members.State(ctx, db, member)
-	if err == nil && m.Email != "" {
-		err = ChangeEmail(ctx, db, member, m.Email, "", client.NewID())
-	}
-	if err != nil {
-		return nil, err
-	}
-	return db.Erase(ctx, "member", []string{member}, client.EraseOptions{})
+// Forget erases a member with their wallet and orders.
+func Forget(ctx context.Context, db *client.Client, member string) (client.OwnerErasure, error) {
+	return db.EraseOwner(ctx, "member", member, client.EraseOwnerOptions{})
 }

@@ -50,7 +50,7 @@ func TestSaga(t *testing.T) {
 
 func TestOldEventIsRead(t *testing.T) {
 	entitytest.For(t, Members).Given(EmailSetV0{"a@example.com"}).
-		When(SetEmail{"a@example.com", "b@example.com"}).Then(EmailSet{"b@example.com"})
+		When(SetEmail{"b@example.com"}).Then(EmailSet{"b@example.com"})
 }
 
 const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, state_version: 1,
@@ -64,7 +64,7 @@ func TestRecipesOnANode(t *testing.T) {
 	var consumer sync.WaitGroup
 	defer consumer.Wait()
 	defer cancel()
-	want(t, n.Handle(ctx, client.Service{Name: "recipes", Kinds: []client.Kind{Wallets, Orders, Members, Addresses}}), nil)
+	want(t, n.Handle(ctx, client.Service{Name: "recipes", Kinds: []client.Kind{Wallets, Orders, Members}}), nil)
 	db := n.Client()
 	_, err := db.EnsureResources(ctx, resources)
 	want(t, err, nil)
@@ -88,13 +88,15 @@ func TestRecipesOnANode(t *testing.T) {
 	want(t, err, nil)
 	want(t, bob.Balance, 30)
 
-	want(t, ChangeEmail(ctx, db, "m-1", "", "a@example.com", "e-1"), nil)
-	want(t, outcome(ChangeEmail(ctx, db, "m-2", "", "A@example.com", "e-2")), "taken")
-	want(t, outcome(ChangeEmail(ctx, db, "m-2", "a@example.com", "b@example.com", "e-3")), "changed")
-	receipts, err := Forget(ctx, db, "m-1")
+	_, err = db.EnsureResources(ctx, MemberResources)
 	want(t, err, nil)
-	want(t, receipts[0].Events, 2)
-	_, err = Forget(ctx, db, "m-1")
-	want(t, client.CodeOf(err), client.CodeGone)
-	want(t, ChangeEmail(ctx, db, "m-2", "", "A@example.com", "e-4"), nil)
+	want(t, ChangeEmail(ctx, db, "ann", "a@example.com"), nil)
+	want(t, outcome(ChangeEmail(ctx, db, "bob", "A@example.com")), "not_unique")
+	receipt, err := Forget(ctx, db, "ann")
+	for err == nil && receipt.State == "requested" {
+		receipt, err = db.OwnerErasure(ctx, "member", "ann")
+	}
+	want(t, err, nil)
+	want(t, receipt.Topics[1].Events, 2)
+	want(t, ChangeEmail(ctx, db, "bob", "A@example.com"), nil)
 }

@@ -127,7 +127,7 @@ func (s *section) withGestaLibrary(ctx context.Context, data libraryData, work f
 		return err
 	}
 	defer server.Stop()
-	a, err := s.startLibrary(ctx, data, "examples/library", "GESTA_ADDR="+server.GRPC, "LIBRARY_SECRET=benchmark")
+	a, err := s.startLibrary(ctx, data, "examples/library", "GESTA_ADDR="+server.GRPC)
 	if err != nil {
 		return err
 	}

@@ -16,8 +16,6 @@ APP = Path(__file__).parents[1]
 TIMEOUT = 300  # generous, for loaded machines
 LISTENING = r"Uvicorn running on (\S+)"
 
-os.environ["LIBRARY_SECRET"] = "test"
-
 
 def eventually(condition):
     """Return the first true result of a function."""

@@ -8,9 +8,7 @@ from uuid import uuid4
 
 import httpx
 import pytest
-from gestadb import Command
 
-import emails
 from conftest import TIMEOUT, eventually, submit
 from members import Leave, members
 
@@ -66,7 +64,7 @@ def test_bad_input(http):
         (409, "POST", f"{member}/borrow/missing?id={uuid4()}", {}),
         (409, "POST", f"/members/missing/borrow/emma?id={uuid4()}", {}),
         (400, "GET", "/members/" + "x" * 2000, {}),
-        (404, "POST", "/members/missing/erasure", {}),
+        (409, "POST", "/members/missing/erasure", {}),
         (404, "GET", f"{member}/erasure", {}),
         (400, "GET", "/history?at=2200-01-01T00:00", {}),
         (422, "GET", "/history?at=yesterday", {}),
@@ -95,7 +93,7 @@ def test_history_shows_past_loans_until_the_member_is_deleted(http, node):
     assert "Marlow" not in just_before(returned)
 
 
-def test_deletion_leaves_no_trace(http, directory):
+def test_deletion_leaves_no_trace(http, node, directory):
     name, email = "Carla Quixwood", "zq7carla@example.com"
     member = join(http, name, email)
     submit(http, "POST", f"{member}/borrow/emma?id={uuid4()}")
@@ -114,15 +112,15 @@ def test_deletion_leaves_no_trace(http, directory):
     eventually(lambda: "Removed from every disk" in submit(http, "GET", f"{member}/erasure").text)
     assert files_with(directory, "Quixwood", "zq7carla") == []  # including the logs of both programs
     assert submit(http, "GET", "/statistics").text == statistics
+    with node.client(TIMEOUT) as db:
+        assert any(member.removeprefix("/members/") in str(event.data) for event in db.read("audit"))
     join(http, name, email)
 
 
-def test_interrupted_deletion_can_be_repeated(http, node, directory, monkeypatch):
-    monkeypatch.setattr(emails, "SECRET", (directory / "secret").read_text().strip().encode())
+def test_interrupted_deletion_can_be_repeated(http, node):
     member = join(http, "Dora Vexholm", "dora@example.com")
     with node.client(TIMEOUT) as db:  # the first step, as if the application had crashed after it
-        release = Command(emails.emails, emails.email_key("dora@example.com"), emails.Claim(taken=False))
-        db.transact([Command(members, member.removeprefix("/members/"), Leave()), release])
+        db.execute(members, member.removeprefix("/members/"), Leave())
     assert "Deletion unfinished" in submit(http, "GET", "/members").text
     join(http, "Next Owner", "dora@example.com")
 

@@ -9,7 +9,6 @@ from gestadb import Command, Rejected
 from gestadb.testing import World, given
 
 from books import Add, Added, Lend, Lent, Shelve, books
-from emails import Claim, email_key, emails
 from members import Borrow, Join, Joined, Leave, Left, Return, members
 
 
@@ -89,12 +88,6 @@ def test_late_reminder_does_not_affect_the_next_loan(library):
 def test_member_leaves_after_returning_all_books():
     ann = given(members, Joined("Ann", "ann@example.com")).when(Borrow("a")).when(Leave()).rejects("has_loans")
     ann.when(Return("a")).when(Leave()).emits(Left()).when(Borrow("a")).rejects("no_member")
-
-
-def test_address_has_one_owner_at_a_time():
-    taken = given(emails, Claim(taken=True)).when(Claim(taken=True)).rejects("email_taken")
-    taken.when(Claim(taken=False)).when(Claim(taken=True)).emits(Claim(taken=True))
-    assert email_key("Ann@Example.com") == email_key("ann@example.com")
 
 
 def test_tutorial_quotes_the_source():

@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 
 import { given, server, world } from "gestadb/testing";
 
-import { addresses, changeEmail, forget, members, orders, topUp, transfer, wallets } from "./recipes.js";
+import { changeEmail, forget, memberResources, members, orders, topUp, transfer, wallets } from "./recipes.js";
 
 const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, state_version: 1,
   columns: {balance: state.balance}}
@@ -31,7 +32,7 @@ test("an order is paid, fails, or is refunded", () => {
 
 test("an old event is read", () => {
   given(members, { type: "EmailSet", version: 0, data: { address: "a@example.com" } })
-    .when({ type: "SetEmail", data: { old: "a@example.com", new: "b@example.com" } })
+    .when({ type: "SetEmail", data: { email: "b@example.com" } })
     .emits({ type: "EmailSet", data: { email: "b@example.com" } });
 });
 
@@ -39,7 +40,7 @@ test("the recipes run on a node", async (t) => {
   const node = await server({ client: { timeoutMs: 120_000 } });
   t.after(() => node.stop());
   const db = node.client;
-  await db.startServing([wallets, orders, members, addresses], { service: "recipes", timeoutMs: 120_000 });
+  await db.startServing([wallets, orders, members], { service: "recipes", timeoutMs: 120_000 });
   await db.apply(resources);
   let delivered = false;
   void db.subscribe("statements", () => void (delivered = true));
@@ -52,10 +53,12 @@ test("the recipes run on a node", async (t) => {
   await assert.rejects(transfer(db, "ann", "bob", 30, "t-2"), { rejectionCode: "insufficient_funds", commandIndex: 0 });
   assert.equal((await db.state(wallets, "bob")).state.balance, 30);
 
-  await changeEmail(db, "m-1", "", "a@example.com");
-  await assert.rejects(changeEmail(db, "m-2", "", "A@example.com"), { rejectionCode: "taken" });
-  await assert.rejects(changeEmail(db, "m-2", "a@example.com", "b@example.com"), { rejectionCode: "changed" });
-  assert.equal((await forget(db, "m-1")).eventCount, 2);
-  await assert.rejects(forget(db, "m-1"), { code: "gone" });
-  await changeEmail(db, "m-2", "", "A@example.com");
+  await db.apply(memberResources);
+  await changeEmail(db, "ann", "a@example.com");
+  await assert.rejects(changeEmail(db, "bob", "A@example.com"), { rejectionCode: "not_unique" });
+  const preview = await db.eraseOwner("member", "ann", { dryRun: true });
+  assert.deepEqual([preview.state, ...preview.topics.map((topic) => topic.eventCount)], ["", 1, 2, 0]);
+  await forget(db, "ann");
+  while ((await db.ownerErasure("member", "ann")).state === "requested") await setTimeout(50);
+  await changeEmail(db, "bob", "A@example.com");
 });

@@ -1,7 +1,5 @@
 // The TypeScript code of the application guides in docs/guides.
 
-import { createHmac } from "node:crypto";
-
 import { actionFailure, cancel, type Client, entity, reject, send, timer } from "gestadb";
 import { z } from "zod";
 
@@ -69,53 +67,43 @@ export const orders = entity({
   fold: (order, event) => ({ ...order, status: "paying", ...event.data }),
 });
 
-const claim = z.object({ taken: z.boolean() });
-
-export const addresses = entity({
-  kind: "address",
-  strict: true,
-  stateVersion: 1,
-  state: claim,
-  initial: () => ({ taken: false }),
-  commands: { Claim: claim },
-  events: { Claimed: claim },
-  decide({ taken }, { data }) {
-    if (taken && data.taken) return reject("taken", "the address belongs to another member");
-    return { events: [{ type: "Claimed", data }] };
-  },
-  fold: (_address, event) => event.data,
-});
-
 export const members = entity({
   kind: "member",
   strict: true,
   stateVersion: 1,
   state: z.object({ email: z.string() }),
   initial: () => ({ email: "" }),
-  commands: { SetEmail: z.object({ old: z.string(), new: z.string() }) },
-  decide({ email }, { data }) {
-    // A member must not release the address of another.
-    if (data.old !== email) return reject("changed", "the member has another address");
-    return { events: [{ type: "EmailSet", data: { email: data.new } }] };
-  },
+  commands: { SetEmail: z.object({ email: z.string() }) },
+  decide: (_member, { data }) => ({ events: [{ type: "EmailSet", data }] }),
   events: { EmailSet: { 0: z.object({ address: z.string() }), 1: z.object({ email: z.string() }) } },
   fold: (_member, event) => ({ email: event.version === 0 ? event.data.address : event.data.email }),
 });
 
-const secret = "example"; // an application reads it from its configuration
-const addressKey = (email: string) => createHmac("sha256", secret).update(email.toLowerCase()).digest("hex");
+export const memberResources = `
+kind: topic
+name: member
+writers: handler
+---
+kind: unique
+name: member-email
+topic: member
+where: state.email != ""
+value: state.email.lower()
+---
+kind: ownership
+name: member
+topics:
+  - {topic: member, owners: [key]}
+  - {topic: wallet, owners: [key]}
+  - {topic: order, owners: [data.wallet]}
+`;
 
-/** Assigns a member an address that no other member has. Either address may be empty. */
-export async function changeEmail(db: Client, member: string, from: string, to: string, requestId?: string) {
-  const claim = (email: string, taken: boolean) =>
-    email ? [{ entity: addresses, key: addressKey(email), command: { type: "Claim", data: { taken } } } as const] : [];
-  const set = { entity: members, key: member, command: { type: "SetEmail", data: { old: from, new: to } } } as const;
-  await db.transact([set, ...claim(from, false), ...claim(to, true)], { id: requestId });
+/** Assigns a member an address. The command is rejected with not_unique if another member has it. */
+export async function changeEmail(db: Client, member: string, email: string) {
+  await db.execute(members, member, { type: "SetEmail", data: { email } });
 }
 
-/** Releases a member's address, and erases the member. */
-export async function forget(db: Client, member: string) {
-  const { state } = await db.state(members, member);
-  if (state.email) await changeEmail(db, member, state.email, "");
-  return db.erase(members, member);
+/** Erases a member with their wallet and orders. */
+export function forget(db: Client, member: string) {
+  return db.eraseOwner("member", member);
 }
