@@ -24,6 +24,8 @@ type OwnerErasure struct {
 	Holders []ErasureHolder `json:"holders,omitempty"`
 	// Warnings describes what the search may have missed.
 	Warnings []string `json:"warnings,omitempty"`
+	// Caller is who made the newest request. It is zero unless an audit resource existed at that time.
+	Caller Caller `json:"caller,omitzero"`
 }
 
 // OwnerErasureTopic has the totals of an [OwnerErasure] in one topic.
@@ -76,7 +78,7 @@ func (c *Client) OwnerErasure(ctx context.Context, ownership, owner string) (Own
 func ownerErasureOf(m *gestav1.OwnerErasure) OwnerErasure {
 	e := OwnerErasure{
 		Ownership: m.GetOwnership(), Owner: m.GetOwner(), State: m.GetState(), MustRepeat: m.GetMustRepeat(),
-		Requested: timeOf(m.GetRequested()), Warnings: m.GetWarnings(),
+		Requested: timeOf(m.GetRequested()), Warnings: m.GetWarnings(), Caller: Caller{Subject: m.GetCaller().GetSubject()},
 	}
 	for _, t := range m.GetTopics() {
 		e.Topics = append(e.Topics, OwnerErasureTopic{

@@ -267,7 +267,9 @@ type OwnerErasure struct {
 	// The locations that may still have a copy. The additional kind event is an event that cannot be erased yet.
 	Holders []*ErasureHolder `protobuf:"bytes,7,rep,name=holders,proto3" json:"holders,omitempty"`
 	// What the search may have missed.
-	Warnings      []string `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// Who made the newest request. Unset unless an audit resource existed at that time.
+	Caller        *Caller `protobuf:"bytes,9,opt,name=caller,proto3,oneof" json:"caller,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -354,6 +356,13 @@ func (x *OwnerErasure) GetHolders() []*ErasureHolder {
 func (x *OwnerErasure) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *OwnerErasure) GetCaller() *Caller {
+	if x != nil {
+		return x.Caller
 	}
 	return nil
 }
@@ -453,7 +462,7 @@ var File_gesta_v1_owners_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_owners_proto_rawDesc = "" +
 	"\n" +
-	"\x15gesta/v1/owners.proto\x12\bgesta.v1\x1a\x17gesta/v1/erasures.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x82\x01\n" +
+	"\x15gesta/v1/owners.proto\x12\bgesta.v1\x1a\x17gesta/v1/erasures.proto\x1a\x14gesta/v1/event.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x82\x01\n" +
 	"\x11EraseOwnerRequest\x12\x1c\n" +
 	"\townership\x18\x01 \x01(\tR\townership\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x10\n" +
@@ -466,7 +475,7 @@ const file_gesta_v1_owners_proto_rawDesc = "" +
 	"\townership\x18\x01 \x01(\tR\townership\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\"K\n" +
 	"\x17GetOwnerErasureResponse\x120\n" +
-	"\aerasure\x18\x01 \x01(\v2\x16.gesta.v1.OwnerErasureR\aerasure\"\xb7\x02\n" +
+	"\aerasure\x18\x01 \x01(\v2\x16.gesta.v1.OwnerErasureR\aerasure\"\xf1\x02\n" +
 	"\fOwnerErasure\x12\x1c\n" +
 	"\townership\x18\x01 \x01(\tR\townership\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
@@ -476,7 +485,9 @@ const file_gesta_v1_owners_proto_rawDesc = "" +
 	"\trequested\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\trequested\x123\n" +
 	"\x06topics\x18\x06 \x03(\v2\x1b.gesta.v1.OwnerErasureTopicR\x06topics\x121\n" +
 	"\aholders\x18\a \x03(\v2\x17.gesta.v1.ErasureHolderR\aholders\x12\x1a\n" +
-	"\bwarnings\x18\b \x03(\tR\bwarnings\"\xc5\x01\n" +
+	"\bwarnings\x18\b \x03(\tR\bwarnings\x12-\n" +
+	"\x06caller\x18\t \x01(\v2\x10.gesta.v1.CallerH\x00R\x06caller\x88\x01\x01B\t\n" +
+	"\a_caller\"\xc5\x01\n" +
 	"\x11OwnerErasureTopic\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x18\n" +
 	"\astreams\x18\x02 \x01(\x04R\astreams\x12\x16\n" +
@@ -512,6 +523,7 @@ var file_gesta_v1_owners_proto_goTypes = []any{
 	(*OwnerErasureTopic)(nil),       // 5: gesta.v1.OwnerErasureTopic
 	(*timestamppb.Timestamp)(nil),   // 6: google.protobuf.Timestamp
 	(*ErasureHolder)(nil),           // 7: gesta.v1.ErasureHolder
+	(*Caller)(nil),                  // 8: gesta.v1.Caller
 }
 var file_gesta_v1_owners_proto_depIdxs = []int32{
 	4, // 0: gesta.v1.EraseOwnerResponse.erasure:type_name -> gesta.v1.OwnerErasure
@@ -519,15 +531,16 @@ var file_gesta_v1_owners_proto_depIdxs = []int32{
 	6, // 2: gesta.v1.OwnerErasure.requested:type_name -> google.protobuf.Timestamp
 	5, // 3: gesta.v1.OwnerErasure.topics:type_name -> gesta.v1.OwnerErasureTopic
 	7, // 4: gesta.v1.OwnerErasure.holders:type_name -> gesta.v1.ErasureHolder
-	0, // 5: gesta.v1.Owners.EraseOwner:input_type -> gesta.v1.EraseOwnerRequest
-	2, // 6: gesta.v1.Owners.GetOwnerErasure:input_type -> gesta.v1.GetOwnerErasureRequest
-	1, // 7: gesta.v1.Owners.EraseOwner:output_type -> gesta.v1.EraseOwnerResponse
-	3, // 8: gesta.v1.Owners.GetOwnerErasure:output_type -> gesta.v1.GetOwnerErasureResponse
-	7, // [7:9] is the sub-list for method output_type
-	5, // [5:7] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	8, // 5: gesta.v1.OwnerErasure.caller:type_name -> gesta.v1.Caller
+	0, // 6: gesta.v1.Owners.EraseOwner:input_type -> gesta.v1.EraseOwnerRequest
+	2, // 7: gesta.v1.Owners.GetOwnerErasure:input_type -> gesta.v1.GetOwnerErasureRequest
+	1, // 8: gesta.v1.Owners.EraseOwner:output_type -> gesta.v1.EraseOwnerResponse
+	3, // 9: gesta.v1.Owners.GetOwnerErasure:output_type -> gesta.v1.GetOwnerErasureResponse
+	8, // [8:10] is the sub-list for method output_type
+	6, // [6:8] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_owners_proto_init() }
@@ -536,6 +549,8 @@ func file_gesta_v1_owners_proto_init() {
 		return
 	}
 	file_gesta_v1_erasures_proto_init()
+	file_gesta_v1_event_proto_init()
+	file_gesta_v1_owners_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

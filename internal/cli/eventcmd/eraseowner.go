@@ -116,7 +116,13 @@ func printOwnerErasure(a *command.App, o command.OutputFlag, e *client.OwnerEras
 		return err
 	}
 	if e.State != "" {
-		a.Note("state: %s (requested at %s)", e.State, display.TimeText(e.Requested))
+		details := []string{"state", e.State, "requested", display.TimeText(e.Requested)}
+		if e.Caller.Subject != "" {
+			details = append(details, "caller", e.Caller.Subject)
+		}
+		if err := a.PrintDetails(o, details...); err != nil {
+			return err
+		}
 	}
 	sum := totalsOf(e)
 	if sum.SharedStreams > 0 {

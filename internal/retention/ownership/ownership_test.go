@@ -143,7 +143,7 @@ func TestInvalidInput(t *testing.T) {
 	})
 }
 
-func TestEveryTopicRequiresPermission(t *testing.T) {
+func TestRequesterIsAuthorizedAndRecorded(t *testing.T) {
 	onNode(t, func(t *testing.T, f *fixture) {
 		ctx, n := t.Context(), f.Node("n1")
 		connect := func(token string) *client.Client {
@@ -163,8 +163,22 @@ func TestEveryTopicRequiresPermission(t *testing.T) {
 		}
 		want(t, f.streams(), "user/18")
 		f.apply(fmt.Sprintf(rule, "user, article, follow, order"))
-		must(officer.EraseOwner(ctx, "user", "18", client.EraseOwnerOptions{}))(t)
+		f.apply("{kind: audit, name: main, callers: [user]}")
+		want(t, must(officer.EraseOwner(ctx, "user", "18", client.EraseOwnerOptions{}))(t).Caller.Subject, "token:officer")
+		tombstones := f.db.Read(ctx, client.StreamScope("user", "18"), client.ReadOptions{})
+		defer tombstones.Close()
+		want(t, must(tombstones.Next())(t).Caller.Subject, "token:officer")
 		want(t, f.streams(), "")
+	})
+}
+
+func TestAuditLogCannotBeOwned(t *testing.T) {
+	onNode(t, func(t *testing.T, f *fixture) {
+		f.put("user/17", `{}`)
+		f.apply("{kind: audit, name: main, topic: order}")
+		want(t, codeOf(f.db.EraseOwner(t.Context(), "user", "17", client.EraseOwnerOptions{})), client.CodeForbidden)
+		want(t, strings.HasSuffix(f.streams(), "user/17"), true)
+		want(t, codeOf(f.db.EnsureResources(t.Context(), strings.Replace(users, "name: user", "name: b", 1))), client.CodeInvalid)
 	})
 }
 

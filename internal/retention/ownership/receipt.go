@@ -66,6 +66,9 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 		Ownership: r.Ownership, Owner: r.Owner, State: retention.StateErased, Requested: timestamppb.New(r.Request.Time),
 		MustRepeat: r.Request.Finished && len(r.Request.Refused) > 0,
 	}}
+	if r.Request.Subject != "" {
+		p.Caller = &gestav1.Caller{Subject: r.Request.Subject}
+	}
 	err := s.addParts(ctx, p, r)
 	if err != nil {
 		p.warn("the receipt is incomplete: %v", err)

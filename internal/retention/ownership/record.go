@@ -51,7 +51,7 @@ type record struct {
 // request is an owner's newest request, with its progress.
 type request struct {
 	Time time.Time `json:"time"`
-	// Subject is the authenticated requester, in whose name the streams are erased.
+	// Subject is the requester, in whose name the streams are erased. It is empty without an audit resource.
 	Subject  string   `json:"subject,omitempty"`
 	Now      bool     `json:"now,omitempty"`
 	Searches []search `json:"searches"`

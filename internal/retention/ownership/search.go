@@ -98,6 +98,9 @@ const sampleEvents = 1000
 
 // Try compiles an entry of an ownership, and warns about each part that names no owner in the topic's newest events.
 func (s *Service) Try(ctx context.Context, t resource.OwnedTopic, schemas event.SchemaView) (notes []string, _ error) {
+	if err := s.Meta.AuditPolicy().CheckChange([]byte(t.Topic), event.Caller{}); err != nil {
+		return nil, err
+	}
 	all, err := s.newMatcher(t, schemas)
 	if err != nil {
 		return nil, err

@@ -192,8 +192,8 @@ func (s *Service) submit(ctx context.Context, q *gestav1.EraseOwnerRequest, sear
 	}
 	now := q.GetNow() || (r.Request.Now && !r.Request.Finished) // a promised deadline is never postponed
 	r.Request = request{Time: s.Clock.Now().UTC(), Now: now, Searches: searches}
-	if identity := admin.CallerOf(ctx).Identity; identity != nil {
-		r.Request.Subject = identity.Subject
+	if s.Meta.AuditPolicy() != nil {
+		r.Request.Subject = event.CallerOf(ctx).Subject
 	}
 	return r, s.sendToLeader(ctx, r)
 }

@@ -12,8 +12,6 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
@@ -123,7 +121,7 @@ func (s *Service) step(ctx context.Context, key string) error {
 	if err != nil || r.Request.Finished {
 		return err
 	}
-	ctx = admin.WithCaller(ctx, admin.Caller{Identity: &authz.Identity{Subject: r.Request.Subject}})
+	ctx = event.WithCaller(ctx, event.Caller{Subject: r.Request.Subject})
 	var next *batch
 	if r.Erased < r.Stored {
 		err = s.eraseBatch(ctx, r)

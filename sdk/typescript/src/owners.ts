@@ -3,6 +3,7 @@
 import { toNumber } from "./codec.js";
 import type { EraseOptions, ErasureHolder } from "./erasures.js";
 import { GestaError } from "./errors.js";
+import type { Caller } from "./events.js";
 import type { OwnerErasure as OwnerErasureMessage } from "./gen/gesta/v1/owners_pb.js";
 import { dateOf } from "./time.js";
 
@@ -37,6 +38,8 @@ export interface OwnerErasure {
   holders: ErasureHolder[];
   /** What the search may have missed. */
   warnings: string[];
+  /** Who made the newest request, if an audit resource existed at that time. */
+  caller?: Caller;
 }
 
 /** @internal */
@@ -58,5 +61,6 @@ export function ownerErasureOf(receipt: OwnerErasureMessage | undefined): OwnerE
     })),
     holders: receipt.holders.map(({ kind, name, reason }) => ({ kind, name, reason })),
     warnings: receipt.warnings,
+    ...(receipt.caller && { caller: { subject: receipt.caller.subject, via: receipt.caller.via } }),
   };
 }

@@ -5,8 +5,9 @@ from datetime import UTC, datetime
 from typing import Any, Literal, cast
 
 from gestadb._cluster import Cluster
-from gestadb._erasures import ErasureHolder
+from gestadb._erasures import ErasureHolder, _Requester
 from gestadb._pb import owners_pb2
+from gestadb._results import Caller
 from gestadb._retry import Call
 from gestadb._writes import new_id
 
@@ -41,6 +42,8 @@ class OwnerErasure:
     holders: tuple[ErasureHolder, ...]
     warnings: tuple[str, ...]
     """What the search may have missed."""
+    caller: Caller
+    """Who made the newest request. It is empty unless an audit resource existed at that time."""
 
 
 def erase(
@@ -78,4 +81,5 @@ def _receipt(erasure: owners_pb2.OwnerErasure) -> OwnerErasure:
         ),
         holders=tuple(ErasureHolder(h.kind, h.name, h.reason) for h in erasure.holders),
         warnings=tuple(erasure.warnings),
+        caller=_Requester(erasure.caller.subject, erasure.caller.via),
     )

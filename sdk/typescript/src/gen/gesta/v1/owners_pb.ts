@@ -6,6 +6,8 @@ import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegen
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { ErasureHolder } from "./erasures_pb.js";
 import { file_gesta_v1_erasures } from "./erasures_pb.js";
+import type { Caller } from "./event_pb.js";
+import { file_gesta_v1_event } from "./event_pb.js";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
 import type { Message } from "@bufbuild/protobuf";
@@ -14,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/owners.proto.
  */
 export const file_gesta_v1_owners: GenFile = /*@__PURE__*/
-  fileDesc("ChVnZXN0YS92MS9vd25lcnMucHJvdG8SCGdlc3RhLnYxIl8KEUVyYXNlT3duZXJSZXF1ZXN0EhEKCW93bmVyc2hpcBgBIAEoCRINCgVvd25lchgCIAEoCRILCgNub3cYAyABKAgSDwoHZHJ5X3J1bhgEIAEoCBIKCgJpZBgFIAEoCSI9ChJFcmFzZU93bmVyUmVzcG9uc2USJwoHZXJhc3VyZRgBIAEoCzIWLmdlc3RhLnYxLk93bmVyRXJhc3VyZSI6ChZHZXRPd25lckVyYXN1cmVSZXF1ZXN0EhEKCW93bmVyc2hpcBgBIAEoCRINCgVvd25lchgCIAEoCSJCChdHZXRPd25lckVyYXN1cmVSZXNwb25zZRInCgdlcmFzdXJlGAEgASgLMhYuZ2VzdGEudjEuT3duZXJFcmFzdXJlIuwBCgxPd25lckVyYXN1cmUSEQoJb3duZXJzaGlwGAEgASgJEg0KBW93bmVyGAIgASgJEg0KBXN0YXRlGAMgASgJEhMKC211c3RfcmVwZWF0GAQgASgIEi0KCXJlcXVlc3RlZBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKwoGdG9waWNzGAYgAygLMhsuZ2VzdGEudjEuT3duZXJFcmFzdXJlVG9waWMSKAoHaG9sZGVycxgHIAMoCzIXLmdlc3RhLnYxLkVyYXN1cmVIb2xkZXISEAoId2FybmluZ3MYCCADKAkihQEKEU93bmVyRXJhc3VyZVRvcGljEg0KBXRvcGljGAEgASgJEg8KB3N0cmVhbXMYAiABKAQSDgoGZXZlbnRzGAMgASgEEhYKDnNoYXJlZF9zdHJlYW1zGAQgASgEEhYKDnJldmVhbGluZ19rZXlzGAUgASgEEhAKCHBvc2l0aW9uGAYgASgJMqkBCgZPd25lcnMSRwoKRXJhc2VPd25lchIbLmdlc3RhLnYxLkVyYXNlT3duZXJSZXF1ZXN0GhwuZ2VzdGEudjEuRXJhc2VPd25lclJlc3BvbnNlElYKD0dldE93bmVyRXJhc3VyZRIgLmdlc3RhLnYxLkdldE93bmVyRXJhc3VyZVJlcXVlc3QaIS5nZXN0YS52MS5HZXRPd25lckVyYXN1cmVSZXNwb25zZUJVChRpby5naXRodWIuZ2VzdGFkYi52MUILT3duZXJzUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z", [file_gesta_v1_erasures, file_google_protobuf_timestamp]);
+  fileDesc("ChVnZXN0YS92MS9vd25lcnMucHJvdG8SCGdlc3RhLnYxIl8KEUVyYXNlT3duZXJSZXF1ZXN0EhEKCW93bmVyc2hpcBgBIAEoCRINCgVvd25lchgCIAEoCRILCgNub3cYAyABKAgSDwoHZHJ5X3J1bhgEIAEoCBIKCgJpZBgFIAEoCSI9ChJFcmFzZU93bmVyUmVzcG9uc2USJwoHZXJhc3VyZRgBIAEoCzIWLmdlc3RhLnYxLk93bmVyRXJhc3VyZSI6ChZHZXRPd25lckVyYXN1cmVSZXF1ZXN0EhEKCW93bmVyc2hpcBgBIAEoCRINCgVvd25lchgCIAEoCSJCChdHZXRPd25lckVyYXN1cmVSZXNwb25zZRInCgdlcmFzdXJlGAEgASgLMhYuZ2VzdGEudjEuT3duZXJFcmFzdXJlIp4CCgxPd25lckVyYXN1cmUSEQoJb3duZXJzaGlwGAEgASgJEg0KBW93bmVyGAIgASgJEg0KBXN0YXRlGAMgASgJEhMKC211c3RfcmVwZWF0GAQgASgIEi0KCXJlcXVlc3RlZBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKwoGdG9waWNzGAYgAygLMhsuZ2VzdGEudjEuT3duZXJFcmFzdXJlVG9waWMSKAoHaG9sZGVycxgHIAMoCzIXLmdlc3RhLnYxLkVyYXN1cmVIb2xkZXISEAoId2FybmluZ3MYCCADKAkSJQoGY2FsbGVyGAkgASgLMhAuZ2VzdGEudjEuQ2FsbGVySACIAQFCCQoHX2NhbGxlciKFAQoRT3duZXJFcmFzdXJlVG9waWMSDQoFdG9waWMYASABKAkSDwoHc3RyZWFtcxgCIAEoBBIOCgZldmVudHMYAyABKAQSFgoOc2hhcmVkX3N0cmVhbXMYBCABKAQSFgoOcmV2ZWFsaW5nX2tleXMYBSABKAQSEAoIcG9zaXRpb24YBiABKAkyqQEKBk93bmVycxJHCgpFcmFzZU93bmVyEhsuZ2VzdGEudjEuRXJhc2VPd25lclJlcXVlc3QaHC5nZXN0YS52MS5FcmFzZU93bmVyUmVzcG9uc2USVgoPR2V0T3duZXJFcmFzdXJlEiAuZ2VzdGEudjEuR2V0T3duZXJFcmFzdXJlUmVxdWVzdBohLmdlc3RhLnYxLkdldE93bmVyRXJhc3VyZVJlc3BvbnNlQlUKFGlvLmdpdGh1Yi5nZXN0YWRiLnYxQgtPd25lcnNQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_gesta_v1_erasures, file_gesta_v1_event, file_google_protobuf_timestamp]);
 
 /**
  * @generated from message gesta.v1.EraseOwnerRequest
@@ -190,6 +192,13 @@ export type OwnerErasure = Message<"gesta.v1.OwnerErasure"> & {
    * @generated from field: repeated string warnings = 8;
    */
   warnings: string[];
+
+  /**
+   * Who made the newest request. Unset unless an audit resource existed at that time.
+   *
+   * @generated from field: optional gesta.v1.Caller caller = 9;
+   */
+  caller?: Caller;
 };
 
 /**
