@@ -68,7 +68,7 @@ test("the timeline shows the caller of each event that has one", async (t) => {
   t.after(() => demo.api("DELETE", "/v1/resources/audit/main"));
   await send("Deposit", { amount: 40 });
   const page = await open(t, demo, "#/topics/account/stream?key=zoe");
-  await expectTexts(page.locator(".timeline-caller"), ["Caller admin"]);
+  await expectTexts(page.locator(".timeline-caller"), ["Caller anonymous"]);
   await checkScreen(page, "time-travel-caller");
   await button(page, "Previous revision").click();
   await see(page, "Revision 1 of 2");

@@ -91,7 +91,7 @@ func TestLogCannotBeAltered(t *testing.T) {
 				t.Errorf("%s: code %q", name, code)
 			}
 		}
-		ann.apply("{kind: unique, name: u, topic: audit, value: state.name}")
+		ann.apply("{kind: topic, name: audit, writers: handler}", "{kind: unique, name: u, topic: audit, value: state.name}")
 		noError(t, ann.DeleteResource(ctx, "unique", "u"))
 		noError(t, ann.DeleteResource(ctx, "audit", "a"))
 		must(ann.DeleteTopicWithEvents(ctx, "audit", false))(t)
