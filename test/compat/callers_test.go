@@ -9,7 +9,7 @@ import (
 func TestReleasedClientsReadCallers(t *testing.T) {
 	t.Parallel()
 	forEachReleaseThat(t, release.hasViews, func(t *testing.T, r release) {
-		p := serve(t, testBinary(t), t.TempDir())
+		p := serve(t, current(t), t.TempDir())
 		gesta(t, p.grpc, "{kind: audit, name: main, callers: ['*']}", "apply", "-")
 		line := `{"specversion":"1.0","id":"1","source":"/s","type":"Opened","subject":"a","gestarevision":1,` +
 			`"gestacaller":"forged","gestastate":"{\"type\":\"Account\",\"data\":\"e30=\"}"}`
