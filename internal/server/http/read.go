@@ -37,7 +37,8 @@ func (srv *Server) readStream(w http.ResponseWriter, c *call) error {
 		return err
 	}
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(c.path[0]), Key: []byte(c.path[1])}
-	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "query", "where", "limit", "follow", "stale", "envelope", "schema", "commit_ends")
+	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "query", "where", "limit", "follow", "stale", "envelope", "schema",
+		"commit_ends", "with_caller")
 }
 
 // readTopic serves a read of all streams in a topic.
@@ -47,7 +48,7 @@ func (srv *Server) readTopic(w http.ResponseWriter, c *call) error {
 	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(c.path[0])}
 	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "query", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
-		"commit_ends", "order")
+		"commit_ends", "with_caller", "order")
 }
 
 // readShard serves a read of all topics in a shard.
@@ -57,7 +58,7 @@ func (srv *Server) readShard(w http.ResponseWriter, c *call) error {
 		return invalidField("shard", "invalid shard number %.80q", c.path[0])
 	}
 	return srv.read(w, c, readParams{spec: event.ReadSpec{Scope: event.ScopeAll}, shard: uint32(n)}, "from", "direction", "type", "tag", "query", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
-		"commit_ends", "order")
+		"commit_ends", "with_caller", "order")
 }
 
 // checkStream validates the topic and key in the path.
@@ -71,7 +72,7 @@ func checkStream(c *call) error {
 // read completes r from the request, whose query may use only the allowed parameters and those common to all reads, and
 // responds with a page or a streaming response.
 func (srv *Server) read(w http.ResponseWriter, c *call, r readParams, allowed ...string) error {
-	q, err := parseQuery(c.Request, slices.Concat(allowed, searchParameters, dataParameters, []string{"with_caller"})...)
+	q, err := parseQuery(c.Request, slices.Concat(allowed, searchParameters, dataParameters)...)
 	if err != nil {
 		return err
 	}
