@@ -11,7 +11,7 @@ export const slow = { poll: 2.5 * pollInterval };
 export interface FlowList {
   subscriptions: Subscription[];
   sources: Source[];
-  problems: Problem[];
+  problems?: Problem[];
 }
 
 /** Returns empty parameters if the caller may observe, and otherwise null, so that polling causes no denied requests. */
