@@ -10,7 +10,7 @@ import (
 // System topics are always compacted, regardless of any policy. A cursor stream keeps its last full snapshot and the
 // changes since then. Table definitions are all kept, because they describe older row events. Every other system stream
 // keeps only its newest event, except that the outbox has a policy of its own; see outbox.go.
-// Claims are all kept too, because only an erasure that finds an event also removes its tags from the index.
+// Claims are all kept too, because removing one makes the index rebuild its tag tables.
 
 // systemPolicy is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
 var (

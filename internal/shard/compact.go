@@ -89,7 +89,7 @@ func (c *compactor) run(d compactionTask) (result seglog.Segment, err error) {
 	if err != nil {
 		return result, err
 	}
-	if err := c.swap(result, in); err != nil || !d.list.Erase {
+	if err := c.swap(result, in, f.claims); err != nil || !d.list.Erase {
 		return result, err
 	}
 	// Delete any copy that was fetched while this replica was behind.
@@ -97,8 +97,17 @@ func (c *compactor) run(d compactionTask) (result seglog.Segment, err error) {
 }
 
 // swap replaces a segment's file with the file of result in the directory in, and switches the index to the matching
-// table, which must already be written. Readers see both change at once.
-func (c *compactor) swap(result seglog.Segment, in string) error {
+// table, which must already be written. Readers see both change at once. claims is the number of claim events in the new
+// file.
+func (c *compactor) swap(result seglog.Segment, in string, claims uint64) error {
+	// A later erasure would not find a claim that leaves the files now, so its hashes must leave the tag tables too.
+	losesClaims := false
+	err := c.ix.EachTopic(result.First, func(topic []byte, events uint64) {
+		losesClaims = losesClaims || (string(topic) == event.Unique && events > claims)
+	})
+	if err != nil {
+		return err
+	}
 	r, err := c.ix.Verify(result.First, IndexFile(c.dir, result.First))
 	if err != nil {
 		return err
@@ -114,7 +123,8 @@ func (c *compactor) swap(result seglog.Segment, in string) error {
 		return diskError(err, before)
 	}
 	return c.excludeReads(func() error {
-		if c.removed.load().awaitsErasure(result.First) { // first, because a crash must not leave them behind
+		// The tag tables go first, because a crash must not leave them behind.
+		if losesClaims || c.removed.load().awaitsErasure(result.First) {
 			if err := c.ix.PrepareErasure(result.First); err != nil {
 				return diskError(err, c.dir)
 			}
@@ -159,6 +169,16 @@ type record struct {
 	raw     []byte // including the header
 	payload []byte
 	removed bool // the record is to be dropped
+}
+
+// keepsTransaction reports whether the record is a remaining event that needs its transaction's record. A claim does
+// not: an entity's last one outlives its erasure, and the record has a hash of the commands.
+func (r record) keepsTransaction() bool {
+	if r.kind.Base() != event.KindEvent || r.removed {
+		return false
+	}
+	v, err := viewOf(r.payload)
+	return err != nil || string(v.Topic) != event.Unique // indexing reports the error
 }
 
 // keep returns the data that remains of an entry in the compacted segment, or nil if nothing does. The result is valid
@@ -247,7 +267,7 @@ func (r *entryRewriter) endCommit(index uint64) (err error) {
 		case event.KindCommand, event.KindReply:
 			rec.removed = some
 		case event.KindTransaction:
-			rec.removed = !slices.ContainsFunc(r.commit, func(e record) bool { return e.kind.Base() == event.KindEvent && !e.removed })
+			rec.removed = !slices.ContainsFunc(r.commit, record.keepsTransaction)
 		case event.KindState:
 			if rec.removed, err = r.isSnapshotRemoved(rec); err != nil {
 				return err

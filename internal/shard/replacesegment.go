@@ -78,7 +78,7 @@ func (c *compactor) replace(first uint64, from string) error {
 	if err := w.write(other); err != nil {
 		return err
 	}
-	return c.swap(other, from)
+	return c.swap(other, from, w.claims)
 }
 
 // hasGeneration reports whether the log has the same segment in the same generation.

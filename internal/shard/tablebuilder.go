@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/seglog"
 )
@@ -15,6 +16,7 @@ type tableBuilder struct {
 	draft   *index.Draft
 	decoder EntryDecoder
 	removal uint64 // the newest removal record in the segment
+	claims  uint64 // the number of events of event.Unique
 }
 
 // newTableBuilder starts a new index table for the segment that begins at entry first.
@@ -28,6 +30,11 @@ func (t *tableBuilder) add(e seglog.Entry) error {
 		return err
 	}
 	t.decoder.AddToDraft(t.draft)
+	for i := range t.decoder.Events {
+		if string(t.decoder.Events[i].Topic) == event.Unique {
+			t.claims++
+		}
+	}
 	if t.decoder.Removal != nil {
 		t.removal = e.Index
 	}
