@@ -61,11 +61,16 @@ func BenchmarkUnique(b *testing.B) {
 		run(b, callers, keep(kind), func(started int) bool { return started <= 5*activeMembers })
 	}
 	results := map[string][]float64{}
-	for range rounds {
-		var rates []float64
-		for _, w := range []workload{register("member"), register("plain"), insert, keep("member"), keep("plain")} {
+	workloads := []workload{register("member"), register("plain"), insert, keep("member"), keep("plain")}
+	for round := range rounds {
+		rates := make([]float64, len(workloads))
+		for step := range workloads {
+			i := step
+			if round%2 == 1 { // no workload always inherits the background work of the same one
+				i = len(workloads) - 1 - step
+			}
 			end := time.Now().Add(*measurement)
-			rates = append(rates, run(b, callers, w, func(int) bool { return time.Now().Before(end) }))
+			rates[i] = run(b, callers, workloads[i], func(int) bool { return time.Now().Before(end) })
 		}
 		for unit, value := range map[string]float64{
 			"claims/s": rates[0], "claims/plain": rates[0] / rates[1], "claims/postgres": rates[0] / rates[2],
@@ -143,6 +148,10 @@ func startPostgres(b *testing.B) workload {
 		ALTER TABLE member ADD PRIMARY KEY (id);
 		CREATE UNIQUE INDEX ON member (lower(email)) WHERE email <> ''`, *existingValues))
 	check(b, err)
+	for _, statement := range []string{"VACUUM ANALYZE member", "CHECKPOINT"} { // or they would start during a round
+		_, err = conns[0].Exec(b.Context(), statement)
+		check(b, err)
+	}
 	return func(ctx context.Context, caller int) error {
 		id := fmt.Sprint(rand.Uint64())
 		_, err := conns[caller].Exec(ctx, "INSERT INTO member VALUES ($1, $2, 'nick')", id, "Member"+id+"@example.com")
