@@ -19,6 +19,7 @@ inputs:
       - gesta.v1.Subscriptions.Consume
       - gesta.v1.Subscriptions.WaitForSubscription
       - gesta.v1.Resources.ApplyResources
+      - gesta.v1.Constraints
       - gesta.v1.Erasures.Erase
       - gesta.v1.Erasures.ListErasures
       - gesta.v1.Owners

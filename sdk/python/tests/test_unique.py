@@ -3,7 +3,7 @@
 import threading
 
 import pytest
-from gestadb import Command, Rejected
+from gestadb import Command, GestaError, Rejected
 
 from shared import TIMEOUT, Add, counter
 
@@ -27,6 +27,14 @@ def test_unique_values(db, name):
         assert (refused.value.rejection_code, refused.value.details["constraint"]) == ("not_unique", name)
         db.transact([Command(counters, "b", Add(1)), Command(counters, "a", Add(1))])
         assert db.state(counters, "b").state.total == 1
+        assert db.constraint(name).state == "valid"
+        db.apply(f"{{kind: unique, name: {name}, topic: {name}, value: state.total > 0}}")
+        status = db.constraint(name)
+        assert (status.state, status.checked_entities, status.duplicates) == ("violated", 2, (("a", "b"),))
+        for unknown, code in ("missing", "not_found"), ("", "invalid"):
+            with pytest.raises(GestaError) as failed:
+                db.constraint(unknown)
+            assert failed.value.code == code
     finally:
         stop.set()
         handler.join(TIMEOUT)

@@ -13,6 +13,7 @@ SDK = Path(__file__).resolve().parent.parent
 API = SDK.parent.parent / "api"
 FILES = [
     "cluster",
+    "constraints",
     "consumers",
     "cursors",
     "entities",

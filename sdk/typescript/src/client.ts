@@ -9,12 +9,14 @@ import { untyped } from "./changes.js";
 import { Cluster } from "./cluster.js";
 import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber, type TypedPayload } from "./codec.js";
 import { type AppendCondition, encodeConditions, type EventQuery } from "./conditions.js";
+import { type ConstraintStatus, constraintStatusOf } from "./constraints.js";
 import { decide } from "./decide.js";
 import type { CommandInput } from "./definition.js";
 import { type AnyEntity, type Entity, modelOf } from "./entity.js";
 import { type EraseOptions, type Erasure, erasureOf } from "./erasures.js";
 import { GestaError, invalid, messageOf } from "./errors.js";
 import { encodeEvent, type NewEvent, type RecordedEvent } from "./events.js";
+import { Constraints } from "./gen/gesta/v1/constraints_pb.js";
 import { type Cursor as CursorMessage, Cursors } from "./gen/gesta/v1/cursors_pb.js";
 import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type Erasure as ErasureMessage, Erasures } from "./gen/gesta/v1/erasures_pb.js";
@@ -451,6 +453,14 @@ export class Client {
     const request = { files: [{ text: Buffer.from(checkString(resources, "resources")) }], dryRun: Boolean(options.dryRun) };
     const { effects } = await retryApply(this.#cluster, options, (limits) => this.#call(Resources.method.applyResources, request, limits, { ids: [] }));
     return effects.map(({ kind, name, action, notes }) => ({ kind, name, action: action as Effect["action"], notes }));
+  }
+
+  /** Returns the status of a unique constraint. Fails with `not_found` if there is none. */
+  async constraint(name: string, options: CallOptions = {}): Promise<ConstraintStatus> {
+    checkMembers(options, callOptions, "options");
+    if (checkString(name, "name") === "") throw invalid("name", "must not be empty");
+    const { constraints } = await this.#call(Constraints.method.listConstraints, { name }, options);
+    return constraintStatusOf(constraints[0]);
   }
 
   /** Permanently erases the events of a stream or entity, and returns the receipt. */

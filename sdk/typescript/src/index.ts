@@ -23,6 +23,7 @@ export { Client } from "./client.js";
 export type { Encoded, Schema } from "./codec.js";
 export { bytes } from "./codec.js";
 export type { AppendCondition, EventQuery, QueryItem } from "./conditions.js";
+export type { ConstraintStatus } from "./constraints.js";
 export type {
   Command,
   CommandInput,

@@ -31,4 +31,11 @@ test("a duplicate is rejected until its value is released", async (t) => {
   await assert.rejects(change("b", "ann"), (e) => e.rejectionCode === "not_unique" && e.details.constraint === "email");
   await change("a", "other");
   await change("b", "ann");
+
+  assert.equal((await db.constraint("email")).state, "valid");
+  await db.apply("{kind: unique, name: email, topic: user, value: has(state.email)}");
+  const { state, checkedEntities, duplicates } = await db.constraint("email");
+  assert.deepEqual([state, checkedEntities, duplicates], ["violated", 2, [["a", "b"]]]);
+  await assert.rejects(db.constraint("missing"), { code: "not_found" });
+  await assert.rejects(db.constraint(""), { code: "invalid" });
 });

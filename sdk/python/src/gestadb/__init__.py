@@ -7,6 +7,7 @@ an entity kind with two pure functions, and `gestadb.testing` tests it.
 from gestadb._actions import Action, ActionFailure, Cancel, Send, Timer
 from gestadb._async import AsyncClient, AsyncReader
 from gestadb._conditions import AppendCondition, EventQuery, QueryItem
+from gestadb._constraints import ConstraintStatus
 from gestadb._credentials import TLS
 from gestadb._entity import Context, Decision, Entity, Envelope
 from gestadb._erasures import Erasure, ErasureHolder
@@ -49,6 +50,7 @@ __all__ = [
     "Command",
     "CommandResult",
     "CommitResult",
+    "ConstraintStatus",
     "Context",
     "Cursor",
     "Decision",

@@ -12,6 +12,7 @@ from gestadb import _consumer, _handler, _query, _read
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import Attempt, Cluster, closed_error
 from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
+from gestadb._constraints import ConstraintStatus
 from gestadb._entity import Entity, has_not_run
 from gestadb._erasures import Erasure
 from gestadb._errors import AttemptFailed, GestaError
@@ -509,6 +510,10 @@ class AsyncClient(BaseClient[AsyncReader]):
         timeout is at least a minute, so that it waits for a cluster that is starting.
         """
         return await self._call(self._apply(resources, dry_run, timeout))
+
+    async def constraint(self, name: str, *, timeout: float | None = None) -> ConstraintStatus:
+        """Return the status of a unique constraint, or fail with `not_found`."""
+        return await self._call(self._constraint(name, timeout))
 
     async def erase(
         self,

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Generic, Literal, TypeVar
 
-from gestadb import _erasures, _owners, _windows
+from gestadb import _constraints, _erasures, _owners, _windows
 from gestadb._batching import APPENDS, COMMANDS, TRANSACT
 from gestadb._cluster import Cluster, Driver
 from gestadb._conditions import Conditions, EventQuery, add_conditions, encode_query
@@ -384,6 +384,9 @@ class BaseClient(ABC, Generic[R]):
         return _erasures.erase(
             self._cluster, self._limit(timeout), _kind(topic), string("key", key), now, utf8("id", id)
         )
+
+    def _constraint(self, name: str, timeout: float | None) -> Call[_constraints.ConstraintStatus]:
+        return _constraints.status(self._cluster, self._limit(timeout), string("name", name))
 
     def _erase_owner(
         self, ownership: str, owner: str, now: bool, dry_run: bool, id: str | None, timeout: float | None
