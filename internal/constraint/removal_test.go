@@ -33,6 +33,15 @@ func (x fixture) awaitNoFile(n *testcluster.Node, traces [][]byte) {
 	}
 }
 
+// checkDirectory checks the files of a stopped node.
+func (x fixture) checkDirectory(n *testcluster.Node) {
+	x.Helper()
+	report, err := inspect.Check(inspect.Options{FS: vfs.OS(), Dir: n.Config.Data})
+	if err != nil || len(report.Findings) > 0 {
+		x.Errorf("the check of the data directory found %+v, %v", report.Findings, err)
+	}
+}
+
 func TestErasureRemovesHashes(t *testing.T) {
 	testkit.Slow(t, "rewrites log files")
 	onNode(t, func(x fixture, n *testcluster.Node) {
@@ -85,13 +94,12 @@ func TestErasureRemovesHashes(t *testing.T) {
 		x.rejects("topic=topic@example.com")
 		stop()
 		n.Stop()
-		if report, err := inspect.Check(inspect.Options{FS: vfs.OS(), Dir: n.Config.Data}); err != nil || len(report.Findings) > 0 {
-			x.Errorf("the check of the data directory found %+v, %v", report.Findings, err)
-		}
+		x.checkDirectory(n)
 	})
 }
 
-// A claim outlives the events that made it, and does not prevent the expiry of other topics.
+// A claim outlives the events that made it, and does not prevent the expiry of other topics. Once it is released,
+// it does not prevent trimming either.
 func TestRetentionKeepsClaims(t *testing.T) {
 	testkit.Slow(t, "waits for retention")
 	onNode(t, func(x fixture, n *testcluster.Node) {
@@ -99,7 +107,7 @@ func TestRetentionKeepsClaims(t *testing.T) {
 		kind.SnapshotEvery = 1
 		kind.StateType = "member"
 		kind.StateVersion = 1
-		x.serve(x.db, kind)
+		stop := x.serve(x.db, kind)
 		x.apply(uniqueEmail)
 		x.accepts("a=ann,first-nick")
 		x.fill()
@@ -122,6 +130,28 @@ func TestRetentionKeepsClaims(t *testing.T) {
 		n.Stop()
 		n.Start()
 		x.rejects("b=ann")
+		if trimmed := n.Host().Local(1).TrimPoint(); trimmed.Offset > 0 {
+			x.Fatalf("the log was trimmed to %+v", trimmed)
+		}
+
+		const other = "{kind: topic, name: other, writers: handler}\n---\n{kind: unique, name: other, topic: other, value: key}"
+		x.apply(other)
+		checkpoint := n.Host().Local(1).Status().LastOffset
+		stop()
+		_, err := x.db.DeleteTopicWithEvents(x.Context(), "member", false)
+		x.must(err)
+		x.fill()
+		<-time.After(2 * time.Minute)
+		n.Await("the released claims are trimmed", func() bool { return n.Host().Local(1).TrimPoint().Offset > checkpoint })
+		n.Stop()
+		n.Start()
+		x.await("other", "valid")
+		x.apply(memberTopic, uniqueEmail)
+		x.serve(x.db, kind)
+		x.accepts("a=ann")
+		x.rejects("b=ann")
+		n.Stop()
+		x.checkDirectory(n)
 	})
 }
 

@@ -37,6 +37,12 @@ func (ix *Index) Free() error {
 	return ix.removeUnusedMerged()
 }
 
+// HasDroppedTags reports whether a tag table still covers a dropped segment that starts at or before an offset.
+func (ix *Index) HasDroppedTags(upTo uint64) bool {
+	tags := &ix.view.Load().tags
+	return tags.dropped > 0 && tags.merged[0].covers[0].FirstOffset <= upTo
+}
+
 // PrepareErasure durably deletes the tag and posting tables that cover a segment or a later one, so that no file keeps
 // the tag hashes or sizes of events that are being erased from it. Later merges rebuild them. No merge may run
 // concurrently.

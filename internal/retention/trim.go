@@ -22,7 +22,8 @@ type trimmer struct {
 	warnings warnState
 	last     uint64 // the last offset in the previous round
 
-	timerCopies timerCopies
+	timerCopies   timerCopies
+	unclaimedUpTo uint64 // no segment up to this one has live claims
 }
 
 // cachedUsage is the cached event count and size of a topic in one segment.
@@ -80,6 +81,9 @@ func (f *trimmer) round(ctx context.Context) error {
 		c = p.plan(held)
 	}
 	f.timerCopies.limit(p, &c)
+	if err := f.keepClaims(p, &c); err != nil {
+		return err
+	}
 	expiring := p.expiring(&c)
 	expiryErr := f.allowExpiry(ctx, expiring, &c)
 	switch f.report(p, c); {
@@ -121,7 +125,7 @@ func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 		s := segmentInfo{SegmentStats: e, topics: map[string]usage{}}
 		if e.Sealed {
 			err = f.topicsIn(&e, func(topic string, events uint64) {
-				if event.IsSystem([]byte(topic)) && topic != event.Unique { // claims count as a topic without limits
+				if event.IsSystem([]byte(topic)) {
 					s.system += events
 				} else if events > 0 {
 					s.topics[topic] = usage{events: events}

@@ -29,8 +29,9 @@ type claimant struct {
 	tags       []string       // those of event
 }
 
-// claimHead is the newest event of a claim stream. It is zero if there is none.
+// claimHead is the newest event of a claim stream.
 type claimHead struct {
+	offset   uint64 // 0 if there is none
 	revision uint64
 	tags     []string
 }
@@ -79,6 +80,7 @@ func (c *Core) validateClaims(t *task) verdict {
 	if t.claimsAsOf < recent.from {
 		return verdictResolve
 	}
+	removed := c.removed.load()
 	t.claimEvents = 0
 	for i := range t.claimants {
 		e := &t.claimants[i]
@@ -86,6 +88,9 @@ func (c *Core) validateClaims(t *task) verdict {
 		e.current = e.applied
 		if head, changed := recent.heads[e.stream]; changed {
 			e.current = head
+		}
+		if e.current.offset < removed.Offset { // like any stream, a trimmed one resumes above its topic's floor
+			e.current = claimHead{revision: removed.forTopic(uniqueTopic).Floor}
 		}
 		e.mustSearch = !e.current.equals(e.values)
 	}
@@ -187,13 +192,16 @@ func (c *Core) writeClaims(b *builder, t *task) {
 		}
 		p.lastOffset++
 		b.prelude.Events++
-		head := claimHead{revision: e.current.revision + 1, tags: e.tags}
+		head := claimHead{offset: p.lastOffset, revision: e.current.revision + 1, tags: e.tags}
 		start := len(b.data)
 		b.data = seglog.BeginRecord(b.data, byte(kind))
 		b.data = eventwire.AppendRecorded(
 			b.data, e.event.Bytes, p.lastOffset, head.revision, uniqueTopic, []byte(e.stream), b.prelude.Recorded)
+		if e.current.offset == 0 && head.revision > 1 {
+			b.data = eventwire.AppendBegins(b.data)
+		}
 		seglog.EndRecord(b.data, start, b.shard, b.proposal.index)
-		p.claims.add(claimRow{offset: p.lastOffset, stream: e.stream, head: head})
+		p.claims.add(claimRow{stream: e.stream, claimHead: head})
 		if p.recent != nil {
 			p.recent.add(&event.Append{Topic: uniqueTopic, Events: []event.Prepared{e.event}}, nil)
 		}

@@ -124,7 +124,7 @@ func TestRetryPrecedesClaims(t *testing.T) {
 func TestRecentClaimsTrimAndTruncate(t *testing.T) {
 	var r recentClaims
 	add := func(offset uint64, stream, tag string) {
-		r.add(claimRow{offset: offset, stream: stream, head: claimHead{revision: offset, tags: []string{tag}}})
+		r.add(claimRow{stream: stream, claimHead: claimHead{offset: offset, tags: []string{tag}}})
 	}
 	add(1, "old", "x")
 	const last = maxRecentClaims + 10

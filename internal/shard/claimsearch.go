@@ -89,7 +89,7 @@ func (r *resolver) claimHead(stream []byte) (_ claimHead, err error) {
 	}
 	slot := r.claims.slot(h.Offset)
 	if cached := slot.Load(); cached != nil && cached.offset == h.Offset {
-		return claimHead{revision: h.Revision, tags: cached.tags}, nil
+		return claimHead{offset: h.Offset, revision: h.Revision, tags: cached.tags}, nil
 	}
 	v, err := r.viewClaim(h.Offset)
 	if err != nil {
@@ -97,7 +97,7 @@ func (r *resolver) claimHead(stream []byte) (_ claimHead, err error) {
 	}
 	tags := claim.Tags(&v)
 	slot.Store(&cachedTags{offset: h.Offset, tags: tags})
-	return claimHead{revision: h.Revision, tags: tags}, nil
+	return claimHead{offset: h.Offset, revision: h.Revision, tags: tags}, nil
 }
 
 // viewClaim reads the event at an offset. The view is empty if the event is no longer in the files.

@@ -56,7 +56,11 @@ func (k *maintainer) deleteTrimmed(before uint64) error {
 			bytes += s.Bytes
 		}
 	}
-	if err := deleteTrimmed(k.s.disk.Log, k.s.ix, k.s.o.Dir, before, k.exclusively); err != nil {
+	err := k.eraseTrimmedClaims()
+	if err == nil {
+		err = deleteTrimmed(k.s.disk.Log, k.s.ix, k.s.o.Dir, before, k.exclusively)
+	}
+	if err != nil {
 		k.s.o.Logger.Error("failed to delete expired segments; retrying", "error", err)
 		return err
 	}

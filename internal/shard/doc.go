@@ -101,7 +101,7 @@
 //     (claims.go). It waits only if one of several holders has just released the value.
 //
 // Claim events are not part of a commit's IDs or outcome, so a retry is recognized whatever it claims. Superseded ones
-// may be removed, but the topic is never trimmed.
+// may be removed, and their hashes then leave the tag tables. A trim stops before an entity's current values.
 //
 // # Replies that write nothing
 //

@@ -14,9 +14,8 @@ type recentClaims struct {
 
 // claimRow is one claim event.
 type claimRow struct {
-	offset uint64
 	stream string
-	head   claimHead
+	claimHead
 }
 
 // add adds the next event.
@@ -27,8 +26,8 @@ func (r *recentClaims) add(row claimRow) {
 	}
 	r.forget(row.stream)
 	r.rows = append(r.rows, row)
-	r.heads[row.stream] = row.head
-	for _, tag := range row.head.tags {
+	r.heads[row.stream] = row.claimHead
+	for _, tag := range row.tags {
 		r.holders[tag]++
 	}
 }
@@ -48,7 +47,7 @@ func (r *recentClaims) forget(stream string) {
 func (r *recentClaims) trim(applied uint64) {
 	for len(r.rows) > maxRecentClaims && r.rows[maxRecentClaims].offset <= applied {
 		oldest := r.rows[0]
-		if r.heads[oldest.stream].revision == oldest.head.revision {
+		if r.heads[oldest.stream].offset == oldest.offset {
 			r.forget(oldest.stream)
 		}
 		r.from = oldest.offset

@@ -206,10 +206,11 @@ func (s *store) StreamsBlockingTrim(segment uint64) (all []SystemStream, err err
 	if err != nil {
 		return nil, err
 	}
-	for _, topic := range durableTopics {
+	for _, durable := range durableStreams {
+		topic := durable.topic
 		for after, more := []byte(nil), true; more; {
 			var some []index.StreamHead
-			if some, more, err = s.ix.Streams([]byte(topic), nil, after, after != nil, 1000); err != nil {
+			if some, more, err = s.ix.Streams([]byte(topic), []byte(durable.keyPrefix), after, after != nil, 1000); err != nil {
 				return nil, err
 			}
 			for i := range some {

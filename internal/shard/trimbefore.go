@@ -1,12 +1,14 @@
 package shard
 
 import (
+	"bytes"
 	"context"
 	"maps"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/claim"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/seglog"
 )
@@ -19,8 +21,21 @@ func (s *Shard) TrimBefore(ctx context.Context, segment uint64) error {
 	return s.TrimDroppingCursors(ctx, segment, func(string) bool { return false })
 }
 
-// durableTopics lists the system topics whose state outlives the surrounding events.
-var durableTopics = [...]string{event.Cursors, event.Erasures, event.OwnerErasures, event.Tables}
+// durableStreams lists the system streams whose state outlives the surrounding events.
+var durableStreams = [...]struct{ topic, keyPrefix string }{
+	{topic: event.Cursors}, {topic: event.Erasures}, {topic: event.OwnerErasures}, {topic: event.Tables},
+	{topic: event.Unique, keyPrefix: claim.CheckpointPrefix},
+}
+
+// isDurable reports whether durableStreams includes a stream.
+func isDurable(topic, key []byte) bool {
+	for _, d := range durableStreams {
+		if d.topic == string(topic) && bytes.HasPrefix(key, []byte(d.keyPrefix)) {
+			return true
+		}
+	}
+	return false
+}
 
 // TrimDroppingCursors is like TrimBefore, but may also drop the cursors for which isOrphaned returns true, because
 // their resource no longer exists.
@@ -67,7 +82,12 @@ func (s *store) planTrim(segment uint64, isOrphaned func(cursor string) bool) (r
 // durable system stream, except a cursor for which isOrphaned returns true.
 func (s *store) planTrimSegment(from, segment, firstKept uint64, topicRemovals map[string]event.TopicRemoval, isOrphaned func(cursor string) bool) (err error) {
 	failed := s.ix.EachStream(from, func(topic, key []byte, inSegment index.Head) bool {
-		if string(topic) == event.Unique {
+		var isLive bool
+		isLive, err = s.isLiveClaim(topic, key, inSegment.Offset)
+		if err != nil {
+			return false
+		}
+		if isLive {
 			err = errs.New(errs.Conflict, "cannot delete the oldest segments of the log: they record unique values")
 			return false
 		}
@@ -81,7 +101,7 @@ func (s *store) planTrimSegment(from, segment, firstKept uint64, topicRemovals m
 			l.Floor = max(l.Floor, head.Revision)
 		}
 		topicRemovals[l.Topic] = l
-		if slices.Contains(durableTopics[:], string(topic)) && (string(topic) != event.Cursors || !isOrphaned(string(key))) {
+		if isDurable(topic, key) && (string(topic) != event.Cursors || !isOrphaned(string(key))) {
 			err = s.checkSystemStream(topic, key, head, segment, firstKept)
 		}
 		return err == nil
