@@ -22,7 +22,9 @@ const (
 func (s *Append) HoldsActions() bool { return string(s.Topic) == Outbox || string(s.Topic) == Timers }
 
 // SystemTopics lists all system topics.
-var SystemTopics = [...]string{Cursors, Decisions, InterleavedWrites, Erasures, Tables, Inbox, Unique, Outbox, Timers}
+var SystemTopics = [...]string{
+	Cursors, Decisions, InterleavedWrites, Erasures, OwnerErasures, Tables, Inbox, Unique, Outbox, Timers,
+}
 
 // IsSystem reports whether topic is a system topic.
 func IsSystem(topic []byte) bool { return len(topic) > 0 && topic[0] == '@' }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"testing"
 	"time"
 
@@ -82,6 +83,15 @@ func (r *fixture) offsets(spec event.ReadSpec) (offsets []uint64) {
 				r.t.Fatal(err)
 			}
 			offsets = append(offsets, v.Offset)
+		}
+	}
+}
+
+// An unlisted topic would never be compacted, and would count as user events.
+func TestDurableStreamsAreInSystemTopics(t *testing.T) {
+	for _, durable := range durableStreams {
+		if !slices.Contains(event.SystemTopics[:], durable.topic) {
+			t.Errorf("event.SystemTopics lacks %s", durable.topic)
 		}
 	}
 }
