@@ -90,7 +90,7 @@ func (m *matcher) evaluate(v *eventwire.View) (failure error) {
 }
 
 func isOpaque(payload filter.Result) bool {
-	return payload.Kind == filter.Bytes || payload.Kind == filter.Text
+	return payload.Text != "" && (payload.Kind == filter.Bytes || payload.Kind == filter.Text)
 }
 
 // add adds the IDs in a result to m.found, and reports whether it has nothing else.

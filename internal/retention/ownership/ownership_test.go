@@ -104,6 +104,21 @@ func TestReceiptNamesWhatItMayHaveMissed(t *testing.T) {
 	})
 }
 
+func TestUnknownOwnersKeepTheReceiptOpen(t *testing.T) {
+	onNode(t, func(t *testing.T, f *fixture) {
+		f.put("article/a", `{"by": {"id": "17", "name": "$"}}`)
+		f.put("follow/empty", "")
+		binary := client.Event{Type: "Image", ContentType: "image/png", Data: []byte{0xff}}
+		must(f.db.Append(t.Context(), client.Append{Topic: "article", Key: "image", Events: []client.Event{binary}}))(t)
+		e := f.erase(client.EraseOwnerOptions{Now: true})
+		want(t, fmt.Sprintln(e.State, e.MustRepeat), "requested true\n")
+		f.apply(strings.Replace(users, "data.by", `'type == "Image" ? "" : data.by.id'`, 1))
+		f.erase(client.EraseOwnerOptions{Now: true})
+		f.awaitErased()
+		want(t, f.streams(), "article/image follow/empty")
+	})
+}
+
 func TestSeveralBatches(t *testing.T) {
 	testkit.Slow(t, "erases more than a thousand streams")
 	onNode(t, func(t *testing.T, f *fixture) {

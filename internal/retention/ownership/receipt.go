@@ -64,7 +64,7 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 	defer cancel()
 	p := &report{holders: slices.Concat(r.Request.Refused, r.Holders), OwnerErasure: &gestav1.OwnerErasure{
 		Ownership: r.Ownership, Owner: r.Owner, State: retention.StateErased, Requested: timestamppb.New(r.Request.Time),
-		MustRepeat: r.Request.Finished && len(r.Request.Refused) > 0,
+		MustRepeat: r.Request.Finished && r.Request.hasGaps(),
 	}}
 	if r.Request.Subject != "" {
 		p.Caller = &gestav1.Caller{Subject: r.Request.Subject}
@@ -77,6 +77,11 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 		p.State = retention.StateRequested
 	}
 	return p.message()
+}
+
+// hasGaps reports whether the request has left events that belong to the owner, or may do so.
+func (r *request) hasGaps() bool {
+	return len(r.Refused) > 0 || slices.ContainsFunc(r.Searches, func(q search) bool { return q.Unchecked != "" })
 }
 
 func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
@@ -191,7 +196,8 @@ func (s *Service) describeSearch(ctx context.Context, p *report, totals *gestav1
 		totals.Position = reached.String()
 	}
 	if q.Unchecked != "" {
-		p.warn("the owners of some events of topic %s are unknown, for example %s", q.Topic, q.Unchecked)
+		p.warn("the owners of some events of topic %s are unknown, for example %s; "+
+			"correct the ownership or the schema, or erase those events, and repeat the request", q.Topic, q.Unchecked)
 	}
 	if r, declared := s.Meta.Resource(resource.KindTopic, q.Topic); declared && r.HadRetention() && !q.isLookup() {
 		p.warn("retention or compaction of topic %s may have removed the only event that names a stream's owner", q.Topic)
