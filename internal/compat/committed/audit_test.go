@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -45,6 +47,24 @@ func TestAudit(t *testing.T) {
 		want := []string{post + "}", post + "invalid_type_config}", post + "}", post + "}", "{token:shop } {  }"}
 		if !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+
+		newestRecord := func() (offset uint64, data string) {
+			last, _, err := own.lastEvent(t.Context(), readAfter("audit", position.Position{}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return last.Offset, string(last.Data)
+		}
+		exchange{"POST /v1/import", "{}", "409"}.check(t, s)
+		if _, data := newestRecord(); !strings.Contains(data, "Committed POST /v1/import") {
+			t.Errorf("after an import, the newest record is %s", data)
+		}
+		exchange{"POST /v1/syncable/hook", hook, "200"}.check(t, s)
+		before, _ := newestRecord()
+		err = own.reconcile(t.Context(), time.Now().Add(time.Hour))
+		if after, data := newestRecord(); err != nil || after != before {
+			t.Errorf("after a reconciliation without changes (%v), the newest record is %s", err, data)
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -67,8 +68,7 @@ func (s *session) reconcile(ctx context.Context, settled time.Time) error {
 		for _, e := range c.list(kind) {
 			key := [2]string{cmp.Or(resourceKinds[kind], resource.KindSchema), nameOf(e.id)}
 			if !unclaimed[key].GetTime().AsTime().After(settled) {
-				_, err := s.apply(ctx, c, e, &gestav1.ApplyResourcesRequest{Force: true, Expect: &list.Change})
-				record(err)
+				record(s.applyIfChanged(ctx, c, e, list.Change))
 			}
 			delete(unclaimed, key)
 		}
@@ -80,4 +80,21 @@ func (s *session) reconcile(ctx context.Context, settled time.Time) error {
 		}
 	}
 	return errors.Join(failures...)
+}
+
+// applyIfChanged applies the resources of a document if they differ from those at a resource version. It starts with a
+// dry run, because the audit log would otherwise record every document in every round.
+func (s *session) applyIfChanged(ctx context.Context, c *catalog, e entry, change uint64) error {
+	files, err := s.translate(ctx, c, e)
+	if err != nil || len(files) == 0 {
+		return err
+	}
+	q := &gestav1.ApplyResourcesRequest{Files: files, Force: true, Expect: &change, DryRun: true}
+	plan, err := gestav1.NewResourcesClient(s.admin).ApplyResources(ctx, q)
+	changes := func(effect *gestav1.ResourceEffect) bool { return effect.GetAction() != resource.Unchanged }
+	if err != nil || !slices.ContainsFunc(plan.GetEffects(), changes) {
+		return err
+	}
+	_, err = s.apply(ctx, c, e, &gestav1.ApplyResourcesRequest{Force: true, Expect: &change})
+	return err
 }
