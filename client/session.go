@@ -66,6 +66,8 @@ type streamRPC struct {
 	readOnly bool
 	// independent is set if the server is asked to admit and cancel each call separately.
 	independent bool
+	// awaitsHandlers is set if a healthy node may stay silent until a call's deadline.
+	awaitsHandlers bool
 	// unaryMethod is the RPC for a single call.
 	unaryMethod string
 	// failsOver reports whether a CodeUnavailable reply should cause a switch to another node.
@@ -92,7 +94,8 @@ var (
 		unaryMethod: gestav1.Entities_Execute_FullMethodName,
 		independent: true,
 		// Handlers can be slow, and a node waits 5 seconds for one to attach before it reports that there is none.
-		silence: 6 * time.Second,
+		silence:        6 * time.Second,
+		awaitsHandlers: true,
 		// a missing handler must not disrupt other kinds
 		failsOver: func(e *Error) bool { return e.Details["reason"] == "draining" },
 		read: func(k *call, response []byte) (Result, error) {
@@ -270,7 +273,7 @@ func (l *lane) releaseSlots(s *session, replies []wire.Reply, calls []*call) ([]
 	return calls, nil
 }
 
-// deliver completes a call with its reply, and reports whether the lane should switch to another node.
+// deliver completes a call with its reply, and reports whether the lane should abandon the session for another node.
 func (l *lane) deliver(s *session, k *call, r *wire.Reply) (switchNode bool) {
 	if l.rpc.readOnly {
 		l.deliverLookup(s, k, r)
@@ -282,6 +285,10 @@ func (l *lane) deliver(s *session, k *call, r *wire.Reply) (switchNode bool) {
 	}
 	if err != nil && l.client.nodes.count() > 1 {
 		switchNode = err.Code == CodeNoLeader || err.Code == CodeUnavailable && l.rpc.failsOver(err)
+	}
+	if switchNode && l.rpc.independent { // the sender retires the session, so the other calls get their own replies
+		l.client.nodes.markFailed(s.node)
+		switchNode = false
 	}
 	// retry on a session with the new token
 	if err != nil && l.renewToken(s, err) {

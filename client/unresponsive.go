@@ -35,23 +35,21 @@ func (l *lane) checkUnresponsive(s *session, now time.Time) {
 	s.probing = true
 	others := l.client.nodes.others(s.node)
 	l.client.background.Go(func() {
-		alone := len(others) == 0
-		l.resolveUnresponsive(s, alone || l.client.leaderless(s.node, others))
+		l.resolveUnresponsive(s, len(others) == 0 || l.explainsSilence(s.node, others))
 		l.client.checkConnection(s.node)
 	})
 }
 
-// resolveUnresponsive closes a silent session, unless its node is waiting for a leader that no node knows. Only that
-// node can eventually confirm that nothing was written. Failing over would make the outcomes unknown, and the calls
-// would merely wait elsewhere.
-func (l *lane) resolveUnresponsive(s *session, leaderless bool) {
+// resolveUnresponsive closes a silent session, unless its calls would merely wait elsewhere. Only its node can
+// eventually confirm that nothing was written, so failing over makes the outcomes unknown.
+func (l *lane) resolveUnresponsive(s *session, keepWaiting bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
 	s.probing = false
 	switch {
 	case !slices.Contains(l.sessions, s) || s.idle() || now.Sub(s.lastResponse) <= l.rpc.silence<<l.unresponsiveCount: // closed or responded meanwhile
-	case leaderless:
+	case keepWaiting:
 		s.lastResponse = now
 	default:
 		s.silent = true
@@ -60,14 +58,18 @@ func (l *lane) resolveUnresponsive(s *session, leaderless bool) {
 	}
 }
 
-// leaderless reports whether n responds but has a shard without a leader, and the other nodes know no leader for those
-// shards either. An election, rather than a fault of n, can then explain why its calls are stalled.
-func (c *Client) leaderless(n *node, others []*node) bool {
-	ctx, cancel := context.WithTimeout(context.WithValue(c.ctx, internalCall{}, true), leaderProbeTimeout)
+// explainsSilence reports whether an election or a slow handler, rather than a fault of n, can explain why its calls
+// are stalled. n must respond, and no other node may know a leader that n does not.
+func (l *lane) explainsSilence(n *node, others []*node) bool {
+	ctx, cancel := context.WithTimeout(context.WithValue(l.client.ctx, internalCall{}, true), leaderProbeTimeout)
 	defer cancel()
-	missing := func(g ClusterGroup) bool { return g.Leader == "" }
-	groups := fetchGroups(ctx, n)
-	if !slices.ContainsFunc(groups, missing) {
+	leaders := map[uint32]string{} // of the shards that can explain the silence
+	for _, g := range fetchGroups(ctx, n) {
+		if g.Leader == "" || l.rpc.awaitsHandlers {
+			leaders[g.Shard] = g.Leader
+		}
+	}
+	if len(leaders) == 0 {
 		return false
 	}
 	status := make([][]ClusterGroup, len(others))
@@ -76,11 +78,10 @@ func (c *Client) leaderless(n *node, others []*node) bool {
 		asking.Go(func() { status[i] = fetchGroups(ctx, m) })
 	}
 	asking.Wait()
-	led := map[uint32]bool{}
-	for _, g := range slices.Concat(status...) {
-		led[g.Shard] = led[g.Shard] || !missing(g)
-	}
-	return !slices.ContainsFunc(groups, func(g ClusterGroup) bool { return missing(g) && led[g.Shard] })
+	return !slices.ContainsFunc(slices.Concat(status...), func(g ClusterGroup) bool {
+		leader, relevant := leaders[g.Shard]
+		return relevant && g.Leader != "" && g.Leader != leader
+	})
 }
 
 // fetchGroups returns n's view of the Raft groups, or nil if the call fails.
