@@ -178,9 +178,13 @@ func notProcessed(err error) bool {
 }
 
 // writeErrorOf is like errorOf, for a call that may have written. A transport failure becomes CodeUnknownOutcome,
-// unless its status can occur only before the server's handler runs.
-func writeErrorOf(addr string, err error) *Error {
+// unless its status can occur only before the server's handler runs. Once a node has responded, a page with status 200
+// no longer indicates a wrong address: a proxy may have sent it in place of a lost response.
+func writeErrorOf(addr string, err error, everResponded bool) *Error {
 	e, fromServer := errorOf(addr, err)
+	if everResponded && httpStatusOf(err) == http.StatusOK {
+		e.foreign = false
+	}
 	if fromServer || e.foreign || notProcessed(err) {
 		return e
 	}

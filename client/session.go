@@ -32,6 +32,8 @@ type session struct {
 	migrating  bool    // the sender closes the session once it is idle; guarded by the lane's lock
 	only       *call   // set if the stream is a unary RPC for this call
 
+	everResponded bool // a node had responded to the client when the session was opened
+
 	headers     chan struct{} // closed by the receiver after it sets the next two fields
 	accepted    bool          // the server has sent its headers, so it may have executed calls
 	independent bool          // the server accepts cancellations
@@ -112,6 +114,7 @@ var (
 func (l *lane) open(first *call) (*session, *Error) {
 	n, token := l.target(), l.client.tokens.ensure(l.client.ctx)
 	s := &session{addr: n.addr, node: n, token: token, ended: make(chan struct{}), headers: make(chan struct{})}
+	s.everResponded = l.client.everResponded.Load()
 	// closeSession checks the error if calls are affected
 	ctx := context.WithValue(l.client.ctx, internalCall{}, true)
 	if l.rpc.independent {
@@ -398,5 +401,5 @@ func (s *session) failure(k *call) *Error {
 	case s.renewed: // the server answered every call that it accepted before it ended the stream
 		return &Error{Code: CodeUnavailable, Message: e.Message}
 	}
-	return writeErrorOf(s.addr, s.err)
+	return writeErrorOf(s.addr, s.err, s.everResponded)
 }

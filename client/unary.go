@@ -132,7 +132,7 @@ func (c *Client) failure(ctx context.Context, addr string, kind callKind, err er
 		c.everConnected.Store(true)
 	}
 	if kind != readCall && kind != queryCall && !neverSent(err) {
-		e = writeErrorOf(addr, err)
+		e = writeErrorOf(addr, err, c.everResponded.Load())
 	}
 	if cause := ctx.Err(); cause != nil {
 		e.cause, e.final = cause, true

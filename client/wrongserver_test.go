@@ -170,6 +170,22 @@ func TestProxyStatusCodes(t *testing.T) {
 	}
 }
 
+// A proxy may answer with a maintenance page when its node has failed during a write.
+func TestMaintenancePageLeavesOutcomeUnknown(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		mine, roots := selfSigned(t, "127.0.0.1", time.Now().Add(time.Hour))
+		addr := startStatusServer(t, &tls.Config{Certificates: []tls.Certificate{mine}}, http.StatusOK)
+		c := newClient(t, Options{Addrs: []string{addr}, TLS: &tls.Config{RootCAs: roots}, Timeout: time.Second})
+		c.markResponded()
+		if _, err := c.CreateTopic(t.Context(), "x"); CodeOf(err) != CodeUnknownOutcome {
+			t.Errorf("a change: %v", err)
+		}
+		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: oneEvent("a")}); CodeOf(err) != CodeUnknownOutcome {
+			t.Errorf("an append: %v", err)
+		}
+	})
+}
+
 func isErrorType[E error](err error) bool {
 	var e E
 	return errors.As(err, &e)
