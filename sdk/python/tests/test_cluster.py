@@ -159,6 +159,16 @@ def test_no_retry_starts_in_the_last_milliseconds(monkeypatch, code, failed_at):
     assert caught.value.code == code
 
 
+def test_late_wakeup_keeps_an_outcome_unknown():
+    call = Call(new_cluster()[0], 3600, "idempotent", "method", b"", bytes)
+    call.begin()
+    call.failed(AttemptFailed(GestaError("invalid", "a proxy's status")))
+    call.deadline = 0
+    with pytest.raises(GestaError) as caught:
+        call.check_time_for_retry()
+    assert caught.value.code == "unknown_outcome"
+
+
 def discover(cluster, driver, answer):
     """Run one round of discovery, and return the addresses that it called."""
     cluster.choose()

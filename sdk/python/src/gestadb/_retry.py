@@ -175,6 +175,7 @@ class Call(Policy, Generic[T]):
             error = GestaError("unknown_outcome", f"no response; the write may have been committed: {error.message}")
         if error.code == "unknown_outcome":
             self._unknown = error
+            self._previous = error  # a proxy's own code, such as invalid, must not settle the call
         if self.cluster.closed:
             raise self._final(closed_error())
         if self.may_succeed_elsewhere(failure):
