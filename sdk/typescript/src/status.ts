@@ -68,6 +68,9 @@ export function serverFailure(address: string, error: GestaError): Failure {
 /** The messages with which gRPC reports that no server has processed a call. */
 const notSent = /^(Stream refused by server|Channel closed before call started|Failed to start HTTP\/2 stream|No connection established)/;
 
+/** gRPC reports a reset with INADEQUATE_SECURITY, and responses that it cannot use, with the statuses of refusals. */
+const falseRefusals = /^(Protocol not secure enough|Too many responses received)/;
+
 /** Classifies the status of a failed call. Unless it proves that the request was not processed, the call is lost. */
 export function failureOf(address: string, status: StatusObject): Failure {
   const error = serverError(status);
@@ -77,8 +80,7 @@ export function failureOf(address: string, status: StatusObject): Failure {
   const { details } = status;
   const message = describe(address, details);
   if (notSent.test(details)) return unavailable(message, "refused");
-  // gRPC reports a reset with INADEQUATE_SECURITY as a denied permission.
-  if (details === "Protocol not secure enough") return unavailable(message, "lost");
+  if (falseRefusals.test(details)) return unavailable(message, "lost");
   if (status.code === Status.RESOURCE_EXHAUSTED && details.includes("larger than max")) {
     const ofResponse = details.endsWith(` vs ${MAX_RESPONSE_BYTES})`);
     return new Failure(new GestaError("too_large", message), ofResponse ? "lost" : "refused");

@@ -146,6 +146,19 @@ test("only a proxy's definite refusal is a definite failure, and it is not retri
   await assert.rejects(db.apply("{}"), { code: "unavailable" });
 });
 
+test("a write with two responses has an unknown outcome", async (t) => {
+  let answered = false;
+  const proxy = http2.createServer().on("stream", (stream) => {
+    stream.on("error", () => undefined);
+    if (answered) return stream.respond({ ":status": 403 }, { endStream: true });
+    answered = true;
+    stream.respond({ ":status": 200, "content-type": "application/grpc" });
+    stream.write(Buffer.alloc(10)); // two empty messages
+  });
+  const db = connect(t, { address: await listen(t, proxy) });
+  await assert.rejects(db.append("t", "k", [{ type: "T", data: new Uint8Array(40_000) }]), { code: "unknown_outcome" });
+});
+
 test("no retry starts in the last milliseconds before the deadline", async (t) => {
   let now = 0;
   t.mock.method(performance, "now", () => now);
