@@ -25,7 +25,7 @@ func (l *lane) checkUnresponsive(s *session, now time.Time) {
 		return
 	}
 	if silence := now.Sub(s.lastResponse); silence <= l.rpc.silence<<l.unresponsiveCount {
-		// It is too early to leave the node, but a dead connection can be told from a slow handler.
+		// It is too early to leave the node, but a probe distinguishes a dead connection from a slow handler.
 		if silence > hedgeDelay && now.Sub(s.lastCheck) > hedgeDelay {
 			s.lastCheck = now
 			l.client.background.Go(func() { l.client.checkConnection(s.node) })
