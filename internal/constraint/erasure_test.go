@@ -1,6 +1,7 @@
 package constraint_test
 
 import (
+	"path/filepath"
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
@@ -45,9 +46,15 @@ func TestErasureOnAllNodes(t *testing.T) {
 		erase(true)
 		c.Start(leader)
 		x.erase("a")
+		c.Settle()
 		for _, n := range c.Running() {
 			if found := filesWith(n.Config.Data, traces); len(found) > 0 {
 				t.Errorf("%v still contain the address or its hash", found)
+			}
+			// A segment's table stores the differences between hashes, so a search rarely finds an outdated one.
+			tables, _ := filepath.Glob(filepath.Join(n.Config.Data, "index", "*", "*.sst"))
+			if sealed := len(n.Host().Local(1).Segments()) - 1; len(tables) != sealed {
+				t.Errorf("%d sealed segments have the index tables %v", sealed, tables)
 			}
 		}
 		x.accepts("b=ann@example.com")

@@ -87,6 +87,7 @@ func (st *store) Verify(segment uint64, file string) (*Replacement, error) {
 func (ix *Index) ReplaceTable(r *Replacement) error {
 	ix.ingestMu.Lock()
 	defer ix.ingestMu.Unlock()
+	ix.closeCursors()
 	if err := ix.ingestFile(r.of, r.file); err != nil {
 		return wrapNoSpace(fmt.Errorf("ingest index table %s: %w", r.file, err))
 	}

@@ -57,7 +57,8 @@ func (c *cursor) release() {
 	}
 }
 
-// closeCursors closes all idle cursors.
+// closeCursors closes all idle cursors. It must precede the deletion of a table, whose file they would otherwise keep
+// until the next read.
 func (st *store) closeCursors() {
 	for {
 		select {

@@ -31,6 +31,7 @@ func (ix *Index) Free() error {
 		return nil
 	}
 	ix.version.Add(1)
+	ix.closeCursors()
 	if err := ix.guardManifestWrite(func() error { return ix.db.excise(appendKey(nil, 0, 0), appendKey(nil, v.first, 0)) }); err != nil {
 		return wrapNoSpace(err)
 	}
