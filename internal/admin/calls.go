@@ -109,7 +109,7 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Constraints_ListConstraints_FullMethodName, permission: authz.Observe, http: "GET /v1/constraints"},
 
 	// The server checks Erase for each topic of the ownership.
-	{rpc: gestav1.Owners_EraseOwner_FullMethodName, permission: authz.Discover, http: "POST /v1/owners/{ownership}/{owner}/erasure"},
+	{rpc: gestav1.Owners_EraseOwner_FullMethodName, permission: authz.EraseOwners, http: "POST /v1/owners/{ownership}/{owner}/erasure"},
 	{rpc: gestav1.Owners_GetOwnerErasure_FullMethodName, permission: authz.Discover, http: "GET /v1/owners/{ownership}/{owner}/erasure"},
 
 	{rpc: gestav1.Views_ListViews_FullMethodName, permission: authz.Observe, http: "GET /v1/views"},

@@ -40,15 +40,21 @@ const (
 	ManageResources
 	// RebuildViews is like ManageResources, with Operate on the cluster in place of Admin.
 	RebuildViews
+	// EraseOwners is erasing an owner. It requires Erase on at least one topic, and is reported as Erase. The service
+	// checks each topic of the ownership.
+	EraseOwners
 )
 
-// general returns the action that allows ManageResources or RebuildViews without limit. Other actions are unchanged.
+// general returns the action that allows ManageResources, RebuildViews or EraseOwners without limit. Other actions are
+// unchanged.
 func (a Action) general() Action {
 	switch a {
 	case ManageResources:
 		return Admin
 	case RebuildViews:
 		return Operate
+	case EraseOwners:
+		return Erase
 	}
 	return a
 }

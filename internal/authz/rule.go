@@ -35,6 +35,8 @@ func (r *Rule) allows(a Action, target []byte, workers map[string][]string) bool
 		return slices.Contains(r.Actions, Read) && len(r.Topics) > 0
 	case a == ShareCursor:
 		return slices.Contains(r.Actions, Read) && covers(r.Cursors, target)
+	case a == EraseOwners:
+		return slices.Contains(r.Actions, Erase)
 	case a != a.general():
 		return slices.Contains(r.Actions, ManageViews) || r.allows(a.general(), nil, workers)
 	case a == Describe:

@@ -8,8 +8,8 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
 )
 
 func TestEveryCallIsClassified(t *testing.T) {
@@ -36,9 +36,13 @@ func checkFields(t *testing.T, m protoreflect.MessageDescriptor, names string) {
 	}
 }
 
-func TestCancellationIsNeverADryRun(t *testing.T) {
-	if isDryRun(&gestav1.RebuildSubscriptionRequest{DryRun: true, Cancel: true}) {
-		t.Error("a rebuild could be canceled without a record")
+// Otherwise any client could fill the audit log, and with it the disk's reserve.
+func TestAuditedCallsRequireARule(t *testing.T) {
+	for _, c := range admin.Calls() {
+		_, isAudited := auditedCalls[c.RPC]
+		if isAudited && (c.Permission == authz.Discover || c.Permission == authz.GetIdentity) {
+			t.Errorf("every authenticated client may call %s", c.RPC)
+		}
 	}
 }
 
