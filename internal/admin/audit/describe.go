@@ -38,9 +38,6 @@ func (l *Log) Call(
 }
 
 func isDryRun(request proto.Message) bool {
-	if q, ok := request.(*gestav1.RebuildSubscriptionRequest); ok && q.GetCancel() {
-		return false // a cancellation ignores dry_run
-	}
 	q, ok := request.(interface{ GetDryRun() bool })
 	return ok && q.GetDryRun()
 }

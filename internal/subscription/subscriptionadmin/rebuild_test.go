@@ -201,6 +201,10 @@ func TestRebuildAfterChange(t *testing.T) {
 		if second, rebuilding := store.Resource("", rebuild); !rebuilding || second.ID == first.ID || len(db.tables) != 2 {
 			t.Fatalf("%+v, and %d tables", second, len(db.tables))
 		}
+		s.rebuild(t, &gestav1.RebuildSubscriptionRequest{Cancel: true, DryRun: true})
+		if _, rebuilding := store.Resource("", rebuild); !rebuilding {
+			t.Fatal("a dry run canceled the rebuild")
+		}
 		s.rebuild(t, &gestav1.RebuildSubscriptionRequest{Cancel: true})
 		synctest.Wait()
 		db.has(t, 5)

@@ -148,6 +148,9 @@ func (s *Server) cancelRebuild(ctx context.Context, q *gestav1.RebuildSubscripti
 	if !rebuilding {
 		return none, errs.New(errs.NotFound, "no rebuild is in progress for subscription %s", q.GetName())
 	}
+	if q.GetDryRun() {
+		return none, nil
+	}
 	_, err := broadcast(ctx, s, methodRebuild, q, s.rebuildable)
 	if err != nil && errs.CodeOf(err) != errs.NotFound {
 		return none, err
