@@ -56,6 +56,14 @@ func currentCommand(t *testing.T, name string, recorded map[string]any) map[stri
 			object(c["flags"])[flag] = kind
 		}
 	}
+	// An argument that has become optional is still accepted.
+	needed, _ := recorded["needs"].([]any)
+	needs, _ := c["needs"].([]any)
+	takes, _ := c["takes"].([]any)
+	if relaxed := len(needed) - len(needs); relaxed > 0 && relaxed <= len(takes) {
+		c["needs"] = needed
+		c["takes"] = takes[relaxed:]
+	}
 	return c
 }
 
