@@ -124,7 +124,7 @@ func encodeMessage(to reflect.Value, m protoreflect.Message) {
 	}
 }
 
-// cloudEvent encodes an event as a CloudEvent, as webhooks receive it.
+// cloudEvent encodes an event as a CloudEvent, as webhooks receive it, but with its caller.
 func cloudEvent(m *gestav1.RecordedEvent) []byte {
 	var r eventwire.Recorded
 	b, err := proto.Marshal(m)
@@ -132,7 +132,7 @@ func cloudEvent(m *gestav1.RecordedEvent) []byte {
 		err = eventwire.AliasRecorded(b, &r)
 	}
 	if err == nil {
-		b, err = cloudevents.AppendJSON(nil, &r)
+		b, err = cloudevents.AppendJSONWithCaller(nil, &r)
 	}
 	if err != nil {
 		return []byte("null") // does not happen for events from the log

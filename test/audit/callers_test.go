@@ -187,6 +187,14 @@ func TestCallersOverHTTP(t *testing.T) {
 		if strings.Count(got, `"gestacaller":"token:ann"`) != 2 || strings.Contains(got, `"gestacaller":"forged"`) {
 			t.Errorf("CloudEvents: %s", got)
 		}
+
+		ann.apply("{kind: subscription, name: group, topics: [shop-a], from: start}")
+		url := "http://" + n.HTTPAddr() + "/v1/subscriptions/group/pull"
+		r := must(testcluster.HTTPClient(t).Post(url, "application/json", strings.NewReader(`{"wait_seconds": 5}`)))(t)
+		defer r.Body.Close()
+		if got := string(must(io.ReadAll(r.Body))(t)); !strings.Contains(got, `"gestacaller": "token:ann"`) {
+			t.Errorf("pull: %s", got)
+		}
 	})
 }
 
