@@ -75,10 +75,11 @@ func splitStateKey(stateKey []byte) (topic, key []byte) {
 	return topic, rest[2 : 2+binary.BigEndian.Uint16(rest)]
 }
 
-// states holds the snapshots of an active table. It takes 24 bytes per snapshot, and 35 bytes plus topic and key per
+// states holds the snapshots of an active table. It takes 24 bytes per snapshot, and 43 bytes plus topic and key per
 // stream.
 type states struct {
 	rows    chunks[stateRow]
+	skips   skipRows
 	streams chunks[stateStream]
 	by      slots
 }
@@ -97,6 +98,8 @@ type stateStream struct {
 	keyLen   uint16
 	topicLen uint8
 	last     uint32 // row of its newest snapshot
+	first    uint32 // row of its oldest snapshot
+	count    uint32
 }
 
 // addState implements Index.AddState.
@@ -113,6 +116,11 @@ func (t *table) addState(topic, key []byte, revision uint64, loc Loc) {
 		}
 	}
 	s.last = t.states.rows.push(r)
+	if s.count == 0 {
+		s.first = s.last
+	}
+	s.count++
+	t.states.skips.add(s.first, s.last, s.count)
 }
 
 // stateStream returns a stream's entry in t.states, and creates it if necessary. The caller must hold t.mu.
@@ -154,14 +162,15 @@ func (t *table) stateNames(s *stateStream) (topic, key []byte) {
 	return both[:n:n], both[n:]
 }
 
-// state searches backward from a stream's newest snapshot, which is usually the one requested.
+// state returns a stream's newest snapshot in this table at or before revision atMost.
 func (t *table) state(hash uint64, topic, key []byte, atMost uint64) (uint64, Loc, bool) {
 	defer t.runlock(t.rlock())
 	s := t.findState(hash, topic, key)
 	if s == nil {
 		return 0, Loc{}, false
 	}
-	for i := s.last; i != noRow; {
+	_, i := t.states.skips.narrow(s.first, s.last, func(i uint32) bool { return t.states.rows.at(i).revision >= atMost })
+	for i != noRow {
 		r := t.states.rows.at(i)
 		if r.revision <= atMost {
 			return r.revision, Loc{Entry: t.segment + uint64(r.entry), Off: r.off, Size: r.size}, true

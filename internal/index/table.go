@@ -18,6 +18,7 @@ type table struct {
 
 	base        uint64 // offset of the first event; 0 while the table is empty
 	rows        chunks[row]
+	skips       skipRows
 	streams     chunks[streamRow]
 	commands    chunks[commandRow]
 	byStream    slots
@@ -76,6 +77,7 @@ func newTable(segment uint64, events, streams, termBudget int) *table {
 	return &table{
 		segment: segment, byStream: newSlots(streams), byID: newSlots(events),
 		byTopic: make(map[string]uint32), terms: terms{budget: termBudget},
+		skips: skipRows{}, states: states{skips: skipRows{}},
 	}
 }
 
@@ -144,6 +146,7 @@ func (t *table) chain(s *streamRow, i uint32, e *Event) {
 	}
 	s.last, s.offset, s.revision = i, uint32(e.Offset-t.base), uint32(e.Revision-s.firstRevision)
 	s.count++
+	t.skips.add(s.first, i, s.count)
 }
 
 // newStream adds the stream of e, which has the given hash, and returns its position in t.streams.

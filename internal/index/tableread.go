@@ -119,7 +119,7 @@ func (t *table) streamRows(q *streamQuery, from uint64, dst []Posting) int {
 	return n
 }
 
-// startRow returns the first row to return. It walks from the nearer end of the stream.
+// startRow returns the first row to return. It walks from the nearest skip row or end of the stream.
 func (t *table) startRow(s *streamRow, from uint64, backwards bool) uint32 {
 	last := s.firstRevision + uint64(s.revision)
 	if from < s.firstRevision {
@@ -135,10 +135,14 @@ func (t *table) startRow(s *streamRow, from uint64, backwards bool) uint32 {
 		return noRow
 	}
 	want := uint32(from - s.firstRevision)
-	if want <= uint32(last-s.firstRevision)/2 {
-		return t.walkForward(s.first, want, backwards)
+	if want == 0 {
+		return s.first
 	}
-	return t.walkBackward(s.last, want, backwards)
+	before, after := t.skips.narrow(s.first, s.last, func(i uint32) bool { return t.rows.at(i).revision >= want })
+	if want-t.rows.at(before).revision <= t.rows.at(after).revision-want {
+		return t.walkForward(before, want, backwards)
+	}
+	return t.walkBackward(after, want, backwards)
 }
 
 // walkForward follows a stream forward from row i to the relative revision want. If that revision is missing, it
