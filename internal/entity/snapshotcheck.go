@@ -106,7 +106,7 @@ func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, er
 		case o == nil:
 			done(true, nil)
 		default:
-			done(!sameVersion(o.State, check.want) || SameData(o.State, check.want), nil)
+			done(!sameVersion(o.State, check.want) || fr.sameValue(check.binding.conf, o.State, check.want), nil)
 		}
 	}
 	fr.begin(check)
@@ -147,6 +147,19 @@ func errReplay(call *Call, revision uint64) error {
 
 // sameVersion reports whether two states have the same type and version, so that their data can be compared.
 func sameVersion(a, b *event.State) bool { return a.Type == b.Type && a.Version == b.Version }
+
+// sameValue is like SameData, but also compares described Protobuf messages by value, because their encodings differ in
+// the order of map entries.
+func (fr *foldRunner) sameValue(conf *KindConfig, a, b *event.State) bool {
+	asJSON := func(s *event.State) *event.State {
+		p := payloadAsJSON(conf.Schema, s.Payload, false)
+		if fr.cfg.Descriptors != nil && !isJSON(p.ContentType) {
+			p = fr.cfg.Descriptors.PayloadAsJSON(conf.Name, p, false)
+		}
+		return &event.State{Payload: p}
+	}
+	return bytes.Equal(a.Data, b.Data) || SameData(asJSON(a), asJSON(b))
+}
 
 // SameData reports whether two states are equal. JSON is compared by value, since imported states and some encoders
 // differ in key order and whitespace.

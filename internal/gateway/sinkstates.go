@@ -76,12 +76,16 @@ func (st SinkStates) contradictsSnapshot(ctx context.Context, q StateQuery, fold
 		return false, nil
 	}
 	stored, isJSON := st.Gateway.StateAsJSON(q.Kind, loaded.Snapshot, st.ForExpressions)
-	if !isJSON { // only another node has the descriptors, or none
-		stored = loaded.Snapshot
+	if !isJSON { // the entity's owner may have the descriptors, and returns the snapshot for an unverified read
+		stored, err = st.compute(ctx, StateQuery{
+			Kind: q.Kind, Key: q.Key, Revision: loaded.Base, StateVersion: q.StateVersion, JSON: true, Unverified: true,
+		})
+		if err != nil || stored == nil {
+			return false, err
+		}
 	}
-	if loaded.Base != q.Revision || !isJSON {
+	if loaded.Base != q.Revision {
 		q.Revision = loaded.Base
-		q.JSON = isJSON
 		folded, err = st.compute(ctx, q)
 		if err != nil || folded == nil {
 			return false, err
