@@ -97,7 +97,7 @@ func (m *foldCacheEntry) record(revision uint64, same, early bool) {
 func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, err error)) {
 	check.call = &Call{
 		Request:  Request{Kind: call.Kind, Key: call.Key, StateVersion: call.StateVersion, Strict: call.Strict},
-		Received: call.Received, Deadline: call.Deadline, Forwarded: call.Forwarded,
+		Received: call.Received, Deadline: call.Deadline, Forwarded: call.Forwarded, Background: call.Background,
 	}
 	check.done = func(o *Outcome, err error) {
 		switch {
