@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -118,6 +119,17 @@ type write struct {
 	resolved bool // the log has reported the outcome
 	// submitter selects the submitter, modulo their number.
 	submitter uint64
+
+	decided *decidedState // set if a view will read the state after it
+}
+
+// position returns the position of the entity's last event in a stored write.
+func (w *write) position() position.Position {
+	p := w.call.Outcome.Position
+	if len(w.commit.Streams) > 1 {
+		p.Offset = w.call.Outcome.Streams[0].LastOffset // the commit ends with actions or a receipt
+	}
+	return p
 }
 
 // lastRevision returns the revision of a stored write's last event. It is higher than expected if the write starts a

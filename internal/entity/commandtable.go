@@ -103,10 +103,7 @@ func (t *commandTable) endCommitted(e *entity, cmd *command) {
 		t.drop(cmd)
 		return
 	}
-	e.durable = cmd.write.call.Outcome.Position
-	if len(cmd.write.commit.Streams) > 1 {
-		e.durable.Offset = cmd.write.call.Outcome.Streams[0].LastOffset // the commit ends with actions or a receipt
-	}
+	e.durable = cmd.write.position()
 	t.end(cmd, Outcome{Reply: cmd.reply, Revision: cmd.write.lastRevision(), Position: e.durable, State: cmd.state, Events: cmd.events}, nil)
 }
 

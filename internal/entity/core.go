@@ -41,7 +41,7 @@ func New(cfg Config) *Core {
 	crashes := &crashMonitor{env: env, faults: faults}
 	folds := &foldRunner{
 		env: env, out: out, faults: faults, breakers: breakers, entities: entities, crashes: crashes,
-		active: map[*fold]uint64{}, delivered: deliveredStates{},
+		active: map[*fold]uint64{}, leaders: map[foldKey]*fold{}, delivered: deliveredStates{},
 	}
 	exec := &executor{
 		env: env, out: out, faults: faults, breakers: breakers, entities: entities, commands: commands,

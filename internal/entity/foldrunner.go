@@ -42,6 +42,8 @@ type fold struct {
 	skipCached       bool            // the cached result turned out to be unusable
 	trimmedAfter     uint64          // the revision after which the last attempt found events missing
 	noCloserSnapshot bool            // no snapshot is closer to the revision than the cached result
+	sharedAs         foldKey         // set once it has joined another read or leads others
+	followers        []*fold         // the reads that have joined it
 }
 
 // foldRunner owns the folds in progress. For each, it chooses a handler, loads the events, verifies the snapshot that
@@ -54,8 +56,9 @@ type foldRunner struct {
 	entities *entityTable
 	crashes  *crashMonitor
 
-	active    map[*fold]uint64 // unfinished folds, with their numbers in the order of beginning
-	begun     uint64           // the last such number
+	active    map[*fold]uint64  // unfinished folds, with their numbers in the order of beginning
+	begun     uint64            // the last such number
+	leaders   map[foldKey]*fold // the unfinished reads that others may join
 	cache     foldCache
 	delivered deliveredStates
 }
@@ -106,6 +109,7 @@ func (fr *foldRunner) start(f *fold) {
 		fr.end(f, nil, err)
 	case f.awaitsHandler:
 		f.kind.folds = append(f.kind.folds, f)
+	case fr.joinOrLead(f, b):
 	case !fr.admitSuspect(f, b):
 	case !b.hasCapacity() && f.call.Background:
 		b.background = append(slices.DeleteFunc(b.background, func(f *fold) bool { return f.finished }), f) // they can time out indefinitely
@@ -168,6 +172,7 @@ func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 	}
 	fr.out.complete(f.call, err)
 	fr.entities.removeKindIfUnused(f.kind)
+	fr.resumeFollowers(f)
 }
 
 // loaded processes the result of a fold's load: it sends the events to the handler, or restarts, verifies or ends the
@@ -223,7 +228,11 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	case got.Deleted:
 		fr.end(f, nil, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", f.kind.name, f.call.Key, got.Base).With("revision", strconv.FormatUint(got.Base, 10)))
 	case l.taskID == 0 && len(got.Events) == 0 && l.binding.conf.producesState(got.Snapshot) && f.audited == nil:
-		fr.end(f, &Outcome{Revision: got.Revision, Position: got.Position, State: got.Snapshot}, nil)
+		o := &Outcome{Revision: got.Revision, Position: got.Position, State: got.Snapshot}
+		if f.cachedStart.state != nil {
+			fr.markViewed(f, o)
+		}
+		fr.end(f, o, nil)
 	default:
 		fr.send(l)
 		return true

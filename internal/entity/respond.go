@@ -26,6 +26,9 @@ func (x *executor) respond(e *entity) {
 			return
 		}
 		e.decided.pop()
+		if cmd.write.decided != nil {
+			x.folds.cacheDecidedState(cmd.write)
+		}
 		x.commands.endCommitted(e, cmd)
 	}
 }

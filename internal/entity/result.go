@@ -19,6 +19,9 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 	case r.Missing:
 		x.handleMissing(t)
 		return
+	case t.viewEntry != nil && hasFailure(r):
+		x.retryWithoutState(t)
+		return
 	case r.Failed:
 		x.failTask(t, errTaskFailed(r))
 		return
@@ -46,6 +49,7 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 		}
 		if cmd.write != nil {
 			last, wrote = r.Decisions[i].State, true
+			cmd.write.decided = t.decidedState(&r.Decisions[i])
 		}
 		if cmd.write != nil && r.Decisions[i].Delete && i+1 < len(r.Decisions) {
 			// The entity was deleted, so the remaining commands must be decided again.

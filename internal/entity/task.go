@@ -20,6 +20,8 @@ type activeTask struct {
 	credit      int  // credit consumed by the task
 	hasEvents   bool // the task includes events to fold
 	loadOnly    bool // the task has no commands and only loads the entity
+
+	viewEntry *foldCacheEntry // set if the task requests the state for a view; see decidedstates.go
 }
 
 // overdue reports whether the task has exceeded its kind's timeout. A task that only loads a long history gets
@@ -85,6 +87,7 @@ func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 	if b.conf.SnapshotInterval > 0 {
 		t.StateAt = e.snapshotAt + b.conf.SnapshotInterval
 		t.EveryState = b.conf.SnapshotInterval == 1
+		x.requestDecidedState(t, active)
 	}
 	x.out.emit(b.attachment, t)
 	x.respond(e) // for commands that were decided without the handler
