@@ -53,6 +53,8 @@ type runner struct {
 	limit    int  // the number of events in the next batch
 	caughtUp bool // the runner has reached the end of the log at least once
 	slow     bool // the last states took too long for the shared runner
+	window   stateWindow
+	grown    <-chan struct{} // the last result of Feed.Grown that adjustWindow has seen
 	// erased caches the erasures of single events by topic.
 	erased map[string]*erasedEvents
 }
@@ -269,6 +271,9 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 	}
 	if time.Since(time.Unix(0, r.file.lastWait.Load())) < time.Second {
 		r.limit = min(r.limit, busyBatchEvents)
+	}
+	if r.sharesStates(oldest) {
+		r.limit = min(r.limit, sharedBuildEvents)
 	}
 	b, err := r.read(ctx, members, oldest.cursor, end)
 	if err != nil {

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,13 +15,13 @@ import (
 )
 
 const (
-	// stateConcurrency limits the states that a runner loads at once. They yield to commands that wait for
-	// the handler.
-	stateConcurrency = 4
 	// sharedStateTimeout is how long one state may delay the other tables of the shared runner. stateTimeout applies to
 	// a table's own runner.
 	sharedStateTimeout = 250 * time.Millisecond
 	stateTimeout       = 30 * time.Second
+	// sharedBuildEvents limits the batches of builds that need the same states. While one waits for the writer, another must
+	// not get further ahead than the entity runtime caches states.
+	sharedBuildEvents = 2 << 10
 	// maxLookups limits the streams in one lookup.
 	maxLookups = 512
 )
@@ -32,6 +33,19 @@ var errNoHandler = errors.New("no handler is attached, and an event has no snaps
 // each entity once.
 func (r *runner) skipsStates(m member) bool {
 	return m.plan.withState && !m.history && !m.Built && !r.caughtUp
+}
+
+// sharesStates reports whether a table is being built from the same states as another.
+func (r *runner) sharesStates(m member) (shares bool) {
+	if !m.plan.withState || m.Built {
+		return false
+	}
+	r.store.inspect(func() {
+		shares = slices.ContainsFunc(r.store.tables, func(t *table) bool {
+			return t != m.table && t.plan.withState && t.plan.topic == m.plan.topic && !t.built()
+		})
+	})
+	return shares
 }
 
 // wantedStates returns the records whose states a table needs, as indexes, in one list for each stream. Without history,
@@ -84,22 +98,11 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 	}
 	var source stateSource
 	r.store.inspect(func() { source = r.store.stateSourceOf(m.table) })
-	var mu sync.Mutex // guards to, wanted, failed and r.slow
-	var failed error
-	r.slow = r.slow && len(wanted) == 0
-	// next returns the records that remain of a stream, or else those of another. It returns none after a failure.
-	next := func(stream []int) []int {
-		mu.Lock()
-		defer mu.Unlock()
-		if failed != nil {
-			return nil
-		}
-		if len(stream) == 0 && len(wanted) > 0 {
-			stream = wanted[0]
-			wanted = wanted[1:]
-		}
-		return stream
+	var mu sync.Mutex // guards to and the runner
+	if m.Built {
+		r.window.extra = 0
 	}
+	r.slow = r.slow && len(wanted) == 0
 	mapOne := func(i int, isLast bool) error {
 		began := time.Now()
 		var origins stateOrigins
@@ -112,6 +115,9 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 		mu.Lock()
 		defer mu.Unlock()
 		r.slow = r.slow || took > sharedStateTimeout
+		if !m.Built {
+			r.adjustWindow(took)
+		}
 		switch {
 		case errs.CodeOf(err) == errs.Gone || err == nil && state == nil:
 			changes[i].clear = true
@@ -133,21 +139,41 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 		}
 		return nil
 	}
-	work := func() {
-		for stream := next(nil); len(stream) > 0; stream = next(stream[1:]) {
-			if err := errs.Guard(func() error { return mapOne(stream[0], len(stream) == 1) }); err != nil {
-				mu.Lock()
-				failed = err
-				mu.Unlock()
+	var failed error
+	var workers sync.WaitGroup
+	lastRevision := func(stream []int) uint64 { return records[stream[len(stream)-1]].Revision }
+	// next returns a stream for which the window has room, or nil. The caller holds mu.
+	next := func() []int {
+		if failed != nil || len(wanted) == 0 || !r.window.acquire(lastRevision(wanted[0])) {
+			return nil
+		}
+		stream := wanted[0]
+		wanted = wanted[1:]
+		return stream
+	}
+	// work maps streams until the window is full. It starts another worker whenever there is more room.
+	var work func(stream []int)
+	work = func(stream []int) {
+		mu.Lock()
+		defer mu.Unlock()
+		for ; stream != nil; stream = next() {
+			if another := next(); another != nil {
+				workers.Go(func() { work(another) })
 			}
+			for n := 0; n < len(stream) && failed == nil; n++ {
+				mu.Unlock()
+				err := errs.Guard(func() error { return mapOne(stream[n], n == len(stream)-1) })
+				mu.Lock()
+				failed = cmp.Or(failed, err)
+			}
+			r.window.release(lastRevision(stream))
 		}
 	}
-	var workers sync.WaitGroup
-	for range min(len(wanted), stateConcurrency) - 1 {
-		workers.Go(work)
-	}
-	work()
+	work(next())
 	workers.Wait()
+	if failed != nil { // after a crash, every fold in flight is a suspect
+		r.window.extra = 0
+	}
 	return changes, failed
 }
 
