@@ -38,6 +38,7 @@ func main() {
 	url := flag.String("postgres", "", "`URL` of an empty PostgreSQL database")
 	pagila := flag.String("pagila", "", "`file` with Pagila's data: measure only its reports, with additional indexes on the second server")
 	history := flag.Bool("history", false, "measure only rules and history, with as many events as -rows")
+	states := flag.Bool("states", false, "measure only views of states, with as many entities as -rows")
 	smallPid := flag.Int("small-pid", 0, "process `ID` of the second server")
 	rows := flag.Int("rows", 0, "number of rows in the view")
 	events := flag.Int("events", 0, "number of events in the log")
@@ -51,6 +52,8 @@ func main() {
 	var err error
 	if *pagila != "" {
 		err = b.runReports(ctx, *pagila, *large, *small, *url, *rounds)
+	} else if *states {
+		err = b.runStates(ctx, *large, *rows, *rounds)
 	} else if *history {
 		err = b.runHistory(ctx, *large, *small, *smallPid, *rows, *rounds)
 	} else if err = b.load(ctx, *large, *small, *url, *rows, *events); err == nil {
@@ -80,7 +83,6 @@ func (b *bench) load(ctx context.Context, large, small, url string, rows, events
 
 // run measures the table events first, because the other workloads extend the log.
 func (b *bench) run(ctx context.Context, rounds int) error {
-	b.serveCounters(ctx)
 	for _, steps := range [][]step{{b.eventLookups, b.countGesta, b.countPostgres}, {b.withoutViews, b.withViews}} {
 		for b.round = 1; b.round <= rounds; b.round++ {
 			b.settle()

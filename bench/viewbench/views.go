@@ -28,23 +28,12 @@ func (b *bench) withoutViews(ctx context.Context) error {
 		_, err := b.large.Append(ctx, loan(fmt.Sprint("unviewed-", b.round), int(n.Add(1))))
 		return err
 	}
-	steps := []step{b.insertDirectly, b.throughput("appends alone", 1, write), b.latency("append alone", write)}
-	for _, c := range b.counters {
-		steps = append(steps, c.prime, b.latency(c.Kind+" alone", c.increment(false)))
-	}
-	return sequence(ctx, steps...)
+	return sequence(ctx, b.insertDirectly, b.throughput("appends alone", 1, write), b.latency("append alone", write))
 }
 
-// withViews creates the views, measures them and deletes them.
+// withViews creates the view, measures it and deletes it.
 func (b *bench) withViews(ctx context.Context) error {
 	steps := []step{b.build, b.results, b.lookups, b.latency("append query", b.appendAndQuery), b.follow}
-	for _, c := range b.counters {
-		definition := fmt.Sprintf("{kind: view, name: %s, topic: %[1]s, with_state: true, columns: {total: state.total}}", c.Kind)
-		steps = append(steps, c.prime, b.apply(definition), b.await(c.Kind, len(c.totals)), b.latency(c.Kind+" query", c.increment(true)))
-	}
-	for _, c := range b.counters { // last, because the file is wiped in the background after a deletion
-		steps = append(steps, b.drop(c.Kind))
-	}
 	defer b.settle()
 	return sequence(ctx, append(steps, b.drop("loans"))...)
 }

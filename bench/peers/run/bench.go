@@ -37,6 +37,7 @@ func parts() []part {
 		{report.Mirror, (*bench).mirror}, {report.CaptureKafka, (*bench).captureKafka},
 		{report.ChiefOfState, (*bench).chiefOfState},
 		{report.Filters, (*bench).filters}, {report.Views, (*bench).views}, {report.Pagila, (*bench).reports},
+		{report.States, (*bench).states},
 		{report.History, (*bench).history}, {report.Library, (*bench).library}, {report.Conditions, (*bench).conditions},
 		{report.Schemas, (*bench).schemas}, {report.Keep, (*bench).keep}, {report.Growth, (*bench).growth}, {report.Restart, (*bench).restarts},
 	}

@@ -155,6 +155,7 @@ var layouts = []sectionLayout{
 		}},
 	viewsLayout,
 	pagilaLayout,
+	statesLayout,
 	historyLayout,
 	libraryLayout,
 	conditionsLayout,

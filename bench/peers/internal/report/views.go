@@ -7,15 +7,13 @@ var viewsLayout = sectionLayout{Views, "Views and SQL",
 	"The view has a row for each loan, three columns and one index. Queries use the Go client and the default " +
 		"consistency, and every result is verified. PostgreSQL has the same rows, one connection per caller and prepared " +
 		"statements. Each round builds the view again, and the loans that it appends add rows. The baseline of the build " +
-		"inserts the same rows with the same SQLite library, 10,000 per transaction. Appends and commands alone run while " +
-		"no view exists, and the `with_state` views have 100 entities. Lag growth compares the two halves of a run: it is " +
+		"inserts the same rows with the same SQLite library, 10,000 per transaction. Appends alone run while " +
+		"no view exists. Lag growth compares the two halves of a run: it is " +
 		"0% if the view keeps up and 100% if it stops. Each lookup in `events` returns 10 events. The counted events were " +
 		"recorded during the run, so they fall in one month. Memory is the server's peak RssAnon.", []row{
 		{key: "lookup key", workload: "lookup by key, 64 callers", unit: "/s", baseline: "lookup key postgres", baselineName: "PostgreSQL", target: target{lower: 1}},
 		{key: "lookup member", workload: "lookup of 5 rows by index, 64 callers", unit: "/s", baseline: "lookup member postgres", baselineName: "PostgreSQL", target: target{lower: 1}},
 		{key: "append query", workload: "append, then a query that sees it: p50", unit: "ms", baseline: "append alone", baselineName: "the append alone", target: target{upper: 2}},
-		{key: "snapshots query", workload: "command, then a query, snapshot per event: p50", unit: "ms", baseline: "snapshots alone", baselineName: "the command alone"},
-		{key: "folded query", workload: "command, then a query, snapshot every 100 events: p50", unit: "ms", baseline: "folded alone", baselineName: "the command alone"},
 		{key: "build", workload: "building the view", unit: "rows/s", baseline: "build plain", baselineName: "direct inserts", target: target{lower: 0.6}},
 		{key: "appends followed", workload: "appends while the view follows, 64 callers", unit: "events/s", baseline: "appends alone", baselineName: "appends alone", target: target{lower: 0.7}},
 		{key: "lag", workload: "… peak lag", unit: "events"},
