@@ -42,5 +42,6 @@
 //     term and ends with a fixed-size trailer, and then writes the seal, a pointer to the footer, to the header page.
 //   - Trim removes the oldest segments, Truncate removes the newest entries, and Compact rewrites a sealed segment with
 //     less data. A segment's generation increases with each compaction.
+//   - Pack compresses a sealed segment. The packed file reads as the same bytes as the plain one.
 //   - A log is poisoned after a failed write or sync. It then rejects all writes until it is reopened.
 package seglog

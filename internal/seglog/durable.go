@@ -34,6 +34,9 @@ func rewriteLastSeal(dir *segmentDir) error {
 		if !f.sealed {
 			continue
 		}
+		if f.file.packedBytes > 0 {
+			return nil // it was durable before it got its name
+		}
 		if _, err := f.file.acquire(); err != nil {
 			return err
 		}

@@ -16,11 +16,12 @@ const defaultOpen = 256
 // fileCache limits the number of open sealed segment files. It closes idle files using the CLOCK algorithm, and the
 // next read reopens them.
 type fileCache struct {
-	fs    vfs.FS
-	mu    sync.Mutex
-	open  []*file
-	hand  int // the next eviction candidate
-	limit int
+	fs     vfs.FS
+	frames *frameCache // may be nil
+	mu     sync.Mutex
+	open   []*file
+	hand   int // the next eviction candidate
+	limit  int
 }
 
 // manage makes an open file that is no longer written eligible for eviction.
@@ -69,6 +70,9 @@ func (h *file) reopen() error {
 		return nil
 	}
 	f, err := h.cache.fs.Open(h.path)
+	if err == nil && h.mayBePacked.Load() {
+		f, err = unpack(f, h.path, h.cache.frames)
+	}
 	if err != nil && h.refs.Load() != evictedFlag+1 {
 		return nil // it was removed
 	}

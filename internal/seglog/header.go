@@ -15,6 +15,9 @@ const compactedVersion = 2
 // versions 1 and 2 reject them with a clear error.
 const sparseVersion = 3
 
+// packedVersion is the format version of packed files, which contain a compressed segment of an earlier version.
+const packedVersion = 4
+
 const (
 	pageBytes    = 4096 // size of the header page; files grow by whole pages
 	sectorBytes  = 512  // the header and the seal each fit in one sector, so they are written atomically

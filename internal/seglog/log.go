@@ -36,6 +36,8 @@ type Options struct {
 	// determinism.
 	Salt     func() uint64
 	Listener *Listener
+
+	frames *frameCache // that of an open log, or nil
 }
 
 const (
@@ -159,9 +161,10 @@ type Segment struct {
 	Name        string
 	First, Last uint64 // Last is 0 if the segment is empty
 	Term        uint64 // term of the last entry, or of the entry before an empty segment
-	Bytes       int64  // size of its entries and batch headers
+	Bytes       int64  // size of its entries and batch headers, before compression
 	Full        bool   // it accepts no more entries
 	Sealed      bool
+	Packed      bool // its file is compressed on this replica
 	Generation  uint64
 	Digest      [32]byte // set when sealed; the same on all replicas for one generation
 }
@@ -170,7 +173,7 @@ type Segment struct {
 func (s *segment) describe() Segment {
 	d := Segment{
 		Name: s.name, First: s.head.first, Last: s.last, Bytes: s.end, Full: s.full(), Sealed: s.foot != nil,
-		Generation: s.head.generation,
+		Generation: s.head.generation, Packed: s.file.packedBytes > 0,
 	}
 	if s.empty() {
 		d.Last = 0

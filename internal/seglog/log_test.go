@@ -390,7 +390,7 @@ func TestNewerFormatIsUnsupported(t *testing.T) {
 	l, _ := mustOpen(t, o)
 	path := l.tail.file.path
 	b := l.tail.head.encode()
-	le.PutUint32(b[8:], sparseVersion+1)
+	le.PutUint32(b[8:], packedVersion+1)
 	le.PutUint32(b[12:], headerSum(b))
 	if _, err := l.tail.file.f.WriteAt(b, 0); err != nil {
 		t.Fatal(err)

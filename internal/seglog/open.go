@@ -37,8 +37,9 @@ func Open(o Options) (*Log, Recovery, error) {
 	if err := o.normalize(); err != nil {
 		return nil, Recovery{}, err
 	}
+	o.frames = new(frameCache)
 	l := &Log{o: o, logFirst: 1}
-	l.segmentSet = segmentSet{dir: o.Dir, files: fileCache{fs: o.FS, limit: cmp.Or(o.OpenFiles, defaultOpen)}}
+	l.segmentSet = segmentSet{dir: o.Dir, files: fileCache{fs: o.FS, frames: o.frames, limit: cmp.Or(o.OpenFiles, defaultOpen)}}
 	if err := prepareDir(&l.o); err != nil {
 		return nil, Recovery{}, err
 	}

@@ -19,18 +19,15 @@ func (w *readBuffer) cached(f *file, pos int64, n int) ([]byte, bool) {
 	return w.buf[at : at+int64(n) : at+int64(n)], true
 }
 
-// load reads n bytes at pos into the read buffer, or fewer at the end of the file.
+// load reads n bytes at pos into the read buffer, or fewer at the end of the file. After an error, the buffer holds
+// the bytes that were readable.
 func (w *readBuffer) load(f *file, pos int64, n int) error {
 	if cap(w.storage) < n {
 		w.storage = slices.Grow([]byte(nil), n) // rounds up, so that a slightly larger record fits too
 	}
-	w.file = nil
 	b, err := f.read(w.storage[:n], pos)
-	if err != nil {
-		return err
-	}
 	w.file, w.pos, w.buf = f, pos, b
-	return nil
+	return err
 }
 
 // get returns n bytes at pos, or fewer at the end of the file. On a miss it reads up to ahead bytes, but not beyond
@@ -39,7 +36,7 @@ func (w *readBuffer) get(f *file, pos int64, n int, ahead, end int64) ([]byte, e
 	if b, ok := w.cached(f, pos, n); ok {
 		return b, nil
 	}
-	if err := w.load(f, pos, max(n, int(min(ahead, end-pos)))); err != nil {
+	if err := w.load(f, pos, max(n, int(min(ahead, end-pos)))); err != nil && len(w.buf) < n {
 		return nil, err
 	}
 	return w.buf[:min(n, len(w.buf)):min(n, len(w.buf))], nil

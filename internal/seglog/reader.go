@@ -55,7 +55,11 @@ func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 		return b, nil
 	}
 	from, to := r.readRange(s, at, at+n)
-	if err := r.w.load(s.file, from, int(to-from)); err != nil {
+	err := r.w.load(s.file, from, int(to-from))
+	if err != nil && s.file.packedBytes > 0 {
+		_, err = r.w.get(s.file, at, int(n), 0, s.end) // the corrupt frame may be in the read-ahead only
+	}
+	if err != nil {
 		return nil, err
 	}
 	if b, ok := r.w.cached(s.file, at, int(n)); ok {

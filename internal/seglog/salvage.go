@@ -101,6 +101,12 @@ func highestIn(o *Options, name string) (uint64, error) {
 		return 0, err
 	}
 	defer func() { _ = f.file.release() }()
+	if err == nil && f.file.packedBytes > 0 { // a scan cannot continue after a corrupt frame
+		var foot *footer
+		if foot, err = loadFooter(f.file, &f.head, f.seal); err == nil {
+			return foot.last, nil
+		}
+	}
 	if errs.CodeOf(err) == errs.Corrupt {
 		first, _ := parseName(name)
 		size, err := f.file.f.Size()

@@ -126,6 +126,7 @@ func (l *Log) Replace(first uint64, from string) error {
 	if err := l.checkReplacement(old, from); err != nil {
 		return err
 	}
+	old.file.mayBePacked.Store(true)
 	// keep it open, also on failure below, or a read could reopen the new file as the old one
 	held, _ := old.file.acquire()
 	if err := l.o.FS.Rename(filepath.Join(from, old.name), old.file.path); err != nil {

@@ -18,6 +18,10 @@ import (
 type file struct {
 	f    vfs.File
 	path string
+	// packedBytes is the size on disk of a packed file, and 0 for a plain one.
+	packedBytes int64
+	// mayBePacked is set if reopen can find a packed file at path. Checking for that costs a read.
+	mayBePacked atomic.Bool
 	// refs packs three values into one atomic word. Bit 0 is set while the log holds the file, the bits above it count
 	// the reads in progress (so each adds 2), and evictedFlag is set while the cache has closed the file.
 	refs       atomic.Int64
@@ -29,6 +33,10 @@ type file struct {
 // newFile wraps an open file, with one reference that belongs to the log.
 func newFile(f vfs.File, path string) *file {
 	h := &file{f: f, path: path}
+	if p, ok := f.(*packedFile); ok {
+		h.packedBytes = p.head.diskSize()
+		h.mayBePacked.Store(true)
+	}
 	h.refs.Store(1)
 	return h
 }
@@ -69,9 +77,13 @@ func (h *file) release() error {
 	return nil
 }
 
-// read fills b from offset pos. The result is shorter only at the end of the file.
+// read fills b from offset pos. The result is shorter only at the end of the file or, with errs.Corrupt, at a corrupt
+// frame of a packed file.
 func (h *file) read(b []byte, pos int64) ([]byte, error) {
 	n, err := h.f.ReadAt(b, pos)
+	if err != nil && errs.CodeOf(err) == errs.Corrupt {
+		return b[:n], err
+	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, errs.New(errs.Unavailable, "seglog: read %s at byte %d: %w", h.path, pos, err)
 	}
@@ -159,6 +171,7 @@ type state struct {
 	active *segment
 	sealed int   // number of sealed segments in full
 	bytes  int64 // total size of full
+	saved  int64 // by how much packing has reduced that
 }
 
 // newState returns the state for the given segments and computes its totals.
@@ -167,6 +180,9 @@ func newState(full []*segment, active *segment) *state {
 	for _, seg := range full {
 		if s.bytes += seg.end; seg.foot != nil {
 			s.sealed++
+		}
+		if seg.file.packedBytes > 0 {
+			s.saved += seg.end - seg.file.packedBytes
 		}
 	}
 	return s

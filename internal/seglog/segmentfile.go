@@ -84,7 +84,7 @@ func openSegmentFile(o *Options, name string) (*segmentFile, error) {
 // openSegmentFileAs is like openSegmentFile, but reads the named segment from a file with a different name.
 func openSegmentFileAs(o *Options, name, file string) (*segmentFile, error) {
 	path := filepath.Join(o.Dir, file)
-	raw, err := o.FS.Open(path)
+	raw, err := openUnpacked(o.FS, path, o.frames)
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "seglog: open %s: %w", path, err)
 	}
@@ -105,7 +105,7 @@ func (f *segmentFile) decode(o *Options, page []byte) error {
 	}
 	if h.version > sparseVersion {
 		return errs.New(errs.Unsupported, "seglog: %s has format version %d, but this version supports up to %d; use the release that wrote it",
-			path, h.version, sparseVersion).With("file", path)
+			path, h.version, packedVersion).With("file", path)
 	}
 	f.head = h
 	if first, _ := parseName(f.name); h.first != first {

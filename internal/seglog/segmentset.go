@@ -92,6 +92,12 @@ func (ss *segmentSet) Bytes() int64 {
 	return s.bytes + s.active.end
 }
 
+// DiskBytes is like Bytes, but counts a packed segment with the size of its file.
+func (ss *segmentSet) DiskBytes() int64 {
+	s := ss.state.Load()
+	return s.bytes - s.saved + s.active.end
+}
+
 // SealedBefore returns the first index of the segment n positions before the active one, or of an older segment if
 // earlier ones are unsealed. All entries before it are committed and sealed. The call is cheap.
 func (ss *segmentSet) SealedBefore(n int) uint64 {

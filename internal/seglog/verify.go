@@ -294,6 +294,9 @@ func (w *batchWalker) report(at int64, reason string) {
 
 // reportUnreadable reports an I/O error as corruption, which ends the walk of this segment.
 func (w *batchWalker) reportUnreadable(err error) error {
+	if errs.CodeOf(err) == errs.Corrupt {
+		return w.recordCorruptBlock(err)
+	}
 	w.report(w.tail.end, err.Error())
 	return nil
 }
@@ -377,7 +380,7 @@ func (w *batchWalker) checkPosition(index uint64, pos int64) error {
 	return nil
 }
 
-// recordCorruptBlock reports a corrupt position block once, although each of its entries runs into it.
+// recordCorruptBlock reports a corrupt position block or frame once, although each of its entries runs into it.
 func (w *batchWalker) recordCorruptBlock(err error) error {
 	var e *errs.Error
 	if errors.As(err, &e) && e.Details["offset"] == strconv.FormatInt(w.known, 10) {
