@@ -96,7 +96,7 @@ BUF_VERSION := 1.57.2
 .DEFAULT_GOAL := help
 .PHONY: help build demo library test test-all test-long stress test-race test-race-all test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
 .PHONY: console lint-console test-console screenshots bench-console
-.PHONY: unit test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
+.PHONY: unit test-packed test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare pgo mutate fuzz soak-hostile clean
 .NOTPARALLEL:
 
@@ -142,7 +142,7 @@ test-all: test ## run what CI runs: the linters and every functional test; needs
 	  $(MAKE) --no-print-directory $(FOREGROUND); failed=$$?; \
 	  wait $$! || failed=1; cat bin/background.log; exit $$failed
 
-LONG := test test-simulations test-integration test-chaos test-race-all test-upgrades test-sdk-matrix soak soak-hostile
+LONG := test test-simulations test-integration test-packed test-chaos test-race-all test-upgrades test-sdk-matrix soak soak-hostile
 
 test-long: ## run the long tier: fresh seeds, all chaos tests, the full race run, older releases; needs root and tools/servers
 	@seed=$$(date +%s); echo "TEST_SEED=$$seed RAPID_SEED=$$seed"; \
@@ -190,6 +190,10 @@ test-console: build ## drive the web console in a browser; needs Node and Chromi
 # Tests of external servers and processes spend much of their time waiting, so more packages run at once than there are cores.
 test-integration: ## test clusters, real databases, Kafka, docs, examples and the upgrade from the newest release
 	@packages=$(BEYOND_QUICK) && $(TEST) -p 4 $$(echo "$$packages" | grep -vE '$(CHAOS)|$(SIMULATORS)')
+
+test-packed: export TEST_PACKED = 1
+test-packed: ## run the tests of shards, retention and views with every sealed segment compressed
+	$(TEST) ./internal/shard ./internal/retention/... ./internal/view
 
 test-simulations: PACKAGE_TIMEOUT = 60m
 test-simulations: ## run the simulators of Raft groups and clusters

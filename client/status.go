@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -36,8 +37,9 @@ type ShardStatus struct {
 	LastOffset       uint64 `json:"last_offset"` // offset of the newest event
 	Segments         uint64 `json:"segments"`
 	UnsealedSegments uint64 `json:"unsealed_segments"`
-	LogBytes         uint64 `json:"log_bytes"`
+	LogBytes         uint64 `json:"log_bytes"` // before compression
 	IndexBytes       uint64 `json:"index_bytes"`
+	LogDiskBytes     uint64 `json:"log_disk_bytes"` // after compression
 }
 
 // Status returns the status of the node that the client is using.
@@ -66,5 +68,6 @@ func shardStatus(h *gestav1.ShardStatus) ShardStatus {
 		Shard: h.GetShard(), History: h.GetHistory(), Role: h.GetRole(), Leader: h.GetLeader(), Term: h.GetTerm(),
 		LastIndex: h.GetLastIndex(), CommitIndex: h.GetCommitIndex(), AppliedIndex: h.GetAppliedIndex(), LastOffset: h.GetLastOffset(),
 		Segments: h.GetSegments(), UnsealedSegments: h.GetUnsealedSegments(), LogBytes: h.GetLogBytes(), IndexBytes: h.GetIndexBytes(),
+		LogDiskBytes: cmp.Or(h.GetLogDiskBytes(), h.GetLogBytes()),
 	}
 }

@@ -57,6 +57,8 @@ func (r *reconciler) createFirstShard(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	isNew := len(r.roster.Identity().Founders) > 0 && r.o.Recovered == nil
+	s.CompressByDefault = isNew && r.o.Self.Feature >= meta.FeatureDeployments
 	return r.roster.meta.PutShard(ctx, s, 0)
 }
 

@@ -118,13 +118,16 @@ func (r *repairer) fetchSegments(o *shard.Options, number uint32, m shard.Manife
 			sources = append(sources, peerSource{r.o.Transport, id, number})
 		}
 	}
-	return shard.Fetch(r.life.ctx, shard.FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Limiter: r.catchUpLimiter})
+	return shard.Fetch(r.life.ctx, shard.FetchOptions{
+		FS: o.FS, Dir: o.Dir, Manifest: m, Sources: sources, Limiter: r.catchUpLimiter, Compression: o.Compression,
+	})
 }
 
 // scrubOptions returns the options for scrubbing or repairing a shard. Peers is nil if the shard has no other replica.
 func (r *repairer) scrubOptions(o *shard.Options) shard.ScrubOptions {
 	s := shard.ScrubOptions{
 		FS: o.FS, Dir: o.Dir, Number: o.Number, Limiter: r.scrubLimiter, CatchUpLimiter: r.catchUpLimiter, Interval: scrubInterval, Logger: o.Logger,
+		Compression: o.Compression,
 		Repaired: func(first uint64) {
 			o.Logger.Info("repaired a corrupt segment from another replica", "segment", first)
 			r.o.Listener.repaired(o.Number)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -204,7 +203,7 @@ func (x fixture) traces(n *testcluster.Node, key, email string) [][]byte {
 // filesWith returns the files in a directory that contain any of the traces.
 func filesWith(dir string, traces [][]byte) (found []string) {
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
-		content, _ := os.ReadFile(path) // empty for a directory, or a file that was just removed
+		content, _ := testcluster.ReadFile(path) // empty for a directory, or a file that was just removed
 		for _, trace := range traces {
 			if bytes.Contains(content, trace) {
 				found = append(found, path)

@@ -30,6 +30,7 @@ const (
 	NodeUnchecked       Code = "node_unchecked"
 	PeerRejected        Code = "peer_rejected"
 	ClockSkew           Code = "clock_skew"
+	DiskFilling         Code = "disk_filling"
 	DiskLow             Code = "disk_low"
 	DiskFull            Code = "disk_full"
 	CertificateExpiring Code = "certificate_expiring"
@@ -41,6 +42,7 @@ const (
 	ReplicaLagging      Code = "replica_lagging"
 	ReplicaStalled      Code = "replica_stalled"
 	ReplicaStopped      Code = "replica_stopped"
+	CompressionStalled  Code = "compression_stalled"
 	ReplicaCorrupt      Code = "replica_corrupt"
 )
 
@@ -123,6 +125,7 @@ var catalog = map[Code]Definition{
 	NodeUnchecked:       {"node", Warning, "see the node's log, and finish the upgrade if one is in progress"},
 	PeerRejected:        {"node", Warning, "correct the rejected node's certificate, cluster or address, or stop it"},
 	ClockSkew:           {"node", Warning, "synchronize the clocks with NTP"},
+	DiskFilling:         {"node", Warning, freeSpaceRemedy},
 	DiskLow:             {"node", Warning, freeSpaceRemedy},
 	DiskFull:            {"node", Error, freeSpaceRemedy},
 	CertificateExpiring: {"certificate", Warning, "replace the certificate's files; the node reloads them"},
@@ -134,6 +137,7 @@ var catalog = map[Code]Definition{
 	ReplicaLagging:      {"replica", Warning, "check the node's disk and network"},
 	ReplicaStalled:      {"replica", Error, "check the node's disk, its network and its log"},
 	ReplicaStopped:      {"replica", Error, "correct the cause, then restart the node"},
+	CompressionStalled:  {"shard", Warning, "correct the cause; compression resumes automatically"},
 	ReplicaCorrupt:      {"replica", Error, "check the disk, and see docs/operations/corruption.md"},
 
 	SubscriptionStopped:      {"subscription", Error, "correct the cause, then run gesta subscriptions resume SUBJECT"},

@@ -27,6 +27,8 @@ type Config struct {
 	LogFormat    string        // auto, text or json
 	Admin        string        // HOST:PORT of the pprof listener; empty disables it
 	TraceEvery   int64         // trace one in this many append stream frames; 0 disables it
+	// CompressAfter is the age at which segments are compressed: a duration, "auto" or "never".
+	CompressAfter string
 	// InitialAccess selects whether a new cluster starts in permissive ("open") or enforced ("closed") mode.
 	InitialAccess string
 	// AdminTokenFile is an optional file that holds a permanent admin token for automation.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -65,6 +66,10 @@ func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, opts *option
 		return nil, fmt.Errorf("forced recovery: %w", err)
 	}
 	e, i := &engine{}, f.Identity()
+	compression, err := e.newCompression(c, opts.clock)
+	if err != nil {
+		return nil, err
+	}
 	o := cluster.Options{
 		FS: opts.fs, Dir: f.Path, Self: self, Bootstrap: bootstrap, ReplicationFactor: int(c.Cluster.Replication), Limits: &c.Limits, Transport: cluster.NoPeers{},
 		Identity:      cluster.Identity{Node: i.NodeID, Replica: i.Incarnation, Cluster: i.ClusterID, Founders: i.Founders, Groups: i.Groups, AccessEnforced: i.AccessEnforced},
@@ -72,6 +77,7 @@ func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, opts *option
 		Yield: func(shard uint32) bool { return e.router.Yield(shard) },
 		Shard: func(number uint32) shard.Options {
 			o := shardOptions(f, c, m, opts, number)
+			o.Compression = cmp.Or(o.Compression, compression)
 			o.OnLeadership = func(s *shard.Shard, term uint64) { e.router.SetLeaderTerm(number, s, term) }
 			o.Divert, o.IsKafkaBacked = e.backed.Intercept, e.backed.Has
 			o.AuditPolicy = func() *event.AuditPolicy { return e.host.Meta().AuditPolicy() }

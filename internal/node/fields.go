@@ -58,6 +58,11 @@ func serverFields() []Field {
 		size(Field{Name: "min_free_disk", Former: "disk_floor", Default: "256MiB", Range: "at least 64MiB", Help: "minimum free disk space on the data volume. Below it, appends fail with no_space",
 			Reason: "free space is checked twice per second; at 200 MiB/s, the default leaves room for the writes between two checks, the next segment and a clean shutdown. A percentage would waste gigabytes on a large disk"},
 			func(c *Config) *int64 { return &c.MinFreeDisk }),
+		text(Field{Name: "compress_after", Kind: Text, Default: compressAuto, Range: "auto, never, or a duration such as 12h or 30d",
+			Help: "age at which sealed segments are compressed. With auto, it is 7d, but a cluster that was upgraded from a release " +
+				"without compression waits until a node has a duration. The first compressed segment raises the feature level to 9",
+			Reason: "recent events are read most often, and scattered reads of compressed events take more CPU"},
+			func(c *Config) *string { return &c.CompressAfter }),
 		size(Field{Name: "memory_limit", Default: "0", Range: "0, or at least 64MiB", Help: "soft memory limit for the Go runtime. 0 means the total cache size plus 256MiB. The GOMEMLIMIT environment variable takes precedence",
 			Reason: "garbage collection runs rarely while memory is plentiful, and more often near the limit"},
 			func(c *Config) *int64 { return &c.MemoryLimit }),

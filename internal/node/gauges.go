@@ -62,7 +62,7 @@ func (m *metrics) gauges(s gaugeSources) {
 	m.counterFunc("gesta_index_head_misses_total", "Misses in the cache of current stream revisions.", func() float64 { return float64(s.index().HeadMisses) })
 	m.counterFunc("gesta_index_block_hits_total", "Index block cache hits.", func() float64 { return float64(s.index().BlockHits) })
 	m.counterFunc("gesta_index_block_misses_total", "Index block cache misses.", func() float64 { return float64(s.index().BlockMisses) })
-	m.counterFunc("gesta_log_freed_bytes_total", "Segment bytes reclaimed by deleting events.", func() float64 { return float64(s.freed()) })
+	m.counterFunc("gesta_log_freed_bytes_total", "Segment bytes reclaimed by deleting events, before compression.", func() float64 { return float64(s.freed()) })
 	m.group(shardGauges, func(emit func(int, float64, ...string)) {
 		for number, values := range s.shards() {
 			for i, v := range values {
@@ -87,7 +87,8 @@ var shardGauges = []metricDoc{
 	{Name: "gesta_shard_last_offset", Help: "Offset of the latest readable event.", Labels: byShard},
 	{Name: "gesta_shard_segments", Help: "Number of log segments.", Labels: byShard},
 	{Name: "gesta_shard_unsealed_segments", Help: "Unsealed segments: the active segment, and full segments whose index is still being built.", Labels: byShard},
-	{Name: "gesta_shard_log_bytes", Help: "Size of the log's segment files in bytes.", Labels: byShard},
+	{Name: "gesta_shard_log_bytes", Help: "Size of the log's segments in bytes, before compression.", Labels: byShard},
+	{Name: "gesta_shard_log_disk_bytes", Help: "Size of the log's segments in bytes, after compression and without preallocated space.", Labels: byShard},
 	{Name: "gesta_shard_index_bytes", Help: "Size of the index on disk in bytes.", Labels: byShard},
 	{Name: "gesta_shard_queued_bytes", Help: "Bytes of appends waiting for a result.", Labels: byShard},
 	{Name: "gesta_shard_removed_events", Help: "Deleted events that are no longer readable but remain in this node's files until their segment is rewritten.", Labels: byShard},
@@ -97,7 +98,7 @@ var shardGauges = []metricDoc{
 func shardValues(s *gestav1.ShardStatus, queued int64, removals shard.RemovalStatus, stopped bool) []float64 {
 	lag := max(s.CommitIndex, s.AppliedIndex) - s.AppliedIndex
 	values := []float64{boolToFloat(stopped), boolToFloat(s.Role == "leader")}
-	for _, n := range []uint64{s.Term, s.LastIndex, s.CommitIndex, s.AppliedIndex, lag, s.LastOffset, s.Segments, s.UnsealedSegments, s.LogBytes, s.IndexBytes} {
+	for _, n := range []uint64{s.Term, s.LastIndex, s.CommitIndex, s.AppliedIndex, lag, s.LastOffset, s.Segments, s.UnsealedSegments, s.LogBytes, s.LogDiskBytes, s.IndexBytes} {
 		values = append(values, float64(n))
 	}
 	age := time.Duration(0)

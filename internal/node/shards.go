@@ -60,7 +60,7 @@ func (s shards) Status(number uint32) *gestav1.ShardStatus {
 		Shard: number, History: st.History, Role: st.Role.String(), Leader: s.Name(st.Leader), Term: st.Term,
 		LastIndex: st.Last, CommitIndex: st.Commit, AppliedIndex: st.Applied, LastOffset: st.LastEvent,
 		Segments: uint64(st.Segments), UnsealedSegments: uint64(st.UnsealedSegments),
-		LogBytes: uint64(st.LogBytes), IndexBytes: uint64(l.IndexBytes()),
+		LogBytes: uint64(st.LogBytes), LogDiskBytes: uint64(st.LogDiskBytes), IndexBytes: uint64(l.IndexBytes()),
 	}
 }
 

@@ -22,7 +22,7 @@ const (
 // Validate checks each setting and their combinations. It returns an invalid error that names the offending setting. It
 // reads the TLS files, but modifies nothing.
 func (c *Config) Validate() error {
-	for _, check := range []func() error{c.checkPaths, c.checkAddresses, c.checkSizes, c.checkLog, c.checkHTTP, c.checkCompatSubject, c.checkInitialAccess, c.checkTLS, c.checkCluster, c.checkExposure, c.checkAdmin, c.checkTimers, c.checkRefold, c.Limits.Validate} {
+	for _, check := range []func() error{c.checkPaths, c.checkAddresses, c.checkSizes, c.checkCompression, c.checkLog, c.checkHTTP, c.checkCompatSubject, c.checkInitialAccess, c.checkTLS, c.checkCluster, c.checkExposure, c.checkAdmin, c.checkTimers, c.checkRefold, c.Limits.Validate} {
 		if err := check(); err != nil {
 			return err
 		}

@@ -57,7 +57,7 @@ func newClosedFixture(t testing.TB, l limits.Limits) *fixture {
 			Number: 1, Cluster: "test", Replica: 1, Limits: l, NewHistory: func() uint64 { return 7 }, Logger: slog.New(slog.DiscardHandler), Listener: &shard.Listener{},
 		},
 		FS: vfs.OS(), Dir: filepath.Join(dir, "log"), IndexDir: filepath.Join(dir, "index"), Voters: []uint64{1}, Clock: x.clock,
-		ReadTimeout: testkit.Timeout,
+		ReadTimeout: testkit.Timeout, Compression: testCompression(),
 	}
 	t.Cleanup(func() {
 		if x.s != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -37,7 +36,7 @@ func (x *fixture) hasMarker() (found bool) {
 			if err != nil || d.IsDir() {
 				return err
 			}
-			data, err := os.ReadFile(path)
+			data, err := readUnpacked(path)
 			found = found || bytes.Contains(data, []byte(expiredMarker))
 			return err
 		})

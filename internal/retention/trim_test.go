@@ -40,6 +40,7 @@ func newTrimFixture(t *testing.T) *trimFixture {
 		Config: shard.Config{Number: 1, Cluster: "test", Replica: 1, Limits: l, NewHistory: func() uint64 { return 7 }, Logger: slog.New(slog.DiscardHandler),
 			Listener: &shard.Listener{}},
 		FS: vfs.OS(), Dir: t.TempDir(), IndexDir: t.TempDir(), Voters: []uint64{1}, Clock: r.clock, ReadTimeout: testkit.Timeout,
+		Compression: testCompression(),
 	}
 	t.Cleanup(func() { r.close() })
 	return r.open()

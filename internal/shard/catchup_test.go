@@ -3,6 +3,7 @@ package shard
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -98,8 +99,8 @@ func (d dirSource) Fetch(_ context.Context, name string, from int64, onChunk fun
 	if err != nil {
 		return err
 	}
-	f.Close()
-	b, err := os.ReadFile(filepath.Join(string(d), name))
+	defer f.Close()
+	b, err := io.ReadAll(io.NewSectionReader(f, 0, 1<<40))
 	if err != nil {
 		return err
 	}

@@ -86,6 +86,9 @@ func (c *compactor) run(d compactionTask) (result seglog.Segment, err error) {
 	if indexErr := f.wait(); err == nil {
 		err = indexErr
 	}
+	if err == nil && d.segment.Packed { // otherwise an erasure in many segments could fill the disk
+		err = seglog.PackInPlace(seglog.Options{FS: c.fs, Dir: in, Shard: c.shard}, result.First, result.Name, c.throttle)
+	}
 	if err != nil {
 		return result, err
 	}

@@ -183,14 +183,16 @@ func (k *maintainer) pendingFor(segment uint64) time.Duration {
 	return time.Since(k.firstConsidered[segment])
 }
 
-// throttle is called as compaction reads bytes. While appends are running, it sleeps most of the time, to leave them
+// throttle is called as a rewrite reads bytes. While appends are running, it sleeps most of the time, to leave them
 // the disk and CPU. It returns an error if the shard is being closed.
 func (k *maintainer) throttle(bytes int) error {
 	if k.bytesSincePause += bytes; k.bytesSincePause < throttleBytes {
 		return nil
 	}
 	k.bytesSincePause = 0
-	k.removals.advance()
+	if !k.s.packing.Load() {
+		k.removals.advance()
+	}
 	last, busy := k.s.disk.Log.Last(), k.admission.queued.Load() > 0
 	rest := time.Duration(0)
 	if busy || last != k.lastEntry {

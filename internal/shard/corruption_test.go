@@ -11,12 +11,14 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestCorruptionWithoutPeers corrupts an event in a sealed segment of a sole replica. The shard must open, with or
 // without its index, and keep working. Only reads that need the corrupt bytes fail, with the file, the offset and a
 // remedy.
 func TestCorruptionWithoutPeers(t *testing.T) {
+	testkit.PlainSegments(t, "it finds an event in the file")
 	r := newFixture(t).open().mustServe()
 	r.mustAppend(one("a", "ill", event.Expect{}, "ill-event"))
 	r.mustAppend(one("a", "well", event.Expect{}, "well-event"))

@@ -13,11 +13,13 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestErasureReadsItsSegments erases an event from a log with several segments. No other file may be read, except for
 // the entry after the segment, which gives its end offset.
 func TestErasureReadsItsSegments(t *testing.T) {
+	testkit.PlainSegments(t, "it counts the reads of each file")
 	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.fill("before", 2)

@@ -56,6 +56,9 @@ func (s *store) ErasedUpTo() (entry uint64, known bool, err error) {
 	}
 	defer s.release()
 	for _, name := range []string{incomingDir, repairDir, compactDir} {
+		if name == compactDir && s.packing.Load() {
+			continue // the copy is gone before its original can change
+		}
 		if some, err := hasFiles(s.o.FS, s.o.Dir, name); some || err != nil {
 			return 0, false, err
 		}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -53,6 +54,9 @@ type FetchOptions struct {
 	// Sources are tried in order for each segment, until one provides an intact copy.
 	Sources []Source
 	Limiter RateLimiter
+	// Compression selects the segments to pack on arrival, so that a new replica needs no more space than the others.
+	// It may be nil.
+	Compression *Compression
 }
 
 // Fetch downloads the segments of a manifest that the shard's log lacks into the incoming directory. It runs while the
@@ -150,13 +154,17 @@ func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *
 			return err
 		}
 		var s seglog.Segment
-		s, err = seglog.VerifySealed(f.logOptions(in), p.First, name+partExt, func(int) error { return ctx.Err() })
+		var newest int64
+		s, newest, err = f.verify(ctx, in, p)
 		if err == nil && !f.isAcceptableCopy(p, s) {
 			_ = f.FS.Remove(filepath.Join(in, name+partExt))
 			if s.Generation > f.Manifest.Index {
 				return errs.New(errs.Unavailable, "%s was compacted after the leader listed it for transfer; waiting for a new segment manifest", name)
 			}
 			return errs.New(errs.Corrupt, "fetched segment %s differs from the leader's; one copy is corrupt despite valid checksums", name)
+		}
+		if err == nil && f.Compression.packsOnArrival(newest) {
+			err = seglog.PackInPlace(f.logOptions(in), p.First, name+partExt, func(int) error { return ctx.Err() })
 		}
 		if err == nil {
 			f.dropCache(filepath.Join(in, name+partExt))
@@ -173,6 +181,19 @@ func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *
 		}
 	}
 	return err
+}
+
+// verify verifies and describes a downloaded segment. newest is its last recorded time, or 0 if it has none.
+func (f *FetchOptions) verify(ctx context.Context, in string, p *SealedSegment) (s seglog.Segment, newest int64, err error) {
+	s, err = seglog.VisitSealed(f.logOptions(in), p.First, seglog.Name(p.First)+partExt, func(e seglog.Entry) error {
+		if e.Type != seglog.TypeRecords || len(e.Data) == 0 {
+			return ctx.Err()
+		}
+		prelude, err := preludeOf(e)
+		newest = max(newest, prelude.Recorded)
+		return cmp.Or(err, ctx.Err())
+	})
+	return s, newest, err
 }
 
 // dropCache evicts a stored and verified segment from the page cache, so that a long catch-up does not displace the
@@ -369,7 +390,7 @@ func OpenSegment(fsys vfs.FS, dir string, number uint32, name string) (vfs.File,
 	if _, err := seglog.Describe(seglog.Options{FS: fsys, Dir: dir, Shard: uint64(number)}, first); err != nil {
 		return nil, err
 	}
-	f, err := fsys.Open(filepath.Join(dir, name))
+	f, err := seglog.OpenFile(fsys, filepath.Join(dir, name))
 	if err != nil {
 		return nil, errs.New(errs.NotFound, "open %s: %w", name, err)
 	}

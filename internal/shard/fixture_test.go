@@ -73,6 +73,9 @@ func newFixture(t fataler) *fixture {
 		Dir: "shard", IndexDir: "index", Voters: []uint64{1}, Clock: r.clock, ReadTimeout: testkit.Timeout,
 		tune: func(o *index.Options) { o.FS = r.mem },
 	}
+	if testkit.IsPacked() {
+		r.o.Compression = packEverything()
+	}
 	r.use(r.disk)
 	return r
 }

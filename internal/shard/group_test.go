@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/replica"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // group is a set of stepped replicas of one shard, with disks and a network that the test controls.
@@ -131,6 +132,9 @@ func (g *group) round(tick bool) {
 		}
 		if err := errors.Join(m.s.Preallocate(), m.s.Seal()); err != nil {
 			g.t.Fatal(err)
+		}
+		if testkit.IsPacked() {
+			m.packSealed(g.t)
 		}
 	}
 	ms := g.net

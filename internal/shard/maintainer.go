@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/seglog"
@@ -22,7 +23,7 @@ const (
 )
 
 // maintainer does a shard's background work outside the main loop, in two goroutines. run preallocates the next segment
-// and seals full ones. merge merges index tables, deletes trimmed segments and compacts.
+// and seals full ones. merge merges index tables, deletes trimmed segments, compacts and packs.
 type maintainer struct {
 	s         *store
 	admission *admission      // rejects appends on a full disk or a sealing backlog
@@ -36,14 +37,15 @@ type maintainer struct {
 	backpressureMu sync.Mutex    // serializes applyBackpressure
 	tablesMu       sync.Mutex    // held while changing the index's tables
 	outOfSpace     atomic.Bool   // set while there is no space for the next segment
-	delayed        atomic.Bool   // set when a removal had to wait for a backup
+	delayed        atomic.Bool   // set when a removal had to wait for a backup, or packing for another shard
 
 	// compactMu serializes swapping and merging index tables. Acquire it before tablesMu.
-	compactMu     sync.Mutex
+	compactMu     longlock.Mutex
 	deletedBefore uint64       // segments before this one are deleted, with their tables
 	freedBytes    atomic.Int64 // bytes freed by removals since the shard was opened
 	removals      removalHealth
 	erasureCheck  erasureCheck
+	packs         packState
 	// firstConsidered holds, by segment, when its compaction was first delayed for a follower.
 	firstConsidered map[uint64]time.Time
 	hiddenFractions map[uint64]hiddenFraction // by segment
@@ -58,6 +60,7 @@ func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
 	return &maintainer{
 		s: s, admission: a, halted: halted, hiddenFractions: map[uint64]hiddenFraction{}, removals: removalHealth{progress: s.o.Health.NewProgress()},
 		wakeCh: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1),
+		packs: packState{incompressible: map[uint64]uint64{}, unreadable: map[uint64]time.Time{}},
 	}
 }
 

@@ -22,6 +22,7 @@ func (k *maintainer) merge() {
 	retry := time.NewTimer(mergeRetryInterval)
 	defer retry.Stop()
 	defer k.s.o.Health.Register(k.removalProblems)()
+	defer k.s.o.Health.Register(k.packProblems)()
 	for {
 		k.compactMu.Lock() // tables must not be swapped while they are merged
 		err := errors.Join(k.rebuildOverflowed(), k.mergeRound())
@@ -32,6 +33,7 @@ func (k *maintainer) merge() {
 		k.removals.progress.Working("removing deleted events from the files")
 		err = k.applyRemovals()
 		k.removals.finish(err, k.s.removalBacklog().Oldest)
+		k.packRound()
 		if retry.Reset(mergeRetryInterval); k.delayed.Swap(false) || len(k.s.removed.load().erasing) > 0 {
 			retry.Reset(erasePollInterval)
 		}

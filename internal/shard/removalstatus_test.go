@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestRemovals blocks compaction. Removed events must be reported, with their age, until they have left the files.
@@ -38,6 +39,7 @@ func TestRemovals(t *testing.T) {
 // TestOneSegmentFails corrupts one of three segments that are due for compaction. That is reported, and the others are
 // compacted.
 func TestOneSegmentFails(t *testing.T) {
+	testkit.PlainSegments(t, "it finds an event in the file")
 	r := newFixture(t)
 	corruptions := make(chan error, 100)
 	r.o.Listener.OnCorruption = func(err error) { corruptions <- err }

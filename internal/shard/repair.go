@@ -129,6 +129,7 @@ func repairFromManifest(ctx context.Context, cfg Config, o ScrubOptions, g seglo
 			continue
 		}
 		f := FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}, Limiter: o.CatchUpLimiter}
+		f.Compression = o.Compression
 		if err = f.repair(ctx, cfg, g); err == nil || ctx.Err() != nil {
 			return err
 		}

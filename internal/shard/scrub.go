@@ -42,6 +42,8 @@ type ScrubOptions struct {
 	Limiter RateLimiter
 	// CatchUpLimiter limits the fetches for a log that fails to open and lacks more than the corrupt segment.
 	CatchUpLimiter RateLimiter
+	// Compression applies to those fetches; see FetchOptions.
+	Compression *Compression
 	// Interval is the pause between two scans of all segments.
 	Interval time.Duration
 	Logger   *slog.Logger

@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // groupPeers implements Peers with the other members of a group.
@@ -76,7 +77,11 @@ func (g *group) flip(m *member, segment int, at func(seglog.Segment) int64) segl
 	if !s.Sealed {
 		g.t.Fatalf("%s is not sealed", s.Name)
 	}
-	if err := m.disk.Flip(filepath.Join("data", s.Name), at(s)); err != nil {
+	path, offset := filepath.Join("data", s.Name), at(s)
+	if info, err := m.disk.Stat(path); err == nil && s.Packed {
+		offset %= info.Size()
+	}
+	if err := m.disk.Flip(path, offset); err != nil {
 		g.t.Fatal(err)
 	}
 	return s
@@ -191,6 +196,7 @@ func TestScrubCompares(t *testing.T) {
 // TestCorruptionFoundWhileReplicating has a leader hit corruption while reading entries for a follower. The follower is
 // offered segments instead, and fetches them from an intact replica.
 func TestCorruptionFoundWhileReplicating(t *testing.T) {
+	testkit.PlainSegments(t, "a cached frame hides the fault")
 	g := newGroup(t, 3)
 	g.mustLead()
 	g.append()
@@ -299,6 +305,7 @@ func TestRepair(t *testing.T) {
 // TestSuspect has a read hit corruption in a running shard. The read fails, the segment is replaced immediately, and
 // the next read succeeds.
 func TestSuspect(t *testing.T) {
+	testkit.PlainSegments(t, "it finds an event in the file")
 	r := newFixture(t).open()
 	ids := append(r.fill("a", 4), r.fill("b", 1)...)
 	eventually(t, func() bool { return r.s.Segments()[1].Sealed })

@@ -29,6 +29,8 @@ type Options struct {
 	IndexFS IndexFS
 	// MinFreeDisk is the free space below which the node rejects appends.
 	MinFreeDisk uint64
+	// Compression selects the segments to pack. It may be nil.
+	Compression *Compression
 	// Voters lists the initial members of a new shard's group. If it is empty, the replica is not new, and Open fails
 	// if the directory has lost it.
 	Voters []uint64

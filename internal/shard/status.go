@@ -26,7 +26,8 @@ type Status struct {
 	Serving          bool
 	Segments         int
 	UnsealedSegments int
-	LogBytes         int64
+	LogBytes         int64 // before compression
+	LogDiskBytes     int64
 	// Queued is the total size in bytes of the appends in progress.
 	Queued int64
 	// WriteLatency is the write latency of this replica's disk; see replica.Pump.
@@ -65,6 +66,7 @@ func (s *Shard) Status() Status {
 	if s.acquire() == nil {
 		st.Segments, st.UnsealedSegments = s.disk.Log.Count()
 		st.LogBytes = s.disk.Log.Bytes()
+		st.LogDiskBytes = s.disk.Log.DiskBytes()
 		s.release()
 	}
 	st.Queued, st.WriteLatency = s.admission.queued.Load(), s.pump.Latency()

@@ -245,6 +245,7 @@ func TestFailedSyncStops(t *testing.T) {
 
 // TestLookupFails fails the disk reads of one call. Only that call fails, and the shard keeps running.
 func TestLookupFails(t *testing.T) {
+	testkit.PlainSegments(t, "a cached frame hides the fault")
 	r := newFixture(t).open().mustServe()
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x"))

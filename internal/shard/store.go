@@ -29,6 +29,8 @@ type store struct {
 	status atomic.Pointer[Status]
 	// swaps counts file swaps by compaction. An event location looked up before a swap may be stale.
 	swaps atomic.Uint64
+	// packing is set while compactDir holds nothing but a copy of a file of the log.
+	packing atomic.Bool
 	// neededByBackup is the argument of DelayRemovals, or nil.
 	neededByBackup atomic.Pointer[func(entry uint64) bool]
 	// progressInterval defaults to the constant of the same name. Tests shorten it.

@@ -339,7 +339,7 @@ var plan = map[string]rule{
 		"internal/backup", "internal/backup/repository", "internal/backup/objects/memstore"}},
 	"test/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
 	"test/sim/whole":     {layer: layerTop, imports: []string{"test/sim", "test/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/base/vfs/crashfs"}},
-	"test/testcluster":   {layer: layerTop, imports: []string{"client", "internal/node", "internal/cluster", "internal/cluster/meta", "test/testkit"}},
+	"test/testcluster":   {layer: layerTop, imports: []string{"client", "internal/node", "internal/cluster", "internal/cluster/meta", "internal/shard", "internal/seglog", "test/testkit"}},
 	"test/sim/mutations": {layer: layerTop},
 	"test/arch":          {layer: layerTop},
 	"test/doctest":       {layer: layerTop}, // documentation tests; use only public interfaces

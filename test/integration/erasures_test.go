@@ -160,21 +160,15 @@ func awaitPersonalData(t *testing.T, n *testcluster.Node, held bool) {
 // filesWith returns the files under dir that contain text.
 func filesWith(t *testing.T, dir, text string) (found []string) {
 	t.Helper()
-	var content bytes.Buffer // reused, because preallocated segments are large
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return nil // the file was removed concurrently
 		}
-		file, err := os.Open(path)
-		if err != nil {
-			return nil // likewise
-		}
-		defer file.Close()
-		content.Reset()
-		if _, err := content.ReadFrom(file); err != nil {
+		content, err := testcluster.ReadFile(path)
+		if err != nil && !os.IsNotExist(err) {
 			return err
 		}
-		if bytes.Contains(content.Bytes(), []byte(text)) {
+		if bytes.Contains(content, []byte(text)) {
 			found = append(found, path)
 		}
 		return nil

@@ -108,6 +108,9 @@ func (n *Node) allOptions() []node.Option {
 		node.WithIncarnations(n.incarnations),
 		node.WithLogger(testkit.ScannedLogger(&n.log)),
 	}
+	if testkit.IsPacked() {
+		options = append(options, node.WithShards(packEverySegment))
+	}
 	if n.cluster != nil {
 		options = append(options, n.cluster.Options...)
 	}

@@ -227,10 +227,12 @@ type ShardStatus struct {
 	Segments uint64 `protobuf:"varint,10,opt,name=segments,proto3" json:"segments,omitempty"`
 	// The number of full segments that are not sealed yet.
 	UnsealedSegments uint64 `protobuf:"varint,11,opt,name=unsealed_segments,json=unsealedSegments,proto3" json:"unsealed_segments,omitempty"`
-	// The size of the log.
+	// The size of the log before compression.
 	LogBytes uint64 `protobuf:"varint,12,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
 	// The size of the index.
-	IndexBytes    uint64 `protobuf:"varint,13,opt,name=index_bytes,json=indexBytes,proto3" json:"index_bytes,omitempty"`
+	IndexBytes uint64 `protobuf:"varint,13,opt,name=index_bytes,json=indexBytes,proto3" json:"index_bytes,omitempty"`
+	// The size of the log after compression, without preallocated space. It is 0 if the server's release has no compression.
+	LogDiskBytes  uint64 `protobuf:"varint,14,opt,name=log_disk_bytes,json=logDiskBytes,proto3" json:"log_disk_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -356,6 +358,13 @@ func (x *ShardStatus) GetIndexBytes() uint64 {
 	return 0
 }
 
+func (x *ShardStatus) GetLogDiskBytes() uint64 {
+	if x != nil {
+		return x.LogDiskBytes
+	}
+	return 0
+}
+
 var File_gesta_v1_node_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_node_proto_rawDesc = "" +
@@ -378,7 +387,7 @@ const file_gesta_v1_node_proto_rawDesc = "" +
 	"\fcluster_name\x18\v \x01(\tH\x00R\vclusterName\x88\x01\x01\x12+\n" +
 	"\x0fcors_any_origin\x18\f \x01(\bH\x01R\rcorsAnyOrigin\x88\x01\x01B\x0f\n" +
 	"\r_cluster_nameB\x12\n" +
-	"\x10_cors_any_origin\"\x8c\x03\n" +
+	"\x10_cors_any_origin\"\xb2\x03\n" +
 	"\vShardStatus\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
 	"\ahistory\x18\x02 \x01(\x06R\ahistory\x12\x12\n" +
@@ -396,7 +405,8 @@ const file_gesta_v1_node_proto_rawDesc = "" +
 	"\x11unsealed_segments\x18\v \x01(\x04R\x10unsealedSegments\x12\x1b\n" +
 	"\tlog_bytes\x18\f \x01(\x04R\blogBytes\x12\x1f\n" +
 	"\vindex_bytes\x18\r \x01(\x04R\n" +
-	"indexBytes2C\n" +
+	"indexBytes\x12$\n" +
+	"\x0elog_disk_bytes\x18\x0e \x01(\x04R\flogDiskBytes2C\n" +
 	"\x04Node\x12;\n" +
 	"\x06Status\x12\x17.gesta.v1.StatusRequest\x1a\x18.gesta.v1.StatusResponseBS\n" +
 	"\x14io.github.gestadb.v1B\tNodeProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"

@@ -233,13 +233,16 @@ func (r *Repository) PutSegment(ctx context.Context, timeline string, chain Chai
 
 // openWithHeader opens a segment file and reads its header.
 func openWithHeader(fsys vfs.FS, path string) (vfs.File, []byte, error) {
-	file, err := fsys.Open(path)
+	file, err := seglog.OpenFile(fsys, path)
 	if err != nil {
 		return nil, nil, errs.New(errs.Unavailable, "failed to open %s: %w", path, err)
 	}
 	header := make([]byte, seglog.HeaderBytes)
 	if n, err := file.ReadAt(header, 0); n < len(header) {
 		_ = file.Close() // it was only read
+		if errs.CodeOf(err) == errs.Corrupt {
+			return nil, nil, err
+		}
 		return nil, nil, errs.New(errs.Unavailable, "failed to read %s: %w", path, err)
 	}
 	return file, header, nil

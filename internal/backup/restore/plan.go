@@ -98,6 +98,8 @@ type Plan struct {
 	// that ends the enforcement of the restored timeline.
 	accessSources []*repository.Summary
 	opensAccess   bool
+	// lowSpace is set if the volume has less than twice the size of the uncompressed logs.
+	lowSpace bool
 }
 
 // Shard describes where a shard's log is cut.

@@ -8,11 +8,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/inspect"
+	"github.com/gesta-db/gesta/internal/shard"
 )
 
 // Result describes a completed restore.
@@ -64,10 +66,33 @@ func (p *Plan) checkSpace() error {
 	if err != nil { // the directory does not exist yet
 		free, err = p.request.FS.Free(filepath.Dir(filepath.Clean(p.request.Dir)))
 	}
-	if err == nil && !p.Resumes && free < uint64(p.Bytes) {
-		return errs.New(errs.NoSpace, "the restore needs %d bytes, but the volume of %s has %d free; free space or choose another directory", p.Bytes, p.request.Dir, free)
+	p.lowSpace = err == nil && free < 2*uint64(p.Bytes)
+	if needed := p.minDiskBytes(); err == nil && !p.Resumes && free < uint64(needed) {
+		return errs.New(errs.NoSpace, "the restore needs %d bytes, but the volume of %s has %d free; free space or choose another directory", needed, p.request.Dir, free)
 	}
 	return nil
+}
+
+// packs reports whether a segment is packed on arrival. The age at which the old nodes packed theirs is unknown.
+func (p *Plan) packs(s repository.Segment) bool {
+	return p.meta.CompressionEnabled() && (p.lowSpace || time.Since(time.Unix(0, s.LastTime)) >= shard.DefaultCompressAfter)
+}
+
+// minDiskBytes returns the space that the logs need at least. A packed segment is somewhat larger than its object.
+func (p *Plan) minDiskBytes() int64 {
+	total := p.Bytes
+	for _, sp := range p.objects.Shards {
+		for _, file := range sp.Files {
+			if !p.packs(file) {
+				continue
+			}
+			total -= file.Bytes
+			for _, part := range file.Parts {
+				total += part.Size
+			}
+		}
+	}
+	return total
 }
 
 // explain adds the code and the remedy to the error for a full disk.

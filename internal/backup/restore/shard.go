@@ -86,6 +86,13 @@ func (b *shardBuilder) restoreFile(ctx context.Context, i int) error {
 	if err := b.indexFile(ctx, i, download); err != nil {
 		return err
 	}
+	if b.plan.packs(segment) {
+		o := b.logOptions()
+		o.Dir = filepath.Dir(download)
+		if err := seglog.PackInPlace(o, segment.First, name, func(int) error { return ctx.Err() }); err != nil {
+			return err
+		}
+	}
 	if err := fsys.Rename(download, path); err != nil {
 		return err
 	}

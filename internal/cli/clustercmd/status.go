@@ -117,10 +117,12 @@ func readinessText(s client.Status) string {
 func printShards(a *command.App, o command.OutputFlag, shards []client.ShardStatus) error {
 	t := display.NewTable(a.Out, o.Width(a.Env), display.Column{Title: "shard", Right: true}, display.Column{Title: "role"}, display.Column{Title: "leader"}, display.Column{Title: "term", Right: true},
 		display.Column{Title: "events", Right: true}, display.Column{Title: "unapplied", Right: true}, display.Column{Title: "segments", Right: true},
-		display.Column{Title: "unsealed", Right: true}, display.Column{Title: "log", Right: true}, display.Column{Title: "index", Right: true})
+		display.Column{Title: "unsealed", Right: true}, display.Column{Title: "log", Right: true}, display.Column{Title: "index", Right: true},
+		display.Column{Title: "on disk", Right: true})
 	for _, s := range shards {
 		if err := t.Row(display.Number(uint64(s.Shard)), s.Role, cmp.Or(s.Leader, "-"), display.Number(s.Term), display.Thousands(s.LastOffset), display.Number(s.CommitIndex-min(s.AppliedIndex, s.CommitIndex)),
-			display.Number(s.Segments), display.Number(s.UnsealedSegments), display.BytesText(s.LogBytes), display.BytesText(s.IndexBytes)); err != nil {
+			display.Number(s.Segments), display.Number(s.UnsealedSegments), display.BytesText(s.LogBytes), display.BytesText(s.IndexBytes),
+			display.BytesText(s.LogDiskBytes+s.IndexBytes)); err != nil {
 			return err
 		}
 	}

@@ -66,6 +66,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureDeployments, "a topic's descriptor set"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.ExpectsDelay):
 		return FeatureDeployments, "a subscription with expected_delay"
+	case c.EnableCompression:
+		return FeatureDeployments, "compressing segments"
 	case c.Access != nil && c.Access.Rotate != nil:
 		return FeatureViews, "rotating a token"
 	case c.ApplyResources != nil && slices.ContainsFunc(c.ApplyResources.Items, resource.KeepsStructuredCloudEvents):

@@ -54,6 +54,9 @@ type Shard struct {
 	// History and Forks record the forks of the shard's log by forced recoveries. Both are zero if there were none.
 	History uint64 `json:"history,omitempty"`
 	Forks   []Fork `json:"forks,omitempty"`
+	// CompressByDefault is set on the first shard of a cluster that a release with compression has created. Earlier
+	// releases drop it, so it must never affect whether a command is accepted.
+	CompressByDefault bool `json:"compress,omitempty"`
 }
 
 // Fork is the point at which a forced recovery left an older history. The log contains that history's events up to
@@ -186,6 +189,7 @@ func (s *state) putShard(sh *Shard, limit int, expected []uint64) error {
 			next.LossAccepted, next.Survivor = false, 0
 		}
 		next.Initial, next.Factor, next.Created = was.Initial, was.Factor, was.Created
+		next.CompressByDefault = was.CompressByDefault
 	}
 	s.Shards = maps.Clone(s.Shards)
 	if s.Shards == nil {

@@ -67,6 +67,7 @@ func NewRestoredState(b BackupStates) (*RestoredState, error) {
 	s.Index, s.ResourceVersion = max(s.Index, next.Index, newest.Index)+1, max(s.ResourceVersion, next.ResourceVersion, newest.ResourceVersion)
 	s.Feature, s.ResourcesIndex, s.TopicsIndex = max(s.Feature, next.Feature, newest.Feature), s.Index, s.Index
 	s.Members, s.Removed, s.Expected = newest.Members, newest.Removed, nil
+	s.Compression = s.Compression || newest.Compression
 	s.copyAccess(newest)
 	s.restoreAuditTopic()
 	s.Cursors = ordered.Map[Cursor]{}

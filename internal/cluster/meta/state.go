@@ -73,6 +73,7 @@ type command struct {
 	Rescue            *rescue       `json:"rescue,omitempty"`
 	Expect            *ExpectedNode `json:"expect,omitempty"`
 	RaiseFeatureLevel *uint32       `json:"raise,omitempty"`
+	EnableCompression bool          `json:"enable_compression,omitempty"`
 
 	ApplyResources *resource.ChangeSet `json:"declare,omitempty"`
 	DeleteResource *resourceDeletion   `json:"withdraw,omitempty"`
@@ -93,6 +94,8 @@ type state struct {
 	Removed  map[uint64]string       `json:"gone,omitempty"` // node names of removed replicas
 	Shards   map[uint32]Shard        `json:"shards,omitempty"`
 	Feature  uint32                  `json:"feature,omitempty"`
+	// Compression is set before the first segment is packed.
+	Compression bool `json:"compression,omitempty"`
 
 	// Resources holds the applied resources by ref.key. ResourceVersion is the resource version, and ResourcesIndex is
 	// the entry that last changed or paused a resource.
@@ -162,6 +165,8 @@ func (s *state) apply(index uint64, payload []byte) (next *state, rejection, err
 		rejection = next.addExpectedNode(c.Expect)
 	case c.RaiseFeatureLevel != nil:
 		rejection = next.raiseFeatureLevel(*c.RaiseFeatureLevel)
+	case c.EnableCompression:
+		next.Compression = true
 	case c.ApplyResources != nil:
 		_, rejection = next.applyResources(c.ApplyResources)
 	case c.DeleteResource != nil:

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -140,7 +139,7 @@ func (f *fixture) awaitErased() (e client.OwnerErasure) {
 func (f *fixture) fileWithSecret() (found string) {
 	for _, n := range f.Running() {
 		_ = filepath.WalkDir(n.Config.Data, func(path string, _ fs.DirEntry, _ error) error {
-			if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(secret)) { // a file may have been removed
+			if content, _ := testcluster.ReadFile(path); bytes.Contains(content, []byte(secret)) { // a file may have been removed
 				found = path
 			}
 			return nil

@@ -1685,8 +1685,9 @@ components:
               last_offset: {type: integer, minimum: 0, description: 'The offset of the newest event.'}
               segments: {type: integer, minimum: 0, description: 'The number of segment files.'}
               unsealed_segments: {type: integer, minimum: 0, description: 'The number of segments that are not sealed yet.'}
-              log_bytes: {type: integer, minimum: 0, description: 'The size of the log.'}
+              log_bytes: {type: integer, minimum: 0, description: 'The size of the log before compression.'}
               index_bytes: {type: integer, minimum: 0, description: 'The size of the index.'}
+              log_disk_bytes: {type: integer, minimum: 0, description: 'The size of the log after compression, without preallocated space.'}
     Cluster:
       type: object
       required: [cluster_id, node_id, feature, nodes, tolerates, expected, groups]

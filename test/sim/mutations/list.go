@@ -288,7 +288,7 @@ var List = []Mutation{
 	{
 		Rule: "segments: a fetched file is not verified",
 		File: "internal/shard/fetch.go",
-		Old:  "		s, err = seglog.VerifySealed(f.logOptions(in), p.First, name+partExt, func(int) error { return ctx.Err() })\n		if err == nil && !f.isAcceptableCopy(p, s) {",
+		Old:  "		s, newest, err = f.verify(ctx, in, p)\n		if err == nil && !f.isAcceptableCopy(p, s) {",
 		New:  "		if false {\n			_ = s",
 	},
 	{

@@ -39,7 +39,7 @@ class StatusResponse(_message.Message):
     def __init__(self, node_id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., version: _Optional[str] = ..., uptime: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., reasons: _Optional[_Iterable[str]] = ..., disk_free_bytes: _Optional[int] = ..., disk_floor_bytes: _Optional[int] = ..., topics: _Optional[int] = ..., shards: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., cluster_name: _Optional[str] = ..., cors_any_origin: bool = ...) -> None: ...
 
 class ShardStatus(_message.Message):
-    __slots__ = ("shard", "history", "role", "leader", "term", "last_index", "commit_index", "applied_index", "last_offset", "segments", "unsealed_segments", "log_bytes", "index_bytes")
+    __slots__ = ("shard", "history", "role", "leader", "term", "last_index", "commit_index", "applied_index", "last_offset", "segments", "unsealed_segments", "log_bytes", "index_bytes", "log_disk_bytes")
     SHARD_FIELD_NUMBER: _ClassVar[int]
     HISTORY_FIELD_NUMBER: _ClassVar[int]
     ROLE_FIELD_NUMBER: _ClassVar[int]
@@ -53,6 +53,7 @@ class ShardStatus(_message.Message):
     UNSEALED_SEGMENTS_FIELD_NUMBER: _ClassVar[int]
     LOG_BYTES_FIELD_NUMBER: _ClassVar[int]
     INDEX_BYTES_FIELD_NUMBER: _ClassVar[int]
+    LOG_DISK_BYTES_FIELD_NUMBER: _ClassVar[int]
     shard: int
     history: int
     role: str
@@ -66,4 +67,5 @@ class ShardStatus(_message.Message):
     unsealed_segments: int
     log_bytes: int
     index_bytes: int
-    def __init__(self, shard: _Optional[int] = ..., history: _Optional[int] = ..., role: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last_index: _Optional[int] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., last_offset: _Optional[int] = ..., segments: _Optional[int] = ..., unsealed_segments: _Optional[int] = ..., log_bytes: _Optional[int] = ..., index_bytes: _Optional[int] = ...) -> None: ...
+    log_disk_bytes: int
+    def __init__(self, shard: _Optional[int] = ..., history: _Optional[int] = ..., role: _Optional[str] = ..., leader: _Optional[str] = ..., term: _Optional[int] = ..., last_index: _Optional[int] = ..., commit_index: _Optional[int] = ..., applied_index: _Optional[int] = ..., last_offset: _Optional[int] = ..., segments: _Optional[int] = ..., unsealed_segments: _Optional[int] = ..., log_bytes: _Optional[int] = ..., index_bytes: _Optional[int] = ..., log_disk_bytes: _Optional[int] = ...) -> None: ...

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/node.proto.
  */
 export const file_gesta_v1_node: GenFile = /*@__PURE__*/
-  fileDesc("ChNnZXN0YS92MS9ub2RlLnByb3RvEghnZXN0YS52MSIPCg1TdGF0dXNSZXF1ZXN0ItkCCg5TdGF0dXNSZXNwb25zZRIPCgdub2RlX2lkGAEgASgJEhIKCmNsdXN0ZXJfaWQYAiABKAkSDwoHdmVyc2lvbhgDIAEoCRIpCgZ1cHRpbWUYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFcmVhZHkYBSABKAgSDwoHcmVhc29ucxgGIAMoCRIXCg9kaXNrX2ZyZWVfYnl0ZXMYByABKAQSGAoQZGlza19mbG9vcl9ieXRlcxgIIAEoBBIOCgZ0b3BpY3MYCiABKA0SJQoGc2hhcmRzGAkgAygLMhUuZ2VzdGEudjEuU2hhcmRTdGF0dXMSGQoMY2x1c3Rlcl9uYW1lGAsgASgJSACIAQESHAoPY29yc19hbnlfb3JpZ2luGAwgASgISAGIAQFCDwoNX2NsdXN0ZXJfbmFtZUISChBfY29yc19hbnlfb3JpZ2luIoQCCgtTaGFyZFN0YXR1cxINCgVzaGFyZBgBIAEoDRIPCgdoaXN0b3J5GAIgASgGEgwKBHJvbGUYAyABKAkSDgoGbGVhZGVyGAQgASgJEgwKBHRlcm0YBSABKAQSEgoKbGFzdF9pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBITCgtsYXN0X29mZnNldBgJIAEoBBIQCghzZWdtZW50cxgKIAEoBBIZChF1bnNlYWxlZF9zZWdtZW50cxgLIAEoBBIRCglsb2dfYnl0ZXMYDCABKAQSEwoLaW5kZXhfYnl0ZXMYDSABKAQyQwoETm9kZRI7CgZTdGF0dXMSFy5nZXN0YS52MS5TdGF0dXNSZXF1ZXN0GhguZ2VzdGEudjEuU3RhdHVzUmVzcG9uc2VCUwoUaW8uZ2l0aHViLmdlc3RhZGIudjFCCU5vZGVQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_google_protobuf_duration]);
+  fileDesc("ChNnZXN0YS92MS9ub2RlLnByb3RvEghnZXN0YS52MSIPCg1TdGF0dXNSZXF1ZXN0ItkCCg5TdGF0dXNSZXNwb25zZRIPCgdub2RlX2lkGAEgASgJEhIKCmNsdXN0ZXJfaWQYAiABKAkSDwoHdmVyc2lvbhgDIAEoCRIpCgZ1cHRpbWUYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFcmVhZHkYBSABKAgSDwoHcmVhc29ucxgGIAMoCRIXCg9kaXNrX2ZyZWVfYnl0ZXMYByABKAQSGAoQZGlza19mbG9vcl9ieXRlcxgIIAEoBBIOCgZ0b3BpY3MYCiABKA0SJQoGc2hhcmRzGAkgAygLMhUuZ2VzdGEudjEuU2hhcmRTdGF0dXMSGQoMY2x1c3Rlcl9uYW1lGAsgASgJSACIAQESHAoPY29yc19hbnlfb3JpZ2luGAwgASgISAGIAQFCDwoNX2NsdXN0ZXJfbmFtZUISChBfY29yc19hbnlfb3JpZ2luIpwCCgtTaGFyZFN0YXR1cxINCgVzaGFyZBgBIAEoDRIPCgdoaXN0b3J5GAIgASgGEgwKBHJvbGUYAyABKAkSDgoGbGVhZGVyGAQgASgJEgwKBHRlcm0YBSABKAQSEgoKbGFzdF9pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBITCgtsYXN0X29mZnNldBgJIAEoBBIQCghzZWdtZW50cxgKIAEoBBIZChF1bnNlYWxlZF9zZWdtZW50cxgLIAEoBBIRCglsb2dfYnl0ZXMYDCABKAQSEwoLaW5kZXhfYnl0ZXMYDSABKAQSFgoObG9nX2Rpc2tfYnl0ZXMYDiABKAQyQwoETm9kZRI7CgZTdGF0dXMSFy5nZXN0YS52MS5TdGF0dXNSZXF1ZXN0GhguZ2VzdGEudjEuU3RhdHVzUmVzcG9uc2VCUwoUaW8uZ2l0aHViLmdlc3RhZGIudjFCCU5vZGVQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_google_protobuf_duration]);
 
 /**
  * @generated from message gesta.v1.StatusRequest
@@ -207,7 +207,7 @@ export type ShardStatus = Message<"gesta.v1.ShardStatus"> & {
   unsealedSegments: bigint;
 
   /**
-   * The size of the log.
+   * The size of the log before compression.
    *
    * @generated from field: uint64 log_bytes = 12;
    */
@@ -219,6 +219,13 @@ export type ShardStatus = Message<"gesta.v1.ShardStatus"> & {
    * @generated from field: uint64 index_bytes = 13;
    */
   indexBytes: bigint;
+
+  /**
+   * The size of the log after compression, without preallocated space. It is 0 if the server's release has no compression.
+   *
+   * @generated from field: uint64 log_disk_bytes = 14;
+   */
+  logDiskBytes: bigint;
 };
 
 /**
