@@ -58,6 +58,8 @@ type diskMonitor struct {
 	// logLost is set while the only copy of a log writes to a file that is no longer in the data directory.
 	logLost atomic.Bool
 	fenced  bool // appends are rejected because of logLost
+
+	forecast diskForecast
 }
 
 // poll checks free space once. To avoid flapping, appends resume only when free space exceeds the minimum by one
@@ -78,6 +80,7 @@ func (m *diskMonitor) poll() {
 	m.failed = false
 	d := gateway.Disk{Free: free, Floor: m.minFree, Total: vfs.Capacity(m.fs, m.dir)}
 	m.last.Store(&d)
+	m.forecast.record(time.Now(), float64(free-min(free, m.minFree)))
 	m.gateway.SetDisk(d)
 	switch {
 	case free < m.minFree:
@@ -127,11 +130,14 @@ func (m *diskMonitor) disk() gateway.Disk {
 	return gateway.Disk{Floor: m.minFree}
 }
 
-// problems reports a disk that is below min_free_disk, or within twice that.
+// problems reports a disk that is below min_free_disk, is within twice that, or will reach it soon.
 func (m *diskMonitor) problems(node string) []health.Problem {
 	d := m.last.Load()
-	if d == nil || d.Free >= 2*m.minFree {
+	if d == nil {
 		return nil
+	}
+	if d.Free >= 2*m.minFree {
+		return m.fillingProblems(node, d.Free)
 	}
 	code := health.DiskLow
 	if m.below.Load() {
@@ -139,4 +145,20 @@ func (m *diskMonitor) problems(node string) []health.Problem {
 	}
 	return []health.Problem{{Code: code, Subject: node, Cause: fmt.Sprintf("only %s is free on the volume of %s; the node stops leading and accepting appends below min_free_disk (%s)",
 		approxSizeText(d.Free), m.dir, sizeText(int64(m.minFree)))}}
+}
+
+// fillingProblems reports a disk whose growth will reach min_free_disk soon.
+func (m *diskMonitor) fillingProblems(node string, free uint64) []health.Problem {
+	rate := m.forecast.fillRate()
+	if rate == 0 {
+		return nil
+	}
+	hours := float64(free-m.minFree) / rate
+	left := fmt.Sprintf("%.1f hours", hours)
+	if hours >= 2*hoursPerDay {
+		left = fmt.Sprintf("%.0f days", hours/hoursPerDay)
+	}
+	cause := fmt.Sprintf("the volume of %s has %s free and fills by %s a day; it will reach min_free_disk in about %s",
+		m.dir, approxSizeText(free), approxSizeText(uint64(rate*hoursPerDay)), left)
+	return []health.Problem{{Code: health.DiskFilling, Subject: node, Cause: cause}}
 }
