@@ -39,6 +39,7 @@ func parts() []part {
 		{report.Filters, (*bench).filters}, {report.Views, (*bench).views}, {report.Pagila, (*bench).reports},
 		{report.States, (*bench).states},
 		{report.History, (*bench).history}, {report.Library, (*bench).library}, {report.Conditions, (*bench).conditions},
+		{report.Compression, (*bench).compression},
 		{report.Schemas, (*bench).schemas}, {report.Keep, (*bench).keep}, {report.Growth, (*bench).growth}, {report.Restart, (*bench).restarts},
 	}
 }

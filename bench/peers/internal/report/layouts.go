@@ -159,6 +159,7 @@ var layouts = []sectionLayout{
 	historyLayout,
 	libraryLayout,
 	conditionsLayout,
+	compressionLayout,
 	{Schemas, "Schema validation",
 		"256 callers append an event of about 250 bytes, alternating between topics with and without an enforced " +
 			"schema. The event contains a list of objects, numbers and a date, in JSON or Protobuf. The repeated run " +
