@@ -81,11 +81,11 @@ func (x *fixture) fileBytes(before uint64) (sum int64) {
 		if s.First >= before {
 			break
 		}
-		info, err := os.Stat(filepath.Join(x.o.Dir, s.Name))
+		content, err := readUnpacked(filepath.Join(x.o.Dir, s.Name))
 		if err != nil {
 			x.t.Fatal(err)
 		}
-		sum += info.Size()
+		sum += int64(len(content))
 	}
 	return sum
 }

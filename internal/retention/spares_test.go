@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/shard"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // countingFS counts the bytes read from files.
@@ -38,6 +39,7 @@ func (f countingFile) ReadAt(b []byte, at int64) (int, error) {
 
 // TestManySparesAreNotRead checks that finding a base snapshot with 500 newer spares reads only a few of them.
 func TestManySparesAreNotRead(t *testing.T) {
+	testkit.PlainSegments(t, "it counts the bytes that are read, and packing reads them all")
 	const states, spares, size = 700, 500, 2000
 	x := newClosedFixture(t, smallLimits())
 	disk := &countingFS{FS: x.o.FS}
