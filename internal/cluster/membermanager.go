@@ -24,7 +24,7 @@ func (mm *memberManager) reconcileMembers(g *group) error {
 	mm.mu.Lock()
 	defer mm.mu.Unlock()
 	wanted, maxVoters := mm.desiredReplicas(g)
-	frozen, departing := mm.pendingRemoval(g.number)
+	frozen, departing := mm.pendingRemoval(g.number, g.status.Term)
 	// A replica on a removed node is about to be reassigned, so wait for the new placement.
 	if frozen || slices.ContainsFunc(wanted, mm.roster.isRemoved) {
 		return nil

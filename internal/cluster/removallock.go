@@ -42,7 +42,8 @@ type removalLockKey struct {
 type removalLock struct {
 	id       uint64
 	at       time.Time
-	handOver bool // see removalLockRequest.HandOver
+	handOver bool   // see removalLockRequest.HandOver
+	term     uint64 // the group's Raft term at that time
 }
 
 // handleRemovalLock serves methodRemovalLock on a group's leader: it freezes the group's membership and returns the
@@ -65,7 +66,7 @@ func (mm *memberManager) handleRemovalLock(_ context.Context, q removalLockReque
 				err = errs.New(errs.Busy, "cannot remove the replica yet: the replication factor of %s is being reduced, which needs this replica as a voter; retry when the change completes", groupName(g.number))
 			}
 			if err == nil {
-				mm.removalLocks[key] = removalLock{q.Replica, mm.o.Clock.Now(), q.HandOver}
+				mm.removalLocks[key] = removalLock{q.Replica, mm.o.Clock.Now(), q.HandOver, g.status.Term}
 			}
 			return ms, err
 		}
@@ -82,11 +83,14 @@ func (g *Group) shrinksOnto(id uint64, wanted []uint64) bool {
 
 // pendingRemoval reports whether a group's membership is frozen. If not, it returns the replica that the group should
 // drop for a handover, or 0. The caller must hold mm.mu.
-func (mm *memberManager) pendingRemoval(group uint32) (frozen bool, departing uint64) {
+//
+// A handover ends with its term. Another leader may since have approved the removal of a different voter, and dropping
+// this one would then leave the group without a quorum.
+func (mm *memberManager) pendingRemoval(group uint32, term uint64) (frozen bool, departing uint64) {
 	for key, lock := range mm.removalLocks {
 		if _, removed := mm.roster.meta.RemovedReplica(lock.id); removed || mm.o.Clock.Now().Sub(lock.at) > removalLockTimeout {
 			delete(mm.removalLocks, key)
-		} else if key.group == group {
+		} else if key.group == group && (!lock.handOver || lock.term == term) {
 			competes := departing != 0 && departing != lock.id
 			frozen = frozen || competes || !lock.handOver
 			departing = lock.id

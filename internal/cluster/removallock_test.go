@@ -47,7 +47,34 @@ func TestReleaseKeepsOtherRemovalLocks(t *testing.T) {
 	}
 }
 
+// The release of a lock goes to the current leader, so a former leader still has the lock when it is elected again.
+func TestPendingHandovers(t *testing.T) {
+	now := time.Unix(1000, 0)
+	handover := func(id, term uint64) removalLock { return removalLock{id: id, at: now, handOver: true, term: term} }
+	for name, c := range map[string]struct {
+		locks     []removalLock
+		frozen    bool
+		departing uint64
+	}{
+		"current term":        {[]removalLock{handover(2, 5)}, false, 2},
+		"earlier term":        {[]removalLock{handover(2, 3)}, false, 0},
+		"repeated":            {[]removalLock{handover(2, 5), handover(2, 5)}, false, 2},
+		"two replicas":        {[]removalLock{handover(2, 5), handover(3, 5)}, true, 0},
+		"an approved removal": {[]removalLock{handover(2, 5), {id: 3, at: now, term: 3}}, true, 0},
+	} {
+		o := &Options{Clock: clock.NewManual(now)}
+		mm := memberManager{o: o, roster: newRoster(t, o), removalLocks: map[removalLockKey]removalLock{}}
+		for attempt, lock := range c.locks {
+			mm.removalLocks[removalLockKey{1, uint64(attempt)}] = lock
+		}
+		frozen, departing := mm.pendingRemoval(1, 5)
+		if frozen != c.frozen || (!frozen && departing != c.departing) {
+			t.Errorf("%s: got %t and replica %d, want %t and %d", name, frozen, departing, c.frozen, c.departing)
+		}
+	}
+}
+
 func isFrozen(mm *memberManager, group uint32) bool {
-	frozen, _ := mm.pendingRemoval(group)
+	frozen, _ := mm.pendingRemoval(group, 1)
 	return frozen
 }
