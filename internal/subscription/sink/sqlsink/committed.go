@@ -60,7 +60,10 @@ func (c converted) eval(m *mapping) (filter.Result, error) {
 	return convert(v, c.how.As)
 }
 
-// clearMissing makes the missing values of an entity null, because an upsert replaces the whole entity.
+// removedField is the value of a field that an entity lacks. Its column gets its default, as in a new row.
+var removedField = filter.Result{Kind: filter.Null, Text: "removed"}
+
+// clearMissing marks the missing values of an entity as removed, because an upsert replaces the whole entity.
 func (m *mapping) clearMissing(values []filter.Result) error {
 	if !slices.ContainsFunc(values, func(v filter.Result) bool { return v.Kind == filter.None }) {
 		return nil
@@ -74,7 +77,7 @@ func (m *mapping) clearMissing(values []filter.Result) error {
 	}
 	for i := range values {
 		if values[i].Kind == filter.None {
-			values[i].Kind = filter.Null
+			values[i] = removedField
 		}
 	}
 	return nil

@@ -39,7 +39,7 @@ func TestRounded(t *testing.T) {
 	}
 }
 
-func TestRemovedFieldBecomesNull(t *testing.T) {
+func TestPartialEntityRemovesNoField(t *testing.T) {
 	p := compile(t, `{"table": "t", "delete": "type == \"delete\"", "columns": {"n": "data.n"},
 		"upsert": {"id": "type == \"delete\" ? dyn(metadata.entity_key) : data.id"}}`)
 	whole := eventAt(t, 1, "upsert", "a", `{"id": "a"}`)
@@ -48,7 +48,7 @@ func TestRemovedFieldBecomesNull(t *testing.T) {
 		Type: "upsert", Data: []byte(`{"id": "a"}`), Metadata: map[string]string{resource.MetadataPartial: "true"},
 	})
 	b, err := p.Touches(subscription.Lane{}, []subscription.Event{whole, partial})
-	if err != nil || b.Touches[0].Values[0].Kind != filter.Null || b.Touches[1].Values[0].Kind != filter.None {
-		t.Errorf("got %+v, %v; want null, and then no change", b.Touches, err)
+	if err != nil || b.Touches[0].Values[0] != removedField || b.Touches[1].Values[0].Kind != filter.None {
+		t.Errorf("got %+v, %v; want a removal, and then no change", b.Touches, err)
 	}
 }

@@ -119,6 +119,7 @@ func (r *Rows) Trial(kind filter.Kind) *Shape {
 func (r *Rows) Shapes(changes []*Change) (deleted [][]string, shapes []*Shape) {
 	byColumns := map[string]*Shape{}
 	var at []int
+	var reset []*Field
 	name := make([]byte, len(r.Columns))
 	for _, c := range changes {
 		if c.Clear {
@@ -127,16 +128,21 @@ func (r *Rows) Shapes(changes []*Change) (deleted [][]string, shapes []*Shape) {
 		if !c.Write {
 			continue
 		}
-		at = at[:0]
+		at, reset = at[:0], reset[:0]
 		clear(name)
 		for i, v := range c.Values {
-			if !r.omits(r.Columns[i], v.Kind) {
-				at, name[i] = append(at, i), 1
+			switch f := r.Columns[i]; {
+			case r.omits(f, v.Kind):
+			case v != removedField || f.Required: // without a default, the database rejects the NULL
+				at, name[i] = append(at, i), 'v'
+			case f.Detail != nil && !f.Generated && !f.Identity:
+				reset, name[i] = append(reset, f), 'r'
 			}
 		}
 		s := byColumns[string(name)]
 		if s == nil {
 			s = r.newShape(at)
+			s.Reset = append(s.Reset, reset...)
 			byColumns[string(name)], shapes = s, append(shapes, s)
 		}
 		s.Changes = append(s.Changes, c)

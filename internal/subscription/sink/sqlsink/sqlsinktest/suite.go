@@ -76,6 +76,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"StatementsNotRebuildable", testStatementsNotRebuildable},
 		{"StatementsOfShardsAreSerial", testStatementsOfShardsAreSerial},
 		{"CatchAllStatement", testCatchAllStatement},
+		{"RemovedFieldsOfEntities", testRemovedFieldsOfEntities},
 		{"VerifyAndList", testVerifyAndList},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, fresh(t)) })
