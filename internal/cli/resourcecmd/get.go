@@ -16,7 +16,7 @@ import (
 type GetCmd struct {
 	command.Remote `embed:""`
 	Output         string `name:"output" short:"o" enum:"auto,table,json,yaml" default:"auto" placeholder:"table|json|yaml" help:"Output format: table, json for one object per line, or yaml for definitions that gesta apply accepts. The default is a table for a list, and yaml for a single resource."`
-	Kind           string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, audit, issuer or backup. Omit it to list all resources."`
+	Kind           string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, view, unique, subscription, source, schema, descriptors, ownership, access, audit, issuer or backup. Omit it to list all resources."`
 	Name           string `arg:"" name:"name" optional:"" help:"Name of a resource to print as YAML, in the format that gesta apply accepts."`
 }
 

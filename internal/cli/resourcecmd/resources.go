@@ -30,7 +30,8 @@ type ApplyCmd struct {
 // Help returns the detailed help for gesta apply.
 func (ApplyCmd) Help() string {
 	return `Resources describe the desired state of topics (including retention and compaction), subscriptions, change data capture (CDC) sources,
-schemas (including migrations for upcasting), access rules (RBAC) and OIDC issuers.
+views, schemas (including migrations for upcasting), Protobuf descriptors, unique constraints, ownerships, access rules (RBAC),
+OIDC issuers, auditing and backups.
 
 All files are applied atomically. Each resource is replaced as a whole, so omitted fields return to their defaults. Resources that do
 not appear in the files are unchanged. If a schema refers to a file as @PATH, that file is uploaded too, along with any
@@ -48,7 +49,7 @@ Examples:
 type HistoryCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
-	Kind               string `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, audit, issuer or backup."`
+	Kind               string `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, descriptors, ownership, access, audit, issuer or backup."`
 	Name               string `arg:"" name:"name" help:"Resource name."`
 }
 
@@ -59,7 +60,7 @@ type RollbackCmd struct {
 	DryRun             bool `name:"dry-run" help:"Preview the changes without applying them."`
 	confirmFlag        `embed:""`
 	Expect             *uint64 `name:"expect" placeholder:"N" help:"Roll back only if no resource has changed since resource version N, as printed by the last apply or dry run."`
-	Kind               string  `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, audit, issuer or backup."`
+	Kind               string  `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, descriptors, ownership, access, audit, issuer or backup."`
 	Name               string  `arg:"" name:"name" help:"Resource name."`
 	Change             uint64  `arg:"" name:"version" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
 }
@@ -70,7 +71,7 @@ type DeleteCmd struct {
 	DryRun         bool    `name:"dry-run" help:"Report the consequences and the affected readers, without deleting anything."`
 	Expect         *uint64 `name:"expect" placeholder:"N" help:"Delete only if no resource has changed since resource version N, as printed by the last apply or dry run."`
 	Force          bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot in the upstream database. For a schema, delete it even if its migrations, aliases or Protobuf messages apply to stored events; readers then get events as they were written, without conversion."`
-	Kind           string  `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, audit, issuer or backup."`
+	Kind           string  `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, descriptors, ownership, access, audit, issuer or backup."`
 	Name           string  `arg:"" name:"name" help:"Resource name."`
 }
 

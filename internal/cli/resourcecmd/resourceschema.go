@@ -10,7 +10,7 @@ import (
 // SchemaCmd is "gesta schema".
 type SchemaCmd struct {
 	command.Remote `embed:""`
-	Kind           string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, view, unique, subscription, source, schema, ownership, access, audit, issuer or backup. Omit it for a schema that covers all kinds."`
+	Kind           string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, view, unique, subscription, source, schema, descriptors, ownership, access, audit, issuer or backup. Omit it for a schema that covers all kinds."`
 }
 
 // Help returns the detailed help for gesta schema.
