@@ -55,7 +55,9 @@ type member struct {
 	loads atomic.Int64
 	// stateDelay is added to the time that each of them takes.
 	stateDelay atomic.Int64
-	feed       *feed.Feed
+	// hasLegacyPeer simulates a member that runs an earlier release.
+	hasLegacyPeer atomic.Bool
+	feed          *feed.Feed
 }
 
 // withCluster runs a test with a started cluster.
