@@ -291,7 +291,7 @@ func TestOldConnectionsAreClosed(t *testing.T) {
 	now := time.Now()
 	first := c.current(now)
 	if c.current(now.Add(subscription.MaxConnAge)) != first || c.current(now.Add(subscription.MaxConnAge+1)) == first {
-		t.Error("want connections to be reused for exactly 5 minutes")
+		t.Errorf("want connections to be reused for exactly %s", subscription.MaxConnAge)
 	}
 }
 
