@@ -582,11 +582,36 @@ func TestRecentEventsMatchModel(t *testing.T) {
 			t.Fatalf("step %d: %q after %d matches %d, want %d", step, items, after, m.offset, want)
 		}
 	}
-	if recent.trim(recent.last()); len(recent.rows) != maxRecentEvents {
-		t.Errorf("%d rows", len(recent.rows))
+	recent.trim(recent.last())
+	if n := recent.last() - recent.from; n != maxRecentEvents {
+		t.Errorf("%d rows", n)
 	}
-	if recent.truncate(recent.from); recent.bytes != 0 || len(recent.newest) != 0 {
-		t.Errorf("%d bytes and %d chains without rows", recent.bytes, len(recent.newest))
+	held := rowBytes*len(recent.rows.items) + len(recent.data.items) + linkBytes*len(recent.links.items)
+	if uint64(held) > 2*recent.size() {
+		t.Errorf("%d bytes are held for rows of %d bytes", held, recent.size())
+	}
+	recent.truncate(recent.from)
+	if newest := slices.Max(recent.newest[:]); recent.size() != 0 || newest > recent.from {
+		t.Errorf("%d bytes and a chain at offset %d without rows after %d", recent.size(), newest, recent.from)
+	}
+}
+
+// Tags that share a chain are distinguished, also within one event and after a rollback.
+func TestRecentEventsWithSharedChains(t *testing.T) {
+	const events = 2 * recentChains
+	recent := newRecentEvents(0)
+	tag := func(n uint64) string { return fmt.Sprint("tag:", n) }
+	for range 2 {
+		recent.truncate(recent.last() / 2)
+		for n := recent.last() + 1; n <= events; n++ {
+			terms := strings.Join([]string{"A", tag(n), tag(n - 1), tag(n / 2), tag(n / 3)}, " ")
+			recent.add(&tagged("a", "id", terms).Streams[0], []uint64{n})
+		}
+	}
+	for n := uint64(1); n <= events; n++ {
+		if m := recent.firstMatch([]byte("a"), queryOf(tag(n)), 0); m.offset != n || m.id != n || m.typ != "A" {
+			t.Fatalf("%s matches %+v", tag(n), m)
+		}
 	}
 }
 

@@ -172,7 +172,7 @@ func (r *resolver) compare(l *removalView, topic []byte, q event.Query, offset u
 // types and tags.
 func fingerprint(c *event.Condition, q event.Query) uint64 {
 	const multiplier = 0x9e3779b97f4a7c15
-	sum := topicChain(c.Topic) + c.AfterOffset()
+	sum := topicHash(c.Topic) + c.AfterOffset()
 	for _, item := range q {
 		sum *= multiplier
 		for _, typ := range item.Types {

@@ -132,7 +132,7 @@ func (r *reader) expandTypes() {
 
 // withAliases returns q with the aliases of its types in a topic. aliases is Config.TypeAliases.
 func withAliases(aliases func(topic []byte, types [][]byte) [][]byte, topic []byte, q event.Query) event.Query {
-	if aliases == nil {
+	if aliases == nil || !slices.ContainsFunc(q, func(item event.QueryItem) bool { return len(item.Types) > 0 }) {
 		return q
 	}
 	q = slices.Clone(q)
