@@ -31,6 +31,7 @@ type bench struct {
 func parts() []part {
 	return []part{
 		{single, (*bench).single}, {report.Releases, (*bench).releases}, {report.Cluster, (*bench).cluster},
+		{report.Partitions, (*bench).partitions},
 		{report.ScaleOut, (*bench).scaleOut}, {report.Entities, (*bench).entityCommands},
 		{report.Transactions, (*bench).transactions}, {report.Applications, (*bench).applications},
 		{report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},

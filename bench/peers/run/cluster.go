@@ -30,7 +30,7 @@ func (b *bench) cluster(ctx context.Context) error {
 		if err := s.try(ctx, "failover", s.failover); err != nil {
 			return err
 		}
-		if err := s.try(ctx, "partitions", s.partitions); err != nil {
+		if err := s.try(ctx, "idle shards", s.compareIdleShards); err != nil {
 			return err
 		}
 		if err := s.try(ctx, "catch-up without appends", s.catchUpIdle); err != nil {
@@ -191,34 +191,16 @@ func (s *section) waitInSync(ctx context.Context, c *gesta.Cluster) error {
 	return context.Cause(ctx)
 }
 
-// partitions compares a topic with eight partitions and a topic with one, in turn.
-func (s *section) partitions(ctx context.Context) error {
-	if !gesta.Supports(ctx, s.binary, "--partitions", "topics", "create") {
-		s.skip("this version does not support partitioned topics")
-		return nil
-	}
+// compareIdleShards measures an idle cluster with one shard, and then with eight.
+func (s *section) compareIdleShards(ctx context.Context) error {
 	return s.withCluster(ctx, 3, func(ctx context.Context, c *gesta.Cluster) error {
 		if err := s.idleShards(ctx, c, "idle cpu 1", "idle writes 1"); err != nil {
 			return err
 		}
-		for range 7 { // in addition to the cluster's initial shard
-			if _, err := c.Nodes[0].RunJSON(ctx, "shards", "add"); err != nil {
-				return err
-			}
-		}
-		if err := s.idleShards(ctx, c, "idle cpu 8", "idle writes"); err != nil {
+		if err := addShards(ctx, c, 8); err != nil {
 			return err
 		}
-		for round := range s.rounds {
-			for _, n := range []string{"1", "8"} {
-				a, err := s.appends(ctx, c.Addrs(), 256, "--partitions", n)
-				if err != nil {
-					return err
-				}
-				s.record(round+1, "partitions "+n, a.Rate)
-			}
-		}
-		return nil
+		return s.idleShards(ctx, c, "idle cpu 8", "idle writes")
 	})
 }
 

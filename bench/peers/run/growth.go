@@ -108,26 +108,47 @@ func (g *growthBench) watch(ctx context.Context) (stop func() int64) {
 	return func() int64 { cancel(); <-ended; return max(highest.Load(), process.AnonRSS(g.server.Pid())) }
 }
 
-// compareWithSmallLog measures appends to the large server and to a small one, in turn.
+// turnEvents is the number of events that fill four segments, which the index then merges. The append rate varies by a
+// factor of two during that cycle, so the result of a shorter turn depends on when it starts.
+const turnEvents = 750_000
+
+// compareWithSmallLog measures appends to the large server and to a new, small one, in turn.
 func (g *growthBench) compareWithSmallLog(ctx context.Context) error {
-	return g.withServer(ctx, func(ctx context.Context, small *gesta.Server) error {
-		if _, err := g.append(ctx, small, min(100_000, g.growEvents), time.Minute); err != nil {
+	if err := awaitIndexing(ctx, g.server); err != nil {
+		return err
+	}
+	for round := range g.rounds {
+		small := func(ctx context.Context, server *gesta.Server) error {
+			if _, err := g.append(ctx, server, min(100_000, g.growEvents), time.Minute); err != nil {
+				return err
+			}
+			return g.measureTurn(ctx, server, round+1, "small")
+		}
+		err := alternate(round, []func() error{
+			func() error { return g.withServer(ctx, small) },
+			func() error { return g.measureTurn(ctx, g.server, round+1, "grown") },
+		})
+		if err != nil {
 			return err
 		}
-		for round := range g.rounds {
-			for _, item := range []struct {
-				label  string
-				server *gesta.Server
-			}{{"small", small}, {"grown", g.server}} {
-				f, err := g.append(ctx, item.server, 1<<40, g.bench.measure)
-				if err != nil {
-					return err
-				}
-				g.record(round+1, item.label, f.Rate)
-			}
-		}
-		return nil
-	})
+	}
+	return nil
+}
+
+// measureTurn records a server's append rate, and its CPU time until it has indexed the events.
+func (g *growthBench) measureTurn(ctx context.Context, server *gesta.Server, round int, label string) error {
+	before := process.CPU(server.Pid())
+	f, err := g.append(ctx, server, min(turnEvents, g.growEvents), time.Minute)
+	if err != nil {
+		return err
+	}
+	if err := awaitIndexing(ctx, server); err != nil {
+		return err
+	}
+	used := process.CPU(server.Pid()) - before
+	g.record(round, label, f.Rate)
+	g.record(round, label+" cpu", 1e6*used.Seconds()/float64(f.Events))
+	return nil
 }
 
 // restartClean measures startup after a clean shutdown.

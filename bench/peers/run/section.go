@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/bench/peers/internal/gesta"
@@ -20,6 +21,7 @@ type section struct {
 	*bench
 	*report.Section
 	failed error
+	rawMu  sync.Mutex // guards Raw, because commands may run concurrently
 }
 
 // section runs work to fill a section, and stores its results even if they are incomplete.
@@ -79,7 +81,9 @@ func (s *section) decodeOutput(c *gesta.Client, result any) error {
 	if err != nil {
 		return err
 	}
+	s.rawMu.Lock()
 	s.Raw = append(s.Raw, raw)
+	s.rawMu.Unlock()
 	return json.Unmarshal(raw, result)
 }
 

@@ -49,7 +49,8 @@ var layouts = []sectionLayout{
 		"Single-event commits of 256 bytes go to 2,000,000 uniformly chosen streams until the log has " +
 			"20,000,000 events. The rate in the last five seconds is compared with the five seconds after event " +
 			"100,000. To cancel out changes in disk speed, the load then alternates between this server and one " +
-			"with a small log of 100,000 events. RssAnon (resident memory, excluding mapped files) is sampled every " +
+			"with a new log of 100,000 events. Each turn fills four segments, and its CPU time includes indexing " +
+			"them. RssAnon (resident memory, excluding mapped files) is sampled every " +
 			"second. Startup time runs from process start until /ready succeeds, with a warm page cache. Index size " +
 			"covers the `index/` directory and the segment index files (`*.idx`); a file that is hard-linked in " +
 			"both places counts once. The server rebuilds `index/` from the segment index files or, if those are " +
@@ -58,7 +59,8 @@ var layouts = []sectionLayout{
 			{key: "rate", workload: "overall append rate", unit: "events/s"},
 			{key: "first", workload: "append rate at 100,000 events", unit: "events/s"},
 			{key: "last", workload: "append rate at the end", unit: "events/s", baseline: "first", baselineName: "the rate at 100,000", target: target{lower: 0.85}},
-			{key: "grown", workload: "append rate, alternating with a small log", unit: "events/s", baseline: "small", baselineName: "the small log", target: target{lower: 0.85}},
+			{key: "grown", workload: "append rate, alternating with a small log", unit: "events/s", baseline: "small", baselineName: "the small log", target: target{lower: 0.95}},
+			{key: "grown cpu", workload: "… server CPU time per event", unit: "µs", baseline: "small cpu", baselineName: "the small log"},
 			{key: "anon", workload: "peak RssAnon", unit: "MiB", target: target{upper: 512}},
 			{key: "ready clean", workload: "startup after a clean shutdown", unit: "s", target: target{upper: 1}},
 			{key: "ready killed", workload: "startup after kill -9 under load", unit: "s", target: target{upper: 5}},
@@ -172,8 +174,7 @@ var layouts = []sectionLayout{
 		}},
 	{Cluster, "Three nodes",
 		"Three nodes share one machine and disk. Their runs alternate with runs of a three-member etcd cluster " +
-			"and of a single Gesta node. The topics of 1 and 8 partitions are compared in a separate run, on a " +
-			"cluster with 8 shards. Acknowledged events are synced on a majority. Clients know all three addresses. " +
+			"and of a single Gesta node. Acknowledged events are synced on a majority. Clients know all three addresses. " +
 			"Failover time is the longest gap in acknowledgments to 16 callers after the leader is killed, and " +
 			"acknowledged events are verified afterwards. Catch-up is the rate at which a new node copies the log, " +
 			"from when it joins two others until it becomes a voter.", []row{
@@ -183,8 +184,6 @@ var layouts = []sectionLayout{
 			{key: "gesta 256 p99", workload: "… p99", unit: "ms"},
 			{key: "single 256", workload: "one node, 256 callers", unit: "events/s"},
 			{key: "etcd 256", workload: "etcd, 3 nodes, 256 callers", unit: "events/s"},
-			{key: "partitions 8", workload: "a topic of 8 partitions, 256 callers", unit: "events/s", baseline: "partitions 1", baselineName: "one partition", target: target{lower: 0.7}},
-			{key: "partitions 1", workload: "a topic of 1 partition, 256 callers", unit: "events/s"},
 			{key: "idle cpu 8", workload: "8 idle shards: CPU per node", unit: "% of a core"},
 			{key: "idle cpu 1", workload: "1 idle shard: CPU per node", unit: "% of a core"},
 			{key: "idle cpu 8", subtract: "idle cpu 1", workload: "CPU difference between 8 idle shards and 1", unit: "% of a core", target: target{upper: 1}},
@@ -197,6 +196,7 @@ var layouts = []sectionLayout{
 			{key: "appends meanwhile", workload: "appends during catch-up, 64 callers", unit: "events/s", baseline: "appends before", baselineName: "appends before catch-up", target: target{lower: 0.6}},
 			{key: "appends before", workload: "appends before catch-up", unit: "events/s"},
 		}},
+	partitionsLayout,
 	scaleOutLayout,
 	{Entities, "Entities",
 		"Commands go to a handler that is connected by one gRPC stream (`Attach`). Each command produces one " +

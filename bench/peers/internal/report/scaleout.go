@@ -5,31 +5,63 @@ import "fmt"
 // ScaleOut is the name of the section on clusters of several sizes.
 const ScaleOut = "scale-out"
 
-// ClusterSizes lists the numbers of nodes in the section ScaleOut. The first is the baseline.
-var ClusterSizes = []int{3, 6, 12}
+// ClusterSetup is a number of independent clusters of one size that run at the same time.
+type ClusterSetup struct{ Clusters, Nodes int }
+
+// Key returns the key of one of the setup's results.
+func (s ClusterSetup) Key(result string) string {
+	if s.Clusters == 1 {
+		return fmt.Sprint(result, " ", s.Nodes)
+	}
+	return fmt.Sprintf("%s %dx%d", result, s.Clusters, s.Nodes)
+}
+
+func (s ClusterSetup) String() string {
+	if s.Clusters == 1 {
+		return fmt.Sprintf("%d nodes", s.Nodes)
+	}
+	return fmt.Sprintf("%d clusters of %d nodes", s.Clusters, s.Nodes)
+}
+
+var (
+	smallCluster  = ClusterSetup{1, 3}
+	mediumCluster = ClusterSetup{1, 6}
+	largeCluster  = ClusterSetup{1, 12}
+	// separateClusters has as many nodes, shards and callers as largeCluster, so they compete equally for the machine.
+	separateClusters = ClusterSetup{4, 3}
+
+	// ClusterSetups lists the setups of the section ScaleOut.
+	ClusterSetups = []ClusterSetup{smallCluster, mediumCluster, largeCluster, separateClusters}
+)
 
 var scaleOutLayout = sectionLayout{ScaleOut, "Scaling out",
 	"All nodes share one machine, so this section measures costs instead of throughput. There are four shards per node, " +
 		"each with three replicas and 4 MiB segments. One topic has a partition on every shard, and 16 callers per shard " +
-		"append to it. Costs per event are summed over all nodes; messages and bytes are those that nodes send each other.",
+		"append to it. Costs per event are summed over all nodes; messages and bytes are those that nodes send each other. " +
+		"Four independent clusters of 3 nodes, each with its own client, share the cores as 12 nodes do, so that " +
+		"comparison shows the effect of the cluster's size. Each setup is started twice, for half of the rounds each time.",
 	perClusterSize(
-		row{key: "cpu", workload: "CPU time per event", unit: "µs"},
-		row{key: "messages", workload: "messages per event", unit: "messages"},
-		row{key: "bytes", workload: "bytes per event", unit: "bytes"},
-		row{key: "idle cpu", workload: "CPU of an idle node", unit: "% of a core"},
-		row{key: "idle messages", workload: "messages from an idle node", unit: "/s"},
-		row{key: "idle memory", workload: "RssAnon of an idle node", unit: "MiB"},
+		row{key: "cpu", workload: "CPU time per event", unit: "µs", target: target{upper: 1.5}},
+		row{key: "entry", workload: "events per Raft entry", unit: "events"},
+		row{key: "messages", workload: "messages per event", unit: "messages", target: target{upper: 1.25}},
+		row{key: "bytes", workload: "bytes per event", unit: "bytes", target: target{upper: 1.25}},
+		row{key: "idle cpu", workload: "CPU of an idle node", unit: "% of a core", target: target{upper: 1.25}},
+		row{key: "idle messages", workload: "messages from an idle node", unit: "/s", target: target{upper: 1.25}},
+		row{key: "idle memory", workload: "RssAnon of an idle node", unit: "MiB", target: target{upper: 1.25}},
 	)}
 
-// perClusterSize repeats each row for every cluster size, and compares the larger clusters with the smallest.
+// perClusterSize repeats each row for every cluster size. A row's target applies to its comparisons.
 func perClusterSize(costs ...row) (all []row) {
 	for _, c := range costs {
-		first := row{key: fmt.Sprint(c.key, " ", ClusterSizes[0]), workload: fmt.Sprintf("%s, %d nodes", c.workload, ClusterSizes[0]), unit: c.unit}
-		all = append(all, first)
-		for _, nodes := range ClusterSizes[1:] {
-			all = append(all, row{key: fmt.Sprint(c.key, " ", nodes), workload: fmt.Sprintf("… %d nodes", nodes), unit: c.unit,
-				baseline: first.key, baselineName: fmt.Sprint(ClusterSizes[0], " nodes"), target: target{upper: 1.25}})
+		compare := func(setup, baseline ClusterSetup) row {
+			return row{key: setup.Key(c.key), workload: "… " + setup.String(), unit: c.unit,
+				baseline: baseline.Key(c.key), baselineName: baseline.String(), target: c.target}
 		}
+		all = append(all,
+			row{key: smallCluster.Key(c.key), workload: c.workload + ", " + smallCluster.String(), unit: c.unit},
+			compare(mediumCluster, smallCluster),
+			compare(largeCluster, smallCluster),
+			compare(largeCluster, separateClusters))
 	}
 	return all
 }
