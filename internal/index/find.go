@@ -57,7 +57,8 @@ type Finder struct {
 	lookups     int
 
 	tagTable         *mergedTable
-	tagTableSegments offsetSource // the candidates among the segments that tagTable covers
+	tagTableSegments offsetSource      // the candidates among the segments that tagTable covers
+	tagTableOffsets  map[uint64][]byte // by term hash; see mergedStream.offsets
 }
 
 // Find returns a Finder that starts at offset from or, backward, at the last offset at or before it. The query's slices

@@ -190,6 +190,7 @@ func (st *store) checkSpace(job mergeJob) error {
 			entries := s.streams
 			if job.kind == tagTables {
 				entries = s.terms
+				need += min(s.terms*maxOffsetsBytes, s.Events*listedPostingBytes)
 			}
 			if need += entries * mergedStreamBytes; job.kind == postingTables {
 				need += s.Events * listedPostingBytes

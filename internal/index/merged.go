@@ -46,6 +46,10 @@ type mergedStream struct {
 	states bool     // it has snapshots in these segments
 	in     []uint32 // segments with its events or snapshots, ascending, relative to the table's first
 
+	// offsets lists the events of a tag table's term as uvarints: for each segment, all of them or none. An entry with
+	// offsets has no head, and stores their length in place of the head's offset.
+	offsets []byte
+
 	// An entry of a posting table has only an ID and a list. Set isList before decoding one.
 	isList bool
 	list   []byte // see appendListed
@@ -57,13 +61,17 @@ func (h *mergedStream) append(dst []byte) []byte {
 	if h.isList {
 		return append(binary.AppendUvarint(dst, uint64(len(h.list))), h.list...)
 	}
-	var buf [64]byte
+	var buf [64 + maxOffsetsBytes]byte
 	states := uint64(0)
 	if h.states {
 		states = 1
 	}
 	body := binary.AppendUvarint(buf[:0], h.head.Revision<<1|states)
-	body = binary.AppendUvarint(body, h.head.Offset)
+	if h.head.Revision > 0 {
+		body = binary.AppendUvarint(body, h.head.Offset)
+	} else {
+		body = append(binary.AppendUvarint(body, uint64(len(h.offsets))), h.offsets...)
+	}
 	next := uint32(0)
 	for _, i := range h.in {
 		body = binary.AppendUvarint(body, uint64(i-next))
@@ -88,7 +96,13 @@ func (h *mergedStream) decode(body []byte) error {
 	}
 	in := decoder{b: body}
 	tag := in.uvarint()
-	h.head, h.states = Head{Revision: tag >> 1, Offset: in.uvarint()}, tag&1 != 0
+	h.head, h.states = Head{Revision: tag >> 1}, tag&1 != 0
+	h.offsets = h.offsets[:0]
+	if h.head.Revision > 0 {
+		h.head.Offset = in.uvarint()
+	} else {
+		h.offsets = append(h.offsets, in.bytes(in.uvarint())...)
+	}
 	h.in = slices.Grow(h.in[:0], len(in.b))
 	for next := uint32(0); len(in.b) > 0; next++ {
 		next += uint32(in.uvarint())

@@ -26,12 +26,16 @@ const (
 	footerTail  = 4 + 4 + len(mergedMagic) // length and checksum of the footer
 	// compactedMagic ends a table that covers compacted segments. Its footer includes each segment's generation.
 	compactedMagic = "gstamrg2"
+	// offsetsMagic ends a tag table whose entries may list offsets. Its footer also includes the generations.
+	offsetsMagic = "gstamrg3"
 )
 
 // append appends the encoded footer, followed by its checksum, its length and the magic string.
-func (m *mergedFooter) append(dst []byte) []byte {
+func (m *mergedFooter) append(dst []byte, kind mergedKind) []byte {
 	start, magic := len(dst), mergedMagic
-	if slices.ContainsFunc(m.covers, func(s SegmentSummary) bool { return s.Generation > 0 }) {
+	if kind == tagTables {
+		magic = offsetsMagic
+	} else if slices.ContainsFunc(m.covers, func(s SegmentSummary) bool { return s.Generation > 0 }) {
 		magic = compactedMagic
 	}
 	for _, v := range []uint64{m.streams, uint64(m.lines), uint64(m.linesAt), uint64(len(m.covers))} {
@@ -42,7 +46,7 @@ func (m *mergedFooter) append(dst []byte) []byte {
 			dst = binary.AppendUvarint(dst, v)
 		}
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(s.FirstTime)), uint64(s.LastTime))
-		if magic == compactedMagic {
+		if magic != mergedMagic {
 			dst = binary.AppendUvarint(dst, s.Generation)
 		}
 	}
@@ -63,7 +67,7 @@ func (m *mergedFooter) decode(b []byte, magic string) error {
 		s := SegmentSummary{Segment: in.uvarint()}
 		s.FirstOffset, s.LastOffset, s.Events = in.uvarint(), in.uvarint(), in.uvarint()
 		s.FirstTime, s.LastTime = int64(in.uvarint()), int64(in.uvarint())
-		if magic == compactedMagic {
+		if magic != mergedMagic {
 			s.Generation = in.uvarint()
 		}
 		m.covers = append(m.covers, s)
@@ -112,7 +116,8 @@ func (m *mergedTable) readFooter() error {
 	}
 	sum, n := binary.LittleEndian.Uint32(tail[:]), int64(binary.LittleEndian.Uint32(tail[4:]))
 	magic := string(tail[8:])
-	if magic != mergedMagic && magic != compactedMagic || n > m.size-int64(len(tail)) {
+	known := magic == mergedMagic || magic == compactedMagic || magic == offsetsMagic
+	if !known || n > m.size-int64(len(tail)) {
 		return errNotMerged
 	}
 	footer := make([]byte, n)

@@ -61,6 +61,7 @@ func (h *mergedStream) dropSegments(dropped uint32, front uint64) bool {
 		h.list = listFrom(h.list, front)
 		return len(h.list) > 0
 	}
+	h.offsets = offsetsFrom(h.offsets, front)
 	n := 0
 	for _, i := range h.in {
 		if i >= dropped {
@@ -85,7 +86,7 @@ func join(from []*mergeSource, h *mergedStream) (bool, error) {
 	if lowest == nil {
 		return false, nil
 	}
-	*h = mergedStream{id: lowest.at.id, in: h.in[:0], isList: lowest.at.isList, list: h.list[:0]}
+	*h = mergedStream{id: lowest.at.id, in: h.in[:0], isList: lowest.at.isList, list: h.list[:0], offsets: h.offsets[:0]}
 	for _, s := range from {
 		if s.ended || s.at.id != h.id {
 			continue
@@ -94,6 +95,7 @@ func join(from []*mergeSource, h *mergedStream) (bool, error) {
 			h.head = s.at.head
 		}
 		h.states, h.list = h.states || s.at.states, append(h.list, s.at.list...)
+		h.offsets = append(h.offsets, s.at.offsets...)
 		for _, i := range s.at.in {
 			h.in = append(h.in, s.base+i)
 		}

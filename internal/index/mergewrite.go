@@ -83,7 +83,7 @@ func (w *mergeWriter) write(job mergeJob) error {
 	if err := w.lines(job.kind); err != nil {
 		return err
 	}
-	if _, err := w.buf.Write(w.footer.append(nil)); err != nil {
+	if _, err := w.buf.Write(w.footer.append(nil, job.kind)); err != nil {
 		return err
 	}
 	return w.buf.Flush()
@@ -180,6 +180,9 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 		}
 		if len(h.list) > maxListBytes {
 			continue
+		}
+		if len(h.offsets) > maxOffsetsBytes {
+			h.offsets = h.offsets[:0]
 		}
 		raw = h.append(raw[:0])
 		if _, err := w.buf.Write(raw); err != nil {

@@ -75,8 +75,7 @@ func (f *Finder) segmentPlan(c *cursor, s *segment) (plan, error) {
 	p := plan{all: run{s.FirstOffset, s.LastOffset + 1 - s.FirstOffset}}
 	unindexed := run{s.LastOffset + 1 - s.unindexed, s.unindexed}
 	err := f.planFilter(&p, func(p *plan, hashes []uint64) error {
-		f.lookups += len(hashes)
-		return c.planTerms(p, s, hashes, unindexed)
+		return f.planTerms(c, p, s, hashes, unindexed)
 	})
 	if p.none || err != nil {
 		return p, err
@@ -144,7 +143,7 @@ func (p *plan) requireUnion(plans ...*plan) {
 }
 
 // planTerms requires any of the given types or tags.
-func (c *cursor) planTerms(p *plan, s *segment, hashes []uint64, unindexed run) error {
+func (f *Finder) planTerms(c *cursor, p *plan, s *segment, hashes []uint64, unindexed run) error {
 	if len(hashes) == 0 {
 		return nil
 	}
@@ -154,6 +153,12 @@ func (c *cursor) planTerms(p *plan, s *segment, hashes []uint64, unindexed run) 
 		any = append(any, unindexed)
 	}
 	for _, hash := range hashes {
+		if listed := offsetsIn(f.tagTableOffsets[hash], s); len(listed) > 0 {
+			n += uint64(len(listed))
+			any = append(any, listed)
+			continue
+		}
+		f.lookups++
 		e, ok, err := c.term(s, hash)
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package index
 
 import (
+	"encoding/binary"
 	"io"
 	"math"
 	"math/bits"
@@ -8,7 +9,11 @@ import (
 )
 
 // A tag table is a merged table whose entries are terms instead of streams. It lists the segments that contain each
-// type and tag, so that a Finder skips the others. DESIGN.md describes when tag tables are built.
+// type and tag, so that a Finder skips the others. For a rare term it also lists the offsets, which saves a lookup in each
+// of those segments. DESIGN.md describes when tag tables are built.
+
+// maxOffsetsBytes limits a term's entry to about 64 offsets. A lookup verifies the entries of a whole bucket.
+const maxOffsetsBytes = 256
 
 // overflowID identifies the entry that lists the segments with unindexed terms, which may contain any term.
 var overflowID = streamID{}
@@ -58,14 +63,53 @@ func (st *store) termSource(s *segment, base uint32) *mergeSource {
 			return nil, err
 		}
 		in := decoder{b: block}
-		for hash := uint64(0); len(in.b) > 0 && !in.malformed; {
-			hash += readTerm(&in, new(termEntry))
+		for hash := uint64(0); len(in.b) > 0; {
+			var term termEntry
+			hash += readTerm(&in, &term)
+			if in.malformed {
+				break
+			}
+			entry.offsets = appendTermOffsets(entry.offsets[:0], &term, s)
 			entry.id, next, ended = termID(hash), hash+1, hash == math.MaxUint64
 			chunk = entry.append(chunk)
 		}
 		return chunk, in.err()
 	}
 	return &mergeSource{base: base, in: decoder{b: chunk}, more: more}
+}
+
+// appendTermOffsets appends the offsets of a term's events in a segment, if its entry has all of them.
+func appendTermOffsets(dst []byte, term *termEntry, s *segment) []byte {
+	if term.external || s.unindexed > 0 {
+		return dst
+	}
+	in := decoder{b: term.offsets}
+	offset := s.FirstOffset
+	for range term.count {
+		offset += in.uvarint()
+		dst = binary.AppendUvarint(dst, offset)
+	}
+	return dst
+}
+
+// offsetsFrom returns the part of an entry's offsets that is not before first.
+func offsetsFrom(offsets []byte, first uint64) []byte {
+	for in := (decoder{b: offsets}); len(offsets) > 0 && in.uvarint() < first; {
+		offsets = in.b
+	}
+	return offsets
+}
+
+// offsetsIn returns those of an entry's offsets that are in a segment. Compaction may have removed their events.
+func offsetsIn(offsets []byte, s *segment) (runs runList) {
+	for in := (decoder{b: offsetsFrom(offsets, s.FirstOffset)}); len(in.b) > 0; {
+		offset := in.uvarint()
+		if offset > s.LastOffset {
+			break
+		}
+		runs = append(runs, run{offset, 1})
+	}
+	return runs
 }
 
 // skipByTagTable advances past s and the following segments if their tag table shows that they have no match, and
@@ -101,11 +145,13 @@ func (f *Finder) skipByTagTable(v *view, s *segment) (bool, error) {
 	return true, nil
 }
 
-// tagTablePlan returns the indexes in m.covers of the segments that may have a match.
+// tagTablePlan returns the indexes in m.covers of the segments that may have a match, and stores the terms' offsets
+// in f.tagTableOffsets.
 func (f *Finder) tagTablePlan(m *mergedTable) (offsetSource, error) {
 	var entry mergedStream
 	// add adds the segments of an entry to a union, and their number to n.
 	add := func(any *union, n *uint64, id streamID) error {
+		entry.offsets = nil
 		ok, err := m.find(id, &entry)
 		if ok && err == nil {
 			*any, *n = append(*any, runsOf(entry.in)), *n+uint64(len(entry.in))
@@ -128,11 +174,24 @@ func (f *Finder) tagTablePlan(m *mergedTable) (offsetSource, error) {
 			if err := add(&any, &n, termID(hash)); err != nil {
 				return err
 			}
+			f.rememberOffsets(hash, entry.offsets)
 		}
 		p.require(n, any.simplified())
 		return nil
 	})
 	return p.source(), err
+}
+
+// rememberOffsets stores the offsets that the current tag table lists for a term. Those of an earlier table may remain,
+// because they are in other segments.
+func (f *Finder) rememberOffsets(hash uint64, offsets []byte) {
+	if len(offsets) == 0 {
+		return
+	}
+	if f.tagTableOffsets == nil {
+		f.tagTableOffsets = map[uint64][]byte{}
+	}
+	f.tagTableOffsets[hash] = offsets
 }
 
 // runsOf converts ascending numbers to runs.
