@@ -129,6 +129,7 @@ func (s *Server) applyOnce(
 		return nil, 0, err
 	}
 	s.noteTopics(all, effects, resp)
+	s.noteDescribedTopics(all, resp)
 	s.noteViews(ctx, all, effects, resp)
 	if err := s.checkCapturedTables(ctx, all, effects, resp); err != nil {
 		return nil, 0, err

@@ -1,6 +1,8 @@
 package apply
 
 import (
+	"sync"
+
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -33,4 +35,14 @@ func checkDescriptorEdits(effects []resource.Effect, resp []*gestav1.ResourceEff
 		}
 	}
 	return nil
+}
+
+// noteDescribedTopics adds a note to each descriptor set whose topic does not exist, since its name may be misspelled.
+func (s *Server) noteDescribedTopics(all []*resource.Declaration, resp []*gestav1.ResourceEffect) {
+	known := sync.OnceValue(func() map[string]bool { return s.topicsWith(all) })
+	for i, d := range all {
+		if d.Kind == resource.KindDescriptors && !known()[d.Name] {
+			resp[i].Notes = append(resp[i].Notes, missingTopicNote(d.Name, known()))
+		}
+	}
 }

@@ -61,6 +61,10 @@ func TestRegisteredDescriptors(t *testing.T) {
 		f.apply(`{kind: schema, name: paid, topic: bank, type: Paid, versions: {0: {message: Paid, proto: 'syntax = "proto3"; message Paid { int64 sum = 1; }'}}}`)
 		f.want(`{"cents":0};{"sum":9007199254740993};<nil>`, payments)
 
+		effects, _, err := f.Apply(t.Context(), []client.Declarations{{Text: []byte(descriptors("bamk", bankMessages))}}, client.DryRun())
+		if err != nil || !strings.Contains(fmt.Sprint(effects[0].Notes), "bank") {
+			t.Errorf("a misspelled topic: %v, %v", effects, err)
+		}
 		for text, want := range map[string]client.Code{
 			descriptors("bank", bankMessages+" message Added {}"):                    "",
 			descriptors("bank", strings.Replace(bankMessages, "int64", "string", 1)): client.CodeInvalid,
