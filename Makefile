@@ -1,7 +1,7 @@
 # Building Gesta requires git and make. Go is downloaded if it is missing. `make help` lists the targets.
 
-VERSION   ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-RELEASE   ?= $(VERSION)
+VERSION   ?= $(shell tools/version)
+RELEASE   ?= $(shell git describe --tags --always --dirty)
 LDFLAGS   := -s -w -X main.version=$(VERSION)
 FUZZTIME  ?= 30s
 SOAK      ?= 1h
@@ -212,6 +212,7 @@ format-check:
 lint: lint-go lint-sdk lint-console ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility, the SDKs and the console
 
 lint-go: format-check $(STATICCHECK) $(PROTO_TOOLS)
+	tools/version check
 	go mod tidy -diff
 	go vet ./...
 	GOOS=darwin go vet ./internal/base/vfs
@@ -259,6 +260,7 @@ soak-hostile: ## run chaos tests for DURATION (10m) from SEED; needs root
 	go test -count=1 -v -timeout 0 -run TestSoak ./test/chaos -soak $(DURATION) -seed $(SEED)
 
 release: ## build archives, packages, images, SDKs, checksums and the SBOM in dist/ (PUSH=registry/name pushes the image)
+	tools/version check $(TAG)
 	rm -rf dist
 	go run -C deploy/release . -to '$(CURDIR)/dist' -version '$(VERSION)' -ldflags '$(LDFLAGS)' $(if $(PUSH),-push '$(PUSH)') $(PLATFORMS)
 

@@ -1,6 +1,6 @@
 # Builds the Gesta image, which contains one static binary. See docs/operations/docker.md.
 #
-#   docker build -f deploy/docker/Dockerfile --build-arg VERSION="$(git describe --tags --always)" -t gesta .
+#   docker build -f deploy/docker/Dockerfile --build-arg VERSION="$(tools/version)" -t gesta .
 #
 # To build the replacement for Chief of State (docs/migration/chief-of-state.md):
 #

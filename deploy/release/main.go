@@ -24,7 +24,7 @@ import (
 type release struct {
 	root    string    // Gesta's source directory
 	to      string    // output directory
-	version string    // output of git describe
+	version string    // output of tools/version
 	ldflags string    // linker flags
 	at      time.Time // modification time of every packaged file
 	pages   string    // directory with man pages, completions and licenses

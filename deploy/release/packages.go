@@ -58,8 +58,8 @@ func (r *release) pack(p platform, kind string) error {
 
 var releaseTag = regexp.MustCompile(`^v?([0-9]+\.[0-9]+\.[0-9]+)(?:-(.+))?$`)
 
-// packageVersion converts a version so that package managers order it correctly: v1.2.0-rc1 sorts before v1.2.0, and an
-// untagged build before every release.
+// packageVersion converts a version so that package managers order it correctly: v1.2.0-rc1 sorts before v1.2.0, and a
+// bare commit before every release.
 func packageVersion(version string) string {
 	dotted := func(s string) string { return strings.ReplaceAll(s, "-", ".") }
 	switch parts := releaseTag.FindStringSubmatch(version); {

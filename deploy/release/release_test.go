@@ -60,6 +60,7 @@ func TestPackageVersion(t *testing.T) {
 	for version, want := range map[string]string{
 		"v1.2.0": "1.2.0", "v1.2.0-rc1": "1.2.0~rc1", "v1.2.0-rc-1": "1.2.0~rc.1", "v1.2.0-7-gabc1234": "1.2.0+7.gabc1234",
 		"v1.2.0-7-gabc1234-dirty": "1.2.0+7.gabc1234.dirty", "abc1234-dirty": "0~abc1234.dirty",
+		"v1.2.0-dev-gabc1234": "1.2.0~dev.gabc1234",
 	} {
 		if got := packageVersion(version); got != want {
 			t.Errorf("%s is %s, want %s", version, got, want)
