@@ -238,7 +238,7 @@ deploy: ## validate the Helm chart, the image and the Compose file, and vet the 
 vulnerabilities: bin/tools/govulncheck ## run govulncheck (VULNDB=URL selects another database)
 	@if why=$$(bin/tools/govulncheck -db '$(VULNDB)' -mode query -format json example.com@v1.0.0 2>&1 >/dev/null); \
 	  then bin/tools/govulncheck -db '$(VULNDB)' ./...; \
-	  else echo "NOTE: nothing was checked because the vulnerability database is unreachable: $$why" >&2; fi
+	  else echo "NOTE: nothing was checked because the vulnerability database is unreachable: $$why" >&2; [ -z "$$CI" ]; fi
 
 soak: ## run the simulators, then the CDC test, with new seeds for SOAK (1h) each; a failure prints how to reproduce it
 	go test ./test/sim ./test/sim/whole -run '^TestSoak$$' -soak $(SOAK) -timeout 0 -v
