@@ -26,7 +26,8 @@
 //   - A replication slot is created only if there is no source position yet. A slot that is missing, is ahead of the
 //     checkpoint, or belongs to a different history is reported as a gap.
 //   - Only committed positions are confirmed to the server, so it retains exactly the WAL that is still needed.
-//   - The connector never blocks the application's writes.
+//   - The connector does not block the application's writes, with one exception: if a published table loses its
+//     replica identity, PostgreSQL rejects its updates and deletes until the publication is limited to inserts.
 //
 // # Upstream failures
 //
