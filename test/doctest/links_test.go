@@ -122,6 +122,7 @@ func TestGoCode(t *testing.T) {
 // TestRecipes checks that the recipes in Python and TypeScript are part of the programs that tools/sdk tests.
 func TestRecipes(t *testing.T) {
 	guides := pages(t, "docs/guides/recipes.md", "docs/guides/sagas.md", "docs/guides/transactions.md")
+	checkSnippets(t, pages(t, "docs/guides/actions-and-timers.md"), "python", "examples/python/recipes.py")
 	checkSnippets(t, guides, "python", "examples/python/recipes.py")
 	checkSnippets(t, guides, "ts", "examples/typescript/src/recipes.ts")
 }
