@@ -260,7 +260,7 @@ soak-hostile: ## run chaos tests for DURATION (10m) from SEED; needs root
 	go test -count=1 -v -timeout 0 -run TestSoak ./test/chaos -soak $(DURATION) -seed $(SEED)
 
 release: ## build archives, packages, images, SDKs, checksums and the SBOM in dist/ (PUSH=registry/name pushes the image)
-	tools/version check $(TAG)
+	tools/version check $(RELEASE_TAG)
 	rm -rf dist
 	go run -C deploy/release . -to '$(CURDIR)/dist' -version '$(VERSION)' -ldflags '$(LDFLAGS)' $(if $(PUSH),-push '$(PUSH)') $(PLATFORMS)
 

@@ -19,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/prepare
       - run: tools/servers
-      - run: make release TAG="$GITHUB_REF_NAME"
+      - run: make release RELEASE_TAG="$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
           name: gesta-${{ github.ref_name }}
