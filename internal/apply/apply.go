@@ -167,7 +167,7 @@ func (s *Server) applyOnce(
 	if err := s.checkHistories(ctx, all, effects); err != nil {
 		return nil, 0, err
 	}
-	if err := s.tryConstraints(ctx, all, effects, opts.force); err != nil {
+	if err := s.tryConstraints(ctx, all, effects, resp, opts.force); err != nil {
 		return nil, 0, err
 	}
 	if err := s.noteRemovals(ctx, all, effects, resp, readers, opts.dryRun); err != nil {

@@ -34,26 +34,34 @@ func changesConstraint(e *resource.Effect) bool {
 }
 
 // tryConstraints rejects a constraint that cannot be evaluated on a sample of entities, since it would fail their
-// commands.
-func (s *Server) tryConstraints(ctx context.Context, all []*resource.Declaration, effects []resource.Effect, force bool) error {
+// commands. It warns if none of them claims a value, because has() hides a misspelled field.
+func (s *Server) tryConstraints(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
+	resp []*gestav1.ResourceEffect, force bool) error {
 	var problems resource.Problems
 	for i, d := range all {
 		if force || !changesConstraint(&effects[i]) {
 			continue
 		}
-		if err := s.trySet(ctx, d.Body.(*resource.Unique).Topic, constraint.NewSet(effects[i].New)); err != nil {
+		sample, err := s.trySet(ctx, d.Body.(*resource.Unique).Topic, constraint.NewSet(effects[i].New))
+		if err != nil {
 			problems.Add(d.Problem("", "%s. The commands of an existing entity would fail; pass --force to apply it anyway",
 				errs.As(err).Message))
+		} else if sample.entities > 0 && sample.values == 0 {
+			resp[i].Notes = append(resp[i].Notes, "warning: none of the latest entities claims a value; "+
+				"compare the field names in value and where with the output of gesta state")
 		}
 	}
 	return problems.Err()
 }
 
+// claimSample counts the entities on which constraints were evaluated, and the values that they claim.
+type claimSample struct{ entities, values int }
+
 // trySet evaluates constraints on the entities that have changed last. It skips those whose states are unavailable,
 // which the backfill reports.
-func (s *Server) trySet(ctx context.Context, topic string, set *constraint.Set) (failure error) {
+func (s *Server) trySet(ctx context.Context, topic string, set *constraint.Set) (sample claimSample, failure error) {
 	if s.StateAfter == nil || !s.handlerEvidence(topic).certain {
-		return nil
+		return sample, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
 	defer cancel()
@@ -68,11 +76,17 @@ func (s *Server) trySet(ctx context.Context, topic string, set *constraint.Set) 
 		}
 		seen[key] = true
 		if state, err := s.StateAfter(ctx, topic, key, v.Revision, nil); err == nil && state != nil {
-			_, failure = set.Claims(v.Key, &state.Payload)
+			claims, err := set.Claims(v.Key, &state.Payload)
+			if err != nil {
+				failure = err
+				return true
+			}
+			sample.entities++
+			sample.values += len(claims.Values)
 		}
-		return failure != nil || len(seen) == sampledEntities
+		return len(seen) == sampledEntities
 	})
-	return failure
+	return sample, failure
 }
 
 // awaitConstraints waits until the changed constraints are enforced, and adds a note to those that are not valid yet.
