@@ -155,6 +155,7 @@ func (s *Server) applyOnce(
 	if err := checkDescriptorEdits(effects, resp, opts); err != nil {
 		return nil, 0, err
 	}
+	s.noteUndescribedEvents(ctx, all, effects, resp)
 	if err := s.validateStoredEvents(ctx, all, effects, resp); err != nil {
 		return nil, 0, err
 	}

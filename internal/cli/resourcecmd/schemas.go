@@ -57,7 +57,7 @@ func (c *schemasListCmd) Run(a *command.App) error {
 			return err
 		}
 	}
-	return l.End("", "no schemas found; create one with \"gesta apply FILE\"")
+	return l.End("", `no schemas found; create one with "gesta apply FILE", or list descriptor sets with "gesta get descriptors"`)
 }
 
 // violationCounts returns the numbers of violating events that were written and that were rejected.

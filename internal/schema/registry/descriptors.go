@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
@@ -76,6 +77,12 @@ func (d *Descriptors) message(name string) *schema.Message {
 	m, _ := d.set.Message(name)
 	d.messages.Store(name, m)
 	return m
+}
+
+// Lacks reports whether an event has Protobuf data, and its type identifies none of the set's messages.
+func (d *Descriptors) Lacks(v *eventwire.View) bool {
+	_, contentType, _ := eventwire.ViewPayload(v.Event)
+	return isProtobuf(string(contentType)) && d.message(string(v.Type)) == nil
 }
 
 // CheckReplacement returns an error if next lacks one of d's messages, or would read its stored data differently.
