@@ -39,19 +39,24 @@ type bench struct {
 	warmup, measure time.Duration
 	keys            []string // of the streams with streamEvents events
 	systems         []system
+	callers         []int // the concurrencies to measure, highest first
 }
 
 func main() {
-	b := &bench{}
+	b := &bench{callers: []int{maxCallers, 1}}
 	addr := flag.String("addr", "", "`address` of the Gesta server")
 	topic := flag.String("topic", "", "`name` of the topic to read")
 	url := flag.String("postgres", "", "`URL` of a PostgreSQL database, to which the topic is copied unless it has a table named events")
+	floor := flag.String("floor", "", "`address` of the gRPC floor; if set, only one caller is measured")
 	rounds := flag.Int("rounds", 1, "number of rounds")
 	flag.DurationVar(&b.warmup, "warmup", 0, "warm-up time of each measurement")
 	flag.DurationVar(&b.measure, "measure", time.Second, "duration of each measurement")
 	flag.Parse()
 	ctx := context.Background()
 	err := b.prepare(ctx, *addr, *topic, *url)
+	if err == nil && *floor != "" {
+		err = b.addFloor(ctx, *floor)
+	}
 	if err == nil {
 		err = b.run(ctx, *rounds)
 	}
@@ -106,12 +111,12 @@ func (b *bench) prepare(ctx context.Context, addr, topic, url string) error {
 func (b *bench) run(ctx context.Context, rounds int) error {
 	// PostgreSQL takes long to reach its full speed, because each process maps the shared buffers page by page.
 	for _, s := range b.systems {
-		if _, err := b.rate(ctx, s, maxCallers, 12*b.measure); err != nil {
+		if _, err := b.rate(ctx, s, b.callers[0], 12*b.measure); err != nil {
 			return err
 		}
 	}
 	for round := 1; round <= rounds; round++ {
-		for _, callers := range []int{maxCallers, 1} {
+		for _, callers := range b.callers {
 			for _, s := range b.systems {
 				name := fmt.Sprintf("read %d%s", callers, s.suffix)
 				rate, err := b.rate(ctx, s, callers, b.measure)

@@ -389,7 +389,9 @@ var plan = map[string]rule{
 	"bench/cosbench": {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb"}},  // load generator for Chief of State servers
 
 	"bench/viewbench":      {layer: layerTop, imports: []string{"client", "internal/view/sqlite"}}, // load generator for views and SQL
-	"bench/readbench":      {layer: layerTop, imports: []string{"client"}},                         // load generator for stream reads
+	"bench/floor":          {layer: layerTop},                                                      // a minimal gRPC server, as a baseline
+	"bench/callbench":      {layer: layerTop, imports: []string{"client", "bench/floor"}},          // load generator for single callers and replicated setups
+	"bench/readbench":      {layer: layerTop, imports: []string{"client", "bench/floor"}},          // load generator for stream reads
 	"bench/conditionbench": {layer: layerTop, imports: []string{"client"}},                         // load generator for append conditions
 
 	// The root package embeds a node in a Go program. It combines the node and the client.
@@ -419,7 +421,7 @@ var connectors = []string{"internal/subscription/sink", "internal/mirror/postgre
 var restrictedImports = map[string][]string{
 	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "test/sim", "internal/server/transport", "internal/node"},
 	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "test/sim", "test/sim/whole"},
-	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/cli/candidate", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/transport", "internal/compat/...", "internal/node", "test/testcluster", "test/apps/...", "bench/cosbench", "bench/conditionbench"},
+	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/cli/candidate", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/transport", "internal/compat/...", "internal/node", "test/testcluster", "test/apps/...", "bench/cosbench", "bench/conditionbench", "bench/floor"},
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "internal/cli/eventcmd", "internal/cli/servecmd"},
@@ -441,7 +443,7 @@ var restrictedImports = map[string][]string{
 	"github.com/itchyny":              {"internal/compat/committed/jq"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
-	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/readbench", "bench/viewbench"},
+	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/callbench", "bench/readbench", "bench/viewbench"},
 	"github.com/sqlc-dev/meyer":       {"internal/view/typing"},
 	"github.com/cockroachdb/apd":      {"internal/view/sqlite"},
 	"modernc.org":                     {"internal/view/sqlite", "internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},

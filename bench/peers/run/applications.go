@@ -23,7 +23,7 @@ import (
 const (
 	maxApplicationMeasure = 1500 * time.Millisecond
 	maxApplicationCallers = 64
-	handlerStartTimeout   = time.Minute
+	programStartTimeout   = time.Minute
 )
 
 // application is a program in sdk/*/bench, which bench/run installs. It has these commands:
@@ -49,6 +49,11 @@ type database struct {
 	suffix string // of the result's label
 	flags  []string
 	stored func(ctx context.Context, topic string) (uint64, error)
+}
+
+func postgresDatabase(p peer.Application) database {
+	stored := func(ctx context.Context, _ string) (uint64, error) { return p.Stored(ctx) }
+	return database{" postgres", []string{"--postgres", p.URL()}, stored}
 }
 
 // applications compares Gesta with PostgreSQL from Python and TypeScript.
@@ -81,7 +86,7 @@ func (b *bench) applications(ctx context.Context) error {
 
 // compareApplication starts the application's handler and PostgreSQL, and runs all rounds.
 func (s *section) compareApplication(ctx context.Context, a application, server *gesta.Server) error {
-	handler, err := s.startApplicationHandler(ctx, a, server.GRPC)
+	handler, err := s.startProgram(ctx, a.program, "handler", "--addr", server.GRPC)
 	if err != nil {
 		return err
 	}
@@ -99,8 +104,7 @@ func (s *section) compareApplication(ctx context.Context, a application, server 
 			return err
 		}
 		defer p.Close()
-		stored := func(ctx context.Context, _ string) (uint64, error) { return p.Stored(ctx) }
-		databases = append(databases, database{" postgres", []string{"--postgres", p.URL()}, stored})
+		databases = append(databases, postgresDatabase(p))
 	}
 	if _, err := server.Run(ctx, "topics", "create", "appends"); err != nil {
 		return err
@@ -114,11 +118,12 @@ func (s *section) compareApplication(ctx context.Context, a application, server 
 	return nil
 }
 
-func (s *section) startApplicationHandler(ctx context.Context, a application, addr string) (*process.Server, error) {
+// startProgram starts a program from the tools directory, and waits until it prints "ready".
+func (s *section) startProgram(ctx context.Context, name string, args ...string) (*process.Server, error) {
 	ready := make(chan struct{})
 	markReady := sync.OnceFunc(func() { close(ready) })
-	handler, err := process.Start(process.Spec{
-		Path: filepath.Join(s.tools, a.program), Args: []string{"handler", "--addr", addr},
+	program, err := process.Start(process.Spec{
+		Path: filepath.Join(s.tools, name), Args: args,
 		Line: func(line string) {
 			if line == "ready" {
 				markReady()
@@ -130,15 +135,15 @@ func (s *section) startApplicationHandler(ctx context.Context, a application, ad
 	}
 	select {
 	case <-ready:
-		return handler, nil
-	case <-handler.Exited():
-		err = handler.Failure()
+		return program, nil
+	case <-program.Exited():
+		err = program.Failure()
 	case <-ctx.Done():
 		err = context.Cause(ctx)
-	case <-time.After(handlerStartTimeout):
-		err = fmt.Errorf("the handler was not ready within %v", handlerStartTimeout)
+	case <-time.After(programStartTimeout):
+		err = fmt.Errorf("%s was not ready within %v", name, programStartTimeout)
 	}
-	handler.Stop()
+	program.Stop()
 	return nil, err
 }
 

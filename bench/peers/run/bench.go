@@ -34,6 +34,7 @@ func parts() []part {
 		{report.Partitions, (*bench).partitions},
 		{report.ScaleOut, (*bench).scaleOut}, {report.Entities, (*bench).entityCommands},
 		{report.Transactions, (*bench).transactions}, {report.Applications, (*bench).applications},
+		{report.Production, (*bench).production}, {report.Floor, (*bench).floor},
 		{report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
 		{report.Mirror, (*bench).mirror}, {report.CaptureKafka, (*bench).captureKafka},
 		{report.ChiefOfState, (*bench).chiefOfState},

@@ -19,12 +19,15 @@ const readSettings = "shared_buffers = 2GB\nrandom_page_cost = 1.1\n"
 func (b *bench) reads(ctx context.Context, server *gesta.Server) error {
 	settings := fmt.Sprintf("%d streams of 10 events, %d rounds", b.streams, b.rounds)
 	return b.section(ctx, report.Reads, settings, func(ctx context.Context, s *section) error {
-		return s.compareReads(ctx, server, fmt.Sprintf("bench-load-%d-10-256", b.streams))
+		return s.compareReads(ctx, server, b.loadTopic())
 	})
 }
 
+// loadTopic returns the name of the topic that gesta bench load writes.
+func (b *bench) loadTopic() string { return fmt.Sprintf("bench-load-%d-10-256", b.streams) }
+
 // compareReads starts PostgreSQL for bench/readbench, which copies the topic to it and measures both systems.
-func (s *section) compareReads(ctx context.Context, server *gesta.Server, topic string) error {
+func (s *section) compareReads(ctx context.Context, server *gesta.Server, topic string, flags ...string) error {
 	dir, done, err := s.tempDir()
 	if err != nil {
 		return err
@@ -42,6 +45,7 @@ func (s *section) compareReads(ctx context.Context, server *gesta.Server, topic 
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(s.tools, "readbench"), "-addr", server.GRPC, "-topic", topic, "-postgres", url,
 		"-rounds", fmt.Sprint(s.rounds), "-warmup", (s.warmup / 3).String(), "-measure", (s.bench.measure * 2 / 5).String())
+	cmd.Args = append(cmd.Args, flags...)
 	s.printProgress("loading", "stream reads")
 	return errors.Join(s.recordOutput(cmd), exitError(server))
 }

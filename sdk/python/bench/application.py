@@ -21,12 +21,16 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import asyncpg
+import grpc
+import grpc.aio
 import psycopg
 from gestadb import AsyncClient, Client, Context, Decision, Entity, Event
+from google.protobuf.wrappers_pb2 import BytesValue
 
 ACCOUNTS = 1000
 NOTE = "x" * 200
 POOL_SIZE = 16
+FLOOR_APPEND = "/gesta.bench.Floor/Append"
 
 LOCK = "select version, balance from accounts where id = $1 for update"
 INSERT = "insert into events (stream, version, type, data) values ($1, $2, 'Deposited', $3)"
@@ -120,6 +124,34 @@ def psycopg_call(url: str, work: str, callers: int) -> Iterator[Call]:
         yield command if work == "commands" else append
 
 
+def floor_request() -> bytes:
+    return BytesValue(value=encoded_event()).SerializeToString()
+
+
+@contextlib.asynccontextmanager
+async def async_floor_call(addr: str) -> AsyncIterator[AsyncCall]:
+    async def append(stream: str, number: int) -> None:
+        await call.write(floor_request())
+        await call.read()
+
+    async with grpc.aio.insecure_channel(addr) as channel:
+        call: Any = channel.stream_stream(FLOOR_APPEND)()
+        yield append
+
+
+@contextlib.contextmanager
+def floor_call(addr: str) -> Iterator[Call]:
+    def append(stream: str, number: int) -> None:
+        requests.put(floor_request())
+        next(responses)
+
+    requests: queue.SimpleQueue[bytes] = queue.SimpleQueue()
+    with grpc.insecure_channel(addr) as channel:
+        responses: Any = channel.stream_stream(FLOOR_APPEND)(iter(requests.get, b""))
+        yield append
+        requests.put(b"")
+
+
 class Load:
     """Counts the calls of a run."""
 
@@ -150,6 +182,8 @@ async def run_tasks(args: argparse.Namespace) -> None:
     async with contextlib.AsyncExitStack() as stack:
         if args.postgres:
             call = await stack.enter_async_context(asyncpg_call(args.postgres, args.work, args.callers))
+        elif args.floor:
+            call = await stack.enter_async_context(async_floor_call(args.floor))
         else:
             call = gesta_call(await stack.enter_async_context(AsyncClient(args.addr)), args.work)
         load = Load(args.warmup, args.duration)
@@ -165,6 +199,8 @@ def run_threads(args: argparse.Namespace) -> None:
     with contextlib.ExitStack() as stack:
         if args.postgres:
             call = stack.enter_context(psycopg_call(args.postgres, args.work, args.callers))
+        elif args.floor:
+            call = stack.enter_context(floor_call(args.floor))
         else:
             call = gesta_call(stack.enter_context(Client(args.addr)), args.work)
         load = Load(args.warmup, args.duration)
@@ -187,11 +223,14 @@ def main() -> None:
     database = parser.add_mutually_exclusive_group(required=True)
     database.add_argument("--addr", help="HOST:PORT of a Gesta node")
     database.add_argument("--postgres", help="URL of a database with the tables accounts and events")
+    database.add_argument("--floor", help="HOST:PORT of the gRPC floor, a server that only writes and syncs")
     parser.add_argument("--threads", action="store_true", help="use Client or psycopg, not AsyncClient or asyncpg")
     parser.add_argument("--callers", type=int, default=64)
     parser.add_argument("--warmup", type=float, default=1, help="seconds")
     parser.add_argument("--duration", type=float, default=2, help="seconds")
     args = parser.parse_args()
+    if args.floor and (args.work, args.callers) != ("appends", 1):
+        parser.error("--floor requires appends and --callers 1")
     if args.work == "handler":
         serve(args.addr)
     elif args.threads:

@@ -14,15 +14,29 @@ import (
 type Cluster struct {
 	Nodes []*Server
 	dir   string
-	peers []string // peer address of each node
+	link  Link
+
+	// The addresses of each node.
+	peerListen []string
+	peers      []string // advertised to other nodes
+	clients    []string // advertised to clients
 }
+
+// Link returns the address through which others reach a listen address.
+type Link func(ctx context.Context, listen string) (string, error)
 
 // StartCluster bootstraps a cluster and waits until it has a leader. flags are passed to every node.
 func StartCluster(ctx context.Context, binary, dir string, nodes int, flags ...string) (*Cluster, error) {
-	c := &Cluster{dir: dir}
+	direct := func(_ context.Context, listen string) (string, error) { return listen, nil }
+	return StartLinkedCluster(ctx, binary, dir, nodes, direct, flags...)
+}
+
+// StartLinkedCluster is like StartCluster, but all gRPC traffic of clients and nodes passes through link.
+func StartLinkedCluster(ctx context.Context, binary, dir string, nodes int, link Link, flags ...string) (*Cluster, error) {
+	c := &Cluster{dir: dir, link: link}
 	var members []string
 	for i := range nodes {
-		if err := c.addNode(binary); err != nil {
+		if err := c.addNode(ctx, binary); err != nil {
 			return nil, err
 		}
 		members = append(members, fmt.Sprintf("n%d=%s", i+1, c.peers[i]))
@@ -46,7 +60,7 @@ func StartCluster(ctx context.Context, binary, dir string, nodes int, flags ...s
 	return c, err
 }
 
-func (c *Cluster) addNode(binary string) error {
+func (c *Cluster) addNode(ctx context.Context, binary string) error {
 	s := &Server{Binary: binary, command: []string{"serve"}}
 	var peer string
 	for _, addr := range []*string{&s.GRPC, &s.HTTP, &peer} {
@@ -55,7 +69,18 @@ func (c *Cluster) addNode(binary string) error {
 			return err
 		}
 	}
-	c.Nodes, c.peers = append(c.Nodes, s), append(c.peers, peer)
+	forPeers, err := c.link(ctx, peer)
+	if err != nil {
+		return err
+	}
+	forClients, err := c.link(ctx, s.GRPC)
+	if err != nil {
+		return err
+	}
+	c.Nodes = append(c.Nodes, s)
+	c.peerListen = append(c.peerListen, peer)
+	c.peers = append(c.peers, forPeers)
+	c.clients = append(c.clients, forClients)
 	return nil
 }
 
@@ -64,7 +89,10 @@ func (c *Cluster) start(ctx context.Context, i int, flags ...string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return c.Nodes[i].start(ctx, dir, append([]string{"--node-id", fmt.Sprintf("n%d", i+1), "--peer-listen", c.peers[i]}, flags...))
+	return c.Nodes[i].start(ctx, dir, append([]string{
+		"--node-id", fmt.Sprintf("n%d", i+1), "--peer-listen", c.peerListen[i],
+		"--peer-advertise", c.peers[i], "--advertise", c.clients[i],
+	}, flags...))
 }
 
 // Restart restarts a node that has exited.
@@ -73,7 +101,7 @@ func (c *Cluster) Restart(ctx context.Context, i int) error { return c.start(ctx
 // Join starts an additional node that joins the cluster.
 func (c *Cluster) Join(ctx context.Context, binary string) (*Server, error) {
 	others := strings.Join(c.peers, ",")
-	if err := c.addNode(binary); err != nil {
+	if err := c.addNode(ctx, binary); err != nil {
 		return nil, err
 	}
 	i := len(c.Nodes) - 1
@@ -81,13 +109,7 @@ func (c *Cluster) Join(ctx context.Context, binary string) (*Server, error) {
 }
 
 // Addrs returns the comma-separated gRPC addresses of all nodes.
-func (c *Cluster) Addrs() string {
-	var all []string
-	for _, n := range c.Nodes {
-		all = append(all, n.GRPC)
-	}
-	return strings.Join(all, ",")
-}
+func (c *Cluster) Addrs() string { return strings.Join(c.clients, ",") }
 
 // Pids returns the process IDs of all nodes.
 func (c *Cluster) Pids() []int {

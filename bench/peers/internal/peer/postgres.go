@@ -94,6 +94,11 @@ func startPostgres(ctx context.Context, s Setup, extraSettings string) (server *
 	if err := initdb(ctx, bin, data, credentials); err != nil {
 		return nil, "", err
 	}
+	return runPostgres(s, data, credentials, extraSettings)
+}
+
+// runPostgres starts a server on an existing data directory, and returns it with its URL.
+func runPostgres(s Setup, data string, credentials *syscall.Credential, extraSettings string) (*process.Server, string, error) {
 	addr, err := freeAddress()
 	if err != nil {
 		return nil, "", err
@@ -103,11 +108,15 @@ func startPostgres(ctx context.Context, s Setup, extraSettings string) (server *
 	if err != nil {
 		return nil, "", err
 	}
-	server, err = process.Start(process.Spec{
-		Path: filepath.Join(bin, "postgres"), Args: []string{"-D", data, "-c", "config_file=" + config},
+	server, err := process.Start(process.Spec{
+		Path: filepath.Join(PostgresBin(), "postgres"), Args: []string{"-D", data, "-c", "config_file=" + config},
 		Dir: s.Dir, User: credentials, Stop: syscall.SIGINT, // SIGTERM would wait for clients
 	})
-	return server, fmt.Sprintf("postgres://postgres@%s/postgres?sslmode=disable", addr), err
+	return server, postgresURL(addr), err
+}
+
+func postgresURL(addr string) string {
+	return "postgres://postgres@" + addr + "/postgres?sslmode=disable"
 }
 
 // postgresCredentials returns the credentials of the postgres account if the caller is root, and nil otherwise.
@@ -129,10 +138,15 @@ func postgresCredentials() (*syscall.Credential, error) {
 }
 
 func initdb(ctx context.Context, bin, data string, credentials *syscall.Credential) error {
+	cmd := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale")
+	return createDataDir(cmd, data, credentials)
+}
+
+// createDataDir creates a data directory, and runs cmd as its owner to fill it.
+func createDataDir(cmd *exec.Cmd, data string, credentials *syscall.Credential) error {
 	if err := os.Mkdir(data, 0o700); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale")
 	cmd.Dir = filepath.Dir(data)
 	if credentials != nil {
 		if err := os.Chown(data, int(credentials.Uid), int(credentials.Gid)); err != nil {
@@ -141,7 +155,7 @@ func initdb(ctx context.Context, bin, data string, credentials *syscall.Credenti
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: credentials}
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("initdb: %w: %s", err, strings.TrimSpace(string(out)))
+		return fmt.Errorf("%s: %w: %s", filepath.Base(cmd.Path), err, strings.TrimSpace(string(out)))
 	}
 	return nil
 }

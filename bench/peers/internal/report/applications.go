@@ -21,7 +21,7 @@ func applicationRows() (rows []row) {
 			ratio      float64
 		}{
 			{"commands 64", "commands, 64 callers", 2}, {"appends 64", "appends, 64 callers", 2},
-			{"commands 1", "commands, one caller", 0.8}, {"appends 1", "appends, one caller", 0.8},
+			{"commands 1", "commands, one caller", 0.8}, {"appends 1", "appends, one caller", 0}, // see floorLayout
 		} {
 			key := client.key + " " + w.key
 			rows = append(rows, row{

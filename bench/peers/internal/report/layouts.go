@@ -228,6 +228,8 @@ var layouts = []sectionLayout{
 			{key: "few postgres", workload: "PostgreSQL, 10 accounts", unit: "/s"},
 		}},
 	applicationsLayout,
+	productionLayout,
+	floorLayout,
 	{Keep, "Erasure and compaction",
 		"Erasing a stream that has events in every segment forces a rewrite of all segments. This is measured " +
 			"when idle and with 64 callers appending 256-byte events. The baseline copies and syncs the same files. " +

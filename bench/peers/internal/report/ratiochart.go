@@ -21,6 +21,8 @@ func (f *Results) comparisons() (all []comparison) {
 	}
 	for _, c := range []struct{ workload, peer, section, key, baseline string }{
 		{"Appends, three nodes", "etcd", Cluster, "gesta 256", "etcd 256"},
+		{"Replicated commands", "PostgreSQL", Production, "commands 64", "commands 64 postgres"},
+		{"… with one caller", "PostgreSQL", Production, "commands 1", "commands 1 postgres"},
 		{"Python commands", "PostgreSQL", Applications, "asyncio commands 64", "asyncio commands 64 postgres"},
 		{"… with one caller", "PostgreSQL", Applications, "asyncio commands 1", "asyncio commands 1 postgres"},
 		{"TypeScript commands", "PostgreSQL", Applications, "typescript commands 64", "typescript commands 64 postgres"},

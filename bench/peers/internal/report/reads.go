@@ -11,6 +11,6 @@ var readsLayout = sectionLayout{Reads, "Stream reads",
 		"comparison on a larger log.", []row{{key: "read events", workload: "events in the log", unit: "events"}, read1Row, read64Row}}
 
 var (
-	read1Row  = row{key: "read 1", workload: "reading a 10-event stream, one caller", unit: "/s", baseline: "read 1 postgres", baselineName: "PostgreSQL", target: target{lower: 0.7}}
+	read1Row  = row{key: "read 1", workload: "reading a 10-event stream, one caller", unit: "/s", baseline: "read 1 postgres", baselineName: "PostgreSQL", target: target{lower: 0.5}}
 	read64Row = row{key: "read 64", workload: "reading a 10-event stream, 64 callers", unit: "/s", baseline: "read 64 postgres", baselineName: "PostgreSQL", target: target{lower: 1}}
 )

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	accountCount = 5000
+	maxCallers   = 64
+)
+
+// note pads an event to about 220 bytes.
+var note = strings.Repeat("x", 200)
+
+// deposit is the command and the event of an account. A negative amount is a withdrawal.
+type deposit struct {
+	Amount int64  `json:"amount"`
+	Note   string `json:"note"`
+}
+
+// account is the state of an account.
+type account struct {
+	Version int64 `json:"version"`
+	Balance int64 `json:"balance"`
+}
+
+func (a account) fold(e deposit) account { return account{a.Version + 1, a.Balance + e.Amount} }
+
+// change is a deposit to one account.
+type change struct {
+	id     int
+	amount int64
+}
+
+// store is a database of accounts.
+type store interface {
+	// apply makes the changes atomically. They are sorted by account.
+	apply(ctx context.Context, caller int, changes []change) error
+	// balance returns a balance that reflects all acknowledged changes.
+	balance(ctx context.Context, caller, id int) (int64, error)
+	// changes returns the number of stored changes.
+	changes(ctx context.Context) (int64, error)
+}
+
+// bank runs the workloads against a store, and verifies it against the acknowledged changes.
+type bank struct {
+	store
+	suffix       string // of its results' names
+	acknowledged atomic.Int64
+	balances     [accountCount]atomic.Int64
+}
+
+func (b *bank) write(ctx context.Context, caller int, changes ...change) error {
+	if err := b.apply(ctx, caller, changes); err != nil {
+		return err
+	}
+	for _, c := range changes {
+		b.acknowledged.Add(1)
+		b.balances[c.id].Add(c.amount)
+	}
+	return nil
+}
+
+// prime sends a command to every account, so that all of them exist and are in memory.
+func (b *bank) prime(ctx context.Context) error {
+	var g errgroup.Group
+	for caller := range maxCallers {
+		g.Go(func() error {
+			for id := caller; id < accountCount; id += maxCallers {
+				if err := b.write(ctx, caller, change{id, int64(id)}); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return b.verify(ctx)
+}
+
+func (b *bank) command(ctx context.Context, caller int) error {
+	return b.write(ctx, caller, change{rand.IntN(accountCount), 1})
+}
+
+func (b *bank) transfer(ctx context.Context, caller int) error {
+	one := rand.IntN(accountCount)
+	other := (one + 1 + rand.IntN(accountCount-1)) % accountCount
+	return b.write(ctx, caller, change{min(one, other), 1}, change{max(one, other), -1})
+}
+
+func (b *bank) query(ctx context.Context, caller int) error {
+	id := rand.IntN(accountCount)
+	got, err := b.balance(ctx, caller, id)
+	if want := b.balances[id].Load(); err == nil && got != want {
+		return fmt.Errorf("the balance of account %d is %d, want %d", id, got, want)
+	}
+	return err
+}
+
+// verify checks that every acknowledged change was stored once. It also waits for Gesta's view, which would otherwise
+// catch up during the next measurement.
+func (b *bank) verify(ctx context.Context) error {
+	stored, err := b.changes(ctx)
+	if want := b.acknowledged.Load(); err == nil && stored != want {
+		return fmt.Errorf("%d changes were acknowledged, but %d were stored", want, stored)
+	}
+	return err
+}

@@ -1,0 +1,35 @@
+package report
+
+// Floor is the name of the section that compares one caller with a minimal gRPC server.
+const Floor = "floor"
+
+var floorLayout = sectionLayout{Floor, "One caller and the gRPC floor",
+	"The *gRPC floor* is a server that only writes and syncs each request, or returns 2,560 cached bytes from a file. " +
+		"Its callers use one bidirectional stream directly, without an SDK. It shows how much of a call's latency is due " +
+		"to gRPC and the disk. An append stores a JSON event of about 220 bytes, and the stored events are counted " +
+		"afterwards. Reads are measured as under [Stream reads](#stream-reads).",
+	floorRows()}
+
+func floorRows() (rows []row) {
+	for _, w := range []struct {
+		key, title          string
+		ofFloor, ofPostgres float64 // targets
+	}{
+		{"go", "appends, Go", 0.85, 0},
+		{"asyncio", "appends, Python with asyncio", 0.8, 0},
+		{"threads", "appends, Python with threads", 0.8, 0},
+		{"read 1", "reading a 10-event stream, Go", 0, 0.5},
+	} {
+		floor, postgres := w.key+" floor", w.key+" postgres"
+		rows = append(rows, row{
+			key: w.key, workload: w.title, unit: "/s",
+			baseline: floor, baselineName: "the floor", target: target{lower: w.ofFloor},
+		}, row{
+			key: w.key, workload: "… compared with PostgreSQL", unit: "/s",
+			baseline: postgres, baselineName: "PostgreSQL", target: target{lower: w.ofPostgres},
+		}, row{
+			key: floor, workload: "… the floor", unit: "/s", baseline: postgres, baselineName: "PostgreSQL",
+		})
+	}
+	return rows
+}
