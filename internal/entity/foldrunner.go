@@ -148,7 +148,7 @@ func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
 	case f.call.Background: // the rebuild of a view must not replay events to a FoldsOnce handler
 		f.fromEvents = false
 	}
-	if f.fromEvents {
+	if f.fromEvents && spec.After == 0 { // with After, Accept only makes the log check that the cached state is retained
 		spec.Accept = event.SnapshotSelector{}
 	}
 	return spec

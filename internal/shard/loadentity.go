@@ -182,14 +182,71 @@ func (l *loader) load() error {
 		l.upTo = min(l.upTo, l.spec.MaxRevision)
 	}
 	if l.spec.After == 0 {
-		if err := l.findSnapshot(); err != nil {
-			return err
-		}
+		err = l.findSnapshot()
+	} else {
+		err = l.checkCachedPast()
 	}
-	if l.Revision = l.Base; l.Revision >= l.upTo {
+	if err != nil {
+		return err
+	}
+	l.Revision = l.Base
+	if l.Revision >= l.upTo {
 		return l.finishAtBase()
 	}
 	return l.events()
+}
+
+// checkCachedPast fails a load that continues from the caller's copy of a past state, if the log can no longer produce
+// that state. The copy may contain the data of an erased event.
+func (l *loader) checkCachedPast() error {
+	s, spec := l.r.s, &l.spec
+	loadsPastState := spec.Accept.Type != "" && spec.After <= l.upTo && l.upTo < l.Head.Revision
+	if !loadsPastState || s.removed.load().forTopic(spec.Topic).Offset == 0 {
+		return nil
+	}
+	// An entity's event can be erased only once a snapshot covers it.
+	newest, _, ok, err := s.ix.State(spec.Topic, spec.Key, l.Head.Revision)
+	if err != nil || !ok || newest <= l.upTo {
+		return err
+	}
+	base, _, ok, err := s.ix.State(spec.Topic, spec.Key, l.upTo)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		base = 1
+	}
+	return l.checkRetained(base, spec.After)
+}
+
+// checkRetained fails if an event from revision first to last was removed. The stream may start after first.
+func (l *loader) checkRetained(first, last uint64) error {
+	it := l.r.s.ix.Stream(l.spec.Topic, l.spec.Key, last, true)
+	defer it.Close()
+	var at [64]index.Posting
+	oldest := index.Posting{Revision: last + 1} // the events from this one to last are retained
+	for contiguous := true; contiguous; {
+		if oldest.Revision <= first {
+			return nil
+		}
+		n, err := it.Next(at[:min(uint64(len(at)), oldest.Revision-first)])
+		if err != nil {
+			return err
+		}
+		want := oldest.Revision - uint64(n)
+		for _, p := range l.retained(at[:n]) {
+			if p.Revision == oldest.Revision-1 {
+				oldest = p
+			}
+		}
+		contiguous = n > 0 && oldest.Revision == want
+	}
+	if oldest.Revision <= last {
+		if begins, err := l.isStreamStart(oldest); begins || err != nil {
+			return err
+		}
+	}
+	return l.errTrimmed(oldest.Revision)
 }
 
 // finishAtBase completes a load that has no events after its snapshot or starting revision. It sets the position, and

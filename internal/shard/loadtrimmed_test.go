@@ -108,3 +108,53 @@ func TestStreamExpiresDuringLoad(t *testing.T) {
 	}
 	wantCode(t, l.events(), errs.Trimmed)
 }
+
+// A cached past state may contain an erased event, so continuing from it must fail whenever a new load would.
+func TestCachedPastStateAfterErasure(t *testing.T) {
+	const last = 170
+	for _, c := range []struct{ first, erased uint64 }{{1, 1}, {1, 7}, {1, 80}, {1, 159}, {5, 5}, {5, 90}} {
+		r := newFixture(t).open().mustServe()
+		r.mustAppend(begin("a", c.first, "first"))
+		for revision := c.first + 1; revision <= last; revision++ {
+			commit := one("bank", "a", event.Expect{}, fmt.Sprint("e", revision))
+			if revision%80 == 0 {
+				withState(commit, 1, "state")
+			}
+			r.mustAppend(commit)
+		}
+		r.fill("filler", 1)
+		until(t, "the events are indexed", func() bool { return len(r.s.ix.Ingested()) == len(r.s.Segments())-1 })
+		p, _, err := lockedPostingAt(r.s, []byte("bank"), []byte("a"), c.erased)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var x Selection
+		x.Add(r.s, []byte("bank"), p)
+		if err := r.s.RemoveSelected(t.Context(), &x, false); err != nil {
+			t.Fatal(err)
+		}
+		check := func(when string) {
+			spec := event.LoadSpec{Topic: []byte("bank"), Key: []byte("a"), MaxBytes: 1 << 20}
+			spec.Accept = event.SnapshotSelector{Type: "S", Versions: []uint32{1}}
+			for at := c.first + 1; at <= last; at++ {
+				spec.MaxRevision = at
+				want := c.erased <= at && at < (c.erased/80+1)*80
+				for _, spec.After = range []uint64{0, at - 1, at} {
+					_, err := r.s.Load(t.Context(), spec)
+					if (err != nil) != want || (want && errs.CodeOf(err) != errs.Trimmed) {
+						t.Errorf("%+v, %s: at %d after %d: %v", c, when, at, spec.After, err)
+						return
+					}
+				}
+			}
+		}
+		check("hidden")
+		r.fill("more", 1)
+		until(t, "the segment is rewritten", func() bool {
+			err := r.s.maint.compact(func(seglog.Segment, *event.RemovalList) bool { return true })
+			return err == nil && len(r.s.removed.load().hidden) == 0
+		})
+		check("compacted")
+		r.close()
+	}
+}
