@@ -180,3 +180,33 @@ func TestFetchPacksOnArrival(t *testing.T) {
 		}
 	}
 }
+
+// Nothing else packs while a shard is closed, and the volume may be too small for many plain segments.
+func TestRepairPacksOnArrival(t *testing.T) {
+	g := newGroup(t, 3)
+	g.fill(4)
+	g.mustBeInSync()
+	m := g.members[2]
+	m.packSealed(t)
+	lost := m.s.Segments()[1]
+	g.stop(m)
+	if err := m.disk.Remove(filepath.Join("data", lost.Name)); err != nil {
+		t.Fatal(err)
+	}
+	o := g.scrub(m).ScrubOptions
+	o.Compression = packEverything()
+	if _, err := Repair(t.Context(), g.config(m), o, g.tryStart(m)); err != nil {
+		t.Fatal(err)
+	}
+	g.start(m)
+	g.flip(m, 0, func(s seglog.Segment) int64 { return s.Bytes / 2 })
+	o.FS = m.faults
+	NewScrubber(o, m.s).Round(t.Context())
+	for _, s := range m.s.Segments()[:2] {
+		repaired, err := seglog.VerifySealed(seglog.Options{FS: m.disk, Dir: "data", Shard: 1}, s.First, s.Name, nil)
+		if err != nil || !repaired.Packed {
+			t.Errorf("%s: packed %v, %v", s.Name, repaired.Packed, err)
+		}
+	}
+	g.mustBeInSync()
+}

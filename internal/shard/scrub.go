@@ -42,7 +42,7 @@ type ScrubOptions struct {
 	Limiter RateLimiter
 	// CatchUpLimiter limits the fetches for a log that fails to open and lacks more than the corrupt segment.
 	CatchUpLimiter RateLimiter
-	// Compression applies to those fetches; see FetchOptions.
+	// Compression applies to every fetched segment; see FetchOptions.
 	Compression *Compression
 	// Interval is the pause between two scans of all segments.
 	Interval time.Duration
@@ -283,6 +283,7 @@ func fetchOne(ctx context.Context, o ScrubOptions, p SealedSegment, sealed uint6
 			}
 			m := Manifest{Shard: o.Number, Index: sealed, Segments: []SealedSegment{other}}
 			f := FetchOptions{FS: o.FS, Dir: o.Dir, Manifest: m, Sources: []Source{o.Peers.Source(o.Number, id)}}
+			f.Compression = o.Compression
 			in := filepath.Join(o.Dir, repairDir)
 			if err := f.prepareDir(in); err != nil {
 				return err
