@@ -60,6 +60,7 @@ func Pack(o Options, first uint64, file, to string, throttle func(bytes int) err
 	}
 	err = p.write(out, to)
 	if err == nil {
+		vfs.DropCache(out) // verify what the disk has stored, because the original is about to be deleted
 		err = verifyCopy(o, first, file, to, throttle)
 		vfs.DropCache(out) // old events must not displace recent ones
 	}
