@@ -71,14 +71,6 @@ groups:
           summary: "Clock skew between nodes"
           description: "The clock of node {{ $labels.node }} differs from the others by more than half a second."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#clock_skew
-      - alert: GestaDiskFilling
-        expr: 'gesta_problems{code="disk_filling"} > 0'
-        for: 1h
-        labels: {severity: ticket}
-        annotations:
-          summary: "Disk is predicted to fill within a week"
-          description: "At its sustained rate of growth, {{ $labels.instance }} will reach min_free_disk within a week."
-          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#disk_filling
       - alert: GestaDiskLow
         expr: 'gesta_problems{code=~"disk_low|disk_full"} > 0'
         for: 5m
@@ -280,7 +272,7 @@ groups:
           description: "{{ $labels.code }} {{ $labels.subject }}. Run gesta status for the cause and the remedy."
           runbook_url: "https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#{{ $labels.code }}"
       - alert: GestaWarning
-        expr: 'max by (job, code, subject) (gesta_problems{code=~"audit_gap|command_field_dropped|commands_failing|commands_missing|compression_stalled|configuration_invalid|entities_expiring|event_field_ignored|node_unchecked|requests_failing|resource_unusable|retention_paused|rollback_limited|schema_violated|snapshots_failing|source_paused|source_warning|stale_snapshots|subscription_paused|subscription_rolled_back|subscription_skipping|token_expiring|under_replicated|unique_violated|view_warning"} > 0)'
+        expr: 'max by (job, code, subject) (gesta_problems{code=~"audit_gap|command_field_dropped|commands_failing|commands_missing|compression_stalled|configuration_invalid|disk_filling|entities_expiring|event_field_ignored|node_unchecked|requests_failing|resource_unusable|retention_paused|rollback_limited|schema_violated|snapshots_failing|source_paused|source_warning|stale_snapshots|subscription_paused|subscription_rolled_back|subscription_skipping|token_expiring|under_replicated|unique_violated|view_warning"} > 0)'
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -304,6 +296,14 @@ groups:
           summary: "Node is not ready"
           description: "{{ $labels.instance }} has not been ready for two minutes. See /ready for the failing check."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestanotready
+      - alert: GestaDiskFilling
+        expr: 'predict_linear(gesta_disk_free_bytes[6h], 3 * 86400) < gesta_disk_floor_bytes'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Disk is predicted to fill within three days"
+          description: "At the rate of the last six hours, {{ $labels.instance }} will reach min_free_disk within three days."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestadiskfilling
       - alert: GestaDamage
         expr: 'gesta_log_damage_total > 0'
         for: 0m
