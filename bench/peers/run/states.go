@@ -32,7 +32,7 @@ func (s *section) stateViews(ctx context.Context, entities int) error {
 		return nil
 	}
 	return s.withServer(ctx, func(ctx context.Context, server *gesta.Server) error {
-		handler, err := s.startApplicationHandler(ctx, python, server.GRPC)
+		handler, err := s.startProgram(ctx, python.program, "handler", "--addr", server.GRPC)
 		if err != nil {
 			return err
 		}
