@@ -147,7 +147,8 @@ def floor_call(addr: str) -> Iterator[Call]:
 
     requests: queue.SimpleQueue[bytes] = queue.SimpleQueue()
     with grpc.insecure_channel(addr) as channel:
-        responses: Any = channel.stream_stream(FLOOR_APPEND)(iter(requests.get, b""))
+        stub: Any = channel.stream_stream(FLOOR_APPEND)
+        responses = stub(iter(requests.get, b""))
         yield append
         requests.put(b"")
 
