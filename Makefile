@@ -174,7 +174,7 @@ test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a sep
 test-openapi: ## check the HTTP API against its OpenAPI description
 	go test -C deploy/openapi -vet=all -count=1 ./...
 
-test-sdk: build ## run the Python and TypeScript SDKs' own tests, and the library example's; needs Python, Node and Chromium
+test-sdk: build ## run the SDKs' own tests, and the library example's; needs Python, Node, Maven and Chromium
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
 
 test-sdk-matrix: build ## run the SDK tests of all releases, and test the Python SDK with Superset and its oldest and newest dependencies

@@ -1,0 +1,77 @@
+package io.github.gestadb.internal.data;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.Message;
+import io.github.gestadb.Data;
+import io.github.gestadb.v1.CommandFields;
+import io.github.gestadb.v1.Payload;
+import java.util.Collection;
+import java.util.Map;
+import java.util.Optional;
+
+/** Encodes the values of one class. It decodes each result again, and refuses a value that would change. */
+public abstract class Codec<T> {
+    /**
+     * An encoded value.
+     *
+     * @param copy the value as a reader receives it
+     * @param complete false if a field that Jackson is configured to ignore had a value
+     */
+    public record Encoded<T>(Payload payload, T copy, boolean complete) {}
+
+    private static final ClassValue<Codec<?>> CODECS = Types.cache(Codec::create);
+
+    Codec() {}
+
+    @SuppressWarnings("unchecked") // The cache is keyed by the class.
+    public static <T> Codec<T> of(Class<? extends T> type) {
+        return (Codec<T>) CODECS.get(type);
+    }
+
+    private static Codec<?> create(Class<?> type) {
+        if (Message.class.isAssignableFrom(type)) {
+            return new ProtobufCodec(type);
+        }
+        return FailureCodec.appliesTo(type) ? new FailureCodec(type) : new JsonCodec(type);
+    }
+
+    /** Encodes a value that has no declared type. */
+    public static Payload encodeAny(Object value) {
+        if (value instanceof Data data) {
+            return Wire.payload(data);
+        }
+        if (value instanceof byte[] bytes) {
+            return Wire.payload(Data.raw("application/octet-stream", bytes));
+        }
+        if (value instanceof Map || value instanceof Collection || value instanceof Optional) {
+            return JsonCodec.encodeContainer(value);
+        }
+        return Codec.<Object>of(Types.of(value)).encode("data", value).payload();
+    }
+
+    /** Encodes a reply. Unlike an event, it has no name, so a variant of a sealed interface stores its own. */
+    public static Payload encodeReply(Object reply) {
+        for (Class<?> parent : reply.getClass().getInterfaces()) {
+            if (Types.isSealed(parent) && !(reply instanceof Enum)) {
+                return Codec.<Object>of(parent).encode("data", reply).payload();
+            }
+        }
+        return encodeAny(reply);
+    }
+
+    /** Encodes a value. The paths in errors start with {@code root}. */
+    public abstract Encoded<T> encode(String root, T value);
+
+    public abstract T decode(String contentType, ByteString data);
+
+    /** Returns the fields that the class reads. */
+    public abstract CommandFields fields();
+
+    /** Reports whether the class is known to read every field of a payload. */
+    public abstract boolean readsAllOf(Payload payload);
+
+    /** Returns the full name of the Protobuf message, or an empty string. */
+    public String messageType() {
+        return "";
+    }
+}

@@ -1,0 +1,88 @@
+package io.github.gestadb.internal.data;
+
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.annotation.Nulls;
+import java.lang.annotation.Annotation;
+import java.lang.reflect.AnnotatedElement;
+import java.lang.reflect.Field;
+import java.lang.reflect.RecordComponent;
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.OptionalDouble;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.annotation.JsonDeserialize;
+import tools.jackson.databind.cfg.MapperConfig;
+import tools.jackson.databind.introspect.Annotated;
+import tools.jackson.databind.introspect.AnnotatedClass;
+import tools.jackson.databind.introspect.AnnotatedConstructor;
+import tools.jackson.databind.introspect.AnnotatedParameter;
+import tools.jackson.databind.introspect.JacksonAnnotationIntrospector;
+
+/** Makes record components required, and stores the variant of a sealed type. Annotations override both. */
+final class Conventions extends JacksonAnnotationIntrospector {
+    private static final long serialVersionUID = 1;
+    private static final Set<Class<?>> OPTIONAL =
+            Set.of(Optional.class, OptionalInt.class, OptionalLong.class, OptionalDouble.class);
+
+    /** The Python SDK uses the same property. */
+    @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME, property = "_gesta_type")
+    private interface Tagged {}
+
+    @Override
+    public JsonTypeInfo.@Nullable Value findPolymorphicTypeInfo(MapperConfig<?> config, Annotated element) {
+        JsonTypeInfo.Value explicit = super.findPolymorphicTypeInfo(config, element);
+        boolean sealed = element instanceof AnnotatedClass && Types.isSealed(element.getRawType());
+        if (explicit == null && sealed && !element.hasAnnotation(JsonDeserialize.class)) {
+            return JsonTypeInfo.Value.from(Tagged.class.getAnnotation(JsonTypeInfo.class));
+        }
+        return explicit;
+    }
+
+    @Override
+    public JsonSetter.Value findSetterInfo(MapperConfig<?> config, Annotated element) {
+        JsonSetter.Value explicit = super.findSetterInfo(config, element);
+        Types.Member component = component(element);
+        if (component == null || explicit.nonDefaultValueNulls() != null) {
+            return explicit;
+        }
+        if (component.ignored()) {
+            return element.getRawType().isPrimitive() ? explicit.withValueNulls(Nulls.AS_EMPTY) : explicit;
+        }
+        return isOptional(component.field()) ? explicit : explicit.withValueNulls(Nulls.FAIL);
+    }
+
+    /** Returns the record component that a parameter of a canonical constructor sets. */
+    private static Types.@Nullable Member component(Annotated element) {
+        if (!(element instanceof AnnotatedParameter parameter
+                && parameter.getOwner() instanceof AnnotatedConstructor constructor)) {
+            return null;
+        }
+        Class<?> owner = parameter.getDeclaringClass();
+        RecordComponent[] components = owner.getRecordComponents();
+        boolean kotlin = hasAnnotation(owner, "Metadata"); // Jackson's Kotlin module enforces nullability itself.
+        if (components == null || components.length != constructor.getParameterCount() || kotlin) {
+            return null;
+        }
+        String name = components[parameter.getIndex()].getName();
+        return Types.members(owner).stream()
+                .filter(member -> member.field().getName().equals(name))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    private static boolean isOptional(Field field) {
+        return OPTIONAL.contains(field.getType())
+                || hasAnnotation(field, "Nullable")
+                || hasAnnotation(field.getAnnotatedType(), "Nullable");
+    }
+
+    private static boolean hasAnnotation(AnnotatedElement element, String simpleName) {
+        return Arrays.stream(element.getAnnotations())
+                .map(Annotation::annotationType)
+                .anyMatch(type -> type.getSimpleName().equals(simpleName));
+    }
+}

@@ -1,0 +1,188 @@
+package io.github.gestadb.internal.entity;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import io.github.gestadb.CommandContext;
+import io.github.gestadb.Decision;
+import io.github.gestadb.internal.data.Codec;
+import io.github.gestadb.internal.data.Wire;
+import io.github.gestadb.v1.Acceptance;
+import io.github.gestadb.v1.Command;
+import io.github.gestadb.v1.EntityState;
+import io.github.gestadb.v1.Event;
+import io.github.gestadb.v1.Failure;
+import io.github.gestadb.v1.Retry;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The state of one entity in a handler. If a method throws, the session must be discarded. */
+public final class Session<S, C, E> {
+    private static final int MAX_TEXT_BYTES = 4 << 10;
+    private static final int MAX_CODE_BYTES = 256;
+
+    /** The snapshots that the server has requested in one task. */
+    public static final class Snapshots {
+        private final long dueAt;
+        private final boolean everyEvent;
+        private long budgetBytes = 4 << 20; // The server computes the states that do not fit.
+        private boolean taken;
+
+        public Snapshots(long dueAt, boolean everyEvent) {
+            this.dueAt = dueAt;
+            this.everyEvent = everyEvent;
+        }
+
+        private boolean wantsEach() {
+            return everyEvent && budgetBytes > 0;
+        }
+    }
+
+    final long id;
+
+    private final Definition<S, C, E> kind;
+    private final String key;
+    private S state;
+    private long revision;
+    private boolean verified;
+
+    public Session(Definition<S, C, E> kind, String key, long id, @Nullable EntityState snapshot) {
+        this.kind = kind;
+        this.key = key;
+        this.id = id;
+        this.state = snapshot == null ? kind.initial() : kind.decodeState(snapshot);
+        this.revision = snapshot == null ? 0 : snapshot.getRevision();
+    }
+
+    public S state() {
+        return state;
+    }
+
+    long revision() {
+        return revision;
+    }
+
+    public void replay(Event event, long eventRevision) {
+        if (eventRevision <= revision) {
+            return;
+        }
+        if (event.getType().equals(Wire.TOMBSTONE)) {
+            state = kind.initial();
+        } else {
+            kind.decodeEvent(event).ifPresent(decoded -> state = kind.fold(state, decoded));
+        }
+        revision = eventRevision;
+    }
+
+    /** Encodes the state. An incomplete one is marked only if the server would load the entity from it. */
+    public EntityState encode(boolean reusable) {
+        EntityState encoded = kind.encodeState(state, revision);
+        verified = true;
+        String unmarked = kind.declaration().getState().getName();
+        return reusable ? encoded : encoded.toBuilder().setType(unmarked).build();
+    }
+
+    /** Decides a command and folds its events. {@code failures} receives an exception that fails only the command. */
+    public io.github.gestadb.v1.Decision execute(Command command, Snapshots snapshots, Consumer<Throwable> failures) {
+        var result = io.github.gestadb.v1.Decision.newBuilder();
+        List<E> events = List.of();
+        int hash = state.hashCode();
+        try {
+            events = decide(command, result);
+        } catch (Throwable e) { // includes a StackOverflowError, and checked exceptions in Kotlin
+            failures.accept(e);
+            result.setFailure(failure(e));
+        }
+        if (state.hashCode() != hash) {
+            throw new IllegalStateException(command.getName() + " modified the state; only fold may change it");
+        }
+        if (result.hasAcceptance()) {
+            fold(events, result.getAcceptanceBuilder(), command.getReturnState(), snapshots);
+        }
+        return result.build();
+    }
+
+    private List<E> decide(Command command, io.github.gestadb.v1.Decision.Builder result) {
+        Instant now = Wire.instant(command.getReceivedUnixNanos());
+        var context = new CommandContext(
+                kind.kind(), key, command.getName(), command.getId(), revision, command.getMetadataMap(), now);
+        Decision<? extends E> decision = kind.decide(state, command.getPayload(), context);
+        if (decision instanceof Decision.Accepted<? extends E> accepted) {
+            return accept(accepted, context, result.getAcceptanceBuilder());
+        }
+        if (decision instanceof Decision.Rejected<?> rejected) {
+            var rejection = result.getRejectionBuilder()
+                    .setCode(Wire.truncate(rejected.code(), MAX_CODE_BYTES))
+                    .setMessage(Wire.truncate(rejected.message(), MAX_TEXT_BYTES));
+            rejected.details()
+                    .forEach((name, value) -> rejection.putDetails(name, Wire.truncate(value, MAX_TEXT_BYTES)));
+        } else if (decision instanceof Decision.Deferred<?> deferred) {
+            result.setRetry(retry(deferred.delay(), deferred.reason()));
+        }
+        return List.of();
+    }
+
+    private List<E> accept(
+            Decision.Accepted<? extends E> accepted, CommandContext context, Acceptance.Builder acceptance) {
+        List<E> copies = new ArrayList<>();
+        for (E event : accepted.events()) {
+            var emitted = kind.encodeEvent(event);
+            acceptance.addEvents(kind.withAttributes(emitted, context));
+            copies.add(emitted.copy());
+        }
+        accepted.actions().forEach(action -> acceptance.addActions(kind.encodeAction(action, key)));
+        accepted.reply().ifPresent(reply -> acceptance.setReply(Codec.encodeReply(reply)));
+        acceptance.setDelete(accepted.deletes());
+        return copies;
+    }
+
+    private void fold(List<E> events, Acceptance.Builder acceptance, boolean returnState, Snapshots snapshots) {
+        for (int i = 0; i < events.size(); i++) {
+            state = kind.fold(state, events.get(i));
+            revision++;
+            if (snapshots.wantsEach() && i < events.size() - 1) {
+                snapshot(snapshots).ifPresent(acceptance::addEarlierStates);
+            }
+        }
+        if (acceptance.getEarlierStatesCount() < events.size() - 1) {
+            acceptance.clearEarlierStates();
+        }
+        if (acceptance.getDelete()) {
+            revision++;
+        }
+        boolean changed = !events.isEmpty();
+        boolean due = snapshots.dueAt > 0 && snapshots.dueAt <= revision;
+        if (returnState) {
+            acceptance.setState(encode(due && changed));
+        } else if ((due && !snapshots.taken) || (changed && snapshots.wantsEach())) {
+            snapshot(snapshots).ifPresent(acceptance::setState);
+        } else if (changed && !verified) {
+            encode(true); // reveals a state that cannot be stored at its first command, not at its first snapshot
+        }
+        snapshots.taken = due;
+    }
+
+    private Optional<EntityState> snapshot(Snapshots snapshots) {
+        EntityState encoded = encode(true);
+        snapshots.budgetBytes -= encoded.getData().size();
+        return Optional.of(encoded).filter(kind::isComplete);
+    }
+
+    static Failure failure(Throwable error) {
+        return Failure.newBuilder()
+                .setMessage(Wire.truncate(error.toString(), MAX_TEXT_BYTES))
+                .build();
+    }
+
+    static Retry retry(Duration delay, String reason) {
+        long millis = Math.max(1, Math.min(MILLISECONDS.convert(delay), 60_000));
+        return Retry.newBuilder()
+                .setAfter(Wire.duration(Duration.ofMillis(millis)))
+                .setMessage(Wire.truncate(reason, MAX_TEXT_BYTES))
+                .build();
+    }
+}

@@ -1,0 +1,36 @@
+package io.github.gestadb.internal.transport;
+
+import com.google.protobuf.Message;
+
+/** One transmission of a request. It ends with exactly one of its two callbacks, unless it is withdrawn. */
+abstract class Attempt {
+    /** The RPC or call stream that has the attempt. */
+    interface Carrier {
+        /** Ends the attempt after a cancellation or a timeout, and reports whether it may have been sent. */
+        boolean withdraw(boolean canceled);
+    }
+
+    final Method<?> method;
+    final Message request;
+    final String token;
+    final String traceparent;
+    Carrier carrier = canceled -> false;
+
+    private final long deadline;
+
+    Attempt(Method<?> method, Message request, String token, String traceparent, long deadline) {
+        this.method = method;
+        this.request = request;
+        this.token = token;
+        this.traceparent = traceparent;
+        this.deadline = deadline;
+    }
+
+    final long remaining() {
+        return deadline - System.nanoTime();
+    }
+
+    abstract void succeeded(Message response);
+
+    abstract void failed(AttemptException failure);
+}

@@ -1,0 +1,119 @@
+package io.github.gestadb.internal.transport;
+
+import com.google.protobuf.Message;
+import io.grpc.Attributes;
+import io.grpc.CallOptions;
+import io.grpc.ClientCall;
+import io.grpc.ClientStreamTracer;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import org.jspecify.annotations.Nullable;
+
+/** One gRPC call. Its observer is never invoked from within its methods. */
+final class Rpc<R extends Message> extends ClientCall.Listener<R> {
+    /** Receives the events of an RPC, until that ends or is canceled. */
+    interface Observer<R> {
+        default void opened(Metadata headers) {}
+
+        default void writable() {}
+
+        void received(R message);
+
+        void closed(@Nullable AttemptException failure);
+    }
+
+    private final Connection connection;
+    private final Observer<R> observer;
+    private final ClientCall<Message, R> call;
+    private volatile boolean started;
+    private boolean canceled;
+    private boolean halfClosed;
+
+    Rpc(Connection connection, Method<R> method, CallOptions options, Observer<R> observer) {
+        this.connection = connection;
+        this.observer = observer;
+        this.call = connection.channel.newCall(method.descriptor(), options.withStreamTracerFactory(new StartTracer()));
+    }
+
+    void start(Metadata headers, int messages) {
+        call.start(this, headers);
+        call.request(messages);
+    }
+
+    /** Reports whether gRPC has assigned the call to an established connection. */
+    boolean hasStarted() {
+        return started;
+    }
+
+    boolean isWritable() {
+        return call.isReady();
+    }
+
+    void requestNext() {
+        call.request(1);
+    }
+
+    void send(Message message) {
+        if (!canceled && !halfClosed) {
+            call.sendMessage(message);
+        }
+    }
+
+    void halfClose() {
+        if (!canceled && !halfClosed) {
+            halfClosed = true;
+            call.halfClose();
+        }
+    }
+
+    void cancel() {
+        canceled = true;
+        call.cancel("canceled by the client", null);
+    }
+
+    @Override
+    public void onHeaders(Metadata headers) {
+        if (!canceled) {
+            observer.opened(headers);
+        }
+    }
+
+    @Override
+    public void onReady() {
+        if (!canceled) {
+            observer.writable();
+        }
+    }
+
+    @Override
+    public void onMessage(R message) {
+        connection.lastReceived = System.nanoTime();
+        if (!canceled) {
+            observer.received(message);
+        }
+    }
+
+    @Override
+    public void onClose(Status status, Metadata trailers) {
+        if (canceled) {
+            return;
+        }
+        var failure = status.isOk() ? null : AttemptException.of(connection.address, status, trailers, started);
+        observer.closed(failure);
+        if (failure != null && connection.isBroken()) {
+            connection.cluster.loop.execute(connection::retire); // after its other calls have received the same cause
+        }
+    }
+
+    private final class StartTracer extends ClientStreamTracer.Factory {
+        @Override
+        public ClientStreamTracer newClientStreamTracer(ClientStreamTracer.StreamInfo info, Metadata headers) {
+            return new ClientStreamTracer() {
+                @Override
+                public void streamCreated(Attributes transport, Metadata sent) {
+                    started = true;
+                }
+            };
+        }
+    }
+}

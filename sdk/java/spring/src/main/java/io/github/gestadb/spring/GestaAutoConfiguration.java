@@ -1,0 +1,107 @@
+package io.github.gestadb.spring;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNullElse;
+
+import io.github.gestadb.Entity;
+import io.github.gestadb.EntityService;
+import io.github.gestadb.GestaClient;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
+import org.springframework.boot.health.contributor.HealthIndicator;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.Environment;
+import org.springframework.core.io.ResourceLoader;
+
+/** Provides a {@link GestaClient}, and serves all {@link Entity} beans with it. */
+@AutoConfiguration
+@EnableConfigurationProperties(GestaProperties.class)
+public final class GestaAutoConfiguration {
+    private static final String DEFAULT_RESOURCES = "classpath:gesta.yaml";
+
+    private final GestaProperties properties;
+    private final Environment environment;
+
+    GestaAutoConfiguration(GestaProperties properties, Environment environment) {
+        this.properties = properties;
+        this.environment = environment;
+    }
+
+    @Bean
+    @ConditionalOnMissingBean
+    GestaClient gestaClient(ObjectProvider<GestaClientCustomizer> customizers) {
+        var builder = GestaClient.builder()
+                .addresses(String.join(",", properties.addr()))
+                .timeout(properties.timeout());
+        Optional.ofNullable(properties.tokenFile()).ifPresent(builder::tokenFile);
+        Optional.ofNullable(properties.token())
+                .filter(token -> !token.isBlank())
+                .ifPresent(builder::token);
+        properties.tls().toTls().ifPresentOrElse(builder::tls, builder::plaintext);
+        customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
+        if (isRehearsal()) {
+            builder.token("").plaintext();
+        }
+        return builder.build();
+    }
+
+    @Bean
+    GestaLifecycle gestaLifecycle(GestaClient client, ObjectProvider<Entity<?, ?, ?>> entities, ResourceLoader loader)
+            throws IOException {
+        return new GestaLifecycle(
+                client.withTimeout(properties.startupTimeout()),
+                isRehearsal() ? "" : resources(loader),
+                service(entities.orderedStream().toList()));
+    }
+
+    /** Reports whether the server is the local one of {@code gesta entities rehearse}, which only accepts a handler. */
+    private boolean isRehearsal() {
+        return !environment.getProperty("GESTA_REHEARSAL", "").isBlank();
+    }
+
+    private String resources(ResourceLoader loader) throws IOException {
+        List<String> defaults = loader.getResource(DEFAULT_RESOURCES).exists() ? List.of(DEFAULT_RESOURCES) : List.of();
+        List<String> documents = new ArrayList<>();
+        for (String location : requireNonNullElse(properties.resources(), defaults)) {
+            documents.add(loader.getResource(location).getContentAsString(UTF_8));
+        }
+        return String.join("\n---\n", documents);
+    }
+
+    private Optional<EntityService> service(List<Entity<?, ?, ?>> entities) {
+        var handler = properties.handler();
+        if (!handler.enabled() || entities.isEmpty()) {
+            return Optional.empty();
+        }
+        String application = environment.getProperty("spring.application.name", "");
+        String name = requireNonNullElse(
+                handler.service(), application.toLowerCase(Locale.ROOT).replace(' ', '-'));
+        if (name.isEmpty()) {
+            throw new IllegalStateException("to serve entities, set spring.application.name or gesta.handler.service");
+        }
+        String build = requireNonNullElse(handler.build(), environment.getProperty("spring.application.version", ""));
+        return Optional.of(
+                new EntityService(name, entities, build, "", handler.cacheSize(), properties.startupTimeout()));
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(HealthIndicator.class)
+    static class HealthConfiguration {
+        @Bean
+        @ConditionalOnEnabledHealthIndicator("gesta")
+        @ConditionalOnMissingBean(name = "gestaHealthIndicator")
+        HealthIndicator gestaHealthIndicator(GestaClient client, GestaLifecycle lifecycle) {
+            return new GestaHealthIndicator(client, lifecycle);
+        }
+    }
+}

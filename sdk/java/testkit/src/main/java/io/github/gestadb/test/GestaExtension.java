@@ -1,0 +1,35 @@
+package io.github.gestadb.test;
+
+import io.github.gestadb.GestaClient;
+import org.junit.jupiter.api.extension.ExtensionContext;
+import org.junit.jupiter.api.extension.ParameterContext;
+import org.junit.jupiter.api.extension.ParameterResolver;
+
+/**
+ * Provides parameters of the types {@link GestaNode} and {@link GestaClient} in JUnit 5.13 or later. The tests of a class
+ * share one node. Each has its own client, which is closed afterwards together with its handlers.
+ */
+public final class GestaExtension implements ParameterResolver {
+    private static final ExtensionContext.Namespace NAMESPACE = ExtensionContext.Namespace.create(GestaExtension.class);
+
+    @Override
+    public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
+        Class<?> type = parameter.getParameter().getType();
+        return type == GestaNode.class || type == GestaClient.class;
+    }
+
+    @Override
+    public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
+        ExtensionContext testClass = context;
+        while (testClass.getTestMethod().isPresent()) {
+            testClass = testClass.getParent().orElseThrow();
+        }
+        GestaNode node = testClass
+                .getStore(NAMESPACE)
+                .getOrComputeIfAbsent(GestaNode.class, key -> GestaNode.start(), GestaNode.class);
+        if (parameter.getParameter().getType() == GestaNode.class) {
+            return node;
+        }
+        return context.getStore(NAMESPACE).getOrComputeIfAbsent(context.getUniqueId(), key -> node.newClient());
+    }
+}
