@@ -1,219 +1,92 @@
 package bank;
 
-import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
+import io.github.gestadb.Action;
+import io.github.gestadb.CommandContext;
+import io.github.gestadb.Decision;
+import io.github.gestadb.Entity;
+import io.github.gestadb.RejectedException;
+import java.math.BigDecimal;
+import java.time.Duration;
 
-/** The state of a bank account, with its commands and events. It has no side effects and does not depend on Gesta. */
-record Account(String owner, long limit, long balance, Map<String, Long> holds) {
-  static final Account EMPTY = new Account("", 0, 0, Map.of());
+/** A bank account. If it receives no deposit within 30 days, it is deleted, which releases its e-mail address. */
+record Account(String email, BigDecimal balance, boolean funded) {
+    sealed interface Command {}
 
-  Account {
-    holds = holds == null ? Map.of() : new TreeMap<>(holds); // sorted, so that equal states are encoded equally
-  }
+    record Open(String email) implements Command {}
 
-  sealed interface Command {
-    Decision decide(Account account);
-  }
+    record Deposit(BigDecimal amount) implements Command {}
 
-  sealed interface Event {
-    Account fold(Account account);
-  }
+    record Withdraw(BigDecimal amount) implements Command {}
 
-  /** The result of an accepted command. The reply may be null. */
-  record Decision(List<? extends Event> events, Summary reply, boolean delete) {}
+    record Expire() implements Command {}
 
-  record Summary(long balance, long available) {}
+    sealed interface Event {}
 
-  /** Thrown by decide to refuse a command. */
-  static final class Rejected extends RuntimeException {
-    final String code;
-    final transient Map<String, String> details;
+    record Opened(String email) implements Event {}
 
-    Rejected(String code, String message, Map<String, String> details) {
-      super(message);
-      this.code = code;
-      this.details = details;
+    record Deposited(BigDecimal amount) implements Event {}
+
+    record Withdrawn(BigDecimal amount) implements Event {}
+
+    static final Duration FUNDING_PERIOD = Duration.ofDays(30);
+    static final BigDecimal MAX_AMOUNT = new BigDecimal(1_000_000);
+
+    static final Entity<Account, Command, Event> ENTITY = Entity.builder(
+                    "account", Account.class, Command.class, Event.class)
+            .initial(() -> new Account("", BigDecimal.ZERO, false))
+            .stateVersion(1)
+            .sends("account")
+            .decide(Open.class, Account::open)
+            .decide(Deposit.class, Account::deposit)
+            .decide(Withdraw.class, Account::withdraw)
+            .decide(Expire.class, Account::expire)
+            .fold(Opened.class, (account, opened) -> new Account(opened.email(), account.balance(), false))
+            .fold(Deposited.class, (account, event) -> account.plus(event.amount()))
+            .fold(
+                    Withdrawn.class,
+                    (account, event) -> account.plus(event.amount().negate()))
+            .build();
+
+    private Decision<Opened> open(Open open, CommandContext context) {
+        if (!email.isEmpty()) {
+            return Decision.reject("already_open", "the account is already open");
+        }
+        if (!open.email().contains("@")) {
+            return Decision.reject("invalid_email", "an e-mail address needs an @");
+        }
+        return Decision.accept(new Opened(open.email()))
+                .withActions(Action.timer("expiry", context.now().plus(FUNDING_PERIOD), new Expire()));
     }
-  }
 
-  record Open(String owner, long limit) implements Command {
-    @Override
-    public Decision decide(Account a) {
-      require(a.owner.isEmpty(), "already_open", "account is already open");
-      require(owner != null && !owner.isEmpty() && limit >= 0, "invalid_owner", "an owner and a non-negative limit are required");
-      return a.accept(new Opened(owner, limit));
+    private Decision<Deposited> deposit(Deposit deposit, CommandContext context) {
+        validate(deposit.amount());
+        var decision = Decision.accept(new Deposited(deposit.amount()));
+        return funded ? decision : decision.withActions(Action.cancel("expiry"));
     }
-  }
 
-  record Deposit(long amount) implements Command {
-    @Override
-    public Decision decide(Account a) {
-      a.requireAmount(amount);
-      return a.accept(new Deposited(amount));
+    private Decision<Withdrawn> withdraw(Withdraw withdraw, CommandContext context) {
+        validate(withdraw.amount());
+        if (withdraw.amount().compareTo(balance) > 0) {
+            return Decision.reject("insufficient_funds", "the balance is " + balance);
+        }
+        return Decision.accept(new Withdrawn(withdraw.amount()));
     }
-  }
 
-  record Withdraw(long amount) implements Command {
-    @Override
-    public Decision decide(Account a) {
-      a.requireFunds(amount);
-      return a.accept(new Withdrawn(amount));
+    private Decision<Event> expire(Expire expire, CommandContext context) {
+        // The timer may have fired just before the deposit that canceled it.
+        return funded ? Decision.accept() : Decision.<Event>accept().andDelete();
     }
-  }
 
-  record Hold(String id, long amount) implements Command {
-    @Override
-    public Decision decide(Account a) {
-      a.requireFunds(amount);
-      require(id != null && !id.isEmpty() && !a.holds.containsKey(id), "hold_exists", "the hold ID is empty or already in use");
-      return a.accept(new Held(id, amount));
+    private void validate(BigDecimal amount) {
+        if (email.isEmpty()) {
+            throw new RejectedException("not_open", "the account is not open");
+        }
+        if (amount.signum() <= 0 || amount.scale() > 2 || amount.compareTo(MAX_AMOUNT) > 0) {
+            throw new RejectedException("invalid_amount", "an amount is 0.01 to " + MAX_AMOUNT + ", in whole cents");
+        }
     }
-  }
 
-  record Capture(String id) implements Command {
-    @Override
-    public Decision decide(Account a) {
-      a.requireHold(id);
-      return a.accept(new Captured(id));
+    private Account plus(BigDecimal amount) {
+        return new Account(email, balance.add(amount), true);
     }
-  }
-
-  record Release(String id) implements Command {
-    @Override
-    public Decision decide(Account a) {
-      a.requireHold(id);
-      return a.accept(new Released(id));
-    }
-  }
-
-  record Close() implements Command {
-    @Override
-    public Decision decide(Account a) {
-      a.requireOpen();
-      require(a.balance == 0 && a.holds.isEmpty(), "not_empty", "account still has a balance or holds");
-      return new Decision(List.of(new Closed()), null, true);
-    }
-  }
-
-  /** Only for the conformance suite: a decision with several events. */
-  record DepositEach(List<Long> amounts) implements Command {
-    @Override
-    public Decision decide(Account a) {
-      return new Decision(amounts.stream().map(Deposited::new).toList(), null, false);
-    }
-  }
-
-  /** Only for the conformance suite: an exception in decide or in fold. */
-  record Crash(String in) implements Command {
-    @Override
-    public Decision decide(Account a) {
-      if ("decide".equals(in)) {
-        throw new IllegalStateException("crash in decide");
-      }
-      return new Decision(List.of(new Deposited(1), new Crashed()), null, false);
-    }
-  }
-
-  /** Version 1 of this event had no limit, which is then read as 0. */
-  record Opened(String owner, long limit) implements Event {
-    @Override
-    public Account fold(Account a) {
-      return new Account(owner, limit, a.balance, a.holds);
-    }
-  }
-
-  record Deposited(long amount) implements Event {
-    @Override
-    public Account fold(Account a) {
-      return a.add(amount);
-    }
-  }
-
-  record Withdrawn(long amount) implements Event {
-    @Override
-    public Account fold(Account a) {
-      return a.add(-amount);
-    }
-  }
-
-  record Held(String id, long amount) implements Event {
-    @Override
-    public Account fold(Account a) {
-      var holds = new TreeMap<>(a.holds);
-      holds.put(id, amount);
-      return new Account(a.owner, a.limit, a.balance, holds);
-    }
-  }
-
-  record Captured(String id) implements Event {
-    @Override
-    public Account fold(Account a) {
-      return new Released(id).fold(a.add(-a.holds.getOrDefault(id, 0L)));
-    }
-  }
-
-  record Released(String id) implements Event {
-    @Override
-    public Account fold(Account a) {
-      var holds = new TreeMap<>(a.holds);
-      holds.remove(id);
-      return new Account(a.owner, a.limit, a.balance, holds);
-    }
-  }
-
-  record Closed() implements Event {
-    @Override
-    public Account fold(Account a) {
-      return a;
-    }
-  }
-
-  record Crashed() implements Event {
-    @Override
-    public Account fold(Account a) {
-      throw new IllegalStateException("crash in fold");
-    }
-  }
-
-  private long available() {
-    return balance + limit - holds.values().stream().mapToLong(Long::longValue).sum();
-  }
-
-  private Account add(long amount) {
-    return new Account(owner, limit, Math.addExact(balance, amount), holds);
-  }
-
-  private Decision accept(Event event) {
-    Account after = event.fold(this);
-    return new Decision(List.of(event), new Summary(after.balance, after.available()), false);
-  }
-
-  private void requireOpen() {
-    require(!owner.isEmpty(), "not_open", "account is not open");
-  }
-
-  private void requireAmount(long amount) {
-    requireOpen();
-    require(amount > 0, "invalid_amount", "amount must be positive, got " + amount);
-  }
-
-  private void requireFunds(long amount) {
-    requireAmount(amount);
-    if (amount > available()) {
-      String message = "requested " + amount + ", but only " + available() + " is available";
-      throw new Rejected("insufficient_funds", message, Map.of("available", Long.toString(available())));
-    }
-  }
-
-  private void requireHold(String id) {
-    requireOpen();
-    require(id != null && holds.containsKey(id), "unknown_hold", "hold " + id + " not found");
-  }
-
-  private static void require(boolean condition, String code, String message) {
-    if (!condition) {
-      throw new Rejected(code, message, Map.of());
-    }
-  }
 }
