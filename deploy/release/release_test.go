@@ -148,13 +148,16 @@ func TestChecksums(t *testing.T) {
 	}
 }
 
-// TestSDKs checks that the release has the wheel and the npm tarball. test/sdk installs and tests them.
+// TestSDKs checks that the release has the wheel, the npm tarball and the jars. test/sdk installs and tests them.
 func TestSDKs(t *testing.T) {
 	r, err := buildRelease()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, pattern := range []string{"gestadb-*-py3-none-any.whl", "gestadb-*.tgz"} {
+	for _, pattern := range []string{
+		"gestadb-*-py3-none-any.whl", "gestadb-*.tgz", "gestadb-[0-9]*[0-9].jar", "gestadb-[0-9]*-javadoc.jar",
+		"gestadb-spring-boot-starter-*.pom",
+	} {
 		if found, _ := filepath.Glob(filepath.Join(r.to, pattern)); len(found) != 1 {
 			t.Errorf("%s matches %v", pattern, found)
 		}

@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 )
 
-// buildSDKs adds the Python wheel and the npm tarball. Their versions are those in the packages' manifests.
+// buildSDKs adds the Python wheel, the npm tarball and the jars. Their versions are those in the packages' manifests.
 func (r *release) buildSDKs() error {
 	cmd := exec.Command(filepath.Join(r.root, "tools", "sdk"), "package", r.to)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("cannot build the SDKs, which needs Python 3.11 and Node 20.19: %w\n%s", err, out)
+		return fmt.Errorf("cannot build the SDKs, which needs Python 3.11, Node 20.19, JDK 17 and Maven: %w\n%s", err, out)
 	}
 	files, err := filepath.Glob(filepath.Join(r.to, "gestadb-*"))
 	for _, file := range files {

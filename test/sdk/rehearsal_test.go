@@ -15,7 +15,7 @@ import (
 func testRehearsal(t *testing.T, s sdk) {
 	addr, _ := startServer(t)
 	running := withEnv(s.command(s.handler...), "GESTA_ADDR="+addr)
-	background(t, running, true, terminate(running))
+	background(t, running, s.name != "java", terminate(running)) // the JVM exits with 143 after SIGTERM
 	db, err := client.New(client.Options{Addrs: []string{addr}, Timeout: testkit.Timeout})
 	if err != nil {
 		t.Fatal(err)

@@ -33,11 +33,13 @@ type sdk struct {
 func TestSDKs(t *testing.T) {
 	testkit.Slow(t, "builds and installs the SDKs")
 	python, typescript := t.TempDir(), t.TempDir()
+	java := t.TempDir()
 	var sdks []sdk
 	var mu sync.Mutex
 	installers := map[string]func(*testing.T) []sdk{
 		"python":     func(t *testing.T) []sdk { return installPython(t, python) },
 		"typescript": func(t *testing.T) []sdk { return installTypeScript(t, typescript) },
+		"java":       func(t *testing.T) []sdk { return installJava(t, java) },
 	}
 	var installing sync.WaitGroup
 	for language, install := range installers {
@@ -75,6 +77,9 @@ func TestSDKs(t *testing.T) {
 	for _, s := range sdks {
 		if s.name == "typescript" {
 			t.Run("typescript protobuf", func(t *testing.T) { testTypeScriptProtobuf(t, s) })
+		}
+		if s.name == "java" {
+			t.Run("java", func(t *testing.T) { testJava(t, s, sdks) })
 		}
 	}
 
@@ -223,11 +228,7 @@ func playHandlerScripts(t *testing.T, handler *exec.Cmd) {
 	}
 	server.Timeout = testkit.Timeout // the first step includes the startup of the interpreter
 	server.OnSkip(func(s conformance.Script, command string) {
-		// The Java example has no actions, and declares no fields.
-		optional := s.Name == "16-actions" || s.Name == "17-timers" || s.Name == "18-command-fields"
-		if handler.Args[0] != "java" || !optional {
-			t.Errorf("%s: the handler lacks %s", s.Name, command)
-		}
+		t.Errorf("%s: the handler lacks %s", s.Name, command)
 	})
 	// The JVM exits with 143 after SIGTERM, even if its shutdown hooks have finished.
 	background(t, withEnv(handler, "GESTA_ADDR="+server.Addr()), handler.Args[0] != "java", func() {
@@ -261,12 +262,4 @@ func playClientScripts(t *testing.T, s sdk) {
 		})
 	}
 	playing.Wait()
-}
-
-func TestJavaExample(t *testing.T) {
-	testkit.Slow(t, "builds the example with Maven")
-	testbin.Need(t, "mvn", "javac")
-	out := t.TempDir()
-	run(t, withEnv(exec.Command("mvn", "-q", "-B", "-f", root+"/examples/java/pom.xml", "-Doutput="+out, "package"), "MAVEN_OPTS=-XX:TieredStopAtLevel=1"))
-	playHandlerScripts(t, exec.Command("java", "-XX:TieredStopAtLevel=1", "-jar", out+"/bank.jar"))
 }

@@ -10,10 +10,11 @@ import (
 )
 
 // sdkTools lists the programs that are needed to build and run each SDK.
-var sdkTools = map[string][]string{"python": {"python3"}, "typescript": {"node", "npm"}}
+var sdkTools = map[string][]string{"python": {"python3"}, "typescript": {"node", "npm"}, "java": {"mvn", "javac"}}
 
-// InstallSDK builds the package of an SDK, "python" or "typescript", and installs it into the project dir, as a user
+// InstallSDK builds an SDK, "python", "typescript" or "java", and installs it into the project dir, as a user
 // would. Python's interpreter is then dir/.venv/bin/python, and TypeScript's compiler dir/node_modules/.bin/tsc.
+// Java's jars are in dir/lib and in Maven's local repository.
 func InstallSDK(t testing.TB, language, dir string) {
 	t.Helper()
 	Need(t, sdkTools[language]...)
