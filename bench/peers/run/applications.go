@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// A round has 24 measurements, each in a new process, so they are shorter than in the other parts.
+// A round has 32 measurements, each in a new process, so they are shorter than in the other parts.
 const (
 	maxApplicationMeasure = 1500 * time.Millisecond
 	maxApplicationCallers = 64
@@ -56,15 +56,17 @@ func postgresDatabase(p peer.Application) database {
 	return database{" postgres", []string{"--postgres", p.URL()}, stored}
 }
 
-// applications compares Gesta with PostgreSQL from Python and TypeScript.
+// applications compares Gesta with PostgreSQL from Python, TypeScript and Java.
 func (b *bench) applications(ctx context.Context) error {
 	measure := min(b.measure, maxApplicationMeasure)
 	jitWarmup := 6 * b.warmup // Node needs several seconds to compile the hot code
-	settings := fmt.Sprintf("%d rounds of %v after a warm-up of %v, or %v for TypeScript", b.rounds, measure, b.warmup, jitWarmup)
+	jvmWarmup := 2 * jitWarmup
+	settings := fmt.Sprintf("%d rounds of %v after a warm-up of %v, or %v for TypeScript and %v for Java",
+		b.rounds, measure, b.warmup, jitWarmup, jvmWarmup)
 	return b.section(ctx, report.Applications, settings, func(ctx context.Context, s *section) error {
 		for _, a := range []application{
 			{"asyncio", "application-python", nil, b.warmup}, {"threads", "application-python", []string{"--threads"}, b.warmup},
-			{"typescript", "application-typescript", nil, jitWarmup},
+			{"typescript", "application-typescript", nil, jitWarmup}, {"java", "application-java", nil, jvmWarmup},
 		} {
 			if _, err := os.Stat(filepath.Join(b.tools, a.program)); err != nil {
 				s.skip(a.name + ": bench/run has not installed " + a.program)
