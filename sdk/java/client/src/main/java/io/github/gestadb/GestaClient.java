@@ -261,8 +261,8 @@ public final class GestaClient implements AutoCloseable {
     }
 
     /**
-     * Decides commands on a new thread. It returns when a server has accepted the handler, and throws a refusal, so that a
-     * faulty build fails its startup. Later failures are logged and retried.
+     * Decides commands on a new thread. It returns when a server has accepted the handler, and throws a refusal,
+     * so that a faulty build fails its startup. Later failures are logged and retried.
      */
     public Worker serve(EntityService service) {
         var handler = start(new HandlerWorker(cluster, service));
@@ -381,7 +381,7 @@ public final class GestaClient implements AutoCloseable {
             return this;
         }
 
-        /** Sets the threads that complete futures. The default is the common pool. A direct executor would block I/O. */
+        /** Sets the threads that complete futures, instead of the common pool. It must not be a direct executor. */
         public Builder executor(Executor completions) {
             executor = requireNonNull(completions);
             return this;

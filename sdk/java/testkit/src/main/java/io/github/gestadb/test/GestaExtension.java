@@ -6,8 +6,8 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Provides parameters of the types {@link GestaNode} and {@link GestaClient} in JUnit 5.13 or later. The tests of a class
- * share one node. Each has its own client, which is closed afterwards together with its handlers.
+ * Provides parameters of the types {@link GestaNode} and {@link GestaClient} in JUnit 5.13 or later. The tests of a
+ * class share one node. Each has its own client, which is closed afterwards together with its handlers.
  */
 public final class GestaExtension implements ParameterResolver {
     private static final ExtensionContext.Namespace NAMESPACE = ExtensionContext.Namespace.create(GestaExtension.class);

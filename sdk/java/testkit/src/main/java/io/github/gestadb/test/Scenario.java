@@ -14,8 +14,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Tests one entity without a server. Each command is decided twice, and again from a snapshot, so the test also fails if
- * a function is not pure or a value cannot be stored.
+ * Tests one entity without a server. Each command is decided twice, and again from a snapshot, so the test also fails
+ * if a function is not pure or a value cannot be stored.
  *
  * <pre>{@code
  * Scenario.given(SHOWS, new Reserved(99)).when(new Reserve(2)).thenRejected("sold_out");

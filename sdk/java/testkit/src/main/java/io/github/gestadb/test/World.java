@@ -30,7 +30,7 @@ import java.util.Set;
 
 /**
  * Runs several kinds in memory, under a fake clock. It delivers their actions and fires their timers as a server does,
- * and fails the test where a server would park an action. Deduplication, constraints and views need a {@link GestaNode}.
+ * and fails the test where a server would park an action. IDs, constraints and views need a {@link GestaNode}.
  */
 public final class World {
     private static final int MAX_HOPS = 100;
