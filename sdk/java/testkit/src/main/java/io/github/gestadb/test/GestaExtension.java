@@ -12,6 +12,12 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 public final class GestaExtension implements ParameterResolver {
     private static final ExtensionContext.Namespace NAMESPACE = ExtensionContext.Namespace.create(GestaExtension.class);
 
+    /** Provides a client for each test also to constructors, which by default have the context of their class. */
+    @Override
+    public ExtensionContextScope getTestInstantiationExtensionContextScope(ExtensionContext root) {
+        return ExtensionContextScope.TEST_METHOD;
+    }
+
     @Override
     public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
         Class<?> type = parameter.getParameter().getType();
