@@ -19,22 +19,25 @@ public final class Tokens {
     private static final long REFRESH_INTERVAL = SECONDS.toNanos(60);
 
     private final @Nullable Callable<String> source;
+    private final long refreshInterval;
     private CompletableFuture<String> token;
-    private @Nullable String previous;
+    private volatile @Nullable String previous;
+    private boolean discarded;
     private long expiry = System.nanoTime();
 
-    private Tokens(@Nullable Callable<String> source, String token) {
+    Tokens(@Nullable Callable<String> source, String token, long refreshInterval) {
+        this.refreshInterval = refreshInterval;
         this.source = source;
         this.token = CompletableFuture.completedFuture(token);
     }
 
     /** Returns a constant token, or none if it is empty. */
     public static Tokens fixed(String token) {
-        return new Tokens(null, validate(token));
+        return new Tokens(null, validate(token), REFRESH_INTERVAL);
     }
 
     public static Tokens from(Callable<String> source) {
-        return new Tokens(source, "");
+        return new Tokens(source, "", REFRESH_INTERVAL);
     }
 
     public static Tokens fromFile(Path file) {
@@ -55,18 +58,27 @@ public final class Tokens {
         return isRenewable() || !token.join().isEmpty();
     }
 
+    /** Returns the token. Calls wait for the source only if there is none yet, or if it has been discarded. */
     synchronized CompletableFuture<String> current() {
         boolean outdated = token.isCompletedExceptionally() || (token.isDone() && System.nanoTime() - expiry >= 0);
         if (source != null && outdated) {
-            expiry = System.nanoTime() + REFRESH_INTERVAL;
+            expiry = System.nanoTime() + refreshInterval;
             token = CompletableFuture.supplyAsync(this::fetch, task -> Loop.startDaemon("gesta-token", task));
         }
-        return token;
+        if (token.isDone()) {
+            discarded = false;
+            return token;
+        }
+        return discarded || previous == null ? token : CompletableFuture.completedFuture(previous);
     }
 
     /** Discards a token, unless it has already been replaced. */
     synchronized void expire(String rejected) {
-        if (token.isDone() && rejected.equals(previous)) {
+        if (!rejected.equals(previous)) {
+            return;
+        }
+        discarded = true;
+        if (token.isDone()) {
             expiry = System.nanoTime();
         }
     }
