@@ -10,6 +10,7 @@ import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.google.protobuf.StringValue;
 import io.github.gestadb.Append;
 import io.github.gestadb.Data;
@@ -28,9 +29,13 @@ import java.time.Period;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.PriorityQueue;
 import java.util.Random;
 import java.util.Set;
 import net.jqwik.api.Arbitraries;
@@ -191,6 +196,34 @@ class ValuesTest {
         String expected = "{'price':'1.50','map':{'11':0,'27':0,'38':0,'53':0},'set':[11,27,38,53],"
                 + "'payment':{'_gesta_type':'Debit','cents':1}}";
         assertEquals(expected.replace('\'', '"'), Data.of(value).text());
+    }
+
+    @Test
+    void sortsHashTables() {
+        record Tables(
+                @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME, property = "as") Map<ErrorCode, Payment> map,
+                Set<ErrorCode> set) {}
+        var hashed = new Tables(new HashMap<>(), new HashSet<>(List.of(ErrorCode.values())));
+        hashed.set().forEach(code -> hashed.map().put(code, new Credit(1)));
+        var immutable = new Tables(Map.copyOf(hashed.map()), Set.copyOf(hashed.set()));
+        assertEquals(Data.of(immutable).text(), Data.of(hashed).text());
+        assertEquals("[1,null]", Data.of(new HashSet<>(Arrays.asList(null, 1))).text());
+    }
+
+    @Test
+    void refusesAQueueThatWouldLoseItsOrder() {
+        record Bids(PriorityQueue<Integer> queue) {}
+        assertRefused("data.queue", () -> Data.of(new Bids(new PriorityQueue<>(Comparator.<Integer>reverseOrder()))));
+    }
+
+    @Test
+    void limitsExponents() {
+        record Price(BigDecimal amount) {}
+        for (String amount : List.of("1e99999999", "\"1e-99999999\"", "0e-10001")) {
+            Data data = Data.json("{\"amount\":" + amount + "}");
+            assertRefused("data.amount", () -> data.as(Price.class));
+        }
+        assertArrives(new Price(new BigDecimal("1e10000")));
     }
 
     @Test

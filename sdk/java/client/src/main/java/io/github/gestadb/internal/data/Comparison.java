@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.PriorityQueue;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.stream.Collectors;
@@ -101,9 +102,12 @@ final class Comparison {
     }
 
     private void requireSameOrder(Collection<?> original, Collection<?> copy) {
-        if (original instanceof SortedSet<?> sorted && sorted.comparator() != null) {
-            require(copy instanceof SortedSet<?> other && other.comparator() != null, "the comparator would be lost");
-        }
+        require(!hasComparator(original) || hasComparator(copy), "the comparator would be lost");
+    }
+
+    private static boolean hasComparator(Collection<?> values) {
+        return (values instanceof SortedSet<?> set && set.comparator() != null)
+                || (values instanceof PriorityQueue<?> queue && queue.comparator() != null);
     }
 
     private void compareFields(Object original, Object copy) {

@@ -27,6 +27,9 @@ final class ExactScalars {
     /** Jackson's limit for numbers, which also applies to those in strings. Parsing takes quadratic time. */
     private static final int MAX_DIGITS = 1000;
 
+    /** Adding 1 to 1e99999999 computes all its digits, which would stall a handler. */
+    private static final int MAX_SCALE = 10_000;
+
     private ExactScalars() {}
 
     static SimpleModule module() {
@@ -34,7 +37,7 @@ final class ExactScalars {
         // Other languages write large integers and decimals as strings.
         add(module, true, Long::valueOf, List.of(Long.class, long.class));
         add(module, true, BigInteger::new, List.of(BigInteger.class));
-        add(module, true, BigDecimal::new, List.of(BigDecimal.class));
+        add(module, true, ExactScalars::decimal, List.of(BigDecimal.class));
         add(module, false, Byte::valueOf, List.of(Byte.class, byte.class));
         add(module, false, text -> exact(text, Double.valueOf(text)), List.of(Double.class, double.class));
         add(module, false, text -> exact(text, Float.valueOf(text)), List.of(Float.class, float.class));
@@ -50,6 +53,14 @@ final class ExactScalars {
         }
     }
 
+    private static BigDecimal decimal(String text) {
+        var value = new BigDecimal(text);
+        if (value.scale() < -MAX_SCALE || value.scale() > MAX_SCALE) {
+            throw new NumberFormatException();
+        }
+        return value;
+    }
+
     private static Number untyped(String text) {
         if (text.chars().allMatch(c -> c == '-' || Character.isDigit(c))) {
             var integer = new BigInteger(text);
@@ -59,7 +70,7 @@ final class ExactScalars {
             return integer.bitLength() < Long.SIZE ? Long.valueOf(text) : integer;
         }
         double value = Double.parseDouble(text);
-        return hasAllDigits(text, value) ? Double.valueOf(value) : new BigDecimal(text);
+        return hasAllDigits(text, value) ? Double.valueOf(value) : decimal(text);
     }
 
     private static <T extends Number> T exact(String text, T value) {
