@@ -18,6 +18,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
 import org.springframework.boot.health.contributor.HealthIndicator;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
@@ -56,11 +57,13 @@ public final class GestaAutoConfiguration {
     }
 
     @Bean
-    GestaLifecycle gestaLifecycle(GestaClient client, ObjectProvider<Entity<?, ?, ?>> entities, ResourceLoader loader)
+    GestaLifecycle gestaLifecycle(
+            GestaClient client, ObjectProvider<Entity<?, ?, ?>> entities, ConfigurableApplicationContext context)
             throws IOException {
         return new GestaLifecycle(
+                context,
                 client.withTimeout(properties.startupTimeout()),
-                isRehearsal() ? "" : resources(loader),
+                isRehearsal() ? "" : resources(context),
                 service(entities.orderedStream().toList()));
     }
 

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.SmartLifecycle;
 
 /** Applies the resources and serves the entities before the web server starts, and drains after that has stopped. */
@@ -17,13 +18,19 @@ final class GestaLifecycle implements SmartLifecycle {
 
     private static final Logger LOG = LoggerFactory.getLogger(GestaLifecycle.class);
 
+    private final ConfigurableApplicationContext context;
     private final GestaClient client;
     private final String resources;
     private final Optional<EntityService> service;
     private volatile Optional<Worker> handler = Optional.empty();
     private volatile boolean running;
 
-    GestaLifecycle(GestaClient client, String resources, Optional<EntityService> service) {
+    GestaLifecycle(
+            ConfigurableApplicationContext context,
+            GestaClient client,
+            String resources,
+            Optional<EntityService> service) {
+        this.context = context;
         this.client = client;
         this.resources = resources;
         this.service = service;
@@ -41,6 +48,10 @@ final class GestaLifecycle implements SmartLifecycle {
 
     @Override
     public void stop() {
+        // Consumers may still need the handler. They cannot restart, so they outlast a stop that is only temporary.
+        if (context.isClosed()) {
+            context.getBeansOfType(Worker.class, false, false).values().forEach(Worker::close);
+        }
         handler.ifPresent(Worker::close);
         running = false;
     }
