@@ -18,7 +18,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.Executors;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -32,6 +32,10 @@ import org.jspecify.annotations.Nullable;
  * same IDs until its timeout, and then throws a {@link GestaException}. Interrupting a thread cancels its call.
  */
 public final class GestaClient implements AutoCloseable {
+    /** With one or two processors, CompletableFuture replaces the common pool with a new thread for each task. */
+    private static final Executor COMPLETIONS =
+            Executors.newWorkStealingPool(Math.max(4, Runtime.getRuntime().availableProcessors()));
+
     final EntityCalls entities;
 
     private final Cluster cluster;
@@ -282,10 +286,16 @@ public final class GestaClient implements AutoCloseable {
     @Override
     public void close() {
         // A consumer may still send commands to a handler.
-        workers.stream().filter(ConsumerWorker.class::isInstance).forEach(Worker::close);
-        workers.forEach(Worker::close);
+        drain(workers.stream().filter(ConsumerWorker.class::isInstance).toList());
+        drain(workers);
         cluster.close();
         workers.forEach(Worker::close); // any that were started concurrently
+    }
+
+    /** Stops all workers first, so that none takes new work while another one finishes. */
+    private static void drain(List<Worker> group) {
+        group.forEach(worker -> worker.reconnector.stop());
+        group.forEach(Worker::close);
     }
 
     private <W extends Worker> W start(W worker) {
@@ -325,7 +335,7 @@ public final class GestaClient implements AutoCloseable {
         private @Nullable Tls tls;
         private Duration timeout = Duration.ofSeconds(10);
         private Supplier<Optional<String>> traceContext = Tracing.detect();
-        private Executor executor = ForkJoinPool.commonPool();
+        private Executor executor = COMPLETIONS;
 
         private Builder() {
             environment("GESTA_TOKEN_FILE").map(Path::of).ifPresent(this::tokenFile);
@@ -381,7 +391,7 @@ public final class GestaClient implements AutoCloseable {
             return this;
         }
 
-        /** Sets the threads that complete futures, instead of the common pool. It must not be a direct executor. */
+        /** Sets the threads that complete futures, instead of a shared pool. It must not be a direct executor. */
         public Builder executor(Executor completions) {
             executor = requireNonNull(completions);
             return this;

@@ -54,6 +54,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -305,6 +306,60 @@ class NodeTest {
         assertFails(ErrorCode.UNAVAILABLE, () -> client.append("t", "k", new Added(1)));
         assertFails(ErrorCode.UNAVAILABLE, () -> client.read(Read.topic("t").follow())
                 .toList());
+    }
+
+    @Test
+    void closingStopsAllConsumersAtOnce() {
+        gesta.append("drained", "a", new Added(1));
+        gesta.apply("{kind: subscription, name: busy, topic: drained, from: start, to: {consumers: {}}}");
+        gesta.apply("{kind: subscription, name: idle, topic: drained, to: {consumers: {}}}");
+        var started = new CompletableFuture<Boolean>();
+        var idle = new CompletableFuture<Worker>();
+        var finished = new AtomicInteger();
+        gesta.subscribe("busy", 1, event -> {
+            started.complete(true);
+            idle.get().termination().get();
+            finished.incrementAndGet();
+            return Verdict.ack();
+        });
+        idle.complete(gesta.subscribe("idle", 1, event -> Verdict.ack()));
+        assertTrue(started.join());
+        gesta.close();
+        assertEquals(1, finished.get());
+    }
+
+    @Test
+    void reportsAWriteWithAnUnreadableResultAsCommitted() {
+        record Other(String name) {}
+        var other = Entity.builder("skewed", Other.class, Add.class, Added.class)
+                .initial(() -> new Other(""))
+                .decide((state, add, context) -> Decision.accept(new Added(0)))
+                .fold((state, added) -> state)
+                .build();
+        gesta.serve("skewed", Counter.kind("skewed"));
+        var command = other.command("a", new Add(1)).withId("once").returningState();
+        GestaException error = assertThrows(GestaException.class, () -> gesta.execute(command));
+        assertEquals(1, gesta.head("skewed", "a").revision());
+        assertEquals(ErrorCode.INTERNAL, error.code());
+        assertEquals("true", error.details().get("committed"));
+        assertEquals(List.of("once"), error.ids());
+    }
+
+    @Test
+    void refusesToBlockItsOwnThread(GestaNode node) {
+        var token = new CompletableFuture<String>(); // delays the call until it has its callbacks
+        var builder = GestaClient.builder().addresses(node.address()).plaintext();
+        try (var client =
+                builder.tokenSource(token::get).executor(Runnable::run).build()) {
+            var status = client.async().status();
+            var call = status.thenApply(unused -> client.status());
+            var read = status.thenApply(unused -> client.read(Read.topic("t")).toList());
+            token.complete("");
+            for (var nested : List.of(call, read)) {
+                var error = assertThrows(ExecutionException.class, nested::get);
+                assertEquals(IllegalStateException.class, error.getCause().getClass());
+            }
+        }
     }
 
     private static List<String> ids(List<ReadEvent> events) {

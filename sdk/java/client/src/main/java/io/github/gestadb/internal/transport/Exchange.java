@@ -50,6 +50,7 @@ public final class Exchange<R extends Message> implements AutoCloseable {
 
     /** Returns the next message, or null at the end or after 100 ms, so that the caller can check its deadlines. */
     public @Nullable R poll() throws AttemptException, InterruptedException {
+        cluster.loop.requireOtherThread();
         if (cluster.isClosed()) {
             throw Cluster.closedError();
         }

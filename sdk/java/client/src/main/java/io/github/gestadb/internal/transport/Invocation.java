@@ -12,6 +12,7 @@ import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.internal.transport.AttemptException.Fate;
 import io.github.gestadb.internal.transport.Call.Effect;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -63,6 +64,7 @@ public final class Invocation<T> {
 
     /** Makes the call and waits for it. An interrupt cancels it. */
     public T await() {
+        cluster.loop.requireOtherThread();
         if (Thread.currentThread().isInterrupted()) {
             throw Wire.interrupted();
         }
@@ -92,10 +94,25 @@ public final class Invocation<T> {
 
     private T result() {
         try {
-            return call.parser().apply(response.join());
+            return parse(response.join());
         } catch (CompletionException e) { // A new exception has the caller's stack trace.
             var error = (GestaException) requireNonNull(e.getCause());
             throw GestaException.of(error.code(), error.getMessage(), error.details(), call.ids());
+        }
+    }
+
+    private T parse(Message message) {
+        try {
+            return call.parser().apply(message);
+        } catch (RuntimeException e) {
+            if (call.effect() == Effect.READ) {
+                throw e;
+            }
+            // The decoder's own code, INVALID or REJECTED, would mean that nothing was written.
+            String problem = "the write was committed, but its result cannot be decoded: " + e.getMessage();
+            var error = GestaException.of(ErrorCode.INTERNAL, problem, Map.of("committed", "true"), call.ids());
+            error.initCause(e);
+            throw error;
         }
     }
 

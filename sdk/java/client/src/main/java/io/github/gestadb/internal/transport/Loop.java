@@ -35,6 +35,14 @@ final class Loop implements Executor {
         }
     }
 
+    /** Refuses to block the loop, which would stop all calls and their timeouts. */
+    void requireOtherThread() {
+        if (thread.inEventLoop()) {
+            throw new IllegalStateException("cannot block the client's I/O thread; "
+                    + "give the client an executor that never runs a task on the calling thread");
+        }
+    }
+
     /** Runs a task after a delay, and returns the action that cancels it. */
     Runnable schedule(long delay, Runnable task) {
         Future<?> timer = thread.schedule(task, delay, NANOSECONDS);
