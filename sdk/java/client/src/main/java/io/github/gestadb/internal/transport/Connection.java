@@ -30,6 +30,7 @@ final class Connection {
     private final Map<Framing<?>, CallStream<?>> streams = new HashMap<>();
 
     Connection(Cluster cluster, String address, ChannelCredentials credentials) {
+        Providers.registerMissing();
         this.cluster = cluster;
         this.address = address;
         this.channel = cluster.loop
