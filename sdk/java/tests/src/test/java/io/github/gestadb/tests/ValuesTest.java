@@ -28,6 +28,7 @@ import java.time.OffsetDateTime;
 import java.time.Period;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -214,6 +215,30 @@ class ValuesTest {
     void refusesAQueueThatWouldLoseItsOrder() {
         record Bids(PriorityQueue<Integer> queue) {}
         assertRefused("data.queue", () -> Data.of(new Bids(new PriorityQueue<>(Comparator.<Integer>reverseOrder()))));
+    }
+
+    static final class Cart {
+        final List<String> hidden = new ArrayList<>();
+
+        @JsonProperty("visible")
+        final List<String> annotated = new ArrayList<>();
+    }
+
+    @Test
+    void explainsAFieldThatJacksonDoesNotSee() {
+        var cart = new Cart();
+        cart.annotated.add("book");
+        assertEquals(cart.annotated, Data.of(cart).as(Cart.class).annotated);
+
+        cart.annotated.add("\ud800");
+        String message = assertThrows(GestaException.class, () -> Data.of(cart)).getMessage();
+        assertTrue(message.contains("lone surrogate"), message);
+
+        cart.annotated.clear();
+        cart.hidden.add("secret");
+        assertRefused("data.hidden", () -> Data.of(cart));
+        message = assertThrows(GestaException.class, () -> Data.of(cart)).getMessage();
+        assertTrue(message.contains("@JsonProperty"), message);
     }
 
     @Test

@@ -118,12 +118,31 @@ final class Comparison {
                 if (member.ignored()) {
                     complete &= Objects.deepEquals(a, b);
                 } else {
-                    compareAt(member.name(), a, b);
+                    compareField(original.getClass(), member.name(), a, b);
                 }
             }
         } catch (IllegalAccessException e) { // Its module is not open.
             require(original.equals(copy), "the value would change");
         }
+    }
+
+    private void compareField(Class<?> owner, String name, @Nullable Object original, @Nullable Object copy) {
+        try {
+            compareAt(name, original, copy);
+        } catch (GestaException e) {
+            if (owner.isRecord() || isProperty(owner, name)) {
+                throw e;
+            }
+            String remedy = "; Jackson has no property " + name + ", so use a record or add @JsonProperty";
+            throw Wire.invalid(e.details().getOrDefault("field", name), e.getMessage() + remedy);
+        }
+    }
+
+    private static boolean isProperty(Class<?> owner, String name) {
+        return Json.properties(Json.MAPPER.constructType(owner))
+                .map(properties -> properties.stream()
+                        .anyMatch(property -> property.getName().equals(name)))
+                .orElse(true);
     }
 
     private void require(boolean condition, String problem) {
