@@ -429,3 +429,19 @@ func TestUnusableDirectory(t *testing.T) {
 		t.Fatalf("a directory without a shard: %+v, %v", r, err)
 	}
 }
+
+func TestEmptyFirstSegmentIsTheOnlyFileReported(t *testing.T) {
+	dir := t.TempDir()
+	run(t, vfs.OS(), dir)
+	first := filepath.Join(ShardDir(dir, ShardsDir, 1), seglog.Name(1))
+	if err := os.Truncate(first, 0); err != nil {
+		t.Fatal(err)
+	}
+	report, err := Check(Options{FS: vfs.OS(), Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(report.Findings) == 0 || slices.ContainsFunc(report.Findings, func(f Finding) bool { return f.File != first }) {
+		t.Errorf("got %+v, want findings only in %s", report.Findings, first)
+	}
+}

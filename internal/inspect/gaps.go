@@ -11,11 +11,12 @@ import (
 // gaps tracks the events that removal records have deleted from a log's files. No other events may be missing. It is
 // needed only for a log that was trimmed or has compacted segments.
 type gaps struct {
-	o      seglog.Options
-	sealed []seglog.Segment
-	first  uint64              // offset of the first retained event
-	next   int                 // index in sealed of the next segment to enter
-	lists  []event.RemovalList // deleted events, from the previous event's segment on
+	o       seglog.Options
+	sealed  []seglog.Segment
+	trimmed uint64              // the number of entries before the first segment
+	first   uint64              // offset of the first retained event
+	next    int                 // index in sealed of the next segment to enter
+	lists   []event.RemovalList // deleted events, from the previous event's segment on
 }
 
 // findGaps determines which events were removed from a log. g is nil if none were. why describes a problem with the
@@ -41,6 +42,7 @@ func findGaps(o seglog.Options) (g *gaps, why string, err error) {
 		}
 	}
 	if begins > 1 {
+		g.trimmed = begins - 1
 		r, err := g.newest()
 		if err != nil {
 			return nil, "", err

@@ -89,6 +89,9 @@ func (c *checker) findGaps(log seglog.Options) error {
 		c.report(Finding{File: c.dir, Message: why + "; " + replica.LostStateRemedy})
 	}
 	c.gaps, c.decoder.Compacted = gaps, gaps != nil
+	if gaps != nil {
+		c.last = gaps.trimmed
+	}
 	return err
 }
 
@@ -136,7 +139,8 @@ func (c *checker) entry(e seglog.Entry, segment string, pos int64) error {
 		c.o.Progress(c.shard.Number, c.shard.Bytes)
 	}
 	// After a gap, which is already reported as corruption, offsets and revisions cannot be checked.
-	c.stopped = c.stopped || c.last > 0 && e.Index != c.last+1 && (c.gaps == nil || !c.gaps.allCompacted(c.last+1, e.Index-1))
+	skips := e.Index != c.last+1 && (c.gaps == nil || !c.gaps.allCompacted(c.last+1, e.Index-1))
+	c.stopped = c.stopped || skips
 	c.last = e.Index
 	if c.stopped || e.Type != seglog.TypeRecords || len(e.Data) == 0 {
 		return nil
