@@ -5,7 +5,7 @@ import random
 
 import pytest
 from gestadb._retry import Call
-from gestadb._windows import WINDOW_BYTES, Windows
+from gestadb._windows import WINDOW_BYTES, Windows, assign
 
 from shared import TIMEOUT, Add, Threaded, counter, fails, in_loop
 
@@ -39,6 +39,14 @@ def test_windows_are_bounded_ordered_and_never_idle():
             for call in own:
                 used += call.weight
                 assert (call in woken) == call.admitted == (call is own[0] or used <= WINDOW_BYTES)
+
+
+def test_a_thousand_commands_can_wait_for_their_states():
+    windows = Windows()
+    for _ in range(1000):
+        call = new_call("", 0)
+        assign(call, "kind", return_state=True)
+        assert windows.try_enter(call)
 
 
 @pytest.fixture(params=["sync", "async"])

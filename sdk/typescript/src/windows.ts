@@ -4,8 +4,8 @@ import { within } from "./time.js";
 
 const WINDOW_BYTES = 4 << 20;
 const CALL_OVERHEAD = 512;
-/** What a server reserves for a command that returns its state. */
-const STATE_BYTES = 64 << 10;
+/** A command that returns its state is a unary call, and one kind may use half of the connection's streams. */
+const STATE_BYTES = 4 << 10;
 
 interface Window {
   used: number;

@@ -10,7 +10,7 @@ from gestadb._retry import Call
 
 WINDOW_BYTES = 4 << 20
 CALL_OVERHEAD = 512
-STATE_WEIGHT = 64 << 10  # the server reserves memory for a state that it will return
+STATE_WEIGHT = 4 << 10  # such a command is a unary call, and one kind may use half of the connection's streams
 
 
 def assign(call: Call[Any], kinds: str, return_state: bool = False) -> None:
