@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// A round has 32 measurements, each in a new process, so they are shorter than in the other parts.
+// A round has 24 measurements, each in a new process, so they are shorter than in the other parts.
 const (
 	maxApplicationMeasure = 1500 * time.Millisecond
 	maxApplicationCallers = 64
@@ -36,6 +36,7 @@ type application struct {
 	name, program string
 	flags         []string
 	warmup        time.Duration
+	callers       []int
 }
 
 // applicationOutput is the result of a run. Acknowledged includes the warm-up, and each call stores one event.
@@ -56,18 +57,28 @@ func postgresDatabase(p peer.Application) database {
 	return database{" postgres", []string{"--postgres", p.URL()}, stored}
 }
 
-// applications compares Gesta with PostgreSQL from Python, TypeScript and Java.
+// applications compares Gesta with PostgreSQL from Python and TypeScript.
 func (b *bench) applications(ctx context.Context) error {
-	measure := min(b.measure, maxApplicationMeasure)
 	jitWarmup := 6 * b.warmup // Node needs several seconds to compile the hot code
-	jvmWarmup := 2 * jitWarmup
-	settings := fmt.Sprintf("%d rounds of %v after a warm-up of %v, or %v for TypeScript and %v for Java",
-		b.rounds, measure, b.warmup, jitWarmup, jvmWarmup)
-	return b.section(ctx, report.Applications, settings, func(ctx context.Context, s *section) error {
-		for _, a := range []application{
-			{"asyncio", "application-python", nil, b.warmup}, {"threads", "application-python", []string{"--threads"}, b.warmup},
-			{"typescript", "application-typescript", nil, jitWarmup}, {"java", "application-java", nil, jvmWarmup},
-		} {
+	callers := []int{maxApplicationCallers, 1}
+	return b.applicationSection(ctx, report.Applications, fmt.Sprintf("%v, or %v for TypeScript", b.warmup, jitWarmup),
+		application{"asyncio", "application-python", nil, b.warmup, callers},
+		application{"threads", "application-python", []string{"--threads"}, b.warmup, callers},
+		application{"typescript", "application-typescript", nil, jitWarmup, callers})
+}
+
+// java compares Gesta with PostgreSQL from Java. On two busy cores, a shorter warm-up measures mostly the JIT compiler.
+func (b *bench) java(ctx context.Context) error {
+	warmup := 20 * b.warmup
+	return b.applicationSection(ctx, report.Java, warmup.String(),
+		application{"java", "application-java", nil, warmup, []int{maxApplicationCallers}})
+}
+
+func (b *bench) applicationSection(ctx context.Context, name, warmups string, all ...application) error {
+	measure := min(b.measure, maxApplicationMeasure)
+	settings := fmt.Sprintf("%d rounds of %v after a warm-up of %s", b.rounds, measure, warmups)
+	return b.section(ctx, name, settings, func(ctx context.Context, s *section) error {
+		for _, a := range all {
 			if _, err := os.Stat(filepath.Join(b.tools, a.program)); err != nil {
 				s.skip(a.name + ": bench/run has not installed " + a.program)
 				continue
@@ -151,21 +162,17 @@ func (s *section) startProgram(ctx context.Context, name string, args ...string)
 
 // applicationRound measures each workload once for each database.
 func (s *section) applicationRound(ctx context.Context, round int, a application, databases []database) error {
-	for _, w := range []struct {
-		work, topic string
-		callers     int
-	}{
-		{"commands", "accounts", maxApplicationCallers}, {"commands", "accounts", 1},
-		{"appends", "appends", maxApplicationCallers}, {"appends", "appends", 1},
-	} {
-		for _, db := range databases {
-			label := fmt.Sprintf("%s %s %d%s", a.name, w.work, w.callers, db.suffix)
-			args := slices.Concat([]string{w.work, "--callers", strconv.Itoa(w.callers)}, db.flags, a.flags)
-			rate, err := runApplication(ctx, exec.CommandContext(ctx, filepath.Join(s.tools, a.program), args...), db, w.topic)
-			if err != nil {
-				return fmt.Errorf("%s: %w", label, err)
+	for _, w := range []struct{ work, topic string }{{"commands", "accounts"}, {"appends", "appends"}} {
+		for _, callers := range a.callers {
+			for _, db := range databases {
+				label := fmt.Sprintf("%s %s %d%s", a.name, w.work, callers, db.suffix)
+				args := slices.Concat([]string{w.work, "--callers", strconv.Itoa(callers)}, db.flags, a.flags)
+				rate, err := runApplication(ctx, exec.CommandContext(ctx, filepath.Join(s.tools, a.program), args...), db, w.topic)
+				if err != nil {
+					return fmt.Errorf("%s: %w", label, err)
+				}
+				s.record(round, label, rate)
 			}
-			s.record(round, label, rate)
 		}
 	}
 	return nil

@@ -33,7 +33,7 @@ func parts() []part {
 		{single, (*bench).single}, {report.Releases, (*bench).releases}, {report.Cluster, (*bench).cluster},
 		{report.Partitions, (*bench).partitions},
 		{report.ScaleOut, (*bench).scaleOut}, {report.Entities, (*bench).entityCommands},
-		{report.Transactions, (*bench).transactions}, {report.Applications, (*bench).applications},
+		{report.Transactions, (*bench).transactions}, {report.Applications, (*bench).applications}, {report.Java, (*bench).java},
 		{report.Production, (*bench).production}, {report.Floor, (*bench).floor},
 		{report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
 		{report.Mirror, (*bench).mirror}, {report.CaptureKafka, (*bench).captureKafka},

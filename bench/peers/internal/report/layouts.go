@@ -228,6 +228,7 @@ var layouts = []sectionLayout{
 			{key: "few postgres", workload: "PostgreSQL, 10 accounts", unit: "/s"},
 		}},
 	applicationsLayout,
+	javaLayout,
 	productionLayout,
 	floorLayout,
 	{Keep, "Erasure and compaction",

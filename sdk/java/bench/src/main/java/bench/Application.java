@@ -21,7 +21,7 @@ import java.util.concurrent.atomic.LongAdder;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * One application, written for Gesta and for PostgreSQL. {@code bench/run --only applications} runs and verifies it.
+ * One application, written for Gesta and for PostgreSQL. {@code bench/run --only java} runs and verifies it.
  * Each caller is a thread that waits for one call before it makes the next, and every call stores one event durably.
  */
 public final class Application {
