@@ -192,7 +192,11 @@ var errOutputDiffers = errors.New("the output differs from the page")
 func (s *session) run(st step) error {
 	switch {
 	case st.file != "":
-		return os.WriteFile(filepath.Join(s.dir, st.file), []byte(s.toActual(st.content)), 0o644)
+		path := filepath.Join(s.dir, st.file)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		return os.WriteFile(path, []byte(s.toActual(st.content)), 0o644)
 	case st.typed != "":
 		return s.sendDevCommand(st.typed)
 	case st.command == "" && s.node == nil:
