@@ -26,6 +26,8 @@ type Probe struct {
 	Version uint64
 	// Run returns an error that contains no secrets. It is never called concurrently with itself.
 	Run func(ctx context.Context) error
+	// Login, if not nil, follows a successful Run.
+	Login *Login
 }
 
 type probeKey struct {
@@ -39,6 +41,7 @@ type probeState struct {
 	startedAt time.Time // zero unless a run is in progress
 	failures  int       // consecutive
 	err       error
+	login     loginState // used only by the run in progress
 }
 
 // prober schedules the probes of one list.
@@ -113,7 +116,12 @@ func (p *prober) run(ctx context.Context, probe Probe, s *probeState) {
 	s.startedAt = began
 	p.mu.Unlock()
 
-	err := errs.Guard(func() error { return probe.Run(ctx) })
+	err := errs.Guard(func() error {
+		if err := probe.Run(ctx); err != nil || probe.Login == nil {
+			return err
+		}
+		return s.login.check(ctx, probe.Login, began, p.registry.interval())
+	})
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -121,7 +129,7 @@ func (p *prober) run(ctx context.Context, probe Probe, s *probeState) {
 	if err != nil {
 		failures = s.failures + 1
 	}
-	*s = probeState{due: began.Add(p.registry.interval()), failures: failures, err: err}
+	*s = probeState{due: began.Add(p.registry.interval()), failures: failures, err: err, login: s.login}
 	if failures == 1 {
 		s.due = began.Add(p.shortInterval())
 	}

@@ -103,27 +103,51 @@ func canReread(files []string) bool {
 func (n *Node) resourceProbes(o *options, all []resource.Resource) (probes []health.Probe) {
 	for i := range all {
 		r := &all[i]
-		check := n.resourceCheck(o, r)
+		spec := externalSpec(r)
+		check, logsIn := n.resourceCheck(o, r, spec)
 		if check == nil {
 			continue
 		}
-		run := func(ctx context.Context) error {
-			if err := check(ctx); err != nil { // driver errors can span several lines
-				return errors.New(strings.Join(strings.Fields(sensitive.Redact(err.Error())), " "))
-			}
-			return nil
-		}
-		probes = append(probes, health.Probe{
+		probe := health.Probe{
 			Code: health.ResourceUnusable, Subject: r.Kind + "/" + r.Name, Version: r.Version().Change,
-			Effect: r.Kind + " " + r.Name + " fails its check on node " + n.ID(), Run: run,
-		})
+			Effect: r.Kind + " " + r.Name + " fails its check on node " + n.ID(), Run: withPlainError(check),
+		}
+		if logsIn {
+			secrets := (&resource.Declaration{Body: spec}).Secrets()
+			probe.Login = &health.Login{Try: probe.Run, SecretVersion: func() uint64 { return o.secrets.Version(secrets) }}
+			probe.Run = func(context.Context) error { return o.checkSecrets(secrets) }
+		}
+		probes = append(probes, probe)
 	}
 	return probes
 }
 
-// resourceCheck returns the function that tests a resource on this node, or nil if it needs none. The components
-// themselves report the definitions that they cannot parse.
-func (n *Node) resourceCheck(o *options, r *resource.Resource) func(context.Context) error {
+// withPlainError redacts the error of a check, and joins the lines that a driver's error can have.
+func withPlainError(check func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := check(ctx); err != nil {
+			return errs.New(errs.CodeOf(err), "%s", strings.Join(strings.Fields(sensitive.Redact(err.Error())), " "))
+		}
+		return nil
+	}
+}
+
+// checkSecrets returns an error if one of the named secrets cannot be read.
+func (o *options) checkSecrets(names []string) error {
+	if o.readSecret == nil {
+		return nil
+	}
+	for _, name := range names {
+		if _, err := o.readSecret(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// externalSpec returns the definition of an active resource that uses an external system, and otherwise nil. The
+// components themselves report the definitions that they cannot parse.
+func externalSpec(r *resource.Resource) any {
 	if r.Paused || r.Kind == resource.KindSchema || r.Kind == resource.KindDescriptors { // large, and never external
 		return nil
 	}
@@ -131,26 +155,32 @@ func (n *Node) resourceCheck(o *options, r *resource.Resource) func(context.Cont
 	if b, ok := body.(interface{ IsExternal() bool }); err != nil || !ok || !b.IsExternal() {
 		return nil
 	}
+	return body
+}
+
+// resourceCheck returns the function that tests a resource on this node, or nil if it needs none. It also reports whether
+// that function logs in to a database or a broker.
+func (n *Node) resourceCheck(o *options, r *resource.Resource, body any) (func(context.Context) error, bool) {
 	switch spec := body.(type) {
 	case *resource.Issuer:
 		return func(ctx context.Context) error {
 			_, err := oidc.CheckIssuer(ctx, spec)
 			return err
-		}
+		}, false
 	case *resource.Backup:
-		return n.backups.Pinger(spec)
+		return n.backups.Pinger(spec), false
 	case *resource.Source, *resource.Topic:
 		if !o.idleConnectors {
-			return func(ctx context.Context) error { return n.sources.Ping(ctx, r) }
+			return func(ctx context.Context) error { return n.sources.Ping(ctx, r) }, true
 		}
 	case *resource.Subscription:
 		if !o.idleConnectors && !spec.Disabled {
 			return func(ctx context.Context) error {
 				return subscription.PingSink(ctx, o.sinks[spec.To.Kind()], spec, n.shouldConnect(spec))
-			}
+			}, spec.To.HTTP == nil
 		}
 	}
-	return nil
+	return nil, false
 }
 
 // shouldConnect reports whether a probe connects to a sink. One with an expected delay may be offline. A webhook has no

@@ -2,7 +2,9 @@ package source
 
 import (
 	"context"
+	"errors"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -13,13 +15,17 @@ type Pinger interface {
 }
 
 // Ping creates the connector of a source or Kafka-backed topic, which reads its secrets, and tests its connection.
+// A rejected login has the code errs.Unauthenticated.
 func (m *Sources) Ping(ctx context.Context, r *resource.Resource) error {
 	connector, err := m.openForCheck(r, nil)
 	if err != nil {
 		return err
 	}
 	if remote, ok := connector.(Pinger); ok {
-		return remote.Ping(ctx)
+		err = remote.Ping(ctx)
 	}
-	return nil
+	if errors.As(err, new(*StopError)) {
+		return errs.New(errs.Unauthenticated, "%w", err)
+	}
+	return err
 }
