@@ -414,3 +414,19 @@ func TestCapturedEntities(t *testing.T) {
 		f.fail(errs.Conflict, "--to")
 	})
 }
+
+func TestResumeWithOtherLineEndings(t *testing.T) {
+	const multiLine = feeV1 + "schemaType = 'JSONSchema'\nschema = \"\"\"{\n}\"\"\"\n[migration]\nnone = true"
+	for _, endings := range [][]string{{"\n", "\r\n"}, {"\r\n", "\n"}} {
+		withFixture(t, func(t *testing.T, f *fixture) {
+			f.Finish = false
+			for _, ending := range endings {
+				f.writeType("fee.2.toml", strings.ReplaceAll(multiLine, "\n", ending))
+				f.succeed()
+			}
+			f.succeed() // fails if the last run has added a version
+			f.writeType("fee.2.toml", feeV2)
+			f.fail(errs.Conflict, "fee")
+		})
+	}
+}

@@ -163,7 +163,8 @@ func (m *migration) copyTypes(ctx context.Context, versions []typeVersion) error
 	for _, v := range versions {
 		current, _ := present.find(v.String())
 		if v.number <= current.Versions {
-			if err := m.checkStoredType(ctx, v, current); err != nil {
+			v.Data, err = m.matchStoredType(ctx, v, current)
+			if err != nil {
 				return err
 			}
 		}
@@ -179,19 +180,28 @@ func (m *migration) copyTypes(ctx context.Context, versions []typeVersion) error
 	return nil
 }
 
-// checkStoredType returns an error if Gesta has a version that differs from v and cannot be corrected.
-func (m *migration) checkStoredType(ctx context.Context, v typeVersion, current config) error {
+// matchStoredType returns the text of v with the line endings of the version that Gesta has, since they are part of a
+// multi-line schema. It fails if that version differs from v and cannot be corrected.
+func (m *migration) matchStoredType(ctx context.Context, v typeVersion, current config) (string, error) {
 	stored, err := m.To.typeVersion(ctx, v.ID, v.number)
 	if err != nil {
-		return err
+		return "", err
 	}
 	d, err := stored.parse()
 	if err != nil {
-		return err
+		return "", err
 	}
-	transformFits := v.number == current.Versions || d.Type.Transform == v.parsed.Type.Transform
-	if !d.IsSameVersion(v.parsed) || !transformFits || current.Versions > v.Versions {
-		return errs.New(errs.Conflict, "Gesta has other versions of %s, which cannot be replaced; %s", v, emptyTarget)
+	withLF := strings.ReplaceAll(v.Data, "\r\n", "\n")
+	for _, text := range []string{v.Data, withLF, strings.ReplaceAll(withLF, "\n", "\r\n")} {
+		v.Data = text
+		parsed, err := v.parse()
+		if err != nil {
+			continue // the longer line endings can exceed the size limit
+		}
+		transformFits := v.number == current.Versions || d.Type.Transform == parsed.Type.Transform
+		if d.IsSameVersion(parsed) && transformFits && current.Versions <= v.Versions {
+			return text, nil
+		}
 	}
-	return nil
+	return "", errs.New(errs.Conflict, "Gesta has other versions of %s, which cannot be replaced; %s", v, emptyTarget)
 }
