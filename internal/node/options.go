@@ -164,6 +164,8 @@ type Components struct {
 	CheckHost func(*http.Request) error
 	// RequireFeatureLevel raises the cluster's feature level for the named feature. Call it only after Server.Open.
 	RequireFeatureLevel func(ctx context.Context, level uint32, feature string) error
+	// KeepsRollback is meta.Meta.KeepsRollback. Call it only after Server.Open.
+	KeepsRollback func(ctx context.Context) (bool, error)
 }
 
 // RPC returns the options for a gRPC server that uses these components.

@@ -93,6 +93,7 @@ func (c *committedCmd) runNode(a *command.App, s *committed.Settings) error {
 	options := []node.Option{node.WithMigrations(server.Migrations), node.WithServer(node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: func(p *node.Components) node.Server {
 		server.Anonymous, server.CheckHost, server.Memory = p.Caller, p.CheckHost, p.Memory.Requests
 		server.RequireFeatureLevel = p.RequireFeatureLevel
+		server.KeepsRollback = p.KeepsRollback
 		return server
 	}})}
 	if s.SafeMode {

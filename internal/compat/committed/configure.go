@@ -135,8 +135,12 @@ func (s *session) prepare(ctx context.Context, c *catalog, e entry, v *version) 
 }
 
 // findExactFormat returns version.ExactFormat for an ingestable. A type keeps the format in which it was first
-// captured, even under another ingestable, because its consumers have stored the keys.
+// captured, even under another ingestable, because its consumers have stored the keys. An upgraded cluster keeps the
+// former format until something else raises its feature level.
 func (s *session) findExactFormat(ctx context.Context, c *catalog, in *document.Ingestable) (types []string, err error) {
+	if keeps, err := s.KeepsRollback(ctx); keeps || err != nil {
+		return nil, err
+	}
 	for _, t := range in.Topics {
 		if !c.get(document.KindType, t.Rows.Topic).formerFormat {
 			types = append(types, t.Rows.Topic)

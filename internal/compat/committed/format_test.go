@@ -47,6 +47,11 @@ func TestCapturedTypesKeepTheirFormat(t *testing.T) {
 		s.RequireFeatureLevel = func(context.Context, uint32, string) error { return errs.New(errs.Unsupported, "old member") }
 		post("first", "old", false)
 		s.RequireFeatureLevel = upgraded
+		asNewCluster := s.KeepsRollback
+		s.KeepsRollback = func(context.Context) (bool, error) { return true, nil }
+		post("early", "upgraded", false)
+		s.KeepsRollback = asNewCluster
+		post("early", "upgraded", false)
 		post("first", "old", false)
 		exchange{"DELETE /v1/ingestable/first", "", "200"}.check(t, s)
 		post("second", "old", false)

@@ -179,6 +179,10 @@ func (r *request) importCommit(c *catalog, commit ImportedCommit, after ImportPr
 		}
 		metadata := map[string]string{metadataIndex: strconv.FormatUint(commit.Index, 10)}
 		if e.Captured {
+			// The ingestable that takes over must continue with these keys.
+			if err := r.RequireFeatureLevel(r.ctx, exactFeatureLevel, "importing captured entities"); err != nil {
+				return err
+			}
 			metadata[resource.MetadataEntityKey] = e.Key
 			metadata[resource.MetadataGeneration] = "1"
 		}

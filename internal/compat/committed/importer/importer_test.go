@@ -70,6 +70,7 @@ func (f *fixture) startTarget() {
 		must(f.t, err)
 		s.Env = func(string) (string, bool) { return "", false }
 		s.Memory, s.RequireFeatureLevel = p.Memory.Requests, p.RequireFeatureLevel
+		s.KeepsRollback = p.KeepsRollback
 		return s
 	})
 	f.node.Start()
