@@ -65,10 +65,15 @@ func (l problemList) check() error {
 	return errs.New(errs.Conflict, "the cluster has %s", display.Count(uint64(len(failing)), "problem"))
 }
 
-// isAdvice reports whether a correct application can cause a problem, by adding an event, or by sending or storing a
-// field that it does not need. A rollout that waits for --check would otherwise never finish.
+// isAdvice reports whether a cluster can have a problem although its requests succeed with correct results, and a failover
+// would work. A rollout that waits for --check would otherwise never finish.
 func isAdvice(p client.Problem) bool {
-	return p.Code == "rollback_limited" || p.Code == "event_field_ignored" || p.Code == "command_field_dropped"
+	switch p.Code {
+	case "rollback_limited", "event_field_ignored", "command_field_dropped", "subscription_rolled_back",
+		"disk_filling", "entities_expiring", "snapshots_failing", "compression_stalled":
+		return true
+	}
+	return false
 }
 
 // actionReasons returns the causes of the problems with actions, which scripts expect among a status's reasons.

@@ -16,3 +16,15 @@ func TestCheckPassesDuringRollout(t *testing.T) {
 		t.Error("another warning passed the check")
 	}
 }
+
+func TestCheckIgnoresAdviceOnly(t *testing.T) {
+	for code, passes := range map[string]bool{
+		"disk_filling": true, "entities_expiring": true, "snapshots_failing": true,
+		"disk_low": false, "commands_failing": false, "resource_unusable": false,
+	} {
+		list := problemList{problems: []client.Problem{{Code: code}}}
+		if err := list.check(); (err == nil) != passes {
+			t.Errorf("%s: %v", code, err)
+		}
+	}
+}

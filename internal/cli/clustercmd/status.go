@@ -15,7 +15,7 @@ import (
 type StatusCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
-	Check              bool `name:"check" help:"Exit with code 5 if the cluster has a problem, including a warning other than rollback_limited, event_field_ignored and command_field_dropped. If the problems cannot be listed, exit with the code of that error."`
+	Check              bool `name:"check" help:"Exit with code 5 if the cluster has a problem, including a warning. Advice, such as the forecast disk_filling, does not count. If the problems cannot be listed, exit with the code of that error."`
 }
 
 // Run executes the command.
