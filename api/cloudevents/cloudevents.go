@@ -29,7 +29,7 @@
 //	                event, a JSON object in a string with base64 data; only ParseRecorded reads them, with
 //	                gestarevision
 //	commit end      gestacommitend is true for the last event of a commit, if that is known; parsing ignores it
-//	caller          gestacaller and gestacallervia, only from AppendJSONWithCaller; parsing ignores them
+//	caller          gestacaller and gestacallervia, only from AppendJSONWithCaller; elsewhere they are metadata
 //
 // When parsing, any other attribute becomes a metadata entry with a string value. The entry attribute_types lists those
 // that were integers or booleans, so that they are written with the same types again.
@@ -73,15 +73,19 @@ const (
 	attrBegins        = "gestabegins"
 	attrState         = "gestastate"
 	attrCommitEnd     = "gestacommitend"
-	attrCaller        = "gestacaller"
-	attrCallerVia     = "gestacallervia"
 )
 
 var reserved = []string{
 	attrSpecVersion, attrID, attrSource, attrType, attrSubject, attrTime, attrContentType, attrData, attrDataBase64,
 	attrSchemaVersion, attrTags, attrMetadata, attrTopic, attrRevision, attrOffset, attrRecorded,
-	attrBegins, attrState, attrCommitEnd, attrCaller, attrCallerVia,
+	attrBegins, attrState, attrCommitEnd,
 }
+
+// The attributes that only AppendJSONWithCaller reserves.
+const (
+	attrCaller    = "gestacaller"
+	attrCallerVia = "gestacallervia"
+)
 
 // attribute returns the attribute name for a metadata entry. ok is false if the entry cannot be an attribute.
 func attribute(name string) (attr string, ok bool) {

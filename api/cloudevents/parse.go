@@ -91,7 +91,6 @@ func (p *parser) member(name string, value []byte) (err error) {
 		if p.history { // otherwise ignore them, as they describe another log
 			err = p.historyAttribute(name, value)
 		}
-	case attrCaller, attrCallerVia: // only the server sets the caller
 	case attrSchemaVersion:
 		var v uint64
 		v, err = parseUint(name, value, 32)

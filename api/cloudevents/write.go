@@ -25,6 +25,11 @@ func MarshalJSON(r *eventwire.Recorded) ([]byte, error) {
 
 // AppendJSON is like MarshalJSON, but appends to dst.
 func AppendJSON(dst []byte, r *eventwire.Recorded) ([]byte, error) {
+	return appendEvent(dst, r, nil)
+}
+
+// appendEvent implements AppendJSON. The metadata entries with the names in taken do not become attributes.
+func appendEvent(dst []byte, r *eventwire.Recorded, taken []string) ([]byte, error) {
 	dst = append(dst, `{"specversion":"1.0"`...)
 	dst = appendText(dst, attrID, r.ID)
 	dst = appendSource(dst, r)
@@ -39,7 +44,7 @@ func AppendJSON(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 	if r.ContentType != "" {
 		dst = appendText(dst, attrContentType, r.ContentType)
 	}
-	dst = appendMetadata(dst, r.Metadata)
+	dst = appendMetadata(dst, r.Metadata, taken)
 	dst = appendExtensions(dst, &r.Event)
 	if dst, err = appendLocation(dst, r); err != nil {
 		return nil, err
@@ -47,9 +52,10 @@ func AppendJSON(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 	return append(appendData(dst, &r.Event), '}'), nil
 }
 
-// AppendJSONWithCaller is like AppendJSON, but includes the event's caller if it has one.
+// AppendJSONWithCaller is like AppendJSON, but includes the event's caller if it has one. Metadata entries with the names
+// of its attributes go in gestametadata, so that a writer cannot forge the caller.
 func AppendJSONWithCaller(dst []byte, r *eventwire.Recorded) ([]byte, error) {
-	dst, err := AppendJSON(dst, r)
+	dst, err := appendEvent(dst, r, []string{attrCaller, attrCallerVia})
 	if err != nil || r.Caller.IsZero() {
 		return dst, err
 	}
@@ -145,7 +151,7 @@ func stateText(s *eventwire.State) (string, error) {
 	return string(text), err
 }
 
-func appendMetadata(dst []byte, metadata map[string]string) []byte {
+func appendMetadata(dst []byte, metadata map[string]string, taken []string) []byte {
 	if len(metadata) == 0 {
 		return dst
 	}
@@ -156,6 +162,7 @@ func appendMetadata(dst []byte, metadata map[string]string) []byte {
 	for _, name := range slices.Sorted(maps.Keys(metadata)) {
 		value := metadata[name]
 		attr, ok := attribute(name)
+		ok = ok && !slices.Contains(taken, name)
 		switch {
 		case ok && hasType(attr, value):
 			dst = append(appendName(dst, attr), value...)

@@ -174,8 +174,11 @@ func TestCallersOverHTTP(t *testing.T) {
 			return string(must(io.ReadAll(r.Body))(t))
 		}
 		call("POST", "", `{"specversion": "1.0", "id": "1", "source": "/s", "type": "T", "subject": "1", "gestacaller": "forged"}`)
-		if got := call("GET", "", "") + call("GET", "?envelope=cloudevents", ""); strings.Contains(got, "caller") {
-			t.Errorf("without with_caller: %s", got)
+		for _, query := range []string{"", "?envelope=cloudevents"} { // the writer's attribute is ordinary metadata
+			got := call("GET", query, "")
+			if !strings.Contains(got, `"gestacaller":"forged"`) || strings.Contains(got, "token:ann") {
+				t.Errorf("without with_caller: %s", got)
+			}
 		}
 		forged := change("shop-a", "1")
 		forged.Events[0].Metadata = map[string]string{"gestacaller": "forged"}

@@ -44,7 +44,11 @@ func (enc eventEncoder) append(dst, recorded []byte, view *eventwire.Recorded) (
 	if !enc.cloudEvents {
 		return enc.native(dst, view), nil
 	}
-	grown, err := cloudevents.AppendJSONWithCaller(dst, view)
+	appendJSON := cloudevents.AppendJSON
+	if enc.withCaller {
+		appendJSON = cloudevents.AppendJSONWithCaller
+	}
+	grown, err := appendJSON(dst, view)
 	if err != nil {
 		return dst, fmt.Errorf("cannot encode event as a CloudEvent: %w", err)
 	}
