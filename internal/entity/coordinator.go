@@ -86,6 +86,7 @@ func (c *coordinator) send(p *participant) {
 	if p.local {
 		c.exec.execute(p.nextCall())
 	} else {
+		p.tx.markStarted()
 		c.out.step.Peers = append(c.out.step.Peers, PeerRequest{Node: p.node, Call: p.nextCall()})
 	}
 }
@@ -100,6 +101,7 @@ func (c *coordinator) proceed(ev progress) {
 	}
 	finished := false
 	if ev.reserved {
+		tx.markStarted()
 		p.startedAt = c.now
 	} else if p.record(ev.call); p.failure == nil && p.answered < len(p.commands) {
 		c.send(p)
@@ -116,7 +118,7 @@ func (c *coordinator) proceed(ev progress) {
 
 // conclude submits the commit of an attempt whose commands have their results, or the validation of its failure.
 func (c *coordinator) conclude(tx *transaction) {
-	if tx.canceled.Load() {
+	if tx.isAbandoned() {
 		c.abort(tx)
 		c.end(tx, ErrCanceled())
 		return
@@ -250,7 +252,7 @@ func (c *coordinator) resumeDelayed() {
 	c.delayed = nil
 	for _, tx := range delayed {
 		switch {
-		case tx.canceled.Load():
+		case tx.isAbandoned():
 			c.end(tx, ErrCanceled())
 		case !c.now.Before(tx.deadline()):
 			c.expire(tx)

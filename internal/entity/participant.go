@@ -19,6 +19,7 @@ type transaction struct {
 	results      []event.Result
 	attempts     int
 	due          time.Time // when a delayed transaction makes its next attempt
+	started      bool      // see markStarted
 	done         bool
 
 	// The fields below describe the current attempt.
@@ -85,6 +86,13 @@ func newTransaction(t *Transaction, digest [32]byte) *transaction {
 
 // deadline returns when the transaction's caller stops waiting.
 func (tx *transaction) deadline() time.Time { return tx.Commands[0].Deadline }
+
+// markStarted records that a command has reserved its entity or has been forwarded. A later cancellation has no effect, so
+// a caller that gives up on a slow handler finds the outcome when it retries.
+func (tx *transaction) markStarted() { tx.started = !tx.isAbandoned() }
+
+// isAbandoned reports whether the transaction was canceled before it started.
+func (tx *transaction) isAbandoned() bool { return !tx.started && tx.canceled.Load() }
 
 // fail records the error of the command with index i, unless an earlier command has failed.
 func (tx *transaction) fail(i int, err error, rejected bool) {

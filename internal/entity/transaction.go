@@ -34,7 +34,7 @@ type Transaction struct {
 	canceled atomic.Bool
 }
 
-// Cancel marks the transaction as abandoned by its caller. It is then aborted, unless its commit has been submitted.
+// Cancel marks the transaction as abandoned by its caller. As with a Call, one in progress continues.
 func (t *Transaction) Cancel() { t.canceled.Store(true) }
 
 // Digest returns the hash of the transaction's content, without the insignificant whitespace of JSON. It is stored, so

@@ -54,6 +54,31 @@ func TestCanceledCallsAreDropped(t *testing.T) {
 	}
 }
 
+// Of two canceled transactions, the one that a handler is deciding commits, and the one behind it does not.
+func TestCanceledTransactionInProgressCommits(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t)
+		hung := make(chan struct{})
+		attachService(t, n, client.Service{Name: "vaults", Kinds: []client.Kind{blockingKind(hung)}})
+		db := n.Client()
+		ctx, cancel := context.WithCancel(t.Context())
+		var calls sync.WaitGroup
+		for range 2 {
+			slow := client.Transaction{Commands: []client.Command{paddedDeposit("vault", "a", 0, 0)}}
+			calls.Go(func() { _, _ = db.Transact(ctx, slow) }) // the revision shows the outcomes
+		}
+		<-time.After(time.Second)
+		cancel()
+		calls.Wait()
+		<-time.After(10 * time.Millisecond)
+		close(hung)
+		<-time.After(time.Second)
+		if head, err := db.Head(t.Context(), "vault", "a"); err != nil || head.Revision != 1 {
+			t.Errorf("the revision is %d (%v), want 1", head.Revision, err)
+		}
+	})
+}
+
 // Five kinds without a handler would together fill the connection's budget, or the room for states.
 func TestStalledKindsDoNotDelayOthers(t *testing.T) {
 	for name, padding := range map[string]int{"large commands": 60_000, "states": 0} {
