@@ -165,6 +165,17 @@ func TestTypesInSQLiteDialect(t *testing.T) {
 	})
 }
 
+func TestRangeOffsetAsParameter(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		const sql = "select count(*) over (order by date(placed, 'start of year') range ? preceding) from orders"
+		for zero, other := range map[any]any{0: 1, 0.0: 0.5, "0": "01"} {
+			f.want("1;2;2", sql, zero)
+			f.fail(client.CodeInvalid, client.Query{SQL: sql, Params: []any{other}}) // although the statement is cached
+		}
+	})
+}
+
 func TestRedundantCasts(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		f := startShop(t)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -60,12 +61,13 @@ type statementKey struct {
 	restricted bool
 }
 
-// appendSignature appends the names and types of the parameters.
+// appendSignature appends the names and types of the parameters, and whether they are 0.
 func appendSignature(b []byte, params []*gestav1.Parameter) []byte {
 	for _, p := range params {
 		b = binary.AppendUvarint(b, uint64(len(p.GetName())))
 		b = append(b, p.GetName()...)
 		b = append(b, byte(parameterType(p.GetValue())))
+		b = strconv.AppendBool(b, isZero(p.GetValue()))
 	}
 	return b
 }

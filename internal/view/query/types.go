@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,11 @@ func (x *execution) addTypes() error {
 	if err != nil {
 		return err
 	}
-	options := typing.Options{Table: x.describeTable, Replace: x.pastRows, Parameters: types, Typed: x.typed}
+	zeros, err := arguments(s.parameters, x.params, func(v *gestav1.Value) (bool, error) { return isZero(v), nil })
+	if err != nil {
+		return err
+	}
+	options := typing.Options{Table: x.describeTable, Replace: x.pastRows, Parameters: types, Zeros: zeros, Typed: x.typed}
 	edited, err := typing.Rewrite(x.sql, options)
 	var refusal *typing.Refusal
 	switch {
@@ -174,4 +179,16 @@ func parameterType(v *gestav1.Value) typing.Type {
 		return typing.JSON
 	}
 	return typing.Null
+}
+
+// isZero reports whether a parameter is the number 0, or text that spells it.
+func isZero(v *gestav1.Value) bool {
+	switch v := v.GetKind().(type) {
+	case *gestav1.Value_Integer:
+		return v.Integer == 0
+	case *gestav1.Value_Real:
+		return v.Real == 0
+	}
+	text := cmp.Or(v.GetText(), v.GetDecimal())
+	return strings.HasPrefix(text, "0") && strings.Trim(text, "0.") == ""
 }

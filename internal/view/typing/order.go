@@ -90,7 +90,10 @@ func (r *rewriter) signature(n ast.Node, s *scope) string {
 	return strings.Join(strings.Fields(fold(r.splice(spanOf(n), edits...).sql)), "")
 }
 
-func isZero(e ast.Expr) bool {
+func (r *rewriter) isZero(e ast.Expr) bool {
+	if p, ok := unparen(e).(*ast.BindParam); ok {
+		return p.Number >= 1 && p.Number <= len(r.Zeros) && r.Zeros[p.Number-1]
+	}
 	literal, ok := unparen(e).(*ast.Literal)
 	if !ok {
 		return false
@@ -104,7 +107,7 @@ func (r *rewriter) window(w *ast.WindowDef, s *scope) edit {
 	var edits []edit
 	ranged := w.Name != nil && s.ranged[fold(w.Name.Name)]
 	for _, bound := range []*ast.FrameBound{w.StartBound, w.EndBound} {
-		if bound != nil && bound.Expr != nil && !isZero(bound.Expr) { // an offset of 0 selects the peers, in any type
+		if bound != nil && bound.Expr != nil && !r.isZero(bound.Expr) { // an offset of 0 selects the peers, in any type
 			ranged = ranged || w.Frame == ast.FrameRange
 		}
 	}

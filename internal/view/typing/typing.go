@@ -30,6 +30,8 @@ type Options struct {
 	Replace func(name string) (subquery string, err error)
 	// Parameters has the type of each parameter, in SQLite's numbering.
 	Parameters []Type
+	// Zeros reports for each parameter whether its value is 0.
+	Zeros []bool
 	// Typed is set if the caller receives computed decimals as decimals.
 	Typed bool
 }
