@@ -80,6 +80,11 @@ func (g *Gateway) Sees(caller Caller, action Action, topic []byte) bool {
 	return g.auth.IsAllowed(caller, action, topic)
 }
 
+// WouldAllow reports whether an action would be allowed in enforced mode.
+func (g *Gateway) WouldAllow(caller Caller, action Action, topic []byte) bool {
+	return g.auth.WouldAllow(caller, action, topic)
+}
+
 // Grant authorizes a long-lived call. The call must end when the grant is revoked, and must release the grant.
 func (g *Gateway) Grant(caller Caller, action Action, topic []byte) (*authz.Grant, error) {
 	return g.auth.Grant(caller, action, topic)

@@ -60,6 +60,8 @@ type Authorizer interface {
 	Authorize(caller Caller, action Action, topic []byte) error
 	// IsAllowed reports whether the action is allowed. It is used to filter items out of a response.
 	IsAllowed(caller Caller, action Action, topic []byte) bool
+	// WouldAllow reports whether the action would be allowed in enforced mode.
+	WouldAllow(caller Caller, action Action, topic []byte) bool
 	// Grant authorizes a long-lived call, which must end when the grant is revoked.
 	Grant(caller Caller, action Action, topic []byte) (*authz.Grant, error)
 }
@@ -72,6 +74,9 @@ func (AllowAll) Authorize(Caller, Action, []byte) error { return nil }
 
 // IsAllowed always returns true.
 func (AllowAll) IsAllowed(Caller, Action, []byte) bool { return true }
+
+// WouldAllow always returns true.
+func (AllowAll) WouldAllow(Caller, Action, []byte) bool { return true }
 
 // Grant returns a grant that is never revoked.
 func (AllowAll) Grant(Caller, Action, []byte) (*authz.Grant, error) { return &authz.Grant{}, nil }

@@ -3,8 +3,10 @@ package queries
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/test/testcluster"
@@ -144,6 +146,25 @@ func TestErrorKeysRequireReadPermission(t *testing.T) {
 			all, _, err := reader.Views(t.Context(), topic)
 			if err != nil || all[0].ErrorRows != 1 || strings.Join(all[0].ErrorKeys, ",") != want {
 				t.Errorf("%s: got %+v, %v; want the keys %q", topic, all, err, want)
+			}
+		}
+	})
+}
+
+func TestPermissiveModeRecordsOnlyRealDenials(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		n := startLibrary(t).node
+		admin := connect(t, n, n.Internals().AdminToken)
+		reader := connect(t, n, must(admin.CreateToken(t.Context(), "reader", 0))(t).Secret)
+		admin.apply(queryRule)
+		admin.apply(salariesView)
+		for denials, name := range []string{"loans", "salaries"} {
+			must(reader.watch("select count(*) from " + name)())(t)
+			<-time.After(time.Second)
+			all := must(admin.Access(t.Context(), time.Hour))(t).Refusals
+			own := slices.DeleteFunc(all, func(r client.Refusal) bool { return r.Subject != "token:reader" })
+			if len(own) != denials {
+				t.Errorf("the denials after a query of %s are %+v", name, own)
 			}
 		}
 	})

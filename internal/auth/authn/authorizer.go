@@ -27,6 +27,11 @@ func (a Authorizer) IsAllowed(caller admin.Caller, action authz.Action, topic []
 	return a.Rules.Permits(identityOf(caller), action, topic)
 }
 
+// WouldAllow reports whether an action would be allowed in enforced mode.
+func (a Authorizer) WouldAllow(caller admin.Caller, action authz.Action, topic []byte) bool {
+	return a.Rules.RulesAllow(identityOf(caller), action, topic)
+}
+
 // Grant authorizes a long-lived call and returns its grant.
 func (a Authorizer) Grant(caller admin.Caller, action authz.Action, topic []byte) (*authz.Grant, error) {
 	return a.Rules.Grant(identityOf(caller), action, topic)

@@ -48,6 +48,11 @@ func (g *Guard) IsAllowed(caller gateway.Caller, a gateway.Action, topic []byte)
 	return g.Permits(caller.Identity, a, topic)
 }
 
+// WouldAllow reports whether an action would be allowed in enforced mode.
+func (g *Guard) WouldAllow(caller gateway.Caller, a gateway.Action, topic []byte) bool {
+	return g.RulesAllow(caller.Identity, a, topic)
+}
+
 // Grant implements gateway.Authorizer.
 func (g *Guard) Grant(caller gateway.Caller, a gateway.Action, topic []byte) (*authz.Grant, error) {
 	return g.Enforcer.Grant(caller.Identity, a, topic)

@@ -102,7 +102,7 @@ func (q *request) runOnce(ctx context.Context) *liveResult {
 // nextResult waits for a change, and returns the result after it. It fails as soon as the caller loses a permission.
 func (q *request) nextResult(ctx context.Context, g *liveGroup, last *liveState, joined time.Time) (*liveResult, error) {
 	for _, v := range last.statement.views {
-		action, target := last.statement.permission(v)
+		action, target := q.permission(last.statement, v)
 		grant, err := q.Gateway.Grant(q.caller, action, target)
 		if err != nil {
 			return nil, err

@@ -40,17 +40,25 @@ func (q *request) mayShare(s *statement) bool {
 func (s *statement) restricts(t *view.Table) bool { return slices.Contains(s.restricted, t.Name) }
 
 // permission returns the permission with which the statement reads one of its views.
-func (s *statement) permission(t *view.Table) (authz.Action, []byte) {
-	if s.restricts(t) {
+func (q *request) permission(s *statement, t *view.Table) (authz.Action, []byte) {
+	if s.restricts(t) || q.wouldRestrict(t) {
 		return authz.Query, []byte(t.Name)
 	}
 	return authz.Read, []byte(t.Topic)
 }
 
+// wouldRestrict reports whether only permissive mode lets the caller read a view's topic, while the rules allow the query.
+func (q *request) wouldRestrict(t *view.Table) bool {
+	if t.HistoryOf != nil || q.at != nil || q.Gateway.WouldAllow(q.caller, authz.Read, []byte(t.Topic)) {
+		return false
+	}
+	return q.mayRead(t.Topic) && q.Gateway.WouldAllow(q.caller, authz.Query, []byte(t.Name))
+}
+
 // checkViews fails if the caller has lost a permission since the statement was compiled.
 func (q *request) checkViews(s *statement) error {
 	for _, t := range s.views {
-		action, target := s.permission(t)
+		action, target := q.permission(s, t)
 		if err := q.Gateway.Allow(q.caller, action, target); err != nil {
 			return err
 		}
