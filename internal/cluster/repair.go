@@ -3,9 +3,11 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -146,6 +148,16 @@ func (r *repairer) scrubOptions(o *shard.Options) shard.ScrubOptions {
 // isRepairable reports whether other replicas might be able to repair a replica that failed to open with this error.
 func (r *repairer) isRepairable(number uint32, cause error) bool {
 	return cause != nil && errs.CodeOf(cause) == errs.Corrupt && len(r.roster.OtherReplicas(number)) > 0
+}
+
+// withRemedy adds the remedy to the error of a corrupt replica that no other replica can repair, unless it names one.
+func (r *repairer) withRemedy(number uint32, cause error) error {
+	hasRemedy := strings.Contains(cause.Error(), replica.LostStateRemedy)
+	if errs.CodeOf(cause) != errs.Corrupt || r.isRepairable(number, cause) || hasRemedy {
+		return cause
+	}
+	return fmt.Errorf("%w; no other replica exists, so save a copy of the data directory and restore the latest intact "+
+		"backup; see docs/operations/corruption.md", cause)
 }
 
 // repair restores a corrupt shard from other replicas and tries to open it again.

@@ -113,7 +113,7 @@ func (rm *replicaManager) startReplica(number uint32, allowRepair bool) error {
 		s, err = rm.repairer.repair(o, err)
 	}
 	if err != nil {
-		return err
+		return rm.repairer.withRemedy(number, err)
 	}
 	if sh, _ := rm.roster.meta.Shard(number); sh.LossAccepted && sh.Survivor == rm.roster.self {
 		s.RejectAppends("rescue", errRescueInProgress(sh))

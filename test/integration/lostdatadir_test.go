@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/test/testcluster"
@@ -96,6 +97,29 @@ func TestCorruptShardDoesNotAffectOthers(t *testing.T) {
 		put(t, dial(t, n), "orders", "a")
 		if reason := n.Host().Stopped(2); reason == nil || errs.CodeOf(reason) != errs.Corrupt {
 			t.Fatalf("the corrupt shard: %v", reason)
+		}
+	})
+}
+
+func TestStandaloneNodeWithTruncatedSegment(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		conf := testcluster.DefaultConfig(t)
+		n := start(t, conf)
+		db := n.Client()
+		large := client.Event{Type: "Filled", ContentType: "application/octet-stream", Data: make([]byte, conf.Limits.EventBytes/2)}
+		for range conf.Limits.SegmentBytes/int64(len(large.Data)) + 2 {
+			if _, err := db.Append(t.Context(), client.Append{Topic: "orders", Events: []client.Event{large}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		n.Stop()
+		sealed := filepath.Join(conf.Data, "shards", "0001", "00000000000000000001.seg")
+		if err := os.Truncate(sealed, conf.Limits.SegmentBytes/2); err != nil {
+			t.Fatal(err)
+		}
+		err := testcluster.NewNode(t, conf).TryStart(testcluster.Context(t))
+		if errs.CodeOf(err) != errs.Corrupt || strings.Count(err.Error(), "latest intact backup") != 1 {
+			t.Fatal(err)
 		}
 	})
 }
