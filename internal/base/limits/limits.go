@@ -77,7 +77,11 @@ func (l *Limits) MaxEntryBytes() int64 {
 // Validate checks each limit's range and the consistency of the limits. The error is Invalid and names the limit.
 func (l *Limits) Validate() error {
 	for _, row := range Table() {
-		if v := row.Get(l); v < row.Min || v > row.Max {
+		v := row.Get(l)
+		if row.Name == "segment_bytes" && v < row.Min && row.Min < 4*l.MaxEntryBytes() {
+			return l.errSmallSegment() // the row's minimum would be refused too
+		}
+		if v < row.Min || v > row.Max {
 			return invalidLimit(row.Name, "is %s; it must be between %s and %s", row.Text(v), row.Text(row.Min), row.Text(row.Max))
 		}
 	}
@@ -91,13 +95,20 @@ func (l *Limits) validateConsistency() error {
 	case l.StateBytes > l.CommitBytes:
 		return invalidLimit("state_bytes", "is %d, more than commit_bytes (%d): such a snapshot could never be committed; lower it, or raise commit_bytes", l.StateBytes, l.CommitBytes)
 	case l.SegmentBytes < 4*l.MaxEntryBytes():
-		return invalidLimit("segment_bytes", "is %d, less than 4 times the largest possible log entry (%d bytes); raise it, or lower commit_bytes or commit_events", l.SegmentBytes, l.MaxEntryBytes())
+		return l.errSmallSegment()
 	case l.UncommittedBytes < l.MaxEntryBytes():
 		return invalidLimit("uncommitted_bytes", "is %d, less than the largest possible log entry (%d bytes), which could then never be written; raise it, or lower commit_bytes or commit_events", l.UncommittedBytes, l.MaxEntryBytes())
 	case l.InFlightBytes < int64(l.CommitBytes):
 		return invalidLimit("in_flight_bytes", "is %d, less than commit_bytes (%d): such a commit could never be sent; raise it, or lower commit_bytes", l.InFlightBytes, l.CommitBytes)
 	}
 	return nil
+}
+
+// errSmallSegment returns the error that names the smallest segment size that the other limits allow.
+func (l *Limits) errSmallSegment() error {
+	return invalidLimit("segment_bytes", "is %s; it must be at least %dMiB, to hold 4 of the largest log entries; "+
+		"smaller segments require lower values of commit_bytes, commit_events and entry_bytes",
+		byteText(l.SegmentBytes), (4*l.MaxEntryBytes()+MiB-1)/MiB)
 }
 
 func invalidLimit(name, format string, args ...any) error {

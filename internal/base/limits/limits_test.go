@@ -61,6 +61,20 @@ func TestValidateRejectsInconsistentLimits(t *testing.T) {
 	}
 }
 
+func TestSmallSegmentErrorNamesAValidSize(t *testing.T) {
+	l := Default()
+	for _, size := range []int64{MiB, 4 * MiB, 35 * MiB} {
+		l.SegmentBytes = size
+		if err := l.Validate(); err == nil || !strings.Contains(err.Error(), "36MiB") {
+			t.Errorf("%d: %v", size, err)
+		}
+	}
+	l.SegmentBytes = 36 * MiB
+	if err := l.Validate(); err != nil {
+		t.Error(err)
+	}
+}
+
 func mustReject(t *testing.T, err error, name string) {
 	t.Helper()
 	if errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != name || !strings.Contains(err.Error(), name) {
