@@ -144,7 +144,7 @@ func (c *subscriptionsListCmd) Run(a *command.App) error {
 			continue
 		}
 		reason, _, _ := strings.Cut(s.Reason, "\n")
-		more, err := l.Add(s, s.Subscription, display.Number(uint64(s.Shard)), display.Number(uint64(s.Lane)), s.State, lagCount(s.Lag, s.LagUnknown), display.PerSecond(s.Rate), display.Number(uint64(len(s.Held))), reason)
+		more, err := l.Add(s, s.Subscription, display.Number(uint64(s.Shard)), display.Number(uint64(s.Lane)), s.State, laneLag(s), display.PerSecond(s.Rate), display.Number(uint64(len(s.Held))), reason)
 		if !more || err != nil {
 			return err
 		}
@@ -195,7 +195,7 @@ func suspendedPolicyText(s client.SubscriptionLane) string {
 func describeLane(a *command.App, o command.OutputFlag, s client.SubscriptionLane) error {
 	head := max(s.Head, s.Offset) // a checkpoint also passes internal events, which Head excludes
 	details := []string{"subscription", s.Subscription, "shard", display.Number(uint64(s.Shard)), "lane", display.Number(uint64(s.Lane)), "state", s.State,
-		"reason", s.Reason, "offset", display.Thousands(s.Offset), "head", display.Thousands(head), "lag", lagCount(s.Lag, s.LagUnknown), "waiting since", display.TimeText(s.WaitingSince),
+		"reason", s.Reason, "offset", display.Thousands(s.Offset), "head", display.Thousands(head), "lag", laneLag(s), "waiting since", display.TimeText(s.WaitingSince),
 		"delivered", display.Thousands(s.Delivered), "failures", display.Thousands(s.Failures), "skipped", display.Thousands(s.Skipped),
 		"events/s", display.PerSecond(s.Rate), "filter errors", filterErrorsText(s), "last error", s.LastError}
 	if policy := suspendedPolicyText(s); policy != "" {
@@ -385,6 +385,14 @@ func (c *subscriptionsWaitCmd) Run(a *command.App) error {
 		streams[i].Topic, streams[i].Key, _ = strings.Cut(stream, "/")
 	}
 	return c.withClient(a, "", func(s *client.Client) error { return s.WaitForWrite(a.Ctx, c.Name, c.Position, streams...) })
+}
+
+// laneLag formats a lane's lag. The server does not count the events of blocked streams, each of which has at least one.
+func laneLag(s client.SubscriptionLane) string {
+	if s.LagUnknown || len(s.Held) == 0 {
+		return lagCount(s.Lag, s.LagUnknown)
+	}
+	return display.Thousands(s.Lag+uint64(len(s.Held))) + "+"
 }
 
 // lagCount formats a lag in events or bytes.

@@ -36,3 +36,14 @@ func TestRestartPreviewNamesRepeatedCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestLagIncludesBlockedStreams(t *testing.T) {
+	held := make([]client.HeldStream, 2)
+	for want, lane := range map[string]client.SubscriptionLane{
+		"0": {}, "2+": {Held: held}, "5+": {Lag: 3, Held: held}, "unknown": {LagUnknown: true, Held: held},
+	} {
+		if got := laneLag(lane); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
