@@ -2,10 +2,12 @@ package resourcecmd
 
 import (
 	"encoding/json"
+	"errors"
 	"path/filepath"
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -42,5 +44,24 @@ func (c *schemasRegisterCmd) Run(a *command.App) error {
 		return err
 	}
 	apply := ApplyCmd{Remote: c.Remote, OutputFlag: c.OutputFlag, Force: c.Force}
-	return apply.apply(a, []client.Declarations{{Name: file + " (descriptors)", Text: text}})
+	name := file + " (descriptors)"
+	if err := apply.apply(a, []client.Declarations{{Name: name, Text: text}}); err != nil {
+		return withoutLocation(err, name+":1: ")
+	}
+	return nil
+}
+
+// withoutLocation removes a location in the generated resource, which the user has not seen, from an error and its hints.
+func withoutLocation(err error, location string) error {
+	var hinted command.HintedError
+	if errors.As(err, &hinted) {
+		for i, line := range hinted.Lines {
+			hinted.Lines[i] = strings.ReplaceAll(line, location, "")
+		}
+	}
+	code, message := command.CodeOf(err)
+	if !strings.Contains(message, location) {
+		return err
+	}
+	return command.WithHint(errs.New(code, "%s", strings.ReplaceAll(message, location, "")), hinted.Lines...)
 }
