@@ -3,10 +3,12 @@ package entitycmd
 import (
 	"context"
 	"strings"
+	"sync"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/schema"
 )
 
 // EntitiesCmd is "gesta entities".
@@ -40,6 +42,8 @@ Each entity gets one of these results:
     no state         the entity has no snapshot yet
     events are gone  the events were deleted, so only the snapshot remains
 
+Protobuf maps can be encoded in any order. If the state has one, register its message with "gesta schemas register" first.
+
 Examples:
 
     gesta entities verify account
@@ -72,8 +76,10 @@ func (c *entitiesVerifyCmd) Run(a *command.App) error {
 	defer server.Close()
 	l := command.NewListing(a, c.OutputFlag, uint64(c.Limit), "entities", display.Column{Title: "key", Min: 16}, display.Column{Title: "revision", Right: true}, display.Column{Title: "state", Min: 15})
 	differ := 0
+	kind, key, single := strings.Cut(c.Entity, "/")
+	descriptors := sync.OnceValue(func() []*schema.Set { return findDescriptors(a.Ctx, server, kind) })
 	one := func(kind, key string) (more bool, err error) {
-		v, err := c.verify(a, server, kind, key)
+		v, err := verifyEntity(a, server, kind, key, descriptors)
 		if err != nil {
 			return false, err
 		}
@@ -82,7 +88,6 @@ func (c *entitiesVerifyCmd) Run(a *command.App) error {
 		}
 		return l.Add(v, key, revisionText(v.Revision), v.Result)
 	}
-	kind, key, single := strings.Cut(c.Entity, "/")
 	if single {
 		_, err = one(kind, key)
 	} else {
@@ -110,8 +115,8 @@ func eachStream(ctx context.Context, server *client.Client, kind, prefix string,
 	return nil
 }
 
-// verify compares an entity's latest snapshot with the state replayed from its events.
-func (c *entitiesVerifyCmd) verify(a *command.App, server *client.Client, kind, key string) (verifyJSON, error) {
+// verifyEntity compares an entity's latest snapshot with the state replayed from its events.
+func verifyEntity(a *command.App, server *client.Client, kind, key string, descriptors func() []*schema.Set) (verifyJSON, error) {
 	v := verifyJSON{Kind: kind, Key: key, Result: stateNone}
 	stored, err := latestSnapshot(a, server, kind, key)
 	if stored == nil || err != nil {
@@ -127,10 +132,12 @@ func (c *entitiesVerifyCmd) verify(a *command.App, server *client.Client, kind, 
 		return v, err
 	case made.Type != stored.State.Type || made.Version != stored.State.Version:
 		v.Result = stateOtherVersion
-	case !encodedState{made.ContentType, made.Data}.reproduces(snapshot):
-		v.Result = stateDiffers
-	default:
+	case encodedState{made.ContentType, made.Data}.reproduces(snapshot):
 		v.Result = stateSame
+	case !snapshot.isJSON() && isReordered(descriptors(), made.Type, made.Data, snapshot.data):
+		v.Result = stateSame
+	default:
+		v.Result = stateDiffers
 	}
 	return v, nil
 }
