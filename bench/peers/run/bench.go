@@ -25,6 +25,8 @@ type bench struct {
 	kinds   []peer.Kind
 	version string
 	failed  error // Gesta's failures; the other results are still written
+
+	busyCores float64 // CPU usage of the machine before the current part
 }
 
 // parts returns the parts that can be run independently, in execution order.
@@ -68,14 +70,14 @@ func execute(ctx context.Context, c config) error {
 		return err
 	}
 	defer os.RemoveAll(b.data)
-	if !c.quick {
-		if err := awaitIdle(ctx); err != nil {
-			return err
-		}
-	}
 	for _, p := range parts() {
 		if c.only != "" && !slices.Contains(strings.Split(c.only, ","), p.name) {
 			continue
+		}
+		if !c.quick {
+			if err := b.awaitIdle(ctx); err != nil {
+				return err
+			}
 		}
 		err := p.run(b, ctx)
 		if err = errors.Join(err, b.write()); ctx.Err() != nil {

@@ -88,29 +88,37 @@ func machine(dir string) report.Machine {
 	if b, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
 		m.Kernel = strings.TrimSpace(string(b))
 	}
-	m.LoadBefore = loadAverage()
+	m.BusyCores = b.busyCores
 	m.FileSystem = fileSystem(dir)
 	return m
 }
 
-// awaitIdle waits up to three minutes for the load average to fall. The build that precedes a run raises it, which would
-// hide whether anything else is running.
-func awaitIdle(ctx context.Context) error {
-	for end := time.Now().Add(3 * time.Minute); loadAverage() > report.IdleLoad && time.Now().Before(end); {
-		fmt.Fprintf(os.Stderr, "waiting for the machine to become idle: the load average is %.1f\n", loadAverage())
-		if err := sleep(ctx, 15*time.Second); err != nil {
+// awaitIdle waits up to three minutes for a second in which the machine is idle, and records the last CPU usage. The load
+// average would not do, because it reflects the preceding build or part for minutes.
+func (b *bench) awaitIdle(ctx context.Context) error {
+	end := time.Now().Add(3 * time.Minute)
+	for {
+		before := machineCPU()
+		if err := sleep(ctx, time.Second); err != nil {
 			return err
 		}
+		b.busyCores = (machineCPU() - before).Seconds()
+		if b.busyCores <= report.IdleCores || time.Now().After(end) {
+			return nil
+		}
+		fmt.Fprintf(os.Stderr, "waiting for the machine to become idle: %.1f cores are busy\n", b.busyCores)
 	}
-	return nil
 }
 
-// loadAverage returns the one-minute load average, or 0 if it is unavailable.
-func loadAverage() float64 {
-	b, _ := os.ReadFile("/proc/loadavg")
-	first, _, _ := strings.Cut(string(b), " ")
-	load, _ := strconv.ParseFloat(first, 64)
-	return load
+// machineCPU returns the CPU time of all processes since boot, or 0 if it is unavailable.
+func machineCPU() time.Duration {
+	const tick = 10 * time.Millisecond // USER_HZ
+	stat, _ := os.ReadFile("/proc/stat")
+	var user, nice, system int64
+	if _, err := fmt.Sscanf(string(stat), "cpu %d %d %d", &user, &nice, &system); err != nil {
+		return 0
+	}
+	return time.Duration(user+nice+system) * tick
 }
 
 // procValue returns the value in the first "name: value" line of a file.

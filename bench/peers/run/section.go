@@ -27,7 +27,7 @@ type section struct {
 // section runs work to fill a section, and stores its results even if they are incomplete.
 func (b *bench) section(ctx context.Context, name, settings string, work func(context.Context, *section) error) error {
 	s := &section{bench: b, Section: &report.Section{
-		Name: name, Started: time.Now().UTC().Truncate(time.Second), LoadBefore: loadAverage(), Version: strings.TrimPrefix(b.version, "gesta "),
+		Name: name, Started: time.Now().UTC().Truncate(time.Second), BusyCores: b.busyCores, Version: strings.TrimPrefix(b.version, "gesta "),
 		Command: b.command(), Settings: settings, Quick: b.quick,
 	}}
 	began := time.Now()

@@ -56,8 +56,12 @@ func (f *Results) conditions(b *strings.Builder) {
 	if s.Quick {
 		b.WriteString("**This was a smoke test. Its results are not meaningful.**\n\n")
 	}
-	if m.LoadBefore > IdleLoad {
-		fmt.Fprintf(b, "The machine was not idle: the load average was %.1f at the start.\n\n", m.LoadBefore)
+	noteBusyMachine(b, m.BusyCores)
+}
+
+func noteBusyMachine(b *strings.Builder, busyCores float64) {
+	if busyCores > IdleCores {
+		fmt.Fprintf(b, "The machine was not idle: %.1f cores were busy at the start.\n\n", busyCores)
 	}
 }
 

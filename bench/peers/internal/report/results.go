@@ -71,7 +71,7 @@ type Machine struct {
 	Memory     int64   `json:"memory_bytes"`
 	Kernel     string  `json:"kernel"`
 	FileSystem string  `json:"file_system"`
-	LoadBefore float64 `json:"load_average_before"` // one-minute load average
+	BusyCores  float64 `json:"busy_cores_before"`
 }
 
 // Version is the version of one program.
@@ -88,8 +88,8 @@ type System struct {
 	Syncs      bool   `json:"syncs_before_ack"`
 }
 
-// IdleLoad is the highest load average at which a machine counts as idle.
-const IdleLoad = 0.5
+// IdleCores is the highest CPU usage, in cores, at which a machine counts as idle.
+const IdleCores = 0.25
 
 // Memory is the server's resident memory in bytes.
 type Memory struct {

@@ -11,17 +11,17 @@ import (
 
 // Section is a group of results that is measured independently, and kept until it is measured again.
 type Section struct {
-	Name       string            `json:"name"`
-	Started    time.Time         `json:"began"`
-	Seconds    float64           `json:"seconds"`
-	LoadBefore float64           `json:"load_average_before"`
-	Version    string            `json:"version"` // Gesta's version
-	Command    string            `json:"command"`
-	Settings   string            `json:"settings"` // human-readable description
-	Quick      bool              `json:"quick,omitempty"`
-	Skipped    []string          `json:"skipped,omitempty"` // skipped or failed measurements
-	Values     []Value           `json:"values"`
-	Raw        []json.RawMessage `json:"raw"` // output of gesta bench
+	Name      string            `json:"name"`
+	Started   time.Time         `json:"began"`
+	Seconds   float64           `json:"seconds"`
+	BusyCores float64           `json:"busy_cores_before,omitempty"`
+	Version   string            `json:"version"` // Gesta's version
+	Command   string            `json:"command"`
+	Settings  string            `json:"settings"` // human-readable description
+	Quick     bool              `json:"quick,omitempty"`
+	Skipped   []string          `json:"skipped,omitempty"` // skipped or failed measurements
+	Values    []Value           `json:"values"`
+	Raw       []json.RawMessage `json:"raw"` // output of gesta bench
 }
 
 // Value is one result.
@@ -160,8 +160,8 @@ func (f *Results) sections(b *strings.Builder) {
 
 func (c sectionLayout) write(b *strings.Builder, s *Section) {
 	fmt.Fprintf(b, "## %s\n\n%s\n\n", c.title, c.intro)
-	fmt.Fprintf(b, "Command: `%s`. Parameters: %s. Gesta %s; initial load average %.1f.\n\n",
-		s.Command, s.Settings, s.Version, s.LoadBefore)
+	fmt.Fprintf(b, "Command: `%s`. Parameters: %s. Gesta %s.\n\n", s.Command, s.Settings, s.Version)
+	noteBusyMachine(b, s.BusyCores)
 	if s.Quick {
 		b.WriteString("**This was a smoke test. Its results are not meaningful.**\n\n")
 	}
