@@ -35,6 +35,7 @@ var paths = []path{
 	{"derived-topic", "events/s", 1, derivedEvents},
 	{"lookup-key", "queries/s", 1, lookups("key", 1)},
 	{"lookup-index", "queries/s", 1, lookups("member", loansPerMember)},
+	{"lookup-3-nodes", "queries/s", 3, lookups("key", 1)},
 }
 
 // size returns a workload size, reduced in short mode.
