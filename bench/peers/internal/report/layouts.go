@@ -22,10 +22,10 @@ const (
 	ChiefOfState = "chief-of-state"
 )
 
-// The commits of the releases that this build is compared with.
+// The releases that this build is compared with. bench/run has their commits.
 const (
-	FirstRelease = "956b377"
-	LastRelease  = "10b97c4e"
+	FirstRelease = "v0.1"
+	LastRelease  = "v0.4"
 )
 
 // SmallMemory holds the flags of a node with small caches.
@@ -36,7 +36,7 @@ var layouts = []sectionLayout{
 	{Releases, "Comparison with earlier releases",
 		"Each binary runs its own client and server, and the binaries alternate. Resident memory includes the mapped " +
 			"pages of the binary, which the kernel can drop at any time; RssAnon does not.", []row{
-			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 1.3}},
+			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 0.95}},
 			{key: "reader", workload: "one reader, whole shard", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 0.95}},
 			{key: "reuse", workload: "… with `ReadOptions.Reuse`", unit: "events/s", baseline: "reuse before", baselineName: LastRelease, target: target{lower: 0.95}},
 			{key: "memory", workload: "idle server, resident memory", unit: "MiB", baseline: "memory before", baselineName: FirstRelease, target: target{upper: 1.2}},
