@@ -70,8 +70,8 @@ func (s *Server) noteViews(ctx context.Context, all []*resource.Declaration, eff
 		resp[i].Notes = append(resp[i].Notes, compiler.staleRowNotes(v)...)
 		resp[i].Notes = append(resp[i].Notes, s.ruleNotes(ctx, v, effects)...)
 		if v.WithState {
-			resp[i].Notes = append(resp[i].Notes, "a snapshot after every event is recommended for entity kind "+v.Topic+
-				"; without one, every node asks a handler for each new state")
+			resp[i].Notes = append(resp[i].Notes, "unless entity kind "+v.Topic+" takes a snapshot after every event, "+
+				"every node asks a handler for each new state")
 		}
 		if !s.MaintainsViews {
 			resp[i].Notes = append(resp[i].Notes, "warning: node "+s.Self+" does not maintain views; set Options.Views in the program that embeds it")
