@@ -180,13 +180,13 @@ func (s *Server) applyOnce(
 	if err := s.prepareBackups(ctx, all, effects, resp, opts); err != nil {
 		return nil, 0, err
 	}
+	if err := s.noteRaisedLevels(ctx, all, a.Items, resp); err != nil {
+		return nil, 0, err
+	}
 	if opts.dryRun || !resource.HasChanges(effects) {
 		return resp, s.store.ResourceVersion(), nil
 	}
-	if err := s.checkSchemaSupport(ctx, all, effects); err != nil {
-		return nil, 0, err
-	}
-	if err := s.checkCallerSupport(ctx, all); err != nil {
+	if err := s.requireCompiledLevels(ctx, all, effects); err != nil {
 		return nil, 0, err
 	}
 	before := planned - 1

@@ -35,19 +35,14 @@ func (s *Server) noteCallerTopics(all []*resource.Declaration, resp []*gestav1.R
 	}
 }
 
-// checkCallerSupport rejects an expression that uses the variable caller while some node could not compile it.
-func (s *Server) checkCallerSupport(ctx context.Context, all []*resource.Declaration) error {
+// usesCaller reports whether one of a resource's expressions reads the variable caller.
+func usesCaller(d *resource.Declaration) bool {
 	language := sync.OnceValue(filter.New)
 	used := false
-	for _, d := range all {
-		d.Expressions(func(_ string, x resource.Expression) {
-			used = used || (strings.Contains(string(x), "caller") && language().Uses(string(x), "caller"))
-		})
-	}
-	if !used || s.AllowCaller == nil {
-		return nil
-	}
-	return s.AllowCaller(ctx)
+	d.Expressions(func(_ string, x resource.Expression) {
+		used = used || (strings.Contains(string(x), "caller") && language().Uses(string(x), "caller"))
+	})
+	return used
 }
 
 // confirmAudit waits until the other nodes have applied a changed audit resource, and names those that have not.

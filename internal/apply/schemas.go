@@ -118,18 +118,14 @@ func (s *Server) validateStoredEvents(
 	return nil
 }
 
-// checkSchemaSupport rejects a changed schema that a node of an older release would ignore, and so would not enforce.
-func (s *Server) checkSchemaSupport(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
-	for i, d := range all {
-		spec, is := d.Body.(*resource.EventSchema)
-		if !is || effects[i].Action == resource.Unchanged || s.AllowExtendedSchema == nil {
-			continue
-		}
-		if c, _ := registry.Compile(d.Name, spec); c.Extended() {
-			return s.AllowExtendedSchema(ctx)
-		}
+// isExtendedSchema reports whether a resource is a schema that an older node may be unable to compile.
+func isExtendedSchema(d *resource.Declaration) bool {
+	spec, is := d.Body.(*resource.EventSchema)
+	if !is {
+		return false
 	}
-	return nil
+	compiled, _ := registry.Compile(d.Name, spec)
+	return compiled.Extended()
 }
 
 // versionsOf returns the schema versions as they were written, before file references are resolved.

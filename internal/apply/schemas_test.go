@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
 )
@@ -64,9 +65,22 @@ func TestUnprunedDescriptorsAreKeptUntilTheSchemaChanges(t *testing.T) {
 	}
 }
 
+// oldCluster refuses the feature level of extended schemas.
+type oldCluster struct {
+	Features
+	refusal error
+}
+
+func (c oldCluster) RequireFeatureLevel(_ context.Context, level uint32, _ string) error {
+	if level >= meta.FeatureMirrors {
+		return c.refusal
+	}
+	return nil
+}
+
 func TestExtendedSchemasNeedSupportOnAllNodes(t *testing.T) {
 	unsupported := errors.New("a node is too old")
-	s := New(Options{AllowExtendedSchema: func(context.Context) error { return unsupported }})
+	s := New(Options{Features: oldCluster{refusal: unsupported}})
 	for version, want := range map[string]error{
 		`{json: {type: object, x-owner: shop, properties: {a: {format: uuid, pattern: "^a"}}}}`: nil,
 		`{json: {$ref: a.json}, refs: {a.json: {type: object}}}`:                                nil,
@@ -79,7 +93,7 @@ func TestExtendedSchemasNeedSupportOnAllNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.checkSchemaSupport(t.Context(), all, []resource.Effect{{Action: resource.Created}}); !errors.Is(err, want) {
+		if err := s.requireCompiledLevels(t.Context(), all, []resource.Effect{{Action: resource.Created}}); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", version, err, want)
 		}
 	}

@@ -51,9 +51,10 @@ type Log interface {
 
 // Options holds the dependencies of a Server.
 type Options struct {
-	Store  Store
-	Log    Log
-	Access Authorizer
+	Store    Store
+	Log      Log
+	Access   Authorizer
+	Features Features
 	// Definitions returns the retained definitions of the captured tables in a shard. It may be nil.
 	Definitions func(ctx context.Context, shard uint32) ([]*tabledef.Table, error)
 	// AuthorizeExternal returns an error if the caller may not apply resources that connect to external systems.
@@ -77,11 +78,6 @@ type Options struct {
 	// WaitSchemaEnforced waits until a schema change has been written to the shards' logs. It returns the position from
 	// which the change is enforced, and the shards that have not confirmed it. It may be nil.
 	WaitSchemaEnforced func(ctx context.Context, change uint64) (from string, left []uint32)
-	// AllowExtendedSchema returns an error unless all nodes can compile every JSON Schema that this one can. It may be
-	// nil.
-	AllowExtendedSchema func(ctx context.Context) error
-	// AllowCaller returns an error unless all nodes support the variable caller in expressions. It may be nil.
-	AllowCaller func(ctx context.Context) error
 	// HandlerService returns the service that has a handler for an entity kind, or "" if there is none. It may be nil.
 	HandlerService func(kind string) string
 	// SnapshotType returns the snapshot type and version that a kind's newest handler writes, or "" if they are

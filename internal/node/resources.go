@@ -38,13 +38,7 @@ func (n *Node) serveResources(o *options) {
 			}
 			return n.states.After(ctx, kind, key, revision, l.Snapshot, version)
 		},
-		AllowExtendedSchema: func(ctx context.Context) error {
-			return n.engine.host.Meta().RequireFeatureLevel(ctx, meta.FeatureMirrors,
-				"a JSON Schema with ignored keywords or formats, ECMA-262 patterns, or references by $id")
-		},
-		AllowCaller: func(ctx context.Context) error {
-			return n.engine.host.Meta().RequireFeatureLevel(ctx, meta.FeatureDeployments, "an expression with caller")
-		},
+		Features: n.engine.host.Meta(),
 		TryOwners: func(ctx context.Context, t resource.OwnedTopic, by event.SchemaView) ([]string, error) {
 			return n.owners.Try(ctx, t, by)
 		},

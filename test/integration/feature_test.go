@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/test/testcluster"
@@ -69,5 +70,39 @@ func TestMixedReleases(t *testing.T) {
 		if err := c.joining("n4", "n1").TryStart(testcluster.Context(t)); errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "n4") {
 			t.Errorf("n4 joins with the older release: %v", err)
 		}
+	})
+}
+
+func TestApplyWarnsBeforeItPreventsRollback(t *testing.T) {
+	const (
+		plain   = "{kind: view, name: a, topic: t, columns: {x: data.x}}"
+		history = "{kind: view, name: b, topic: t, columns: {x: data.x}, history: true}"
+		caller  = "{kind: view, name: c, topic: t, columns: {x: caller.subject}}"
+	)
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t, node.WithFeatureLevel(meta.FeatureViews))
+		check := func(text, want string, options ...client.ApplyOption) {
+			t.Helper()
+			effects, _, err := n.Client().Apply(testcluster.Context(t), []client.Declarations{{Text: []byte(text)}}, options...)
+			noError(t, err)
+			notes := fmt.Sprint(effects[0].Notes)
+			if !strings.Contains(notes, want) || (want == "" && strings.Contains(notes, "feature level")) {
+				t.Errorf("%s: got %s, want %q", text, notes, want)
+			}
+		}
+		check(plain, "to 8")
+		check(history, "not all nodes support", client.DryRun())
+		n.Stop()
+		n.Options = nil
+		n.Start()
+		n.Await("the upgrade is recorded", func() bool { return n.Host().Meta().SupportedFeatureLevel() == meta.MaxFeatureLevel })
+		check(strings.Replace(plain, "data.x", "data.y", 1), "")
+		check(caller, "from 8 to 9", client.DryRun())
+		check(history, "from 8 to 9", client.DryRun())
+		check(history, "from 8 to 9")
+		check(caller, "")
+
+		n = testcluster.StartNode(t) // a new cluster has no release to return to
+		check(history, "")
 	})
 }

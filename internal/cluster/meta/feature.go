@@ -133,6 +133,16 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	}
 }
 
+// LevelOf returns the feature level that applying an item needs in a cluster whose members support a given level.
+func LevelOf(item resource.Item, supported uint32) uint32 {
+	c := command{ApplyResources: &resource.ChangeSet{Items: []resource.Item{item}}}
+	level, _ := c.requiredLevel()
+	if supported >= FeatureReceipts && sendsCommands(item) { // see enableReceipts
+		return max(level, FeatureReceipts)
+	}
+	return level
+}
+
 // extendsStatements reports whether an item is a subscription with a catch-all statement, or the rebuild of one with
 // custom statements. An older member would skip the events of the former, and run the latter against the live tables.
 func extendsStatements(item resource.Item) bool {
