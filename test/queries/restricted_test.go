@@ -71,6 +71,7 @@ func TestQueryPermissionExcludesThePast(t *testing.T) {
 		admin.run(history)
 		admin.run(past)
 		analyst.fail(client.CodeInvalid, history)
+		analyst.refuseAt("requires the read permission", "", history.SQL)
 		analyst.fail(client.CodeForbidden, past)
 		if tables := must(analyst.Tables(t.Context()))(t); len(tables) != 2 || tables[1].History {
 			t.Errorf("the tables are %+v", tables)

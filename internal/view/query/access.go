@@ -208,6 +208,9 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 	if v := x.catalog.Tables[strings.TrimSuffix(name, resource.HistorySuffix)]; kind == "table" && v != nil && x.mayRead(v.Topic) {
 		hint = "; add history: true to the definition of view " + v.Name
 	}
+	if t := x.catalog.Owner(name); kind == "table" && t != nil && t.HistoryOf != nil && x.mayQuery(t.HistoryOf) {
+		hint = "; the history of a view requires the read permission on its topic"
+	}
 	if kind == "table" && hint == "" && !x.mayRead("") {
 		hint = "; a view is visible only to callers who may read its topic, or query it"
 	}
