@@ -49,7 +49,7 @@ func (c *EraseCmd) eraseOwner(a *command.App) error {
 		return errs.New(errs.Invalid, "%s in %s would be permanently erased from every disk; add --yes to confirm",
 			display.Count(sum.Events, "event"), display.Count(sum.Streams, "stream"))
 	}
-	if c.Yes {
+	if c.Yes && e.State != "erased" {
 		a.Note(`run "gesta erasures --owner %s" to track progress`, usertext.ShellWord(c.Owner[0]))
 	}
 	return checkCompletable(&e)

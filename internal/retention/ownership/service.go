@@ -117,7 +117,8 @@ func (s *Service) GetOwnerErasure(
 	}
 	// The ownership's error comes first, so that a caller without permission does not learn who has been erased.
 	_, err = s.authorizedSearches(ctx, q.GetOwnership())
-	missing := errs.New(errs.NotFound, "owner %s/%s has not been erased", q.GetOwnership(), q.GetOwner())
+	missing := errs.New(errs.NotFound, "no erasure is recorded for owner %s/%s; "+
+		"if a restore has discarded the request, repeat it", q.GetOwnership(), q.GetOwner())
 	return nil, cmp.Or[error](err, denial, missing.With("owner", q.GetOwner()))
 }
 
