@@ -19,6 +19,7 @@ type App struct {
 	AddrGiven       bool                   // --addr was given on the command line
 	OnUnreachable   func(reason string)    // called after each failed attempt to reach a server; may be nil
 	unreadableToken atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
+	noAdminToken    atomic.Bool            // the user gave no token, and no admin token was found
 }
 
 // Note prints one line to standard error. Control characters are escaped, so user data cannot inject more lines.

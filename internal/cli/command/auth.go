@@ -108,12 +108,16 @@ func (a *App) adminToken() string {
 			a.unreadableToken.Store(&file)
 		}
 	}
+	a.noAdminToken.Store(true)
 	return ""
 }
 
-// tokenOwnerHint returns advice for a denied request when there is a local admin token that only another user can read.
-func (a *App) tokenOwnerHint(code errs.Code) []string {
+// adminTokenHint returns advice for a denied request if the local admin token is missing or unreadable.
+func (a *App) adminTokenHint(code errs.Code) []string {
 	file := a.unreadableToken.Load()
+	if file == nil && code == errs.Unauthenticated && a.noAdminToken.Load() {
+		return []string{"to use the admin token of a node on this machine, set GESTA_DATA to its data directory"}
+	}
 	if file == nil || code != errs.Unauthenticated && code != errs.Forbidden {
 		return nil
 	}

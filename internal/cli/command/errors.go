@@ -57,7 +57,7 @@ func (a *App) Fail(err error) int {
 			a.Note("  %s", line)
 		}
 	}
-	for _, line := range a.tokenOwnerHint(code) {
+	for _, line := range a.adminTokenHint(code) {
 		a.Note("  %s", line)
 	}
 	return errs.RowOf(code).Exit
