@@ -42,6 +42,18 @@ test("a token is required, is shared with new tabs, and is not stored persistent
   assert.equal(await page.evaluate(() => sessionStorage.length), 0);
 });
 
+test("a restored copy is not labeled like its original", async (t) => {
+  const page = await open(t, permissive, "#/topics");
+  await see(page, /^ID [0-9a-f]{8}$/);
+  await page.route("**/v1/status*", async (route) => {
+    const status = (await (await route.fetch()).json()) as object;
+    await route.fulfill({ json: { ...status, cluster_id: "5de3cbb308a9a3645894af2f4e85d998-44e1c168" } });
+  });
+  await page.reload();
+  await see(page, /^ID 5de3cbb3-44e1c168$/);
+  await page.unrouteAll({ behavior: "wait" });
+});
+
 test("actions and views follow the caller's permissions", async (t) => {
   const page = await open(t, enforced, "#/topics/orders?key=o-1&rev=2&tab=related", { token: reader });
   await see(page.getByRole("group", { name: "Caused by" }), "OrderPlaced");

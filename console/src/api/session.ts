@@ -17,10 +17,13 @@ export const SessionContext = createContext<Session>({});
 
 export const useSession = (): Session => useContext(SessionContext);
 
-/** Returns the cluster's display name, or the start of its ID if it has no name. */
+/**
+ * Returns the cluster's display name, or the start of its ID if it has no name. The ID of a restored copy keeps its
+ * suffix, which alone distinguishes it from the original.
+ */
 export function useClusterName(): string {
   const { status } = useSession();
-  return status?.cluster_name || (status?.cluster_id.slice(0, 8) ?? "");
+  return status?.cluster_name || (status?.cluster_id.replace(/^(.{8})[^-]*/, "$1") ?? "");
 }
 
 /**
