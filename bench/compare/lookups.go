@@ -13,15 +13,14 @@ import (
 )
 
 const (
-	loansView = `{kind: view, name: loans, topic: loan, indexes: [[member]],
+	loansView = `{kind: view, name: %s, topic: loan, indexes: [[member]],
   columns: {member: data.member, title: data.title, due: {value: data.due, type: timestamp}}}`
 	loansPerMember = 5
-	lookupCallers  = 64
 )
 
 // lookups measures queries of a view by a column, each of which returns the given number of rows. `gesta bench` has no
 // such workload, so both builds are driven by this program's client.
-func lookups(column string, rows int) func(*target) (float64, error) {
+func lookups(column string, rows, callers int) func(*target) (float64, error) {
 	return func(t *target) (float64, error) {
 		c, err := client.New(client.Options{Addrs: t.addrs})
 		if err != nil {
@@ -32,6 +31,9 @@ func lookups(column string, rows int) func(*target) (float64, error) {
 		if err := t.fillLoans(c, loans); err != nil {
 			return 0, err
 		}
+		if err := t.buildView(c, "loans"); err != nil {
+			return 0, err
+		}
 		sql := "select key, title, due from loans where " + column + " = ?"
 		lookup := func() error {
 			result, err := c.Query(t.ctx, client.Query{SQL: sql, Params: []any{strconv.Itoa(rand.IntN(loans / rows))}})
@@ -40,14 +42,30 @@ func lookups(column string, rows int) func(*target) (float64, error) {
 			}
 			return err
 		}
-		if _, err := repeatFor(300*time.Millisecond, lookup); err != nil {
+		if _, err := repeatFor(300*time.Millisecond, callers, lookup); err != nil {
 			return 0, err
 		}
-		return repeatFor(700*time.Millisecond, lookup)
+		return repeatFor(700*time.Millisecond, callers, lookup)
 	}
 }
 
-// fillLoans creates the view and waits for it, unless an earlier sample has.
+// viewBuilds measures how fast a new view catches up with its topic.
+func viewBuilds(t *target) (float64, error) {
+	c, err := client.New(client.Options{Addrs: t.addrs})
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	loans := t.size(50_000)
+	if err := t.fillLoans(c, loans); err != nil {
+		return 0, err
+	}
+	began := time.Now()
+	err = t.buildView(c, fmt.Sprint("loans_", t.samples))
+	return float64(loans) / time.Since(began).Seconds(), err
+}
+
+// fillLoans appends the loans, unless an earlier sample has.
 func (t *target) fillLoans(c *client.Client, loans int) error {
 	if _, err := c.Topic(t.ctx, "loan"); client.CodeOf(err) != client.CodeNotFound {
 		return err
@@ -64,19 +82,24 @@ func (t *target) fillLoans(c *client.Client, loans int) error {
 			return err
 		}
 	}
-	if err := t.apply(loansView); err != nil {
+	return nil
+}
+
+// buildView applies a view of the loans and waits for it.
+func (t *target) buildView(c *client.Client, name string) error {
+	if err := t.apply(fmt.Sprintf(loansView, name)); err != nil {
 		return err
 	}
-	_, err := c.Query(t.ctx, client.Query{SQL: "select count(*) from loans"})
+	_, err := c.Query(t.ctx, client.Query{SQL: "select key from " + name + " limit 1"})
 	return err
 }
 
 // repeatFor returns the rate of concurrent calls.
-func repeatFor(duration time.Duration, call func() error) (float64, error) {
+func repeatFor(duration time.Duration, concurrency int, call func() error) (float64, error) {
 	var callers errgroup.Group
 	var calls atomic.Int64
 	began := time.Now()
-	for range lookupCallers {
+	for range concurrency {
 		callers.Go(func() (err error) {
 			for err == nil && time.Since(began) < duration {
 				err = call()

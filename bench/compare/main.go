@@ -97,8 +97,9 @@ func run(ctx context.Context, o options) (status int, err error) {
 		c.rounds = 1
 	}
 	c.measure = func(p *path, s side) (float64, error) {
-		ctx, cancel := context.WithDeadline(ctx, c.deadline)
+		ctx, cancel := context.WithCancel(ctx) // a server would fail a query shortly before a deadline
 		defer cancel()
+		defer time.AfterFunc(time.Until(c.deadline), cancel).Stop()
 		rate, err := targets[s].sample(ctx, p)
 		if err != nil && ctx.Err() != nil {
 			err = errStopped

@@ -33,9 +33,11 @@ var paths = []path{
 	{"past-state", "states/s", 1, pastStates},
 	{"subscription", "events/s", 1, deliveries},
 	{"derived-topic", "events/s", 1, derivedEvents},
-	{"lookup-key", "queries/s", 1, lookups("key", 1)},
-	{"lookup-index", "queries/s", 1, lookups("member", loansPerMember)},
-	{"lookup-3-nodes", "queries/s", 3, lookups("key", 1)},
+	{"view-build", "rows/s", 1, viewBuilds},
+	{"lookup-key", "queries/s", 1, lookups("key", 1, 64)},
+	{"lookup-index", "queries/s", 1, lookups("member", loansPerMember, 64)},
+	{"lookup-3-nodes", "queries/s", 3, lookups("key", 1, 64)},
+	{"lookup-3-nodes-1-caller", "queries/s", 3, lookups("key", 1, 1)},
 }
 
 // size returns a workload size, reduced in short mode.
