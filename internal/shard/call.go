@@ -77,7 +77,7 @@ func (s *Shard) Barrier(ctx context.Context) error {
 	if d, ok := ctx.Deadline(); ok {
 		q.deadline = d
 	}
-	s.mail.post(func(in *inbox) { in.barriers = append(in.barriers, q) })
+	s.mail.postBarrier(q)
 	select {
 	case err := <-got:
 		return err

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"runtime"
 	"sync"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -36,6 +37,26 @@ type inbox struct {
 // post calls put to add input to the inbox, and wakes the loop. If the loop has stopped, the input is rejected with the
 // reason instead.
 func (m *mailbox) post(put func(*inbox)) {
+	m.add(put)
+	m.wake()
+}
+
+// postBarrier posts a read barrier. Only the first one in the inbox wakes the loop, and it yields before that, so that
+// reads that have arrived together share one round of messages.
+func (m *mailbox) postBarrier(q *readBarrier) {
+	first := false
+	m.add(func(in *inbox) {
+		first = len(in.barriers) == 0
+		in.barriers = append(in.barriers, q)
+	})
+	if first {
+		runtime.Gosched()
+		m.wake()
+	}
+}
+
+// add is like post, but does not wake the loop.
+func (m *mailbox) add(put func(*inbox)) {
 	m.mu.Lock()
 	put(&m.inbox)
 	err := m.stopped
@@ -46,9 +67,7 @@ func (m *mailbox) post(put func(*inbox)) {
 	m.mu.Unlock()
 	if err != nil {
 		m.reject(in, err)
-		return
 	}
-	m.wake()
 }
 
 // wake makes the loop run another step, even without input.
