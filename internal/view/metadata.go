@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 	"reflect"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,10 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/resource"
 )
+
+// maxRefreshes is the number of concurrent refreshes. With only one, a query would wait for the rest of that in progress
+// and then for its own.
+const maxRefreshes = 4
 
 // metadata lets queries find out cheaply whether their tables have the current definitions.
 type metadata struct {
@@ -75,6 +80,7 @@ func (s *Store) serveRefreshes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+		runtime.Gosched() // let the queries that have arrived together share this refresh
 		m.mu.Lock()
 		done := m.next
 		m.next = nil

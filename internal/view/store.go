@@ -119,9 +119,11 @@ func Open(o Options) *Store {
 	go func() {
 		defer close(s.stopped)
 		defer unregister()
-		var refresher sync.WaitGroup
-		defer refresher.Wait()
-		refresher.Go(func() { s.serveRefreshes(ctx) })
+		var refreshers sync.WaitGroup
+		defer refreshers.Wait()
+		for range maxRefreshes {
+			refreshers.Go(func() { s.serveRefreshes(ctx) })
+		}
 		s.maintain(ctx)
 		s.closeFile(errClosed)
 	}()
