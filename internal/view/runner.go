@@ -365,16 +365,7 @@ func (r *runner) mapRecords(ctx context.Context, m member, to *mapper, records [
 			return nil, err
 		}
 	}
-	changes := make([]change, 0, len(records))
-	for _, e := range records {
-		if c, ok := to.mapEvent(e); ok {
-			changes = append(changes, c)
-		}
-		if to.bytes > budget {
-			return nil, errBatchTooLarge
-		}
-	}
-	return changes, nil
+	return to.mapEvents(records, budget)
 }
 
 // batch is a sequence of whole commits.
