@@ -186,6 +186,16 @@ def run_go(tree: Path) -> Results:
     return results | run_public_go(tree)
 
 
+def without_benchmarks(source: str) -> str:
+    """Remove the benchmarks of a Go file, whose use of internals must not keep its tests from compiling."""
+    rest = re.sub(r"^func Benchmark.*\{\n(?:\t.*\n|\n)*\}\n", "", source, flags=re.M)
+    for line, alias, path in re.findall(r'^(\t(?:(\w+) )?"([^"\s]+)"\n)', source, re.M):
+        use = re.compile(rf"\b{re.escape(alias or Path(path).name)}\.[A-Z]")
+        if use.search(source) and not use.search(rest):
+            rest = rest.replace(line, "", 1)
+    return rest
+
+
 def run_in_package(tree: Path, test: Path) -> Results:
     """Run the tests of a release's file inside the current package, in place of the current version of the file."""
     file = test.relative_to(tree)
@@ -193,8 +203,7 @@ def run_in_package(tree: Path, test: Path) -> Results:
     names = re.findall(r"^func ((?:Test|Fuzz|Example)\w*)\(", text, re.M)
     if not names:
         return {}
-    # Benchmarks are not run, and their use of internals must not keep the tests from compiling.
-    test.write_text(re.sub(r"^func Benchmark.*\{\n(?:\t.*\n|\n)*\}\n", "", text, flags=re.M))
+    test.write_text(without_benchmarks(text))
     overlay = tree / "overlay.json"
     overlay.write_text(json.dumps({"Replace": {str(ROOT / file): str(test)}}))
     done = run(ROOT, *GO_TEST, "-short", f"-overlay={overlay}", f"-run=^({'|'.join(names)})$", f"./{file.parent}")
