@@ -22,6 +22,7 @@ func (b *bench) describe(ctx context.Context) {
 	f.Started = time.Now().UTC().Truncate(time.Second)
 	f.Settings = report.Settings{Command: b.command(), Rounds: b.rounds, Warmup: b.warmup.Seconds(), Measure: b.measure.Seconds(), Streams: b.streams, Quick: b.quick}
 	f.Machine = machine(b.data)
+	f.Machine.BusyCores = b.busyCores
 	f.Systems = []report.System{{Name: report.Gesta, Title: "Gesta", Durability: "fdatasync before the ack, group commit", Syncs: true}}
 	for _, k := range b.kinds {
 		f.Systems = append(f.Systems, report.System{Name: k.Name, Title: k.Title, Durability: k.Durability, Syncs: k.Syncs})
@@ -88,7 +89,6 @@ func machine(dir string) report.Machine {
 	if b, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
 		m.Kernel = strings.TrimSpace(string(b))
 	}
-	m.BusyCores = b.busyCores
 	m.FileSystem = fileSystem(dir)
 	return m
 }

@@ -97,7 +97,7 @@ func (s *section) recordOutput(cmd *exec.Cmd) error {
 	return nil
 }
 
-// appendsAgainstRelease compares plain appends with those of the last release without views and append conditions.
+// appendsAgainstRelease compares appends without views or conditions with those of the last release.
 func (s *section) appendsAgainstRelease(ctx context.Context) error {
 	old := filepath.Join(s.tools, "gesta-"+report.LastRelease)
 	if _, err := os.Stat(old); err != nil {
