@@ -152,7 +152,7 @@ type Table struct {
 	// an older event from overwriting the data of a newer one. It requires upsert.
 	Version string `json:"version,omitempty"`
 	// OnLoss is the action to take if the table is dropped or replaced. `stop` stops the subscription. `refill` fills
-	// the table again and requires upsert.
+	// the table again and requires upsert or mirror.
 	OnLoss string `json:"on_loss,omitempty" enum:"stop,refill" default:"stop"`
 	// Statements maps event types to custom SQL. Each value is one statement or a list of statements that run in order.
 	// The key "*" matches any other type without the prefix `gesta.`. This field cannot be combined with table.
