@@ -104,7 +104,7 @@ class Codec(Generic[T]):
         """Whether the type declares excluded fields or private attributes."""
         try:
             return self._schema.has_exclusions or self._schema.has_private
-        except pydantic.PydanticUserError:  # an undefined name, which the first value reports
+        except (pydantic.PydanticUserError, pydantic.PydanticUndefinedAnnotation):  # the first value reports it
             return False
 
     def encode_undeclared(self, value: T, mode: Mode) -> Encoded:

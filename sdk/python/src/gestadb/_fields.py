@@ -78,7 +78,7 @@ def command_fields(cls: type[Any], registered: Collection[type[Any]]) -> Fields 
     walk = _Walk()
     try:
         root = walk.level([(codec_for(cls)._schema._schema, {})], registered)
-    except pydantic.PydanticUserError:  # an undefined name, which the first value reports
+    except (pydantic.PydanticUserError, pydantic.PydanticUndefinedAnnotation):  # the first value reports it
         return None
     if root.opaque:
         return None
@@ -230,5 +230,6 @@ def _subclass_schemas(cls: type[Any], registered: Collection[type[Any]]) -> Iter
         return
     for subclass in type.__subclasses__(cls):
         if subclass not in registered:
-            with contextlib.suppress(GestaError, pydantic.PydanticUserError):  # no command can contain it
+            # No command can contain a class without a schema.
+            with contextlib.suppress(GestaError, pydantic.PydanticUserError, pydantic.PydanticUndefinedAnnotation):
                 yield codec_for(subclass)._schema._schema

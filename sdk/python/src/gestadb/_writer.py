@@ -27,7 +27,7 @@ from gestadb._schema import (
     map_times,
     may_exclude,
 )
-from pydantic import PydanticUserError
+from pydantic import PydanticUndefinedAnnotation, PydanticUserError
 from pydantic.fields import FieldInfo
 from pydantic_core import SchemaSerializer, core_schema
 
@@ -279,7 +279,7 @@ class Writer:
         """Return the node of a class in its own schema, or an empty one if pydantic cannot describe it alone."""
         try:
             return self._schema_of(cls).class_node()
-        except (GestaError, PydanticUserError):
+        except (GestaError, PydanticUserError, PydanticUndefinedAnnotation):  # pydantic 2.9 raises the last
             return {}
 
     def _to_plain(self, value: Any, mode: Mode) -> Any:
