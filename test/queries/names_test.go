@@ -64,6 +64,10 @@ func columnNamed(name string) string {
 func (f *fixture) checkName(name, fields, value string) {
 	column := columnNamed(name)
 	hasHistory := strings.Contains(fields, "history")
+	if hasHistory && name == "pragma" { // SQLite's own tables start with pragma_
+		f.refuseApply("pragma_history", "{kind: view, name: pragma, topic: t, history: true}")
+		name = "pragmas"
+	}
 	if hasHistory && (name == "true" || name == "false") {
 		f.refuseApply("choose another name", fmt.Sprintf("{kind: view, name: v, topic: t, history: true, columns: {%q: data.n}}", name))
 		column = "c"
