@@ -7,6 +7,8 @@
   <properties>
     <gesta.version>0.5.0</gesta.version>
     <kotlin.version>2.4.21</kotlin.version>
+    <!-- The daemon would outlive the test. -->
+    <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
   </properties>
   <dependencies>
     <dependency>
