@@ -148,7 +148,8 @@ func TestSameUserAndPorts(t *testing.T) {
 	}
 }
 
-const maxBinaryBytes = 75 << 20
+// maxBinaryBytes must be less than the size of a binary that keeps its unused methods, which add at least 9 MiB.
+const maxBinaryBytes = 80 << 20
 
 // TestBuildCommand checks that the Dockerfile's build command produces a static binary within the size limit.
 func TestBuildCommand(t *testing.T) {
