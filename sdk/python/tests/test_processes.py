@@ -36,6 +36,16 @@ async def main():
     await async_work()
 asyncio.run(main())
 """,
+    "repeatedly in a loop": """
+async def main():
+    for _ in range(10):
+        await async_work()
+        child = multiprocessing.get_context("fork").Process(target=work)
+        child.start()
+        child.join()
+        assert child.exitcode == 0
+asyncio.run(main())
+""",
     "serving": """
 entity = counter(TOPIC + "-counter")
 def execute(_):

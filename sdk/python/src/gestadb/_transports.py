@@ -12,9 +12,11 @@ from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Generic, TypeVar
 
 import grpc
+from gestadb._channels import uses_gevent
 from gestadb._cluster import Cluster, Driver
 from gestadb._credentials import TLS, Token
 from gestadb._errors import GestaError
+from gestadb._stacks import SpareThreads
 
 D = TypeVar("D", bound=Driver)
 
@@ -22,6 +24,7 @@ FORK_SAFE_GRPC = (1, 80)  # earlier versions hang in a child that was forked dur
 
 _clients: "set[weakref.ref[Transports[Any]]]" = set()
 _inherited: list[Driver] = []  # never released, because finalizing a parent's channels can hang or disturb its calls
+_spare_threads = SpareThreads()
 
 
 class Transports(Generic[D]):
@@ -120,9 +123,12 @@ def _before_fork() -> None:
     if _clients and not connected and AioPoller.is_running():
         gc.collect()  # the poller stops when the last finished call has been collected
     AioPoller.running_at_fork = AioPoller.is_running()
+    if connected and not uses_gevent():  # whose threads are greenlets
+        _spare_threads.start()
 
 
 def _after_fork_in_child() -> None:
+    _spare_threads.settle_child()
     if AioPoller.running_at_fork:
         AioPoller.lost = True
         gc.freeze()  # collecting the parent's last call would wait for the missing poller, or crash
@@ -131,4 +137,4 @@ def _after_fork_in_child() -> None:
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(before=_before_fork, after_in_child=_after_fork_in_child)
+    os.register_at_fork(before=_before_fork, after_in_parent=_spare_threads.stop, after_in_child=_after_fork_in_child)
