@@ -365,7 +365,16 @@ func (r *runner) mapRecords(ctx context.Context, m member, to *mapper, records [
 			return nil, err
 		}
 	}
-	return to.mapEvents(records, budget)
+	changes := make([]change, 0, len(records))
+	for _, e := range records {
+		if c, ok := to.mapEvent(e); ok {
+			changes = append(changes, c)
+		}
+		if to.bytes > budget {
+			return nil, errBatchTooLarge
+		}
+	}
+	return changes, nil
 }
 
 // batch is a sequence of whole commits.
