@@ -144,7 +144,8 @@ func (c *subscriptionsListCmd) Run(a *command.App) error {
 			continue
 		}
 		reason, _, _ := strings.Cut(s.Reason, "\n")
-		more, err := l.Add(s, s.Subscription, display.Number(uint64(s.Shard)), display.Number(uint64(s.Lane)), s.State, laneLag(s), display.PerSecond(s.Rate), display.Number(uint64(len(s.Held))), reason)
+		more, err := l.Add(s, s.Subscription, display.Number(uint64(s.Shard)), display.Number(uint64(s.Lane)), s.State,
+			laneLag(s), display.PerSecond(s.Rate), display.Number(uint64(len(s.Held))), reason)
 		if !more || err != nil {
 			return err
 		}
