@@ -21,6 +21,7 @@ type release struct {
 
 // releases lists the recorded releases, newest first.
 var releases = []release{
+	{"804d742c", meta.FeatureDeployments},
 	{"32ad92ea", meta.FeatureViews},
 	{"10b97c4e", meta.FeatureActions},
 	{"a99c56c", meta.FeatureRemovals},
@@ -37,6 +38,9 @@ func (r release) hasActions() bool { return r.level >= meta.FeatureActions }
 
 // hasViews reports whether the release has views, SQL, transactions and append conditions.
 func (r release) hasViews() bool { return r.level >= meta.FeatureViews }
+
+// hasDeployments reports whether the release has compression, history, unique constraints, ownership and auditing.
+func (r release) hasDeployments() bool { return r.level >= meta.FeatureDeployments }
 
 func forEachRelease(t *testing.T, check func(*testing.T, release)) {
 	forEachReleaseThat(t, func(release) bool { return true }, check)
