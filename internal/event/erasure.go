@@ -79,6 +79,13 @@ type Erasure struct {
 	Removed bool `json:"removed,omitempty"`
 	// Removal is the entry of the removal record that requires the files to be rewritten, or 0 if that is not due yet.
 	Removal uint64 `json:"removal,omitempty"`
+	// Cause determines whether a restore repeats the erasure.
+	Cause ErasureCause `json:"cause,omitempty"`
+	// Anchor is the recorded time of the first erased event other than a tombstone. It distinguishes the owner's
+	// stream from other uses of its key, and is set only for CauseOwner.
+	Anchor time.Time `json:"anchor,omitzero"`
+	// Prior is the newest request that this record replaces, with its progress at that time; see NewestRequest.
+	Prior *Erasure `json:"prior,omitempty"`
 }
 
 // Name returns the key of the erasure's stream in the Erasures topic. The topic is followed by a slash for a whole

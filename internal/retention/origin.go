@@ -1,0 +1,21 @@
+package retention
+
+import (
+	"context"
+	"time"
+)
+
+// Search describes the owner's request on whose behalf Erasures.Erase is called.
+type Search struct {
+	// NamedKey is the owner's ID if that is also the key of a stream, which the request then names.
+	NamedKey string
+	// Repeats is the time of the original request if a restore repeats it, and otherwise zero.
+	Repeats time.Time
+}
+
+type searchKey struct{}
+
+// WithSearch returns a context in which erasures are recorded as the results of a search.
+func WithSearch(ctx context.Context, s Search) context.Context {
+	return context.WithValue(ctx, searchKey{}, s)
+}
