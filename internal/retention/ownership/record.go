@@ -26,7 +26,7 @@ const (
 )
 
 // recordPrefix starts the key of each record.
-const recordPrefix = "owner/"
+const recordPrefix = event.OwnerRecordPrefix
 
 // record is the state of all erasures of one owner. A new request restarts the search, and keeps the batches.
 type record struct {
@@ -38,7 +38,7 @@ type record struct {
 	IDs []string `json:"ids,omitempty"`
 	// Topics has the topics of all requests.
 	Topics []string `json:"topics"`
-	// Stored and Erased count the batches. They differ by at most one.
+	// Stored and Erased count the batches. They differ by more than one only after a restore.
 	Stored int `json:"stored"`
 	Erased int `json:"erased"`
 	// Holders has the copies that only the response to an erasure could name.
@@ -48,7 +48,7 @@ type record struct {
 	revision uint64 // 0 if the record has not been stored
 }
 
-// request is an owner's newest request, with its progress.
+// request is an owner's newest request, with its progress. Backups decode it with event.ParseOwnerRequest.
 type request struct {
 	Time time.Time `json:"time"`
 	// Subject is the requester, in whose name the streams are erased. It is empty without an audit resource.
@@ -61,6 +61,12 @@ type request struct {
 	Finished bool `json:"finished,omitempty"`
 	// Refused has the events that could not be erased.
 	Refused []retention.Holder `json:"refused,omitempty"`
+	// Ended is when the search finished. If Repeated is set, a restore has repeated the request, and Time and Ended
+	// are those of the original.
+	Ended    time.Time `json:"ended,omitzero"`
+	Repeated bool      `json:"repeated,omitempty"`
+	// Warnings are added to the receipt.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // search is the progress of a request in one topic.

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -24,6 +25,24 @@ var errPaused = errors.New("the search is paused")
 // find advances a search, and calls found for each event of the owner. After an error, including errPaused, the next call
 // may repeat some events.
 func (s *Service) find(ctx context.Context, owner string, q *search, found func(target) error) error {
+	if q.Positions == nil {
+		if err := s.findByKey(ctx, owner, q, found); err != nil {
+			return err
+		}
+	}
+	return s.scan(ctx, owner, q, func(owners []string, v *eventwire.View) (bool, error) {
+		if !slices.Contains(owners, owner) {
+			return false, nil
+		}
+		return true, found(targetOf(v))
+	})
+}
+
+// selector receives an event with its owners, and reports whether it will be erased.
+type selector func(owners []string, v *eventwire.View) (selected bool, err error)
+
+// scan advances a search, and passes each event to selects. owner matters only to a search that uses an index.
+func (s *Service) scan(ctx context.Context, owner string, q *search, selects selector) error {
 	topic, exists, err := s.Router.Topic(ctx, []byte(q.Topic))
 	if err != nil || !exists {
 		return err
@@ -34,9 +53,6 @@ func (s *Service) find(ctx context.Context, owner string, q *search, found func(
 	}
 	if q.Positions == nil {
 		q.Positions = map[uint32]position.Position{}
-		if err := s.findByKey(ctx, owner, q, found); err != nil {
-			return err
-		}
 	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(q.Topic)}
 	shards := topic.Shards()
@@ -54,8 +70,9 @@ func (s *Service) find(ctx context.Context, owner string, q *search, found func(
 			return errPaused
 		}
 		owners, err := m.owners(recorded, v)
-		if slices.Contains(owners, owner) {
-			return found(targetOf(v))
+		selected, failure := selects(owners, v)
+		if selected || failure != nil {
+			return failure
 		}
 		if err != nil && q.Unchecked == "" {
 			q.Unchecked = fmt.Sprintf("the event at offset %d of shard %d: %v", v.Offset, topic.ShardOf(v.Key), err)
@@ -80,6 +97,9 @@ func (s *Service) findByKey(ctx context.Context, owner string, q *search, found 
 		return nil
 	}
 	preview, err := s.Erasures.Erase(ctx, &gestav1.EraseRequest{Topic: q.Topic, Keys: []string{owner}, DryRun: true})
+	if errs.CodeOf(err) == errs.NotFound { // the topic does not exist
+		return nil
+	}
 	if err != nil || preview.GetErasures()[0].GetDue() == nil {
 		return err
 	}

@@ -167,6 +167,9 @@ func (s *Service) nextBatch(ctx context.Context, r *record) (*batch, error) {
 		return nil, nil
 	}
 	q.Finished = true
+	if q.Ended.IsZero() {
+		q.Ended = s.Clock.Now().UTC()
+	}
 	return nil, s.expediteDeletions(ctx, q)
 }
 
@@ -222,10 +225,22 @@ func (s *Service) eraseBatch(ctx context.Context, r *record) error {
 		}
 	}
 	r.Erased++
+	ctx = retention.WithSearch(ctx, r.origin(b.Topic))
 	if err := s.erase(ctx, r, b, keys, nil); err != nil {
 		return err
 	}
 	return s.erase(ctx, r, b, nil, events)
+}
+
+// origin describes the request for the erasures in one of its topics.
+func (r *record) origin(topic string) (origin retention.Search) {
+	if slices.ContainsFunc(r.Request.Searches, func(q search) bool { return q.Topic == topic && q.usesKey() }) {
+		origin.NamedKey = r.Owner
+	}
+	if r.Request.Repeated {
+		origin.Repeats = r.Request.Time
+	}
+	return origin
 }
 
 // erase erases either streams or events of a batch. One target can fail a call, which is then split to isolate it.
