@@ -308,7 +308,11 @@ type Erasure struct {
 	// What later builds of the handler must do, if a single event of an entity is erased. Only Erase sets it.
 	Warning *string `protobuf:"bytes,13,opt,name=warning,proto3,oneof" json:"warning,omitempty"`
 	// Who made the request. Set only if an audit resource existed at that time.
-	Caller        *Caller `protobuf:"bytes,14,opt,name=caller,proto3,oneof" json:"caller,omitempty"`
+	Caller *Caller `protobuf:"bytes,14,opt,name=caller,proto3,oneof" json:"caller,omitempty"`
+	// Problems that the state does not show, such as a stalled backup that lacks the request.
+	Warnings []string `protobuf:"bytes,15,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// A stable code for each entry of `warnings`, in the same order. See docs/reference/erasure-and-retention.md.
+	WarningCodes  []string `protobuf:"bytes,16,rep,name=warning_codes,json=warningCodes,proto3" json:"warning_codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -437,6 +441,20 @@ func (x *Erasure) GetWarning() string {
 func (x *Erasure) GetCaller() *Caller {
 	if x != nil {
 		return x.Caller
+	}
+	return nil
+}
+
+func (x *Erasure) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *Erasure) GetWarningCodes() []string {
+	if x != nil {
+		return x.WarningCodes
 	}
 	return nil
 }
@@ -791,7 +809,7 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12\x0e\n" +
 	"\x02id\x18\x06 \x01(\tR\x02id\">\n" +
 	"\rEraseResponse\x12-\n" +
-	"\berasures\x18\x01 \x03(\v2\x11.gesta.v1.ErasureR\berasures\"\xae\x04\n" +
+	"\berasures\x18\x01 \x03(\v2\x11.gesta.v1.ErasureR\berasures\"\xef\x04\n" +
 	"\aErasure\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x19\n" +
@@ -807,7 +825,9 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\x06before\x18\v \x01(\bR\x06before\x124\n" +
 	"\x13undelivered_actions\x18\f \x01(\x04H\x00R\x12undeliveredActions\x88\x01\x01\x12\x1d\n" +
 	"\awarning\x18\r \x01(\tH\x01R\awarning\x88\x01\x01\x12-\n" +
-	"\x06caller\x18\x0e \x01(\v2\x10.gesta.v1.CallerH\x02R\x06caller\x88\x01\x01B\x16\n" +
+	"\x06caller\x18\x0e \x01(\v2\x10.gesta.v1.CallerH\x02R\x06caller\x88\x01\x01\x12\x1a\n" +
+	"\bwarnings\x18\x0f \x03(\tR\bwarnings\x12#\n" +
+	"\rwarning_codes\x18\x10 \x03(\tR\fwarningCodesB\x16\n" +
 	"\x14_undelivered_actionsB\n" +
 	"\n" +
 	"\b_warningB\t\n" +

@@ -266,10 +266,12 @@ type OwnerErasure struct {
 	Topics []*OwnerErasureTopic `protobuf:"bytes,6,rep,name=topics,proto3" json:"topics,omitempty"`
 	// The locations that may still have a copy. The additional kind event is an event that cannot be erased yet.
 	Holders []*ErasureHolder `protobuf:"bytes,7,rep,name=holders,proto3" json:"holders,omitempty"`
-	// What the search may have missed.
+	// What was not searched or could not be attributed to an owner. An erased receipt can have warnings.
 	Warnings []string `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// Who made the newest request. Unset unless an audit resource existed at that time.
-	Caller        *Caller `protobuf:"bytes,9,opt,name=caller,proto3,oneof" json:"caller,omitempty"`
+	Caller *Caller `protobuf:"bytes,9,opt,name=caller,proto3,oneof" json:"caller,omitempty"`
+	// A stable code for each entry of `warnings`, in the same order. See docs/reference/erasure-and-retention.md.
+	WarningCodes  []string `protobuf:"bytes,10,rep,name=warning_codes,json=warningCodes,proto3" json:"warning_codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -363,6 +365,13 @@ func (x *OwnerErasure) GetWarnings() []string {
 func (x *OwnerErasure) GetCaller() *Caller {
 	if x != nil {
 		return x.Caller
+	}
+	return nil
+}
+
+func (x *OwnerErasure) GetWarningCodes() []string {
+	if x != nil {
+		return x.WarningCodes
 	}
 	return nil
 }
@@ -475,7 +484,7 @@ const file_gesta_v1_owners_proto_rawDesc = "" +
 	"\townership\x18\x01 \x01(\tR\townership\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\"K\n" +
 	"\x17GetOwnerErasureResponse\x120\n" +
-	"\aerasure\x18\x01 \x01(\v2\x16.gesta.v1.OwnerErasureR\aerasure\"\xf1\x02\n" +
+	"\aerasure\x18\x01 \x01(\v2\x16.gesta.v1.OwnerErasureR\aerasure\"\x96\x03\n" +
 	"\fOwnerErasure\x12\x1c\n" +
 	"\townership\x18\x01 \x01(\tR\townership\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
@@ -486,7 +495,9 @@ const file_gesta_v1_owners_proto_rawDesc = "" +
 	"\x06topics\x18\x06 \x03(\v2\x1b.gesta.v1.OwnerErasureTopicR\x06topics\x121\n" +
 	"\aholders\x18\a \x03(\v2\x17.gesta.v1.ErasureHolderR\aholders\x12\x1a\n" +
 	"\bwarnings\x18\b \x03(\tR\bwarnings\x12-\n" +
-	"\x06caller\x18\t \x01(\v2\x10.gesta.v1.CallerH\x00R\x06caller\x88\x01\x01B\t\n" +
+	"\x06caller\x18\t \x01(\v2\x10.gesta.v1.CallerH\x00R\x06caller\x88\x01\x01\x12#\n" +
+	"\rwarning_codes\x18\n" +
+	" \x03(\tR\fwarningCodesB\t\n" +
 	"\a_caller\"\xc5\x01\n" +
 	"\x11OwnerErasureTopic\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x18\n" +

@@ -48,7 +48,7 @@ class EraseResponse(_message.Message):
     def __init__(self, erasures: _Optional[_Iterable[_Union[Erasure, _Mapping]]] = ...) -> None: ...
 
 class Erasure(_message.Message):
-    __slots__ = ("topic", "key", "event_id", "state", "events", "since", "requested", "due", "holders", "revision", "before", "undelivered_actions", "warning", "caller")
+    __slots__ = ("topic", "key", "event_id", "state", "events", "since", "requested", "due", "holders", "revision", "before", "undelivered_actions", "warning", "caller", "warnings", "warning_codes")
     TOPIC_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     EVENT_ID_FIELD_NUMBER: _ClassVar[int]
@@ -63,6 +63,8 @@ class Erasure(_message.Message):
     UNDELIVERED_ACTIONS_FIELD_NUMBER: _ClassVar[int]
     WARNING_FIELD_NUMBER: _ClassVar[int]
     CALLER_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
+    WARNING_CODES_FIELD_NUMBER: _ClassVar[int]
     topic: str
     key: str
     event_id: str
@@ -77,7 +79,9 @@ class Erasure(_message.Message):
     undelivered_actions: int
     warning: str
     caller: _event_pb2.Caller
-    def __init__(self, topic: _Optional[str] = ..., key: _Optional[str] = ..., event_id: _Optional[str] = ..., state: _Optional[str] = ..., events: _Optional[int] = ..., since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., requested: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[ErasureHolder, _Mapping]]] = ..., revision: _Optional[int] = ..., before: bool = ..., undelivered_actions: _Optional[int] = ..., warning: _Optional[str] = ..., caller: _Optional[_Union[_event_pb2.Caller, _Mapping]] = ...) -> None: ...
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    warning_codes: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, topic: _Optional[str] = ..., key: _Optional[str] = ..., event_id: _Optional[str] = ..., state: _Optional[str] = ..., events: _Optional[int] = ..., since: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., requested: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., due: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., holders: _Optional[_Iterable[_Union[ErasureHolder, _Mapping]]] = ..., revision: _Optional[int] = ..., before: bool = ..., undelivered_actions: _Optional[int] = ..., warning: _Optional[str] = ..., caller: _Optional[_Union[_event_pb2.Caller, _Mapping]] = ..., warnings: _Optional[_Iterable[str]] = ..., warning_codes: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class ErasureHolder(_message.Message):
     __slots__ = ("kind", "name", "reason")

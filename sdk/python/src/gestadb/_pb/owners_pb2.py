@@ -17,7 +17,7 @@ from gestadb._pb import event_pb2 as gesta_dot_v1_dot_event__pb2
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = POOL.AddSerializedFile(b'\n\x15gesta/v1/owners.proto\x12\x08gesta.v1\x1a\x17gesta/v1/erasures.proto\x1a\x14gesta/v1/event.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"_\n\x11\x45raseOwnerRequest\x12\x11\n\townership\x18\x01 \x01(\t\x12\r\n\x05owner\x18\x02 \x01(\t\x12\x0b\n\x03now\x18\x03 \x01(\x08\x12\x0f\n\x07\x64ry_run\x18\x04 \x01(\x08\x12\n\n\x02id\x18\x05 \x01(\t\"=\n\x12\x45raseOwnerResponse\x12\'\n\x07\x65rasure\x18\x01 \x01(\x0b\x32\x16.gesta.v1.OwnerErasure\":\n\x16GetOwnerErasureRequest\x12\x11\n\townership\x18\x01 \x01(\t\x12\r\n\x05owner\x18\x02 \x01(\t\"B\n\x17GetOwnerErasureResponse\x12\'\n\x07\x65rasure\x18\x01 \x01(\x0b\x32\x16.gesta.v1.OwnerErasure\"\x9e\x02\n\x0cOwnerErasure\x12\x11\n\townership\x18\x01 \x01(\t\x12\r\n\x05owner\x18\x02 \x01(\t\x12\r\n\x05state\x18\x03 \x01(\t\x12\x13\n\x0bmust_repeat\x18\x04 \x01(\x08\x12-\n\trequested\x18\x05 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12+\n\x06topics\x18\x06 \x03(\x0b\x32\x1b.gesta.v1.OwnerErasureTopic\x12(\n\x07holders\x18\x07 \x03(\x0b\x32\x17.gesta.v1.ErasureHolder\x12\x10\n\x08warnings\x18\x08 \x03(\t\x12%\n\x06\x63\x61ller\x18\t \x01(\x0b\x32\x10.gesta.v1.CallerH\x00\x88\x01\x01\x42\t\n\x07_caller\"\x85\x01\n\x11OwnerErasureTopic\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0f\n\x07streams\x18\x02 \x01(\x04\x12\x0e\n\x06\x65vents\x18\x03 \x01(\x04\x12\x16\n\x0eshared_streams\x18\x04 \x01(\x04\x12\x16\n\x0erevealing_keys\x18\x05 \x01(\x04\x12\x10\n\x08position\x18\x06 \x01(\t2\xa9\x01\n\x06Owners\x12G\n\nEraseOwner\x12\x1b.gesta.v1.EraseOwnerRequest\x1a\x1c.gesta.v1.EraseOwnerResponse\x12V\n\x0fGetOwnerErasure\x12 .gesta.v1.GetOwnerErasureRequest\x1a!.gesta.v1.GetOwnerErasureResponseBU\n\x14io.github.gestadb.v1B\x0bOwnersProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
+DESCRIPTOR = POOL.AddSerializedFile(b'\n\x15gesta/v1/owners.proto\x12\x08gesta.v1\x1a\x17gesta/v1/erasures.proto\x1a\x14gesta/v1/event.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"_\n\x11\x45raseOwnerRequest\x12\x11\n\townership\x18\x01 \x01(\t\x12\r\n\x05owner\x18\x02 \x01(\t\x12\x0b\n\x03now\x18\x03 \x01(\x08\x12\x0f\n\x07\x64ry_run\x18\x04 \x01(\x08\x12\n\n\x02id\x18\x05 \x01(\t\"=\n\x12\x45raseOwnerResponse\x12\'\n\x07\x65rasure\x18\x01 \x01(\x0b\x32\x16.gesta.v1.OwnerErasure\":\n\x16GetOwnerErasureRequest\x12\x11\n\townership\x18\x01 \x01(\t\x12\r\n\x05owner\x18\x02 \x01(\t\"B\n\x17GetOwnerErasureResponse\x12\'\n\x07\x65rasure\x18\x01 \x01(\x0b\x32\x16.gesta.v1.OwnerErasure\"\xb5\x02\n\x0cOwnerErasure\x12\x11\n\townership\x18\x01 \x01(\t\x12\r\n\x05owner\x18\x02 \x01(\t\x12\r\n\x05state\x18\x03 \x01(\t\x12\x13\n\x0bmust_repeat\x18\x04 \x01(\x08\x12-\n\trequested\x18\x05 \x01(\x0b\x32\x1a.google.protobuf.Timestamp\x12+\n\x06topics\x18\x06 \x03(\x0b\x32\x1b.gesta.v1.OwnerErasureTopic\x12(\n\x07holders\x18\x07 \x03(\x0b\x32\x17.gesta.v1.ErasureHolder\x12\x10\n\x08warnings\x18\x08 \x03(\t\x12%\n\x06\x63\x61ller\x18\t \x01(\x0b\x32\x10.gesta.v1.CallerH\x00\x88\x01\x01\x12\x15\n\rwarning_codes\x18\n \x03(\tB\t\n\x07_caller\"\x85\x01\n\x11OwnerErasureTopic\x12\r\n\x05topic\x18\x01 \x01(\t\x12\x0f\n\x07streams\x18\x02 \x01(\x04\x12\x0e\n\x06\x65vents\x18\x03 \x01(\x04\x12\x16\n\x0eshared_streams\x18\x04 \x01(\x04\x12\x16\n\x0erevealing_keys\x18\x05 \x01(\x04\x12\x10\n\x08position\x18\x06 \x01(\t2\xa9\x01\n\x06Owners\x12G\n\nEraseOwner\x12\x1b.gesta.v1.EraseOwnerRequest\x1a\x1c.gesta.v1.EraseOwnerResponse\x12V\n\x0fGetOwnerErasure\x12 .gesta.v1.GetOwnerErasureRequest\x1a!.gesta.v1.GetOwnerErasureResponseBU\n\x14io.github.gestadb.v1B\x0bOwnersProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -34,9 +34,9 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_GETOWNERERASURERESPONSE']._serialized_start=335
   _globals['_GETOWNERERASURERESPONSE']._serialized_end=401
   _globals['_OWNERERASURE']._serialized_start=404
-  _globals['_OWNERERASURE']._serialized_end=690
-  _globals['_OWNERERASURETOPIC']._serialized_start=693
-  _globals['_OWNERERASURETOPIC']._serialized_end=826
-  _globals['_OWNERS']._serialized_start=829
-  _globals['_OWNERS']._serialized_end=998
+  _globals['_OWNERERASURE']._serialized_end=713
+  _globals['_OWNERERASURETOPIC']._serialized_start=716
+  _globals['_OWNERERASURETOPIC']._serialized_end=849
+  _globals['_OWNERS']._serialized_start=852
+  _globals['_OWNERS']._serialized_end=1021
 # @@protoc_insertion_point(module_scope)

@@ -43,7 +43,7 @@ class GetOwnerErasureResponse(_message.Message):
     def __init__(self, erasure: _Optional[_Union[OwnerErasure, _Mapping]] = ...) -> None: ...
 
 class OwnerErasure(_message.Message):
-    __slots__ = ("ownership", "owner", "state", "must_repeat", "requested", "topics", "holders", "warnings", "caller")
+    __slots__ = ("ownership", "owner", "state", "must_repeat", "requested", "topics", "holders", "warnings", "caller", "warning_codes")
     OWNERSHIP_FIELD_NUMBER: _ClassVar[int]
     OWNER_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -53,6 +53,7 @@ class OwnerErasure(_message.Message):
     HOLDERS_FIELD_NUMBER: _ClassVar[int]
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
     CALLER_FIELD_NUMBER: _ClassVar[int]
+    WARNING_CODES_FIELD_NUMBER: _ClassVar[int]
     ownership: str
     owner: str
     state: str
@@ -62,7 +63,8 @@ class OwnerErasure(_message.Message):
     holders: _containers.RepeatedCompositeFieldContainer[_erasures_pb2.ErasureHolder]
     warnings: _containers.RepeatedScalarFieldContainer[str]
     caller: _event_pb2.Caller
-    def __init__(self, ownership: _Optional[str] = ..., owner: _Optional[str] = ..., state: _Optional[str] = ..., must_repeat: bool = ..., requested: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., topics: _Optional[_Iterable[_Union[OwnerErasureTopic, _Mapping]]] = ..., holders: _Optional[_Iterable[_Union[_erasures_pb2.ErasureHolder, _Mapping]]] = ..., warnings: _Optional[_Iterable[str]] = ..., caller: _Optional[_Union[_event_pb2.Caller, _Mapping]] = ...) -> None: ...
+    warning_codes: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, ownership: _Optional[str] = ..., owner: _Optional[str] = ..., state: _Optional[str] = ..., must_repeat: bool = ..., requested: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., topics: _Optional[_Iterable[_Union[OwnerErasureTopic, _Mapping]]] = ..., holders: _Optional[_Iterable[_Union[_erasures_pb2.ErasureHolder, _Mapping]]] = ..., warnings: _Optional[_Iterable[str]] = ..., caller: _Optional[_Union[_event_pb2.Caller, _Mapping]] = ..., warning_codes: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class OwnerErasureTopic(_message.Message):
     __slots__ = ("topic", "streams", "events", "shared_streams", "revealing_keys", "position")
