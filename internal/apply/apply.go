@@ -180,9 +180,7 @@ func (s *Server) applyOnce(
 	if err := s.prepareBackups(ctx, all, effects, resp, opts); err != nil {
 		return nil, 0, err
 	}
-	if err := s.noteRaisedLevels(ctx, all, a.Items, resp); err != nil {
-		return nil, 0, err
-	}
+	s.noteRaisedLevels(all, a.Items, resp)
 	if opts.dryRun || !resource.HasChanges(effects) {
 		return resp, s.store.ResourceVersion(), nil
 	}

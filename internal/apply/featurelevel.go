@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"fmt"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -11,9 +10,8 @@ import (
 
 // Features reports and raises the cluster's feature level. The meta group implements it.
 type Features interface {
-	FeatureLevel() uint32
 	SupportedFeatureLevel() uint32
-	KeepsRollback(ctx context.Context) (bool, error)
+	LevelWarning(level uint32) string
 	RequireFeatureLevel(ctx context.Context, level uint32, what string) error
 }
 
@@ -43,16 +41,8 @@ func (s *Server) requireCompiledLevels(ctx context.Context, all []*resource.Decl
 	return nil
 }
 
-// noteRaisedLevels warns about each resource that raises the feature level of a cluster that an earlier release has
-// created, because that can prevent a rollback.
-func (s *Server) noteRaisedLevels(
-	ctx context.Context, all []*resource.Declaration, items []resource.Item, resp []*gestav1.ResourceEffect,
-) error {
-	keeps, err := s.Features.KeepsRollback(ctx)
-	if err != nil || !keeps {
-		return err
-	}
-	current := s.Features.FeatureLevel()
+// noteRaisedLevels warns about each resource whose feature level can prevent a rollback.
+func (s *Server) noteRaisedLevels(all []*resource.Declaration, items []resource.Item, resp []*gestav1.ResourceEffect) {
 	supported := s.Features.SupportedFeatureLevel()
 	for i, d := range all {
 		if resp[i].Action == resource.Unchanged {
@@ -60,15 +50,8 @@ func (s *Server) noteRaisedLevels(
 		}
 		level, _ := compiledLevel(d)
 		level = max(level, meta.LevelOf(items[i], supported))
-		switch {
-		case level > supported:
-			resp[i].Notes = append(resp[i].Notes, fmt.Sprintf(
-				"warning: this requires feature level %d, which not all nodes support; upgrade them first", level))
-		case level > current:
-			resp[i].Notes = append(resp[i].Notes, fmt.Sprintf(
-				"warning: this permanently raises the cluster's feature level from %d to %d; "+
-					"rolling back to a release without that level then needs a cold backup", current, level))
+		if warning := s.Features.LevelWarning(level); warning != "" {
+			resp[i].Notes = append(resp[i].Notes, "warning: "+warning)
 		}
 	}
-	return nil
 }

@@ -58,7 +58,10 @@ func (r *reconciler) createFirstShard(ctx context.Context) error {
 		return err
 	}
 	isNew := len(r.roster.Identity().Founders) > 0 && r.o.Recovered == nil
-	s.CompressByDefault = isNew && r.o.Self.Feature >= meta.FeatureDeployments
+	if isNew && r.o.Self.Feature >= meta.FeatureDeployments {
+		s.CreatedLevel = r.o.Self.Feature
+		s.CompressByDefault = true
+	}
 	return r.roster.meta.PutShard(ctx, s, 0)
 }
 

@@ -139,7 +139,9 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		RequireFeatureLevel: func(ctx context.Context, level uint32, feature string) error {
 			return n.engine.host.Meta().RequireFeatureLevel(ctx, level, feature)
 		},
-		KeepsRollback: func(ctx context.Context) (bool, error) { return n.engine.host.Meta().KeepsRollback(ctx) },
+		KeepsRollback: func(ctx context.Context, level uint32) (bool, error) {
+			return n.engine.host.Meta().KeepsRollback(ctx, level)
+		},
 	}
 	n.serve(stageAlways)
 	hooks, err := c.readWebhooks()

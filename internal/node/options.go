@@ -165,7 +165,7 @@ type Components struct {
 	// RequireFeatureLevel raises the cluster's feature level for the named feature. Call it only after Server.Open.
 	RequireFeatureLevel func(ctx context.Context, level uint32, feature string) error
 	// KeepsRollback is meta.Meta.KeepsRollback. Call it only after Server.Open.
-	KeepsRollback func(ctx context.Context) (bool, error)
+	KeepsRollback func(ctx context.Context, level uint32) (bool, error)
 }
 
 // RPC returns the options for a gRPC server that uses these components.

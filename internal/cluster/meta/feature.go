@@ -228,13 +228,3 @@ func (m *Meta) RequireFeatureLevel(ctx context.Context, level uint32, what strin
 func (m *Meta) RaiseFeatureLevel(ctx context.Context, level uint32) error {
 	return m.propose(ctx, command{RaiseFeatureLevel: &level})
 }
-
-// KeepsRollback reports whether an earlier release has created the cluster and can still run it. Only the explicit use of
-// a feature may then raise the level to FeatureDeployments.
-func (m *Meta) KeepsRollback(ctx context.Context) (bool, error) {
-	if err := m.Refresh(ctx); err != nil {
-		return false, err
-	}
-	isNew := m.state.Load().Shards[firstShard].CompressByDefault
-	return !isNew && m.FeatureLevel() < FeatureDeployments, nil
-}

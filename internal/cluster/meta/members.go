@@ -57,6 +57,9 @@ type Shard struct {
 	// CompressByDefault is set on the first shard of a cluster that a release with compression has created. Earlier
 	// releases drop it, so it must never affect whether a command is accepted.
 	CompressByDefault bool `json:"compress,omitempty"`
+	// CreatedLevel, on the first shard, is the highest feature level of the release that created the cluster. Releases
+	// up to 0.5 drop it, so it must not affect whether a command is accepted either.
+	CreatedLevel uint32 `json:"created_level,omitempty"`
 }
 
 // Fork is the point at which a forced recovery left an older history. The log contains that history's events up to
@@ -190,6 +193,7 @@ func (s *state) putShard(sh *Shard, limit int, expected []uint64) error {
 		}
 		next.Initial, next.Factor, next.Created = was.Initial, was.Factor, was.Created
 		next.CompressByDefault = was.CompressByDefault
+		next.CreatedLevel = was.CreatedLevel
 	}
 	s.Shards = maps.Clone(s.Shards)
 	if s.Shards == nil {

@@ -135,10 +135,10 @@ func (s *session) prepare(ctx context.Context, c *catalog, e entry, v *version) 
 }
 
 // findExactFormat returns version.ExactFormat for an ingestable. A type keeps the format in which it was first
-// captured, even under another ingestable, because its consumers have stored the keys. An upgraded cluster keeps the
-// former format until something else raises its feature level.
+// captured, even under another ingestable, because its consumers have stored the keys. A cluster from before 0.5
+// keeps the former format until something else raises its feature level.
 func (s *session) findExactFormat(ctx context.Context, c *catalog, in *document.Ingestable) (types []string, err error) {
-	if keeps, err := s.KeepsRollback(ctx); keeps || err != nil {
+	if keeps, err := s.KeepsRollback(ctx, exactFeatureLevel); keeps || err != nil {
 		return nil, err
 	}
 	for _, t := range in.Topics {

@@ -48,7 +48,7 @@ func TestCapturedTypesKeepTheirFormat(t *testing.T) {
 		post("first", "old", false)
 		s.RequireFeatureLevel = upgraded
 		asNewCluster := s.KeepsRollback
-		s.KeepsRollback = func(context.Context) (bool, error) { return true, nil }
+		s.KeepsRollback = func(_ context.Context, level uint32) (bool, error) { return level == 9, nil }
 		post("early", "upgraded", false)
 		s.KeepsRollback = asNewCluster
 		post("early", "upgraded", false)

@@ -44,8 +44,8 @@ type Server struct {
 	Memory *gateway.Budget
 	// RequireFeatureLevel raises the cluster's feature level. Set it before Serve.
 	RequireFeatureLevel func(ctx context.Context, level uint32, feature string) error
-	// KeepsRollback reports whether the cluster can still return to the release that created it. Set it before Serve.
-	KeepsRollback func(ctx context.Context) (bool, error)
+	// KeepsRollback reports whether adopting a feature level would prevent a rollback. Set it before Serve.
+	KeepsRollback func(ctx context.Context, level uint32) (bool, error)
 
 	httpServer *http.Server
 	gw         atomic.Pointer[gateway.Gateway] // nil until Open
