@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -20,7 +21,7 @@ type compactor struct {
 	selected     shard.Selection               // superseded events that are not removed yet
 	selectedBy   map[string]shard.SegmentStats // by topic with readers, the newest segment whose scan may have selected events
 	since        time.Time                     // when the first event was selected
-	urgent       bool                          // set if an operator requested immediate deletion
+	selectedFrom map[string]int64              // by topic, the first recorded time of the segments scanned for the selection
 	open         map[string]*openUsage         // by topic
 	lossWarnings map[string]lossWarning        // by topic
 	// restored is set once the previous leader's scan progress has been loaded.
@@ -32,6 +33,8 @@ type scanState struct {
 	segment uint64
 	policy  Policy
 	mode    *shard.CompactionMode
+	// partialUpTo is the recorded time up to which the next segment has been scanned, if any.
+	partialUpTo time.Time
 }
 
 // sameCompaction reports whether two policies supersede the same events.
@@ -41,7 +44,8 @@ func (r *Policy) sameCompaction(other *Policy) bool {
 
 // newCompactJob returns the job that deletes superseded events.
 func newCompactJob(w *Worker) func(context.Context) error {
-	c := &compactor{Worker: w, scanned: map[string]scanState{}, selectedBy: map[string]shard.SegmentStats{}, system: newSystemStreams(), open: map[string]*openUsage{}, lossWarnings: map[string]lossWarning{}}
+	c := &compactor{Worker: w, system: newSystemStreams(), open: map[string]*openUsage{}, lossWarnings: map[string]lossWarning{}}
+	c.reset()
 	return c.round
 }
 
@@ -94,7 +98,7 @@ func (c *compactor) round(ctx context.Context) error {
 		c.ScheduleRound(fastRoundInterval) // compact the new segment together with the others
 		return err
 	}
-	if c.worthRemoving(stats) {
+	if c.worthRemoving(stats, policies) {
 		return c.remove(ctx, stats)
 	}
 	return nil
@@ -139,7 +143,10 @@ func (c *compactor) reset() {
 
 // clearSelection discards the selected events but keeps the scan progress.
 func (c *compactor) clearSelection() {
-	c.selected, c.selectedBy, c.since, c.urgent = shard.Selection{}, map[string]shard.SegmentStats{}, time.Time{}, false
+	c.selected = shard.Selection{}
+	c.selectedBy = map[string]shard.SegmentStats{}
+	c.selectedFrom = map[string]int64{}
+	c.since = time.Time{}
 }
 
 // scan selects the events that a segment's events supersede, for the topics that are due.
@@ -171,8 +178,12 @@ func (c *compactor) scan(ctx context.Context, e *shard.SegmentStats, policies ma
 		return err
 	}
 	for topic, mode := range due {
-		c.urgent = c.urgent || policies[topic].ForcedAt.UnixNano() > e.FirstTime
-		c.scanned[topic] = scanState{e.Segment, *policies[topic], mode}
+		at := scanState{segment: e.Segment, policy: *policies[topic], mode: mode, partialUpTo: mode.UpTo}
+		if !mode.UpTo.IsZero() {
+			at.segment = c.scanned[topic].segment
+		}
+		c.scanned[topic] = at
+		c.selectedFrom[topic] = cmp.Or(c.selectedFrom[topic], e.FirstTime)
 		if hasReaders(topic) {
 			c.selectedBy[topic] = *e
 		}
@@ -194,10 +205,19 @@ func (c *compactor) due(topic string, r *Policy, e *shard.SegmentStats, waiting 
 	if r.ForcedAt.After(c.tracker.JumpedAt) { // an operator has confirmed the clock since the jump
 		ahead = 0
 	}
-	if c.wakeAtMinAge(r, age); e.Segment <= at.segment || age < minAge || r.After > 0 && age-ahead < r.After || waiting.anyBlocks(topic, e) {
+	c.wakeAtMinAge(r, age)
+	tooNew := r.After > 0 && age-ahead < r.After
+	if e.Segment <= at.segment || age < minAge || tooNew && !c.forcesPartialScan(r, &at, e) || waiting.anyBlocks(topic, e) {
 		return nil
 	}
-	if at.mode != &systemMode && r.Newest {
+	if at.mode == &systemMode {
+		return at.mode
+	}
+	at.mode.UpTo = time.Time{}
+	if tooNew {
+		at.mode.UpTo = r.forcedCutoff()
+	}
+	if r.Newest {
 		at.mode.Needs = neededInSegment(e.FirstOffset)
 	}
 	return at.mode
@@ -244,12 +264,12 @@ func (c *compactor) remove(ctx context.Context, stats []shard.SegmentStats) erro
 }
 
 // worthRemoving reports whether the selection is worth a removal. A request for immediate deletion skips the wait.
-func (c *compactor) worthRemoving(stats []shard.SegmentStats) bool {
+func (c *compactor) worthRemoving(stats []shard.SegmentStats, policies map[string]*Policy) bool {
 	all, system := c.selected.Bytes()
 	if system >= minSystemBytes || all-system >= c.removalThreshold(stats) {
 		return true
 	}
-	return all > system && (c.Clock.Now().Sub(c.since) >= smallCompactDelay || c.urgent)
+	return all > system && (c.Clock.Now().Sub(c.since) >= smallCompactDelay || c.forcesRemoval(policies))
 }
 
 // updateStatus reports the readers that block compaction, and the policies that name a state that is never written.

@@ -16,6 +16,7 @@ type openUsage struct {
 	segment uint64
 	shard.TopicSize
 	since time.Time
+	first int64 // the recorded time of the topic's first event in the segment
 }
 
 // roll seals the open segment if some topic's events in it are old enough and worth compacting. A quiet topic would
@@ -61,19 +62,26 @@ func (c *compactor) measureOpen(ctx context.Context, topic string, open *shard.S
 	if has.Events != events {
 		has.since = c.Clock.Now()
 	}
-	return has, nil
+	var err error
+	if has.Events > 0 && has.first == 0 {
+		_, has.first, err = c.Shard.FirstFrom([]byte(topic), open.FirstOffset)
+	}
+	return has, err
 }
 
 // shouldRoll reports whether a topic's events in the open segment are old enough to supersede others, and justify
 // sealing it.
 func (c *compactor) shouldRoll(open *shard.SegmentStats, has *openUsage, r *Policy, threshold int64) bool {
+	if c.forcesRoll(r, has.first) {
+		return true
+	}
 	now := c.Clock.Now()
 	c.wakeAtMinAge(r, now.Sub(has.since))
 	quiet, age := now.Sub(has.since) >= max(r.After, minAge), now.Sub(time.Unix(0, open.FirstTime))
 	if has.Bytes >= threshold {
 		return quiet || age >= max(r.After, smallCompactDelay)
 	}
-	return quiet && r.ForcedAt.UnixNano() > open.FirstTime || age >= max(r.After, maxOpenAge)
+	return quiet && r.forcedAfter(open.FirstTime) || age >= max(r.After, maxOpenAge)
 }
 
 // wakeAtMinAge schedules a round for when events of the given age reach minAge, if an operator has requested compaction.

@@ -22,7 +22,7 @@ func (c *compactor) restoreProgress(policies map[string]*Policy) {
 	for topic, s := range c.tracker.Scans {
 		by := Policy{Newest: s.Newest, State: s.State, Spares: s.Spares, After: s.After}
 		if r := policies[topic]; r != nil && r.sameCompaction(&by) && c.scanned[topic].segment < s.Segment {
-			c.scanned[topic] = scanState{s.Segment, by, r.mode()}
+			c.scanned[topic] = scanState{segment: s.Segment, policy: by, mode: r.mode()}
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
@@ -22,6 +23,8 @@ type CompactionMode struct {
 	// and the one before those supersedes all earlier events.
 	States event.SnapshotSelector
 	Spares int
+	// UpTo, if set, is the recorded time after which events supersede nothing. Their segment must be scanned again.
+	UpTo time.Time
 	// Examined and Found are outputs: the number of streams searched for such a snapshot, and of those that have one.
 	Examined, Found uint64
 }
@@ -62,7 +65,13 @@ type supersededScan struct {
 }
 
 // selectInTopic selects the superseded events in streams of one topic.
-func (c *supersededScan) selectInTopic(ctx context.Context, all []streamInSegment) error {
+func (c *supersededScan) selectInTopic(ctx context.Context, all []streamInSegment) (err error) {
+	if upTo := all[0].mode.UpTo; !upTo.IsZero() {
+		all, err = c.streamsAsOf(ctx, all, upTo)
+		if err != nil || len(all) == 0 {
+			return err
+		}
+	}
 	if !slices.ContainsFunc(all, func(r streamInSegment) bool { return !r.mode.Newest }) {
 		return c.selectAllButNewest(ctx, all)
 	}
@@ -79,6 +88,50 @@ func (c *supersededScan) selectInTopic(ctx context.Context, all []streamInSegmen
 		}
 	}
 	return nil
+}
+
+// streamsAsOf returns the streams that had events in the segment at a recorded time, with their heads at that time.
+func (c *supersededScan) streamsAsOf(ctx context.Context, all []streamInSegment, t time.Time) (then []streamInSegment, err error) {
+	var end uint64
+	err = c.s.withReadLock(ctx, func() (err error) {
+		end, err = c.s.ix.AtTime(t.UnixNano() + 1)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range all {
+		last, err := c.lastBefore(ctx, &r, end)
+		if err != nil {
+			return nil, err
+		}
+		if last.Offset > 0 && last.Loc.Entry >= c.segment {
+			r.head = index.Head{Offset: last.Offset, Revision: last.Revision}
+			then = append(then, r)
+		}
+	}
+	return then, nil
+}
+
+// lastBefore returns a stream's last event before an offset that has not been removed, or zero if there is none.
+func (c *supersededScan) lastBefore(ctx context.Context, r *streamInSegment, end uint64) (last index.Posting, err error) {
+	it := c.s.ix.StreamBefore(c.segment, r.topic, r.key, r.head.Revision)
+	defer it.Close()
+	matches := func(p index.Posting) bool { return p.Offset < end && !c.s.removed.load().isRemoved(p.Offset) }
+	var some [64]index.Posting
+	for {
+		n := 0
+		err := c.s.withReadLock(ctx, func() (err error) {
+			n, err = it.Next(some[:])
+			return err
+		})
+		if err != nil || n == 0 {
+			return index.Posting{}, err
+		}
+		if i := slices.IndexFunc(some[:n], matches); i >= 0 {
+			return some[i], nil
+		}
+	}
 }
 
 // streamInSegment is a stream that has events in a segment. head is the newest of them.
