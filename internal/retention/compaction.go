@@ -121,6 +121,7 @@ func (c *compactor) policies(ctx context.Context) (map[string]*Policy, error) {
 	if len(all) == len(event.SystemTopics) {
 		return all, nil
 	}
+	all[event.Unique] = &claimsPolicy
 	return all, c.updateClock(ctx)
 }
 

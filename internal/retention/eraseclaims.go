@@ -24,9 +24,16 @@ func (w *Worker) supersededClaims(stream string) (span shard.Span, err error) {
 // dropClaims releases and removes the claims of all entities of a deleted topic. Stream keys do not reveal the kind, so
 // it reads all claims of the shard.
 func (w *Worker) dropClaims(ctx context.Context, kind string) error {
+	checkpoints, err := w.Shard.Revision([]byte(event.Unique), []byte(claim.CheckpointPrefix+kind))
+	if err == nil && checkpoints > 0 {
+		err = w.dropReleasedClaims(ctx)
+	}
+	if err != nil {
+		return err
+	}
 	keys := map[string]bool{}
 	all := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Unique)}
-	err := w.scan(ctx, all, func(v *eventwire.View) (more bool, err error) {
+	err = w.scan(ctx, all, func(v *eventwire.View) (more bool, err error) {
 		if holder := claim.Holder(v); holder.Kind == kind {
 			keys[holder.Key] = true
 		}
@@ -40,6 +47,27 @@ func (w *Worker) dropClaims(ctx context.Context, kind string) error {
 		return err
 	}
 	return w.dropClaimsOf(ctx, kind, keys)
+}
+
+// dropReleasedClaims removes the earlier claims of the entities that have released their values, whatever their kind.
+// Compaction may have hidden those claims without rewriting their files, and no other event names the entity.
+func (w *Worker) dropReleasedClaims(ctx context.Context) error {
+	var spans []shard.Span
+	all := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Unique)}
+	err := w.scan(ctx, all, func(v *eventwire.View) (more bool, err error) {
+		if string(v.Type) == claim.Exclusive && len(claim.Tags(v)) == 0 {
+			spans = append(spans, shard.Span{Topic: all.Topic, Key: slices.Clone(v.Key), First: 1, End: v.Revision})
+		}
+		if len(spans) == maxDroppedStreams {
+			err = w.eraseSpans(ctx, spans)
+			spans = nil
+		}
+		return true, err
+	})
+	if err != nil {
+		return err
+	}
+	return w.eraseSpans(ctx, spans)
 }
 
 // dropClaimsOf releases and removes the claims of some entities, and the earlier checkpoints, which contain keys.

@@ -10,7 +10,11 @@ import (
 // System topics are always compacted, regardless of any policy. A cursor stream keeps its last full snapshot and the
 // changes since then. Table definitions are all kept, because they describe older row events. Every other system stream
 // keeps only its newest event, except that the outbox has a policy of its own; see outbox.go.
-// Claims are all kept too, because removing one makes the index rebuild its tag tables.
+
+// claimsPolicy is the policy of claims in a shard that compacts some topic. Other shards keep all claims: they grow no
+// faster than their events, and removing one makes the index rebuild its tag tables. The policy must differ from
+// systemPolicy, so that the segments that were scanned under that one are scanned again.
+var claimsPolicy = Policy{Newest: true, After: minAge}
 
 // systemPolicy is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
 var (
