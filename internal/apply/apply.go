@@ -193,6 +193,7 @@ func (s *Server) applyOnce(
 	if err != nil {
 		return nil, 0, err
 	}
+	auditChanges(ctx, effects)
 	s.expiry.observeApplied(readers)
 	s.confirmAudit(ctx, resp)
 	s.awaitEnforcement(ctx, all, effects, resp, change)

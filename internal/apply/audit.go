@@ -8,6 +8,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin/audit"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -43,6 +44,15 @@ func usesCaller(d *resource.Declaration) bool {
 		used = used || (strings.Contains(string(x), "caller") && language().Uses(string(x), "caller"))
 	})
 	return used
+}
+
+// auditChanges reports stored changes to the audit log.
+func auditChanges(ctx context.Context, effects []resource.Effect) {
+	for i := range effects {
+		if e := &effects[i]; e.Action != resource.Unchanged {
+			audit.RecordChange(ctx, e.Old, &e.New)
+		}
+	}
 }
 
 // confirmAudit waits until the other nodes have applied a changed audit resource, and names those that have not.

@@ -6,6 +6,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/admin/audit"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -116,16 +117,26 @@ func (s *Server) deleteView(ctx context.Context, q *gestav1.DeleteResourceReques
 	if q.GetKind() == resource.KindView && s.Access.IsAllowed(admin.CallerOf(ctx), authz.ManageViews, nil) {
 		return s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), q.Expect)
 	}
-	for try := 1; ; try++ {
+	return s.deleteChecked(ctx, q)
+}
+
+// deleteChecked deletes exactly the version of a resource that it has authorized, and reports that to the audit log.
+// A change of another resource never fails the deletion, unless the request expects a resource version.
+func (s *Server) deleteChecked(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
+	for {
 		checked := s.store.ResourceVersion()
-		if _, err := s.find(ctx, q.GetKind(), q.GetName()); err != nil {
+		r, err := s.find(ctx, q.GetKind(), q.GetName())
+		if err != nil {
 			return err
 		}
 		if q.Expect != nil && q.GetExpect() != checked {
 			return errModified(checked, q.GetExpect())
 		}
-		err := s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), &checked)
-		if !isConcurrentChange(err) || q.Expect != nil || try == maxAttempts {
+		err = s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), &checked)
+		if err == nil {
+			audit.RecordChange(ctx, &r, nil)
+		}
+		if !isConcurrentChange(err) || q.Expect != nil {
 			return err
 		}
 	}

@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -37,12 +36,8 @@ func (s *Server) RollbackResource(ctx context.Context, q *gestav1.RollbackResour
 
 // versionOf returns the version with the given number, or the previous version if change is 0.
 func versionOf(r *resource.Resource, change uint64) (*resource.Version, error) {
-	if change == 0 && len(r.Versions) > 1 {
-		return &r.Versions[len(r.Versions)-2], nil
-	}
-	i := slices.IndexFunc(r.Versions, func(v resource.Version) bool { return v.Change == change })
-	if i >= 0 {
-		return &r.Versions[i], nil
+	if v := r.RollbackTarget(change); v != nil {
+		return v, nil
 	}
 	var kept []string
 	for _, v := range r.Versions {

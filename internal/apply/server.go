@@ -249,6 +249,9 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	if resource.IsManagedByTopic(r.Kind) {
 		return &gestav1.DeleteResourceResponse{}, s.deleteView(ctx, q)
 	}
+	if r.Kind == resource.KindAccess {
+		return &gestav1.DeleteResourceResponse{}, s.deleteChecked(ctx, q)
+	}
 	return &gestav1.DeleteResourceResponse{}, s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), q.Expect)
 }
 

@@ -47,7 +47,7 @@ func (g *Gateway) Call(ctx context.Context, caller Caller, c *admin.Call, reques
 	}
 	ctx, end := grant.WithContext(admin.WithCaller(ctx, caller))
 	defer end()
-	response, err := g.Audit().Call(ctx, caller, c, request, func() (proto.Message, error) {
+	response, err := g.Audit().Call(ctx, caller, c, request, func(ctx context.Context) (proto.Message, error) {
 		return g.admin.Serve(event.WithCaller(ctx, event.Caller{Subject: caller.Subject()}), c, request)
 	})
 	if err != nil && grant.Err() != nil {

@@ -34,7 +34,7 @@ func (c *Config) loopbackOnly(o *options) bool {
 func (n *Node) newAuditLog(o *options) *audit.Log {
 	group := n.engine.host.Meta()
 	log := audit.New(audit.Options{
-		Policy: group.AuditPolicy, Refresh: group.Refresh, Submit: n.engine.router.Submit,
+		Policy: group.AuditPolicy, Refresh: group.Refresh, Resource: group.Resource, Submit: n.engine.router.Submit,
 		EventBytes: n.config.Limits.EventBytes, Node: n.ID(), Clock: o.clock, Logger: n.log.With("part", "audit"),
 	})
 	n.health.Register(log.Problems)

@@ -53,6 +53,20 @@ type Version struct {
 // Version returns the current version.
 func (r *Resource) Version() *Version { return &r.Versions[len(r.Versions)-1] }
 
+// RollbackTarget returns the version with the given number, or the previous version if change is 0. It returns nil if
+// there is no such version.
+func (r *Resource) RollbackTarget(change uint64) *Version {
+	if change == 0 && len(r.Versions) > 1 {
+		return &r.Versions[len(r.Versions)-2]
+	}
+	for i := range r.Versions {
+		if r.Versions[i].Change == change {
+			return &r.Versions[i]
+		}
+	}
+	return nil
+}
+
 // Subscription parses the current version of a subscription, with defaults applied.
 func (r *Resource) Subscription() (*Subscription, error) {
 	body, err := Parse(KindSubscription, r.Version().Spec)

@@ -137,7 +137,7 @@ var plan = map[string]rule{
 	"internal/resource": {layer: layerModel, imports: []string{"internal/authz", "internal/event"}},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {layer: layerServices, imports: []string{"internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"}},
+	"internal/apply": {layer: layerServices, imports: []string{"internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"}},
 
 	// The registry validates events against their schemas. It is independent of shards.
 	"internal/schema/registry": {layer: layerServices, imports: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"}},

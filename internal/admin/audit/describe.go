@@ -3,6 +3,7 @@ package audit
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -16,23 +17,30 @@ import (
 
 // Call is like Run for a call of the admin API. Exempt calls and dry runs are served without a record.
 func (l *Log) Call(
-	ctx context.Context, caller admin.Caller, c *admin.Call, request proto.Message, serve func() (proto.Message, error),
+	ctx context.Context, caller admin.Caller, c *admin.Call, request proto.Message,
+	serve func(context.Context) (proto.Message, error),
 ) (response proto.Message, err error) {
 	if isExempt(c) || isDryRun(request) {
-		return serve()
+		return serve(ctx)
 	}
 	spec := auditedCalls[c.RPC]
 	op := Operation{
 		Name:      fmt.Sprintf("%s.%s", c.Method.Parent().Name(), c.Method.Name()),
 		Essential: spec.essential,
-		Describe:  func() (string, Fields) { return spec.describe(request) },
+		Describe: func() (string, Fields) {
+			target, fields := spec.describe(request)
+			l.addStoredRule(fields, request)
+			return target, fields
+		},
 	}
 	err = l.Run(ctx, caller, op, func() (Fields, error) {
-		response, err = serve()
+		result := Fields{}
+		response, err = serve(context.WithValue(ctx, resultKey{}, result))
 		if err != nil {
 			return nil, err
 		}
-		return fieldsOf(response, spec.result), nil
+		maps.Copy(result, fieldsOf(response, spec.result))
+		return result, nil
 	})
 	return response, err
 }
@@ -46,7 +54,11 @@ func isDryRun(request proto.Message) bool {
 func (s callSpec) describe(request proto.Message) (target string, fields Fields) {
 	fields = fieldsOf(request, s.request)
 	if q, ok := request.(*gestav1.ApplyResourcesRequest); ok {
-		names := resourceNames(q)
+		var names []string
+		for _, d := range declarationsOf(q) {
+			names = append(names, d.Kind+"/"+d.Name)
+			fields.addRule("rules", d.Kind, d.Name, d.Spec)
+		}
 		fields["resources"] = names // the target of a large request is truncated
 		return strings.Join(names, " "), fields
 	}
@@ -60,8 +72,8 @@ func (s callSpec) describe(request proto.Message) (target string, fields Fields)
 	return strings.Join(parts, "/"), fields
 }
 
-// resourceNames returns KIND/NAME for each resource of a request. Invalid files have none, and change nothing.
-func resourceNames(q *gestav1.ApplyResourcesRequest) (names []string) {
+// declarationsOf returns the resources of a request. Invalid files have none, and change nothing.
+func declarationsOf(q *gestav1.ApplyResourcesRequest) []*resource.Declaration {
 	var files []resource.File
 	for _, f := range q.GetFiles() {
 		files = append(files, resource.File{Name: f.GetName(), Text: f.GetText()})
@@ -70,10 +82,7 @@ func resourceNames(q *gestav1.ApplyResourcesRequest) (names []string) {
 	if err != nil {
 		return nil
 	}
-	for _, d := range all {
-		names = append(names, d.Kind+"/"+d.Name)
-	}
-	return names
+	return all
 }
 
 // fieldsOf returns those of the named fields that are set. It includes false values, which distinguish operations such

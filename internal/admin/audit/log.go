@@ -9,7 +9,7 @@
 //     essential. A crash at any point therefore leaves either no effect, or a record.
 //   - A stream without a second event means that the outcome is unknown.
 //   - Any other record that cannot be stored goes to the node's log, and raises the problem audit_gap.
-//   - A record has only the fields that calls.go lists.
+//   - A record has only the fields that calls.go lists, and the definitions of access rules.
 package audit
 
 import (
@@ -27,6 +27,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 const (
@@ -43,6 +44,8 @@ type Options struct {
 	// Policy returns the audit policy as this node knows it, and Refresh waits until that is current.
 	Policy  func() *event.AuditPolicy
 	Refresh func(ctx context.Context) error
+	// Resource returns a stored resource.
+	Resource func(kind, name string) (resource.Resource, bool)
 	// Submit routes commits to their shards, and retries them until their deadlines.
 	Submit func(calls []*event.Call)
 	// EventBytes is the limit for an event's data.

@@ -15,7 +15,7 @@ const (
 	typeFailed    = "Failed"
 )
 
-// Fields holds details of an operation: strings, lists of strings, numbers and Booleans.
+// Fields holds details of an operation: strings, numbers, Booleans, and lists of strings or of Fields.
 type Fields map[string]any
 
 // record is one event of the audit log. Its exported fields are the event's data, which users query.
@@ -77,14 +77,21 @@ func (r *record) shortenFields(fields Fields, length int) Fields {
 		case string:
 			value = r.shorten(v, length)
 		case []string:
-			items := make([]string, min(len(v), length))
-			for i := range items {
-				items[i] = r.shorten(v[i], length)
-			}
-			r.Truncated = r.Truncated || len(items) < len(v)
-			value = items
+			value = shortenList(r, v, length, r.shorten)
+		case []Fields:
+			value = shortenList(r, v, length, r.shortenFields)
 		}
 		short[name] = value
 	}
 	return short
+}
+
+// shortenList returns at most length items of a list, each of them shortened.
+func shortenList[T any](r *record, list []T, length int, shorten func(T, int) T) []T {
+	items := make([]T, min(len(list), length))
+	for i := range items {
+		items[i] = shorten(list[i], length)
+	}
+	r.Truncated = r.Truncated || len(items) < len(list)
+	return items
 }
