@@ -30,6 +30,7 @@ const (
 const (
 	WarnMismatchedComparison WarningCode = "mismatched_comparison"
 	WarnNonNumericOperand    WarningCode = "non_numeric_operand"
+	WarnMisreadExpression    WarningCode = "misread_expression"
 	WarnLocalTime            WarningCode = "local_time"
 	WarnUnindexedJoin        WarningCode = "unindexed_join"
 	WarnUntypedStatement     WarningCode = "untyped_statement"

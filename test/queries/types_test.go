@@ -310,7 +310,8 @@ func TestRefusals(t *testing.T) {
 			{`"@+"(1, 2)`, "not available"},
 		} {
 			marked := "select json('[1]') in (?1), " + c[0] + " from orders"
-			e := f.fail(client.CodeInvalid, client.Query{SQL: strings.Replace(marked, "^", "", 1), Params: []any{[]int{1}}})
+			q := client.Query{SQL: strings.Replace(marked, "^", "", 1), Params: []any{[]int{1}}, Typed: true}
+			e := f.fail(client.CodeInvalid, q)
 			offset := strings.IndexByte(marked, '^')
 			if !strings.Contains(e.Message, c[1]) || (offset >= 0 && e.Details["sql_offset"] != strconv.Itoa(offset)) {
 				t.Errorf("%s: got %q at %s", marked, e.Message, e.Details["sql_offset"])

@@ -64,7 +64,7 @@ func (x *execution) authorizeCompiled(a sqlite.Access) error {
 // authorizer has seen and permitted the whole statement, a schema without those views therefore decides.
 func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 	if !joinsByName.MatchString(x.sql) {
-		stmt, err := prepareQuery(x.conn, x.sql, func(a sqlite.Access) error {
+		stmt, err := x.prepareOriginal(x.conn, func(a sqlite.Access) error {
 			if t := x.catalog.Owner(a.Table); t != nil && x.mayQuery(t) {
 				s.addView(t)
 				return nil
@@ -86,7 +86,7 @@ func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 		return nil, err
 	}
 	x.statement = s
-	return prepareQuery(x.conn, x.sql, x.authorizeCompiled)
+	return x.prepareOriginal(x.conn, x.authorizeCompiled)
 }
 
 // mayNameOtherView reports whether the caller's SQL contains the name of a view that is not in s. SQLite looks up the tables
@@ -111,7 +111,7 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 	defer c.Close()
 	c.attach(x)
 	for {
-		stmt, err := prepareQuery(c, x.sql, func(a sqlite.Access) error {
+		stmt, err := x.prepareOriginal(c, func(a sqlite.Access) error {
 			s.events = s.events || strings.EqualFold(a.Table, eventsName)
 			if a.Table != "" && a.Column == "" && !isRewritten(a.Table) || slices.Contains(s.views, x.catalog.Owner(a.Table)) {
 				return nil

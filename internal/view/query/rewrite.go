@@ -42,7 +42,7 @@ type edit struct {
 // cannot change the meaning of a cached statement.
 func (x *execution) prepareVariant(sql string, authorize func(sqlite.Access) error) *sqlite.Stmt {
 	defer x.conn.Authorize(x.authorizeCompiled)
-	stmt, err := prepareQuery(x.conn, sql, authorize)
+	stmt, err := prepareQuery(x.conn, sql, maxCompileBytes, authorize)
 	if errors.Is(err, sqlite.ErrMemory) {
 		x.cancel(x.limitError(err))
 	}

@@ -21,6 +21,8 @@ type execution struct {
 	catalog *view.Catalog
 	send    func(*gestav1.QueryResponse) error
 	sent    bool
+	// oversized is set if compiling the statement takes more than maxCompileBytes.
+	oversized bool
 
 	// ctx is stored for SQLite's callbacks. Its cause is the reason why the query was stopped.
 	ctx    context.Context
@@ -69,6 +71,7 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 		return err
 	}
 	x.conn.attach(x)
+	x.conn.SetLenient(!x.typed)
 	x.conn.Authorize(x.authorizeMasked)
 	if err := x.checkVersions(); err != nil {
 		return x.convertError(err)
@@ -279,6 +282,9 @@ func (x *execution) warnings() (warnings []view.Warning) {
 		example := map[string]string{"timestamp": "'2026-03-01T09:00:00Z'", "decimal": "'12.50'"}[kind]
 		warnings = append(warnings, view.Warningf(view.WarnMismatchedComparison,
 			"a %s was compared with a value that is not one, so the result may be wrong; write the value like %s", kind, example))
+	}
+	if reason := x.conn.Misread(); reason != "" {
+		warnings = append(warnings, view.Warning{Code: view.WarnMisreadExpression, Message: reason})
 	}
 	if x.conn.NonNumeric() {
 		warnings = append(warnings, view.Warningf(view.WarnNonNumericOperand,

@@ -199,10 +199,27 @@ func errTooComplex() error {
 		"or declare common table expressions AS MATERIALIZED", maxCompileBytes/limits.MiB)
 }
 
+// prepareOriginal compiles the caller's SQL. Unless it must be rewritten, it may exceed maxCompileBytes and take all the
+// memory of queries, as existing programs may require.
+func (x *execution) prepareOriginal(c *conn, authorize func(sqlite.Access) error) (*sqlite.Stmt, error) {
+	if !x.oversized {
+		s, err := prepareQuery(c, x.sql, maxCompileBytes, authorize)
+		if !errors.Is(err, sqlite.ErrTooComplex) || x.typed || x.at != nil {
+			return s, err
+		}
+		x.oversized = true
+	}
+	s, err := prepareQuery(c, x.sql, x.Limits.Memory, authorize)
+	if errors.Is(err, sqlite.ErrMemory) {
+		return nil, sqlite.ErrTooComplex
+	}
+	return s, err
+}
+
 // prepareQuery compiles a statement that returns rows and changes nothing.
-func prepareQuery(c *conn, sql string, authorize func(sqlite.Access) error) (*sqlite.Stmt, error) {
+func prepareQuery(c *conn, sql string, maxBytes int64, authorize func(sqlite.Access) error) (*sqlite.Stmt, error) {
 	c.Authorize(authorize)
-	s, err := c.PrepareWithin(sql, maxCompileBytes)
+	s, err := c.PrepareWithin(sql, maxBytes)
 	if err == nil && (!s.ReadOnly() || len(s.Columns()) == 0) { // the authorizer is not asked about VACUUM, for example
 		s.Close()
 		return nil, sqlite.ErrNotQuery

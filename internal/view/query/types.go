@@ -55,6 +55,9 @@ func (x *execution) addTypes() error {
 
 func (x *execution) useEdited(edited *typing.Statement) error {
 	s := x.statement
+	if x.oversized {
+		return typing.ErrTooComplex
+	}
 	if len(edited.Columns) > 0 && len(edited.Columns) != len(s.columns) {
 		return errors.New("its columns could not be determined")
 	}
@@ -76,6 +79,9 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 		case column.Type == "":
 			column.Type = c.Declared.Name()
 		}
+	}
+	for _, reason := range edited.Misread {
+		s.warn(view.WarnMisreadExpression, reason)
 	}
 	if edited.LocalTime {
 		s.warn(view.WarnLocalTime, "the modifier 'localtime' depends on the node's time zone; use at_zone(x, 'Europe/Paris')")

@@ -77,14 +77,18 @@ func (n *number) set(v Value) bool {
 	if kind != Real && n.parse(strings.TrimSpace(borrow(v.Bytes()))) {
 		return true
 	}
-	f := v.Float()
+	n.setFloat(v.Float())
+	n.isReal = kind == Real
+	return kind == Real
+}
+
+// setFloat sets n to the shortest decimal form of f.
+func (n *number) setFloat(f float64) {
 	if math.IsInf(f, 0) {
 		n.SetFinite(int64(math.Copysign(1, f)), maxDecimalDigits-1) // as SQLite writes infinity
 	} else {
 		n.parse(strconv.FormatFloat(f, 'f', -1, 64))
 	}
-	n.isReal = kind == Real
-	return kind == Real
 }
 
 func (n *number) parse(text string) bool {
@@ -152,8 +156,8 @@ func (r Result) computed(n *number) {
 	digits := n.digits()
 	if len(digits) > maxDecimalDigits {
 		if _, ok := parseDecimal(digits); !ok {
-			r.fail("a decimal result has more than %d digits before or after the point; round intermediate results, "+
-				"or use cast(x as real)", maxDecimalDigits)
+			r.failOr(func() { r.approximate(n) }, "a decimal result has more than %d digits before or after the point; "+
+				"round intermediate results, or use cast(x as real)", maxDecimalDigits)
 			return
 		}
 	}

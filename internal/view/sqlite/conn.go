@@ -52,6 +52,8 @@ type Conn struct {
 
 	operands   [2]number // see Result.operand
 	nonNumeric bool      // see NonNumeric
+	lenient    bool      // see SetLenient
+	misread    string    // see Misread
 	zones      map[string]*time.Location
 	times      timeOrder
 	compiling  compileLimit

@@ -66,6 +66,7 @@ const (
 	decimalCollation
 	timeOrTextCollation
 	decimalOrTextCollation
+	timeOrNumberCollation
 )
 
 var collations = [...]string{
@@ -73,6 +74,7 @@ var collations = [...]string{
 	decimalCollation:       "decimal",
 	timeOrTextCollation:    TimeOrText,
 	decimalOrTextCollation: DecimalOrText,
+	timeOrNumberCollation:  TimeOrNumber,
 }
 
 func (c *Conn) registerFunctions() (err error) {
@@ -124,6 +126,12 @@ func onCompare(tls *libc.TLS, collation uintptr, lenA int32, a uintptr, lenB int
 	y := borrow(slice[byte](b, lenB))
 	var order int
 	valid := true
+	if collation == timeOrNumberCollation {
+		if order, areNumbers := compareDecimals(strings.TrimSpace(x), strings.TrimSpace(y)); areNumbers {
+			return int32(order)
+		}
+		collation = timestampCollation
+	}
 	switch collation {
 	case timestampCollation:
 		order, valid = connOf(tls).times.compareTimestamps(x, y)

@@ -117,6 +117,7 @@ func (s *Stmt) Step() (bool, error) {
 	if !s.running {
 		s.running, s.c.now, s.c.mismatch, s.c.cause = true, "", "", nil
 		s.c.nonNumeric = false
+		s.c.misread = ""
 		s.c.planWithParameters(false) // the first step may compile the statement again
 	}
 	rc := lib.Xsqlite3_step(s.c.tls, s.p)

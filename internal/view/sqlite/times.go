@@ -20,15 +20,24 @@ func ParseTimeOperand(s string) (time.Time, bool) {
 	return ParseTimestamp(s)
 }
 
+const notTimeFormat = "%.40q is not a time; write it like '2026-03-01 09:00:00', " +
+	"or use datetime(x, 'unixepoch') for seconds"
+
+// timeOf returns the time that a text value spells.
+func timeOf(v Value) (time.Time, bool) {
+	if v.Kind() != Text {
+		return time.Time{}, false
+	}
+	return ParseTimeOperand(borrow(v.Bytes()))
+}
+
 // timeArgument fails the function if v is not a time.
 func (r Result) timeArgument(v Value) (time.Time, bool) {
-	if v.Kind() == Text {
-		if t, ok := ParseTimeOperand(borrow(v.Bytes())); ok {
-			return t, true
-		}
+	t, ok := timeOf(v)
+	if !ok {
+		r.fail(notTimeFormat, v.Bytes())
 	}
-	r.fail("%.40q is not a time; write it like '2026-03-01 09:00:00', or use datetime(x, 'unixepoch') for seconds", v.Bytes())
-	return time.Time{}, false
+	return t, ok
 }
 
 // zoneName excludes the files of the time zone database that are not zones, such as localtime.
@@ -59,21 +68,25 @@ func (r Result) zoneArgument(v Value) *time.Location {
 }
 
 func toTimestamp(r Result, args arguments) {
-	if t, ok := r.timeArgument(args.at(0)); ok {
+	v := args.at(0)
+	if t, ok := timeOf(v); ok {
 		r.Text(Timestamp(t))
+		return
 	}
+	r.failOr(func() { r.numeric(v) }, notTimeFormat, v.Bytes())
 }
 
 // missingUnits has the units of PostgreSQL's intervals that SQLite's date modifiers lack.
 var missingUnits = []string{"week", "quarter", "decade", "mon", "min", "sec", "millisecond", "microsecond"}
 
-// checkModifier returns a computed date modifier, unless it has one of missingUnits. Other invalid text may come from a
+// checkModifier returns a computed date modifier, and reports one with missingUnits. Other invalid text may come from a
 // single row, for which the date function returns NULL.
 func checkModifier(r Result, args arguments) {
 	text := borrow(args.at(0).Bytes())
 	unit := strings.ToLower(text[strings.LastIndexByte(text, ' ')+1:])
 	if slices.Contains(missingUnits, strings.TrimSuffix(unit, "s")) {
-		r.fail("unknown date modifier %.60q; use seconds, minutes, hours, days, months or years, as in '+7 days'", text)
+		r.failOr(func() { r.value(args.at(0)) },
+			"unknown date modifier %.60q; use seconds, minutes, hours, days, months or years, as in '+7 days'", text)
 		return
 	}
 	r.value(args.at(0))

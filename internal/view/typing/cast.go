@@ -30,7 +30,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		return r.compose(e, traits{typ: x.typ, affinity: true}, x) // SQLite returns the value unchanged
 	}
 	if alternative != "" {
-		r.refuse(e.Span, "there is no cast to %s; use %s", name, alternative)
+		r.misread(e.Span, "there is no cast to %s; use %s", name, alternative)
 	}
 	v := r.compose(e, traits{typ: affinityOf(fold(target.Name)), affinity: true}, x)
 	switch {
@@ -39,10 +39,11 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	case isTime:
 		v = v.replace(Timestamp, call("timestamp", x.plain().sql))
 		v.declared = Timestamp
+		v.mayBeNumber = !r.Typed && !x.typ.isTime()
 	case name == "boolean", name == "bool":
 		return v.replace(Boolean, x.boolean().sql)
 	case name == "decimal", name == "numeric" && (x.typ == Decimal || len(target.Args) > 0):
-		r.refuseTime(x)
+		r.checkNotTime(x)
 		args := []string{x.operand()}
 		if len(target.Args) == 2 {
 			args = append(args, target.Args[1])

@@ -89,15 +89,20 @@ func compareTimestamps(values []value) (collation string) {
 	if ok && c.affinity && every(values, func(v value) bool { return v.typ != Timestamp || v.parameter }) {
 		return ""
 	}
+	mayBeNumbers := every(values, func(v value) bool { return v.mayBeNumber || !v.typ.isTime() }) &&
+		!every(values, func(v value) bool { return v.fits(Timestamp) })
 	for i, v := range values {
 		switch {
 		case v.typ.isNumber() && v.affinity: // as in SQLite, it sorts before all times
 			values[i] = v.replace(Text, "(' ' || ("+v.sql+"))")
 		case v.typ.isNumber(): // the space makes the collation warn, even for the year that 2026-04-01 evaluates to
 			values[i] = v.replace(Text, "(("+v.sql+") || ' ')")
-		case v.typ == Unknown:
+		case v.typ == Unknown, v.mayBeNumber && mayBeNumbers:
 			values[i] = v.text()
 		}
+	}
+	if mayBeNumbers {
+		return sqlite.TimeOrNumber
 	}
 	return Timestamp.Name()
 }
@@ -290,7 +295,7 @@ func (r *rewriter) checkList(x, list value) {
 	case Text, Unknown: // it may be the text of an array
 		r.result.ComparesList = true
 	default:
-		r.refuse(list.span, "a list parameter is a single JSON value; write in (select value from json_each(%.60s))",
+		r.misread(list.span, "a list parameter is a single JSON value; write in (select value from json_each(%.60s))",
 			r.original(list.span).sql)
 	}
 }

@@ -167,8 +167,8 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 	case subtractsDates: // SQLite's idiom for an age in years, on which existing programs may rely
 		r.result.SubtractsYears = true
 	default:
-		r.refuseTime(x)
-		r.refuseTime(y)
+		r.checkNotTime(x)
+		r.checkNotTime(y)
 	}
 	isReal := x.typ == Real || y.typ == Real
 	mayTruncate := !isReal && (operator == "/" || operator == "%")
@@ -199,10 +199,10 @@ func (v value) isDate() bool {
 
 func (v value) julianDay() value { return v.replace(Real, "julianday("+v.sql+")") }
 
-// refuseTime refuses a time as a number, because SQLite would use its year.
-func (r *rewriter) refuseTime(v value) {
+// checkNotTime reports a time that is used as a number, because SQLite would use its year.
+func (r *rewriter) checkNotTime(v value) {
 	if v.typ.isTime() {
-		r.refuse(v.span, "arithmetic on a time is not supported; use unixepoch(x) for seconds, julianday(x) for days, "+
+		r.misread(v.span, "arithmetic on a time uses only its year; use unixepoch(x) for seconds, julianday(x) for days, "+
 			"or datetime(x, '+7 days')")
 	}
 }

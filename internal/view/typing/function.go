@@ -56,12 +56,12 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	case name == "nullif":
 		return r.nullif(e, args)
 	case name == "decimal_sum":
-		r.refuseTime(args[0])
+		r.checkNotTime(args[0])
 		t = traits{typ: Decimal, declared: Decimal, stored: true}
 	case name == "min", name == "max":
 		t = extreme(e, args)
 	case slices.Contains(exactFunctions, name):
-		r.refuseTime(args[0])
+		r.checkNotTime(args[0])
 		if args[0].typ == Decimal || (name == "mod" && anyIs(args, Decimal)) {
 			t = computedDecimal
 			parts = append(parts, value{edit: edit{e.Name.Span, sqlite.Quote(sqlite.InternalPrefix + name)}})
@@ -162,7 +162,7 @@ func (r *rewriter) checkModifiers(function string, args []value) {
 		case modifier == "localtime":
 			r.result.LocalTime = true
 		case !knownModifier.MatchString(modifier):
-			r.refuse(v.span, "unknown date modifier %.60q; use one such as '+7 days', '-3 months', 'start of month' or "+
+			r.misread(v.span, "unknown date modifier %.60q; use one such as '+7 days', '-3 months', 'start of month' or "+
 				"'weekday 1', or at_zone(x, 'Europe/Paris') for a time zone", text)
 		}
 	}

@@ -122,10 +122,11 @@ func (r *rewriter) window(w *ast.WindowDef, s *scope) edit {
 		switch {
 		case !ranged:
 		case v.typ.isTime():
-			r.refuse(v.span, "RANGE with an offset cannot order by a time; order by unixepoch(x), with the offset in seconds")
+			r.misread(v.span, "RANGE with an offset cannot order by a time; order by unixepoch(x), with the offset in seconds")
 		case v.stored:
-			r.refuse(v.span, "RANGE with an offset cannot order by a decimal; order by cast(x as real)")
-		default:
+			r.misread(v.span, "RANGE with an offset cannot order by a decimal; order by cast(x as real)")
+		}
+		if ranged {
 			v = v.plain()
 		}
 		edits = append(edits, v.ordered().edit)

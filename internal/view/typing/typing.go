@@ -32,7 +32,7 @@ type Options struct {
 	Parameters []Type
 	// Zeros reports for each parameter whether its value is 0.
 	Zeros []bool
-	// Typed is set if the caller receives computed decimals as decimals.
+	// Typed is set if the caller receives computed decimals as decimals, and wants misread expressions refused.
 	Typed bool
 }
 
@@ -78,6 +78,8 @@ type Statement struct {
 	ComparesList bool
 	// ScansKeys reports that a TextKey is joined to an integer column.
 	ScansKeys bool
+	// Misread describes the expressions that Options.Typed would refuse. They keep their meaning in SQLite.
+	Misread []string
 }
 
 // Column describes a column of a result.
@@ -156,6 +158,22 @@ func (r *rewriter) fail(err error) {
 
 func (r *rewriter) refuse(at ast.Span, format string, args ...any) {
 	r.fail(&Refusal{at.Start, fmt.Sprintf(format, args...)})
+}
+
+// maxMisread limits the length of Statement.Misread.
+const maxMisread = 8
+
+// misread reports an expression that SQLite evaluates differently than its author probably expects. Only a typed
+// statement is refused, because existing programs may rely on SQLite's result.
+func (r *rewriter) misread(at ast.Span, format string, args ...any) {
+	if r.Typed {
+		r.refuse(at, format, args...)
+		return
+	}
+	message := fmt.Sprintf(format, args...)
+	if len(r.result.Misread) < maxMisread && !slices.Contains(r.result.Misread, message) {
+		r.result.Misread = append(r.result.Misread, message)
+	}
 }
 
 // spend charges the budget, and reports whether inference may continue.

@@ -64,6 +64,8 @@ type traits struct {
 	computed, stored bool
 	// labeled means that a decimal may also be other text, as in coalesce(total, 'none').
 	labeled bool
+	// mayBeNumber is set for a cast to a timestamp, which returns a number for other values unless it is typed.
+	mayBeNumber bool
 	// local is set for the result of at_zone.
 	local bool
 	// affinity means that SQLite converts the other operand of a comparison, as it does for a column or a cast.
@@ -213,6 +215,7 @@ func commonType(values []value) Type {
 func convert(values []value, t Type) traits {
 	common := traits{typ: t}
 	for i, v := range values {
+		common.mayBeNumber = common.mayBeNumber || v.mayBeNumber
 		switch {
 		case t == Decimal:
 			common.labeled = common.labeled || v.labeled || (v.literal != nil && !v.fits(Decimal))
