@@ -158,7 +158,11 @@ func (d *Dispatcher) Owner(call *Call) (local bool, node uint64) { return d.core
 
 // Deployment returns a summary of the builds that are attached for a kind in the whole cluster.
 func (d *Dispatcher) Deployment(kind string) Deployment {
-	return d.core.directory.fleet(kind).Deployment
+	deployment := d.core.directory.fleet(kind).Deployment
+	if d.cfg.Descriptors != nil && d.cfg.Descriptors.HasMessages(kind) {
+		deployment.HasProtobufStates = true
+	}
+	return deployment
 }
 
 // DeploymentChanged returns a channel that is closed when the Deployment of any kind may have changed.

@@ -25,6 +25,8 @@ type process struct {
 	Profile uint64 `json:"profile"`
 	// Unreadable describes the stored events that the build cannot read.
 	Unreadable string `json:"unreadable,omitempty"`
+	// States describes the encoding of its states. It is empty if its node runs release 0.5 or earlier.
+	States string `json:"states,omitempty"`
 
 	node uint64
 	// assumed is set if it stands for the handlers of a node without a Report. Only its state version is known.
@@ -41,11 +43,18 @@ type Deployment struct {
 	LastAttach uint64
 	// HasLegacyNodes is set while a member runs a release that does not route by profile.
 	HasLegacyNodes bool
+	// HasProtobufStates is set if a build describes its state, or if messages are registered for the kind, with or
+	// without a build.
+	HasProtobufStates bool
+	// HasUnmarkedStates is set while a build's node may convert states without the marks of package int64mark.
+	HasUnmarkedStates bool
 }
 
 // add adds a process with its profile to a fleet that is being built.
 func (f *fleet) add(proc process, p *profile) {
 	f.processes = append(f.processes, proc)
+	f.HasProtobufStates = f.HasProtobufStates || proc.States == describedStates
+	f.HasUnmarkedStates = f.HasUnmarkedStates || proc.States == ""
 	if f.hasProfile(p.ID) {
 		return
 	}

@@ -48,7 +48,7 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		b := &binding{attachment: a, kind: k, conf: &h.Kinds[i], profile: newProfile(&h.Kinds[i])}
 		b.process = process{
 			ID: mix(hashOf(p.cfg.IDPrefix) + a.id), Name: a.name, Build: h.Build,
-			Profile: b.profile.ID, Unreadable: b.conf.unreadable,
+			Profile: b.profile.ID, Unreadable: b.conf.unreadable, States: b.conf.stateEncoding(),
 		}
 		a.bindings = append(a.bindings, b)
 		if p.cfg.Refold {

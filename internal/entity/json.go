@@ -23,6 +23,22 @@ type Descriptors interface {
 	PayloadAsJSON(topic string, p event.Payload, forExpressions bool) event.Payload
 	// DescriptorSet returns a topic's descriptor set, or nil.
 	DescriptorSet(topic string) *schema.Set
+	// HasMessages reports whether any message is registered for a topic.
+	HasMessages(topic string) bool
+}
+
+// The values of process.States.
+const (
+	describedStates = "described" // the handler has sent the descriptors of its state
+	otherStates     = "other"
+)
+
+// stateEncoding returns the value of process.States.
+func (k *KindConfig) stateEncoding() string {
+	if k.Schema.Has(k.State) {
+		return describedStates
+	}
+	return otherStates
 }
 
 // isJSON reports whether a content type is JSON, which is the default.

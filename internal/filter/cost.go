@@ -84,6 +84,8 @@ func callSteps(function string, args []ref.Val) uint64 {
 		return comparisonSteps(function, args[0], args[1])
 	case operators.Add:
 		return 1 + length(args[0]) + length(args[1]) + digitSteps(args[0]) + digitSteps(args[1])
+	case toTextFunction, toNumberFunction, toMapFunction:
+		return 0
 	case overloads.Matches:
 		// precompiledRegex checks the program's cost separately, against the same limit
 		return 1 + length(args[0])*bytesPerStep/charsPerStep

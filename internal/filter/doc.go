@@ -56,6 +56,10 @@
 // an object literal. An expression that reads a missing field has no value, which is different from null. Any other
 // failure is an error that names the resource's field.
 //
+// A 64-bit integer of a Protobuf state is both a number and its decimal text (protoint.go), because release 0.4 read it
+// as text and release 0.5 as a number. Only an expression that may need the text (protointuse.go), or that has failed
+// without it, runs the second program that supports this (protointprogram.go).
+//
 // # Cost
 //
 // The CEL library counts steps, but it charges a single step for some operations whose cost depends on their input,

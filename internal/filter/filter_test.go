@@ -337,7 +337,7 @@ func TestResultIsIndependentOfEvaluationTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	made := value.root.(*computed)
-	made.program = &suspended{made.program, 2}
+	made.ordinary.program = &suspended{made.ordinary.program, 2}
 	if got, err := value.Eval(scope(t, e, "")); got.Text != "true" || err != nil {
 		t.Errorf("%+v %v", got, err)
 	}

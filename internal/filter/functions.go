@@ -122,7 +122,7 @@ func sum(args []ref.Val) ref.Val {
 	var total ref.Val = types.Double(0)
 	add := arithmetics[operators.Add]
 	every(args[0].(traits.Lister), func(element ref.Val) bool {
-		total = add.apply(total, element)
+		total = add.apply(total, asNumber(element))
 		return !types.IsError(total)
 	})
 	return total
@@ -227,7 +227,7 @@ func replaceSteps(args []ref.Val) uint64 {
 func join(args []ref.Val) ref.Val {
 	var parts []string
 	if !every(args[0].(traits.Lister), func(element ref.Val) bool {
-		s, ok := element.(types.String)
+		s, ok := asText(element).(types.String)
 		parts = append(parts, string(s))
 		return ok
 	}) {

@@ -142,7 +142,8 @@ func ordered(predicate func(order types.Int) bool) func(a, b ref.Val) ref.Val {
 	})
 }
 
-// equal is CEL's equality, with each longDouble replaced by the nearest double.
+// equal is CEL's equality, with each longDouble replaced by the nearest double, and each protoInt by the form of its
+// counterpart.
 func equal(a, b ref.Val) bool {
 	switch a := a.(type) {
 	case traits.Mapper:
@@ -159,13 +160,13 @@ func equal(a, b ref.Val) bool {
 		it := other.Iterator()
 		return every(a, func(element ref.Val) bool { return equal(element, it.Next()) })
 	}
-	return types.Equal(a, nearest(b)) == types.True
+	return types.Equal(operandFor(a, b), nearest(operandFor(b, a))) == types.True
 }
 
 func contains(v, in ref.Val) ref.Val {
 	switch in := in.(type) {
 	case traits.Mapper:
-		return in.Contains(v)
+		return in.Contains(keyFor(v, in))
 	case traits.Lister:
 		return types.Bool(!every(in, func(element ref.Val) bool { return !equal(v, element) }))
 	}

@@ -74,9 +74,9 @@ func (p path) eval(s *Scope) (Result, error) {
 		if s.opaque {
 			return Result{}, errOpaque
 		}
-		return walk(s.state.doc, p.steps), nil
+		return walk(s.source(&s.state), p.steps), nil
 	case "item", "claims":
-		return walk(s.item.doc, p.steps), nil
+		return walk(s.source(&s.item), p.steps), nil
 	case "row":
 		return s.row.walk(p.steps)
 	case "metadata":

@@ -177,11 +177,42 @@ func (c stringEquality) eval(s *Scope) (Result, error) {
 	if err != nil || r.Kind == None {
 		return Result{}, err
 	}
+	if r.Kind == Number && r.Text == c.text {
+		r = s.evalQuoted(c.path.eval)
+	}
 	return Result{Kind: Bool, Text: strconv.FormatBool((r.Kind == Text && r.Text == c.text) != c.not)}, nil
 }
 
 // computed is a subexpression that CEL evaluates.
 type computed struct {
+	ordinary *plannedProgram
+	// proto returns the slower program that accepts protoInts. Unless mayUseInt64Text is set, it differs only where the
+	// ordinary one has no value.
+	proto           func() (*plannedProgram, error)
+	mayUseInt64Text bool
+}
+
+func (c *computed) eval(s *Scope) (Result, error) {
+	if s.state.proto == nil {
+		return c.ordinary.run(s, s)
+	}
+	if !c.mayUseInt64Text && !s.quotes {
+		usage := s.Usage
+		result, err := c.ordinary.run(s, s)
+		if result.Kind != None || errs.CodeOf(err) == errs.TooLarge {
+			return result, err
+		}
+		s.Usage = usage
+	}
+	proto, err := c.proto()
+	if err != nil {
+		return Result{}, err
+	}
+	return proto.run(s, protoVars{s})
+}
+
+// plannedProgram is a CEL program that returns a value.
+type plannedProgram struct {
 	program cel.Program
 	// summands holds the IDs of the expressions that compute the items of a sum.
 	summands map[int64]bool
@@ -207,16 +238,16 @@ func summands(e ast.Expr) map[int64]bool {
 
 // inSummand reports whether an item of a sum has failed. If a field is missing there, the sum must not count as missing
 // too, because a column would silently keep the total of an earlier list.
-func (c *computed) inSummand(err error) bool {
+func (c *plannedProgram) inSummand(err error) bool {
 	var failure *types.Err
 	return errors.As(err, &failure) && c.summands[failure.NodeID()]
 }
 
-func (c *computed) eval(s *Scope) (Result, error) {
+func (c *plannedProgram) run(s *Scope, vars any) (Result, error) {
 	if err := s.checkSteps(); err != nil {
 		return Result{}, err
 	}
-	v, details, err := evaluate(c.program, s, false)
+	v, details, err := evaluate(c.program, vars, false)
 	if exceededLimit(err) {
 		s.steps += maxSteps // an aborted evaluation does not report all of its work
 	} else if steps := details.ActualCost(); steps != nil {
@@ -228,6 +259,9 @@ func (c *computed) eval(s *Scope) (Result, error) {
 	case exhausted != nil:
 		return Result{}, exhausted
 	case err == nil:
+		if s.quotes {
+			v = withTexts(v)
+		}
 		return resultOf(v, (maxScopeBytes-s.produced)/2)
 	case exceededLimit(err) && s.unconvertible != nil:
 		return Result{}, s.unconvertible
@@ -272,6 +306,8 @@ func resultOf(v ref.Val, limit int) (Result, error) {
 		return Result{Kind: Number, Text: strconv.FormatUint(uint64(v), 10)}, nil
 	case types.Double:
 		return double(float64(v))
+	case protoInt:
+		return resultOf(v.Val, limit)
 	case longDouble:
 		if text, ok := v.decimal(); ok {
 			return Result{Kind: Number, Computed: true, Text: text}, nil

@@ -19,6 +19,7 @@ type Scope struct {
 	item    tree
 	row     rowMap
 	opaque  bool // the entity has a state that is not JSON
+	quotes  bool // results have 64-bit integers as strings; see evalQuoted
 	raw     []byte
 	rawRead bool
 	items   uint64 // the number of SetItem calls for this event
@@ -55,6 +56,7 @@ var errOutputTooLarge = errs.New(errs.TooLarge, "the expressions produce more th
 type tree struct {
 	doc    []byte
 	parsed any
+	proto  *protoDocument // nil unless the state has 64-bit integers of Protobuf
 }
 
 func (t *tree) value() any {
@@ -69,6 +71,7 @@ func (t *tree) value() any {
 func (s *Scope) Set(v *eventwire.View, state []byte) {
 	*s = Scope{vars: vars{view: v}, state: tree{doc: document("", state)}}
 	s.opaque = state != nil && s.state.doc == nil
+	s.state.proto = protoDocumentOf(state, s.state.doc)
 }
 
 // SetItem sets the variable item to a JSON document, which must not be modified until the next call.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
@@ -280,9 +281,19 @@ func members(m ast.MapExpr) (names []string, values []ast.Expr, ok bool) {
 // computed compiles a subexpression into a CEL program, using the types that were inferred for the whole expression.
 func (l *Language) computed(whole *ast.AST, e ast.Expr) (node, error) {
 	part := ast.NewCheckedAST(ast.NewAST(e, whole.SourceInfo()), whole.TypeMap(), whole.ReferenceMap())
-	program, err := l.env.PlanProgram(part, l.programOptions()...)
+	ordinary, err := l.plan(part)
+	if err != nil {
+		return nil, err
+	}
+	proto := sync.OnceValues(func() (*plannedProgram, error) { return l.protoProgram(part) })
+	return &computed{ordinary, proto, mayUseInt64Text(part)}, nil
+}
+
+// plan returns the program of a checked expression.
+func (l *Language) plan(part *ast.AST, more ...cel.ProgramOption) (*plannedProgram, error) {
+	program, err := l.env.PlanProgram(part, append(l.programOptions(), more...)...)
 	if err != nil {
 		return nil, invalid(err.Error())
 	}
-	return &computed{program, summands(e)}, nil
+	return &plannedProgram{program, summands(part.Expr())}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/schema/int64mark"
 )
 
 // JSON converts an encoded message to compact JSON, including fields with default values. ok is false if data is not a
@@ -15,19 +16,26 @@ import (
 // as numbers instead. An Any of an unknown type is written as {"@type": URL, "@value": BASE64}. Unlike Set.Decode, JSON
 // does not recover from a panic, which must reach the expression that reads the data.
 func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
-	return m.set.json(m.name, data, numbers)
+	return m.set.json(m.name, data, numbers, "")
 }
 
-// DecodeForExpressions is like Decode, but yields what Message.JSON does with numbers.
+// DecodeForExpressions implements Set.DecodeForExpressions for the message.
+func (m *Message) DecodeForExpressions(data []byte) (text []byte, ok bool) {
+	return m.set.DecodeForExpressions(m.name, data)
+}
+
+// DecodeForExpressions is like Decode, but yields what Message.JSON does with numbers, followed by the marks of
+// package int64mark. It is for states.
 func (s *Set) DecodeForExpressions(name string, data []byte) (text []byte, ok bool) {
 	err := errs.Guard(func() error {
-		text, ok = s.json(name, data, true)
+		text, ok = s.json(name, data, true, int64mark.Suffix)
+		text = int64mark.Mark(text)
 		return nil
 	})
 	return text, ok && err == nil
 }
 
-func (s *Set) json(name string, data []byte, numbers bool) (text []byte, ok bool) {
+func (s *Set) json(name string, data []byte, numbers bool, suffix string) (text []byte, ok bool) {
 	decoded, ok := s.unmarshal(name, data)
 	if !ok {
 		return nil, false
@@ -48,17 +56,23 @@ func (s *Set) json(name string, data []byte, numbers bool) (text []byte, ok bool
 	var out bytes.Buffer
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
-	if e.Encode(types.withNumbers(decoded.Descriptor(), v)) != nil {
+	if e.Encode(numberWriter{types, suffix}.withNumbers(decoded.Descriptor(), v)) != nil {
 		return nil, false
 	}
 	return bytes.TrimSpace(out.Bytes()), true
 }
 
+// numberWriter writes 64-bit integers as numbers with a suffix.
+type numberWriter struct {
+	anyTypes
+	suffix string
+}
+
 // withNumbers replaces ProtoJSON's string encoding of 64-bit integers with numbers.
-func (t anyTypes) withNumbers(d protoreflect.MessageDescriptor, v any) any {
+func (t numberWriter) withNumbers(d protoreflect.MessageDescriptor, v any) any {
 	switch name := d.FullName(); {
 	case name == "google.protobuf.Int64Value", name == "google.protobuf.UInt64Value":
-		return asNumber(v)
+		return t.asNumber(v)
 	case name == anyMessage:
 		return t.anyWithNumbers(v)
 	case strings.HasPrefix(string(name), "google.protobuf."):
@@ -75,7 +89,7 @@ func (t anyTypes) withNumbers(d protoreflect.MessageDescriptor, v any) any {
 }
 
 // anyWithNumbers applies withNumbers to the contents of an Any, if their type is known.
-func (t anyTypes) anyWithNumbers(v any) any {
+func (t numberWriter) anyWithNumbers(v any) any {
 	members, _ := v.(map[string]any)
 	url, _ := members["@type"].(string)
 	contents, err := t.FindMessageByURL(url)
@@ -93,7 +107,7 @@ func (t anyTypes) anyWithNumbers(v any) any {
 }
 
 // fieldWithNumbers applies oneWithNumbers to a field's value, or to each element if the field is a list or map.
-func (t anyTypes) fieldWithNumbers(f protoreflect.FieldDescriptor, v any) any {
+func (t numberWriter) fieldWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 	switch v := v.(type) {
 	case []any:
 		if f.IsList() {
@@ -114,11 +128,11 @@ func (t anyTypes) fieldWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 }
 
 // oneWithNumbers converts a single value of field f to a number if it is a 64-bit integer, and descends into a message.
-func (t anyTypes) oneWithNumbers(f protoreflect.FieldDescriptor, v any) any {
+func (t numberWriter) oneWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 	switch f.Kind() {
 	case protoreflect.Int64Kind, protoreflect.Sint64Kind, protoreflect.Sfixed64Kind, protoreflect.Uint64Kind,
 		protoreflect.Fixed64Kind:
-		return asNumber(v)
+		return t.asNumber(v)
 	case protoreflect.MessageKind, protoreflect.GroupKind:
 		return t.withNumbers(f.Message(), v)
 	}
@@ -126,9 +140,9 @@ func (t anyTypes) oneWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 }
 
 // asNumber converts a string of digits to a JSON number, and returns other values unchanged.
-func asNumber(v any) any {
+func (t numberWriter) asNumber(v any) any {
 	if text, is := v.(string); is {
-		return json.Number(text)
+		return json.Number(text + t.suffix)
 	}
 	return v
 }

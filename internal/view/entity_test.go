@@ -1,6 +1,7 @@
 package view_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"strings"
@@ -79,7 +80,12 @@ func (s countedStates) After(
 	if delay := s.m.stateDelay.Load(); delay > 0 {
 		wait(time.Duration(delay))
 	}
-	return s.States.After(ctx, kind, key, revision, snapshot, version)
+	state, err := s.States.After(ctx, kind, key, revision, snapshot, version)
+	if state != nil && s.m.lacksMarks.Load() {
+		state = new(*state)
+		state.Data = bytes.TrimSpace(state.Data)
+	}
+	return state, err
 }
 
 const balancesView = `{kind: view, name: balances, topic: account, with_state: true, columns: {sum: state.sum, notes: state.notes}}`

@@ -160,6 +160,7 @@ func (s *Store) loadTables(f *file) (tables []*table, err error) {
 		}
 		tables = append(tables, t)
 		t.progress.Corrected = false
+		t.progress.Int64Text = false
 		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
 		t.inferVersions()
 		return err

@@ -57,6 +57,7 @@ type member struct {
 	stateDelay atomic.Int64
 	// hasLegacyPeer simulates a member that runs an earlier release.
 	hasLegacyPeer atomic.Bool
+	lacksMarks    atomic.Bool // states arrive as from a node of release 0.5
 	feed          *feed.Feed
 }
 

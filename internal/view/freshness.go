@@ -65,7 +65,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		v.warnings = append(v.warnings, t.warnings()...)
 		v.warnings = append(v.warnings, s.stateWarnings(t)...)
 		layout := t.newestLayout.Load()
-		if difference != unchanged || !t.def.Layout.equal(layout) || t.hasLegacyRows() {
+		if difference != unchanged || !t.def.Layout.equal(layout) || t.hasLegacyRows() || s.lacksInt64Text(t) {
 			v.warn(WarnOutdatedDefinition,
 				"view %[1]s still has its previous definition or schema on this node; see gesta views wait %[1]s", name)
 		}

@@ -40,6 +40,7 @@ type plan struct {
 	where, split, delete *expression
 	deletesItems         bool // delete applies to each item
 	ofCapturedTable      bool // see readsRowEvents
+	mayUseInt64Text      bool // see Store.lacksInt64Text
 
 	// The remaining fields are set only if the plan folds.
 	rules       []*rule
@@ -107,6 +108,7 @@ func compile(d *definition, schemas event.SchemaView) (p *plan, err error) {
 	}
 	p.columns = append(p.columns, Column{resource.ErrorColumn, "text"})
 	p.ofCapturedTable = p.readsRowEvents()
+	p.mayUseInt64Text = anyMayUseInt64Text(p.expressions)
 	return p, err
 }
 
@@ -360,12 +362,10 @@ func (m *mapper) fill(c *change) {
 }
 
 func (m *mapper) fillItems(c *change, list filter.Result, shared map[string]string) error {
-	index := int64(-1)
-	for _, item := range list.Members() {
-		if index++; index == maxItems {
+	for index := range m.split.Items(&m.scope, list) {
+		if index == maxItems {
 			return fmt.Errorf("the list has more than %d items, which is a fixed limit", maxItems)
 		}
-		m.scope.SetItem(item.AppendJSON(nil))
 		problems := maps.Clone(shared)
 		if m.deletesItems {
 			deletes, err := m.isTrue(m.delete)
@@ -374,7 +374,7 @@ func (m *mapper) fillItems(c *change, list filter.Result, shared map[string]stri
 			}
 			problems = m.delete.report(problems, err)
 		}
-		c.rows = append(c.rows, m.row(c, problems, index))
+		c.rows = append(c.rows, m.row(c, problems, int64(index)))
 	}
 	return nil
 }
@@ -406,7 +406,7 @@ func (m *mapper) row(c *change, problems map[string]string, index any) []any {
 			value, err = filter.Result{}, nil
 		}
 		if err == nil {
-			row[m.builtins+i], err = convert(value, m.columns[m.builtins+i].Type)
+			row[m.builtins+i], err = m.convertResult(x, value, m.columns[m.builtins+i].Type)
 		}
 		m.bytes += len(value.Text)
 		problems = x.report(problems, err)

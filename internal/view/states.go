@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/schema/int64mark"
 )
 
 const (
@@ -125,6 +126,7 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 			if err := source.record(state.Version, &origins); err != nil {
 				return err
 			}
+			origins.Unmarked = source.unmarked && len(int64mark.Of(state.Data)) == 0
 			to.merge(&origins)
 			to.mapState(&changes[i], records[i], state, nil)
 		case errors.Is(err, errErasedEvent):

@@ -113,6 +113,8 @@ type progress struct {
 	TextColumns []int `json:"text_columns"`
 	// Corrected is set unless an earlier release has written the table, which drops the field; see table.hasLegacyRows.
 	Corrected bool `json:"corrected,omitempty"`
+	// Int64Text is like Corrected, but release 0.5 drops it too; see Store.lacksInt64Text.
+	Int64Text bool `json:"int64_text,omitempty"`
 	observations
 }
 
@@ -147,6 +149,7 @@ func (s *Store) newTable(id int64, d definition) (*table, error) {
 	t.history = d.Spec.History
 	t.progress.Cursors = map[uint32]cursor{}
 	t.progress.Corrected = true
+	t.progress.Int64Text = true
 	t.newestLayout.Store(d.Layout)
 	t.onlyText = make([]atomic.Bool, len(p.columns))
 	for i, c := range p.columns {

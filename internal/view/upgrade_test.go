@@ -10,6 +10,7 @@ import (
 func (s countedStates) Deployment(kind string) entity.Deployment {
 	d := s.States.Deployment(kind)
 	d.HasLegacyNodes = s.m.hasLegacyPeer.Load()
+	d.HasUnmarkedStates = d.HasUnmarkedStates || s.m.lacksMarks.Load()
 	return d
 }
 

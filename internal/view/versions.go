@@ -24,6 +24,8 @@ type stateOrigins struct {
 	// Inferred is set if that release has written rows or may have supplied states. Versions may then be incomplete, and
 	// the 64-bit integers of Protobuf states may be text.
 	Inferred bool `json:"inferred,omitempty"`
+	// Unmarked is set if a node of an earlier release may have supplied a state without marking its 64-bit integers.
+	Unmarked bool `json:"unmarked,omitempty"`
 	// Misdeclared is Deployment.Profiles from when a handler first returned a version that it does not declare, or 0.
 	// Versions has the declared one, because another build with the same handlers would get the same states.
 	Misdeclared uint64 `json:"misdeclared,omitempty"`
@@ -50,6 +52,7 @@ func (o *stateOrigins) merge(more *stateOrigins) {
 		o.addVersion(version)
 	}
 	o.Inferred = o.Inferred || more.Inferred
+	o.Unmarked = o.Unmarked || more.Unmarked
 	o.Misdeclared = cmp.Or(o.Misdeclared, more.Misdeclared)
 	o.StaleSnapshots = o.StaleSnapshots || more.StaleSnapshots
 	o.LackedHandler = o.LackedHandler || more.LackedHandler
@@ -111,6 +114,7 @@ type stateSource struct {
 	hasHandler bool // a handler writes the version
 	fromEvents bool
 	legacy     bool // see entity.Deployment.HasLegacyNodes
+	unmarked   bool // see entity.Deployment.HasUnmarkedStates
 }
 
 func (s *Store) stateSourceOf(t *table) stateSource {
@@ -118,6 +122,7 @@ func (s *Store) stateSourceOf(t *table) stateSource {
 	attached := d.StateVersions
 	source := stateSource{version: preferredVersion(t, attached), profiles: d.Profiles, pinned: t.def.Spec.StateVersion != nil}
 	source.legacy = d.HasLegacyNodes
+	source.unmarked = d.HasUnmarkedStates
 	if source.pinned || t.def.Successor {
 		version := t.version()
 		source.version = &version
@@ -166,6 +171,9 @@ func (s *Store) selectTables(want *definition) (chosen selection) {
 		}
 		if t.def.Serving {
 			chosen.serving = t
+		}
+		if s.lacksInt64Text(t) {
+			continue
 		}
 		if t.computes(want) && t.def.Serving {
 			candidates = slices.Insert(candidates, 0, t)

@@ -55,6 +55,8 @@ func TestRegisteredDescriptors(t *testing.T) {
 		f.apply(descriptors("bank", bankMessages))
 		f.node.Await("the view is rebuilt", func() bool { return format(f.query("select count(balance) from accounts").Rows) == "3" })
 		f.want("0;9;9007199254740993", "select balance from accounts where not closed order by balance")
+		f.apply(`{kind: view, name: owing, topic: bank, with_state: true, delete: 'state.balance == "0"', columns: {n: state.balance}}`)
+		f.want("b;c", "select key from owing order by key")
 		const payments = "select data from events where topic = 'bank'"
 		f.want(`{"cents":0};{"cents":9007199254740993};<nil>`, payments)
 
@@ -106,9 +108,10 @@ func TestProtobufStatesAcrossNodes(t *testing.T) {
 	}
 	f := connect(t, c.Node("n1"), "")
 	f.apply(descriptors("tab", "package gesta.v1; message EntityState {}"))
-	f.apply("{kind: view, name: tabs, topic: tab, with_state: true, columns: {n: state.revision}}")
+	f.apply("{kind: view, name: tabs, topic: tab, with_state: true, columns: " +
+		`{n: state.revision, nine: 'state.revision == "9"'}}`)
 	for _, n := range c.Running() {
-		(&fixture{n.PinnedClient(), t, n}).want("9,integer;1000,integer", "select n, typeof(n) from tabs order by n")
+		(&fixture{n.PinnedClient(), t, n}).want("9,integer,true;1000,integer,false", "select n, typeof(n), nine from tabs order by n")
 	}
 
 	var seen sync.Map
@@ -118,6 +121,7 @@ func TestProtobufStatesAcrossNodes(t *testing.T) {
 	}))
 	for _, s := range []struct{ name, body, want string }{
 		{"output", "", `"revision":"1000"`}, {"expression", ", body: state", `"revision":1000`},
+		{"text", `, body: '"#" + state.revision'`, `"#1000"`},
 	} {
 		f.apply(fmt.Sprintf(`{kind: subscription, name: %s, topic: tab, from: start, where: 'key == "1"', with_state: true, `+
 			`to: {http: {url: "%s/%[1]s"%[3]s}}}`, s.name, webhook.URL, s.body))

@@ -30,7 +30,11 @@ func (b *Registry) PayloadAsJSON(topic string, p event.Payload, forExpressions b
 	}
 	var text []byte
 	err := errs.Guard(func() error {
-		text, _ = m.JSON(data, forExpressions)
+		if forExpressions {
+			text, _ = m.DecodeForExpressions(data)
+		} else {
+			text, _ = m.JSON(data, false)
+		}
 		return nil
 	})
 	if err != nil || len(text) == 0 {
@@ -81,4 +85,11 @@ func (b *Registry) DescriptorSet(topic string) *schema.Set {
 		return d.set
 	}
 	return nil
+}
+
+// HasMessages reports whether a topic's descriptor set or schemas describe any Protobuf message.
+func (b *Registry) HasMessages(topic string) bool {
+	e := b.current()
+	t := e.topics[topic]
+	return e.described[topic] != nil || (t != nil && len(t.messages) > 0)
 }

@@ -148,18 +148,16 @@ func (m *splitMapping) addList(event int) error {
 	}
 	m.batch.lists = append(m.batch.lists, itemList{event, parent})
 	var shared []filter.Result
-	n := 0
-	for _, item := range list.Members() {
-		if n++; n > maxItems {
+	for index := range m.split.list.Items(&m.scope, list) {
+		if index == maxItems {
 			const tooLong = "%s: the list has more than %d items, which is a fixed limit"
 			return MappingFailure("", fmt.Errorf(tooLong, m.split.list.Field(), maxItems))
 		}
-		if n == 1 {
+		if index == 0 {
 			if shared, err = m.sharedValues(); err != nil {
 				return err
 			}
 		}
-		m.scope.SetItem(item.AppendJSON(nil))
 		if err := m.addRow(event, parent, shared); err != nil {
 			return err
 		}

@@ -103,8 +103,8 @@ func (m *mapping) rows() iter.Seq[error] {
 			yield(err)
 			return
 		}
-		for _, item := range list.Members() {
-			if m.scope.SetItem(item.AppendJSON(nil)); !yield(nil) {
+		for range m.split.list.Items(&m.scope, list) {
+			if !yield(nil) {
 				return
 			}
 		}

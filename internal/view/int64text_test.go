@@ -1,0 +1,68 @@
+package view_test
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
+)
+
+const int64Views = `
+{kind: view, name: compared, topic: tab, with_state: true, columns: {v: 'state.revision == "0" ? "settled" : "open"'}}
+---
+{kind: view, name: joined, topic: tab, with_state: true, split: '[state.revision]', columns: {v: '"#" + item'}}
+---
+{kind: view, name: copied, topic: tab, with_state: true, columns: {v: state.revision, zero: state.revision == 0}}
+---
+{kind: view, name: other, topic: account, with_state: true, columns: {v: 'state.sum == "0" ? "text" : "number"'}}`
+
+func TestViewsThatNeedInt64TextAreRepaired(t *testing.T) {
+	type message = *gestav1.EntityState // any message with a uint64
+	tab := &client.Entity[message, message, message]{
+		Kind: "tab", New: func() message { return &gestav1.EntityState{} },
+		Decide: func(_, c message, _ *client.About) (client.Decision[message], error) {
+			return client.Decision[message]{Events: []message{c}}, nil
+		},
+		Fold:     func(_, e message) message { return e },
+		Commands: client.Commands[message]{"Set": {}}, Events: client.Events[message]{"Set": {0: {}}},
+	}
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.serve(tab)
+		c.serve(accounts(1, 0, 1))
+		c.apply(int64Views)
+		c.deposit("ann", 0, "")
+		for key, value := range map[string]uint64{"a": 0, "b": math.MaxUint64} {
+			_, err := tab.Send(t.Context(), c.db, key, &gestav1.EntityState{Revision: value}, "")
+			c.must(err)
+		}
+		want := func(compared, joined, copied, other string) {
+			t.Helper()
+			wait(15 * time.Second) // the handlers attach again
+			c.awaitReady()
+			for name, rows := range map[string]string{"compared": compared, "joined": joined, "copied": copied, "other": other} {
+				n.want(name, "select group_concat(v order by key) from "+name, rows)
+			}
+		}
+		const joined = "#0,#18446744073709551615"
+		want("settled,open", joined, "0,18446744073709551615", "number")
+
+		n.editFile(`update "@tables" set progress = json_remove(progress, '$.int64_text');
+			update "@tables" set progress = json_set(progress, '$.errors', 2) where definition ->> 'name' = 'joined';
+			update joined set v = null, _error = '{"v":"no such overload"}';
+			update compared set v = 'open'; update copied set v = 'kept'; update other set v = 'kept'`)
+		want("settled,open", joined, "kept,kept", "kept")
+
+		n.editFile(`update compared set v = 'kept'`)
+		want("kept,kept", joined, "kept,kept", "kept")
+
+		// A node of release 0.5 supplies the states for a build, and is then upgraded.
+		n.lacksMarks.Store(true)
+		n.editFile(`update "@tables" set definition = json_set(definition, '$.schemas', 1) where definition ->> 'name' = 'compared'`)
+		want("open,open", joined, "kept,kept", "kept")
+		n.lacksMarks.Store(false)
+		want("settled,open", joined, "kept,kept", "kept")
+	})
+}
