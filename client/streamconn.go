@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -26,6 +27,7 @@ func attachTo(ctx context.Context, n *node, hello []byte, build *localBuild) (ha
 	stream, err := n.conn.NewStream(ctx, &attachDesc, gestav1.Runtime_Attach_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
 	if err == nil {
 		l.stream = stream
+		hello = slices.Clone(hello) // a sent frame returns to the pool, but each attachment needs this one
 		if err = stream.SendMsg(&outFrame{&hello}); err == io.EOF {
 			err = nil // receive returns the cause
 		}
