@@ -6,7 +6,8 @@ info:
     The API that a service implements to handle entity commands over HTTP. Gesta calls it with POST requests. The service
     is stateless: each request contains the latest known state and the events after it. Deciding and folding must be
     pure, because Gesta can send the same request twice. A response fails if it has a misspelling of a known member, such as
-    rejection or onFailure, that is not null. Other unknown members are ignored and logged.
+    rejection or onFailure, while the known member is absent and the value would change the outcome. Other unknown members
+    are ignored and logged.
 paths:
   /:
     post:

@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
-// Decoding ignores the members of a response that it does not know. A misspelled one changes the outcome: without its
-// "reject", a decision accepts the command. Such a response therefore fails, and other unknown members are logged.
+// Decoding ignores the members of a response that it does not know. A misspelled one can change the outcome: without its
+// "reject", a decision accepts the command. Only such a response fails. All other unknown members are logged.
 
 // synonyms maps names to the members that they stand for. Most are those of the gRPC protocol or an SDK. They are in the
 // form that simplify returns, and apply only in an object that has such a member.
@@ -109,9 +109,16 @@ func (e *misspellingError) Error() string {
 	return fmt.Sprintf("unknown member %.120q; use %q instead, or remove it", e.path, e.member)
 }
 
-// check returns an error for the first misspelled member of an object, or of the objects in an array. It passes the
-// paths of other unknown members to unknown, and ignores those that are null. prefix is the path of the value.
-func (s shape) check(value json.RawMessage, prefix string, unknown func(path string)) error {
+// memberCheck searches a value for unknown members.
+type memberCheck struct {
+	prefix  string            // the path of the value
+	unused  bool              // the value does not affect the outcome, like the events of a rejection
+	unknown func(path string) // receives the members that are ignored, unless they are null
+}
+
+// check returns an error for the first misspelled member that changes the outcome, in an object of shape s or in an array
+// of such objects.
+func (c memberCheck) check(s shape, value json.RawMessage) error {
 	if s == nil {
 		return nil
 	}
@@ -121,24 +128,49 @@ func (s shape) check(value json.RawMessage, prefix string, unknown func(path str
 	}
 	members := slices.Sorted(maps.Keys(s))
 	for _, object := range objects {
-		for _, name := range slices.Sorted(maps.Keys(object)) {
-			if string(object[name]) == "null" {
-				continue
-			}
-			// Decoding ignores case.
-			if i := slices.IndexFunc(members, func(m string) bool { return strings.EqualFold(name, m) }); i >= 0 {
-				if err := s[members[i]].check(object[name], prefix+members[i]+".", unknown); err != nil {
-					return err
-				}
-				continue
-			}
-			if i := slices.IndexFunc(members, func(m string) bool { return misspells(name, m) }); i >= 0 {
-				return &misspellingError{path: prefix + name, member: members[i]}
-			}
-			unknown(prefix + name)
+		if err := c.checkObject(s, members, object); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// checkObject checks one object. members has the sorted keys of s.
+func (c memberCheck) checkObject(s shape, members []string, object map[string]json.RawMessage) error {
+	known, others := partition(object, members)
+	for _, member := range slices.Sorted(maps.Keys(known)) {
+		inner := memberCheck{prefix: c.prefix + member + ".", unused: c.unused || known.overrides(member), unknown: c.unknown}
+		if err := inner.check(s[member], known[member]); err != nil {
+			return err
+		}
+	}
+	for _, name := range others {
+		value := object[name]
+		for _, member := range members {
+			replacesMember := known.lacks(member) && misspells(name, member) && !hasOwnMeaning(name, value)
+			if replacesMember && !c.unused && !s.isDefault(member, value) {
+				return &misspellingError{path: c.prefix + name, member: member}
+			}
+		}
+		c.unknown(c.prefix + name)
+	}
+	return nil
+}
+
+// partition returns the known members of an object, and the sorted names of the others. It omits those that are null.
+func partition(object map[string]json.RawMessage, members []string) (known knownMembers, others []string) {
+	known = knownMembers{}
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		i := slices.IndexFunc(members, func(m string) bool { return strings.EqualFold(name, m) }) // decoding ignores case
+		switch {
+		case string(object[name]) == "null":
+		case i >= 0:
+			known[members[i]] = object[name]
+		default:
+			others = append(others, name)
+		}
+	}
+	return known, others
 }
 
 // objectsOf decodes one level of an object, or of the objects in an array.

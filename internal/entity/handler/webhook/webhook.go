@@ -329,7 +329,7 @@ func decode[T any](text []byte, into *T, s shape, unknown func(path string)) err
 	if err := json.Unmarshal(text, into); err != nil {
 		return err
 	}
-	return s.check(text, "", unknown)
+	return memberCheck{unknown: unknown}.check(s, text)
 }
 
 // unparsableResult returns the failed result for task id whose response could not be decoded.
