@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 const (
@@ -68,6 +69,9 @@ type shardProgress struct {
 	erasures []repository.Erasure
 	// erasuresAfter is the offset up to which erasures have been reported.
 	erasuresAfter uint64
+	// owners and ownersAfter are the same for owners' requests.
+	owners      []event.OwnerRequest
+	ownersAfter uint64
 
 	// These fields come from the last report. checked is set once a shipper has confirmed that it continues the chain.
 	sealed          []SealedSegment
@@ -157,6 +161,7 @@ func (c *Coordinator) setCatalog(catalog *repository.Catalog) {
 	c.catalog, c.ranges = catalog, catalog.Ranges()
 	for _, p := range c.shards {
 		p.chunks, p.segments, p.erasures, p.stale = nil, nil, nil, true
+		p.owners = nil
 		p.updateCovered(c.recoveryPoint())
 	}
 }
@@ -190,6 +195,9 @@ func (c *Coordinator) setState(state meta.ExportedState) {
 		}
 		p := &shardProgress{end: c.committedEnd(id)}
 		p.erasuresAfter = p.end.Offset
+		if mark := c.catalog.OwnerMark; mark.Chain == id { // otherwise shipping starts over
+			p.ownersAfter = mark.Offset
+		}
 		p.updateCovered(c.recoveryPoint())
 		if s.LossAccepted {
 			p.failure = "the shard is being recovered from the loss of its quorum"
@@ -230,6 +238,9 @@ func (c *Coordinator) Request(id repository.ChainID) Request {
 	q := Request{
 		After: p.end, ErasuresAfter: p.erasuresAfter, Segments: p.wanted, Listed: len(p.sealed), Listing: hashListing(p.sealed),
 		Covered: p.covered,
+	}
+	if after := p.ownersAfter; id.Shard == repository.OwnerShard {
+		q.OwnersAfter = &after
 	}
 	if len(p.chunks) == 0 { // otherwise the repairs may be among them
 		damaged := c.catalog.Chain(id).DamagedChunks()
@@ -276,7 +287,7 @@ func (p *shardProgress) hasUploaded(first uint64) bool {
 func (c *Coordinator) Accept(q Request, r Report, err error) {
 	p := c.shards[q.After.Chain.Shard]
 	if c.catalog == nil || p == nil || p.end.Chain != q.After.Chain || p.end.Index != q.After.Index || p.end.Checksum != q.After.Checksum ||
-		p.erasuresAfter != q.ErasuresAfter || len(p.sealed) != q.Listed {
+		p.erasuresAfter != q.ErasuresAfter || len(p.sealed) != q.Listed || q.OwnersAfter != nil && *q.OwnersAfter != p.ownersAfter {
 		return
 	}
 	if err != nil {
@@ -298,6 +309,7 @@ func (c *Coordinator) Accept(q Request, r Report, err error) {
 		p.end = *r.End
 	}
 	p.erasuresAfter = max(p.erasuresAfter, r.ErasuresThrough, p.end.Offset)
+	p.acceptOwners(r.Owners)
 	for _, s := range r.Segments {
 		// The file may have been rewritten after it was requested, for a removal that is not in the backup yet.
 		file := SealedSegment{First: s.First, Last: s.Last, Generation: s.Generation, Digest: s.Digest}
@@ -362,6 +374,7 @@ func (c *Coordinator) mayCommit() (checked bool) {
 
 // write commits a checkpoint that has all uncommitted changes.
 func (c *Coordinator) write(ctx context.Context, cp repository.Checkpoint) error {
+	c.addOwners(&cp)
 	catalog, err := c.Repository.Commit(ctx, c.catalog, cp)
 	switch {
 	case err == nil:
@@ -407,7 +420,7 @@ func (c *Coordinator) uploadState(ctx context.Context, force bool) error {
 // hasChanges reports whether anything other than watermarks waits to be committed.
 func (c *Coordinator) hasChanges() bool {
 	return c.next.Meta != nil || c.next.Cursors != nil || c.next.Expiry != nil || c.next.Verification != nil ||
-		slices.ContainsFunc(c.progress(), func(p *shardProgress) bool { return len(p.chunks)+len(p.segments)+len(p.erasures) > 0 })
+		slices.ContainsFunc(c.progress(), func(p *shardProgress) bool { return len(p.chunks)+len(p.segments)+len(p.erasures)+len(p.owners) > 0 })
 }
 
 // checkpointDue reports whether there are changes, or the watermarks alone justify a checkpoint. They do until the

@@ -56,6 +56,10 @@ func (n *fakeNode) Entries(_, _, _ uint64) ([]seglog.Entry, error) {
 	return []seglog.Entry{{Index: 1, Term: 1}}, nil
 }
 
+func (n *fakeNode) OwnerRequests(uint64, int) ([]event.OwnerRequest, uint64, error) {
+	return nil, 0, nil
+}
+
 func (n *fakeNode) Erasures(uint64, int) ([]event.Erasure, uint64, error) { return nil, 0, nil }
 
 // countedStore has the Close method of the S3 store.

@@ -37,6 +37,7 @@ type Log interface {
 	Segments() ([]seglog.Segment, error)
 	Files() seglog.Options
 	Erasures(after uint64, limit int) (found []event.Erasure, next uint64, err error)
+	OwnerRequests(after uint64, limit int) (found []event.OwnerRequest, next uint64, err error)
 }
 
 // Request asks a shipper to continue a chain. It is part of the peer protocol.
@@ -45,6 +46,8 @@ type Request struct {
 	After repository.End `json:"after"`
 	// ErasuresAfter is the offset up to which erasures have been reported.
 	ErasuresAfter uint64 `json:"erasures_after,omitempty"`
+	// OwnersAfter is the offset up to which owners' requests have been reported. It is nil if they are not wanted.
+	OwnersAfter *uint64 `json:"owners_after,omitempty"`
 	// Segments lists the first indexes of the sealed segments to upload in the background.
 	Segments []uint64 `json:"segments,omitempty"`
 	// Repair lists entries whose chunks are damaged.
@@ -68,6 +71,8 @@ type Report struct {
 	// Erasures covers the log through End or, if End is nil, through the offset ErasuresThrough.
 	Erasures        []event.Erasure `json:"erasures,omitempty"`
 	ErasuresThrough uint64          `json:"erasures_through,omitempty"`
+	// Owners is nil unless the request has OwnersAfter. Release 0.5 never sets it.
+	Owners *OwnerReport `json:"owners,omitempty"`
 	// The log's sealed segments are the first Unchanged ones of the coordinator's list, followed by Sealed.
 	Unchanged int             `json:"unchanged,omitempty"`
 	Sealed    []SealedSegment `json:"sealed,omitempty"`
@@ -162,7 +167,11 @@ func (s *Shipper) Ship(ctx context.Context, q Request) (Report, error) {
 	if r.Erasures, r.ErasuresThrough, err = s.Log.Erasures(q.ErasuresAfter, maxErasures); err != nil {
 		return Report{}, err
 	}
-	if r.Behind = r.ErasuresThrough != 0; !r.Behind {
+	r.Behind = r.ErasuresThrough != 0
+	if err := s.reportOwners(q, &r); err != nil {
+		return Report{}, err
+	}
+	if !r.Behind {
 		err = s.shipEntries(ctx, q.After, applied, began, &r)
 	}
 	if err == nil && !r.Behind {

@@ -1,13 +1,8 @@
 package datadir
 
 import (
-	"cmp"
-	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
@@ -19,22 +14,9 @@ import (
 const (
 	// restoringName is the marker that keeps a node from starting. A restore writes it first and removes it last.
 	restoringName = "restoring"
-	// restoredName holds a restoredFile. The first start removes it once it has repeated the erasures.
+	// restoredName holds an Undone. The first start removes it once it has repeated the erasures.
 	restoredName = "restored"
 )
-
-// UndoneErasure is an erasure that a restore has undone. It is stored in the restored data directory.
-type UndoneErasure struct {
-	Topic string `json:"topic"`
-	Key   string `json:"key"`
-	// Event is the ID of the event to erase. If it is empty, the whole stream is erased.
-	Event string `json:"event,omitempty"`
-}
-
-// restoredFile is the work that a restore leaves for the node's first start.
-type restoredFile struct {
-	Erasures []UndoneErasure `json:"erasures"`
-}
 
 // RestoreDir is a locked data directory into which a backup is being restored.
 type RestoreDir struct {
@@ -92,19 +74,15 @@ func (r *RestoreDir) Replica() uint64 { return r.dir.identity.Incarnation }
 
 // Finish completes a restore whose meta group and shards are durable. It gives the directory an identity in the cluster
 // that was backed up, and has the first start perform a forced recovery and repeat the erasures.
-func (r *RestoreDir) Finish(clusterID string, shards []uint32, how Recovery, erasures []UndoneErasure) error {
+func (r *RestoreDir) Finish(clusterID string, shards []uint32, how Recovery, work Undone) error {
 	d := r.dir
-	work, err := json.Marshal(restoredFile{Erasures: erasures})
-	if err != nil {
-		return err
-	}
-	if err := vfs.Replace(d.fs, d.Path(restoredName), work); err != nil {
+	if err := d.writeUndone(work); err != nil {
 		return err
 	}
 	if err := d.writeRecoveryMarker(&how); err != nil {
 		return err
 	}
-	err = d.updateIdentity(func(i *Identity) {
+	err := d.updateIdentity(func(i *Identity) {
 		i.ClusterID, i.Groups = clusterID, append([]uint32{0}, shards...)
 		i.Founders = []cluster.Founder{{Replica: i.Incarnation, Node: i.NodeID}}
 	})
@@ -139,22 +117,4 @@ func (d *Dir) nameRestoredNode(nodeID string) error {
 	return d.updateIdentity(func(i *Identity) {
 		i.NodeID, i.Founders = nodeID, []cluster.Founder{{Replica: i.Incarnation, Node: nodeID}}
 	})
-}
-
-// ReapplyErasures passes reapply the erasures that were requested after the time to which the directory was restored,
-// and returns their number. Call it before clients are admitted. After a crash, it passes them again with the same id.
-func (d *Dir) ReapplyErasures(ctx context.Context, reapply func(ctx context.Context, id string, all []UndoneErasure) error) (int, error) {
-	text, err := d.readFile(restoredName)
-	if isNotExist(err) {
-		return 0, nil
-	}
-	var work restoredFile
-	if err := cmp.Or(err, json.Unmarshal(text, &work)); err != nil {
-		return 0, errs.New(errs.Corrupt, "cannot read the erasures to repeat from %s: %w; restore the backup again", d.Path(restoredName), err).With("file", d.Path(restoredName))
-	}
-	id := "restore-" + strconv.FormatUint(d.Identity().Incarnation, 16)
-	if err := reapply(ctx, id, work.Erasures); err != nil {
-		return 0, fmt.Errorf("repeat the erasures after a restore: %w", err)
-	}
-	return len(work.Erasures), d.remove(restoredName)
 }

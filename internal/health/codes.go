@@ -79,6 +79,7 @@ const (
 	RetentionHoldExpiring    Code = "retention_hold_expiring"
 	EntitiesExpiring         Code = "entities_expiring"
 	ErasureStalled           Code = "erasure_stalled"
+	ErasureIncomplete        Code = "erasure_incomplete"
 )
 
 // Sustained failures, and failed probes.
@@ -171,6 +172,7 @@ var catalog = map[Code]Definition{
 	RetentionHoldExpiring:    {"topic", Warning, "let the reader catch up, or extend its hold"},
 	EntitiesExpiring:         {"topic", Warning, "replace the limits with keep.state, or accept the loss with keep.expire_entities: true"},
 	ErasureStalled:           {"shard", Error, "correct the cause; the erasure resumes automatically"},
+	ErasureIncomplete:        {"ownership", Warning, "run gesta erasures --owner SUBJECT/ID for the owners in the restore's plan, correct the cause, and repeat the request"},
 
 	RequestsFailing:      {"node", Error, "resolve the other problems first, then see the error's code in docs/reference/errors.md"},
 	CommandsFailing:      {"entity", Error, "start a handler for SUBJECT, or see its log and correct it or roll it back"},

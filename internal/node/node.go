@@ -201,11 +201,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.startOwners(o)
 	n.startSchemas()
 	n.startConstraints()
-	repeated, err := n.dataDir.ReapplyErasures(ctx, n.erasures.Reapply)
-	if repeated > 0 {
-		n.log.Info("repeated the erasures that were requested after the restored time", "erasures", repeated)
-	}
-	if err != nil {
+	if err := n.resumeErasures(ctx); err != nil {
 		return err
 	}
 	n.authn.AwaitKnown(ctx, meta.LeaderTimeout)

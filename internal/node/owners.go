@@ -11,7 +11,7 @@ func WithOwnership(change func(*ownership.Options)) Option {
 	return func(o *options) { o.ownership = change }
 }
 
-// startOwners registers the API and the worker for erasure by owner.
+// startOwners registers the API for erasure by owner. resumeErasures starts its worker.
 func (n *Node) startOwners(o *options) {
 	e := n.engine
 	opts := ownership.Options{
@@ -25,5 +25,4 @@ func (n *Node) startOwners(o *options) {
 	n.owners = ownership.New(opts)
 	gestav1.RegisterOwnersServer(n.gateway.Admin(), n.owners)
 	n.owners.ServePeers(&e.mux)
-	e.router.RegisterWorker(n.owners.RunOnLeader)
 }

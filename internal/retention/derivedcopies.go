@@ -116,33 +116,62 @@ func (s *Erasures) erasableCopies(ctx context.Context, requests []eraseRequest, 
 	})
 }
 
-// requests returns a request like q for each stream of c.
-func (c *derivedCopy) requests(q eraseRequest) []eraseRequest {
-	if !c.followed {
-		q.ID = copyTombstoneID(c.input, q.ID)
+// awaitsSource reports whether a request leaves it to a source to erase the copy. A restore pauses the sources.
+func (c *derivedCopy) awaitsSource(q *eraseRequest) bool { return c.followed && q.Repeats.IsZero() }
+
+// requests returns a request for each stream of c, given the requests for the original streams.
+func (c *derivedCopy) requests(originals []eraseRequest) []eraseRequest {
+	byKey := map[string]*eraseRequest{}
+	for i := range originals {
+		byKey[originals[i].Key] = &originals[i]
 	}
 	all := make([]eraseRequest, len(c.keys))
 	for i, key := range c.keys {
-		all[i] = eraseRequest{Topic: c.topic, Key: key, Erase: true, Now: q.Now, Expedite: c.followed, ID: q.ID}
+		q := byKey[key]
+		all[i] = eraseRequest{
+			Topic: c.topic, Key: key, Erase: true, Now: q.Now, Expedite: c.awaitsSource(q), ID: q.ID,
+			Cause: q.Cause, Repeats: q.Repeats,
+		}
+		if c.followed {
+			all[i].Cause = event.CauseCopy
+		}
+		if !c.awaitsSource(q) {
+			all[i].ID = copyTombstoneID(c.input, q.ID)
+		}
 	}
 	return all
+}
+
+// eraseCopies erases the copies that no source will erase, and reports whether there are any.
+func (s *Erasures) eraseCopies(ctx context.Context, requests []eraseRequest, copies []derivedCopy) (erased bool, _ error) {
+	q := &requests[0]
+	for _, c := range slices.Backward(copies) {
+		if c.awaitsSource(q) {
+			continue
+		}
+		results, err := s.execute(ctx, c.requests(requests))
+		readable := slices.ContainsFunc(results, func(e eraseResult) bool { return e.Asked && !e.Removed })
+		if readable && !q.Repeats.IsZero() {
+			err = errNotHidden(c.topic)
+		}
+		if err != nil && errs.CodeOf(err) != errs.NotFound {
+			return false, fmt.Errorf("the events of %s were not erased, because erasing their copies in topic %s failed; repeat the request: %w", q.Topic, c.topic, err)
+		}
+		erased = true
+	}
+	return erased, nil
 }
 
 // eraseWithCopies executes requests and applies them to the copies of their streams. A copy in a former derived topic is
 // recognized by its input events, so it is erased before them, which lets a retry find the remaining copies.
 func (s *Erasures) eraseWithCopies(ctx context.Context, requests []eraseRequest, copies []derivedCopy) ([]eraseResult, error) {
-	q, erasedCopy := requests[0], false
+	q := requests[0]
 	if q.Dry {
 		return s.execute(ctx, requests)
 	}
-	for _, c := range slices.Backward(copies) {
-		if c.followed {
-			continue
-		}
-		if _, err := s.execute(ctx, c.requests(q)); err != nil && errs.CodeOf(err) != errs.NotFound {
-			return nil, fmt.Errorf("the events of %s were not erased, because erasing their copies in topic %s failed; repeat the request: %w", q.Topic, c.topic, err)
-		}
-		erasedCopy = true
+	erasedCopy, err := s.eraseCopies(ctx, requests, copies)
+	if err != nil {
+		return nil, err
 	}
 	all, err := s.execute(ctx, requests)
 	if err != nil && erasedCopy {
@@ -156,12 +185,12 @@ const notExpeditedReason = "its copy is not being erased immediately; repeat the
 
 // expediteCopies passes the deadline of an immediate erasure on to the copies to which a source propagates it. It adds
 // those that it cannot reach to omitted. Their files are rewritten on the usual schedule.
-func (s *Erasures) expediteCopies(ctx context.Context, q eraseRequest, copies []derivedCopy, omitted omissions) {
+func (s *Erasures) expediteCopies(ctx context.Context, requests []eraseRequest, copies []derivedCopy, omitted omissions) {
 	deadline := time.Now().Add(propagationTimeout)
 	reading, cancel := context.WithTimeout(ctx, lineageTimeout)
 	defer cancel()
 	for _, c := range copies {
-		if !c.followed {
+		if !c.awaitsSource(&requests[0]) {
 			continue
 		}
 		until := deadline
@@ -174,7 +203,7 @@ func (s *Erasures) expediteCopies(ctx context.Context, q eraseRequest, copies []
 				omitted.add(c.topic, notExpeditedReason, key)
 			}
 		}
-		if _, err := s.execute(ctx, c.requests(q)); err != nil && errs.CodeOf(err) != errs.NotFound {
+		if _, err := s.execute(ctx, c.requests(requests)); err != nil && errs.CodeOf(err) != errs.NotFound {
 			omitted.add(c.topic, notExpeditedReason, c.keys...)
 		}
 	}

@@ -41,11 +41,16 @@ type eraseRequest struct {
 	ID string `json:",omitempty"`
 	// Caller is stored in the receipt and the tombstone.
 	Caller event.Caller `json:",omitzero"`
+	// Cause is the cause of an erasure. Repeats is the time of the original request if a restore repeats it.
+	Cause   event.ErasureCause `json:",omitempty"`
+	Repeats time.Time          `json:",omitzero"`
 
-	duplicate bool     // set if an earlier attempt of this request succeeded
-	reimport  []string // the value for Erasure.Reimport
-	actions   uint64   // the value for Erasure.Actions
-	uncounted bool     // set if there may be more actions than that
+	rescheduled bool     // set if the request changes only the deadline of an earlier erasure
+	settled     bool     // set if the request changes only the cause of an earlier erasure
+	duplicate   bool     // set if an earlier attempt of this request succeeded
+	reimport    []string // the value for Erasure.Reimport
+	actions     uint64   // the value for Erasure.Actions
+	uncounted   bool     // set if there may be more actions than that
 }
 
 // erasesStream reports whether the request erases all events of a stream.
@@ -59,6 +64,7 @@ func (w *Worker) execute(ctx context.Context, q *eraseRequest) (e event.Erasure,
 		}
 	}
 	for range maxAppendAttempts {
+		q.settled, q.rescheduled = false, false
 		switch {
 		case q.Reschedule:
 			e, offset, err = w.reschedule(ctx, q)
@@ -163,7 +169,8 @@ func (w *Worker) findEarlierErasure(ctx context.Context, q *eraseRequest, e *eve
 	e.End, e.Offset, e.Removal = end, tombstone, 0
 	if !q.Erase || !before.Due.IsZero() && (!q.Now || before.Removal > 0) && slices.Equal(before.Reimport, q.reimport) {
 		*e = *before
-		return true, at, nil
+		q.settled = q.extends(before)
+		return !q.settled, at, nil
 	}
 	return false, 0, nil
 }
@@ -197,6 +204,9 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 	case before == nil:
 		return e, 0, errs.New(errs.NotFound, "stream %s/%s has no event with ID %q", q.Topic, q.Key, q.Event)
 	case q.Now && before.Removal == 0 && before.Due.After(w.Clock.Now()):
+		return w.writeErasure(ctx, q, *before, time.Time{}, nil)
+	case q.extends(before):
+		q.settled = true
 		return w.writeErasure(ctx, q, *before, time.Time{}, nil)
 	default:
 		return *before, at, nil
@@ -298,7 +308,7 @@ func statesText(s *event.SnapshotSelector) string {
 // time of the newest affected event.
 func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Erasure, last time.Time, commit *event.Commit) (event.Erasure, uint64, error) {
 	e.Caller = q.Caller
-	if e.Requested = w.Clock.Now().UTC(); q.Erase {
+	if e.Requested = w.Clock.Now().UTC(); q.Erase && !q.settled {
 		if e.Due = e.Requested; !q.Now {
 			e.Due = w.dueAfter(e.Requested, last)
 		}
@@ -321,8 +331,12 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 	} else if before != nil {
 		e.Actions = before.Actions
 	}
-	if q.Dry {
-		return e, 0, nil
+	if q.Dry && q.settled && q.Event == "" { // a preview reports when the events were erased
+		return *before, 0, nil
+	}
+	sameEvents := commit == nil && before != nil && (before.End == e.End || before.End == 0)
+	if err := w.setOrigin(ctx, q, &e, before, sameEvents); err != nil || q.Dry {
+		return e, 0, err
 	}
 	if err := w.eraseJob.checkCapacity(); err != nil {
 		return e, 0, err

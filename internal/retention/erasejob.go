@@ -173,6 +173,11 @@ func (w *Worker) locateTombstone(ctx context.Context, e event.Erasure) (event.Er
 			e.Offset = min(e.Offset, oldest.Offset-1)
 		}
 	}
+	e.Cause = event.CauseCopy // a source of release 0.5 records none
+	e.Prior, err = w.priorOfCopy(ctx, &e)
+	if err != nil {
+		return e, err
+	}
 	extent, err := w.Shard.Extent(shard.Span{Topic: topic, Key: key, First: e.First, End: e.End})
 	e.Events = extent.Events
 	e.Since = extent.First

@@ -164,6 +164,13 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
+	setCauses(ctx, requests)
+	return s.erase(ctx, requests)
+}
+
+// erase executes requests that have the same topic and options, and extends them to derived topics.
+func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1.EraseResponse, error) {
+	q := requests[0]
 	info, err := s.validate(ctx, requests) // an invalid request must not erase any copy
 	if err != nil {
 		return nil, err
@@ -174,13 +181,13 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
-	if q.GetNow() && !q.GetDryRun() {
-		s.expediteCopies(ctx, requests[0], copies, omitted)
+	if q.Now && !q.Dry {
+		s.expediteCopies(ctx, requests, copies, omitted)
 	}
 	if err := s.eraseExpired(ctx, all); err != nil {
 		return nil, err
 	}
-	a, renamed := &gestav1.EraseResponse{}, s.o.Lineage.renamedCopies(ctx, q.GetTopic(), all)
+	a, renamed := &gestav1.EraseResponse{}, s.o.Lineage.renamedCopies(ctx, q.Topic, all)
 	for i := range all {
 		holders := slices.Concat(erasedWith(copies, &all[i]), omitted[all[i].Key], renamed[i])
 		m := erasureMessage(&all[i], "", holders)
@@ -387,7 +394,7 @@ func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests [
 			case failed != nil:
 				err = cmp.Or(err, failed)
 			default:
-				before := !q.duplicate && !e.Requested.IsZero() && e.Requested.Before(startedAt)
+				before := q.settled || !q.duplicate && !q.rescheduled && !e.Requested.IsZero() && e.Requested.Before(startedAt)
 				all = append(all, eraseResult{Erasure: e, Shard: number, Asked: e.End > 0, Dry: q.Dry, Before: before, offset: offset})
 			}
 		})

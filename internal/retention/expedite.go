@@ -94,6 +94,7 @@ func (w *Worker) reschedule(ctx context.Context, q *eraseRequest) (e event.Erasu
 	} else if !due.Before(e.Due) {
 		return e, 0, nil
 	}
+	e.Cause = causeOf(&e)
 	e.Due = due
 	commit := event.NewErasure(newID(), &e)
 	commit.Streams[0].Expect = event.Expect{Kind: event.Exact, Revision: r.Revision}

@@ -95,10 +95,47 @@ func (b BackupLog) Entries(lo, hi, maxBytes uint64) (entries []seglog.Entry, err
 }
 
 // Erasures examines up to limit events of the topic event.Erasures after an offset, and returns the erasures that have
-// a deadline. next is the offset after which to continue, or 0 at the end of the topic.
+// a deadline. These include the requests that a record replaces, whose own events may have been compacted. next is the
+// offset after which to continue, or 0 at the end of the topic.
 func (b BackupLog) Erasures(after uint64, limit int) (found []event.Erasure, next uint64, err error) {
+	next, err = b.visitTopic(event.Erasures, after, limit, func(r *eventwire.Recorded) error {
+		if r.Key == "" { // the retention worker's checkpoint
+			return nil
+		}
+		record, err := event.ParseErasure(r.Key, r.Data)
+		if record.Offset == 0 { // the tombstone precedes the request in the same commit
+			record.Offset = r.Offset - 1
+		}
+		for e := &record; e != nil; e = e.Prior {
+			if !e.Due.IsZero() {
+				found = append(found, *e)
+				found[len(found)-1].Prior = nil
+			}
+		}
+		return err
+	})
+	return found, next, err
+}
+
+// OwnerRequests is like Erasures, for the topic event.OwnerErasures. A request appears once for each of its steps.
+func (b BackupLog) OwnerRequests(after uint64, limit int) (found []event.OwnerRequest, next uint64, err error) {
+	next, err = b.visitTopic(event.OwnerErasures, after, limit, func(r *eventwire.Recorded) error {
+		q, err := event.ParseOwnerRequest(r)
+		if q != nil {
+			found = append(found, *q)
+		}
+		return err
+	})
+	return found, next, err
+}
+
+// visitTopic visits up to limit events of a topic after an offset. It returns the offset after which to continue, or 0
+// at the end of the topic.
+func (b BackupLog) visitTopic(
+	topic string, after uint64, limit int, visit func(*eventwire.Recorded) error,
+) (next uint64, err error) {
 	err = b.read(func() error {
-		it := b.ix.Topic([]byte(event.Erasures), after+1, false)
+		it := b.ix.Topic([]byte(topic), after+1, false)
 		defer it.Close()
 		var postings [64]index.Posting
 		for limit > 0 {
@@ -108,38 +145,29 @@ func (b BackupLog) Erasures(after uint64, limit int) (found []event.Erasure, nex
 				return err
 			}
 			for _, p := range postings[:n] {
-				e, err := b.erasureAt(p.Loc)
-				if err != nil {
+				if err := b.visitEvent(p.Loc, visit); err != nil {
 					return err
-				}
-				if !e.Due.IsZero() {
-					found = append(found, e)
 				}
 			}
 			limit, next = limit-n, postings[n-1].Offset
 		}
 		return nil
 	})
-	return found, next, err
+	return next, err
 }
 
-// erasureAt decodes an event of the topic event.Erasures. It returns the zero value for the retention worker's
-// checkpoint, which has no key, and for an event whose segment was deleted.
-func (b BackupLog) erasureAt(loc index.Loc) (event.Erasure, error) {
+// visitEvent visits the event at a location, unless its segment was deleted.
+func (b BackupLog) visitEvent(loc index.Loc, visit func(*eventwire.Recorded) error) error {
 	if loc.Entry < b.log.First() {
-		return event.Erasure{}, nil
+		return nil
 	}
 	_, payload, err := b.log.ReadRecord(loc.Entry, loc.Off, loc.Size, nil)
 	if err != nil {
-		return event.Erasure{}, err
+		return err
 	}
 	var r eventwire.Recorded
-	if err := eventwire.DecodeRecorded(payload, &r); err != nil || r.Key == "" {
-		return event.Erasure{}, err
+	if err := eventwire.DecodeRecorded(payload, &r); err != nil {
+		return err
 	}
-	e, err := event.ParseErasure(r.Key, r.Data)
-	if e.Offset == 0 { // the tombstone precedes the request in the same commit
-		e.Offset = r.Offset - 1
-	}
-	return e, err
+	return visit(&r)
 }

@@ -124,7 +124,8 @@ func (b *commitBuilder) addErasures(w *Write, events, c *event.Commit) *event.Co
 		for _, s := range events.Streams {
 			last := &s.Events[len(s.Events)-1]
 			if string(s.Topic) == e.Topic && string(s.Key) == e.Key && event.RemovesHistory(last.Bytes) {
-				c.With(event.NewErasure(b.newID(), &event.Erasure{Topic: e.Topic, Key: e.Key, First: 1, Tombstone: string(last.ID)}))
+				erasure := event.Erasure{Topic: e.Topic, Key: e.Key, First: 1, Tombstone: string(last.ID), Cause: event.CauseCopy}
+				c.With(event.NewErasure(b.newID(), &erasure))
 			}
 		}
 	}

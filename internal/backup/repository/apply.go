@@ -74,7 +74,8 @@ func (c *Catalog) applyChanges(cp *Checkpoint, now time.Time) error {
 	if err := errors.Join(c.addState(&c.Metas, cp.Meta), c.addState(&c.Cursors, cp.Cursors)); err != nil {
 		return err
 	}
-	c.addErasures(cp.Erasures)
+	c.addErasures(cp)
+	c.OwnerMark = cp.OwnerMark
 	c.deletePoints(cp.DeletePoints)
 	return nil
 }
@@ -238,32 +239,6 @@ func findState(states []Meta, key string) *Meta {
 		return &states[i]
 	}
 	return nil
-}
-
-// addErasures adds erasures, or replaces earlier descriptions of them.
-func (c *Catalog) addErasures(erasures []Erasure) {
-	for _, e := range erasures {
-		i := slices.IndexFunc(c.Erasures, func(known Erasure) bool { return compareErasures(known, e) == 0 })
-		if i < 0 {
-			c.Erasures = append(c.Erasures, e)
-		} else {
-			c.Erasures[i] = e
-		}
-		c.inventoryChanged()
-	}
-}
-
-// Knows reports whether the timeline has recorded an erasure, which may come from another timeline.
-func (c *Catalog) Knows(e Erasure) bool {
-	return slices.ContainsFunc(c.Erasures, func(known Erasure) bool { return compareErasures(known, e) == 0 })
-}
-
-// compareErasures orders erasures by request. It returns 0 for two descriptions of the same erasure.
-func compareErasures(a, b Erasure) int {
-	if order := a.Requested.Compare(b.Requested); order != 0 {
-		return order
-	}
-	return cmp.Or(cmp.Compare(a.Shard, b.Shard), strings.Compare(a.Name(), b.Name()))
 }
 
 func (c *Catalog) deletePoints(names []string) {

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
@@ -25,6 +26,9 @@ type Catalog struct {
 	Metas, Cursors []Meta
 	Points         []Point
 	Erasures       []Erasure
+	// Owners lists the owners' requests in the order of the log. OwnerMark is that of the newest checkpoint.
+	Owners    []event.OwnerRequest
+	OwnerMark OwnerMark
 	// Broken is set if a checkpoint after Sequence is missing or corrupt. The latest state then cannot be restored.
 	// The next Commit continues from this catalog.
 	Broken error
@@ -171,6 +175,7 @@ func (c *Catalog) clone() *Catalog {
 	}
 	d.Metas, d.Cursors, d.Points = slices.Clone(c.Metas), slices.Clone(c.Cursors), slices.Clone(c.Points)
 	d.Erasures, d.garbage = slices.Clone(c.Erasures), slices.Clone(c.garbage)
+	d.Owners = slices.Clone(c.Owners)
 	return &d
 }
 

@@ -105,7 +105,7 @@ func FuzzStoredObject(f *testing.F) {
 func FuzzCatalog(f *testing.F) {
 	c, _, _ := sampleCluster(f, "")
 	c.write(c.shards[0], 10)
-	inventory, _ := json.Marshal(inventoryDocument{c.catalog.Chains, c.catalog.Metas, c.catalog.Cursors, c.catalog.Points, c.catalog.Erasures, c.catalog.garbage})
+	inventory, _ := json.Marshal(inventoryDocument{c.catalog.Chains, c.catalog.Metas, c.catalog.Cursors, c.catalog.Points, c.catalog.Erasures, c.catalog.garbage, c.catalog.Owners})
 	checkpoint, _ := json.Marshal(checkpointDocument{Sequence: 1, Time: c.now, Checkpoint: c.upload()})
 	f.Add(inventory, checkpoint)
 	f.Fuzz(func(_ *testing.T, inventory, checkpoint []byte) {

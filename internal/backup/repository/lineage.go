@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Summary is what can be read of a timeline, which may be damaged or deleted.
@@ -23,6 +24,7 @@ type Summary struct {
 	// Active is the last time at which the timeline's cluster is known to have run.
 	Active   time.Time
 	Erasures []Erasure
+	Requests
 	// Meta is the newest known state of the meta group, or nil.
 	Meta *Meta
 
@@ -31,10 +33,20 @@ type Summary struct {
 	heartbeat heartbeatDocument
 }
 
-// deletedDocument keeps the place of a deleted timeline among the others.
+// Requests is what a timeline records about erasure requests, other than its erasures.
+type Requests struct {
+	// Owners lists the owners' requests. HasAllOwners is set if the newest checkpoint has a current OwnerMark.
+	Owners       []event.OwnerRequest `json:"owners,omitempty"`
+	HasAllOwners bool                 `json:"has_all_owners,omitempty"`
+	// KnownUntil is the time after which requests may not have been shipped, or zero if that is unknown.
+	KnownUntil time.Time `json:"known_until,omitzero"`
+}
+
+// deletedDocument keeps the place of a deleted timeline among the others, and its owners' requests.
 type deletedDocument struct {
 	Timeline
 	Heartbeat heartbeatDocument `json:"heartbeat"`
+	Requests
 }
 
 // Survey summarizes all timelines, oldest first. It lists the whole store, in order to find those whose object in
@@ -104,6 +116,7 @@ func (r *Repository) summarize(ctx context.Context, id string) *Summary {
 		return s
 	}
 	s.Active, s.Erasures, s.Meta = latest(s.Active, latest(c.Time, c.laterTime)), c.Erasures, c.laterMeta
+	s.Requests = Requests{Owners: c.Owners, HasAllOwners: c.hasAllOwners(), KnownUntil: c.knownUntil()}
 	if len(c.Metas) > 0 {
 		s.Meta, s.began = cmp.Or(s.Meta, &c.Metas[len(c.Metas)-1]), cmp.Or(s.began, c.Metas[0].Time)
 	}
@@ -126,6 +139,7 @@ func (r *Repository) readDeleted(ctx context.Context, s *Summary) {
 	var d deletedDocument
 	if _, failure := r.readDocument(ctx, deletedPrefix+s.ID, &d); failure == nil && d.ID == s.ID {
 		s.Timeline, s.began, s.Active, s.heartbeat = d.Timeline, d.Created, d.Heartbeat.Time, d.Heartbeat
+		s.Requests = d.Requests
 	} else if errs.CodeOf(failure) != errs.Corrupt { // older releases do not write it
 		err = cmp.Or(err, failure)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // inventoryCopies is the number of copies of an inventory. All catalogs of an idle timeline share one inventory, so
@@ -29,6 +30,7 @@ type catalogDocument struct {
 	Verifications uint64    `json:"verifications"`
 	Ends          []End     `json:"ends"`
 	Inventory     []Object  `json:"inventory"`
+	OwnerMark     OwnerMark `json:"owner_mark,omitzero"`
 }
 
 // inventoryDocument is the stored form of the rest of a catalog, which grows with the log.
@@ -39,6 +41,8 @@ type inventoryDocument struct {
 	Points   []Point   `json:"points,omitempty"`
 	Erasures []Erasure `json:"erasures,omitempty"`
 	Garbage  []Garbage `json:"garbage,omitempty"`
+
+	Owners []event.OwnerRequest `json:"owners,omitempty"`
 }
 
 func checkpointPrefix(timeline string) string { return timeline + "/checkpoints/" }
@@ -155,7 +159,7 @@ func (r *Repository) loadCatalog(ctx context.Context, t Timeline, key string) (*
 	}
 	c := &Catalog{
 		Timeline: t, Sequence: d.Sequence, Time: d.Time, Since: d.Since, Expired: d.Expired, Verified: d.Verified,
-		hash: d.Hash, highest: d.Sequence, verifications: d.Verifications,
+		hash: d.Hash, highest: d.Sequence, verifications: d.Verifications, OwnerMark: d.OwnerMark,
 	}
 	var skipped []error
 	for _, o := range d.Inventory {
@@ -199,6 +203,7 @@ func (c *Catalog) parseInventory(text []byte, ends []End) error {
 		c.ensureChain(end.Chain).End = end
 	}
 	c.Metas, c.Cursors, c.Points, c.Erasures, c.garbage = d.Metas, d.Cursors, d.Points, d.Erasures, d.Garbage
+	c.Owners = d.Owners
 	for o := range c.objects() {
 		if err := c.checkObject(o); err != nil {
 			return err
@@ -228,7 +233,7 @@ func (r *Repository) loadCheckpoint(ctx context.Context, c *Catalog, key string)
 			err = errDamaged(sequenceKey(checkpointPrefix(c.Timeline.ID), c.Sequence+1), "is missing")
 		}
 		// A restore to an earlier time must still honor later erasures and revocations.
-		c.addErasures(d.Erasures)
+		c.addErasures(&d.Checkpoint)
 		c.laterTime = d.Time
 		if d.Meta != nil && c.checkObject(&d.Meta.Object) == nil {
 			c.laterMeta = d.Meta
@@ -245,13 +250,13 @@ func (r *Repository) loadCheckpoint(ctx context.Context, c *Catalog, key string)
 func (r *Repository) saveCatalog(ctx context.Context, c *Catalog) error {
 	d := catalogDocument{
 		Timeline: c.Timeline.ID, Sequence: c.Sequence, Time: c.Time, Hash: c.hash, Since: c.Since, Expired: c.Expired,
-		Verified: c.Verified, Verifications: c.verifications, Inventory: c.saved.inventory,
+		Verified: c.Verified, Verifications: c.verifications, Inventory: c.saved.inventory, OwnerMark: c.OwnerMark,
 	}
 	for _, chain := range c.Chains {
 		d.Ends = append(d.Ends, chain.End)
 	}
 	if d.Inventory == nil {
-		text, err := json.Marshal(inventoryDocument{c.Chains, c.Metas, c.Cursors, c.Points, c.Erasures, c.garbage})
+		text, err := json.Marshal(inventoryDocument{c.Chains, c.Metas, c.Cursors, c.Points, c.Erasures, c.garbage, c.Owners})
 		if err != nil {
 			return err
 		}

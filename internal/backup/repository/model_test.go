@@ -206,6 +206,6 @@ func dump(c *Catalog) string {
 	for _, chain := range c.Chains {
 		state = append(state, chain.End)
 	}
-	text, _ := json.Marshal(append(state, inventoryDocument{c.Chains, c.Metas, c.Cursors, c.Points, c.Erasures, c.garbage}))
+	text, _ := json.Marshal(append(state, inventoryDocument{c.Chains, c.Metas, c.Cursors, c.Points, c.Erasures, c.garbage, c.Owners}))
 	return string(text)
 }

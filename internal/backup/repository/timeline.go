@@ -151,7 +151,7 @@ func (r *Repository) markDeleted(ctx context.Context, id string) error {
 	if s.Damage != nil && errs.CodeOf(s.Damage) != errs.Corrupt { // a corrupt timeline must still be deletable
 		return s.Damage
 	}
-	d := deletedDocument{Timeline: s.Timeline, Heartbeat: s.heartbeat}
+	d := deletedDocument{Timeline: s.Timeline, Heartbeat: s.heartbeat, Requests: s.Requests}
 	d.Created, d.Heartbeat.Time = s.began, s.Active
 	if err := r.putDocument(ctx, deletedPrefix+id, d); err != nil {
 		return err

@@ -109,7 +109,7 @@ type Meta struct {
 	Object
 }
 
-// Erasure is an erasure with a deadline, which a restore to an earlier time must repeat.
+// Erasure is an erasure with a deadline. Its cause determines whether a restore to an earlier time repeats it.
 type Erasure struct {
 	Shard uint32 `json:"shard"`
 	// Timeline is set by Commit.
@@ -150,6 +150,9 @@ type Checkpoint struct {
 	Cursors *Meta `json:"cursors,omitempty"`
 	// Erasures may repeat known erasures, which they replace.
 	Erasures []Erasure `json:"erasures,omitempty"`
+	// Owners may repeat known requests. OwnerMark must be set in every checkpoint, or Catalog.Owners is incomplete.
+	Owners    []event.OwnerRequest `json:"owners,omitempty"`
+	OwnerMark OwnerMark            `json:"owner_mark,omitzero"`
 	// CreatePoints names the latest restorable state after this checkpoint. Commit returns errs.Exists for a name
 	// that is taken, and the error of Catalog.Plan if that state is not restorable.
 	CreatePoints []string `json:"create_points,omitempty"`

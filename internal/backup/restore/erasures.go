@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"sync"
@@ -24,45 +23,6 @@ const maxCommitDelay = time.Minute
 // never is a recorded time that no entry reaches.
 const never = math.MaxInt64
 
-// Erasure is an erasure that the restored logs lack.
-type Erasure struct {
-	datadir.UndoneErasure
-	Requested time.Time `json:"requested"`
-	// Timeline is the timeline on which the erasure was requested.
-	Timeline string `json:"timeline"`
-	// Blocked is the reason why an event cannot be erased by itself at the restored time.
-	Blocked string `json:"blocked,omitempty"`
-	// Source names a source that may ingest the erased events again when it is resumed.
-	Source string `json:"source,omitempty"`
-}
-
-// resolveErasures sets p.Erasures from a scan of the restored logs.
-func (p *Plan) resolveErasures(scan *erasureScan) {
-	p.Erasures, p.SkippedErasures = []Erasure{}, 0
-	listed := map[datadir.UndoneErasure]bool{}
-	for _, c := range p.candidates {
-		e := Erasure{UndoneErasure: datadir.UndoneErasure{Topic: c.Topic, Key: c.Key, Event: c.Event}, Requested: c.Requested.UTC(), Timeline: c.Timeline}
-		switch skipAfter := p.request.SkipErasuresAfter; {
-		case listed[e.UndoneErasure] || !scan.recorded[c.Name()].Before(c.Requested):
-		case !skipAfter.IsZero() && c.Requested.After(skipAfter):
-			p.SkippedErasures++
-		default:
-			listed[e.UndoneErasure] = true
-			e.Source = p.importerOf(e.Topic)
-			p.Erasures = append(p.Erasures, e)
-		}
-	}
-	p.Erasures = slices.DeleteFunc(p.Erasures, func(e Erasure) bool { // the erasure of a stream includes its events
-		return e.Event != "" && listed[datadir.UndoneErasure{Topic: e.Topic, Key: e.Key}]
-	})
-	for i := range p.Erasures {
-		p.Erasures[i].Blocked = scan.blocked(p.Erasures[i].UndoneErasure, p.keepsState(p.Erasures[i].Topic))
-	}
-	slices.SortFunc(p.Erasures, func(a, b Erasure) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Event, b.Event), cmp.Compare(a.Key, b.Key))
-	})
-}
-
 // ErasesStream reports whether the restore erases the whole stream of a blocked erasure. Events without a key do not
 // form a stream that can be erased.
 func (p *Plan) ErasesStream(e Erasure) bool {
@@ -81,31 +41,18 @@ func (p *Plan) checkErasures() error {
 	return nil
 }
 
-// erasuresToReapply returns the erasures for the node's first start.
-func (p *Plan) erasuresToReapply() (all []datadir.UndoneErasure) {
-	streams := map[datadir.UndoneErasure]bool{}
-	for _, e := range p.Erasures {
-		if whole := (datadir.UndoneErasure{Topic: e.Topic, Key: e.Key}); p.ErasesStream(e) && !streams[whole] {
-			streams[whole], all = true, append(all, whole)
-		}
-	}
-	for _, e := range p.Erasures {
-		if e.Blocked == "" && !streams[datadir.UndoneErasure{Topic: e.Topic, Key: e.Key}] {
-			all = append(all, e.UndoneErasure)
-		}
-	}
-	return all
-}
-
 // erasureScan finds out which erasures the restored logs already contain, and which events they do not allow to be
 // erased. It accepts entries concurrently and in any order.
 type erasureScan struct {
 	candidates []repository.Erasure
+	owners     []Owner
 	requests   map[erasureRequest]bool // of the candidates
 	// streams holds the streams from which individual events are erased, by topic and key. The maps are constant.
 	streams map[string]map[string]*streamState
 
-	mu sync.Mutex // guards recorded, removed and the values of streams
+	mu sync.Mutex // guards finished, recorded, removed and the values of streams
+	// finished holds the time of each owner's newest finished request in the logs.
+	finished map[string]time.Time
 	// recorded holds the newest request time of each candidate's name in the logs.
 	recorded map[string]time.Time
 	removed  map[uint32]*removedEvents // by shard; empty unless individual events are erased
@@ -167,12 +114,18 @@ func (s *erasureScan) since(sp *repository.ShardPlan) int64 {
 			since = min(since, from.UnixNano())
 		}
 	}
+	for i := range s.owners {
+		from := s.owners[i].Requested.Add(-maxCommitDelay).UnixNano()
+		if sp.Chain.Shard == repository.OwnerShard && from <= sp.MaxTime {
+			since = min(since, from)
+		}
+	}
 	return since
 }
 
 // add examines an entry that f has just decoded.
 func (s *erasureScan) add(entry seglog.Entry, f *shard.EntryDecoder) error {
-	if len(s.candidates) == 0 {
+	if len(s.candidates)+len(s.owners) == 0 {
 		return nil
 	}
 	if f.Removal != nil && len(s.streams) > 0 {
@@ -182,6 +135,10 @@ func (s *erasureScan) add(entry seglog.Entry, f *shard.EntryDecoder) error {
 		e := &f.Events[i]
 		if string(e.Topic) == event.Erasures && len(e.Key) > 0 {
 			if err := s.addErasure(payloadAt(entry, e.Loc)); err != nil {
+				return err
+			}
+		} else if string(e.Topic) == event.OwnerErasures && len(s.owners) > 0 {
+			if err := s.addOwnerRecord(payloadAt(entry, e.Loc)); err != nil {
 				return err
 			}
 		} else if stream := s.streams[string(e.Topic)][string(e.Key)]; stream != nil {
@@ -244,7 +201,10 @@ func (s *erasureScan) addErasure(recorded []byte) error {
 	} else if e.Due.IsZero() && !s.requests[erasureRequest{r.Key, e.Requested.UnixNano()}] {
 		// A deletion does not cover an erasure, unless it is the same request, which has been given a deadline since.
 		// Repeating that one would also erase the events that follow the deletion.
-		return nil
+		if e.Prior == nil {
+			return nil
+		}
+		e = *e.Prior
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -66,6 +66,13 @@ type Plan struct {
 	// Erasures lists the erasures that the first start repeats. SkippedErasures counts those that the request omits.
 	Erasures        []Erasure `json:"erasures"`
 	SkippedErasures int       `json:"skipped_erasures,omitzero"`
+	// OmittedErasures lists the records with a deadline that are not repeated because of their causes.
+	OmittedErasures []Erasure `json:"omitted_erasures,omitempty"`
+	// Owners and SkippedOwners are like Erasures and SkippedErasures, for owners' requests.
+	Owners        []Owner `json:"owners,omitempty"`
+	SkippedOwners int     `json:"skipped_owners,omitzero"`
+	// KnownRequests has an entry for the restored timeline and for each included one.
+	KnownRequests []KnownRequests `json:"known_requests"`
 	// DamagedCheckpoint is the key of a later checkpoint or a timeline that cannot be read. The erasures and
 	// revocations that only it records are lost.
 	DamagedCheckpoint string `json:"damaged_checkpoint,omitempty"`
@@ -92,8 +99,9 @@ type Plan struct {
 	catalog *repository.Catalog
 	objects *repository.Plan
 	meta    *meta.RestoredState
-	// candidates are the erasures that the restored logs may lack.
-	candidates []repository.Erasure
+	// candidates and ownerCandidates are the erasures that the restored logs may lack, oldest first.
+	candidates      []repository.Erasure
+	ownerCandidates []Owner
 	// accessSources are the later timelines that may provide the access control, oldest first. opensAccess is set if
 	// that ends the enforcement of the restored timeline.
 	accessSources []*repository.Summary
@@ -169,7 +177,7 @@ func (p *Plan) selectObjects(ctx context.Context) error {
 	if p.objects.Discarded > maxShardLag && !target.EachShardLatest {
 		p.ShardLag = p.objects.Discarded
 	}
-	return p.relateTimelines(all, own)
+	return p.relateTimelines(ctx, all, own)
 }
 
 // avoidingDamage runs read. If an object is missing or corrupt and others have the same content, it selects those and
@@ -302,7 +310,7 @@ func (p *Plan) checkOldNodes() error {
 // survey finds each shard's last offset and the erasures to repeat. It reads as little of the logs as it can, which is
 // usually the object that contains the cut.
 func (p *Plan) survey(ctx context.Context) error {
-	erasures, scratch := newErasureScan(p.candidates), &memoryScratch{}
+	erasures, scratch := p.newScan(), &memoryScratch{}
 	p.Shards = nil
 	for _, sp := range p.objects.Shards {
 		last, err := p.surveyShard(ctx, sp, erasures, scratch)

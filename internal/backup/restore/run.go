@@ -57,7 +57,7 @@ func (p *Plan) Run(ctx context.Context, progress func(bytes int64)) (result Resu
 	if err != nil {
 		return result, err
 	}
-	return result, dir.Finish(p.repo.Origin(), slices.Sorted(maps.Keys(logs)), p.request.Recovery, p.erasuresToReapply())
+	return result, dir.Finish(p.repo.Origin(), slices.Sorted(maps.Keys(logs)), p.request.Recovery, p.undone())
 }
 
 // checkSpace returns an error if the logs cannot fit in a new directory.
@@ -119,7 +119,7 @@ func counter(report func(total int64)) func(bytes int64) {
 // buildShards makes the shards directory match the plan, and describes the logs. It omits shards without entries.
 func (p *Plan) buildShards(ctx context.Context, replica uint64, restored func(bytes int64)) (map[uint32]meta.RestoredLog, error) {
 	fsys, parent := p.request.FS, filepath.Join(p.request.Dir, inspect.ShardsDir)
-	erasures := newErasureScan(p.candidates)
+	erasures := p.newScan()
 	var builders []*shardBuilder
 	var files, tails []task
 	for _, sp := range p.objects.Shards {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/datadir"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // ParseTarget parses "latest", the name of a restore point, or an RFC 3339 time.
@@ -131,31 +133,44 @@ func (q *Request) survey(ctx context.Context, repo *repository.Repository) ([]*r
 
 // relateTimelines decides which other timelines contribute to the restore of own, and collects the erasures that the
 // restored logs may lack.
-func (p *Plan) relateTimelines(all []*repository.Summary, own *repository.Summary) error {
-	p.addCandidates(own.ID, own.Erasures, func(e repository.Erasure) bool { return e.Requested.After(p.Time.Add(-maxCommitDelay)) })
-	later := func(e repository.Erasure) bool { return e.Requested.After(p.Time) }
-	unknown := func(e repository.Erasure) bool { return e.Requested.After(own.Created) && !own.Catalog.Knows(e) }
+func (p *Plan) relateTimelines(ctx context.Context, all []*repository.Summary, own *repository.Summary) error {
+	margin := p.Time.Add(-maxCommitDelay)
+	recent := requestFilter{
+		erasure: func(e repository.Erasure) bool { return e.Requested.After(margin) },
+		owner:   func(q event.OwnerRequest) bool { return q.Ended.IsZero() || q.Ended.After(margin) },
+	}
+	unknown := requestFilter{
+		erasure: func(e repository.Erasure) bool { return e.Requested.After(own.Created) && !own.Catalog.Knows(e) },
+		owner:   func(q event.OwnerRequest) bool { return q.Requested.After(own.Created) && !own.Catalog.KnowsOwner(q) },
+	}
+	if err := p.addCandidates(ctx, own, own.Erasures, recent); err != nil {
+		return err
+	}
 	successors, position := repository.Successors(all, own), slices.Index(all, own)
 	for i, s := range all {
 		chosen := slices.Contains(p.request.IncludeTimelines, s.ID)
 		other := OtherTimeline{ID: s.ID, Included: chosen || slices.Contains(successors, s)}
+		later := requestFilter{
+			erasure: func(e repository.Erasure) bool { return e.Requested.After(p.Time) || chosen && unknown.erasure(e) },
+			owner:   func(q event.OwnerRequest) bool { return q.Requested.After(p.Time) || chosen && unknown.owner(q) },
+		}
+		var err error
 		switch after := s.ErasuresAfter(own); {
 		case i == position || s.IsEmpty():
 			continue
 		case other.Included:
-			p.addCandidates(s.ID, s.Erasures, func(e repository.Erasure) bool { return later(e) || chosen && unknown(e) })
+			err = p.addCandidates(ctx, s, s.Erasures, later)
 			if i > position && s.Meta != nil {
 				p.accessSources = append(p.accessSources, s)
 			}
 		case len(after) > 0:
-			p.addCandidates(s.ID, after, later)
+			err = p.addCandidates(ctx, s, after, later)
 			other.Included = true
 		default:
-			for _, e := range s.Erasures {
-				if unknown(e) && !slices.ContainsFunc(p.candidates, func(c repository.Erasure) bool { return c.Name() == e.Name() }) {
-					other.OmittedErasures++
-				}
-			}
+			other.OmittedErasures = p.countOmitted(s, unknown)
+		}
+		if err != nil {
+			return err
 		}
 		if s.Damage != nil && (other.Included || s.Created.IsZero()) { // one of unknown age may be a successor
 			if err := p.tolerate(s.ID, s.Damage); err != nil {
@@ -167,16 +182,57 @@ func (p *Plan) relateTimelines(all []*repository.Summary, own *repository.Summar
 		}
 	}
 	slices.SortStableFunc(p.candidates, func(a, b repository.Erasure) int { return a.Requested.Compare(b.Requested) })
+	slices.SortStableFunc(p.ownerCandidates, func(a, b Owner) int { return a.Requested.Compare(b.Requested) })
 	return nil
 }
 
-// addCandidates adds the selected erasures of a timeline to those that the restored logs may lack.
-func (p *Plan) addCandidates(timeline string, erasures []repository.Erasure, selected func(repository.Erasure) bool) {
+// requestFilter selects erasures and owners' requests.
+type requestFilter struct {
+	erasure func(repository.Erasure) bool
+	owner   func(event.OwnerRequest) bool
+}
+
+// addCandidates adds the selected erasures and owners' requests of a timeline to those that the restored logs may lack.
+func (p *Plan) addCandidates(
+	ctx context.Context, s *repository.Summary, erasures []repository.Erasure, selects requestFilter,
+) error {
+	missing, err := p.lacksOwners(ctx, s)
+	if err != nil {
+		return fmt.Errorf("read the ownerships of timeline %s: %w", s.ID, err)
+	}
+	p.KnownRequests = append(p.KnownRequests, KnownRequests{s.ID, s.KnownUntil.UTC(), missing})
 	for _, e := range erasures {
-		if e.Timeline = timeline; selected(e) {
+		e.Timeline = s.ID
+		if missing { // a deletion's deadline may be the only trace of an owner's request
+			e.Cause = event.CauseUnknown
+		}
+		if selects.erasure(e) {
 			p.candidates = append(p.candidates, e)
 		}
 	}
+	for _, q := range ownerRequests(s) {
+		if selects.owner(q) {
+			p.ownerCandidates = append(p.ownerCandidates, Owner{datadir.UndoneOwner{OwnerRequest: q}, s.ID})
+		}
+	}
+	return nil
+}
+
+// countOmitted counts the selected requests of an ignored timeline that no candidate covers.
+func (p *Plan) countOmitted(s *repository.Summary, selects requestFilter) (count int) {
+	for _, e := range s.Erasures {
+		covers := func(c repository.Erasure) bool { return c.IsRequest() && c.Name() == e.Name() }
+		if e.IsRequest() && selects.erasure(e) && !slices.ContainsFunc(p.candidates, covers) {
+			count++
+		}
+	}
+	for _, q := range s.Owners {
+		covers := func(c Owner) bool { return c.Name() == q.Name() }
+		if selects.owner(q) && !slices.ContainsFunc(p.ownerCandidates, covers) {
+			count++
+		}
+	}
+	return count
 }
 
 // tolerate records a failure to read another timeline as a warning, unless trying again may help.

@@ -46,7 +46,8 @@ it is interrupted, run it again; no node starts in the directory until it has co
 
 - Every shard starts a new history, so positions beyond the restored events are rejected.
 
-- Erasures that were requested after the restored time are repeated before the node is ready. Deletions are not.
+- Erasures that were requested after the restored time, including those of owners, are repeated before the node is
+ready. Deletions are not.
 
 - Tokens, blocked subjects, access rules and issuers come from the newest checkpoint, so a revoked token stays revoked.
 
@@ -145,14 +146,7 @@ func (c *backupRestoreCmd) printPlan(a *command.App, p *restore.Plan) error {
 	if p.ShardLag > 0 {
 		pairs = append(pairs, "discarded", fmt.Sprintf("%s of writes, because one shard's backup is that far behind", p.ShardLag.Round(time.Second)))
 	}
-	erasures := display.Thousands(uint64(len(p.Erasures))) + " to repeat"
-	if p.SkippedErasures > 0 {
-		erasures += ", " + display.Thousands(uint64(p.SkippedErasures)) + " skipped"
-	}
-	pairs = append(pairs, "erasures", erasures)
-	for _, e := range p.Erasures {
-		pairs = append(pairs, "", erasureText(p, e))
-	}
+	pairs = append(pairs, erasureRows(p)...)
 	pairs = append(pairs, "access mode", p.AccessMode+", from timeline "+p.AccessTimeline)
 	for _, t := range p.OtherTimelines {
 		pairs = append(pairs, "other timeline", otherTimelineText(t))
@@ -203,25 +197,6 @@ func shardEndText(s restore.Shard) string {
 	}
 	if s.ClockAhead {
 		text += "; cut at a checkpoint, because its recorded times were in the future"
-	}
-	return text
-}
-
-// erasureText describes an erasure of a plan.
-func erasureText(p *restore.Plan, e restore.Erasure) string {
-	text := e.Topic + "/" + e.Key
-	if e.Event != "" {
-		text += " event " + e.Event
-	}
-	text += ", requested " + restoreTime(e.Requested) + " on timeline " + e.Timeline
-	switch {
-	case p.ErasesStream(e):
-		text += "; the whole stream is erased, because " + e.Blocked
-	case e.Blocked != "":
-		text += "; BLOCKED, because " + e.Blocked
-	}
-	if e.Source != "" {
-		text += "; source " + e.Source + " may ingest it again, so erase it again once the source has caught up"
 	}
 	return text
 }

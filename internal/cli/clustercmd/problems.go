@@ -70,7 +70,7 @@ func (l problemList) check() error {
 func isAdvice(p client.Problem) bool {
 	switch p.Code {
 	case "rollback_limited", "event_field_ignored", "command_field_dropped", "subscription_rolled_back",
-		"disk_filling", "entities_expiring", "snapshots_failing", "compression_stalled":
+		"disk_filling", "entities_expiring", "snapshots_failing", "compression_stalled", "erasure_incomplete":
 		return true
 	}
 	return false

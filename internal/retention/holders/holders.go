@@ -9,10 +9,10 @@ import (
 	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
-	"github.com/gesta-db/gesta/internal/source/derived"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptionadmin"
 )
@@ -42,7 +42,7 @@ func New(o Options) *Finder { return &Finder{o: o, meta: o.Host.Meta()} }
 // Lineage returns the view of the cluster from which erasures find derived topics.
 func (f *Finder) Lineage() retention.Lineage {
 	return retention.Lineage{
-		Read: f.o.Router.Read, Definitions: f.o.Router.Definitions, InputOf: derived.InputOf, Topics: f.meta.TopicNames,
+		Read: f.o.Router.Read, Definitions: f.o.Router.Definitions, InputOf: event.InputOf, Topics: f.meta.TopicNames,
 		Sources: func() []resource.Resource {
 			all, _, _ := f.meta.Resources(resource.KindSource)
 			return all

@@ -1,0 +1,156 @@
+package retention
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// cause returns the cause to record. A node of release 0.5 sends none.
+func (q *eraseRequest) cause() event.ErasureCause {
+	switch {
+	case !q.Erase:
+		return event.CauseDeletion
+	case q.Expedite:
+		return event.CauseCopy
+	}
+	return q.Cause
+}
+
+// reach orders causes by how much of a key's past a restore erases for them.
+func reach(cause event.ErasureCause) int {
+	switch cause {
+	case event.CauseDeletion, event.CauseCopy:
+		return 0
+	case event.CauseOwner:
+		return 1
+	}
+	return 2
+}
+
+// reachOf returns the reach of a record's cause.
+func reachOf(e *event.Erasure) int {
+	if !e.IsRequest() {
+		return 0
+	}
+	return reach(e.Cause)
+}
+
+// extends reports whether a restore must erase more for the request than for an earlier record of the same events.
+func (q *eraseRequest) extends(before *event.Erasure) bool { return reach(q.cause()) > reachOf(before) }
+
+// onlyReschedules reports whether the request leaves the origin of an earlier record of the same events unchanged.
+func (q *eraseRequest) onlyReschedules(before *event.Erasure) bool {
+	if q.extends(before) {
+		return false
+	}
+	return q.Expedite || !q.Repeats.IsZero() || reach(q.cause()) < reachOf(before)
+}
+
+// setOrigin records in e why and when it was requested. before is the record that e replaces, or nil, and sameEvents
+// is set if both cover the same events.
+func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *event.Erasure, sameEvents bool) (err error) {
+	if before != nil && before.End == 0 {
+		before.Prior, err = w.priorOfCopy(ctx, before)
+		if err != nil {
+			return err
+		}
+	}
+	q.rescheduled = sameEvents && q.onlyReschedules(before)
+	if q.rescheduled {
+		e.Cause = causeOf(before)
+		e.Anchor = before.Anchor
+		e.Prior = before.Prior
+		e.Tombstone = before.Tombstone
+		if !before.Requested.IsZero() {
+			e.Requested = before.Requested
+		}
+		return nil
+	}
+	e.Cause = q.cause()
+	if !q.Repeats.IsZero() {
+		e.Requested = q.Repeats
+	}
+	var first uint64 // earlier events belong to the replaced record, although they may not be hidden yet
+	if before != nil {
+		e.Prior = before.AsPrior()
+		first = before.End
+	}
+	switch {
+	case e.Cause != event.CauseOwner:
+		e.Anchor = time.Time{}
+	case sameEvents:
+		e.Anchor = before.Anchor
+	case e.Event != "":
+		e.Anchor = e.Since.UTC()
+	default:
+		e.Anchor, err = w.anchorOf(ctx, e, first)
+	}
+	return err
+}
+
+// causeOf returns the cause of a record that is about to get a deadline. Until then, its absence identifies the
+// deletions of release 0.5.
+func causeOf(e *event.Erasure) event.ErasureCause {
+	if e.Cause == event.CauseUnknown && e.Due.IsZero() {
+		return event.CauseDeletion
+	}
+	return e.Cause
+}
+
+// anchorOf returns the recorded time of the stream's first event from a revision on that is not a tombstone, or zero.
+func (w *Worker) anchorOf(ctx context.Context, e *event.Erasure, first uint64) (time.Time, error) {
+	log := Lineage{Read: w.Log.Read}
+	found, err := log.find(ctx, streamSpec(e.Topic, e.Key), func(r *eventwire.Recorded) bool {
+		return r.Revision >= first && r.Type != event.Tombstone
+	})
+	if found == nil {
+		return time.Time{}, err
+	}
+	return found.RecordedTime.UTC(), nil
+}
+
+// priorOfCopy returns the Prior of a record that a source has written without reading the one that it replaces.
+func (w *Worker) priorOfCopy(ctx context.Context, e *event.Erasure) (*event.Erasure, error) {
+	spec := streamSpec(event.Erasures, e.Name())
+	spec.From = event.Point{Kind: event.End}
+	spec.Backwards = true
+	var replaced event.Erasure
+	var invalid error
+	log := Lineage{Read: w.Log.Read}
+	_, err := log.find(ctx, spec, func(r *eventwire.Recorded) bool {
+		replaced, invalid = event.ParseErasure(r.Key, r.Data)
+		return invalid != nil || replaced.End > 0
+	})
+	if err != nil {
+		return nil, err
+	}
+	return replaced.AsPrior(), invalid
+}
+
+func streamSpec(topic, key string) event.ReadSpec {
+	return event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key)}
+}
+
+// errMatched ends the read in Lineage.find.
+var errMatched = errors.New("an event has matched")
+
+// find returns the first event of a read that matches, or nil.
+func (l *Lineage) find(
+	ctx context.Context, spec event.ReadSpec, matches func(*eventwire.Recorded) bool,
+) (found *eventwire.Recorded, err error) {
+	err = l.each(ctx, spec, func(r *eventwire.Recorded) error {
+		if !matches(r) {
+			return nil
+		}
+		found = r
+		return errMatched
+	})
+	if found != nil {
+		return found, nil
+	}
+	return nil, err
+}
