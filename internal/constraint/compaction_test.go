@@ -99,13 +99,14 @@ func TestHiddenClaimsLeaveTheFiles(t *testing.T) {
 				x.serveWithSnapshots()
 				x.apply(uniqueEmail)
 				x.await("email", "valid")
-				for range 2 {
-					x.fill()
-					for range 20 {
-						x.accepts("a=hidden@example.com")
-					}
-				}
+				x.fill()
+				x.accepts("a=hidden@example.com")
+				x.accepts("neighbor=")
+				x.fill()
+				x.accepts("a=hidden@example.com")
+				x.accepts("a=hidden@example.com")
 				x.compactClaims(n, 1)
+				x.erase("neighbor") // rewrites the claim's file without the events of the topic
 				traces := x.traces(n, "a", "hidden@example.com")
 				x.accepts("a=")
 				x.accepts("a=")
