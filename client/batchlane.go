@@ -30,10 +30,11 @@ type lane struct {
 
 	mu                sync.Mutex
 	queue             []*call
-	sessions          []*session         // the current session and the retired ones, whose slots hold the sent calls
-	window                               // admits appends and lookups
-	kinds             map[string]*window // admits commands
-	live              int                // number of incomplete calls
+	sessions          []*session            // the current session and the retired ones, whose slots hold the sent calls
+	window                                  // admits appends and lookups
+	kinds             map[windowKey]*window // admits the leading commands of each entity
+	entities          entityQueues          // admits all commands first
+	live              int                   // number of incomplete calls
 	authFailures      authFailures
 	queues            map[streamKey]*streamQueue // streams that have calls made with Start in flight
 	pendings          map[*Pending]struct{}
@@ -54,7 +55,7 @@ func newLane(c *Client, rpc *streamRPC) *lane {
 	return &lane{
 		client: c, rpc: rpc, wake: make(chan struct{}, 1), stopped: make(chan struct{}),
 		queues: map[streamKey]*streamQueue{}, pendings: map[*Pending]struct{}{},
-		window: window{limit: maxInFlightBytes}, kinds: map[string]*window{},
+		window: window{limit: maxInFlightBytes}, kinds: map[windowKey]*window{}, entities: newEntityQueues(),
 	}
 }
 

@@ -13,6 +13,7 @@ type call struct {
 	into        *Outcome           // receives a command's outcome before done is signaled
 	transaction *TransactionResult // replaces into if request is a TransactRequest
 	kind        string             // of a command, or the kinds of a transaction
+	entities    []entityID         // of a command or a transaction
 	returnState bool               // the command requests the state
 	query       bool               // request is a QueryRequest
 	implicit    bool               // an older node accepts request after removeImplicitFields
@@ -20,6 +21,11 @@ type call struct {
 	pending     *Pending           // set for calls made with Start; nil for synchronous calls
 	expires     time.Time          // when sweep abandons the call; zero if the caller's context has a deadline
 	deadline    time.Time          // sent to the server: expires, or the context's deadline
+
+	// Set by entityQueues.
+	queue   entityID // the entity in whose queue the command waits
+	active  bool     // it has passed that queue
+	backlog bool     // it occupies no window
 
 	state   callState
 	session *session // the session that has the slot
@@ -59,7 +65,7 @@ func (cl *call) recycle() {
 	if cap(cl.request) > max(maxPooledRequest, 2*len(cl.request)) {
 		cl.request = nil
 	}
-	*cl = call{pool: cl.pool, request: cl.request[:0], done: cl.done}
+	*cl = call{pool: cl.pool, request: cl.request[:0], entities: cl.entities[:0], done: cl.done}
 	cl.pool.pool.Put(cl)
 }
 

@@ -90,6 +90,7 @@ func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) 
 	out := &Outcome{}
 	k.into = out
 	k.kind = command.Kind
+	k.entities = append(k.entities, entityIDOf("", &command))
 	k.returnState = command.ReturnState
 	if _, err := c.executes.do(ctx, k); err != nil {
 		return Outcome{}, err

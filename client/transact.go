@@ -78,6 +78,9 @@ func (c *Client) Transact(ctx context.Context, t Transaction) (TransactionResult
 	}
 	k := c.calls.get()
 	k.kind = kindGroup(t.Commands)
+	for i := range t.Commands {
+		k.entities = append(k.entities, entityIDOf(k.kind, &t.Commands[i]))
+	}
 	explicit := slices.ContainsFunc(t.Commands, func(one Command) bool { return one.Strict })
 	k.implicit = !explicit && slices.ContainsFunc(r.Commands, func(one wire.ExecuteRequest) bool { return one.Strict })
 	if k.request, k.transaction = r.Append(k.request[:0]), out; len(k.request) > maxRequest {

@@ -92,6 +92,7 @@
 //   - "routing": the implicit request fields strict and state_version. Only its scripts use transact and return_state.
 //   - "transport": the rules for transport failures and stalled kinds in docs/guides/testing-clients.md. Only its
 //     scripts use kind, which replaces "account".
+//   - "isolation": the waiting commands of one entity do not delay another's. It implies "transport".
 //   - "cancel": the operation cancel, which cancels the execute with the given id. That call prints any error.
 //
 // # Client scripts

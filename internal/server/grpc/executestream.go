@@ -26,7 +26,8 @@ type execution struct {
 	entity.Call
 	from *executor
 	ticket
-	reserved int // reply budget reserved for the requested state until the reply is queued
+	entityBuffer [1]entityID // backs ticket.entities
+	reserved     int         // reply budget reserved for the requested state until the reply is queued
 }
 
 func (srv *Server) executeStream(stream grpc.ServerStream) error {
@@ -94,7 +95,9 @@ func (x *executor) submitChunk(wires []rawCall, overhead int) {
 		}
 		c.Done, c.User, c.Abandoned = onExecuted, c, x.abandoned
 		if x.independent != nil {
-			c.Err = x.independent.admit(x.budget, &c.ticket, c, c.Kind, wire.CommandCost(len(w.request), c.ReturnState))
+			c.kind = c.Kind
+			c.entities = append(c.entityBuffer[:0], entityIDOf("", c.Kind, c.Key))
+			c.Err = x.independent.admit(x.budget, &c.ticket, c, wire.CommandCost(len(w.request), c.ReturnState))
 		} else {
 			calls = x.reserveState(c, calls)
 		}

@@ -39,7 +39,11 @@ func (srv *Server) transact(ctx context.Context, request []byte) (rpc.Encoded, e
 func (x *executor) transact(w *rawCall, admitted *ticket, now time.Time) {
 	t, err := decodeTransaction(bytes.Clone(w.request), x.names, x.server.gw.Limits())
 	if err == nil && x.independent != nil {
-		err = x.independent.admit(x.budget, admitted, t, kindGroup(t), wire.CommandCost(len(w.request), false))
+		admitted.kind = kindGroup(t)
+		for _, c := range t.Commands {
+			admitted.entities = append(admitted.entities, entityIDOf(admitted.kind, c.Kind, c.Key))
+		}
+		err = x.independent.admit(x.budget, admitted, t, wire.CommandCost(len(w.request), false))
 	}
 	if err != nil {
 		r := wire.Reply{ID: admitted.id, Error: errorOf(err)}

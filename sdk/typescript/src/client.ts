@@ -348,7 +348,7 @@ export class Client {
     if (request.returnState) Object.assign(request, this.#preferredVersion(entity));
     // On a stream, a command that waits for its state can block the others.
     const batch = request.returnState ? undefined : Entities.method.executeStream;
-    const write = { ids: [request.id], batch, kind: request.kind, returnsState: request.returnState };
+    const write = { ids: [request.id], batch, kind: request.kind, entities: [`${request.kind}/${key}`], returnsState: request.returnState };
     const response = await this.#write(Entities.method.execute, request, options, write);
     return writtenTo([{ topic: request.kind, key }], {
       reply: response.reply && replyOf(entity, response.reply),
@@ -372,8 +372,10 @@ export class Client {
     const encoded = encodeCommands(commands, this.#cluster.settings).map((one) => Object.assign(one, { strict: this.#cluster.implicit.isStrict(one) }));
     const entities = commands.map(({ entity }) => entity);
     const request = { id, commands: encoded, asJson: entities.some((entity) => typeof entity === "string") };
-    const kinds = [...new Set(encoded.map(({ kind }) => kind))].sort();
-    const { results, position, repeated } = await this.#call(Entities.method.transact, request, options, { ids: [id], kind: kinds.join() });
+    const kinds = [...new Set(encoded.map(({ kind }) => kind))].sort().join();
+    // Transactions are not ordered with single commands, so they have their own queues.
+    const write = { ids: [id], kind: kinds, entities: encoded.map(({ kind, key }) => `${kinds} ${kind}/${key}`) };
+    const { results, position, repeated } = await this.#call(Entities.method.transact, request, options, write);
     const streams = request.commands.map(({ kind, key }) => ({ topic: kind, key }));
     const written = streams.filter((_, i) => results[i]?.events);
     return writtenTo(written.length > 0 ? written : streams, {

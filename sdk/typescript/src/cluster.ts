@@ -1,13 +1,13 @@
 import { fromBinary } from "@bufbuild/protobuf";
 
 import { Connection, type Headers, reachable } from "./connection.js";
+import { EntityQueues } from "./entity-queues.js";
 import { Cluster as ClusterService, type ClusterStatusResponse, ClusterStatusResponseSchema } from "./gen/gesta/v1/cluster_pb.js";
 import { Node, StatusResponseSchema } from "./gen/gesta/v1/node_pb.js";
 import { ImplicitFields } from "./implicit.js";
 import { hostOf, isLoopback, type Settings } from "./options.js";
 import { CLUSTER_HEADER } from "./status.js";
 import { Tokens } from "./tokens.js";
-import { Windows } from "./windows.js";
 
 /** How often the cluster's status is fetched while the client is in use, since leadership can move without a failure. */
 const DISCOVERY_INTERVAL_MS = 2000;
@@ -28,7 +28,7 @@ export class Cluster {
   readonly tokens: Tokens;
   readonly settings: Settings;
   readonly implicit: ImplicitFields;
-  readonly windows = new Windows();
+  readonly queues = new EntityQueues();
 
   readonly #closing = new AbortController();
   readonly #seeds: Connection[];

@@ -28,6 +28,8 @@ export interface Write {
   batch?: DescMethod | undefined;
   /** For commands, their kind, which names the window that they occupy. A transaction joins its kinds. */
   kind?: string;
+  /** For commands, the names of the queues in which they keep their order. */
+  entities?: readonly string[];
   returnsState?: boolean;
 }
 
@@ -111,18 +113,18 @@ export async function unary<T>(cluster: Cluster, method: DescMethod, request: Ui
   const deadline = performance.now() + timeoutMs;
   const call = { method, request, decode, signal, write, deadline, margin: deadlineMargin(timeoutMs) };
   if (write?.kind === undefined) return await retry(cluster, call);
-  const { windows } = cluster;
-  const { kind } = write;
-  const weight = weightOf(request, write.returnsState);
-  const admitted = windows.tryAcquire(kind, weight) || (await windows.acquire(kind, weight, timeoutMs - 2 * call.margin, signal, cluster.closed));
-  if (!admitted) {
-    const message = `timed out behind this client's earlier commands for ${kind}; nothing was written; check the kind's handler`;
-    throw interruption(cluster, signal) ?? new GestaError("unavailable", message);
-  }
+  const { queues } = cluster;
+  const { kind, entities = [] } = write;
+  const ticket = { kind, entities, weight: weightOf(request, write.returnsState), active: false, windows: undefined };
   try {
+    const admitted = queues.tryAcquire(ticket) || (await queues.acquire(ticket, timeoutMs - 2 * call.margin, signal, cluster.closed));
+    if (!admitted) {
+      const message = `timed out behind this client's earlier commands for ${kind}; nothing was written; check the kind's handler`;
+      throw interruption(cluster, signal) ?? new GestaError("unavailable", message);
+    }
     return await retry(cluster, call);
   } finally {
-    windows.release(kind, weight);
+    queues.release(ticket);
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { within } from "./time.js";
 
-const WINDOW_BYTES = 4 << 20;
+export const WINDOW_BYTES = 4 << 20;
 const CALL_OVERHEAD = 512;
 /** A command that returns its state is a unary call, and one kind may use half of the connection's streams. */
 const STATE_BYTES = 4 << 10;

@@ -293,7 +293,8 @@ class BaseClient(ABC, Generic[R]):
         data, limit = request.SerializeToString(), self._limit(timeout)
         stream = None if return_state else COMMANDS  # a stream pauses while the server reserves memory for states
         call = Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [id], stream)
-        _windows.assign(call, request.kind, return_state)
+        kind = request.kind
+        _windows.assign(call, kind, [(kind, key)], return_state)
         return self._implicit.with_fallback(call, request)
 
     def _transact(
@@ -311,7 +312,9 @@ class BaseClient(ABC, Generic[R]):
 
         data, limit = request.SerializeToString(), self._limit(timeout)
         call = Call(self._cluster, limit, "idempotent", TRANSACT, data, parse, [request.id], COMMANDS)
-        _windows.assign(call, ",".join(sorted({command.kind for command in request.commands})))
+        kinds = ",".join(sorted({command.kind for command in request.commands}))
+        # Transactions are not ordered with single commands, so they have their own queues.
+        _windows.assign(call, kinds, [(kinds, command.kind, command.key) for command in request.commands])
         return self._implicit.with_fallback(call, request)
 
     def _state(

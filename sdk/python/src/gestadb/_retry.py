@@ -3,7 +3,7 @@
 import logging
 import random
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from typing import Generic, Literal, TypeVar
 
 from gestadb._cluster import CLUSTER_HEADER, Attempt, Cluster, Node, closed_error
@@ -102,6 +102,7 @@ class Call(Policy, Generic[T]):
         "_unknown",
         "admitted",
         "deadline",
+        "entities",
         "fallback",
         "method",
         "request",
@@ -134,6 +135,7 @@ class Call(Policy, Generic[T]):
         self._unknown: GestaError | None = None  # an attempt that may have been stored
         self._previous: GestaError | None = None  # the last attempt
         self.window = ""  # see _windows
+        self.entities: Sequence[Hashable] = ()
         self.weight = 0
         self.admitted = False
 

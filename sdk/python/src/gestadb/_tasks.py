@@ -13,6 +13,7 @@ from gestadb._bridge import BridgedChannel
 from gestadb._channels import instrumented, open_channel, uses_gevent
 from gestadb._client import POLL_INTERVAL
 from gestadb._cluster import NODE_STATUS, Attempt, Cluster, Connection, Discovery, Options
+from gestadb._entity_queues import EntityQueues
 from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
 from gestadb._retry import Call
 from gestadb._transports import AioPoller, Transports
@@ -45,6 +46,7 @@ class Tasks:
         self._background: set[asyncio.Task[None]] = set()
         self._closing: set[asyncio.Task[None]] = set()
         self._windows = Windows()
+        self._queues = EntityQueues(self._windows)
         self._batching = True
         self._bridged = False
 
@@ -143,7 +145,7 @@ class Tasks:
     async def call(self, call: Call[T], send: Send) -> T:
         """Make the attempts of a call."""
         try:
-            if call.weight and not self._windows.try_enter(call):
+            if call.weight and not self._queues.try_enter(call):
                 await self._wait_for_window(call)
             while True:
                 try:
@@ -158,11 +160,11 @@ class Tasks:
                 call.check_time_for_retry()
         finally:
             if call.weight:
-                self._windows.leave(call)
+                self._queues.leave(call)
 
     async def _wait_for_window(self, call: Call[Any]) -> None:
         admitted = asyncio.Event()
-        self._windows.enqueue(call, admitted.set)
+        self._queues.enqueue(call, admitted.set)
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(call.admission_timeout()):
                 await admitted.wait()

@@ -13,6 +13,7 @@ from gestadb._batching import CallStream, Reply, stream_for
 from gestadb._channels import instrumented, open_channel, responses, uses_gevent
 from gestadb._client import POLL_INTERVAL
 from gestadb._cluster import Attempt, Cluster, Discovery, Options
+from gestadb._entity_queues import EntityQueues
 from gestadb._errors import AttemptFailed, GestaError, failure_of, require_response
 from gestadb._retry import Call
 from gestadb._windows import Windows
@@ -38,6 +39,7 @@ class Threads:
         self._threads: set[threading.Thread] = set()
         self._closed = threading.Event()
         self._windows = Windows()
+        self._queues = EntityQueues(self._windows)
 
     def close(self) -> None:
         self.cluster.close()
@@ -97,9 +99,9 @@ class Threads:
     def call(self, call: Call[T], send: Send) -> T:
         """Make the attempts of a call."""
         try:
-            if call.weight and not self._windows.try_enter(call):
+            if call.weight and not self._queues.try_enter(call):
                 admitted = threading.Event()
-                self._windows.enqueue(call, admitted.set)
+                self._queues.enqueue(call, admitted.set)
                 admitted.wait(min(call.admission_timeout(), threading.TIMEOUT_MAX))
                 call.check_admitted()
             while True:
@@ -115,7 +117,7 @@ class Threads:
                 call.check_time_for_retry()
         finally:
             if call.weight:
-                self._windows.leave(call)
+                self._queues.leave(call)
 
     def _batched(self, attempt: Attempt, call: Call[Any]) -> bytes | None:
         """Make a call on the connection's stream. Return None if the attempt must be a unary call instead."""

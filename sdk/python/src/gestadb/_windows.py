@@ -2,7 +2,7 @@
 
 import threading
 from collections import OrderedDict, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -13,9 +13,10 @@ CALL_OVERHEAD = 512
 STATE_WEIGHT = 4 << 10  # such a command is a unary call, and one kind may use half of the connection's streams
 
 
-def assign(call: Call[Any], kinds: str, return_state: bool = False) -> None:
-    """Make a call count toward the window of its kinds."""
+def assign(call: Call[Any], kinds: str, entities: Sequence[Hashable] = (), return_state: bool = False) -> None:
+    """Make a call count toward the window of its kinds, and toward the queues of its entities."""
     call.window = kinds
+    call.entities = entities
     call.weight = max(len(call.request) + CALL_OVERHEAD, STATE_WEIGHT if return_state else 0)
 
 

@@ -38,7 +38,7 @@ public final class Cluster {
 
     final Loop loop;
     final Tokens tokens;
-    final Windows windows;
+    final EntityQueues queues;
     final AtomicLong pendingBytes = new AtomicLong();
 
     /** The actions that end the calls in progress when the client is closed. */
@@ -77,7 +77,7 @@ public final class Cluster {
         this.nodes = new CopyOnWriteArrayList<>(seeds);
         this.current = seeds.get(0);
         this.loop = new Loop();
-        this.windows = new Windows(loop);
+        this.queues = new EntityQueues(loop);
         this.discovery = new Discovery(this);
     }
 

@@ -42,7 +42,7 @@ public final class Invocation<T> {
 
     private Message request;
     private Runnable cancelTimer = () -> {};
-    private Runnable leaveWindow = () -> {};
+    private Runnable leaveQueue = () -> {};
     private String node = "";
     private String token = "";
     private long began;
@@ -145,7 +145,7 @@ public final class Invocation<T> {
         }
         cluster.inProgress.add(onClose);
         cancelTimer = cluster.loop.schedule(remaining() + GRACE, this::timeOut);
-        leaveWindow = cluster.windows.enter(request, this::begin);
+        leaveQueue = cluster.queues.enter(request, this::begin);
     }
 
     private void begin() {
@@ -257,7 +257,7 @@ public final class Invocation<T> {
 
     private void release() {
         cancelTimer.run();
-        leaveWindow.run();
+        leaveQueue.run();
         cluster.inProgress.remove(onClose);
         cluster.pendingBytes.addAndGet(-bytes);
     }
