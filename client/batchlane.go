@@ -66,6 +66,7 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 		k.deadline = d
 	}
 	last := deadlineMargin(time.Until(k.deadline))
+	k.cutoff = retryCutoff(k.deadline, last)
 	var tried attempts
 	for {
 		if err := l.submit(ctx, k); err != nil {
@@ -77,6 +78,7 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 			k.recycle()
 			return res, nil
 		}
+		k.retrying = true
 		if k.implicit && isUnknownField(err) {
 			l.client.pauseImplicitFields()
 			k.removeImplicitFields()

@@ -21,6 +21,8 @@ type call struct {
 	pending     *Pending           // set for calls made with Start; nil for synchronous calls
 	expires     time.Time          // when sweep abandons the call; zero if the caller's context has a deadline
 	deadline    time.Time          // sent to the server: expires, or the context's deadline
+	cutoff      time.Time          // see retryCutoff
+	retrying    bool               // an earlier attempt has failed
 
 	// Set by entityQueues.
 	queue   entityID // the entity in whose queue the command waits

@@ -134,6 +134,8 @@ const startupTimeout = time.Minute
 func (c *Client) EnsureResources(ctx context.Context, yaml string) ([]ResourceEffect, error) {
 	ctx, cancel := timeout(ctx, max(c.opts.Timeout, startupTimeout))
 	defer cancel()
+	deadline, _ := ctx.Deadline()
+	cutoff := retryCutoff(deadline, deadlineMargin(time.Until(deadline)))
 	var tried attempts
 	for {
 		effects, _, err := c.Apply(ctx, []Declarations{{Text: []byte(yaml)}})
@@ -145,6 +147,9 @@ func (c *Client) EnsureResources(ctx context.Context, yaml string) ([]ResourceEf
 		concurrent := e.Code == CodeConflict && e.Details["actual"] != ""
 		if !e.retryable() && !concurrent || sleep(ctx, retryDelay(tried.n)) != nil {
 			return nil, tried.finalError(e)
+		}
+		if time.Now().After(cutoff) {
+			return nil, tried.finalError(e.withDeadlineExceeded())
 		}
 	}
 }

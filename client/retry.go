@@ -45,6 +45,12 @@ func sleep(ctx context.Context, d time.Duration) error {
 // outcome.
 const minAttemptTime = 5 * time.Millisecond
 
+// retryCutoff returns the time after which no retry may be sent, given a call's deadlineMargin. It is checked just
+// before sending, because a retry can also be delayed by a token, a connection, flow control or a late wakeup.
+func retryCutoff(deadline time.Time, margin time.Duration) time.Time {
+	return deadline.Add(-max(margin/2, minAttemptTime))
+}
+
 // sleepBeforeRetry is like sleep, but waits until ctx is done if too little time would remain for another attempt.
 func sleepBeforeRetry(ctx context.Context, d time.Duration) error {
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < d+minAttemptTime {

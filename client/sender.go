@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"io"
 	"runtime"
 	"slices"
@@ -58,7 +59,10 @@ func (l *lane) flush(s *session) *session {
 			s = nil
 			continue
 		}
-		cancels, calls := l.take(s, next != nil)
+		cancels, calls, late := l.take(s, next != nil)
+		for _, k := range late {
+			l.complete(k, Result{}, abandonedError(false, context.DeadlineExceeded))
+		}
 		if len(cancels) == 0 && len(calls) == 0 {
 			if l.next() == nil {
 				return s
@@ -153,8 +157,8 @@ func (l *lane) next() *call {
 
 // take moves up to one frame of calls from the queue into the session's slots. The cancellations must be sent
 // first, because a call may reuse the slot of one that was answered meanwhile. It takes no calls unless the session has
-// accepted the first.
-func (l *lane) take(s *session, accepted bool) (cancels []uint32, calls []*call) {
+// accepted the first. The caller must complete the retries that are too late to be sent.
+func (l *lane) take(s *session, accepted bool) (cancels []uint32, calls, late []*call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.sending)
@@ -165,6 +169,11 @@ func (l *lane) take(s *session, accepted bool) (cancels []uint32, calls []*call)
 		n++
 		if k.state != callQueued {
 			continue // abandoned while queued
+		}
+		if k.retrying && time.Now().After(k.cutoff) {
+			l.detach(k)
+			late = append(late, k)
+			continue
 		}
 		frameFull := size > 0 && size+k.weight() > frameTarget
 		if frameFull || !s.hasRoom(k) {
@@ -177,7 +186,7 @@ func (l *lane) take(s *session, accepted bool) (cancels []uint32, calls []*call)
 		size += k.weight()
 	}
 	l.queue = slices.Delete(l.queue, 0, n)
-	return s.takeCancels(), l.sending
+	return s.takeCancels(), l.sending, late
 }
 
 // maxServerTimeout is the longest timeout sent to the server. A call with a later deadline is resent.

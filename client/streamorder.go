@@ -77,6 +77,7 @@ func (l *lane) start(ctx context.Context, streams []Append, opts []AppendOption)
 	} else {
 		k.deadline = time.Now().Add(l.client.opts.Timeout)
 	}
+	k.cutoff = retryCutoff(k.deadline, deadlineMargin(time.Until(k.deadline)))
 	if err := l.enter(ctx, p, streams); err != nil {
 		return failedPending(err)
 	}
@@ -325,6 +326,7 @@ func touch(queues map[*streamQueue]bool, p *Pending) {
 
 // hold sets a failed call aside until it is first in its queues and its backoff has elapsed. It is then resent.
 func (l *lane) hold(p *Pending, err *Error) {
+	p.call.retrying = true
 	weight := p.call.weight()
 	resumed := p.call.resumeSearch(err)
 	l.inFlightBytes += p.call.weight() - weight

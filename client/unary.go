@@ -30,19 +30,23 @@ func unary[M any](ctx context.Context, c *Client, kind callKind, call func(conte
 	var none M
 	var tried attempts
 	var refused authFailures
-	older := 0 // nodes that do not implement the call
+	var e *Error // of the previous attempt
+	older := 0   // nodes that do not implement the call
 	for {
 		if c.ctx.Err() != nil {
 			return none, tried.finalError(closedError(""))
 		}
 		n, token := c.nodes.current(), c.tokens.ensure(ctx)
+		if e != nil && time.Now().After(retryCutoff(deadline, last)) {
+			return none, tried.finalError(e.withDeadlineExceeded())
+		}
 		m, n, err := attemptOnce(ctx, c, kind, n, call)
 		if err == nil {
 			c.markResponded()
 			c.affinity.succeeded()
 			return m, nil
 		}
-		e := c.failure(ctx, n.addr, kind, err)
+		e = c.failure(ctx, n.addr, kind, err)
 		if refused.shouldRetry(ctx, c, e, token, false) {
 			continue
 		}

@@ -41,6 +41,7 @@ export async function retryApply<T>(cluster: Cluster, { signal, timeoutMs }: Cal
       if (error.code === "unknown_outcome") unknown = error;
       if (interruption(cluster, signal) || deadline - performance.now() < 2 * MAX_RETRY_DELAY_MS) throw unknown ?? error;
       await sleep(backoff(round, MAX_RETRY_DELAY_MS), signal, cluster.closed);
+      if (deadline - performance.now() < MAX_RETRY_DELAY_MS / 2) throw unknown ?? error; // the timer fired late
     }
   }
 }

@@ -158,7 +158,7 @@ async function retry<T>(cluster: Cluster, { method, request, decode, signal, wri
       }
       if (needsCancellation && node.cancelsCalls === undefined) await within(node.negotiate(cluster.headers()), remaining() / 2, signal);
       if (signal?.aborted) continue;
-      if (!immediate && remaining() < MIN_ATTEMPT_MS) throw attempts.error();
+      if (!immediate && remaining() < Math.max(margin / 2, MIN_ATTEMPT_MS)) throw attempts.error();
       token = cluster.tokens.current;
       const headers = cluster.headers();
       const batch = needsCancellation && !node.cancelsCalls ? undefined : write?.batch;

@@ -148,6 +148,12 @@ class Call(Policy, Generic[T]):
         if self._previous and self.remaining() < max(self._margin() / 2, MIN_ATTEMPT_TIME):
             raise self._final(self._last or self._previous)
 
+    def check_time_for_resend(self) -> None:
+        """Raise the final error if a stream has returned the call unexecuted too close to the deadline."""
+        message = f"{self.node.addr} did not accept the call in time; nothing was written"
+        self._previous = self._previous or GestaError("unavailable", message)
+        self.check_time_for_retry()
+
     def admission_timeout(self) -> float:
         return max(self.remaining() - self._margin(), 0)
 

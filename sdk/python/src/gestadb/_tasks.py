@@ -150,6 +150,7 @@ class Tasks:
             while True:
                 try:
                     with call.begin() as attempt:
+                        call.check_time_for_retry()
                         response = await self._batched(attempt, call)
                         if response is None:
                             response = await send(attempt, call.method, call.request, call.remaining())
@@ -157,7 +158,6 @@ class Tasks:
                 except AttemptFailed as e:
                     failure = e
                 await asyncio.sleep(call.failed(failure))
-                call.check_time_for_retry()
         finally:
             if call.weight:
                 self._queues.leave(call)
@@ -187,6 +187,8 @@ class Tasks:
                 stream.forget(call_id)
             if isinstance(reply, AttemptFailed):
                 raise reply
+            if reply is None:
+                call.check_time_for_resend()
             if reply is not None or not stream.full:
                 return reply
         return None

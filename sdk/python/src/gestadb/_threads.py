@@ -107,6 +107,7 @@ class Threads:
             while True:
                 try:
                     with call.begin() as attempt:
+                        call.check_time_for_retry()
                         response = self._batched(attempt, call)
                         if response is None:
                             response = send(attempt, call.method, call.request, call.remaining())
@@ -114,7 +115,6 @@ class Threads:
                 except AttemptFailed as e:
                     failure = e
                 time.sleep(call.failed(failure))
-                call.check_time_for_retry()
         finally:
             if call.weight:
                 self._queues.leave(call)
@@ -135,6 +135,8 @@ class Threads:
                 stream.forget(call_id)
             if isinstance(reply, AttemptFailed):
                 raise reply
+            if reply is None:
+                call.check_time_for_resend()
             if reply is not None or not stream.full:
                 return reply
         return None

@@ -30,6 +30,11 @@ abstract class Attempt {
         return deadline - System.nanoTime();
     }
 
+    /** Reports whether sending it now could only end in a timeout. Its invocation then withdraws it. */
+    boolean isTooLate() {
+        return false;
+    }
+
     abstract void succeeded(Message response);
 
     abstract void failed(AttemptException failure);

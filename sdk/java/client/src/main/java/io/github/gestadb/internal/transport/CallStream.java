@@ -166,7 +166,7 @@ final class CallStream<R extends Message> implements Rpc.Observer<R> {
             Attempt attempt = call.getValue();
             if (attempt.request instanceof TransactRequest && !independent) {
                 connection.sendUnary(attempt); // An older server may not batch transactions.
-            } else if (attempt.remaining() > 0) { // Otherwise its invocation is about to withdraw it.
+            } else if (!attempt.isTooLate()) {
                 batch.put(call.getKey(), attempt);
                 writtenBytes += attempt.request.getSerializedSize() + CALL_OVERHEAD_BYTES;
             }

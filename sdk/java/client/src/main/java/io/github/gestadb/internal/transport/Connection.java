@@ -67,7 +67,9 @@ final class Connection {
     }
 
     void sendUnary(Attempt attempt) {
-        sendUnary(attempt, attempt.method);
+        if (!attempt.isTooLate()) {
+            sendUnary(attempt, attempt.method);
+        }
     }
 
     private <R extends Message> void sendUnary(Attempt attempt, Method<R> method) {

@@ -30,6 +30,9 @@ public final class Invocation<T> {
     /** How long to wait for the server's own report of a timeout, which may be definite. */
     private static final long GRACE = MILLISECONDS.toNanos(50);
 
+    /** The least time that must remain for a retry, however short the timeout is. */
+    private static final long MIN_RETRY_TIME = MILLISECONDS.toNanos(5);
+
     private final Cluster cluster;
     private final Call<T> call;
     private final String traceparent;
@@ -155,7 +158,8 @@ public final class Invocation<T> {
     }
 
     private void send(String currentToken) throws AttemptException {
-        if (response.isDone() || remaining() < margin / 2) {
+        long needed = Math.max(margin / 2, node.isEmpty() ? 0 : MIN_RETRY_TIME);
+        if (response.isDone() || remaining() < needed) {
             timeOut();
             return;
         }
@@ -164,6 +168,11 @@ public final class Invocation<T> {
         began = System.nanoTime();
         Connection connection = cluster.connection(node);
         inFlight = new Attempt(call.method(), request, token, traceparent, deadline) {
+            @Override
+            boolean isTooLate() {
+                return remaining() < needed;
+            }
+
             @Override
             void succeeded(Message message) {
                 retries.responded();
