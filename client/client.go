@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+
+	"github.com/gesta-db/gesta/client/internal/warninglog"
 )
 
 // Event is an event to append. Type is required. An event without an ID is assigned one when it is sent; set the ID
@@ -71,7 +73,8 @@ type Options struct {
 	// UserAgent identifies the program in the server's logs.
 	UserAgent string
 	// Logger receives a message when readers with Follow, appends or commands start waiting for an unavailable server.
-	// It also receives warnings about values. By default, only those are logged, to [slog.Default].
+	// It also receives each warning about a value, a query or an erasure once. By default, only those are logged, to
+	// [slog.Default].
 	Logger *slog.Logger
 	// Strict refuses a value that would not be read back identically, instead of warning once. It applies to the
 	// commands of an [Entity], to [Client.PayloadOf], and to the entities that the client serves.
@@ -80,24 +83,25 @@ type Options struct {
 
 // Client is a connection to a Gesta cluster.
 type Client struct {
-	opts          Options
-	nodes         nodes
-	everConnected atomic.Bool // a connection has been established at least once
-	everResponded atomic.Bool // a Gesta server has responded at least once
-	longReads     atomic.Bool // the latest read by key or tag exceeded longReadBytes, so the next one is not a lookup
-	affinity      *clusterAffinity
-	tokens        *tokenCache
-	background    sync.WaitGroup
-	refreshing    chan struct{} // serializes refreshCluster; a mutex would stop the clock of a synctest bubble
-	ctx           context.Context
-	stop          context.CancelFunc
-	health        *healthChecker
-	appends       *lanes
-	executes      *lane
-	lookups       *lane
-	calls         callPool
-	shortQueries  shortQueries
-	closeOnce     sync.Once
+	opts           Options
+	nodes          nodes
+	everConnected  atomic.Bool // a connection has been established at least once
+	everResponded  atomic.Bool // a Gesta server has responded at least once
+	longReads      atomic.Bool // the latest read by key or tag exceeded longReadBytes, so the next one is not a lookup
+	affinity       *clusterAffinity
+	tokens         *tokenCache
+	background     sync.WaitGroup
+	refreshing     chan struct{} // serializes refreshCluster; a mutex would stop the clock of a synctest bubble
+	ctx            context.Context
+	stop           context.CancelFunc
+	health         *healthChecker
+	appends        *lanes
+	executes       *lane
+	lookups        *lane
+	calls          callPool
+	shortQueries   shortQueries
+	serverWarnings warninglog.Log
+	closeOnce      sync.Once
 
 	cluster          string                    // see clusterKey
 	fieldsRejectedAt atomic.Pointer[time.Time] // when a node last rejected an implicit field

@@ -35,6 +35,10 @@ type Erasure struct {
 	Warning string `json:"warning,omitempty"`
 	// Caller is who made the request. It is zero unless an audit resource existed at that time.
 	Caller Caller `json:"caller,omitzero"`
+	// Warnings lists problems that State does not show, such as a stalled backup that lacks the request.
+	Warnings []string `json:"warnings,omitempty"`
+	// WarningCodes has a stable code for each warning. Older servers send none.
+	WarningCodes []string `json:"warning_codes,omitempty"`
 }
 
 // ErasureHolder identifies a place that may still have a copy of erased events.
@@ -66,7 +70,7 @@ func (c *Client) DeleteStream(ctx context.Context, topic, key string, dryRun boo
 	if err != nil {
 		return Erasure{}, err
 	}
-	return erasureOf(m.GetErasure()), nil
+	return c.receiveErasure(ctx, m.GetErasure()), nil
 }
 
 // Erase removes all events of up to 1,000 streams of a topic, or selected events of one stream, from the files of every
@@ -82,7 +86,7 @@ func (c *Client) Erase(ctx context.Context, topic string, keys []string, o Erase
 	}
 	var all []Erasure
 	for _, e := range m.GetErasures() {
-		all = append(all, erasureOf(e))
+		all = append(all, c.receiveErasure(ctx, e))
 	}
 	return all, nil
 }
@@ -129,7 +133,7 @@ func (c *Client) Erasures(ctx context.Context, topic string, keys ...string) ite
 				return
 			}
 			for _, e := range m.GetErasures() {
-				if !yield(erasureOf(e), nil) {
+				if !yield(c.receiveErasure(ctx, e), nil) {
 					return
 				}
 			}
@@ -138,12 +142,15 @@ func (c *Client) Erasures(ctx context.Context, topic string, keys ...string) ite
 	}
 }
 
-func erasureOf(m *gestav1.Erasure) Erasure {
+// receiveErasure converts a receipt, and logs its warnings.
+func (c *Client) receiveErasure(ctx context.Context, m *gestav1.Erasure) Erasure {
+	c.logWarnings(ctx, m.GetTopic(), m.GetWarnings(), m.GetWarningCodes())
 	e := Erasure{
 		Topic: m.GetTopic(), Key: m.GetKey(), EventID: m.GetEventId(), State: m.GetState(), Events: m.GetEvents(),
 		Since: timeOf(m.GetSince()), Requested: timeOf(m.GetRequested()), Due: timeOf(m.GetDue()), Revision: m.GetRevision(),
 		Before: m.GetBefore(), UndeliveredActions: m.GetUndeliveredActions(), Warning: m.GetWarning(),
-		Caller: Caller{Subject: m.GetCaller().GetSubject(), Via: m.GetCaller().GetVia()},
+		Caller:   Caller{Subject: m.GetCaller().GetSubject(), Via: m.GetCaller().GetVia()},
+		Warnings: m.GetWarnings(), WarningCodes: m.GetWarningCodes(),
 	}
 	for _, h := range m.GetHolders() {
 		e.Holders = append(e.Holders, ErasureHolder{h.GetKind(), h.GetName(), h.GetReason()})

@@ -22,8 +22,10 @@ type OwnerErasure struct {
 	Topics    []OwnerErasureTopic `json:"topics"`
 	// Holders lists the places that may still have a copy of the events.
 	Holders []ErasureHolder `json:"holders,omitempty"`
-	// Warnings describes what the search may have missed.
+	// Warnings describes what was not searched or could not be attributed. An erased receipt can have warnings.
 	Warnings []string `json:"warnings,omitempty"`
+	// WarningCodes has a stable code for each warning. Older servers send none.
+	WarningCodes []string `json:"warning_codes,omitempty"`
 	// Caller is who made the newest request. It is zero unless an audit resource existed at that time.
 	Caller Caller `json:"caller,omitzero"`
 }
@@ -63,7 +65,7 @@ func (c *Client) EraseOwner(ctx context.Context, ownership, owner string, o Eras
 	m, err := unary(ctx, c, kind, func(ctx context.Context, conn Conn) (*gestav1.EraseOwnerResponse, error) {
 		return gestav1.NewOwnersClient(conn).EraseOwner(ctx, req)
 	})
-	return ownerErasureOf(m.GetErasure()), err
+	return c.receiveOwnerErasure(ctx, m.GetErasure()), err
 }
 
 // OwnerErasure returns an owner's current receipt. Errors: CodeNotFound if the owner has not been erased.
@@ -72,13 +74,16 @@ func (c *Client) OwnerErasure(ctx context.Context, ownership, owner string) (Own
 	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.GetOwnerErasureResponse, error) {
 		return gestav1.NewOwnersClient(conn).GetOwnerErasure(ctx, req)
 	})
-	return ownerErasureOf(m.GetErasure()), err
+	return c.receiveOwnerErasure(ctx, m.GetErasure()), err
 }
 
-func ownerErasureOf(m *gestav1.OwnerErasure) OwnerErasure {
+// receiveOwnerErasure converts a receipt, and logs its warnings.
+func (c *Client) receiveOwnerErasure(ctx context.Context, m *gestav1.OwnerErasure) OwnerErasure {
+	c.logWarnings(ctx, m.GetOwnership()+"/"+m.GetOwner(), m.GetWarnings(), m.GetWarningCodes())
 	e := OwnerErasure{
 		Ownership: m.GetOwnership(), Owner: m.GetOwner(), State: m.GetState(), MustRepeat: m.GetMustRepeat(),
 		Requested: timeOf(m.GetRequested()), Warnings: m.GetWarnings(), Caller: Caller{Subject: m.GetCaller().GetSubject()},
+		WarningCodes: m.GetWarningCodes(),
 	}
 	for _, t := range m.GetTopics() {
 		e.Topics = append(e.Topics, OwnerErasureTopic{

@@ -44,6 +44,7 @@ type QueryResult struct {
 	// Position is the position that the result reflects, for use as [Query.After].
 	Position string
 	// Warnings lists problems that may make the result incomplete, such as values that do not fit their column.
+	// Each is also logged once; see [Options.Logger].
 	Warnings []string
 	// WarningCodes has a stable code for each warning, such as "mismatched_comparison". Older servers send none.
 	WarningCodes []string
@@ -68,6 +69,14 @@ type Column struct {
 //   - CodeUnavailable if a view has not caught up by the deadline.
 //   - CodeUnsupported if the server does not have views, or is too old for [Query.At].
 func (c *Client) Query(ctx context.Context, q Query) (*QueryResult, error) {
+	result, err := c.query(ctx, q)
+	if err == nil {
+		c.logQueryWarnings(ctx, result)
+	}
+	return result, err
+}
+
+func (c *Client) query(ctx context.Context, q Query) (*QueryResult, error) {
 	request, err := q.request()
 	if err != nil {
 		return nil, err
@@ -123,6 +132,7 @@ func (c *Client) QueryBatches(ctx context.Context, q Query) iter.Seq2[*QueryResu
 		})
 		for err == nil {
 			next := &QueryResult{Columns: batch.Columns, Typed: batch.Typed, At: batch.At}
+			c.logQueryWarnings(ctx, batch)
 			if !yield(batch, nil) || complete {
 				return
 			}
@@ -218,6 +228,7 @@ func (q *liveQuery) follow(ctx context.Context, n *node) error {
 		if q.request.After != "" && result.Position != "" {
 			q.request.After = result.Position // the next node must not return an older result
 		}
+		c.logQueryWarnings(ctx, result)
 		if !q.yield(result, nil) {
 			return nil
 		}

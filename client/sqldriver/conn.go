@@ -7,7 +7,11 @@ import (
 	"log/slog"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/client/internal/warninglog"
 )
+
+// refusedWarning is the code of the warning that fails a statement.
+const refusedWarning = "mismatched_comparison"
 
 // conn has no state on the server. It never returns driver.ErrBadConn, because the client retries and fails over.
 type conn struct {
@@ -70,27 +74,27 @@ func (c *conn) QueryContext(ctx context.Context, sql string, args []driver.Named
 		ctx, cancel = context.WithTimeout(ctx, cmp.Or(c.connector.Timeout, DefaultTimeout))
 		defer cancel()
 	}
+	ctx = warninglog.Redirect(ctx, cmp.Or(c.connector.Logger, slog.Default()), refusedWarning)
 	result, err := c.connector.Client.Query(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.check(ctx, result); err != nil {
+	if err := checkResult(result); err != nil {
 		return nil, err
 	}
 	return &rows{columns: result.Columns, remaining: result.Rows}, nil
 }
 
-// check returns an error if a result may be wrong, and logs its other warnings.
-func (c *conn) check(ctx context.Context, result *client.QueryResult) error {
+// checkResult returns an error if a result may be wrong.
+func checkResult(result *client.QueryResult) error {
 	if !result.Typed || len(result.WarningCodes) != len(result.Warnings) {
 		return &client.Error{Code: client.CodeUnsupported, Message: "the node does not support typed queries; upgrade it"}
 	}
 	for i, warning := range result.Warnings {
 		code := result.WarningCodes[i]
-		if code == "mismatched_comparison" {
+		if code == refusedWarning {
 			return &client.Error{Code: client.CodeInvalid, Message: warning, Details: map[string]string{"warning": code}}
 		}
-		cmp.Or(c.connector.Logger, slog.Default()).WarnContext(ctx, warning, "code", code)
 	}
 	return nil
 }

@@ -7,7 +7,7 @@
 //
 // Statements are typed, and each has its own snapshot, so transactions are refused. Parameters are those of
 // [client.Query], or a [driver.Valuer]. A decimal arrives as a string, and JSON as a []byte. A comparison of mismatched
-// types fails, and other warnings are logged. Errors from the node are of the type [*client.Error].
+// types fails, and other warnings are logged once. Errors from the node are of the type [*client.Error].
 package sqldriver
 
 import (
@@ -36,7 +36,7 @@ type Connector struct {
 	At string
 	// Timeout limits each statement whose context has no deadline. The default is DefaultTimeout.
 	Timeout time.Duration
-	// Logger receives the warnings of statements. The default is [slog.Default].
+	// Logger receives each warning of a statement once, in place of the client's logger. The default is [slog.Default].
 	Logger *slog.Logger
 }
 

@@ -402,9 +402,11 @@ var plan = map[string]rule{
 	"gestatest": {layer: layerTop, imports: []string{"."}}, // an embedded node for tests
 
 	// Other programs import the client, so it depends on api and on nothing internal.
-	"client": {layer: layerTop},
+	"client": {layer: layerTop, imports: []string{"client/internal/warninglog"}},
 
-	"client/sqldriver": {layer: layerTop, imports: []string{"client"}}, // the driver for database/sql
+	"client/internal/warninglog": {layer: layerTop},
+
+	"client/sqldriver": {layer: layerTop, imports: []string{"client", "client/internal/warninglog"}}, // the driver for database/sql
 
 	// Test support for handler authors: unit tests and protocol conformance tests.
 	"client/entitytest":  {layer: layerTop, imports: []string{"client"}},

@@ -104,6 +104,7 @@ func TestDriverRefusesWritesAndReportsWarnings(t *testing.T) {
 
 		f.put("loan", "l-4", `{"due": "soon"}`)
 		must(db.Exec("select key from loans"))(t)
+		must(db.Exec("select key from loans"))(t)
 		if strings.Count(log.String(), "level=WARN") != 1 {
 			t.Errorf("the log is %q, want one warning", log.String())
 		}

@@ -2,7 +2,6 @@
 
 import asyncio
 import time
-from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -58,7 +57,9 @@ def test_retry_that_begins_late_is_not_sent(node: Server, flavor: str) -> None:
 
 
 @pytest.mark.parametrize("flavor", ["sync", "async"])
-def test_call_that_a_stream_returns_late_is_not_sent(node: Server, flavor: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_call_that_a_stream_returns_late_is_not_sent(
+    node: Server, flavor: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def hand_back(_: object, waiter: Any, call: Call[Any]) -> int:
         use_up_time(call)
         reply = waiter.put if flavor == "sync" else waiter.set_result

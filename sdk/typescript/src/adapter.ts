@@ -45,8 +45,8 @@ export class Statements {
     for (const [i, warning] of result.warnings.entries()) {
       const code = result.warningCodes[i];
       if (code === "mismatched_comparison") throw new GestaError("invalid", warning, { details: { warning: code } });
-      this.#channel.settings.logger.warn(`${warning} (${code})`);
     }
+    this.#channel.warnings.report(result);
     return result;
   }
 }

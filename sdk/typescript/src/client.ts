@@ -276,7 +276,9 @@ export class Client {
   async query<R = Row>(sql: string, params: Params = [], options: QueryOptions<R> = {}): Promise<QueryResult<R>> {
     checkMembers(options, [...watchOptions, "at", "timeoutMs"], "options");
     const query = new Query(sql, params, options);
-    return query.result(await this.#call(Queries.method.query, query.request, options, undefined, requireComplete));
+    const response = await this.#call(Queries.method.query, query.request, options, undefined, requireComplete);
+    this.#cluster.warnings.report(response);
+    return query.result(response);
   }
 
   /**
@@ -295,6 +297,7 @@ export class Client {
   queryChannel(): QueryChannel {
     return {
       settings: this.#cluster.settings,
+      warnings: this.#cluster.warnings,
       send: (request, options) => this.#call(Queries.method.query, request, options, undefined, requireComplete),
     };
   }
@@ -471,7 +474,7 @@ export class Client {
     const id = checkString(options.id ?? "", "id") || randomUUID();
     const request = { topic: kindOf(topic), keys: [checkString(key, "key")], now: Boolean(options.now), id };
     const { erasures } = await this.#call(Erasures.method.erase, request, options, { ids: [id] });
-    return erasureOf(erasures[0] as ErasureMessage);
+    return erasureOf(erasures[0] as ErasureMessage, this.#cluster.warnings);
   }
 
   /** Returns the current receipt of an erased stream, with all remaining copies. Fails with `not_found` if there is none. */
@@ -481,7 +484,7 @@ export class Client {
     const request = { topic: kindOf(topic), keys: [checkString(key, "key")], limit: 1 };
     const [receipt] = (await this.#call(Erasures.method.listErasures, request, options)).erasures;
     if (!receipt || receipt.eventId) throw new GestaError("not_found", `stream ${request.topic}/${key} has not been erased`, { details: { topic: request.topic, key } });
-    return erasureOf(receipt);
+    return erasureOf(receipt, this.#cluster.warnings);
   }
 
   /**
@@ -494,7 +497,7 @@ export class Client {
     const names = { ownership: checkString(ownership, "ownership"), owner: checkString(owner, "owner") };
     const request = { ...names, now: Boolean(options.now), dryRun: Boolean(options.dryRun), id };
     const { erasure } = await this.#call(Owners.method.eraseOwner, request, options, { ids: [id] });
-    return ownerErasureOf(erasure);
+    return ownerErasureOf(erasure, this.#cluster.warnings);
   }
 
   /** Returns the current receipt of an erased owner. Fails with `not_found` if there is none. */
@@ -502,7 +505,7 @@ export class Client {
     checkMembers(options, callOptions, "options");
     const request = { ownership: checkString(ownership, "ownership"), owner: checkString(owner, "owner") };
     const { erasure } = await this.#call(Owners.method.getOwnerErasure, request, options);
-    return ownerErasureOf(erasure);
+    return ownerErasureOf(erasure, this.#cluster.warnings);
   }
 
   /**

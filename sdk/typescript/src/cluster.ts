@@ -8,6 +8,7 @@ import { ImplicitFields } from "./implicit.js";
 import { hostOf, isLoopback, type Settings } from "./options.js";
 import { CLUSTER_HEADER } from "./status.js";
 import { Tokens } from "./tokens.js";
+import { WarningLog } from "./warning-log.js";
 
 /** How often the cluster's status is fetched while the client is in use, since leadership can move without a failure. */
 const DISCOVERY_INTERVAL_MS = 2000;
@@ -28,6 +29,7 @@ export class Cluster {
   readonly tokens: Tokens;
   readonly settings: Settings;
   readonly implicit: ImplicitFields;
+  readonly warnings: WarningLog;
   readonly queues = new EntityQueues();
 
   readonly #closing = new AbortController();
@@ -44,6 +46,7 @@ export class Cluster {
   constructor(settings: Settings) {
     this.settings = settings;
     this.implicit = new ImplicitFields(settings.addresses);
+    this.warnings = new WarningLog(settings.logger);
     this.tokens = new Tokens(settings);
     this.#seeds = settings.addresses.map((address) => this.#connection(address));
     this.#current = this.#seeds[0] as Connection;

@@ -5,6 +5,7 @@ import type { Caller } from "./events.js";
 import type { Erasure as ErasureMessage } from "./gen/gesta/v1/erasures_pb.js";
 import type { CallOptions } from "./options.js";
 import { dateOf } from "./time.js";
+import type { WarningLog } from "./warning-log.js";
 
 export interface EraseOptions extends CallOptions {
   /** Rewrites the files at once instead of within a day. */
@@ -38,12 +39,17 @@ export interface Erasure {
   /** The time at which the files will be rewritten. */
   due: Date | undefined;
   holders: ErasureHolder[];
+  /** Problems that the state does not show, such as a stalled backup that lacks the request. The client always sets it. */
+  warnings?: string[];
+  /** A stable code for each warning. The client always sets it, but older nodes send none. */
+  warningCodes?: string[];
   /** Who made the request. It is absent unless an audit resource existed at that time. */
   caller?: Caller;
 }
 
 /** @internal */
-export function erasureOf(receipt: ErasureMessage): Erasure {
+export function erasureOf(receipt: ErasureMessage, log: WarningLog): Erasure {
+  log.report(receipt, receipt.topic);
   return {
     topic: receipt.topic,
     key: receipt.key,
@@ -55,6 +61,8 @@ export function erasureOf(receipt: ErasureMessage): Erasure {
     requested: receipt.requested && dateOf(receipt.requested),
     due: receipt.due && dateOf(receipt.due),
     holders: receipt.holders.map(({ kind, name, reason }) => ({ kind, name, reason })),
+    warnings: receipt.warnings,
+    warningCodes: receipt.warningCodes,
     ...(receipt.caller && { caller: { subject: receipt.caller.subject, via: receipt.caller.via } }),
   };
 }

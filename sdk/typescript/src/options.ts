@@ -3,7 +3,7 @@ import { BlockList, isIP } from "node:net";
 import { checkFlag, checkMembers, checkString, checkStrings } from "./codec.js";
 import { invalid, messageOf } from "./errors.js";
 
-/** Receives reconnects, warnings about values, and failures of user code. `console` and most logging libraries fit. */
+/** Receives reconnects, warnings, and failures of user code. `console` and most logging libraries fit. */
 export interface Logger {
   warn(message: string): void;
   error(message: string): void;

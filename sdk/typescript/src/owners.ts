@@ -6,6 +6,7 @@ import { GestaError } from "./errors.js";
 import type { Caller } from "./events.js";
 import type { OwnerErasure as OwnerErasureMessage } from "./gen/gesta/v1/owners_pb.js";
 import { dateOf } from "./time.js";
+import type { WarningLog } from "./warning-log.js";
 
 export interface EraseOwnerOptions extends EraseOptions {
   /** Returns a preview, and erases nothing. */
@@ -36,15 +37,18 @@ export interface OwnerErasure {
   requested: Date | undefined;
   topics: OwnerErasureTopic[];
   holders: ErasureHolder[];
-  /** What the search may have missed. */
+  /** What was not searched or could not be attributed. An erased receipt can have warnings. */
   warnings: string[];
+  /** A stable code for each warning. The client always sets it, but older nodes send none. */
+  warningCodes?: string[];
   /** Who made the newest request, if an audit resource existed at that time. */
   caller?: Caller;
 }
 
 /** @internal */
-export function ownerErasureOf(receipt: OwnerErasureMessage | undefined): OwnerErasure {
+export function ownerErasureOf(receipt: OwnerErasureMessage | undefined, log: WarningLog): OwnerErasure {
   if (!receipt) throw new GestaError("internal", "the server's response has no receipt");
+  log.report(receipt, `${receipt.ownership}/${receipt.owner}`);
   return {
     ownership: receipt.ownership,
     owner: receipt.owner,
@@ -61,6 +65,7 @@ export function ownerErasureOf(receipt: OwnerErasureMessage | undefined): OwnerE
     })),
     holders: receipt.holders.map(({ kind, name, reason }) => ({ kind, name, reason })),
     warnings: receipt.warnings,
+    warningCodes: receipt.warningCodes,
     ...(receipt.caller && { caller: { subject: receipt.caller.subject, via: receipt.caller.via } }),
   };
 }

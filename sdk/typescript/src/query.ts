@@ -15,6 +15,7 @@ import { asFailure, interruption, Reconnector } from "./retry.js";
 import { unavailable } from "./status.js";
 import type { Stream } from "./stream.js";
 import { dateOf, linked } from "./time.js";
+import type { WarningLog } from "./warning-log.js";
 
 /**
  * The values of `?` parameters in order, or of `:name` parameters by name. A value is null, a string, number, bigint,
@@ -69,6 +70,7 @@ export interface QueryResult<R = Row> {
 /** @internal */
 export interface QueryChannel {
   settings: Settings;
+  warnings: WarningLog;
   send(request: QueryRequest, options: CallOptions): Promise<QueryResponse>;
 }
 
@@ -153,6 +155,7 @@ export async function* watch<R>(cluster: Cluster, query: Query<R>, signal: Abort
           partial = partial ? { ...part, columns: partial.columns, typed: partial.typed, rows: partial.rows.concat(part.rows) } : part;
           if (!partial.complete) continue;
           request.after &&= partial.position || request.after; // after a reconnect, the node must not return an older result
+          cluster.warnings.report(partial);
           yield query.result(partial);
           partial = undefined;
         }

@@ -286,7 +286,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         With `at`, the statement runs as of a past point: a `datetime`, `-2h` or `pos:POSITION`. Its views need
         `history: true`.
         """
-        query = _query.Query(sql, params, into, after, stale, self._rules, typed=typed, at=at)
+        query = _query.Query(sql, params, into, after, stale, self._rules, self._warnings, typed=typed, at=at)
         return await self._call(self._query(query, timeout), _joined)
 
     @overload
@@ -328,7 +328,8 @@ class AsyncClient(BaseClient[AsyncReader]):
         The options are those of `query`, except for `at` and `timeout`. The call reconnects without limit, and yields
         the current result each time. Leaving the loop cancels it.
         """
-        return self._watch(_query.Query(sql, params, into, after, stale, self._rules, follow=True, typed=typed))
+        query = _query.Query(sql, params, into, after, stale, self._rules, self._warnings, follow=True, typed=typed)
+        return self._watch(query)
 
     async def tables(self, *, timeout: float | None = None) -> list[Table]:
         """Return the tables that the caller may query, sorted by name."""

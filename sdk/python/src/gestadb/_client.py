@@ -44,6 +44,7 @@ from gestadb._transactions import (
 )
 from gestadb._transports import Transports
 from gestadb._waits import StateWait, SubscriptionWait, Write, written_to
+from gestadb._warning_log import WarningLog
 from gestadb._writes import (
     Append,
     Event,
@@ -92,6 +93,7 @@ class BaseClient(ABC, Generic[R]):
             reveal_hidden: Store and return excluded fields, and return secrets and subclasses' fields in replies.
         """
         self._rules = Rules(strict, reveal_hidden)
+        self._warnings = WarningLog()
         self._transports: Transports[Any] = Transports(self._driver_class, addrs, token, tls)
         self._implicit = ImplicitFields(self._transports.newest.seeds)
         self._timeout = self._limit(timeout)
@@ -385,7 +387,7 @@ class BaseClient(ABC, Generic[R]):
         self, topic: AnyEntity | str, key: str, now: bool, id: str | None, timeout: float | None
     ) -> Call[_erasures.Erasure]:
         return _erasures.erase(
-            self._cluster, self._limit(timeout), _kind(topic), string("key", key), now, utf8("id", id)
+            self._cluster, self._warnings, self._limit(timeout), _kind(topic), string("key", key), now, utf8("id", id)
         )
 
     def _constraint(self, name: str, timeout: float | None) -> Call[_constraints.ConstraintStatus]:
@@ -395,14 +397,14 @@ class BaseClient(ABC, Generic[R]):
         self, ownership: str, owner: str, now: bool, dry_run: bool, id: str | None, timeout: float | None
     ) -> Call[_owners.OwnerErasure]:
         names = string("ownership", ownership), string("owner", owner)
-        return _owners.erase(self._cluster, self._limit(timeout), *names, now, dry_run, utf8("id", id))
+        return _owners.erase(self._cluster, self._warnings, self._limit(timeout), *names, now, dry_run, utf8("id", id))
 
     def _owner_erasure(self, ownership: str, owner: str, timeout: float | None) -> Call[_owners.OwnerErasure]:
         names = string("ownership", ownership), string("owner", owner)
-        return _owners.receipt(self._cluster, self._limit(timeout), *names)
+        return _owners.receipt(self._cluster, self._warnings, self._limit(timeout), *names)
 
     def _erasure(self, topic: AnyEntity | str, key: str, timeout: float | None) -> Call[_erasures.Erasure]:
-        return _erasures.receipt(self._cluster, self._limit(timeout), _kind(topic), string("key", key))
+        return _erasures.receipt(self._cluster, self._warnings, self._limit(timeout), _kind(topic), string("key", key))
 
 
 def check_concurrency(concurrency: int) -> None:

@@ -9,6 +9,7 @@ from gestadb._errors import GestaError
 from gestadb._pb import erasures_pb2
 from gestadb._results import Caller
 from gestadb._retry import Call
+from gestadb._warning_log import WarningLog
 from gestadb._writes import new_id
 
 
@@ -52,19 +53,25 @@ class Erasure:
     holders: tuple[ErasureHolder, ...]
     caller: Caller = _UNKNOWN
     """Who made the request. Its subject is "" unless an audit resource existed at that time."""
+    warnings: tuple[str, ...] = ()
+    """Problems that the state does not show, such as a stalled backup that lacks the request."""
+    warning_codes: tuple[str, ...] = ()
+    """A stable code for each warning. Older nodes send none."""
 
 
-def erase(cluster: Cluster, timeout: float, topic: str, key: str, now: bool, id: str | None) -> Call[Erasure]:
+def erase(
+    cluster: Cluster, log: WarningLog, timeout: float, topic: str, key: str, now: bool, id: str | None
+) -> Call[Erasure]:
     request = erasures_pb2.EraseRequest(topic=topic, keys=[key], now=now, id=id or new_id())
 
     def parse(data: bytes) -> Erasure:
-        return _receipt(erasures_pb2.EraseResponse.FromString(data).erasures[0])
+        return _receipt(log, erasures_pb2.EraseResponse.FromString(data).erasures[0])
 
     data = request.SerializeToString()
     return Call(cluster, timeout, "idempotent", "/gesta.v1.Erasures/Erase", data, parse, [request.id])
 
 
-def receipt(cluster: Cluster, timeout: float, topic: str, key: str) -> Call[Erasure]:
+def receipt(cluster: Cluster, log: WarningLog, timeout: float, topic: str, key: str) -> Call[Erasure]:
     # The receipt of a whole stream is listed before those of its single events.
     request = erasures_pb2.ListErasuresRequest(topic=topic, keys=[key], limit=1)
 
@@ -72,12 +79,13 @@ def receipt(cluster: Cluster, timeout: float, topic: str, key: str) -> Call[Eras
         found = erasures_pb2.ListErasuresResponse.FromString(data).erasures
         if not found or found[0].event_id:
             raise GestaError("not_found", f"stream {topic}/{key} has not been erased", {"topic": topic, "key": key})
-        return _receipt(found[0])
+        return _receipt(log, found[0])
 
     return Call(cluster, timeout, "read", "/gesta.v1.Erasures/ListErasures", request.SerializeToString(), parse)
 
 
-def _receipt(erasure: erasures_pb2.Erasure) -> Erasure:
+def _receipt(log: WarningLog, erasure: erasures_pb2.Erasure) -> Erasure:
+    log.report(erasure.warnings, erasure.warning_codes, erasure.topic)
     return Erasure(
         topic=erasure.topic,
         key=erasure.key,
@@ -90,4 +98,6 @@ def _receipt(erasure: erasures_pb2.Erasure) -> Erasure:
         due=erasure.due.ToDatetime(UTC) if erasure.HasField("due") else None,
         holders=tuple(ErasureHolder(h.kind, h.name, h.reason) for h in erasure.holders),
         caller=_Requester(erasure.caller.subject, erasure.caller.via),
+        warnings=tuple(erasure.warnings),
+        warning_codes=tuple(erasure.warning_codes),
     )

@@ -9,6 +9,7 @@ from gestadb._erasures import ErasureHolder, _Requester
 from gestadb._pb import owners_pb2
 from gestadb._results import Caller
 from gestadb._retry import Call
+from gestadb._warning_log import WarningLog
 from gestadb._writes import new_id
 
 
@@ -41,34 +42,44 @@ class OwnerErasure:
     topics: tuple[OwnerErasureTopic, ...]
     holders: tuple[ErasureHolder, ...]
     warnings: tuple[str, ...]
-    """What the search may have missed."""
+    """What was not searched or could not be attributed. An erased receipt can have warnings."""
     caller: Caller
     """Who made the newest request. It is empty unless an audit resource existed at that time."""
+    warning_codes: tuple[str, ...] = ()
+    """A stable code for each warning. Older nodes send none."""
 
 
 def erase(
-    cluster: Cluster, timeout: float, ownership: str, owner: str, now: bool, dry_run: bool, id: str | None
+    cluster: Cluster,
+    log: WarningLog,
+    timeout: float,
+    ownership: str,
+    owner: str,
+    now: bool,
+    dry_run: bool,
+    id: str | None,
 ) -> Call[OwnerErasure]:
     id = id or new_id()
     request = owners_pb2.EraseOwnerRequest(ownership=ownership, owner=owner, now=now, dry_run=dry_run, id=id)
 
     def parse(data: bytes) -> OwnerErasure:
-        return _receipt(owners_pb2.EraseOwnerResponse.FromString(data).erasure)
+        return _receipt(log, owners_pb2.EraseOwnerResponse.FromString(data).erasure)
 
     data = request.SerializeToString()
     return Call(cluster, timeout, "read" if dry_run else "idempotent", "/gesta.v1.Owners/EraseOwner", data, parse, [id])
 
 
-def receipt(cluster: Cluster, timeout: float, ownership: str, owner: str) -> Call[OwnerErasure]:
+def receipt(cluster: Cluster, log: WarningLog, timeout: float, ownership: str, owner: str) -> Call[OwnerErasure]:
     request = owners_pb2.GetOwnerErasureRequest(ownership=ownership, owner=owner)
 
     def parse(data: bytes) -> OwnerErasure:
-        return _receipt(owners_pb2.GetOwnerErasureResponse.FromString(data).erasure)
+        return _receipt(log, owners_pb2.GetOwnerErasureResponse.FromString(data).erasure)
 
     return Call(cluster, timeout, "read", "/gesta.v1.Owners/GetOwnerErasure", request.SerializeToString(), parse)
 
 
-def _receipt(erasure: owners_pb2.OwnerErasure) -> OwnerErasure:
+def _receipt(log: WarningLog, erasure: owners_pb2.OwnerErasure) -> OwnerErasure:
+    log.report(erasure.warnings, erasure.warning_codes, (erasure.ownership, erasure.owner))
     return OwnerErasure(
         ownership=erasure.ownership,
         owner=erasure.owner,
@@ -82,4 +93,5 @@ def _receipt(erasure: owners_pb2.OwnerErasure) -> OwnerErasure:
         holders=tuple(ErasureHolder(h.kind, h.name, h.reason) for h in erasure.holders),
         warnings=tuple(erasure.warnings),
         caller=_Requester(erasure.caller.subject, erasure.caller.via),
+        warning_codes=tuple(erasure.warning_codes),
     )

@@ -12,6 +12,7 @@ from gestadb import _codec, _protobuf
 from gestadb._errors import AttemptFailed, GestaError, invalid, utf8
 from gestadb._findings import Rules
 from gestadb._pb import queries_pb2
+from gestadb._warning_log import WarningLog
 from gestadb._writes import aware, starting_point, string
 
 T = TypeVar("T")
@@ -88,6 +89,7 @@ class Query:
         after: str | None,
         stale: bool,
         rules: Rules,
+        warnings: WarningLog | None,
         follow: bool = False,
         typed: bool = False,
         at: str | datetime | None = None,
@@ -105,6 +107,7 @@ class Query:
         for name, value in params.items() if isinstance(params, Mapping) else enumerate(params):
             parameter = self._request.params.add(name=string("params", name) if isinstance(params, Mapping) else "")
             _encode(parameter.value, value, f"params.{name}", rules)
+        self._warnings = warnings
         self._codec = _codec_for(into) if into else None
         self._partial = queries_pb2.QueryResponse()
 
@@ -132,6 +135,8 @@ class Query:
             raise GestaError("unsupported", "the node does not support typed queries; upgrade it")
         if self._request.at and not response.at:
             raise GestaError("unsupported", "the node does not support queries of the past; upgrade it")
+        if response.warnings and self._warnings:  # before the rows, whose validation may fail for the same reason
+            self._warnings.report(response.warnings, response.warning_codes)
         result = self.rows(response)
         result.at = response.at
         result.position = response.position

@@ -319,7 +319,7 @@ class Client(BaseClient[Reader]):
         With `at`, the statement runs as of a past point: a `datetime`, `-2h` or `pos:POSITION`. Its views need
         `history: true`.
         """
-        query = _query.Query(sql, params, into, after, stale, self._rules, typed=typed, at=at)
+        query = _query.Query(sql, params, into, after, stale, self._rules, self._warnings, typed=typed, at=at)
         return self._call(self._query(query, timeout), _joined)
 
     @overload
@@ -361,15 +361,16 @@ class Client(BaseClient[Reader]):
         The options are those of `query`, except for `at` and `timeout`. The call reconnects without limit, and yields
         the current result each time. Leaving the loop cancels it.
         """
-        return self._watch(_query.Query(sql, params, into, after, stale, self._rules, follow=True, typed=typed))
+        query = _query.Query(sql, params, into, after, stale, self._rules, self._warnings, follow=True, typed=typed)
+        return self._watch(query)
 
     def tables(self, *, timeout: float | None = None) -> list[Table]:
         """Return the tables that the caller may query, sorted by name."""
         return self._call(self._tables(timeout))
 
     def _tuples(self, sql: str, params: Params, stale: bool, at: str | None) -> QueryResult[tuple[Any, ...]]:
-        """Run a typed query for `gestadb.dbapi`."""
-        query = _query.TupleQuery(sql, params, None, None, stale, self._rules, typed=True, at=at)
+        """Run a typed query for `gestadb.dbapi`, which reports the warnings."""
+        query = _query.TupleQuery(sql, params, None, None, stale, self._rules, None, typed=True, at=at)
         return self._call(self._query(query, None), _joined)
 
     def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:

@@ -6,7 +6,6 @@ Statements are typed, and each has its own snapshot, so `commit` and `rollback` 
 import contextlib
 import enum
 import itertools
-import logging
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
@@ -16,13 +15,14 @@ from gestadb._credentials import TLS, Token
 from gestadb._errors import GestaError
 from gestadb._query import Params, QueryResult, Table, past_point
 from gestadb._sync import Client
+from gestadb._warning_log import WarningLog
 
 apilevel = "2.0"
 threadsafety = 2  # threads may share a connection, but not a cursor
 paramstyle = "qmark"  # :name works too
 sqlite_version_info = (3, 54, 1)  # of the first release with typed queries; SQLAlchemy derives the features from it
 
-_log = logging.getLogger("gestadb")
+_warnings = WarningLog()  # for all connections, because some tools open one for each statement
 
 # A node may wait 30 s for views, and then run a statement for 30 s. Its error explains more than a timeout would.
 _TIMEOUT = 65.0
@@ -202,7 +202,7 @@ class Connection:
         for warning, code in zip(result.warnings, result.warning_codes, strict=True):
             if code == "mismatched_comparison":
                 raise DataError(warning)
-            _log.warning("%s (%s)", warning, code)
+        _warnings.report(result.warnings, result.warning_codes)
         return result
 
 

@@ -5,6 +5,7 @@ import io.github.gestadb.v1.ErasureHolder;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.LoggerFactory;
 
 /**
  * The receipt for an erased stream.
@@ -24,6 +25,8 @@ public record Erasure(
         Optional<Instant> due,
         List<Copy> copies,
         Optional<Caller> caller) {
+    private static final WarningLog WARNINGS = new WarningLog(LoggerFactory.getLogger(Erasure.class));
+
     /** A location, such as a backup or a sink, that may still have the events. */
     public record Copy(String kind, String name, String reason) {
         static List<Copy> listOf(List<ErasureHolder> copies) {
@@ -33,7 +36,18 @@ public record Erasure(
         }
     }
 
+    /** Returns the problems that the state does not show, such as a stalled backup that lacks the request. */
+    public List<String> warnings() {
+        return copies instanceof ReceiptDetails details ? details.warnings : List.of();
+    }
+
+    /** Returns a stable code for each warning. Older nodes send none. */
+    public List<String> warningCodes() {
+        return copies instanceof ReceiptDetails details ? details.warningCodes : List.of();
+    }
+
     static Erasure of(io.github.gestadb.v1.Erasure receipt) {
+        WARNINGS.report(receipt.getTopic(), receipt.getWarningsList(), receipt.getWarningCodesList());
         return new Erasure(
                 new StreamId(receipt.getTopic(), receipt.getKey()),
                 receipt.getState(),
@@ -43,7 +57,10 @@ public record Erasure(
                 receipt.getBefore(),
                 Wire.instantIf(receipt.hasRequested(), receipt.getRequested()),
                 Wire.instantIf(receipt.hasDue(), receipt.getDue()),
-                Copy.listOf(receipt.getHoldersList()),
+                new ReceiptDetails(
+                        Copy.listOf(receipt.getHoldersList()),
+                        receipt.getWarningsList(),
+                        receipt.getWarningCodesList()),
                 Caller.of(receipt.getCaller()));
     }
 }

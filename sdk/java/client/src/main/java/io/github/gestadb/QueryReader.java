@@ -12,12 +12,11 @@ import java.util.Iterator;
 import java.util.Optional;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Assembles the responses of a query into rows or results. */
 final class QueryReader<T> {
-    private static final Logger LOG = LoggerFactory.getLogger(QueryReader.class);
+    private static final WarningLog WARNINGS = new WarningLog(LoggerFactory.getLogger(QueryReader.class));
 
     private final Frames<QueryResponse> frames;
     private final Query<T> query;
@@ -33,6 +32,7 @@ final class QueryReader<T> {
     }
 
     static <T> QueryResult<T> result(Query<T> query, QueryResponse response) {
+        WARNINGS.report("", response.getWarningsList(), response.getWarningCodesList());
         return new QueryResult<>(
                 response.getRowsList().stream().map(mapper(query, response)).toList(),
                 Table.Column.listOf(response.getColumnsList()),
@@ -87,7 +87,7 @@ final class QueryReader<T> {
             }
             rows = frame.getRowsList().iterator();
             complete = frame.getComplete();
-            frame.getWarningsList().forEach(warning -> LOG.warn("{}", warning));
+            WARNINGS.report("", frame.getWarningsList(), frame.getWarningCodesList());
         }
         return Optional.of(requireNonNull(mapper).apply(rows.next()));
     }
