@@ -2,6 +2,8 @@
 
 import asyncio
 import contextlib
+import functools
+import logging
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine
 from typing import Any, TypeAlias, TypeVar
@@ -24,6 +26,8 @@ T = TypeVar("T")
 Send: TypeAlias = Callable[[Attempt, str, bytes, float], Awaitable[bytes]]
 _Stream: TypeAlias = CallStream[asyncio.Future[Reply]]
 
+log = logging.getLogger("gestadb")
+
 DRAIN_TIMEOUT = 0.1
 
 
@@ -34,6 +38,14 @@ def running_transport(transports: Transports["Tasks"]) -> "Tasks":
     if tasks.loop is None:
         tasks.bind(transports, loop)
     return tasks
+
+
+@functools.cache  # a pool forks once for each worker
+def _warn_of_fork() -> None:
+    log.warning(
+        "the process forks while an AsyncClient is connected in an event loop, so gRPC may hang or abort the child; "
+        'use the start method "spawn" or "forkserver", or fork before the first call'
+    )
 
 
 class Tasks:
@@ -73,7 +85,9 @@ class Tasks:
             await self._disconnect()
 
     def prepare_fork(self) -> None:
-        """Do nothing, because only the loop can close its channels. The child uses bridged ones instead."""
+        """Warn if connected, because only the loop can close its channels. The child uses bridged ones instead."""
+        if self.cluster.is_connected():
+            _warn_of_fork()
 
     def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any:
         if self._bridged:
