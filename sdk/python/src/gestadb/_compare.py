@@ -70,6 +70,16 @@ def parts_of(value: Any) -> Iterable[tuple[Any, Any]] | None:
     return enumerate(value) if isinstance(value, (AbstractSet, *SEQUENCES)) else None
 
 
+def part_at(value: Any, step: Any) -> Any:
+    """Return an attribute or an item of a value, or dataclasses.MISSING. The members of a set have no steps."""
+    if isinstance(value, Mapping):
+        return value.get(step, dataclasses.MISSING)
+    if isinstance(step, str):
+        return getattr(value, step, dataclasses.MISSING)
+    has_index = isinstance(value, SEQUENCES) and isinstance(step, int) and step < len(value)
+    return value[step] if has_index else dataclasses.MISSING
+
+
 def walk(value: Any, omits: Callable[[Any, Path], bool] | None = None) -> Iterator[tuple[Path, Any]]:
     """Yield a value and all its parts, except those for whose owner and path `omits` is true. It ends at a cycle."""
     pending: list[tuple[Path, Any, tuple[int, ...]]] = [((), value, ())]

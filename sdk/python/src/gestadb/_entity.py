@@ -1,6 +1,7 @@
 """Entity definitions: the user's types and functions, and their stored names."""
 
 import copy
+import functools
 import inspect
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
@@ -13,6 +14,7 @@ from gestadb._codec import Codec, codec_for, encode_reply, mode_of, redact
 from gestadb._compare import difference
 from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, invalid
 from gestadb._findings import REVEAL, Changed, Effect, Finding, Rules
+from gestadb._omissions import Emitted, OmissionCheck
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
 from gestadb._results import RecordedEvent, Snapshot
 from gestadb._round_trip import Encoded
@@ -247,8 +249,16 @@ class Entity(Generic[S, C, E]):
         self._emit(written := event_pb2.Event(), event, context)
         return written
 
-    def _emit(self, into: event_pb2.Event, event: E, context: Context | None) -> E:
-        """Encode an event, and return it as it will be read back."""
+    def _emit_all(self, into: runtime_pb2.Acceptance, state: S, events: Sequence[E], context: Context) -> list[E]:
+        """Encode the events that were decided on a state, and return them as they will be read back."""
+        pairs = [(event, self._emit(into.events.add(), event, context)) for event in events]
+        if any(encoded.findings for _, encoded in pairs):
+            emitted = [Emitted(self._emitted[type(event)][0], event, encoded) for event, encoded in pairs]
+            encode_state = functools.partial(self._state.round_trip, mode=mode_of(self._rules))
+            OmissionCheck(self.kind, state, emitted, self._fold, encode_state).run()
+        return [encoded.read for _, encoded in pairs]
+
+    def _emit(self, into: event_pb2.Event, event: E, context: Context | None) -> Encoded:
         if type(event) not in self._emitted:
             raise invalid("type", f"{type(event).__name__} is not a registered event of {self.kind}")
         into.type, into.schema_version = self._emitted[type(event)]
@@ -260,10 +270,9 @@ class Entity(Generic[S, C, E]):
         if encoded.findings:
             self._rules.report(encoded.findings, type(event), f"the event {into.type} of {self.kind}")
         into.data = encoded.data
-        read: E = encoded.read
         if self._envelope and context:
             set_attributes(into, self._envelope(event, context))
-        return read
+        return encoded
 
     def _unreadable(self, name: str, encoded: Encoded) -> GestaError:
         field = getattr(encoded.unreadable, "details", {}).get("field", "data")

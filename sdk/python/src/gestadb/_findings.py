@@ -35,6 +35,8 @@ class Finding(NamedTuple):
     problem: str
     cls: type | None = None
     """The class of a changed part."""
+    dropped: bool = False
+    """Whether a changed part is a field that a serializer leaves out."""
 
 
 class Rules(NamedTuple):
@@ -65,9 +67,14 @@ def dotted(path: Path, root: str = "data") -> str:
     return ".".join([root, *map(str, path)])
 
 
+def without_keys(path: Path) -> Path:
+    """Replace the keys and indexes of a path, because a key may be personal data."""
+    return tuple(step if isinstance(step, Attribute) else "*" for step in path)
+
+
 def _warn_once(finding: Finding, cls: object, subject: str, root: str) -> None:
     """Log a finding, unless one was logged for the same field. The items of a collection count as one field."""
-    path = tuple(step if isinstance(step, Attribute) else "*" for step in finding.path)  # a key may be personal data
+    path = without_keys(finding.path)
     field = cls, subject, tuple(step for step in path if isinstance(step, Attribute)), finding.problem
     if field in _warned:
         return

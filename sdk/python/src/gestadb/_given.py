@@ -14,6 +14,7 @@ from gestadb._errors import GestaError, Rejected, RetryAfter
 from gestadb._findings import Changed, Effect, dotted
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._pb.entities_pb2 import Payload
+from gestadb._pb.runtime_pb2 import Acceptance
 from gestadb._results import time_of
 
 __unittest = True  # unittest and pytest then omit this module's frames from tracebacks
@@ -135,10 +136,11 @@ class Given(Generic[S, C, E]):
             return e, f"rejected the command with {e} {e.details}"
         except RetryAfter as e:
             return e, f"asked for a retry after {e.delay:g} s"
-        written = [entity._write_event(event, context) for event in decision.events]
-        ids = [event.id for event in written if event.id]
+        acceptance = Acceptance()
+        read = entity._emit_all(acceptance, state, decision.events, context)
+        ids = [event.id for event in acceptance.events if event.id]
         require(len(ids) == len(set(ids)), f"the decision has duplicate event IDs: {ids}")
-        description = f"emitted {[entity._read_event(event) for event in written]}"
+        description = f"emitted {read}"
         if entity._envelope:
             description += f" with {[entity._envelope(event, context) for event in decision.events]}"
         if decision.actions:

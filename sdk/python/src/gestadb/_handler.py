@@ -353,7 +353,7 @@ def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptanc
         into.SetInParent()
         if decided.delete:
             into.delete = True
-        events = [entity._emit(into.events.add(), event, context) for event in decided.events]
+        events = entity._emit_all(into, session.state, decided.events, context)
         if decided.actions:
             into.actions.extend(entity._write_actions(decided.actions, key))
         if decided.reply is not None:

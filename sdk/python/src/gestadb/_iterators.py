@@ -43,12 +43,13 @@ def replace_parts(value: Any, replace: Callable[[Any], Any], skipped: Callable[[
         kept = skipped(part) if fields_of(part.__class__) is not None else set()
         visited = {key: visit(item, owners) for key, item in items.items() if key not in kept}
         changes = {key: item for key, item in visited.items() if item is not items[key]}
-        return _with_changes(part, changes) if changes else part
+        return with_changes(part, changes) if changes else part
 
     return visit(value, ())
 
 
-def _with_changes(value: Any, changes: dict[Any, Any]) -> Any:
+def with_changes(value: Any, changes: dict[Any, Any]) -> Any:
+    """Return a shallow copy of a value with other attributes or items."""
     if fields_of(value.__class__) is not None:
         value = copy.copy(value)
         for name, item in changes.items():

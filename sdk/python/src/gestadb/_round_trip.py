@@ -6,11 +6,12 @@ import math
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass, field, replace
+from dataclasses import MISSING, dataclass, field, replace
 from datetime import datetime
 from enum import Enum
 from typing import Any, NamedTuple
 
+import pydantic
 from gestadb._compare import (
     SECRETS,
     Attribute,
@@ -21,6 +22,7 @@ from gestadb._compare import (
     differences,
     distinct_parts,
     fields_of,
+    part_at,
     parts_of,
     walk,
     with_names,
@@ -66,6 +68,16 @@ class Attempt:
     def is_serialized(self, path: Path) -> bool:
         """Report whether a serializer of the application has written a part."""
         return any(id(self.parts[p]) in self.trace.serialized for p in _prefixes(path) if p in self.parts)
+
+    def is_dropped(self, path: Path) -> bool:
+        """Report whether a part is a field or a key that is missing from the data."""
+        owner = functools.reduce(part_at, path[:-1], self.read)
+        if not path or owner is MISSING:
+            return False
+        if isinstance(owner, pydantic.BaseModel):
+            return path[-1] not in owner.model_fields_set
+        read = part_at(owner, path[-1])
+        return read is MISSING or not difference(_default_of(owner, path[-1]), read)
 
 
 class RoundTrip:
@@ -260,9 +272,8 @@ class RoundTrip:
         if attempt.is_serialized(found.path):
             effect = Effect.HIDDEN if self._mode is Mode.REPLY else Effect.CHANGED
             problem = "a serializer changes or omits this value, which reveal_hidden=True does not prevent"
-            return Finding(
-                effect, found.path, f"{problem}; assign the value that is to be stored, or exclude the field"
-            )
+            remedy = "assign the value that is to be stored, or exclude the field"
+            return Finding(effect, found.path, f"{problem}; {remedy}", dropped=attempt.is_dropped(found.path))
         finding = changed(found)
         if id(attempt.parts.get(found.path)) in attempt.trace.narrowed:
             return finding._replace(problem=f"{finding.problem}; if it requires an excluded field, {REVEAL}")
@@ -276,6 +287,14 @@ class RoundTrip:
             if isinstance(owner, deque) or "ser_json_inf_nan" in getattr(owner, "model_config", {}):
                 return
         raise invalid(dotted(path), f"{dotted(path)}: {not_finite(part)}")
+
+
+def _default_of(owner: Any, name: Any) -> Any:
+    """Return the default of a field of a dataclass, or MISSING."""
+    declared = getattr(owner, "__dataclass_fields__", {}).get(name)
+    if declared is None:
+        return MISSING
+    return declared.default if declared.default_factory is MISSING else declared.default_factory()
 
 
 def _count_secrets(value: Any) -> int:
