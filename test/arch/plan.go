@@ -209,7 +209,7 @@ var plan = map[string]rule{
 	"views":                  {layer: layerTop, imports: []string{".", "internal/node/viewnode"}}, // views for an embedded node
 
 	// ownership finds the streams of an owner, and has retention erase them.
-	"internal/retention/ownership": {layer: layerServices, imports: []string{"internal/retention", "internal/admin", "internal/authz", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router"}},
+	"internal/retention/ownership": {layer: layerServices, imports: []string{"internal/retention", "internal/admin", "internal/authz", "internal/cluster/meta", "internal/datadir", "internal/event", "internal/filter", "internal/resource", "internal/router"}},
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {layer: layerServices, imports: []string{"internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
 	// holders finds the features that need, or have copies of, the events to delete.
@@ -318,7 +318,7 @@ var plan = map[string]rule{
 	"internal/cli/command":      {layer: layerTop, imports: []string{"client", "internal/cli/display", "internal/auth/authn"}},
 	"internal/cli/accesscmd":    {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/resource"}},
 	"internal/cli/backupcmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/backup", "internal/backup/objects", "internal/backup/objects/s3",
-		"internal/backup/repository", "internal/backup/restore", "internal/inspect", "internal/node", "internal/datadir", "internal/resource", "internal/base/redact"}},
+		"internal/backup/repository", "internal/backup/restore", "internal/event", "internal/inspect", "internal/node", "internal/datadir", "internal/resource", "internal/base/redact"}},
 	"internal/cli/benchcmd":    {layer: layerTop, imports: []string{".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"}},
 	"internal/cli/clustercmd":  {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/event/action"}},
 	"internal/cli/compatcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"}},
@@ -474,7 +474,7 @@ var upwardTestImports = map[string][]string{
 
 	"internal/retention/ownership": {"internal/node", "client"}, // erases owners on real nodes
 
-	"internal/backup/restore": {"internal/node", "client"}, // starts nodes in the restored directories
+	"internal/backup/restore": {"internal/node", "internal/retention/ownership", "client"}, // starts nodes in the restored directories
 
 	"internal/entity/handler/webhook": {"client/conformance"}, // runs the handler scripts over HTTP
 
