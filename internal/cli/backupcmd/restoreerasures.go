@@ -22,7 +22,7 @@ var (
 	}
 )
 
-// erasureRows returns the labels and texts that describe the erasures of a plan.
+// erasureRows returns the labels and values that describe the erasures of a plan.
 func erasureRows(p *restore.Plan) []string {
 	pairs := []string{"erasures", repeatCount(len(p.Erasures), p.SkippedErasures)}
 	for _, e := range p.Erasures {

@@ -50,7 +50,7 @@ func (s *Service) Repeat(ctx context.Context, work datadir.Undone, reapply func(
 	if err != nil {
 		return err
 	}
-	all, err := repeater.searchAgain(ctx, work.Owners)
+	all, err := repeater.repeatSearches(ctx, work.Owners)
 	if err != nil {
 		return err
 	}
@@ -111,8 +111,8 @@ func (e *expediteOnce) ExpediteTopic(ctx context.Context, topic string, now bool
 	return last, err
 }
 
-// searchAgain runs the searches of the missing and unfinished requests, and stores their results.
-func (s *Service) searchAgain(ctx context.Context, undone []datadir.UndoneOwner) (all []*repetition, err error) {
+// repeatSearches runs the searches of the missing and unfinished requests, and stores their results.
+func (s *Service) repeatSearches(ctx context.Context, undone []datadir.UndoneOwner) (all []*repetition, err error) {
 	err = retryBriefly(ctx, func() error {
 		all, err = s.openRequests(ctx, undone)
 		return err
