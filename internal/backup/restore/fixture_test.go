@@ -25,6 +25,7 @@ import (
 	"github.com/gesta-db/gesta/internal/inspect"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retention/ownership"
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
@@ -47,6 +48,8 @@ type testEnv struct {
 	// key opens the repository. clock, if not nil, is shared by all nodes.
 	key   string
 	clock *skewedClock
+	// refusesOwners makes the erasures of owners fail.
+	refusesOwners atomic.Bool
 }
 
 // withTestEnv runs a test with a new single-node cluster that is being backed up.
@@ -143,6 +146,7 @@ func (w *testEnv) tryStart(d disk, configure func(*node.Config)) (*server, error
 	s.node = testcluster.NewNode(w.t, c, node.WithFS(d.FS), node.WithClock(s.clock),
 		node.WithSecrets(func(name string) (string, error) { return secretValue(name), nil }),
 		node.WithS3(func(*resource.BackupS3) (objects.Store, error) { return w.store, nil }),
+		node.WithOwnership(func(o *ownership.Options) { o.Erasures = refusingEraser{o.Erasures, w} }),
 		node.WithShards(func(o *shard.Options) {
 			o.IndexFS, o.Limits.SegmentBytes, o.Limits.EntryBytes = d.index, segmentBytes, 4<<10
 		}))

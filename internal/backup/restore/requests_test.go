@@ -1,20 +1,24 @@
 package restore_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
 	"github.com/gesta-db/gesta/internal/backup/restore"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/retention/ownership"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -29,14 +33,15 @@ const (
 func withOwners(t *testing.T, test func(w *testEnv, original *server)) {
 	t.Helper()
 	withTestEnv(t, 2, func(w *testEnv, s *server) {
-		s.declareOwners()
+		s.declareOwners(2)
 		test(w, s)
 	})
 }
 
-func (s *server) declareOwners() {
+// declareOwners creates the owned topics on a shard, and applies the ownership and the source.
+func (s *server) declareOwners(shard uint32) {
 	for _, topic := range []string{"orders", "reviews", "users"} {
-		_, err := s.CreateTopic(s.w.t.Context(), topic)
+		_, err := s.CreateTopic(s.w.t.Context(), topic, client.OnShards(shard))
 		s.w.must(err)
 	}
 	s.apply(ownershipYAML)
@@ -265,7 +270,7 @@ func TestReplacedRequestIsShipped(t *testing.T) {
 		w := &testEnv{t: t, store: memstore.New(nil)}
 		s := w.start(newDisk(), func(c *node.Config) { c.Limits.IDWindow = time.Minute })
 		s.apply(backupYAML)
-		s.declareOwners()
+		s.declareOwners(1)
 		s.putBy("reviews", "a", "cy")
 		s.putBy("orders", "b", "cy")
 		before := markTime()
@@ -281,7 +286,9 @@ func TestReplacedRequestIsShipped(t *testing.T) {
 		s.erase("copies", "b")
 		s.deleteStream("orders", "b")
 		for _, topic := range []string{"orders", "reviews", "copies"} {
-			s.apply("{kind: topic, name: " + topic + ", keep: {age: 1m}}")
+			policy := client.Declarations{Text: []byte("{kind: topic, name: " + topic + ", keep: {age: 1m}}")}
+			_, _, err := s.Apply(w.t.Context(), []client.Declarations{policy}, client.Immediately())
+			w.must(err)
 		}
 		for range 4 {
 			s.put("reviews", "filler", 15)
@@ -309,10 +316,12 @@ func TestOptionsCoverOwners(t *testing.T) {
 		staging.finish()
 		returned := s.putBy("orders", "returned", "ann")
 		account := s.putBy("users", "ann", "")
+		w.must(s.DeleteBackupTimeline(w.t.Context(), "", copied))
 		s.finish()
 
 		q := restore.Request{Timeline: original}
-		if p := w.wantErasures(q); len(p.Owners) != 0 || p.OtherTimelines[0].OmittedErasures != 1 {
+		ignored := []restore.OtherTimeline{{ID: copied, OmittedErasures: 1}}
+		if p := w.wantErasures(q); len(p.Owners) != 0 || !slices.Equal(p.OtherTimelines, ignored) {
 			w.t.Errorf("the plan is %+v, want it to count the copy's request as omitted", p)
 		}
 		q.IncludeTimelines = []string{copied}
@@ -349,6 +358,68 @@ func TestRequestKeepsItsExpressions(t *testing.T) {
 			if len(p.Owners) != 2 || p.Owners[0].OwnershipDiffers != firstDiffers || !p.Owners[1].OwnershipDiffers {
 				w.t.Errorf("the plan has the owners %+v, want differences of %t and true", p.Owners, firstDiffers)
 			}
+		}
+	})
+}
+
+// refusingEraser implements testEnv.refusesOwners.
+type refusingEraser struct {
+	ownership.Eraser
+	w *testEnv
+}
+
+func (e refusingEraser) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1.EraseResponse, error) {
+	if e.w.refusesOwners.Load() {
+		return nil, errs.New(errs.Unsupported, "refused by the test")
+	}
+	return e.Eraser.Erase(ctx, q)
+}
+
+func TestUnfinishedRequestEndsBeforeStart(t *testing.T) {
+	withOwners(t, func(w *testEnv, s *server) {
+		s.putBy("orders", "a", "ann")
+		before := markTime()
+		w.refusesOwners.Store(true)
+		s.eraseOwner("ann")
+		s.finish()
+
+		r, p := w.restore(restore.Request{})
+		if receipt := r.ownerReceipt("ann"); len(p.Owners) != 1 || !receipt.MustRepeat {
+			w.t.Errorf("got the owners %+v and the receipt %+v, want one with must_repeat", p.Owners, receipt)
+		}
+		w.refusesOwners.Store(false)
+		r, _ = w.restore(restore.Request{SkipErasuresAfter: before}) // leaves only the restored log's own record
+		r.wantStream("orders", "a", nil)
+		r.wantCopies("a", 0)
+	})
+}
+
+// TestManyOwners ships more requests than one report holds.
+func TestManyOwners(t *testing.T) {
+	testkit.Slow(t, "erases many owners")
+	const owners = 270
+	withOwners(t, func(w *testEnv, s *server) {
+		for _, n := range []int{0, owners - 1} {
+			s.putBy("reviews", fmt.Sprint(n), n)
+		}
+		kept := s.putBy("reviews", "kept", owners)
+		before := markTime()
+		s.recreateTopic("reviews")
+		w.must(s.PauseBackup(w.t.Context(), ""))
+		for n := range owners {
+			_, err := s.EraseOwner(w.t.Context(), "customer", fmt.Sprint(n), client.EraseOwnerOptions{})
+			w.must(err)
+		}
+		w.must(s.ResumeBackup(w.t.Context(), "", false))
+		s.finish()
+
+		r, p := w.restore(at(before))
+		if len(p.Owners) != owners || p.KnownRequests[0].OwnersMissing {
+			w.t.Errorf("the plan has %d owners and %+v, want all %d", len(p.Owners), p.KnownRequests, owners)
+		}
+		r.wantStream("reviews", "kept", kept)
+		if left := r.read(client.TopicScope("reviews")); len(left) != 1 {
+			w.t.Errorf("the reviews are %v, want one", left)
 		}
 	})
 }
