@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// checkOwnerships refuses an ownership of a topic that cannot be erased, and warns about entries that may be misspelled.
+// checkOwnerships refuses an ownership of a topic that cannot be erased, and warns about entries that may miss streams.
 func (s *Server) checkOwnerships(
 	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
 ) error {
@@ -39,5 +39,6 @@ func (s *Server) checkOwnerships(
 			resp[i].Notes = append(resp[i].Notes, notes...)
 		}
 	}
+	s.noteOwnershipGaps(effects, resp)
 	return problems.Err()
 }

@@ -27,6 +27,22 @@ type OwnedTopic struct {
 	TagPrefix string `json:"tag_prefix,omitempty"`
 }
 
+// IsKeyOnly reports whether a stream's key is its only owner.
+func (t *OwnedTopic) IsKeyOnly() bool {
+	return len(t.Owners) == 1 && t.Owners[0] == "key" && t.TagPrefix == ""
+}
+
+// Parts describes each expression, followed by the tag prefix if there is one.
+func (t *OwnedTopic) Parts() (parts []string) {
+	for _, x := range t.Owners {
+		parts = append(parts, string(x))
+	}
+	if t.TagPrefix != "" {
+		parts = append(parts, fmt.Sprintf("tag_prefix %q", t.TagPrefix))
+	}
+	return parts
+}
+
 func (o *Ownership) setDefaults() {}
 
 func (o *Ownership) check(report reportFunc) {

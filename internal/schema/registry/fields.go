@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // RemovedFields returns, as expressions, the fields that events lack after migration to the latest version. These are
@@ -18,6 +20,33 @@ func (c *Schema) RemovedFields(was *Schema) []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(removed))
+}
+
+// Assignment is a field that a migration sets, with the expression that computes it.
+type Assignment struct {
+	Field string
+	Value resource.Expression
+}
+
+// Assignments returns the assignments of all migrations, oldest first. A migration that replaces the data assigns each
+// new field.
+func (c *Schema) Assignments() (all []Assignment) {
+	var before []string
+	for _, number := range c.Versions() {
+		fields := c.versions[number].Fields()
+		if v, _ := c.Spec.Version(number); v.Migrate != nil {
+			for _, location := range slices.Sorted(maps.Keys(v.Migrate.Set)) {
+				all = append(all, Assignment{fieldExpression(location), v.Migrate.Set[location]})
+			}
+			if v.Migrate.Data != "" {
+				without(fields, before, func(name string) {
+					all = append(all, Assignment{string(pathTo([]string{name})), v.Migrate.Data})
+				})
+			}
+		}
+		before = fields
+	}
+	return all
 }
 
 // NewlySetFields returns, as expressions, the fields that are set by the migrations which the previous schema lacks.
