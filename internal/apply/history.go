@@ -9,14 +9,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Removed describes the events that have been removed from a topic since it was created.
-type Removed struct {
-	// Any is set if there are such events, and Expired if an expiry has removed some.
-	Any, Expired bool
-	// Erased is set if a stream or an event of the topic has been deleted or erased on request.
-	Erased bool
-}
-
 // checkHistories rejects the changes that would leave a view with an incomplete history, or without the name of its
 // history table. Of two resources that conflict, it rejects the one that is being applied.
 func (s *Server) checkHistories(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
@@ -87,7 +79,6 @@ func checkHistoryName(problems *resource.Problems, d *resource.Declaration, view
 func (s *Server) checkCompleteTopic(
 	ctx context.Context, problems *resource.Problems, d *resource.Declaration, topic string, effects []resource.Effect,
 ) error {
-	hadPolicy := false
 	for _, r := range s.resourcesAfter(resource.KindTopic, effects) {
 		if r.Name != topic {
 			continue
@@ -96,17 +87,15 @@ func (s *Server) checkCompleteTopic(
 			problems.Add(d.Problem("history", "needs all events, but topic %s deletes some; remove its keep, or history", topic))
 			return nil
 		}
-		hadPolicy = r.HadRetention()
 	}
-	if s.Removed == nil {
+	if s.LostByPolicy == nil {
 		return nil
 	}
-	removed, err := s.Removed(ctx, topic)
+	lost, err := s.LostByPolicy(ctx, topic)
 	if err != nil {
 		return errs.New(errs.CodeOf(err), "cannot determine whether topic %s has all its events: %w", topic, err)
 	}
-	// The log does not record why an event was removed, so only erasures without any known policy are accepted as the cause.
-	if removed.Expired || (removed.Any && (hadPolicy || !removed.Erased)) {
+	if lost {
 		problems.Add(d.Problem("history", "needs all events, but topic %s may have lost some to retention or compaction; "+
 			"copy it to a derived topic, whose history starts now, and define the view on that", topic))
 	}

@@ -87,8 +87,8 @@ type Options struct {
 	StateAfter func(ctx context.Context, kind, key string, revision uint64, version *uint32) (*event.State, error)
 	// EstimateRemoval estimates what a retention policy would delete now. It may be nil.
 	EstimateRemoval func(ctx context.Context, topic string, k *resource.RetentionPolicy) (Removal, error)
-	// Removed describes the events that have been removed from a topic. It may be nil.
-	Removed func(ctx context.Context, topic string) (Removed, error)
+	// LostByPolicy reports whether a topic has lost events to retention or compaction. It may be nil.
+	LostByPolicy func(ctx context.Context, topic string) (bool, error)
 	// ConstraintStatus returns the status of a unique constraint. It may be nil.
 	ConstraintStatus func(ctx context.Context, r *resource.Resource) *gestav1.ConstraintStatus
 	// Lanes returns the status of a subscription. It may be nil.

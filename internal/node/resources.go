@@ -62,7 +62,7 @@ func (n *Node) serveResources(o *options) {
 				UnavailableShards: silent, MinRetention: n.config.Limits.IDWindow,
 			}, err
 		},
-		Removed:        n.engine.removedFrom,
+		LostByPolicy:   n.engine.losses().ByPolicy,
 		SnapshotType:   n.engine.host.WrittenState,
 		HandlerService: func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
 		RemoveSource:   func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },

@@ -9,7 +9,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/apply"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -88,45 +87,9 @@ func (n *Node) startViews(o *options) (err error) {
 	return err
 }
 
-// removedFrom describes the events that have been removed from a topic.
-func (e *engine) removedFrom(ctx context.Context, topic string) (all apply.Removed, err error) {
-	t, exists := e.shards.Topic([]byte(topic))
-	if !exists {
-		return all, nil
-	}
-	for _, shard := range t.Shards() {
-		topics, err := e.newFeed().Removed(ctx, shard)
-		if err != nil {
-			return all, err
-		}
-		for _, removed := range topics {
-			if removed.Topic == topic {
-				all.Any = all.Any || removed.Offset > removed.DeletedUpTo
-				all.Expired = all.Expired || removed.ExpiredUpTo > removed.DeletedUpTo
-			}
-		}
-		erased, err := e.hasErasures(ctx, shard, topic)
-		if err != nil {
-			return all, err
-		}
-		all.Erased = all.Erased || erased
-	}
-	return all, nil
-}
-
-// hasErasures reports whether a shard has recorded the deletion or erasure of a topic's events.
-func (e *engine) hasErasures(ctx context.Context, shard uint32, topic string) (bool, error) {
-	log, err := e.router.Shard(shard)
-	if err != nil {
-		return false, err
-	}
-	for _, separator := range []string{"/", ":"} { // see event.Erasure.Name
-		found, _, err := log.Streams([]byte(event.Erasures), []byte(topic+separator), nil, false, 1)
-		if len(found) > 0 || err != nil {
-			return len(found) > 0, err
-		}
-	}
-	return false, nil
+// losses returns the reader of the causes of removals.
+func (e *engine) losses() retention.Losses {
+	return retention.Losses{Router: e.router, Resources: e.host.Meta().Resource, Removed: e.newFeed().Removed}
 }
 
 func (e *engine) newFeed() *feed.Feed {

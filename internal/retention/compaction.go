@@ -251,6 +251,9 @@ func (c *compactor) remove(ctx context.Context, stats []shard.SegmentStats) erro
 		c.reset()
 		return nil
 	}
+	if err := c.recordCompaction(ctx); err != nil {
+		return err
+	}
 	if err := c.Shard.RemoveSelected(ctx, &c.selected, false); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@
 // expired, and trim.go and expire.go delete them. compaction.go deletes superseded events, and erasureservice.go,
 // erase.go and erasejob.go implement erasure, and eraseactions.go extends it to an entity's timers and actions.
 // policies.go reads the policies from the cluster's metadata, and topics.go has the operations on whole topics.
+// causes.go records why events are removed, and losses.go reads that.
 //
 // # Terms
 //

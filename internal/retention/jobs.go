@@ -10,6 +10,7 @@ import (
 // jobs lists the jobs of every shard in execution order. Each is created once per term and then called in every round.
 // It does the work that is due, and returns quickly if there is none. A long round calls Worker.advance.
 var jobs = []jobType{
+	{"causes", "recording the causes of earlier removals", health.RetentionStalled, newCausesJob},
 	{"topics", "removing the events of deleted topics", health.ErasureStalled, newDropTopicsJob},
 	{"erasure", "erasing events", health.ErasureStalled, newEraseJob},
 	{"front", "deleting expired events", health.RetentionStalled, newTrimJob},

@@ -165,6 +165,11 @@ func (l *Lineage) each(ctx context.Context, spec event.ReadSpec, f func(*eventwi
 	} else if err != nil {
 		return err
 	}
+	return eachEvent(ctx, r, f)
+}
+
+// eachEvent calls f for each event of a reader, and closes it.
+func eachEvent(ctx context.Context, r event.Reader, f func(*eventwire.Recorded) error) error {
 	defer r.Close()
 	for {
 		batch, err := r.Next(ctx)

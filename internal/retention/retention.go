@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
@@ -29,6 +30,8 @@ type Log interface {
 type Options struct {
 	// Policies returns the policies of a shard's topics, by topic. The channel is closed when they may have changed.
 	Policies func(shard uint32) (all map[string]Policy, changed <-chan struct{})
+	// Resources finds the policies under which an earlier release may have removed events. It may be nil.
+	Resources ResourceLookup
 	// Refresh waits until this node has seen every resource applied before the call. It may be nil if the node is
 	// always up to date.
 	Refresh func(ctx context.Context) error
@@ -97,6 +100,10 @@ type Worker struct {
 	wakeCh      chan struct{} // starts a round
 
 	releasedUpTo map[string]uint64 // by topic, the offset that releaseTombstones has reached in this term
+
+	termMu       longlock.Mutex // guards termRecorded
+	termRecorded bool
+	causesMu     longlock.Mutex // serializes recordCause
 }
 
 // wake schedules a round as soon as possible.
@@ -142,6 +149,7 @@ const changeDelayPerPolicy = 100 * time.Microsecond
 func (r *Retention) RunOnLeader(ctx context.Context, number uint32, log Log, replica *shard.Shard) {
 	w := &Worker{Options: r.o, Number: number, Log: log, Shard: replica, Logger: r.o.Logger.With("shard", number), parent: r, wakeCh: make(chan struct{}, 1)}
 	all := newJobs(w)
+	defer replica.BeforeRemoval(nil)
 	defer r.workers.add(w)()
 	defer r.dropStatus(number)
 	defer r.o.Health.Register(func() []health.Problem { return jobProblems(number, all) })()

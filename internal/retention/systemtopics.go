@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -31,6 +32,9 @@ func newSystemStreams() systemStreams {
 
 // modeFor returns the compaction mode of a system stream, or nil to keep its events. A cursor's key has two parts.
 func (o *systemStreams) modeFor(topic, key []byte) *shard.CompactionMode {
+	if string(topic) == event.Tables && bytes.HasPrefix(key, []byte(coverage.RemovalsKey)) {
+		return &o.newest
+	}
 	if string(topic) == event.Tables || string(topic) == event.Unique {
 		return nil
 	}

@@ -323,6 +323,12 @@ func (f *trimmer) trim(ctx context.Context, p *logState, n int) error {
 	if err := f.releaseTombstones(ctx, func(string) uint64 { return p.segments[n].FirstOffset - 1 }); err != nil {
 		return err
 	}
+	if current, err := f.policiesAreCurrent(ctx); !current {
+		return err
+	}
+	if err := f.recordTrim(ctx, p.segments[:n]); err != nil { // first, so that the older records need no copies
+		return err
+	}
 	if err := f.carryForward(ctx, segment); err != nil {
 		return err
 	}

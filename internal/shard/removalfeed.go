@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/index"
 )
 
 // End returns the position of the newest applied event, and the entry index of the newest applied removal record. Unless
@@ -63,4 +64,42 @@ func (s *store) NextRemoval(after uint64) (r event.Removal, upTo uint64, err err
 		return r, after, err
 	}
 	return event.Removal{Settings: r.Settings, Offset: l.Offset, Topics: l.Topics, Lists: r.Lists}, upTo, nil
+}
+
+// RemovedTopics returns the topics of the newest removal record, which the caller must not modify, and its Raft term. The
+// term is 0 if there is no such record.
+func (s *store) RemovedTopics() (topics []event.TopicRemoval, term uint64, err error) {
+	if err := s.acquire(); err != nil {
+		return nil, 0, err
+	}
+	defer s.release()
+	l := s.removed.load()
+	if l.at == 0 {
+		return nil, 0, nil
+	}
+	term, err = s.disk.Log.Term(l.at)
+	return l.Topics, term, err
+}
+
+// NewestRetained returns the offset of a topic's newest event up to an offset that has not been removed, or 0.
+func (s *store) NewestRetained(topic []byte, upTo uint64) (uint64, error) {
+	if err := s.acquire(); err != nil {
+		return 0, err
+	}
+	defer s.release()
+	removals := s.removed.load()
+	it := s.ix.Topic(topic, upTo, true)
+	defer it.Close()
+	var postings [16]index.Posting
+	for {
+		n, err := it.Next(postings[:])
+		if err != nil || n == 0 {
+			return 0, s.reportCorruption(err)
+		}
+		for _, p := range postings[:n] {
+			if !removals.isRemoved(p.Offset) {
+				return p.Offset, nil
+			}
+		}
+	}
 }

@@ -30,8 +30,16 @@ func (s *Shard) Remove(ctx context.Context, build func(*event.Removal) error) er
 	return s.submitRemoval(ctx, &removal{build: build})
 }
 
+// BeforeRemoval registers a function that must succeed before each removal is proposed. It replaces the previous one.
+func (s *Shard) BeforeRemoval(prepare func(context.Context) error) { s.beforeRemoval.Store(&prepare) }
+
 // submitRemoval passes a removal to the main loop, and waits until its record is applied or it fails.
 func (s *Shard) submitRemoval(ctx context.Context, r *removal) error {
+	if prepare := s.beforeRemoval.Load(); prepare != nil && *prepare != nil {
+		if err := (*prepare)(ctx); err != nil {
+			return err
+		}
+	}
 	got := make(chan error, 1)
 	r.done = func(err error) { got <- err }
 	s.mail.post(func(in *inbox) { in.removals = append(in.removals, r) })

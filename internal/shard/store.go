@@ -31,6 +31,10 @@ type store struct {
 	swaps atomic.Uint64
 	// packing is set while compactDir holds nothing but a copy of a file of the log.
 	packing atomic.Bool
+	// erased is the last result of ErasedUpTo for which no segment was being fetched, rewritten or deleted.
+	erased atomic.Uint64
+	// beforeRemoval is the argument of BeforeRemoval, or nil.
+	beforeRemoval atomic.Pointer[func(context.Context) error]
 	// neededByBackup is the argument of DelayRemovals, or nil.
 	neededByBackup atomic.Pointer[func(entry uint64) bool]
 	// progressInterval defaults to the constant of the same name. Tests shorten it.

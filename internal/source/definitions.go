@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -64,6 +65,9 @@ func (c *definitionCache) load(ctx context.Context, log streamReader, s *resourc
 			return nil, err
 		}
 		for _, head := range heads {
+			if strings.HasPrefix(string(head.Key), coverage.KeyPrefix) {
+				continue
+			}
 			t, err := c.get(ctx, log, head)
 			if err != nil {
 				return nil, fmt.Errorf("cannot read the table definition %q: %w", head.Key, err)

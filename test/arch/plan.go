@@ -80,6 +80,8 @@ var plan = map[string]rule{
 	"internal/event": {layer: layerModel},
 	// claim defines the stored form of unique values.
 	"internal/event/claim": {layer: layerModel, imports: []string{"internal/event", "internal/event/action"}},
+	// coverage defines the records of what the log does not cover.
+	"internal/event/coverage": {layer: layerModel, imports: []string{"internal/event"}},
 	// action defines the stored form of the commands and timers that decisions produce.
 	"internal/event/action": {layer: layerModel, imports: []string{"internal/event"}},
 	// authz makes access decisions, independently of rule storage and authentication.
@@ -181,7 +183,7 @@ var plan = map[string]rule{
 		"internal/subscription", "internal/entity", "internal/event", "internal/filter", "internal/entity/inbox", "internal/resource"}},
 
 	// source ingests data from external systems. Connectors build on it and have no access to the log.
-	"internal/source": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
+	"internal/source": {layer: layerServices, imports: []string{"internal/event/coverage", "internal/resource", "internal/event"}},
 	// placement maps the topics of sources to shards.
 	"internal/source/placement": {layer: layerServices, imports: []string{"internal/cluster/meta"}},
 	// backed handles appends to Kafka-backed topics. A source reads the events back into the log.
@@ -204,16 +206,16 @@ var plan = map[string]rule{
 	"internal/view": {layer: layerServices, imports: []string{"internal/schema/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"}},
 	"internal/view/typing":   {layer: layerServices, imports: []string{"internal/view/sqlite"}},
-	"internal/view/query":    {layer: layerServices, imports: []string{"internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"}},
+	"internal/view/query":    {layer: layerServices, imports: []string{"internal/retention", "internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"}},
 	"internal/node/viewnode": {layer: layerTop, imports: []string{"internal/node", "internal/view", "internal/view/query"}},
 	"views":                  {layer: layerTop, imports: []string{".", "internal/node/viewnode"}}, // views for an embedded node
 
 	// ownership finds the streams of an owner, and has retention erase them.
-	"internal/retention/ownership": {layer: layerServices, imports: []string{"internal/retention", "internal/admin", "internal/authz", "internal/cluster/meta", "internal/datadir", "internal/event", "internal/filter", "internal/resource", "internal/router"}},
+	"internal/retention/ownership": {layer: layerServices, imports: []string{"internal/datadir", "internal/retention", "internal/admin", "internal/authz", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router"}},
 	// retention deletes expired events. It operates on the segments of the leader's replica.
-	"internal/retention": {layer: layerServices, imports: []string{"internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
+	"internal/retention": {layer: layerServices, imports: []string{"internal/event/coverage", "internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
 	// holders finds the features that need, or have copies of, the events to delete.
-	"internal/retention/holders": {layer: layerServices, imports: []string{"internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"}},
+	"internal/retention/holders": {layer: layerServices, imports: []string{"internal/event/action", "internal/subscription", "internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"}},
 
 	"test/servers": {layer: layerFoundation, imports: []string{"internal/base/ports"}}, // third-party servers for tests
 	"test/testkit": {layer: layerFoundation, imports: []string{"internal/base/ports"}},
@@ -424,7 +426,7 @@ var connectors = []string{"internal/subscription/sink", "internal/mirror/postgre
 // dependencies. A key also matches its subpackages. Tests may import any dependency.
 var restrictedImports = map[string][]string{
 	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "test/sim", "internal/server/transport", "internal/node"},
-	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "test/sim", "test/sim/whole"},
+	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "test/sim", "test/sim/whole", "test/testcluster"},
 	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/cli/candidate", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/transport", "internal/compat/...", "internal/node", "test/testcluster", "test/apps/...", "bench/cosbench", "bench/conditionbench", "bench/floor"},
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},

@@ -198,7 +198,9 @@ func TestHistoryNeedsAllEvents(t *testing.T) {
 		f.put("erased", "a", "{}")
 		must(f.Erase(t.Context(), "erased", []string{"a"}, client.EraseOptions{Now: true}))(t)
 		f.node.Await("the event is removed", func() bool { return len(f.query("select 1 from events where topic = 'erased'").Rows) == 1 })
-		f.apply(view("erased"))
+		f.apply("{kind: topic, name: erased, keep: {age: 3650d}}") // a policy that removes nothing
+		f.wantAt("1", moment(), "select count(*) from events where topic = 'erased'")
+		f.apply("{kind: topic, name: erased}\n---\n" + view("erased"))
 
 		const compacted = "{kind: topic, name: compacted, keep: {newest: true, after: 0s}}"
 		if _, _, err := f.Apply(t.Context(), []client.Declarations{{Text: []byte(compacted)}}, client.Immediately()); err != nil {
@@ -221,6 +223,11 @@ func TestHistoryNeedsAllEvents(t *testing.T) {
 		f.refuseAt("topic compacted has lost", at, "select count(*) from events")
 		f.refuseAt("topic compacted has lost", at, "select count(*) from events where topic = 'compacted' and key = 'a'")
 		f.wantAt("2", at, "select count(*) from events where topic in ('unused', 'erased')")
+		f.wantAt("1", at, "select count(*) from events where recorded >= '"+since+"'")
+
+		// A later erasure does not extend the loss.
+		f.put("compacted", "c", "{}")
+		must(f.Erase(t.Context(), "compacted", []string{"c"}, client.EraseOptions{}))(t)
 		f.wantAt("1", at, "select count(*) from events where recorded >= '"+since+"'")
 	})
 }

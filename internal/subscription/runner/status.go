@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/consumer"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -131,6 +132,7 @@ func (m *Subscriptions) newestOffset(ctx context.Context, r *laneRunner) (newest
 		return newest, nil
 	}
 	last.Scope, last.Topic = event.ScopeTopic, []byte(event.Tables)
+	last.Types = [][]byte{[]byte(tabledef.EventType)}
 	definition, err := firstEvent(ctx, r.log, last)
 	return max(newest, definition.View.Offset), err
 }

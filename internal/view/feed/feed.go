@@ -20,6 +20,7 @@ type Replica interface {
 	Locate(ctx context.Context, t time.Time, stale bool) (p position.Position, final bool, err error)
 	Grown() <-chan struct{}
 	NextRemoval(after uint64) (r event.Removal, upTo uint64, err error)
+	RemovedTopics() (topics []event.TopicRemoval, term uint64, err error)
 }
 
 // Feed is the feed of all shards.
@@ -50,6 +51,8 @@ type request struct {
 type removals struct {
 	Record []byte `json:"record"` // encoded by event.AppendRemoval
 	UpTo   uint64 `json:"up_to"`
+	// Term is no lower than the Raft term of the removal that the record's topics reflect. Earlier releases omit it.
+	Term uint64 `json:"term,omitempty"`
 }
 
 var (
@@ -102,7 +105,11 @@ func end(ctx context.Context, r Replica, q request) (Mark, error) {
 
 func nextRemovals(_ context.Context, r Replica, q request) (removals, error) {
 	removal, upTo, err := r.NextRemoval(q.After)
-	return removals{Record: event.AppendRemoval(nil, &removal), UpTo: upTo}, err
+	if err != nil || upTo == q.After {
+		return removals{Record: event.AppendRemoval(nil, &removal), UpTo: upTo}, err
+	}
+	_, term, err := r.RemovedTopics()
+	return removals{Record: event.AppendRemoval(nil, &removal), UpTo: upTo, Term: term}, err
 }
 
 // handler answers a request from a replica.

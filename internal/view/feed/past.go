@@ -28,11 +28,16 @@ func locate(ctx context.Context, r Replica, q request) (Location, error) {
 	return Location{p, final}, err
 }
 
-// Removed summarizes, for each topic that has any, the events that a shard has removed.
-func (f *Feed) Removed(ctx context.Context, shard uint32) ([]event.TopicRemoval, error) {
+// Removed summarizes, for each topic that has any, the events that a shard has removed. term is the Raft term of the
+// newest removal, or 0 if there is none or the replica runs an earlier release.
+func (f *Feed) Removed(ctx context.Context, shard uint32) (topics []event.TopicRemoval, term uint64, err error) {
 	if _, err := f.End(ctx, shard, false); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	r, _, err := f.Removals(ctx, shard, 0)
-	return r.Topics, err
+	next, err := ask(ctx, f, methodRemovals, nextRemovals, request{Shard: shard})
+	if err != nil {
+		return nil, 0, err
+	}
+	r, err := event.DecodeRemoval(next.Record)
+	return r.Topics, next.Term, err
 }

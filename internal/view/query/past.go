@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -196,8 +197,8 @@ func (x *execution) locateTime(ctx context.Context, shard uint32) (position.Posi
 
 // checkRetained returns an error if retention or compaction may have deleted events that a scan of the past selects.
 func (s *scan) checkRetained() error {
-	lost, err := s.x.lostTopics(s.spec.Shard)
-	if err != nil || len(lost) == 0 {
+	losses, err := s.x.losses(s.spec.Shard)
+	if err != nil || len(losses.Topics) == 0 {
 		return err
 	}
 	first := uint64(max(s.offsets.low, 1))
@@ -208,9 +209,18 @@ func (s *scan) checkRetained() error {
 		}
 		first = max(first, before.Position.Offset+1)
 	}
-	for _, removed := range lost {
+	for _, removed := range losses.Topics {
 		isSelected := s.spec.Scope == event.ScopeAll || string(s.spec.Topic) == removed.Topic
-		if isSelected && removed.Offset >= first && s.x.permits([]byte(removed.Topic)) {
+		if !isSelected || removed.Offset < first || !s.x.permits([]byte(removed.Topic)) {
+			continue
+		}
+		resume := s.x.pause()
+		lostUpTo, err := losses.ByPolicy(s.x.ctx, removed)
+		resume()
+		if err != nil {
+			return err
+		}
+		if lostUpTo >= first {
 			return errAt("topic %s has lost events to retention or compaction, so its past is incomplete; "+
 				"select other topics with topic in (…), or only newer events with a condition on recorded", removed.Topic)
 		}
@@ -218,23 +228,19 @@ func (s *scan) checkRetained() error {
 	return nil
 }
 
-// lostTopics returns the topics of a shard from which a retention policy may have removed events.
-func (x *execution) lostTopics(shard uint32) ([]event.TopicRemoval, error) {
+// losses returns the removals of a shard.
+func (x *execution) losses(shard uint32) (*retention.ShardLosses, error) {
 	if lost, known := x.events.lost[shard]; known {
 		return lost, nil
 	}
 	defer x.pause()()
-	all, err := x.Feed.Removed(x.ctx, shard)
+	all := retention.Losses{Router: x.Log, Resources: x.Meta.Resource, Removed: x.Feed.Removed}
+	lost, err := all.InShard(x.ctx, shard)
 	if err != nil {
 		return nil, err
 	}
-	lost := slices.DeleteFunc(all, func(removed event.TopicRemoval) bool {
-		r, declared := x.Meta.Resource(resource.KindTopic, removed.Topic)
-		byPolicy := removed.ExpiredUpTo > removed.DeletedUpTo || (declared && r.HadRetention())
-		return !byPolicy || removed.Offset <= removed.DeletedUpTo || event.IsSystem([]byte(removed.Topic))
-	})
 	if x.events.lost == nil {
-		x.events.lost = map[uint32][]event.TopicRemoval{}
+		x.events.lost = map[uint32]*retention.ShardLosses{}
 	}
 	x.events.lost[shard] = lost
 	return lost, nil

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/view"
 )
 
@@ -24,8 +25,8 @@ type eventSource struct {
 	allEnds    map[uint32]foundEnd
 	refreshErr error
 
-	// lost holds, for a query of the past, the topics of each shard that have lost events to a retention policy.
-	lost map[uint32][]event.TopicRemoval
+	// lost holds, for a query of the past, the removals of each shard.
+	lost map[uint32]*retention.ShardLosses
 
 	permitted map[string]bool // by topic
 	openReads int

@@ -1,0 +1,72 @@
+// Package coverage defines the records in which a shard states which parts of its past the log does not cover.
+//
+// # Storage
+//
+// The records are events of the system topic event.Tables, under keys that start with @ and therefore name no topic.
+// Each repeats the whole state of its stream, because a trim copies only the newest one.
+//
+// Earlier releases keep the records, so they need no feature level. Those releases decode the newest event of each
+// stream as a table definition, whatever its type. The payload therefore has one member, which no definition has.
+package coverage
+
+import (
+	"crypto/rand"
+	"encoding/json"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+const (
+	// EventType is the type of the records.
+	EventType = "gesta.coverage"
+	// KeyPrefix starts the key of every record.
+	KeyPrefix = "@"
+	// RemovalsKey is the key of the stream that has Record.Term, and starts the results of TopicKey.
+	RemovalsKey = KeyPrefix + "removals"
+)
+
+// TopicKey returns the key of the stream that has a topic's Record.Removals.
+func TopicKey(topic string) string { return RemovalsKey + "/" + topic }
+
+// Cause is the way in which a retention policy has removed events.
+type Cause string
+
+// The causes of removals. An expiry has none, because event.TopicRemoval records it.
+const (
+	Compaction Cause = "compaction"
+	Trim       Cause = "trim"
+	// Inferred marks the removals of an earlier release that a policy may have caused.
+	Inferred Cause = "inferred"
+)
+
+// Record is the state of one stream.
+type Record struct {
+	// Sequence counts the changes of the stream. A copy that a trim appends repeats it.
+	Sequence uint64 `json:"sequence"`
+	// Term is the Raft term up to which the causes of all of the shard's removals are recorded.
+	Term uint64 `json:"term,omitempty"`
+	// Removals has the highest offset of a topic that each cause has removed, or was about to remove.
+	Removals map[Cause]uint64 `json:"removals,omitempty"`
+}
+
+type payload struct {
+	Coverage Record `json:"coverage"`
+}
+
+// NewCommit returns the commit that stores a changed record with its next sequence number.
+func NewCommit(key string, r Record) *event.Commit {
+	r.Sequence++
+	data, _ := json.Marshal(payload{r}) // cannot fail for strings and numbers
+	e := &event.Event{ID: rand.Text(), Type: EventType, ContentType: "application/json", Data: data}
+	return event.NewSystem(event.Tables, key, event.Expect{}, e, nil)
+}
+
+// Parse decodes the data of an event that NewCommit has created for a key.
+func Parse(key string, data []byte) (Record, error) {
+	var p payload
+	if err := json.Unmarshal(data, &p); err != nil {
+		return Record{}, errs.New(errs.Corrupt, "cannot decode the internal stream %s/%s: %w", event.Tables, key, err)
+	}
+	return p.Coverage, nil
+}
