@@ -86,6 +86,24 @@ type Erasure struct {
 	Anchor time.Time `json:"anchor,omitzero"`
 	// Prior is the newest request that this record replaces, with its progress at that time; see NewestRequest.
 	Prior *Erasure `json:"prior,omitempty"`
+	// Rewritten is the newest complete record, of any cause, that this one replaces. It keeps earlier receipts closed.
+	Rewritten Rewrite `json:"rewritten,omitzero"`
+}
+
+// Rewrite has the fields of a complete Erasure that show which events have left the files, and when.
+type Rewrite struct {
+	End     uint64    `json:"end"`
+	Offset  uint64    `json:"offset"`
+	Due     time.Time `json:"due"`
+	Removal uint64    `json:"removal"`
+}
+
+// LastRewrite returns the Rewritten of a record that replaces e.
+func (e *Erasure) LastRewrite() Rewrite {
+	if e.Removal == 0 {
+		return e.Rewritten
+	}
+	return Rewrite{End: e.End, Offset: e.Offset, Due: e.Due, Removal: e.Removal}
 }
 
 // Name returns the key of the erasure's stream in the Erasures topic. The topic is followed by a slash for a whole

@@ -51,6 +51,7 @@ func (e *Erasure) AsPrior() *Erasure {
 	if request == nil {
 		return nil
 	}
+	request.Rewritten = Rewrite{}
 	if request.Cause != CauseOwner {
 		request.Prior = nil
 	}

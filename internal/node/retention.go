@@ -58,7 +58,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 	n.erasures = retention.NewErasures(here, retention.ErasureOptions{
 		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: dropTopic, UsersOf: n.resources.UsersOf, Removed: group.RemovedNodes,
 		Replicas: find.Replicas, ErasedUpTo: find.ErasedUpTo, Readers: find.ErasureReaders, Lineage: find.Lineage(), Files: find.SinkFiles, Backups: find.BackupCopies,
-		Views: n.erasedInViews, ViewNodes: n.viewNodes,
+		Views: n.erasedInViews, ViewNodes: n.viewNodes, StalledBackups: find.StalledBackups, Dependents: find.Dependents,
 		Reimports: n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,
 		RequireFeatureLevel: func(ctx context.Context) error {
 			return group.RequireFeatureLevel(ctx, meta.FeatureRemovals, "deleting events")

@@ -14,6 +14,8 @@ type Backup struct {
 	Name string
 	// Err is set if the repository could not be read.
 	Err error
+	// Stalled is the state of a backup that is not uploading, such as paused, and otherwise empty.
+	Stalled string
 	// Lifetime is how long the current timeline keeps data that has left the log.
 	Lifetime  time.Duration
 	Timelines []Timeline

@@ -54,10 +54,12 @@ func (q *eraseRequest) onlyReschedules(before *event.Erasure) bool {
 // is set if both cover the same events.
 func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *event.Erasure, sameEvents bool) (err error) {
 	if before != nil && before.End == 0 {
-		before.Prior, err = w.priorOfCopy(ctx, before)
-		if err != nil {
+		if err := w.inheritInCopy(ctx, before); err != nil {
 			return err
 		}
+	}
+	if before != nil {
+		e.Rewritten = before.LastRewrite()
 	}
 	q.rescheduled = sameEvents && q.onlyReschedules(before)
 	if q.rescheduled {
@@ -113,8 +115,8 @@ func (w *Worker) anchorOf(ctx context.Context, e *event.Erasure, first uint64) (
 	return found.RecordedTime.UTC(), nil
 }
 
-// priorOfCopy returns the Prior of a record that a source has written without reading the one that it replaces.
-func (w *Worker) priorOfCopy(ctx context.Context, e *event.Erasure) (*event.Erasure, error) {
+// inheritInCopy sets Prior and Rewritten in a record that a source has written without reading the one that it replaces.
+func (w *Worker) inheritInCopy(ctx context.Context, e *event.Erasure) error {
 	spec := streamSpec(event.Erasures, e.Name())
 	spec.From = event.Point{Kind: event.End}
 	spec.Backwards = true
@@ -126,9 +128,11 @@ func (w *Worker) priorOfCopy(ctx context.Context, e *event.Erasure) (*event.Eras
 		return invalid != nil || replaced.End > 0
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return replaced.AsPrior(), invalid
+	e.Prior = replaced.AsPrior()
+	e.Rewritten = replaced.LastRewrite()
+	return invalid
 }
 
 func streamSpec(topic, key string) event.ReadSpec {

@@ -174,8 +174,7 @@ func (w *Worker) locateTombstone(ctx context.Context, e event.Erasure) (event.Er
 		}
 	}
 	e.Cause = event.CauseCopy // a source of release 0.5 records none
-	e.Prior, err = w.priorOfCopy(ctx, &e)
-	if err != nil {
+	if err := w.inheritInCopy(ctx, &e); err != nil {
 		return e, err
 	}
 	extent, err := w.Shard.Extent(shard.Span{Topic: topic, Key: key, First: e.First, End: e.End})

@@ -43,6 +43,7 @@ const (
 	HolderSource       = "source"
 	HolderTopic        = "topic" // a topic with copies to which no source propagates erasures
 	HolderSink         = "sink"  // an earlier destination of a subscription
+	HolderView         = "view"
 	HolderBackup       = "backup"
 	HolderFile         = "file" // a SQLite file
 )
@@ -91,6 +92,10 @@ type ErasureOptions struct {
 	Reimports func(ctx context.Context, topic string, earlier []string) []string
 	// Backups returns the cluster's backups. It may be nil.
 	Backups func(ctx context.Context) []Backup
+	// StalledBackups returns only the backups that are not uploading, without their timelines. It may be nil.
+	StalledBackups func(ctx context.Context) []Backup
+	// Dependents returns a function that lists what depends on a topic.
+	Dependents func(ctx context.Context) func(topic string) []Dependent
 	// Lineage finds the copies in derived topics.
 	Lineage Lineage
 	// Removed returns the nodes that were removed from the cluster.
@@ -194,6 +199,7 @@ func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1
 		m.Warning = snapshotWarning(&all[i].Erasure, info.Reads)
 		a.Erasures = append(a.Erasures, m)
 	}
+	s.warnOfStalledBackups(ctx, a.Erasures)
 	return a, nil
 }
 

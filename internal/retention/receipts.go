@@ -54,33 +54,82 @@ const (
 	maxPage     = 10_000
 )
 
-// ListErasures returns erasure receipts.
+// ListErasures returns erasure receipts, also those of a deleted topic.
 func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequest) (*gestav1.ListErasuresResponse, error) {
-	info, err := s.topic(ctx, q.GetTopic())
-	if err != nil {
-		return nil, err
+	_, missing := s.topic(ctx, q.GetTopic())
+	if missing != nil && errs.CodeOf(missing) != errs.NotFound {
+		return nil, missing
 	}
 	if q.GetLimit() > maxPage || len(q.GetKeys()) > maxErasuresPerCall {
 		return nil, errs.New(errs.TooLarge, "cannot list erasures: limit must be at most %d, and at most %d keys can be given", maxPage, maxErasuresPerCall)
 	}
 	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage), Coverage: true}
-	all, err := s.listShards(ctx, p, info.Shards)
+	all, next, err := s.listPage(ctx, p)
+	if len(all) == 0 && missing != nil {
+		return nil, missing
+	}
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(all, func(a, b eraseResult) int { return cmp.Compare(a.Name(), b.Name()) })
-	list := &gestav1.ListErasuresResponse{}
-	if len(all) > p.Limit {
-		all = all[:p.Limit]
-		list.Next = all[p.Limit-1].Name()
+	for i := range all {
+		all[i] = all[i].reported()
 	}
 	now := s.collectClusterState(ctx, all)
-	topics := s.o.Lineage.holders(ctx, q.GetTopic(), all)
-	for i := range all {
-		state, holders := now.receipt(&all[i])
-		list.Erasures = append(list.Erasures, erasureMessage(&all[i], state, append(holders, topics[i]...)))
+	list := &gestav1.ListErasuresResponse{Erasures: s.receipts(ctx, now, q.GetTopic(), all), Next: next}
+	for i, e := range list.Erasures {
+		if request := all[i].NewestRequest(); request != nil {
+			noteUnshipped(e, now.backups, request.Requested)
+		}
 	}
 	return list, nil
+}
+
+// receipts returns the receipts of a topic's erasures.
+func (s *Erasures) receipts(ctx context.Context, now *clusterState, topic string, all []eraseResult) []*gestav1.Erasure {
+	var receipts []*gestav1.Erasure
+	topics := s.o.Lineage.holders(ctx, topic, all)
+	for i := range all {
+		state, holders := now.receipt(&all[i])
+		receipts = append(receipts, erasureMessage(&all[i], state, append(holders, topics[i]...)))
+	}
+	return receipts
+}
+
+// listPage returns a page of records in the order of their names, and the token of the next page. The records of a
+// deleted topic may be in any shard.
+func (s *Erasures) listPage(ctx context.Context, q listRequest) (page []eraseResult, next string, _ error) {
+	info, err := s.o.Topic(ctx, q.Topic)
+	if errs.CodeOf(err) == errs.NotFound {
+		info.Shards = slices.Sorted(maps.Keys(s.o.Replicas()))
+	} else if err != nil {
+		return nil, "", err
+	}
+	page, err = s.listShards(ctx, q, info.Shards)
+	slices.SortFunc(page, func(a, b eraseResult) int {
+		return cmp.Or(cmp.Compare(a.Name(), b.Name()), a.Requested.Compare(b.Requested))
+	})
+	if len(page) > q.Limit {
+		page = page[:q.Limit]
+		next = page[q.Limit-1].Name()
+	}
+	return page, next, err
+}
+
+// eachRecord visits a topic's records, or those of the given keys, until visit returns false.
+func (s *Erasures) eachRecord(ctx context.Context, topic string, keys []string, visit func(*eraseResult) bool) error {
+	q := listRequest{Topic: topic, Keys: keys, Limit: defaultPage, Coverage: true}
+	for {
+		page, next, err := s.listPage(ctx, q)
+		for i := range page {
+			if !visit(&page[i]) {
+				return nil
+			}
+		}
+		if err != nil || next == "" {
+			return err
+		}
+		q.After = next
+	}
 }
 
 // listShards lists the erasures of all nodes. It needs the leader of each given shard, because a partial list would
@@ -109,6 +158,12 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 		}
 		for i := range some {
 			some[i].Deleted = w.tombstoneTime(ctx, &some[i].Erasure)
+			if some[i].End > 0 {
+				continue
+			}
+			if err := w.inheritInCopy(ctx, &some[i].Erasure); err != nil {
+				return nil, err
+			}
 		}
 		all = append(all, some...)
 	}

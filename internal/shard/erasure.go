@@ -49,22 +49,30 @@ func (l *removalView) erasedUpTo() uint64 {
 func (s *store) LastRemoval() uint64 { return s.removed.load().at }
 
 // ErasedUpTo returns an entry index such that this replica's files reflect every erasure recorded up to it. known is
-// false while segments are being fetched, rewritten or deleted, since stray copies of erased events may then exist.
+// false while segments are being fetched, since stray copies of erased events may then exist. Rewriting or deleting
+// segments cannot bring events back, so the previous result, if any, applies meanwhile.
 func (s *store) ErasedUpTo() (entry uint64, known bool, err error) {
 	if err := s.acquire(); err != nil {
 		return 0, false, err
 	}
 	defer s.release()
-	for _, name := range []string{incomingDir, repairDir, compactDir} {
-		if name == compactDir && s.packing.Load() {
-			continue // the copy is gone before its original can change
-		}
+	for _, name := range []string{incomingDir, repairDir} {
 		if some, err := hasFiles(s.o.FS, s.o.Dir, name); some || err != nil {
+			s.erased.Store(0)
 			return 0, false, err
 		}
 	}
+	rewriting := false
+	if !s.packing.Load() { // a packed copy is gone before its original can change
+		rewriting, err = hasFiles(s.o.FS, s.o.Dir, compactDir)
+	}
 	l := s.removed.load()
-	return l.erasedUpTo(), l.Entry <= s.disk.Log.First(), nil
+	if rewriting || err != nil || l.Entry > s.disk.Log.First() {
+		entry = min(s.erased.Load(), l.erasedUpTo())
+		return entry, entry > 0, err
+	}
+	s.erased.Store(l.erasedUpTo())
+	return l.erasedUpTo(), true, nil
 }
 
 // hasFiles reports whether the subdirectory name of dir exists and is not empty.

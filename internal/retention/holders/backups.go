@@ -5,6 +5,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
@@ -15,13 +16,32 @@ const repositoryTimeout = 5 * time.Second
 
 // BackupCopies returns what each backup can restore, for erasure receipts.
 func (f *Finder) BackupCopies(ctx context.Context) (all []retention.Backup) {
+	stalled := map[string]string{}
+	for _, b := range f.StalledBackups(ctx) {
+		stalled[b.Name] = b.Stalled
+	}
 	ctx, cancel := context.WithTimeout(ctx, repositoryTimeout)
 	defer cancel()
 	declared, _, _ := f.meta.Resources(resource.KindBackup)
 	for i := range declared {
-		b := retention.Backup{Name: declared[i].Name}
+		b := retention.Backup{Name: declared[i].Name, Stalled: stalled[declared[i].Name]}
 		b.Lifetime, b.Timelines, b.Err = f.timelinesOf(ctx, &declared[i])
 		all = append(all, b)
+	}
+	return all
+}
+
+// StalledBackups returns the name and state of each backup that is not uploading.
+func (f *Finder) StalledBackups(ctx context.Context) (all []retention.Backup) {
+	if declared, _, _ := f.meta.Resources(resource.KindBackup); len(declared) == 0 {
+		return nil
+	}
+	list, _ := f.o.Backups.ListBackups(ctx, &gestav1.ListBackupsRequest{}) // fails only for a given name
+	for _, b := range list.GetBackups() {
+		switch b.GetState() {
+		case backup.Paused, backup.Retrying, backup.Diverged:
+			all = append(all, retention.Backup{Name: b.GetName(), Stalled: b.GetState()})
+		}
 	}
 	return all
 }

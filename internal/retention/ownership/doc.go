@@ -2,12 +2,14 @@
 // It only finds the streams; package retention erases them.
 //
 // service.go stores a request, and worker.go executes it on the leader of the first shard. match.go decides who owns an
-// event, and search.go reads the candidates. preview.go and receipt.go report the outcome.
+// event, and search.go reads the candidates. preview.go and receipt.go report the outcome. attribution.go finds
+// the streams that name nobody, coverage.go the events that could not be searched, and warnings.go describes both.
 //
 // # Guarantees
 //
 // The state erased covers every stream with a matching event up to the receipt's positions. An erasure is resumable but
 // not atomic. Deleted streams cannot be matched, so it ends by setting a deadline for all deletions in the searched topics.
+// The gaps of a search and the result of each erasure are stored, so later deletions neither change nor reopen a receipt.
 //
 // # Storage
 //

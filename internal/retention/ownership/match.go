@@ -21,6 +21,8 @@ type matcher struct {
 	schemas   event.SchemaView
 	scope     filter.Scope
 	found     []string
+	// effective has a bit for each of resource.OwnedTopic.Parts that has named an owner.
+	effective uint
 }
 
 func (s *Service) newMatcher(t resource.OwnedTopic, schemas event.SchemaView) (*matcher, error) {
@@ -51,7 +53,8 @@ func (m *matcher) owners(recorded []byte, v *eventwire.View) ([]string, error) {
 		return nil, nil
 	}
 	for tags := eventwire.WalkTags(v.Event); len(m.tagPrefix) > 0 && tags.Next(); {
-		if id, has := bytes.CutPrefix(tags.Tag(), m.tagPrefix); has {
+		if id, has := bytes.CutPrefix(tags.Tag(), m.tagPrefix); has && len(id) > 0 {
+			m.effective |= 1 << len(m.values)
 			m.found = append(m.found, string(id))
 		}
 	}
@@ -75,7 +78,8 @@ func (m *matcher) evaluate(v *eventwire.View) (failure error) {
 	v.JSON = m.schemas.DataAsJSON
 	m.scope.Set(v, nil)
 	defer m.scope.Reset()
-	for _, x := range m.values {
+	for i, x := range m.values {
+		before := len(m.found)
 		result, err := x.Eval(&m.scope)
 		switch {
 		case err != nil:
@@ -84,6 +88,9 @@ func (m *matcher) evaluate(v *eventwire.View) (failure error) {
 			failure = errors.New("its data is not a JSON object, and no schema describes it")
 		case !m.add(result):
 			failure = errNotAnID(x)
+		}
+		if len(m.found) > before {
+			m.effective |= 1 << i
 		}
 	}
 	return failure
@@ -127,4 +134,7 @@ func (m *matcher) addOne(result filter.Result) bool {
 func (s *search) usesKey() bool { return slices.Contains(s.Owners, "key") }
 
 // isLookup reports whether a stream's key is its only owner.
-func (s *search) isLookup() bool { return s.usesKey() && len(s.Owners) == 1 && s.TagPrefix == "" }
+func (s *search) isLookup() bool { return s.IsKeyOnly() }
+
+// isByTag reports whether only tags name the owners.
+func (s *search) isByTag() bool { return len(s.Owners) == 0 }

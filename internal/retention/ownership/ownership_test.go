@@ -93,7 +93,8 @@ func TestReceiptNamesWhatItMayHaveMissed(t *testing.T) {
 		f.put("article/a", `{"by": {"id": "17", "name": "$"}}`)
 		binary := client.Event{Type: "Changed", ContentType: "application/octet-stream", Data: []byte{0xff}}
 		must(f.db.Append(t.Context(), client.Append{Topic: "follow", Key: "f", Events: []client.Event{binary}}))(t)
-		f.apply("{kind: topic, name: order, keep: newest}")
+		f.put("order/o", `{}`, "customer:17")
+		must(f.db.DeleteStream(t.Context(), "order", "o", false))(t)
 		warnings := f.erase(client.EraseOwnerOptions{}).Warnings
 		want(t, len(warnings), 4)
 		for i, topic := range []string{"user", "article", "follow", "order"} {

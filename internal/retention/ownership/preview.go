@@ -17,6 +17,7 @@ const maxPreviewTargets = 250_000
 // preview reports what a request would erase now.
 func (s *Service) preview(ctx context.Context, ownership, owner string, all []search) (*gestav1.OwnerErasure, error) {
 	p := &report{OwnerErasure: &gestav1.OwnerErasure{Ownership: ownership, Owner: owner}}
+	v := s.newSurvey(ctx, owner, false)
 	for i := range all {
 		q := &all[i]
 		totals := &gestav1.OwnerErasureTopic{Topic: q.Topic}
@@ -28,9 +29,11 @@ func (s *Service) preview(ctx context.Context, ownership, owner string, all []se
 		if err := s.previewTargets(ctx, p, totals, q, targets); err != nil {
 			return nil, err
 		}
-		if err := s.describeSearch(ctx, p, totals, q); err != nil {
+		if _, err := v.cover(ctx, q); err != nil {
 			return nil, err
 		}
+		p.describeSearch(totals, q)
+		p.holders = addHolders(p.holders, s.unsearchedCopies(ctx, q)...)
 	}
 	return p.message(), nil
 }

@@ -1,8 +1,8 @@
 package ownership
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -27,10 +27,6 @@ var states = []string{retention.StateRequested, retention.StateRemoved, retentio
 type report struct {
 	*gestav1.OwnerErasure
 	holders []retention.Holder
-}
-
-func (p *report) warn(format string, args ...any) {
-	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
 // limitState makes the report's state no more advanced than that of a part.
@@ -69,10 +65,14 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 	if r.Request.Subject != "" {
 		p.Caller = &gestav1.Caller{Subject: r.Request.Subject}
 	}
+	for _, text := range r.Request.Warnings {
+		p.warn(warnRestore, "%s", text)
+	}
 	err := s.addParts(ctx, p, r)
 	if err != nil {
-		p.warn("the receipt is incomplete: %v", err)
+		p.warn(warnIncomplete, "the receipt is incomplete: %v", err)
 	}
+	s.addUnnotified(ctx, p, r)
 	if err != nil || !r.Request.Finished || p.MustRepeat {
 		p.State = retention.StateRequested
 	}
@@ -84,14 +84,26 @@ func (r *request) hasGaps() bool {
 	return len(r.Refused) > 0 || slices.ContainsFunc(r.Searches, func(q search) bool { return q.Unchecked != "" })
 }
 
-func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
-	erased := map[string][]target{}
-	for n := range r.Erased {
-		b, err := s.loadBatch(ctx, r, n)
-		if err != nil {
-			return err
+// addUnnotified adds the places that the request may not have reached.
+func (s *Service) addUnnotified(ctx context.Context, p *report, r *record) {
+	p.holders = addHolders(p.holders, r.Copies...)
+	holders, warnings := s.Erasures.Unshipped(ctx, r.Request.Time)
+	p.holders = addHolders(p.holders, holders...)
+	for _, w := range warnings {
+		p.warn(w.Code, "%s", w.Text)
+	}
+	for _, name := range r.Stalled {
+		if _, exists := s.Meta.Resource(resource.KindSubscription, name); !exists {
+			const reason = "was stalled during the erasure, and no longer exists; unless it caught up, delete the data manually"
+			p.holders = addHolder(p.holders, retention.Holder{Kind: retention.HolderSubscription, Name: name, Reason: reason})
 		}
-		erased[b.Topic] = append(erased[b.Topic], b.Targets...)
+	}
+}
+
+func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
+	erased, err := s.loadResults(ctx, r)
+	if err != nil {
+		return err
 	}
 	for _, topic := range r.Topics {
 		totals := &gestav1.OwnerErasureTopic{Topic: topic}
@@ -102,92 +114,102 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 		}
 		if lost && r.Request.Finished {
 			p.MustRepeat = true
-			p.warn("a recovery or restore has undone erasures in topic %s; repeat the request", topic)
+			p.warn(warnUndone, "a recovery or restore has undone erasures in topic %s; repeat the request", topic)
 		}
 	}
-	for i := range r.Request.Searches {
-		q := &r.Request.Searches[i]
-		if err := s.describeSearch(ctx, p, p.Topics[slices.Index(r.Topics, q.Topic)], q); err != nil {
-			return err
+	for _, q := range r.Request.Searches {
+		if r.Request.Finished && q.Coverage == nil {
+			if err := s.coverOldSearch(ctx, &q); err != nil {
+				return err
+			}
 		}
-		_, err := s.eachReceipt(ctx, q.Topic, q.Deletions, func(_ target, e *gestav1.Erasure) {
-			if e.GetState() == retention.StateErased {
-				return
-			}
-			p.limitState(retention.StateRemoved)
-			for _, h := range e.GetHolders() {
-				if h.GetKind() == retention.HolderNode || h.GetKind() == retention.HolderSource {
-					p.holders = addHolder(p.holders, holderOf(h))
-				}
-			}
-		})
-		if err != nil {
+		p.describeSearch(p.Topics[slices.Index(r.Topics, q.Topic)], &q)
+		if err := s.addDeletions(ctx, p, &q); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// loadResults returns the newest result of each erased target, by topic. A result is zero if it was not stored.
+func (s *Service) loadResults(ctx context.Context, r *record) (map[string]map[target]result, error) {
+	erased := map[string]map[target]result{}
+	for n := range r.Erased {
+		b, err := s.loadBatch(ctx, r, n)
+		if err != nil {
+			return nil, err
+		}
+		if erased[b.Topic] == nil {
+			erased[b.Topic] = map[target]result{}
+		}
+		for i, t := range b.Targets {
+			erased[b.Topic][t] = b.Results[i]
+		}
+	}
+	return erased, nil
+}
+
 // addErasures adds the receipts of a topic's targets. It reports whether one of the streams has events but no receipt.
 func (s *Service) addErasures(
-	ctx context.Context, p *report, totals *gestav1.OwnerErasureTopic, targets []target,
-) (lost bool, err error) {
-	missing, err := s.eachReceipt(ctx, totals.Topic, targets, func(t target, e *gestav1.Erasure) {
-		p.count(totals, t, e.GetEvents())
-		p.limitState(e.GetState())
-		for _, h := range e.GetHolders() {
-			p.holders = addHolder(p.holders, holderOf(h))
-		}
+	ctx context.Context, p *report, totals *gestav1.OwnerErasureTopic, results map[target]result,
+) (lost bool, _ error) {
+	var parts []retention.Part
+	for t, stored := range results {
+		parts = append(parts, retention.Part{Key: t.Key, Event: t.Event, End: stored.End, Since: stored.Since})
+	}
+	slices.SortFunc(parts, func(a, b retention.Part) int {
+		return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Event, b.Event))
 	})
+	receipts, err := s.Erasures.Receipts(ctx, totals.Topic, parts)
 	if err != nil {
 		return false, err
 	}
-	for t := range missing {
-		if t.Event != "" {
-			continue
-		}
-		head, _, err := s.Router.Head(ctx, []byte(totals.Topic), []byte(t.Key))
-		if err != nil || head.Revision > 0 {
-			return err == nil, err
+	for i, e := range receipts {
+		t := target{Key: parts[i].Key, Event: parts[i].Event}
+		if e != nil {
+			p.addErasure(totals, t, results[t], e)
+		} else if t.Event == "" && !lost {
+			head, _, err := s.Router.Head(ctx, []byte(totals.Topic), []byte(t.Key))
+			if err != nil && errs.CodeOf(err) != errs.NotFound {
+				return false, err
+			}
+			lost = head.Revision > 0
 		}
 	}
-	return false, nil
+	return lost, nil
 }
 
-// eachReceipt visits the receipt of each distinct target, and returns the targets without one.
-func (s *Service) eachReceipt(
-	ctx context.Context, topic string, targets []target, visit func(target, *gestav1.Erasure),
-) (missing map[target]bool, _ error) {
-	missing = map[target]bool{}
-	keys := map[string]bool{}
-	for _, t := range targets {
-		missing[t] = true
-		keys[t.Key] = true
+func (p *report) addErasure(totals *gestav1.OwnerErasureTopic, t target, stored result, e *gestav1.Erasure) {
+	if stored.End == 0 {
+		stored.Events = e.GetEvents()
 	}
-	for some := range slices.Chunk(slices.Sorted(maps.Keys(keys)), maxBatchTargets) {
-		q := &gestav1.ListErasuresRequest{Topic: topic, Keys: some}
-		for more := true; more; more = q.After != "" {
-			page, err := s.Erasures.ListErasures(ctx, q)
-			if errs.CodeOf(err) == errs.NotFound { // the topic has been deleted
-				return nil, nil
+	p.count(totals, t, stored.Events)
+	p.limitState(e.GetState())
+	for _, h := range e.GetHolders() {
+		p.holders = addHolder(p.holders, holderOf(h))
+	}
+}
+
+// addDeletions adds the progress of the deletions and erasures that preceded the end of a search.
+func (s *Service) addDeletions(ctx context.Context, p *report, q *search) error {
+	receipts, err := s.Erasures.Receipts(ctx, q.Topic, q.Deletions)
+	for _, e := range receipts {
+		pending := e != nil && e.GetState() != retention.StateErased
+		if pending {
+			p.limitState(retention.StateRemoved)
+		}
+		for _, h := range e.GetHolders() {
+			delays := pending && (h.GetKind() == retention.HolderNode || h.GetKind() == retention.HolderSource)
+			if delays || h.GetKind() == retention.HolderBackup || h.GetKind() == retention.HolderRemovedNode {
+				p.holders = addHolder(p.holders, holderOf(h))
 			}
-			if err != nil {
-				return nil, err
-			}
-			for _, e := range page.GetErasures() {
-				if t := (target{Key: e.GetKey(), Event: e.GetEventId()}); missing[t] {
-					delete(missing, t)
-					visit(t, e)
-				}
-			}
-			q.After = page.GetNext()
 		}
 	}
-	return missing, nil
+	return err
 }
 
 // describeSearch reports how far a topic has been searched, and what the search may have missed.
-func (s *Service) describeSearch(ctx context.Context, p *report, totals *gestav1.OwnerErasureTopic, q *search) error {
+func (p *report) describeSearch(totals *gestav1.OwnerErasureTopic, q *search) {
 	var reached position.List
 	for _, shard := range slices.Sorted(maps.Keys(q.Positions)) {
 		reached = append(reached, q.Positions[shard])
@@ -195,16 +217,5 @@ func (s *Service) describeSearch(ctx context.Context, p *report, totals *gestav1
 	if len(reached) > 0 {
 		totals.Position = reached.String()
 	}
-	if q.Unchecked != "" {
-		p.warn("the owners of some events of topic %s are unknown, for example %s; "+
-			"correct the ownership or the schema, or erase those events, and repeat the request", q.Topic, q.Unchecked)
-	}
-	if r, declared := s.Meta.Resource(resource.KindTopic, q.Topic); declared && r.HadRetention() && !q.isLookup() {
-		p.warn("retention or compaction of topic %s may have removed the only event that names a stream's owner", q.Topic)
-	}
-	_, exists, err := s.Router.Topic(ctx, []byte(q.Topic))
-	if err == nil && !exists {
-		p.warn("topic %s does not exist", q.Topic)
-	}
-	return err
+	p.addGaps(q)
 }

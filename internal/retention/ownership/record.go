@@ -43,9 +43,14 @@ type record struct {
 	Erased int `json:"erased"`
 	// Holders has the copies that only the response to an erasure could name.
 	Holders []retention.Holder `json:"holders,omitempty"`
-	Request request            `json:"request"`
+	// Copies has the places that no tombstone reaches, as the end of each search found them.
+	Copies []retention.Holder `json:"copies,omitempty"`
+	// Stalled names the subscriptions that were not delivering when a search ended.
+	Stalled []string `json:"stalled,omitempty"`
+	Request request  `json:"request"`
 
 	revision uint64 // 0 if the record has not been stored
+	erased   *batch // the batch that has just been erased, which save stores again with its results
 }
 
 // request is an owner's newest request, with its progress. Backups decode it with event.ParseOwnerRequest.
@@ -76,7 +81,10 @@ type search struct {
 	// Unchecked describes the first event whose owners could not be determined.
 	Unchecked string `json:"unchecked,omitempty"`
 	// Deletions is the result of retention.Erasures.ExpediteTopic.
-	Deletions []target `json:"deletions,omitempty"`
+	Deletions []retention.Part `json:"deletions,omitempty"`
+	// Attribution is set when the search starts, and Coverage when it ends. Release 0.5 drops both.
+	Attribution *attribution `json:"attribution,omitempty"`
+	Coverage    *coverage    `json:"coverage,omitempty"`
 }
 
 // target is a stream or, if Event is set, one of its events.
@@ -85,11 +93,23 @@ type target struct {
 	Event string `json:"event,omitempty"`
 }
 
+// size returns the share of a batch's limit that a target and its result take.
+func (t target) size() int { return len(t.Key) + len(t.Event) + 8 }
+
 // batch holds targets that are erased together.
 type batch struct {
 	ID      string   `json:"id"`
 	Topic   string   `json:"topic"`
 	Targets []target `json:"targets"`
+	// Results has the erasure of each stream, by its index in Targets. Release 0.5 does not store it.
+	Results map[int]result `json:"results,omitempty"`
+}
+
+// result has the fields of an event.Erasure that a later deletion of its stream replaces.
+type result struct {
+	End    uint64    `json:"end"`
+	Events uint64    `json:"events"`
+	Since  time.Time `json:"since,omitzero"`
 }
 
 func recordKey(ownership, owner string) string { return recordPrefix + ownership + "/" + owner }
@@ -146,6 +166,9 @@ func (s *Service) save(ctx context.Context, r *record, b *batch) error {
 	commit := newCommit(recordKey(r.Ownership, r.Owner), eventType, expect, r)
 	if b != nil {
 		commit.With(newCommit(r.batchKey(r.Stored-1), typeBatch, event.Expect{}, b))
+	}
+	if r.erased != nil {
+		commit.With(newCommit(r.batchKey(r.Erased-1), typeBatch, event.Expect{}, r.erased))
 	}
 	leader := s.leader.Load()
 	if leader == nil {

@@ -72,7 +72,7 @@ func (s *Service) Repeat(ctx context.Context, work datadir.Undone, reapply func(
 // newRepeater returns a service for Repeat, once this node leads the first shard.
 func (s *Service) newRepeater(ctx context.Context) (*Service, error) {
 	options := s.Options
-	options.Erasures = &expediteOnce{Eraser: s.Erasures, last: map[string][]event.Erasure{}}
+	options.Erasures = &expediteOnce{Eraser: newSurveyOnce(s.Erasures), last: map[string][]event.Erasure{}}
 	repeater := New(options)
 	s.Router.RegisterWorker(func(term context.Context, lead router.LeaderHandle) {
 		if lead.Shard != router.FirstShard {

@@ -130,7 +130,7 @@ func (s *Service) batchesOf(q *repeatedSearch) (all []*batch) {
 			room = s.Limits.CommitBytes / 16
 		}
 		last.Targets = append(last.Targets, t)
-		room -= len(t.Key) + len(t.Event) + 2
+		room -= t.size()
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package ownership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,8 +52,13 @@ func (s *Service) scan(ctx context.Context, owner string, q *search, selects sel
 	if err != nil {
 		return err
 	}
-	if q.Positions == nil {
+	a := s.newAttributor(cmp.Or(q.Attribution, &attribution{}), topic, m)
+	if q.Positions == nil || q.Attribution == nil { // a search that release 0.5 has advanced starts again
+		if err := a.sample(ctx, q); err != nil {
+			return err
+		}
 		q.Positions = map[uint32]position.Position{}
+		q.Attribution = a.attribution
 	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(q.Topic)}
 	shards := topic.Shards()
@@ -60,7 +66,7 @@ func (s *Service) scan(ctx context.Context, owner string, q *search, selects sel
 		spec.Scope = event.ScopeStream
 		spec.Key = []byte(owner)
 		shards = []uint32{topic.ShardOf(spec.Key)}
-	} else if len(q.Owners) == 0 {
+	} else if q.isByTag() {
 		spec.Tags = [][]byte{[]byte(q.TagPrefix + owner)}
 	}
 	scanned := 0
@@ -71,13 +77,13 @@ func (s *Service) scan(ctx context.Context, owner string, q *search, selects sel
 		}
 		owners, err := m.owners(recorded, v)
 		selected, failure := selects(owners, v)
-		if selected || failure != nil {
+		if failure != nil {
 			return failure
 		}
-		if err != nil && q.Unchecked == "" {
+		if !selected && err != nil && q.Unchecked == "" {
 			q.Unchecked = fmt.Sprintf("the event at offset %d of shard %d: %v", v.Offset, topic.ShardOf(v.Key), err)
 		}
-		return nil
+		return a.observe(ctx, v, owners, err)
 	}
 	for _, shard := range shards {
 		reached, err := s.resume(ctx, shard, q.Positions[shard], spec, visit)
@@ -113,8 +119,13 @@ func targetOf(v *eventwire.View) target {
 	return target{Key: string(v.Key)}
 }
 
-// sampleEvents is the number of a topic's newest events in each shard that Try examines.
+// sampleEvents is the number of a topic's newest events in each shard that Try and a search by tag examine.
 const sampleEvents = 1000
+
+func sampleSpec(topic string) event.ReadSpec {
+	end := event.Point{Kind: event.End}
+	return event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), From: end, Backwards: true, Limit: sampleEvents}
+}
 
 // Try compiles an entry of an ownership, and warns about each part that names no owner in the topic's newest events.
 func (s *Service) Try(ctx context.Context, t resource.OwnedTopic, schemas event.SchemaView) (notes []string, _ error) {
@@ -146,9 +157,7 @@ func (s *Service) missesSample(ctx context.Context, name string, m *matcher) boo
 	if err != nil {
 		return false
 	}
-	spec := event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: []byte(name), From: event.Point{Kind: event.End}, Backwards: true, Limit: sampleEvents,
-	}
+	spec := sampleSpec(name)
 	hasEvents := false
 	for _, shard := range topic.Shards() {
 		_, err := s.read(ctx, shard, spec, func(recorded []byte, v *eventwire.View) error {

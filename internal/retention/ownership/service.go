@@ -24,6 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -38,7 +39,10 @@ const (
 // Eraser erases streams and events. retention.Erasures implements it.
 type Eraser interface {
 	Erase(context.Context, *gestav1.EraseRequest) (*gestav1.EraseResponse, error)
-	ListErasures(context.Context, *gestav1.ListErasuresRequest) (*gestav1.ListErasuresResponse, error)
+	Receipts(ctx context.Context, topic string, parts []retention.Part) ([]*gestav1.Erasure, error)
+	Deletions(ctx context.Context, topic string) (deleted, recorded bool, err error)
+	CopiesOf(ctx context.Context, topic string, erased bool) retention.Copies
+	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []retention.Warning)
 	ExpediteTopic(ctx context.Context, topic string, now bool) ([]event.Erasure, error)
 	CheckTopic(ctx context.Context, topic string) error
 }
@@ -48,6 +52,7 @@ type Options struct {
 	Meta      *meta.Meta
 	Router    *router.Router
 	Erasures  Eraser
+	Losses    retention.Losses
 	Schemas   func() event.SchemaView
 	Authorize func(caller admin.Caller, action authz.Action, topic []byte) error
 	CallPeers peer.Broadcaster

@@ -170,6 +170,9 @@ func (s *Service) nextBatch(ctx context.Context, r *record) (*batch, error) {
 	if q.Ended.IsZero() {
 		q.Ended = s.Clock.Now().UTC()
 	}
+	if err := s.recordCoverage(ctx, r); err != nil {
+		return nil, err
+	}
 	return nil, s.expediteDeletions(ctx, q)
 }
 
@@ -186,7 +189,7 @@ func (s *Service) collect(ctx context.Context, owner string, q *search) (*batch,
 			return errPaused
 		}
 		seen[t] = true
-		room -= len(t.Key) + len(t.Event) + 2
+		room -= t.size()
 		b.Targets = append(b.Targets, t)
 		return nil
 	})
@@ -205,7 +208,7 @@ func (s *Service) expediteDeletions(ctx context.Context, r *request) error {
 			return err
 		}
 		for _, e := range last {
-			q.Deletions = append(q.Deletions, target{Key: e.Key, Event: e.Event})
+			q.Deletions = append(q.Deletions, retention.Part{Key: e.Key, Event: e.Event, End: e.End, Since: e.Since})
 		}
 	}
 	return nil
@@ -225,6 +228,8 @@ func (s *Service) eraseBatch(ctx context.Context, r *record) error {
 		}
 	}
 	r.Erased++
+	r.erased = b
+	b.Results = map[int]result{}
 	ctx = retention.WithSearch(ctx, r.origin(b.Topic))
 	if err := s.erase(ctx, r, b, keys, nil); err != nil {
 		return err
@@ -253,6 +258,7 @@ func (s *Service) erase(ctx context.Context, r *record, b *batch, keys, events [
 	response, err := s.Erasures.Erase(ctx, q)
 	switch code := errs.CodeOf(err); {
 	case err == nil:
+		b.noteResults(response.GetErasures())
 		return r.noteErasures(response.GetErasures())
 	case code != errs.Conflict && code != errs.NotFound:
 		return err
@@ -274,6 +280,20 @@ func refusedEvent(topic, id string) retention.Holder {
 	}
 }
 
+// noteResults records the erasures of a batch's streams.
+func (b *batch) noteResults(all []*gestav1.Erasure) {
+	for _, e := range all {
+		if e.GetRevision() == 0 {
+			continue
+		}
+		erased := result{End: e.GetRevision(), Events: e.GetEvents()}
+		if e.GetSince() != nil {
+			erased.Since = e.GetSince().AsTime()
+		}
+		b.Results[slices.Index(b.Targets, target{Key: e.GetKey()})] = erased
+	}
+}
+
 // noteErasures records the holders of new erasures. It fails while a search could still find their events.
 func (r *record) noteErasures(all []*gestav1.Erasure) error {
 	for _, e := range all {
@@ -289,6 +309,13 @@ func (r *record) noteErasures(all []*gestav1.Erasure) error {
 
 func holderOf(h *gestav1.ErasureHolder) retention.Holder {
 	return retention.Holder{Kind: h.GetKind(), Name: h.GetName(), Reason: h.GetReason()}
+}
+
+func addHolders(all []retention.Holder, more ...retention.Holder) []retention.Holder {
+	for _, h := range more {
+		all = addHolder(all, h)
+	}
+	return all
 }
 
 // addHolder adds a holder to a set. Beyond maxHolders, it adds no further reasons for a place that the set has.

@@ -1,0 +1,182 @@
+package ownership
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retention"
+)
+
+// coverage describes the events that a search could not read, at the time when it ended.
+type coverage struct {
+	// Missing is set if the topic did not exist.
+	Missing bool `json:"missing,omitempty"`
+	// Losses has the ways in which the topic has lost events.
+	Losses []string `json:"losses,omitempty"`
+	// Unavailable has the other shards that could not report whether the topic has been deleted from them.
+	Unavailable []uint32 `json:"unavailable,omitempty"`
+}
+
+// The elements of coverage.Losses, as warnings print them.
+const (
+	lostByDeletion      = "stream deletion"
+	lostByTopicDeletion = "topic deletion"
+	lostByPolicy        = "retention or compaction"
+	lostByRestore       = "a restore or recovery"
+)
+
+// shardTimeout limits the wait for a shard's removals, so that a shard without any of the topics cannot block a request.
+const shardTimeout = 5 * time.Second
+
+// survey determines the coverage of one request's searches.
+type survey struct {
+	*Service
+	owner    string
+	restored bool                              // a restore repeats the request
+	shards   map[uint32]*retention.ShardLosses // nil for an unavailable shard
+}
+
+func (s *Service) newSurvey(ctx context.Context, owner string, restored bool) *survey {
+	v := &survey{Service: s, owner: owner, restored: restored, shards: map[uint32]*retention.ShardLosses{}}
+	for _, shard := range s.Meta.Shards() {
+		limited, cancel := context.WithTimeout(ctx, shardTimeout)
+		if losses, err := s.Losses.InShard(limited, shard.Number); err == nil {
+			v.shards[shard.Number] = losses
+		}
+		cancel()
+	}
+	return v
+}
+
+// recordCoverage stores what the searches could not read, and the copies that outlast the erasures.
+func (s *Service) recordCoverage(ctx context.Context, r *record) error {
+	v := s.newSurvey(ctx, r.Owner, r.Request.Repeated)
+	for i := range r.Request.Searches {
+		q := &r.Request.Searches[i]
+		erased, err := v.cover(ctx, q)
+		if err != nil {
+			return err
+		}
+		holders := s.unsearchedCopies(ctx, q)
+		if erased {
+			copies := s.Erasures.CopiesOf(ctx, q.Topic, true)
+			holders = append(holders, copies.Holders...)
+			r.Stalled = append(r.Stalled, copies.Stalled...)
+		}
+		r.Copies = addHolders(r.Copies, holders...)
+	}
+	slices.Sort(r.Stalled)
+	r.Stalled = slices.Compact(r.Stalled)
+	r.Copies = limitHolders(r.Copies, s.Limits.CommitBytes/4)
+	return nil
+}
+
+// limitHolders replaces the holders that exceed a size in JSON with one that stands for all.
+func limitHolders(all []retention.Holder, room int) []retention.Holder {
+	const overhead = len(`{"Kind":"","Name":"","Reason":""},`)
+	for i, h := range all {
+		room -= overhead + len(h.Kind) + len(h.Name) + len(h.Reason)
+		if room < 0 {
+			const reason = "too many places may have copies to list them; check everything that reads the ownership's topics"
+			return append(all[:i], retention.Holder{Kind: retention.HolderTopic, Name: "*", Reason: reason})
+		}
+	}
+	return all
+}
+
+// cover sets q.Coverage. It reports whether the topic has a tombstone that may concern the owner.
+func (v *survey) cover(ctx context.Context, q *search) (erased bool, _ error) {
+	topic, exists, err := v.Router.Topic(ctx, []byte(q.Topic))
+	if err != nil {
+		return false, err
+	}
+	c := &coverage{Missing: !exists}
+	q.Coverage = c
+	if q.isLookup() {
+		err = v.findByKey(ctx, v.owner, q, func(target) error {
+			erased = true
+			return nil
+		})
+		if erased { // the key's tombstone covers all of its earlier events
+			return true, nil
+		}
+	} else if exists {
+		erased, err = v.coverRemovals(ctx, q.Topic, c)
+	}
+	dropped := false
+	for _, shard := range v.Meta.Shards() {
+		losses := v.shards[shard.Number]
+		if losses == nil {
+			c.Unavailable = append(c.Unavailable, shard.Number)
+			continue
+		}
+		// The events of a deleted topic may all have expired before.
+		removed := losses.Topic(q.Topic)
+		hasLeft := removed.Offset > 0 && !slices.Contains(topic.Shards(), shard.Number)
+		dropped = dropped || removed.DeletedUpTo > 0 || hasLeft
+	}
+	if dropped || v.Meta.WasDropped(q.Topic) {
+		c.Losses = append(c.Losses, lostByTopicDeletion)
+	}
+	forked := func(s meta.Shard) bool {
+		return len(s.Forks) > 0 && (!exists || slices.Contains(topic.Shards(), s.Number))
+	}
+	if v.restored || slices.ContainsFunc(v.Meta.Shards(), forked) {
+		c.Losses = append(c.Losses, lostByRestore)
+	}
+	return erased, err
+}
+
+// coverRemovals adds the losses of an existing topic to c, and reports whether it has any deletion or erasure.
+func (s *Service) coverRemovals(ctx context.Context, topic string, c *coverage) (erased bool, _ error) {
+	deleted, erased, err := s.Erasures.Deletions(ctx, topic)
+	if err != nil {
+		return false, err
+	}
+	if deleted {
+		c.Losses = append(c.Losses, lostByDeletion)
+	}
+	return erased, s.coverPolicy(ctx, topic, c)
+}
+
+func (s *Service) coverPolicy(ctx context.Context, topic string, c *coverage) error {
+	lost, err := s.Losses.ByPolicy(ctx, topic)
+	if lost {
+		c.Losses = append(c.Losses, lostByPolicy)
+	}
+	return err
+}
+
+// coverOldSearch sets the coverage of a search that release 0.5 has finished, from the topic's present state.
+func (s *Service) coverOldSearch(ctx context.Context, q *search) error {
+	_, exists, err := s.Router.Topic(ctx, []byte(q.Topic))
+	if err != nil {
+		return err
+	}
+	q.Coverage = &coverage{Missing: !exists}
+	if q.isLookup() {
+		return nil
+	}
+	return s.coverPolicy(ctx, q.Topic, q.Coverage)
+}
+
+// unsearchedCopies returns the places that may have data from the events that a search could not read.
+func (s *Service) unsearchedCopies(ctx context.Context, q *search) []retention.Holder {
+	if len(q.Coverage.Losses) == 0 {
+		return nil
+	}
+	all := []retention.Holder{{
+		Kind: retention.HolderTopic, Name: q.Topic,
+		Reason: "its entities' snapshots, their timers and actions, and log files that have not been rewritten may have " +
+			"data from removed events; erase the owner's other streams by key",
+	}}
+	backups, _, _ := s.Meta.Resources(resource.KindBackup)
+	for _, b := range backups {
+		reason := "may have removed events of topic " + q.Topic + " in its retention window, restore points and old timelines"
+		all = append(all, retention.Holder{Kind: retention.HolderBackup, Name: b.Name, Reason: reason})
+	}
+	return append(all, s.Erasures.CopiesOf(ctx, q.Topic, false).Holders...)
+}

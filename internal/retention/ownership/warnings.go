@@ -1,0 +1,86 @@
+package ownership
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/retention"
+)
+
+// The codes of a receipt's warnings, besides retention.WarnNotBackedUp.
+const (
+	warnUnowned      = "stream_without_owner"
+	warnIneffective  = "expression_without_owner"
+	warnUnknownOwner = "owner_unknown"
+	warnUnsearched   = "events_not_searched"
+	warnMissingTopic = "topic_missing"
+	warnUndone       = "erasure_undone"
+	warnRestore      = "restore_problem"
+	warnIncomplete   = "receipt_incomplete"
+)
+
+// warn adds a warning, unless the report has it.
+func (p *report) warn(code, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if !slices.Contains(p.Warnings, text) {
+		p.Warnings = append(p.Warnings, text)
+		p.WarningCodes = append(p.WarningCodes, code)
+	}
+}
+
+// addGaps reports what a search may have missed, from the facts that are stored with it.
+func (p *report) addGaps(q *search) {
+	if q.Unchecked != "" {
+		p.warn(warnUnknownOwner, "the owners of some events of topic %s are unknown, for example %s; "+
+			"correct the ownership or the schema, or erase those events, and repeat the request", q.Topic, q.Unchecked)
+	}
+	if q.Coverage == nil { // the search is in progress
+		return
+	}
+	if q.Attribution != nil {
+		p.addAttribution(q, q.Attribution)
+	}
+	if q.Coverage.Missing {
+		p.warn(warnMissingTopic, "topic %s does not exist", q.Topic)
+	}
+	if len(q.Coverage.Losses) > 0 {
+		p.warn(warnUnsearched, "events that topic %s has lost through %s were not searched; if they named the owner, "+
+			"data may remain in the places that the receipt lists", q.Topic, strings.Join(q.Coverage.Losses, " and "))
+	}
+	for _, shard := range q.Coverage.Unavailable {
+		p.warn(warnIncomplete, "shard %d was unavailable, so it is unknown whether an earlier topic %s has been deleted "+
+			"from it; repeat the request", shard, q.Topic)
+	}
+}
+
+// addAttribution reports the expressions and streams that name no owner.
+func (p *report) addAttribution(q *search, a *attribution) {
+	sample := ""
+	if q.isByTag() {
+		sample = fmt.Sprintf(" (a search by tag checks only a sample, the newest %d events of each shard)", sampleEvents)
+	}
+	if a.Sampled {
+		reason := "its older streams may lack an owner's tag" + sample
+		p.holders = addHolder(p.holders, retention.Holder{Kind: retention.HolderTopic, Name: q.Topic, Reason: reason})
+	}
+	for i, part := range q.Parts() {
+		if a.HasEvents && a.Effective&(1<<i) == 0 {
+			p.warn(warnIneffective, "%s names no owner in any event of topic %s%s; "+
+				"if it is misspelled, correct the ownership and repeat the request", part, q.Topic, sample)
+		}
+	}
+	if len(a.Unowned) == 0 {
+		return
+	}
+	var places []string
+	for _, at := range a.Unowned {
+		places = append(places, fmt.Sprintf("offset %d of shard %d", at.Offset, at.Shard))
+	}
+	if len(a.Unowned) == maxUnowned {
+		places = append(places, "and possibly more")
+	}
+	p.warn(warnUnowned, "topic %s has streams in which %s names no owner, so they were not erased%s: see %s; "+
+		"erase those that belong to the owner, and name the owner in every event",
+		q.Topic, strings.Join(q.Parts(), " or "), sample, strings.Join(places, ", "))
+}

@@ -1,0 +1,109 @@
+package retention
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// A search cannot match removed events, so their copies are found from the resources that depend on their topic.
+
+// Dependent is a resource that receives the events of a topic, or an earlier destination of one.
+type Dependent struct {
+	// Kind and Name are those of a Holder.
+	Kind, Name string
+	// Residue is that of a Reader.
+	Residue string
+	// Stalled is set for a subscription that is not delivering all streams.
+	Stalled bool
+}
+
+// Copies lists the places that may have data of a topic's removed events.
+type Copies struct {
+	Holders []Holder
+	// Stalled names the subscriptions that have such data until they deliver again.
+	Stalled []string
+}
+
+// CopiesOf returns the copies in everything that depends on a topic, directly or through derived topics. If erased is
+// set, the events were erased, and the result omits the places that apply tombstones.
+func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c Copies) {
+	ctx, cancel := context.WithTimeout(ctx, lineageTimeout)
+	defer cancel()
+	type input struct {
+		topic  string
+		erased bool
+	}
+	reason := "may have data from removed events of topic " + topic + "; check it, and delete the owner's data"
+	dependents := s.o.Dependents(ctx)
+	inputs := []input{{topic, erased}}
+	for i := 0; i < len(inputs); i++ {
+		in := inputs[i]
+		for _, d := range dependents(in.topic) {
+			switch {
+			case !in.erased:
+				c.Holders = append(c.Holders, Holder{d.Kind, d.Name, reason})
+			case d.Residue != "":
+				c.Holders = append(c.Holders, Holder{d.Kind, d.Name, d.Residue})
+			case d.Stalled:
+				c.Stalled = append(c.Stalled, d.Name)
+			}
+		}
+		outputs, err := s.o.Lineage.outputs(ctx, in.topic, nil, time.Time{})
+		if err != nil {
+			c.Holders = append(c.Holders, Holder{HolderTopic, "*", "some topics could not be checked for derived events"})
+		}
+		for _, o := range outputs {
+			next := input{o.topic, in.erased && o.sameKeys && !o.formerKeys}
+			if slices.Contains(inputs, next) {
+				continue
+			}
+			inputs = append(inputs, next)
+			if !next.erased {
+				c.Holders = append(c.Holders, Holder{HolderTopic, o.topic, reason})
+			}
+		}
+	}
+	return c
+}
+
+// Deletions reports whether a stream of a topic has been deleted without an erasure request, also by a deletion in the
+// input of a derived topic. recorded reports whether the topic has any deletion or erasure.
+func (s *Erasures) Deletions(ctx context.Context, topic string) (deleted, recorded bool, _ error) {
+	topics := []string{topic}
+	for i := 0; i < len(topics) && !deleted; i++ {
+		hasCopies := false
+		err := s.eachRecord(ctx, topics[i], nil, func(f *eraseResult) bool {
+			isCopy := f.Cause == event.CauseCopy
+			hasCopies = hasCopies || isCopy
+			recorded = true
+			deleted = !isCopy && !f.IsRequest()
+			return !deleted
+		})
+		if err != nil {
+			return false, false, err
+		}
+		if hasCopies {
+			topics = s.o.Lineage.appendInputs(topics, topics[i])
+		}
+	}
+	return deleted, recorded, nil
+}
+
+// appendInputs adds the topics from which the sources derive an output to a set.
+func (l *Lineage) appendInputs(set []string, output string) []string {
+	for _, r := range l.Sources() {
+		source, err := r.Source()
+		if err != nil || source.Events == nil || source.Topic != output {
+			continue
+		}
+		for _, topic := range l.Topics() {
+			if source.Events.Reads(topic) && !slices.Contains(set, topic) {
+				set = append(set, topic)
+			}
+		}
+	}
+	return set
+}

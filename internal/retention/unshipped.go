@@ -1,0 +1,90 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+)
+
+// Warning is a gap that a receipt's state does not show.
+type Warning struct {
+	Code string `json:"code"`
+	Text string `json:"text"`
+}
+
+// WarnNotBackedUp is the code of the warning about a stalled backup that lacks a request.
+const WarnNotBackedUp = "request_not_backed_up"
+
+// lacks reports whether a restore from the backup may be unaware of a request that was made at the given time.
+func (b *Backup) lacks(requested time.Time) bool {
+	return !slices.ContainsFunc(b.Timelines, func(t Timeline) bool {
+		return slices.ContainsFunc(t.Ranges, func(p Period) bool { return !p.To.Before(requested) })
+	})
+}
+
+// unshipped describes the backups that lack a request. That is normal until the next upload, so only a stalled backup
+// causes a warning.
+func unshipped(backups []Backup, requested time.Time) (holders []Holder, warnings []Warning) {
+	for i := range backups {
+		b := &backups[i]
+		switch {
+		case !b.lacks(requested):
+		case b.Stalled != "":
+			warnings = append(warnings, b.stalledWarning())
+		case b.Err == nil:
+			const reason = "lacks this request until its next upload, so a restore would not repeat it yet"
+			holders = append(holders, Holder{HolderBackup, b.Name, reason})
+		}
+	}
+	return holders, warnings
+}
+
+// noteUnshipped adds the result of unshipped to a receipt.
+func noteUnshipped(e *gestav1.Erasure, backups []Backup, requested time.Time) {
+	holders, warnings := unshipped(backups, requested)
+	for _, h := range holders {
+		e.Holders = append(e.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
+	}
+	addWarnings(e, warnings...)
+}
+
+func (b *Backup) stalledWarning() Warning {
+	lacks := "lacks"
+	if b.Err != nil {
+		lacks = "may lack"
+	}
+	return Warning{WarnNotBackedUp, fmt.Sprintf("backup %s is %s and %s this request, so a restore could bring "+
+		`the erased data back; see "gesta backup status"`, b.Name, b.Stalled, lacks)}
+}
+
+// Unshipped describes the backups that lack a request that was made at the given time.
+func (s *Erasures) Unshipped(ctx context.Context, requested time.Time) ([]Holder, []Warning) {
+	if s.o.Backups == nil {
+		return nil, nil
+	}
+	return unshipped(s.o.Backups(ctx), requested)
+}
+
+// warnOfStalledBackups adds warnings to the receipts of new requests, without waiting for a repository.
+func (s *Erasures) warnOfStalledBackups(ctx context.Context, receipts []*gestav1.Erasure) {
+	isOld := func(e *gestav1.Erasure) bool { return e.GetState() == "" || e.GetBefore() }
+	receipts = slices.DeleteFunc(slices.Clone(receipts), isOld)
+	if len(receipts) == 0 || s.o.StalledBackups == nil {
+		return
+	}
+	for _, b := range s.o.StalledBackups(ctx) {
+		for _, e := range receipts {
+			addWarnings(e, b.stalledWarning())
+		}
+	}
+}
+
+func addWarnings(e *gestav1.Erasure, warnings ...Warning) {
+	for _, w := range warnings {
+		e.Warnings = append(e.Warnings, w.Text)
+		e.WarningCodes = append(e.WarningCodes, w.Code)
+	}
+}
