@@ -372,10 +372,17 @@ func noteDiscardedCount(a *command.App, n uint64) {
 	}
 }
 
-// noteRemainingCopies prints each place where a copy of the erased data may remain.
+// noteRemainingCopies prints each warning, and each place where a copy of the erased data may remain.
 func noteRemainingCopies(a *command.App, all []client.Erasure) {
 	printed := map[client.ErasureHolder]bool{}
+	warned := map[string]bool{}
 	for _, e := range all {
+		for _, warning := range e.Warnings {
+			if !warned[warning] {
+				warned[warning] = true
+				a.Note("warning: %s", display.EscapeForTerminal(warning))
+			}
+		}
 		for _, h := range e.Holders {
 			if !printed[h] {
 				printed[h] = true

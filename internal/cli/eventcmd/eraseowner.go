@@ -131,9 +131,6 @@ func printOwnerErasure(a *command.App, o command.OutputFlag, e *client.OwnerEras
 	if sum.RevealingKeys > 0 {
 		a.Note("other keys that contain the owner's ID, and are kept: %s", display.Thousands(sum.RevealingKeys))
 	}
-	for _, warning := range e.Warnings {
-		a.Note("warning: %s", display.EscapeForTerminal(warning))
-	}
-	noteRemainingCopies(a, []client.Erasure{{Holders: e.Holders}})
+	noteRemainingCopies(a, []client.Erasure{{Holders: e.Holders, Warnings: e.Warnings}})
 	return nil
 }
