@@ -201,6 +201,6 @@ func TestRestoreRepeatsTheErasures(t *testing.T) {
 		f.db = n.Client()
 		want(t, f.streams(), "article/deleted user/18")
 		f.erase(client.EraseOwnerOptions{Now: true}) // the restore predates the request
-		f.awaitErased()
+		wantText(t, f.awaitErased().Warnings, "a restore or recovery")
 	})
 }
