@@ -11,6 +11,7 @@
 //	resources.json  the same for resources (with every YAML field), schemas, access control and deletion
 //	operations.json the same for timers, actions, backups, CSV imports and the YAML fields of feature level 6
 //	level8.json     the same for views, SQL, transactions, append conditions and the YAML fields of feature level 8
+//	level9.json     the same for history, typed SQL, unique constraints, ownership, auditing and descriptors
 //	metrics.json    all metrics, with their labels
 //	members.json    the JSON member names of the structs that reach disk, another node or another program
 //	literals.json   names of peer calls, error reasons, and the variables and protocols of the "gesta as" modes
@@ -24,8 +25,10 @@
 //	views*.tar.gz   a data directory with views, transactions, tags, and tag and posting tables; its backup
 //	views*.json     when they were recorded, and what the release returned after reopening and restoring them
 //	queries.json    the column names, column types and value types of SQL queries on that directory
+//	level9*.tar.gz  a data directory with packed segments, history, claims, an ownership and an audit log; its backup
+//	level9-*.json   a past position, and what the release returned after reopening and restoring them
 //	differences/    the release's own SDK tests that "tools/sdk releases" expects to fail, and the reasons
-//	sdk/            the public APIs of the Python and TypeScript SDKs, which "tools/sdk api" checks
+//	sdk/            the public APIs of the Python, TypeScript and Java SDKs, which "tools/sdk api" checks
 //	corrected.json  differences that correct a fault: a regular expression for the test's message, and the reason
 //
 // An early release lacks the files for features that it did not have.

@@ -38,6 +38,8 @@ func TestRecord(t *testing.T) {
 		"resources":  session("resources.json", resourceScript, newSession),
 		"operations": session("operations.json", operationScript, newOperationSession),
 		"level8":     session("level8.json", level8Script, newOperationSession),
+		"level9":     session("level9.json", level9Script, newSession),
+		"level9data": func(t *testing.T) { recordLevel9(t, r) },
 		"views":      func(t *testing.T) { recordViews(t, r) },
 		"pending":    func(t *testing.T) { recordPending(t, r) },
 		"metrics":    func(t *testing.T) { saveJSON(t, r.path("metrics.json"), describedMetrics(t, r.source(t))) },
