@@ -25,7 +25,7 @@ import (
 )
 
 // lastRelease is the default base revision.
-const lastRelease = "32ad92ea"
+const lastRelease = "804d742c"
 
 type options struct {
 	base, candidate string

@@ -28,7 +28,7 @@ type section struct {
 func (b *bench) section(ctx context.Context, name, settings string, work func(context.Context, *section) error) error {
 	s := &section{bench: b, Section: &report.Section{
 		Name: name, Started: time.Now().UTC().Truncate(time.Second), BusyCores: b.busyCores, Version: strings.TrimPrefix(b.version, "gesta "),
-		Command: b.command(), Settings: settings, Quick: b.quick,
+		Command: b.command(), Settings: settings, Quick: b.quick, Release: report.LastRelease,
 	}}
 	began := time.Now()
 	s.recordFailure(ctx, "", work(ctx, s))

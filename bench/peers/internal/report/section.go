@@ -15,7 +15,8 @@ type Section struct {
 	Started   time.Time         `json:"began"`
 	Seconds   float64           `json:"seconds"`
 	BusyCores float64           `json:"busy_cores_before,omitempty"`
-	Version   string            `json:"version"` // Gesta's version
+	Version   string            `json:"version"`           // Gesta's version
+	Release   string            `json:"release,omitempty"` // LastRelease at the time of the measurement
 	Command   string            `json:"command"`
 	Settings  string            `json:"settings"` // human-readable description
 	Quick     bool              `json:"quick,omitempty"`
@@ -182,6 +183,9 @@ func (c sectionLayout) write(b *strings.Builder, s *Section) {
 
 // result computes the row's values in s and compares them with its target.
 func (r row) result(s *Section) Check {
+	if r.baselineName == LastRelease {
+		r.baselineName = s.Release
+	}
 	check := Check{Workload: r.workload, Unit: r.unit, Value: s.stat(r.key), Baseline: r.baselineName, Measured: true, Target: r.target.describe(r.baselineName, r.unit)}
 	if r.subtract != "" {
 		check.Value = statOf(subtractRounds(s.byRound(r.key), s.byRound(r.subtract)))

@@ -31,6 +31,17 @@ func TestSectionVerdicts(t *testing.T) {
 	}
 }
 
+func TestStoredResultsKeepTheirRelease(t *testing.T) {
+	s := &Section{Name: Releases, Release: "v0.3"}
+	s.Add(1, "batches", 2)
+	s.Add(1, "batches before", 1)
+	f := sampleResults()
+	f.Put(s)
+	if page := f.Page(""); !strings.Contains(page, "× v0.3") || strings.Contains(page, "× "+LastRelease) {
+		t.Errorf("the page must name the release that was measured:\n%s", page)
+	}
+}
+
 // The extra cost of 8 idle shards over 1 is computed within each round.
 func TestIdleShardOverheadVerdict(t *testing.T) {
 	for eight, verdict := range map[float64]string{2.5: "| 1.00 % of a core | 0.90 … 1.20 | ≤ 1 % of a core |  | met |", 2.6: "| 1.10 % of a core | 0.90 … 1.20 | ≤ 1 % of a core |  | **missed** |"} {
