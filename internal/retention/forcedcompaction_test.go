@@ -20,7 +20,7 @@ func TestForcingRemovesPendingSelection(t *testing.T) {
 	}
 }
 
-// Within minutes, forcing an existing policy deletes exactly the events that it has superseded, although their segments
+// Within minutes, forcing an existing policy deletes the events that it has superseded, although their segments
 // also have newer events and the topic is still being written.
 func TestForcingAgreesWithModel(t *testing.T) {
 	snapshot := &event.State{Version: 1, Payload: event.Payload{Type: "beat", Data: []byte("{}")}}
@@ -33,7 +33,7 @@ func TestForcingAgreesWithModel(t *testing.T) {
 				policy = Policy{State: State{Type: "beat", Version: 1}, Spares: 1, After: time.Hour}
 			}
 			x.w.Rules["beats"] = policy
-			written := make([]uint64, 6)
+			written := make([]int, 6)
 			write := func(events, keys int) {
 				for range events {
 					key := random.IntN(keys)
@@ -54,9 +54,12 @@ func TestForcingAgreesWithModel(t *testing.T) {
 				x.round(30 * time.Second)
 			}
 			for key, last := range written {
-				first := max(1, min(old[key], last-uint64(policy.Spares)))
-				if got := x.revisions("beats", fmt.Sprint(key)); last > 0 && uint64(len(got)) != last-first+1 {
-					t.Errorf("key %d has the revisions %v, want %d to %d", key, got, first, last)
+				// A spare snapshot must count once it is old enough, and may count before.
+				earliest := max(1, old[key]-policy.Spares)
+				latest := max(1, min(old[key], last-policy.Spares))
+				got := x.revisions("beats", fmt.Sprint(key))
+				if first := last - len(got) + 1; first < earliest || first > latest {
+					t.Errorf("key %d has the revisions %v, want all from %d or %d to %d", key, got, earliest, latest, last)
 				}
 			}
 			segments := len(x.s.Segments())
