@@ -358,6 +358,9 @@ func TestRequestKeepsItsExpressions(t *testing.T) {
 			if len(p.Owners) != 2 || p.Owners[0].OwnershipDiffers != firstDiffers || !p.Owners[1].OwnershipDiffers {
 				w.t.Errorf("the plan has the owners %+v, want differences of %t and true", p.Owners, firstDiffers)
 			}
+			if warnings := fmt.Sprint(r.ownerReceipt("ann").Warnings); !strings.Contains(warnings, "missing or differs") {
+				w.t.Errorf("the receipt has the warnings %s, want one about the restored ownership", warnings)
+			}
 		}
 	})
 }
