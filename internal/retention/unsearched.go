@@ -20,7 +20,7 @@ type Dependent struct {
 	Stalled bool
 }
 
-// Copies lists the places that may have data of a topic's removed events.
+// Copies lists the places that may have data of a topic's events.
 type Copies struct {
 	Holders []Holder
 	// Stalled names the subscriptions that have such data until they deliver again.
@@ -36,7 +36,7 @@ func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c C
 		topic  string
 		erased bool
 	}
-	reason := "may have data from removed events of topic " + topic + "; check it, and delete the owner's data"
+	reason := "may have data from events of topic " + topic + " that the search missed; delete the owner's data there"
 	dependents := s.o.Dependents(ctx)
 	inputs := []input{{topic, erased}}
 	for i := 0; i < len(inputs); i++ {

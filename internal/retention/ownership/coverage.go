@@ -67,10 +67,12 @@ func (s *Service) recordCoverage(ctx context.Context, r *record) error {
 			r.Stalled = append(r.Stalled, copies.Stalled...)
 		}
 		r.Copies = addHolders(r.Copies, holders...)
+		r.Request.Copies = addHolders(r.Request.Copies, s.unattributedCopies(ctx, q)...)
 	}
 	slices.Sort(r.Stalled)
 	r.Stalled = slices.Compact(r.Stalled)
-	r.Copies = limitHolders(r.Copies, s.Limits.CommitBytes/4)
+	r.Copies = limitHolders(r.Copies, s.Limits.CommitBytes/8)
+	r.Request.Copies = limitHolders(r.Request.Copies, s.Limits.CommitBytes/8)
 	return nil
 }
 
@@ -168,15 +170,28 @@ func (s *Service) unsearchedCopies(ctx context.Context, q *search) []retention.H
 	if len(q.Coverage.Losses) == 0 {
 		return nil
 	}
-	all := []retention.Holder{{
+	topic := retention.Holder{
 		Kind: retention.HolderTopic, Name: q.Topic,
 		Reason: "its entities' snapshots, their timers and actions, and log files that have not been rewritten may have " +
 			"data from removed events; erase the owner's other streams by key",
-	}}
+	}
+	return append([]retention.Holder{topic}, s.allCopies(ctx, q.Topic)...)
+}
+
+// unattributedCopies returns the places that may have data from the streams whose owners a search may have missed.
+func (s *Service) unattributedCopies(ctx context.Context, q *search) []retention.Holder {
+	if q.Attribution == nil || len(q.Attribution.Unowned)+len(q.ineffectiveParts()) == 0 {
+		return nil
+	}
+	return s.allCopies(ctx, q.Topic)
+}
+
+// allCopies returns the backups, and everything that depends on a topic.
+func (s *Service) allCopies(ctx context.Context, topic string) (all []retention.Holder) {
 	backups, _, _ := s.Meta.Resources(resource.KindBackup)
 	for _, b := range backups {
-		reason := "may have removed events of topic " + q.Topic + " in its retention window, restore points and old timelines"
+		reason := "may have events of topic " + topic + " that the search missed, also in restore points and old timelines"
 		all = append(all, retention.Holder{Kind: retention.HolderBackup, Name: b.Name, Reason: reason})
 	}
-	return append(all, s.Erasures.CopiesOf(ctx, q.Topic, false).Holders...)
+	return append(all, s.Erasures.CopiesOf(ctx, topic, false).Holders...)
 }

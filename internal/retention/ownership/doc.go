@@ -3,7 +3,7 @@
 //
 // service.go stores a request, and worker.go executes it on the leader of the first shard. match.go decides who owns an
 // event, and search.go reads the candidates. preview.go and receipt.go report the outcome. attribution.go finds
-// the streams that name nobody, coverage.go the events that could not be searched, and warnings.go describes both.
+// the streams without an owner, coverage.go the events that could not be searched, and warnings.go describes both.
 //
 // # Guarantees
 //

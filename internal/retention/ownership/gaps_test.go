@@ -123,11 +123,15 @@ func TestStreamsWithoutAnOwnerMatchAModel(t *testing.T) {
 func TestMisspelledExpressionIsNamedUntilItIsCorrected(t *testing.T) {
 	onArticles(t, "owners: [data.editor, data.author_id]", func(t *testing.T, f *fixture) {
 		f.put("article/a", `{"editor": 18, "authorId": 17}`)
+		f.apply(articleCopies)
 		e := f.eraseNow()
 		want(t, codes(e), "expression_without_owner")
 		wantText(t, e.Warnings, "data.author_id")
+		want(t, places(e), "source:rekeyed source:same subscription:feed topic:rekeyed topic:same")
 		f.apply(fmt.Sprintf(authors, "owners: [data.editor, data.authorId]"))
-		want(t, codes(f.eraseNow()), "")
+		e = f.eraseNow()
+		want(t, codes(e), "")
+		want(t, places(e), "source:rekeyed source:same subscription:feed topic:rekeyed")
 	})
 }
 
@@ -234,8 +238,8 @@ func TestLaterRemovalsLeaveAReceiptUnchanged(t *testing.T) {
 			eraseOther := func(now bool) func() {
 				return func() { must(f.db.EraseOwner(t.Context(), "user", "18", client.EraseOwnerOptions{Now: now}))(t) }
 			}
-			deleteAgain := func() { f.deleteArticle("a") }
-			for _, remove := range []func(){deleteAgain, deleteAgain, eraseOther(false), eraseOther(true), f.deleteArticles} {
+			deleteKey := func() { f.deleteArticle("a") }
+			for _, remove := range []func(){deleteKey, deleteKey, eraseOther(false), eraseOther(true), f.deleteArticles} {
 				f.put("article/a", `{"by": 18}`)
 				f.put("article/a", `{}`)
 				remove()

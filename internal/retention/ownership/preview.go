@@ -34,6 +34,7 @@ func (s *Service) preview(ctx context.Context, ownership, owner string, all []se
 		}
 		p.describeSearch(totals, q)
 		p.holders = addHolders(p.holders, s.unsearchedCopies(ctx, q)...)
+		p.holders = addHolders(p.holders, s.unattributedCopies(ctx, q)...)
 	}
 	return p.message(), nil
 }

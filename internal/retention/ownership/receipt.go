@@ -87,6 +87,7 @@ func (r *request) hasGaps() bool {
 // addUnnotified adds the places that the request may not have reached.
 func (s *Service) addUnnotified(ctx context.Context, p *report, r *record) {
 	p.holders = addHolders(p.holders, r.Copies...)
+	p.holders = addHolders(p.holders, r.Request.Copies...)
 	holders, warnings := s.Erasures.Unshipped(ctx, r.Request.Time)
 	p.holders = addHolders(p.holders, holders...)
 	for _, w := range warnings {

@@ -66,6 +66,8 @@ type request struct {
 	Finished bool `json:"finished,omitempty"`
 	// Refused has the events that could not be erased.
 	Refused []retention.Holder `json:"refused,omitempty"`
+	// Copies has the places with data that could not be attributed. A corrected request replaces them.
+	Copies []retention.Holder `json:"copies,omitempty"`
 	// Ended is when the search finished. If Repeated is set, a restore has repeated the request, and Time and Ended
 	// are those of the original.
 	Ended    time.Time `json:"ended,omitzero"`

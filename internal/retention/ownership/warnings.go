@@ -64,11 +64,9 @@ func (p *report) addAttribution(q *search, a *attribution) {
 		reason := "its older streams may lack an owner's tag" + sample
 		p.holders = addHolder(p.holders, retention.Holder{Kind: retention.HolderTopic, Name: q.Topic, Reason: reason})
 	}
-	for i, part := range q.Parts() {
-		if a.HasEvents && a.Effective&(1<<i) == 0 {
-			p.warn(warnIneffective, "%s names no owner in any event of topic %s%s; "+
-				"if it is misspelled, correct the ownership and repeat the request", part, q.Topic, sample)
-		}
+	for _, part := range q.ineffectiveParts() {
+		p.warn(warnIneffective, "%s names no owner in any event of topic %s%s; "+
+			"if it is misspelled, correct the ownership and repeat the request", part, q.Topic, sample)
 	}
 	if len(a.Unowned) == 0 {
 		return
@@ -83,4 +81,15 @@ func (p *report) addAttribution(q *search, a *attribution) {
 	p.warn(warnUnowned, "topic %s has streams in which %s names no owner, so they were not erased%s: see %s; "+
 		"erase those that belong to the owner, and name the owner in every event",
 		q.Topic, strings.Join(q.Parts(), " or "), sample, strings.Join(places, ", "))
+}
+
+// ineffectiveParts returns the expressions, and the tag prefix, that have named no owner in a topic with events.
+func (q *search) ineffectiveParts() (parts []string) {
+	a := q.Attribution
+	for i, part := range q.Parts() {
+		if a.HasEvents && a.Effective&(1<<i) == 0 {
+			parts = append(parts, part)
+		}
+	}
+	return parts
 }
