@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// capacity is how many warnings are remembered. Their texts can quote data, so their number has no other limit.
+// capacity is how many warnings are remembered. They can quote data, so their number has no other limit.
 const capacity = 1000
 
 var (
