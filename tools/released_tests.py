@@ -2,6 +2,7 @@
 
 Each release is extracted from the Git history into bin/.sdk/releases, where its SDKs are replaced with the current
 ones. A test is not run if it and the files that it uses are unchanged, because the current tests then cover it.
+Java's tests are compiled together, and always run.
 
 test/compat/testdata/RELEASE/differences/LANGUAGE.txt lists the tests that are meant to fail. Each paragraph is a
 comment with the reason, followed by one test per line. The check fails if another test fails, or a listed one does not.
@@ -27,6 +28,8 @@ ROOT = Path(__file__).resolve().parents[1]
 WORK = ROOT / "bin/.sdk"
 MODULE = "github.com/gesta-db/gesta"
 GO_TEST = ("go", "test", "-json", "-vet=off", "-count=1")
+MAVEN_TEST = ("mvn", "-B", "-ntp", "-P", "development", "-Dmaven.test.failure.ignore", "test")
+JAVA_LIBRARIES = ("protocol", "client", "testkit", "spring")
 TIMEOUT = 1200  # seconds for one command, so that a test that hangs ends the run
 
 # Maps each test that ran to the output of its failure, or to None if it passed.
@@ -170,6 +173,28 @@ def run_typescript(tree: Path) -> Results:
     return results
 
 
+def run_java(tree: Path) -> Results:
+    """Build a release's tests, programs and example in one Maven reactor with the current libraries."""
+    sdk = tree / "sdk/java"
+    if not sdk.exists():
+        return {}
+    for directory in ("api/gesta/v1", *(f"sdk/java/{module}" for module in JAVA_LIBRARIES)):
+        shutil.rmtree(tree / directory)
+        shutil.copytree(ROOT / directory, tree / directory, ignore=shutil.ignore_patterns("target"))
+    parent = (ROOT / "sdk/java/pom.xml").read_text()
+    (sdk / "pom.xml").write_text(parent.replace("</modules>", "<module>../../examples/java</module></modules>", 1))
+    version = (ROOT / "VERSION").read_text().strip()
+    done = run(sdk, *MAVEN_TEST, f"-Dgesta.version={version}")
+    if done.returncode:
+        return {"sdk/java": f"{done.stdout}exit code {done.returncode}"}
+    results: Results = {}
+    for test in find(tree, "sdk/java/*/src/test/**/*Test.java", "examples/java/src/test/**/*Test.java"):
+        module, name = str(test.with_suffix("")).rsplit("/src/test/java/", 1)
+        report = Path(module, "target/surefire-reports", f"TEST-{name.replace('/', '.')}.xml")
+        results |= junit_results(test.relative_to(tree), report, done)
+    return results
+
+
 def public_go_files(tree: Path) -> list[Path]:
     """Return the examples, and the tests that use only exported names."""
     tests = find(tree, "*_test.go", "client/*_test.go", "gestatest/*_test.go", "views/*_test.go")
@@ -279,7 +304,7 @@ def check(release: str, language: str, results: Results) -> bool:
 
 
 def main() -> int:
-    runners = {"python": run_python, "typescript": run_typescript, "go": run_go}
+    runners = {"python": run_python, "typescript": run_typescript, "java": run_java, "go": run_go}
     releases = recorded_releases()
     selections = {"newest": releases[:1], "all": releases} | {name: [name] for name in releases}
     parser = argparse.ArgumentParser(prog="tools/sdk releases")
