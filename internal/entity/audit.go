@@ -32,6 +32,8 @@ type StaleState struct {
 	Build   string
 	// Origin describes the state, such as "the snapshot". It does not quote data.
 	Origin string
+	// Converted is set if the difference comes from old_states, and not from a changed fold.
+	Converted bool
 }
 
 // EntityRevision identifies an event of a kind's topic.
@@ -117,7 +119,7 @@ func (d *Dispatcher) auditIfDue(version stateVersion, target auditTarget) {
 	run := auditRun{d: d, auditInputs: target.auditInputs, budget: maxAuditEvents}
 	stale, err := run.findStaleState(previous)
 	r.audited = target.auditInputs
-	r.mustRepeat = stale != nil || err != nil
+	r.mustRepeat = (stale != nil && !stale.Converted) || err != nil
 	r.nextAt = d.clock.Now().Add(auditInterval)
 	switch {
 	case err != nil:
@@ -127,6 +129,8 @@ func (d *Dispatcher) auditIfDue(version stateVersion, target auditTarget) {
 		}
 	case stale == nil:
 		d.auditor.stale.Delete(version)
+	case stale.Converted: // it may last indefinitely, so it causes no further audits
+		d.auditor.stale.Store(version, stale)
 	default:
 		d.auditor.stale.Store(version, stale)
 		r.nextAt = d.clock.Now().Add(staleAuditInterval)

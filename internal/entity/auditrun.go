@@ -26,6 +26,8 @@ type auditRun struct {
 	d *Dispatcher
 	auditInputs
 	budget int64 // the events that it may still fold
+	// converted is the first difference that comes from old_states. It must not hide a changed fold.
+	converted *StaleState
 }
 
 // earlierState is a state that was computed before the audit, and that commands or views rely on.
@@ -37,8 +39,11 @@ type earlierState struct {
 	position position.Position
 }
 
-// findStaleState returns the first state that the handler does not reproduce, or nil. It starts with the previous
-// finding, if any, so that a problem does not clear merely because the sample differs.
+// isDelivered reports whether the state was computed for a view.
+func (e *earlierState) isDelivered() bool { return e.position != position.Position{} }
+
+// findStaleState returns the first state that the handler does not reproduce, or else a.converted. It starts with the
+// previous finding, if any, so that a problem does not clear merely because the sample differs.
 func (a *auditRun) findStaleState(previous *StaleState) (*StaleState, error) {
 	ctx, cancel := context.WithTimeout(a.d.ctx, auditTimeout)
 	defer cancel()
@@ -67,7 +72,7 @@ func (a *auditRun) findStaleState(previous *StaleState) (*StaleState, error) {
 			return stale, err
 		}
 	}
-	return nil, nil
+	return a.converted, nil
 }
 
 // endsAudit reports whether an error concerns the log or the handler, rather than one entity's history.
@@ -113,7 +118,7 @@ func (a *auditRun) checkSnapshot(ctx context.Context, at EntityRevision, checked
 	return a.check(ctx, &earlierState{EntityRevision: at, state: loaded.State, origin: origin})
 }
 
-// check recomputes a state, and describes it if the result differs.
+// check recomputes a state, and describes it if the result differs for another reason than a conversion.
 func (a *auditRun) check(ctx context.Context, earlier *earlierState) (*StaleState, error) {
 	conf := a.binding.conf
 	start := a.spanStart(earlier.Revision)
@@ -128,26 +133,47 @@ func (a *auditRun) check(ctx context.Context, earlier *earlierState) (*StaleStat
 	}
 	a.budget -= int64(earlier.Revision - start)
 	folded, err := a.fold(ctx, earlier.EntityRevision, start)
-	isDelivered := earlier.position != position.Position{}
-	isOtherEvent := isDelivered && earlier.position.Offset != folded.Position.Offset
-	if folded.State == nil || isOtherEvent || conf.equivalent(folded.State, earlier.state) {
+	isOtherEvent := earlier.isDelivered() && earlier.position.Offset != folded.Position.Offset
+	if folded.State == nil || isOtherEvent {
 		return nil, err
 	}
-	if isDelivered { // like a snapshot, it may merely lack a new field with a default value
-		encoded, err := a.run(ctx, earlier.Key, &fold{revision: earlier.Revision, carried: earlier.state})
-		if endsAudit(err) || (encoded.State != nil && conf.equivalent(folded.State, encoded.State)) {
-			return nil, err
-		}
+	same, err := a.matches(ctx, earlier, folded.State)
+	if same || err != nil {
+		return nil, err
+	}
+	converted, err := a.isDueToConversion(ctx, earlier, start)
+	if err != nil || (converted && a.converted != nil) {
+		return nil, err
 	}
 	// An encoding that varies by itself proves nothing.
 	again, err := a.fold(ctx, earlier.EntityRevision, start)
 	if again.State == nil || !conf.equivalent(folded.State, again.State) {
 		return nil, err
 	}
-	return &StaleState{
+	stale := &StaleState{
 		Kind: conf.Name, EntityRevision: earlier.EntityRevision, Version: conf.Version,
-		Build: a.binding.attachment.hello.Build, Origin: earlier.origin,
-	}, nil
+		Build: a.binding.attachment.hello.Build, Origin: earlier.origin, Converted: converted,
+	}
+	if converted {
+		a.converted = stale
+		return nil, nil
+	}
+	return stale, nil
+}
+
+// matches reports whether an earlier state has the value of a recomputed one.
+func (a *auditRun) matches(ctx context.Context, earlier *earlierState, folded *event.State) (bool, error) {
+	conf := a.binding.conf
+	same := conf.equivalent(folded, earlier.state)
+	if same || !earlier.isDelivered() {
+		return same, nil
+	}
+	// Like a snapshot, it may merely lack a new field with a default value.
+	encoded, err := a.run(ctx, earlier.Key, &fold{revision: earlier.Revision, carried: earlier.state})
+	if endsAudit(err) {
+		return false, err
+	}
+	return encoded.State != nil && conf.equivalent(folded, encoded.State), nil
 }
 
 // load looks up a snapshot of an entity.

@@ -27,6 +27,8 @@ type process struct {
 	Unreadable string `json:"unreadable,omitempty"`
 	// States describes the encoding of its states. It is empty if its node runs release 0.5 or earlier.
 	States string `json:"states,omitempty"`
+	// Converts is set if it reads the snapshots of other state versions.
+	Converts bool `json:"converts,omitempty"`
 
 	node uint64
 	// assumed is set if it stands for the handlers of a node without a Report. Only its state version is known.

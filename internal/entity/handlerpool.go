@@ -49,6 +49,7 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		b.process = process{
 			ID: mix(hashOf(p.cfg.IDPrefix) + a.id), Name: a.name, Build: h.Build,
 			Profile: b.profile.ID, Unreadable: b.conf.unreadable, States: b.conf.stateEncoding(),
+			Converts: len(b.conf.oldStates().Versions) > 0,
 		}
 		a.bindings = append(a.bindings, b)
 		if p.cfg.Refold {

@@ -59,6 +59,11 @@ func (st SinkStates) Fold(
 	return state, stale, err
 }
 
+// IsDueToConversion implements entity.Dispatcher.IsDueToConversion, for a contradiction that Fold has reported.
+func (st SinkStates) IsDueToConversion(ctx context.Context, kind string, at entity.EntityRevision, version uint32) (bool, error) {
+	return st.Gateway.entityService.dispatcher.IsDueToConversion(ctx, kind, at, version)
+}
+
 // contradictsSnapshot compares the newest snapshot with the fold of the events up to it. folded is the result of q.
 func (st SinkStates) contradictsSnapshot(ctx context.Context, q StateQuery, folded *event.State) (bool, error) {
 	loaded, err := st.Load(ctx, event.LoadSpec{

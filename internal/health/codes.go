@@ -74,6 +74,7 @@ const (
 	SchemaViolated           Code = "schema_violated"
 	NoFittingBuild           Code = "no_fitting_build"
 	StaleSnapshots           Code = "stale_snapshots"
+	OldStatesDiffer          Code = "old_states_differ"
 	RetentionStalled         Code = "retention_stalled"
 	RetentionPaused          Code = "retention_paused"
 	RetentionHoldExpiring    Code = "retention_hold_expiring"
@@ -167,6 +168,7 @@ var catalog = map[Code]Definition{
 	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
 	NoFittingBuild:           {"entity", Error, "start a build of SUBJECT that writes the state version"},
 	StaleSnapshots:           {"entity", Warning, "increase the state version of SUBJECT, deploy that build, and then run gesta subscriptions rebuild for each table that stores its states"},
+	OldStatesDiffer:          {"entity", Warning, "if the difference is not intended, increase the state version of SUBJECT without old_states"},
 	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
 	RetentionPaused:          {"cluster", Warning, "check the policies, then run gesta topics resume-retention --all, which deletes the expired events"},
 	RetentionHoldExpiring:    {"topic", Warning, "let the reader catch up, or extend its hold"},

@@ -69,9 +69,13 @@ func (n *Node) staleStateProblems() (problems []health.Problem) {
 	for _, s := range n.gateway.StaleStates() {
 		subject := sensitive.Event(s.Kind, s.Key, s.Revision)
 		name := sensitive.Mark(subject, "an entity of "+s.Kind, fmt.Sprintf("%s/%s", s.Kind, s.Key))
+		code, reason := health.StaleSnapshots, "fold or a migration has changed within"
+		if s.Converted {
+			code, reason = health.OldStatesDiffer, "the difference comes from the conversion by old_states to"
+		}
 		cause := fmt.Sprintf("%s at revision %d of %s differs from the state that build %q computes from the events; "+
-			"fold or a migration has changed within state version %d", s.Origin, s.Revision, name, s.Build, s.Version)
-		problems = append(problems, health.Problem{Code: health.StaleSnapshots, Subject: s.Kind, Cause: cause})
+			"%s state version %d", s.Origin, s.Revision, name, s.Build, reason, s.Version)
+		problems = append(problems, health.Problem{Code: code, Subject: s.Kind, Cause: cause})
 	}
 	return problems
 }

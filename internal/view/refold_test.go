@@ -261,3 +261,32 @@ func TestRefold(t *testing.T) {
 		n.want("balances", "select count(_error) from balances where key != 'e'", "4")
 	})
 }
+
+func TestRebuildDistinguishesConversionsFromChangedFolds(t *testing.T) {
+	converting := func(factor int64) client.Kind {
+		kind := accounts(1, 2, factor)
+		kind.OldStates = map[uint32]func([]byte) (account, error){1: func([]byte) (account, error) { return account{}, nil }}
+		return kind
+	}
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
+		withHandler := c.members[0]
+		stop := c.serve(accounts(1, 1, 1))
+		c.deposit("ann", 1, "")
+		stop()
+		stop = c.serveThrough(withHandler.PinnedClient(), converting(1))
+		c.deposit("ann", 1, "")
+		c.apply(balancesView)
+		c.rebuild("balances")
+		wait(2 * time.Second)
+		for _, n := range c.members {
+			n.wantSums("balances", "differ from the fold", "2")
+			if n.hasProblem(health.StaleSnapshots, "account") {
+				t.Error("a conversion is reported as stale_snapshots, want no problem")
+			}
+		}
+		stop()
+		c.serveThrough(withHandler.PinnedClient(), converting(10))
+		c.rebuild("balances")
+		withHandler.awaitProblem(health.StaleSnapshots, "account", true)
+	})
+}

@@ -229,7 +229,16 @@ func (r *runner) stateAfter(
 		origins.LackedHistory = true
 		return r.stateFromSnapshot(ctx, e, source)
 	}
-	origins.StaleSnapshots = stale
+	if stale { // this fold has its own time limit
+		checkCtx, cancel := context.WithDeadline(ctx, r.stateDeadline())
+		defer cancel()
+		at := entity.EntityRevision{Key: string(e.Key), Revision: e.Revision}
+		origins.ConvertedSnapshots, err = r.store.o.States.IsDueToConversion(checkCtx, string(e.Topic), at, *source.version)
+		origins.StaleSnapshots = !origins.ConvertedSnapshots
+		if err != nil && isPermanent(err) { // a conversion that fails explains nothing, and the state is still right
+			return state, nil
+		}
+	}
 	return state, err
 }
 

@@ -41,6 +41,8 @@ type States interface {
 	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32) (*event.State, error)
 	// Fold computes that state from all events, and reports whether they contradict the entity's newest snapshot.
 	Fold(ctx context.Context, kind, key string, revision uint64, version uint32) (state *event.State, stale bool, err error)
+	// IsDueToConversion reports whether such a contradiction comes from old_states.
+	IsDueToConversion(ctx context.Context, kind string, at entity.EntityRevision, version uint32) (bool, error)
 	// Deployment describes the handlers of a kind on all nodes. It does not block.
 	Deployment(kind string) entity.Deployment
 	// DeploymentChanged returns a channel that is closed when the handlers of any kind change.

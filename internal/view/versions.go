@@ -32,11 +32,16 @@ type stateOrigins struct {
 
 	// The remaining fields describe a build from the events. StaleSnapshots is set if a fold has contradicted a snapshot.
 	StaleSnapshots bool `json:"stale_snapshots,omitempty"`
+	// ConvertedSnapshots is set instead if the contradiction comes from old_states, which is not a problem.
+	ConvertedSnapshots bool `json:"converted_snapshots,omitempty"`
 	// LackedHandler is set if a snapshot was used because no handler was attached, and LackedHistory if one was used
 	// because the handler could not fold the events.
 	LackedHandler bool `json:"lacked_handler,omitempty"`
 	LackedHistory bool `json:"lacked_history,omitempty"`
 }
+
+// snapshotsDiffer reports whether snapshots would yield other rows than the events.
+func (o *stateOrigins) snapshotsDiffer() bool { return o.StaleSnapshots || o.ConvertedSnapshots }
 
 func (o *stateOrigins) addVersion(version uint32) {
 	if slices.Contains(o.Versions, version) {
@@ -55,6 +60,7 @@ func (o *stateOrigins) merge(more *stateOrigins) {
 	o.Unmarked = o.Unmarked || more.Unmarked
 	o.Misdeclared = cmp.Or(o.Misdeclared, more.Misdeclared)
 	o.StaleSnapshots = o.StaleSnapshots || more.StaleSnapshots
+	o.ConvertedSnapshots = o.ConvertedSnapshots || more.ConvertedSnapshots
 	o.LackedHandler = o.LackedHandler || more.LackedHandler
 	o.LackedHistory = o.LackedHistory || more.LackedHistory
 }
@@ -132,7 +138,7 @@ func (s *Store) stateSourceOf(t *table) stateSource {
 	}
 	source.hasHandler = source.version != nil && slices.Contains(attached, *source.version)
 	// Commands derive new snapshots from the stale ones, so those would undo the rebuild.
-	source.fromEvents = t.def.FromEvents && (!t.built() || t.progress.StaleSnapshots)
+	source.fromEvents = t.def.FromEvents && (!t.built() || t.progress.snapshotsDiffer())
 	return source
 }
 
@@ -231,7 +237,7 @@ func needsFold(d *definition, serving *table) bool {
 		return true
 	}
 	p := &serving.progress
-	return p.LackedHandler || (p.StaleSnapshots && serving.version() == d.StateVersion)
+	return p.LackedHandler || (p.snapshotsDiffer() && serving.version() == d.StateVersion)
 }
 
 // isFromEarlierHandler reports whether a handler has attached since the table was created, on a node that refolds.
@@ -255,7 +261,7 @@ func (s *Store) stateWarnings(t *table) (all []Warning) {
 	}
 	// What one view has discovered about the snapshots applies to all that read them.
 	isStale := func(other *table) bool {
-		return other.progress.StaleSnapshots && other.plan.topic == t.plan.topic && other.version() == t.version()
+		return other.progress.snapshotsDiffer() && other.plan.topic == t.plan.topic && other.version() == t.version()
 	}
 	if slices.ContainsFunc(s.tables, isStale) {
 		all = append(all, Warningf(WarnStaleSnapshots, "view %s: %s; increase the state version", t.def.Name, t.staleness()))

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/node/viewnode"
 	"github.com/gesta-db/gesta/test/testcluster"
@@ -23,6 +25,7 @@ type meterBuild struct {
 	stamps        bool // fold is not deterministic
 	hangs         bool // fold exceeds the timeout
 	hasUnit       bool // the state has a further field, which fold does not set
+	converts      bool // it converts a snapshot of the previous version to the zero state
 }
 
 type meterReading struct {
@@ -84,6 +87,9 @@ func serveMeter[S any](s *meterSite, b meterBuild, add func(S, int) S) {
 			}
 			return add(state, e.N*b.factor)
 		},
+	}
+	if b.converts {
+		kind.OldStates = map[uint32]func([]byte) (S, error){b.stateVersion - 1: func([]byte) (zero S, _ error) { return zero, nil }}
 	}
 	stop, err := s.db.StartServing(testcluster.Context(s.t), client.Service{Name: "meters", Kinds: []client.Kind{kind}})
 	noError(s.t, err)
@@ -225,5 +231,56 @@ func TestAuditIsSuspendedAfterAHang(t *testing.T) {
 		if got := s.folds.Load() - before; got != 2 {
 			s.t.Errorf("the audits folded %d events, want 2", got)
 		}
+	})
+}
+
+// wantOnlyAdvice checks that a difference is attributed to old_states, and not to a changed fold.
+func (s *meterSite) wantOnlyAdvice() {
+	s.t.Helper()
+	s.wantAudit("old_states_differ")
+	if got := s.problems(); strings.Contains(got, "stale_snapshots") {
+		s.t.Errorf("the problems are %q, want only advice", got)
+	}
+}
+
+func TestAuditDistinguishesConversionsFromChangedFolds(t *testing.T) {
+	v1 := meterBuild{factor: 1, snapshotEvery: 2, stateVersion: 1}
+	v2 := meterBuild{factor: 1, snapshotEvery: 2, stateVersion: 2, converts: true}
+	changed := v2
+	changed.factor = 2
+	for _, events := range [][2]int{{2, 5}, {504, 5}, {4, 505}} { // an audit starts from a snapshot after revision 500
+		runMeterSite(t, fmt.Sprint(events), func(s *meterSite) {
+			s.serve(v1)
+			s.read("a", events[0])
+			s.serve(v2)
+			s.wantOnlyAdvice()
+			s.read("a", events[1])
+			s.ensure("{kind: view, name: meters, topic: meter, with_state: true, columns: {n: state.n}}")
+			s.serve(v2)
+			s.wantOnlyAdvice()
+			noError(s.t, s.db.RebuildView(s.t.Context(), "meters"))
+			s.serve(v2)
+			s.wantOnlyAdvice()
+			s.serve(changed)
+			s.wantAudit("stale_snapshots")
+		})
+	}
+	runMeterSite(t, "advice hides nothing", func(s *meterSite) {
+		s.serve(v2)
+		s.read("new", 2)
+		s.serve(v1)
+		s.read("old", 2)
+		s.serve(v2)
+		s.wantOnlyAdvice()
+		for agent, want := range map[string]bool{
+			"gesta-cli/v0.5.0": false, "gesta-cli/(devel) " + health.CLIAdviceToken: true, "curl/8": true,
+		} {
+			lines := problemLines(s.t, s.nodes[0], &authz.Identity{Program: agent})
+			if got := strings.Contains(fmt.Sprint(lines), "old_states_differ"); got != want {
+				s.t.Errorf("%s receives the advice: got %t, want %t", agent, got, want)
+			}
+		}
+		s.serve(changed)
+		s.wantAudit("stale_snapshots meter the snapshot at revision 2 of meter/new")
 	})
 }

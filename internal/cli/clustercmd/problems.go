@@ -69,7 +69,7 @@ func (l problemList) check() error {
 // would work. A rollout that waits for --check would otherwise never finish.
 func isAdvice(p client.Problem) bool {
 	switch p.Code {
-	case "rollback_limited", "event_field_ignored", "command_field_dropped", "subscription_rolled_back",
+	case "rollback_limited", "event_field_ignored", "command_field_dropped", "subscription_rolled_back", "old_states_differ",
 		"disk_filling", "entities_expiring", "snapshots_failing", "compression_stalled", "erasure_incomplete":
 		return true
 	}
