@@ -171,7 +171,12 @@ func TestRangeOffsetAsParameter(t *testing.T) {
 		const sql = "select count(*) over (order by date(placed, 'start of year') range ? preceding) from orders"
 		for zero, other := range map[any]any{0: 1, 0.0: 0.5, "0": "01"} {
 			f.want("1;2;2", sql, zero)
-			f.fail(client.CodeInvalid, client.Query{SQL: sql, Params: []any{other}}) // although the statement is cached
+			// The statement for 0 is cached, and must not serve another offset.
+			if got := fmt.Sprint(f.query(sql, other).WarningCodes); got != "[misread_expression]" {
+				t.Errorf("with the offset %v: got the warnings %s, want misread_expression", other, got)
+			}
+			f.run(client.Query{SQL: sql, Params: []any{zero}, Typed: true})
+			f.fail(client.CodeInvalid, client.Query{SQL: sql, Params: []any{other}, Typed: true})
 		}
 	})
 }
