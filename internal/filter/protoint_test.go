@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/schema/int64mark"
+	"github.com/gesta-db/gesta/internal/filter/int64mark"
 )
 
 // protoState has E0 after each 64-bit integer. small is a 32-bit one, and code is a string.

@@ -9,7 +9,7 @@ import (
 	"cel.dev/cel-go/common/types/traits"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/schema/int64mark"
+	"github.com/gesta-db/gesta/internal/filter/int64mark"
 )
 
 // protoDocument is the other form of a state or an item that may have 64-bit integers. Most expressions never need it.

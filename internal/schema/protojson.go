@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/schema/int64mark"
+	"github.com/gesta-db/gesta/internal/filter/int64mark"
 )
 
 // JSON converts an encoded message to compact JSON, including fields with default values. ok is false if data is not a

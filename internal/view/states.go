@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/schema/int64mark"
+	"github.com/gesta-db/gesta/internal/filter/int64mark"
 )
 
 const (

@@ -90,9 +90,9 @@ var plan = map[string]rule{
 	"internal/admin":       {layer: layerModel, imports: []string{"internal/authz", "internal/event"}},
 	"internal/admin/audit": {layer: layerServices, imports: []string{"internal/admin", "internal/authz", "internal/event", "internal/resource"}},
 	// converts Protobuf messages to JSON; independent of events
-	"internal/schema": {layer: layerModel, imports: []string{"internal/schema/int64mark"}},
+	"internal/schema": {layer: layerModel, imports: []string{"internal/filter/int64mark"}},
 	// int64mark identifies the 64-bit integers in the JSON form of a Protobuf state.
-	"internal/schema/int64mark": {layer: layerModel},
+	"internal/filter/int64mark": {layer: layerModel},
 	// reads and writes Confluent's wire format
 	"internal/schema/framing": {layer: layerModel},
 
@@ -100,7 +100,7 @@ var plan = map[string]rule{
 	"internal/seglog":          {layer: layerStorage},
 	"internal/index":           {layer: layerStorage},
 	"internal/filter/jsonpath": {layer: layerStorage},
-	"internal/filter":          {layer: layerStorage, imports: []string{"internal/schema/int64mark"}}, // evaluates event filters; independent of the log
+	"internal/filter":          {layer: layerStorage, imports: []string{"internal/filter/int64mark"}}, // evaluates event filters; independent of the log
 
 	"internal/view/sqlite": {layer: layerStorage}, // SQLite connections for views and queries
 
@@ -203,7 +203,7 @@ var plan = map[string]rule{
 
 	// view maintains the tables of views. The node links only the feed; viewnode adds the rest, which links SQLite.
 	"internal/view/feed": {layer: layerServices, imports: []string{"internal/event"}},
-	"internal/view": {layer: layerServices, imports: []string{"internal/schema/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/filter", "internal/resource",
+	"internal/view": {layer: layerServices, imports: []string{"internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"}},
 	"internal/view/typing":   {layer: layerServices, imports: []string{"internal/view/sqlite"}},
 	"internal/view/query":    {layer: layerServices, imports: []string{"internal/retention", "internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"}},
