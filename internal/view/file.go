@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -53,10 +54,10 @@ type file struct {
 	// lastWait is when a query last waited for a runner, in Unix nanoseconds.
 	lastWait atomic.Int64
 	damage   atomic.Pointer[error] // why the file must be replaced
-	// residue is set while deleted data may remain in the file, and drops counts the dropped tables whose data may.
-	// Store.mu guards both.
+	// residue is set while deleted data may remain in the file, and dropped has the last progress of the dropped
+	// tables whose data may. Store.mu guards both.
 	residue bool
-	drops   int
+	dropped []retention.ViewProgress
 	// upgrading is set until the first attempt to replace the full-text indexes of an earlier release has ended. Store.mu
 	// guards it.
 	upgrading bool
@@ -136,7 +137,8 @@ func (s *Store) openExisting(ctx context.Context) error {
 		if err == nil {
 			var tables []*table
 			if tables, err = s.loadTables(f); err == nil {
-				f.residue, f.drops = true, 1 // the earlier run may have ended before a wipe
+				f.residue = true // the earlier run may have ended before a wipe
+				f.dropped = []retention.ViewProgress{{}}
 				s.install(f, tables)
 				break
 			}

@@ -223,8 +223,8 @@ func (s *Store) migrate(all []assignment) error {
 			}
 			for _, t := range dropped {
 				t.dropped = true
+				f.dropped = append(f.dropped, t.erased("")...)
 			}
-			f.drops += len(dropped)
 			f.residue = f.residue || len(dropped) > 0
 			s.setTables(tables)
 		})

@@ -34,7 +34,7 @@ func (s *Store) wipe(ctx context.Context, f *file) {
 	for pause := wipeInterval; retry.Sleep(ctx, pause) == nil; {
 		purged := map[*lane]uint64{}
 		s.mu.Lock()
-		residue, drops, tables := f.residue, f.drops, s.tables
+		residue, drops, tables := f.residue, len(f.dropped), s.tables
 		f.residue = false
 		for _, t := range s.tables {
 			for shard, l := range t.lanes {
@@ -65,7 +65,7 @@ func (s *Store) wipe(ctx context.Context, f *file) {
 		if err != nil {
 			f.residue = true
 		} else {
-			f.drops -= drops
+			f.dropped = f.dropped[drops:]
 			for l, removal := range purged {
 				l.wiped = removal
 			}
@@ -158,14 +158,28 @@ func (s *Store) truncateLog(ctx context.Context, f *file) error {
 // Erased reports which removals this node's files reflect.
 func (s *Store) Erased() (all []retention.ViewProgress) {
 	s.inspect(func() {
-		if s.strays || s.file != nil && s.file.drops > 0 {
+		if s.strays {
 			all = append(all, retention.ViewProgress{})
 		}
+		if s.file != nil {
+			all = append(all, s.file.dropped...)
+		}
 		for _, t := range s.tables {
-			for shard, l := range t.lanes {
-				all = append(all, retention.ViewProgress{View: t.def.Name, Topic: t.plan.topic, Shard: shard, UpTo: l.wiped})
-			}
+			all = append(all, t.erased(t.def.Name)...)
 		}
 	})
+	return all
+}
+
+// erased reports which removals the table's pages reflect. view is empty if the table has been dropped. The caller holds
+// Store.mu.
+func (t *table) erased(view string) (all []retention.ViewProgress) {
+	for shard, l := range t.lanes {
+		progress := retention.ViewProgress{View: view, Topic: t.plan.topic, Shard: shard}
+		if !t.foreign { // the removals of another history are unrelated
+			progress.UpTo = l.wiped
+		}
+		all = append(all, progress)
+	}
 	return all
 }
