@@ -93,7 +93,14 @@ func (s *store) segmentsToErase(e *event.Erasure) (map[uint64]bool, error) {
 	}
 	events := Span{Topic: []byte(e.Topic), Key: []byte(e.Key), First: e.First, End: e.End, ID: []byte(e.Event)}
 	claims := Span{Topic: uniqueTopic, Key: []byte(claim.StreamKey(events.Topic, events.Key)), First: 1, End: math.MaxUint64}
-	if err := s.eachInSpan(claims, add); err != nil {
+	addClaim := func(at index.Posting) bool {
+		ofRecreatedEntity := e.Event == "" && at.Offset > e.Offset
+		if ofRecreatedEntity || at.Loc.Entry > e.Removal {
+			return false
+		}
+		return add(at)
+	}
+	if err := s.eachInSpan(claims, addClaim); err != nil {
 		return nil, err
 	}
 	if err := s.eachInSpan(events, add); err != nil || e.Event != "" {
