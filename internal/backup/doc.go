@@ -17,7 +17,7 @@
 //
 //   - All progress is stored in the repository. A new leader continues from the last checkpoint, and an upload that
 //     was never reported or committed is only wasted.
-//   - Appends never wait for a backup. A leader delays the compaction or deletion of entries until they are uploaded,
+//   - Appends never wait for a backup. A replica delays the compaction or deletion of entries until they are uploaded,
 //     but for at most maxFlushWait ([Server.Needs]). If entries are gone before they are uploaded, the shipper skips to
 //     the end of the sealed segments and uploads those as they are now. The restorable times then have a gap.
 //   - A checkpoint is a conditional write, so a deposed coordinator cannot overwrite its successor's.

@@ -9,6 +9,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // maxFlushWait limits how long a deletion waits for a slow store.
@@ -99,26 +100,29 @@ type uploadHold struct {
 	draining bool
 }
 
-// hold returns the hold of a backup on the term's log. Server.mu must be held.
-func (l *leadership) hold(backup string) *uploadHold {
-	if l.holds[backup] == nil {
-		l.holds[backup] = &uploadHold{}
+// hold returns the backup's hold on the local replica of a shard. Server.mu must be held.
+func (s *session) hold(shard uint32) *uploadHold {
+	key := holdKey{s.resource.Name, shard}
+	if s.server.holds[key] == nil {
+		s.server.holds[key] = &uploadHold{}
 	}
-	return l.holds[backup]
+	return s.server.holds[key]
+}
+
+type holdKey struct {
+	backup string
+	shard  uint32
 }
 
 // Needs reports whether a backup has yet to upload the entries of a shard up to the given one, so that rewriting or
-// deleting them now would leave a gap. If so, it starts that upload. The entries are released when the upload ends, when
-// it fails, or after maxFlushWait. Needs does not block.
-func (s *Server) Needs(shard uint32, entry uint64) (needed bool) {
+// deleting them now would leave a gap. That includes a follower's, because it may be the next leader. If so, it starts
+// that upload. The entries up to committed are released when the upload ends, or after maxFlushWait. Needs does not block.
+func (s *Server) Needs(shard uint32, entry, committed uint64) (needed bool) {
+	sessions := s.all()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	term := s.leaderships[shard]
-	if term == nil {
-		return false
-	}
-	for name, one := range s.sessions {
-		hold := term.hold(name)
+	for _, one := range sessions {
+		hold := one.hold(shard)
 		if one.resource.Paused || entry <= hold.released {
 			continue
 		}
@@ -127,14 +131,23 @@ func (s *Server) Needs(shard uint32, entry uint64) (needed bool) {
 		}
 		hold.draining = true
 		s.start(func() {
-			ctx, cancel := context.WithTimeout(term.ctx, maxFlushWait)
-			defer cancel()
-			applied, _ := term.log.Settle(ctx) // after an error, only entry is released
-			_ = one.drain(ctx)                 // the status reports a failure, and the gap
+			one.awaitUpload(s.ctx)
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			hold.released, hold.draining = max(hold.released, entry, applied), false
+			hold.released, hold.draining = max(hold.released, entry, committed), false
 		})
 	}
 	return needed
+}
+
+// awaitUpload drains the backup, and retries for up to maxFlushWait, as during an election. The status reports a failure,
+// and the gap.
+func (s *session) awaitUpload(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, maxFlushWait)
+	defer cancel()
+	for s.drain(ctx) != nil && s.fetchStatus(ctx).GetState() != Diverged {
+		if retry.Sleep(ctx, retryInterval) != nil {
+			return
+		}
+	}
 }

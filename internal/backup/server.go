@@ -95,6 +95,7 @@ type Server struct {
 	mu          sync.Mutex
 	sessions    map[string]*session // by the backup's name
 	leaderships map[uint32]*leadership
+	holds       map[holdKey]*uploadHold
 	keepLeading bool
 
 	divergenceMu sync.Mutex // held to write a session's divergenceFile
@@ -106,7 +107,7 @@ type Server struct {
 
 // NewServer starts a Server. It writes to no repository on its own until RunOnLeader is called.
 func NewServer(o Options) *Server {
-	s := &Server{o: o, leaderships: map[uint32]*leadership{}}
+	s := &Server{o: o, leaderships: map[uint32]*leadership{}, holds: map[holdKey]*uploadHold{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.ServePeers(&s.local)
 	s.start(s.follow)

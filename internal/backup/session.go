@@ -67,8 +67,6 @@ type leadership struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	log    Log
-	// holds has what each backup still needs of the log, by name.
-	holds map[string]*uploadHold
 }
 
 // shipperWorker is a Shipper with the goroutine that uploads its segments.
@@ -133,7 +131,7 @@ func (s *Server) start(work func()) {
 
 // RunOnLeader makes the log of a shard that this node leads available until ctx is done; see also KeepLeading.
 func (s *Server) RunOnLeader(ctx context.Context, shard uint32, log Log) {
-	l := &leadership{log: log, holds: map[string]*uploadHold{}}
+	l := &leadership{log: log}
 	l.ctx, l.cancel = context.WithCancel(s.ctx)
 	s.mu.Lock()
 	s.leaderships[shard] = l
@@ -335,7 +333,7 @@ func (s *session) ship(ctx context.Context, q Request) (Report, error) {
 		w.covered.Store(q.Covered)
 	}
 	s.server.mu.Lock()
-	hold := w.term.hold(s.resource.Name)
+	hold := s.hold(q.After.Chain.Shard)
 	hold.released = max(hold.released, q.After.Index)
 	s.server.mu.Unlock()
 	select {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -36,15 +37,24 @@ func (n *Node) startBackups(o *options) {
 		Secrets: o.secrets, Limiter: shard.NewRateLimiter(backupBytesPerSecond), Clock: o.clock, Logger: n.log.With("part", "backup"),
 		Health: n.health,
 	})
+	n.engine.backups.Store(n.backups)
 	n.metrics.backupMetrics(n.backups.CachedStatuses, o.clock.Now)
 	gestav1.RegisterBackupsServer(n.gateway.Admin(), n.backups)
 	n.backups.ServePeers(&n.engine.mux)
 	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := n.engine.awaitReplica(ctx, lead.Shard); replica != nil {
-			replica.DelayRemovals(func(entry uint64) bool { return n.backups.Needs(lead.Shard, entry) })
 			n.backups.RunOnLeader(ctx, lead.Shard, leaderLog{replica.BackupLog(), replica, lead.Term})
 		}
 	})
+}
+
+// neededByBackup implements shard.Options.NeededByBackup. The shards open before the backups start.
+func (e *engine) neededByBackup(number uint32, entry, sealed uint64) bool {
+	if backups := e.backups.Load(); backups != nil {
+		return backups.Needs(number, entry, sealed)
+	}
+	declared, _, _ := e.host.Meta().Resources(resource.KindBackup)
+	return slices.ContainsFunc(declared, func(r resource.Resource) bool { return !r.Paused })
 }
 
 // drainBackups uploads what is pending at the start of a shutdown, while the node still leads its shards. Call the

@@ -7,9 +7,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/auth/peerauth"
+	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/discovery"
@@ -39,6 +41,7 @@ type engine struct {
 	schemas *registry.Registry
 
 	constraints *constraint.Service
+	backups     atomic.Pointer[backup.Server] // nil until the node has started them
 }
 
 // openEngine creates the cluster host and connects it to the peer transport. It does not open the host, because opening
@@ -78,6 +81,7 @@ func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, opts *option
 		Shard: func(number uint32) shard.Options {
 			o := shardOptions(f, c, m, opts, number)
 			o.Compression = cmp.Or(o.Compression, compression)
+			o.NeededByBackup = func(entry, sealed uint64) bool { return e.neededByBackup(number, entry, sealed) }
 			o.OnLeadership = func(s *shard.Shard, term uint64) { e.router.SetLeaderTerm(number, s, term) }
 			o.Divert, o.IsKafkaBacked = e.backed.Intercept, e.backed.Has
 			o.AuditPolicy = func() *event.AuditPolicy { return e.host.Meta().AuditPolicy() }

@@ -114,6 +114,9 @@ func newShard(o Options, core *Core) *Shard {
 	s.mail = mailbox{admission: &s.admission, wakeCh: make(chan struct{}, 1), halted: make(chan struct{})}
 	s.pump = replica.NewPump(s.disk, s.mail.postWritten)
 	s.pump.OnDiskFull, s.pump.Scheduler = s.diskFull, o.Scheduler
+	if o.NeededByBackup != nil {
+		s.DelayRemovals(func(entry uint64) bool { return o.NeededByBackup(entry, s.disk.Log.SealedBefore(0)-1) })
+	}
 	s.maint = newMaintainer(&s.store, &s.admission, s.mail.halted)
 	return s
 }

@@ -31,6 +31,9 @@ type Options struct {
 	MinFreeDisk uint64
 	// Compression selects the segments to pack. It may be nil.
 	Compression *Compression
+	// NeededByBackup is like the argument of DelayRemovals, but applies from the start, and also receives the last sealed
+	// entry. It may be nil.
+	NeededByBackup func(entry, sealed uint64) bool
 	// Voters lists the initial members of a new shard's group. If it is empty, the replica is not new, and Open fails
 	// if the directory has lost it.
 	Voters []uint64
