@@ -21,12 +21,20 @@ var errPowerFailure = errors.New("simulated power failure")
 // Package crashfs explores more outcomes of a crash, but SQLite and the tests that inspect a data directory need real files.
 type disk struct {
 	vfs.FS
+	*undoLog
+	// hidesFailure makes changes and syncs appear to succeed while the power is off. They are reverted like all others.
+	hidesFailure bool
+}
+
+// undoLog holds the unsynced changes of a disk.
+type undoLog struct {
 	trash   string // holds the files whose removal can still be undone
 	changes atomic.Uint64
 
 	mu       sync.Mutex
 	unsynced []change // oldest first
 	off      bool
+	offAfter uint64 // if not 0, the power fails after this number of changes
 }
 
 // change is an entry of the undo log. It is durable once any of the files or directories in syncedBy has been synced.
@@ -36,13 +44,16 @@ type change struct {
 	release  func() // frees what undo needs; may be nil
 }
 
-func newDisk(trash string) *disk { return &disk{FS: vfs.OS(), trash: trash} }
+func newDisk(trash string) *disk { return &disk{FS: vfs.OS(), undoLog: &undoLog{trash: trash}} }
 
 // modify runs an operation under the lock, unless the power is off.
 func (d *disk) modify(operation func() error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.off {
+	if d.offAfter > 0 && d.changes.Load() >= d.offAfter {
+		d.off = true
+	}
+	if d.off && !d.hidesFailure {
 		return errPowerFailure
 	}
 	d.changes.Add(1)
@@ -168,6 +179,9 @@ func (d *disk) SyncDir(dir string) error {
 // sync makes the changes of a file or directory durable.
 func (d *disk) sync(synced fs.FileInfo) error {
 	return d.modify(func() error {
+		if d.off {
+			return nil
+		}
 		d.forget(func(c change) bool {
 			return slices.ContainsFunc(c.syncedBy, func(info fs.FileInfo) bool { return os.SameFile(info, synced) })
 		})

@@ -95,3 +95,24 @@ func readFiles(t *testing.T, fsys vfs.FS, dir string) map[string]string {
 	}
 	return files
 }
+
+func TestIndexKeepsOnlySyncedWrites(t *testing.T) {
+	dir := t.TempDir()
+	d := newDisk(t.TempDir())
+	f, err := newIndexDisk(d).Create(filepath.Join(dir, "table"), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	write := func(text string) error {
+		_, err := io.WriteString(f, text)
+		return err
+	}
+	beforeFailure := errors.Join(write("synced"), f.Sync(), d.SyncDir(dir), write(", unsynced"))
+	d.powerOff()
+	if err := errors.Join(beforeFailure, write(", too late"), f.Sync(), f.Close(), d.close()); err != nil {
+		t.Fatal(err)
+	}
+	if got := readFiles(t, vfs.OS(), dir)["table"]; got != "synced" {
+		t.Errorf("the file has %q, want only the synced write", got)
+	}
+}

@@ -16,8 +16,9 @@
 //
 // [Node.Crash] is a power failure. The node hands nothing over, and its logs and metadata lose every write and every
 // directory change that was not synced. Derived files (the index and the views) keep theirs, so they can be ahead of the
-// log. The data directory is a real one, which a test may read, copy or corrupt while the node is down. A node with the
-// option node.WithFS bypasses this disk, so neither Crash nor Settle sees its writes.
+// log, unless the node has LosesDerivedWrites. The data directory is a real one, which a test may read, copy or corrupt
+// while the node is down. A node with the option node.WithFS bypasses this disk, so neither Crash nor Settle sees its
+// writes.
 //
 // Replica IDs, which determine the placement of shards and entities, derive from TEST_SEED and the test's name. The seed
 // does not determine goroutine scheduling or election timeouts. A failed test prints it, with the end of each node's log.

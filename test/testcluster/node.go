@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -26,6 +27,10 @@ type Node struct {
 	WrapFS func(vfs.FS) vfs.FS
 	// WrapConn, if set, wraps each connection that the node dials or accepts.
 	WrapConn func(net.Conn) net.Conn
+	// ConfigureShard, if set, modifies each shard's options. Unlike node.WithShards, it keeps the fixture's own changes.
+	ConfigureShard func(*shard.Options)
+	// LosesDerivedWrites makes a crash also lose the unsynced writes of the index and the views. It requires virtual time.
+	LosesDerivedWrites bool
 
 	t            testing.TB
 	cluster      *Cluster // nil for a standalone node
@@ -76,15 +81,19 @@ func (n *Node) Start() {
 }
 
 // TryStart is like Start, but returns the error. It may be called from any goroutine.
-func (n *Node) TryStart(ctx context.Context) error {
+func (n *Node) TryStart(ctx context.Context) error { return n.startOn(ctx, newDisk(n.t.TempDir())) }
+
+func (n *Node) startOn(ctx context.Context, d *disk) error {
 	if n.Node != nil {
 		return fmt.Errorf("node %q is already running", n.Name)
 	}
 	n.sockets = newSockets(n.t, n.WrapConn)
-	n.disk = newDisk(n.t.TempDir())
+	n.disk = d
 	started, err := node.Start(ctx, n.Config, n.allOptions()...)
 	if err != nil {
-		_ = n.disk.close() // fails only after a crash
+		if err := n.disk.close(); err != nil {
+			n.t.Errorf("revert the unsynced writes of node %q: %v", n.Name, err)
+		}
 		return err
 	}
 	n.Node = started
@@ -107,14 +116,24 @@ func (n *Node) allOptions() []node.Option {
 		node.WithNetwork(n.sockets),
 		node.WithIncarnations(n.incarnations),
 		node.WithLogger(testkit.ScannedLogger(&n.log)),
-	}
-	if testkit.IsPacked() {
-		options = append(options, node.WithShards(packEverySegment))
+		node.WithShards(n.configureShard),
 	}
 	if n.cluster != nil {
 		options = append(options, n.cluster.Options...)
 	}
 	return slices.Concat(options, n.Options)
+}
+
+func (n *Node) configureShard(o *shard.Options) {
+	if testkit.IsPacked() {
+		packEverySegment(o)
+	}
+	if n.LosesDerivedWrites {
+		o.IndexFS = newIndexDisk(n.disk)
+	}
+	if n.ConfigureShard != nil {
+		n.ConfigureShard(o)
+	}
 }
 
 // Stop shuts the node down gracefully, if it is running: it drains its requests and transfers its leaderships.
@@ -139,6 +158,19 @@ func (n *Node) Crash() {
 	crash(n)
 }
 
+// CrashWhileStarting starts the node, and cuts its power after a number of writes, syncs and directory changes, or once
+// it has started.
+func (n *Node) CrashWhileStarting(changes uint64) {
+	n.t.Helper()
+	d := newDisk(n.t.TempDir())
+	d.offAfter = changes
+	err := n.startOn(Context(n.t), d)
+	if err != nil && d.changes.Load() < changes {
+		n.t.Fatalf("start node %q: %v", n.Name, err)
+	}
+	n.Crash()
+}
+
 // crash cuts the power of all the nodes before it waits for any of them.
 func crash(nodes ...*Node) {
 	nodes = slices.DeleteFunc(nodes, func(n *Node) bool { return n.Node == nil })
@@ -148,10 +180,11 @@ func crash(nodes ...*Node) {
 		n.disk.powerOff()
 	}
 	for _, n := range nodes {
+		revertViews := n.captureViews()
 		_ = n.Node.Close(canceledContext()) // only ends the goroutines, and reports the disk's errors
 		n.Node = nil
 		n.log.resume()
-		if err := n.disk.close(); err != nil {
+		if err := errors.Join(n.disk.close(), revertViews()); err != nil {
 			n.t.Errorf("revert the unsynced writes of node %q: %v", n.Name, err)
 		}
 	}
