@@ -10,6 +10,7 @@ SEED      ?= 0
 BENCH     ?=
 COUNT     ?= 1
 ONLY      ?=
+PARTS     ?= 1 2 3 4 5 6 7 8
 VULNDB    ?= https://vuln.go.dev
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 RUNS      ?= 20
@@ -33,11 +34,11 @@ QUICK_TEST = $(if $(filter-out 1,$(TEST_SEED) $(RAPID_SEED)),$(TEST),$(CACHED_TE
 # Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
 CHAOS := /test/chaos
 
-# The simulators of whole Raft groups and clusters, which never wait for a clock.
-SIMULATORS := /test/sim(/|$$)
+# The simulators of whole Raft groups and clusters, and the whole-system test, which never wait for a clock.
+SIMULATORS := /test/(sim|system)(/|$$)
 
 # Packages that the quick tier does not compile: they test the docs, examples, old releases, external servers or test tools.
-NOT_QUICK := $(CHAOS)|/gesta/(bench|examples)/|/test/(apps|cdcoracle|committed|compat|doctest|projection|sdk|sim/|stalls|stress|testcluster)
+NOT_QUICK := $(CHAOS)|/gesta/(bench|examples)/|/test/(apps|cdcoracle|committed|compat|doctest|projection|rotation|sdk|sim/|stalls|stress|system|testcluster)
 
 # The concurrent core, whose quick tests CI repeats under the race detector.
 CORE := ./test/testcluster ./client $(addprefix ./internal/,shard seglog replica index router gateway entity \
@@ -98,6 +99,7 @@ BUF_VERSION := 1.57.2
 .PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit test-packed test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare pgo mutate fuzz soak-hostile clean
+.PHONY: test-system test-system-long soak-system
 .NOTPARALLEL:
 
 help: ## list the targets
@@ -132,7 +134,7 @@ test: ## run the quick tests of the packages that have changed: no root, no exte
 	@$(QUICK_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $$(go list $(SLOWEST_FIRST) | grep -vE '$(NOT_QUICK)')
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
-BACKGROUND := lint-go test-simulations test-bench test-openapi
+BACKGROUND := lint-go test-simulations test-system test-bench test-openapi
 FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos test-race
 
 test-all: test ## run what CI runs: the linters and every functional test; needs root and tools/servers
@@ -142,7 +144,8 @@ test-all: test ## run what CI runs: the linters and every functional test; needs
 	  $(MAKE) --no-print-directory $(FOREGROUND); failed=$$?; \
 	  wait $$! || failed=1; cat bin/background.log; exit $$failed
 
-LONG := test test-simulations test-integration test-packed test-chaos test-race-all test-upgrades test-sdk-matrix soak soak-hostile
+LONG := test test-simulations test-system test-system-long test-integration test-packed test-chaos test-race-all \
+  test-upgrades test-sdk-matrix soak soak-system soak-hostile
 
 test-long: ## run the long tier: fresh seeds, all chaos tests, the full race run, older releases; needs root and tools/servers
 	@seed=$$(date +%s); echo "TEST_SEED=$$seed RAPID_SEED=$$seed"; \
@@ -199,11 +202,19 @@ test-simulations: PACKAGE_TIMEOUT = 60m
 test-simulations: ## run the simulators of Raft groups and clusters
 	$(TEST) ./test/sim/...
 
+test-system: PACKAGE_TIMEOUT = 60m
+test-system: ## run all features together against a model: some seeds, and a sample of the life-cycle sequences
+	$(TEST) ./test/system
+
+test-system-long: ## run all life-cycle sequences of the whole-system test, in eight parts (PARTS='1 2' selects some)
+	@failed=0; for part in $(PARTS); do echo "part $$part of 8"; \
+	  $(TEST) ./test/system -run '^TestLifeCycles$$' -part $$part/8 || failed=1; done; exit $$failed
+
 test-chaos: TEST_ENV =
 test-chaos: ## kill, freeze and partition real nodes, and fill their disks; needs root
 	$(TEST) -p 1 .$(CHAOS)/...
 
-unit: test-simulations test-integration test-chaos
+unit: test-simulations test-system test-integration test-chaos
 
 format-check:
 	@unformatted=$$(gofmt -l *.go $$(ls -d */ | grep -vE '^(bin|sdk)/')); \
@@ -244,7 +255,11 @@ soak: ## run the simulators, then the CDC test, with new seeds for SOAK (1h) eac
 	go test ./test/sim ./test/sim/whole -run '^TestSoak$$' -soak $(SOAK) -timeout 0 -v
 	go test ./test/cdcoracle -run '^TestRandomScripts$$' -soak $(SOAK) -timeout 0 -v
 
-mutate: ## run mutation tests: check that the simulator detects injected bugs (ONLY=regexp)
+soak-system: ## run the whole-system test with new seeds for SOAK (1h); a failure prints its shortest scenario
+	go test -c -vet=off -o bin/test/ ./test/system
+	$(TEST_ENV) bin/test/system.test -test.run '^TestSoak$$' -test.v -soak $(SOAK)
+
+mutate: ## run mutation tests: check that the simulators and the whole-system test detect injected bugs (ONLY=regexp)
 	go test ./test/sim/mutations -run '^TestMutations$$' -mutate -only '$(ONLY)' -timeout 0 -v
 
 generate: $(PROTO_TOOLS) ## generate the Go code and the SDKs' stubs from the .proto files

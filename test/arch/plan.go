@@ -372,6 +372,9 @@ var plan = map[string]rule{
 	// Tests of the examples in other languages.
 	"test/sdk": {layer: layerTop, imports: []string{"client", "client/conformance", "internal/cli/localcluster"}},
 
+	"test/system":       {layer: layerTop},
+	"test/system/model": {layer: layerFoundation}, // shares no code with the product
+
 	"test/audit":      {layer: layerTop},
 	"test/projection": {layer: layerTop},
 	"test/queries":    {layer: layerTop},

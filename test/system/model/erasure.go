@@ -1,0 +1,202 @@
+package model
+
+import "slices"
+
+// Request is a request to erase either an owner or a stream.
+type Request struct {
+	Step       int
+	Owner      string
+	Topic, Key string
+	// OwnerFields is the ownership at the time of the request.
+	OwnerFields []string
+	// Found has the first note of each stream that the request has attributed to the owner.
+	Found []int
+}
+
+// Receipt is what is expected of the receipt for an owner or a stream.
+type Receipt struct {
+	// Request is the newest request.
+	Request Request
+	// First and Latest are the steps of the oldest and the newest request that the receipt may describe.
+	First, Latest int
+	// Changed is the last step that may have changed the receipt.
+	Changed int
+	// Due is set once the erasure has nothing to wait for.
+	Due bool
+	// Erased lists the notes that the requests have removed. No warning excuses one that remains.
+	Erased []int
+	// Allowed lists the warnings that the receipt may have, and Required those of them that it must have.
+	Allowed, Required []Warning
+}
+
+// Warning describes a warning by its code and a name in its text.
+type Warning struct{ Code, About string }
+
+func (r *Receipt) allow(w Warning) { r.Allowed = append(r.Allowed, w) }
+
+func (r *Receipt) require(w Warning) {
+	r.allow(w)
+	r.Required = append(r.Required, w)
+}
+
+// Subject identifies the receipt of the request.
+func (r *Request) Subject() string {
+	if r.Owner != "" {
+		return r.Owner
+	}
+	return r.Topic + "/" + r.Key
+}
+
+// Covers reports whether the user who made a request meant it to erase a note.
+func (m *Model) Covers(r Request, note int) bool {
+	n := m.Notes[note]
+	if r.Owner != "" {
+		return note < r.Step && n.Person == r.Owner
+	}
+	return note < r.Step && n.Topic == r.Topic && n.Key == r.Key
+}
+
+// EraseStream erases a key, including its earlier uses.
+func (m *Model) EraseStream(topic, key string, now bool) {
+	m.submit(&Request{Step: m.Step, Topic: topic, Key: key}, now)
+	m.Audit = append(m.Audit, "Erase")
+}
+
+// EraseOwner erases every stream of which a readable event names a person.
+func (m *Model) EraseOwner(person string, now bool) {
+	m.submit(&Request{Step: m.Step, Owner: person, OwnerFields: m.Config.OwnerFields}, now)
+	m.Audit = append(m.Audit, "EraseOwner")
+}
+
+// PassDeadlines records that enough time has passed for all erasures.
+func (m *Model) PassDeadlines() {
+	for _, receipt := range m.Receipts {
+		receipt.Due = true
+	}
+}
+
+// HasPendingErasures reports whether an erasure may be waiting for its deadline.
+func (m *Model) HasPendingErasures() bool {
+	for _, receipt := range m.Receipts {
+		if !receipt.Due {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *Model) submit(r *Request, now bool) {
+	m.Requests = append(m.Requests, r)
+	m.execute(r, now)
+}
+
+// execute carries out a request, for the first time or after a restore.
+func (m *Model) execute(r *Request, now bool) {
+	if r.Owner == "" && m.Streams[r.Topic][r.Key] == nil {
+		return
+	}
+	receipt := m.Receipts[r.Subject()]
+	if receipt == nil {
+		receipt = &Receipt{First: r.Step}
+		m.Receipts[r.Subject()] = receipt
+	}
+	receipt.Request = *r
+	receipt.Latest = r.Step
+	receipt.Changed = m.Step
+	receipt.Due = now
+	receipt.Required = nil
+	if r.Owner == "" {
+		m.erase(r.Topic, r.Key, receipt)
+		return
+	}
+	if !slices.Equal(r.OwnerFields, m.Config.OwnerFields) {
+		receipt.require(Warning{Code: "restore_problem", About: "ownership"})
+	}
+	if m.Losses[Customers] != NoLoss && len(m.Events(Customers, r.Owner)) == 0 {
+		receipt.allow(Warning{Code: "events_not_searched", About: "topic " + Customers})
+	}
+	m.erase(Customers, r.Owner, receipt)
+	m.search(r, Orders, []string{"by"}, receipt)
+	m.search(r, Reviews, r.OwnerFields, receipt)
+}
+
+// search erases an owner's streams in a topic. A stream with several owners is erased whole.
+func (m *Model) search(r *Request, topic string, fields []string, receipt *Receipt) {
+	m.expectGaps(topic, fields, receipt)
+	matches := func(e Event) bool {
+		namesOwner := e.Person == r.Owner && m.isNamedBy(e, fields...)
+		return namesOwner || slices.Contains(r.Found, e.Step)
+	}
+	for key, stream := range m.Streams[topic] {
+		if slices.ContainsFunc(stream.Events, matches) {
+			r.Found = append(r.Found, stream.Events[0].Step)
+			m.erase(topic, key, receipt)
+		}
+	}
+}
+
+// isNamedBy reports whether one of the fields names an event's owner, as stored or as migrated.
+func (m *Model) isNamedBy(e Event, fields ...string) bool {
+	asMigrated := e.Type == "Posted" && slices.Contains(fields, m.Config.AuthorField())
+	return asMigrated || slices.Contains(fields, e.OwnerField)
+}
+
+// expectGaps adds the warnings about removed events, streams that have no owner, and fields that name none.
+func (m *Model) expectGaps(topic string, fields []string, receipt *Receipt) {
+	about := "topic " + topic
+	unsearched := Warning{Code: "events_not_searched", About: about}
+	switch m.lossOf(topic) {
+	case PossibleLoss:
+		receipt.allow(unsearched)
+	case CertainLoss:
+		receipt.require(unsearched)
+	}
+	nameNobody := func(events []Event, fields ...string) bool {
+		return len(events) > 0 && !slices.ContainsFunc(events, func(e Event) bool { return m.isNamedBy(e, fields...) })
+	}
+	unowned := Warning{Code: "stream_without_owner", About: about}
+	ineffective := Warning{Code: "expression_without_owner", About: about}
+	hasIneffectiveField := func(events []Event) bool {
+		return slices.ContainsFunc(fields, func(field string) bool { return nameNobody(events, field) })
+	}
+	// A restore repeats the requests in any order, so each search may see any subset of the restored streams.
+	if receipt.Request.Step < m.Step {
+		for _, stream := range m.Backup.Restored.State.Streams[topic] {
+			if nameNobody(stream.Events, fields...) {
+				receipt.allow(unowned)
+			}
+			if hasIneffectiveField(stream.Events) {
+				receipt.allow(ineffective)
+			}
+		}
+		return
+	}
+	var all []Event
+	for _, stream := range m.Streams[topic] {
+		if nameNobody(stream.Events, fields...) {
+			receipt.require(unowned)
+		}
+		all = append(all, stream.Events...)
+	}
+	if hasIneffectiveField(all) {
+		receipt.require(ineffective)
+	}
+}
+
+func (m *Model) erase(topic, key string, receipt *Receipt) {
+	stream := m.Streams[topic][key]
+	if stream == nil {
+		return
+	}
+	receipt.Erased = slices.Concat(receipt.Erased, notesOf(stream.Folded), notesOf(stream.Events))
+	stream.OnlyDeleted = false
+	if len(stream.Events) > 0 || stream.Deleted == 0 {
+		m.Streams[topic][key] = &Stream{Deleted: m.Step}
+	}
+	// A stream's receipt describes its newest erasure.
+	if own := m.Receipts[topic+"/"+key]; own != nil {
+		own.Latest = receipt.Latest
+		own.Changed = m.Step
+		own.Due = receipt.Due
+	}
+}

@@ -1,0 +1,162 @@
+package system
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/system/model"
+)
+
+// receipt is the receipt for an owner or a stream.
+type receipt struct {
+	state     string
+	requested time.Time
+	// summary has the numbers of erased events and streams.
+	summary  string
+	holders  []client.ErasureHolder
+	warnings []warning
+}
+
+// outcome returns the part of a receipt that is final once its state is erased.
+func (r receipt) outcome() string { return row(r.state, r.requested, r.summary) }
+
+type warning struct{ code, text string }
+
+func warningsOf(codes, texts []string) (all []warning) {
+	for i, text := range texts {
+		all = append(all, warning{codes[i], text})
+	}
+	return all
+}
+
+func (w warning) is(expected model.Warning) bool {
+	return w.code == expected.Code && strings.Contains(w.text, expected.About)
+}
+
+// receiptID identifies a receipt for as long as it must not change.
+type receiptID struct {
+	subject string
+	changed int
+}
+
+func (s *system) ownerReceipt(owner string) receipt {
+	e, err := s.admin.OwnerErasure(s.t.Context(), ownershipName, owner)
+	if client.CodeOf(err) == client.CodeNotFound {
+		return receipt{}
+	}
+	s.must(err)
+	var summary string
+	for _, topic := range e.Topics {
+		summary += fmt.Sprintf("%s: %d events in %d streams; ", topic.Topic, topic.Events, topic.Streams)
+	}
+	return receipt{e.State, e.Requested, summary, e.Holders, warningsOf(e.WarningCodes, e.Warnings)}
+}
+
+func (s *system) receiptOf(request model.Request) (r receipt) {
+	if request.Owner != "" {
+		return s.ownerReceipt(request.Owner)
+	}
+	for e, err := range s.admin.Erasures(s.t.Context(), request.Topic, request.Key) {
+		s.must(err)
+		summary := fmt.Sprint(e.Events, " events")
+		r = receipt{e.State, e.Requested, summary, e.Holders, warningsOf(e.WarningCodes, e.Warnings)}
+	}
+	return r
+}
+
+// checkReceipts checks that each erasure completes, that its receipt then stays the same, and that the receipt is true.
+func (s *system) checkReceipts() {
+	erased := map[*model.Receipt]receipt{}
+	for _, subject := range slices.Sorted(maps.Keys(s.model.Receipts)) {
+		want := s.model.Receipts[subject]
+		got := s.receiptOf(want.Request)
+		if got.state == "" {
+			s.report("missing receipt", fmt.Errorf("%s has no receipt", subject))
+			continue
+		}
+		id := receiptID{subject, want.Changed}
+		before, wasComplete := s.completed[id]
+		// A node that has restarted or replaced a view confirms the erasures again.
+		mayBePending := !wasComplete || s.model.RebuildsViews
+		mustComplete := wasComplete || want.Due && !s.model.Lagging
+		if got.state != "erased" && mayBePending && mustComplete {
+			got = s.awaitErased(want.Request)
+		}
+		if wasComplete && got.outcome() != before.outcome() {
+			s.report("changed receipt", fmt.Errorf("%s:\n got %+v\nwant %+v", subject, got, before))
+		}
+		if latest := s.times[want.Latest]; got.requested.After(latest) {
+			s.report("receipt time", fmt.Errorf("%s was requested by %v, not at %v", subject, latest, got.requested))
+		}
+		s.report("receipt warning", s.checkWarnings(got, want))
+		if got.state == "erased" {
+			s.completed[id] = got
+			erased[want] = got
+		}
+	}
+	if len(erased) > 0 {
+		s.checkPlaces(erased)
+	}
+}
+
+// checkPlaces checks that complete receipts name every place that has a note which their requests cover.
+func (s *system) checkPlaces(erased map[*model.Receipt]receipt) {
+	traces := s.findTraces()
+	for want, got := range erased {
+		for _, found := range traces {
+			if s.model.Covers(want.Request, found.note) && !got.accountsFor(found, want) {
+				s.report("unnamed "+found.place, fmt.Errorf("%s has %s, but the receipt for %s is %+v",
+					found.location, noteText(found.note), want.Request.Subject(), got))
+			}
+		}
+	}
+}
+
+func (s *system) awaitErased(request model.Request) (r receipt) {
+	s.report("incomplete erasure", eventually(func() error {
+		r = s.receiptOf(request)
+		if r.state != "erased" {
+			return fmt.Errorf("the receipt for %s is %+v", request.Subject(), r)
+		}
+		return nil
+	}))
+	return r
+}
+
+// checkWarnings checks that a receipt warns of the gaps that the model knows, and of nothing else.
+func (s *system) checkWarnings(got receipt, want *model.Receipt) error {
+	required := slices.Clone(want.Required)
+	allowed := slices.Clone(want.Allowed)
+	unshipped := model.Warning{Code: "request_not_backed_up", About: backupName}
+	if !s.model.Backup.Has(want.Changed) {
+		allowed = append(allowed, unshipped)
+	}
+	if !s.model.Backup.Has(want.First) {
+		required = append(required, unshipped)
+	}
+	for _, w := range required {
+		if !slices.ContainsFunc(got.warnings, func(given warning) bool { return given.is(w) }) {
+			return fmt.Errorf("the receipt for %s lacks the warning %v: %+v", want.Request.Subject(), w, got)
+		}
+	}
+	for _, given := range got.warnings {
+		if !slices.ContainsFunc(allowed, given.is) {
+			return fmt.Errorf("the receipt for %s warns %v, but may warn only of %v", want.Request.Subject(), given, allowed)
+		}
+	}
+	return nil
+}
+
+// accountsFor reports whether the receipt names the place in which a note was found.
+func (r receipt) accountsFor(found trace, want *model.Receipt) bool {
+	if slices.Contains(model.Topics, found.place) {
+		namesTopic := func(w warning) bool { return strings.Contains(w.text, "topic "+found.place) }
+		return slices.ContainsFunc(r.warnings, namesTopic) && !slices.Contains(want.Erased, found.note)
+	}
+	namesPlace := func(h client.ErasureHolder) bool { return strings.Contains(h.Name, found.place) }
+	return slices.ContainsFunc(r.holders, namesPlace)
+}

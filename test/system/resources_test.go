@@ -1,0 +1,118 @@
+package system
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/system/model"
+)
+
+const (
+	ownershipName = "person"
+	backupName    = "offsite"
+	sinkNode      = "n1"
+)
+
+// unusedKinds lists the resource kinds that the application does not use, with the reasons.
+var unusedKinds = map[string]string{
+	"issuer":      "it needs an OIDC provider on a real socket, which stops virtual time; the callers use tokens",
+	"descriptors": "it only converts Protobuf data, and the application's data is JSON",
+}
+
+// A derived topic prefixes each note with its own name, so that its copies can be distinguished in the files.
+var fixedResources = []string{
+	`{kind: audit, name: main, topic: audit, callers: [customer, order, review]}`,
+	`{kind: backup, name: offsite, every: 2s, to: {s3: {bucket: shop}}}`,
+	`{kind: access, name: shop, subjects: ["token:shop"], actions: [read, append, execute, serve],
+	  topics: [customer, order, review, feed, digest, "filler-*"]}`,
+	`{kind: topic, name: customer, writers: handler}`,
+	`{kind: view, name: orders, topic: order, with_state: true, state_version: 1, indexes: [[person]],
+	  columns: {person: state.by, notes: state.notes, reminded: {value: state.reminded, type: boolean}}}`,
+	`{kind: source, name: feed, topic: feed, events: {topic: review, data: '{"note": "feed:" + data.note}'}}`,
+	`{kind: source, name: digest, topic: digest,
+	  events: {topic: review, key: type, data: '{"note": "digest:" + data.note}'}}`,
+	`{kind: subscription, name: key-table, topic: review, from: start, to: {sqlite:
+	  {node_id: n1, file: key-table.db, table: notes, upsert: {stream: key, note: data.note}, columns: {event: type}}}}`,
+	`{kind: subscription, name: data-table, topic: review, from: start, to: {sqlite:
+	  {node_id: n1, file: data-table.db, table: notes, upsert: {note: data.note}, columns: {event: type}}}}`,
+}
+
+const analystRule = `{kind: access, name: reports, subjects: ["token:analyst"], actions: [query], views: [ratings]}`
+
+// resources returns the documents for the model's configuration. The reviews are on the last shard.
+func (s *system) resources() []string {
+	config := &s.model.Config
+	all := []string{
+		fmt.Sprintf(`{kind: topic, name: order, writers: handler%s}`, s.keepField(model.Orders)),
+		fmt.Sprintf(`{kind: topic, name: review, shards: [%d]%s}`, s.shape.shards, s.keepField(model.Reviews)),
+		fmt.Sprintf(`{kind: unique, name: email, topic: customer, value: "[state.email, %d]"}`, config.EmailSalt),
+		reviewSchema(config),
+		ownership(config),
+		ratingsView(config),
+	}
+	for _, build := range config.Builds {
+		all = append(all, customersView(build))
+	}
+	for shard := 1; shard <= s.shape.shards; shard++ {
+		all = append(all, fmt.Sprintf(`{kind: topic, name: filler-%d, shards: [%[1]d]}`, shard))
+	}
+	return append(all, fixedResources...)
+}
+
+func (s *system) keepField(topic string) string {
+	if s.policies[topic] == "" {
+		return ""
+	}
+	return ", keep: " + s.policies[topic]
+}
+
+func reviewSchema(config *model.Config) string {
+	versions := `0: {json: {type: object, required: [by]}}`
+	if config.Migrated {
+		versions += `, 1: {json: {type: object, required: [author]}, migrate: {set: {author: data.by}, drop: [by]}}`
+	}
+	return fmt.Sprintf(`{kind: schema, name: posted, topic: review, type: Posted, mode: enforce, versions: {%s}}`, versions)
+}
+
+func ownership(config *model.Config) string {
+	return fmt.Sprintf(`{kind: ownership, name: person, topics: [
+	  {topic: customer, owners: [key]}, {topic: order, owners: [data.by]}, {topic: review, owners: [data.%s]}]}`,
+		strings.Join(config.OwnerFields, ", data."))
+}
+
+func ratingsView(config *model.Config) string {
+	return fmt.Sprintf(`{kind: view, name: ratings, topic: review, search: [note],
+	  columns: {author: {type: text}, note: {type: text}, stars: {type: integer, initial: 0}},
+	  rules: [
+	    {types: [Posted], create: true, set: {author: data.%s, note: data.note, stars: row.stars + data.stars * %d}},
+	    {types: [Edited], set: {note: data.note}}]}`,
+		config.AuthorField(), config.StarWeight)
+}
+
+func customersViewName(build int) string { return fmt.Sprint("customers_v", build) }
+
+func customersView(build int) string {
+	return fmt.Sprintf(`{kind: view, name: %s, topic: customer, with_state: true, state_version: %d, history: true,
+	  columns: {email: state.email, note: state.%s, payments: state.payments}}`,
+		customersViewName(build), build, noteFields[build])
+}
+
+// applyChanges applies the resources that have changed since the last call, and returns the server's notes.
+func (s *system) applyChanges() (notes string) {
+	changed := slices.DeleteFunc(s.resources(), func(document string) bool { return slices.Contains(s.applied, document) })
+	s.applied = s.resources()
+	return s.apply(changed...)
+}
+
+func (s *system) apply(documents ...string) (notes string) {
+	text := strings.ReplaceAll(strings.Join(documents, "\n---\n"), "\t", "")
+	effects, _, err := s.admin.Apply(s.t.Context(), []client.Declarations{{Text: []byte(text)}}, client.Immediately())
+	s.must(err)
+	var all []string
+	for _, effect := range effects {
+		all = append(all, effect.Notes...)
+	}
+	return strings.Join(all, "\n")
+}

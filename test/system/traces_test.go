@@ -1,0 +1,77 @@
+package system
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing/synctest"
+
+	"github.com/gesta-db/gesta/test/system/model"
+	"github.com/gesta-db/gesta/test/testcluster"
+)
+
+// trace is an occurrence of a note.
+type trace struct {
+	note int
+	// place names the topic, sink or backup that the bytes belong to. A topic includes its snapshots, views and timers.
+	place    string
+	location string
+}
+
+// findTraces searches every file and the log output of every node, and the model's restore points.
+func (s *system) findTraces() (all []trace) {
+	synctest.Wait() // until no file changes
+	for _, n := range s.cluster.Running() {
+		s.must(filepath.WalkDir(n.Config.Data, func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() {
+				return err
+			}
+			content, err := testcluster.ReadFile(path)
+			if err != nil { // a segment that is being written cannot be decompressed
+				content, err = os.ReadFile(path)
+			}
+			all = append(all, s.tracesIn(content, n.Name+strings.TrimPrefix(path, n.Config.Data))...)
+			return err
+		}))
+		all = append(all, s.tracesIn([]byte(n.Log()), "the log output of "+n.Name)...)
+	}
+	for _, point := range s.model.Backup.Points {
+		for _, note := range point.State.ReadableNotes() {
+			all = append(all, trace{note, backupName, fmt.Sprint("the restore point of step ", point.Step)})
+		}
+	}
+	return all
+}
+
+func (s *system) tracesIn(content []byte, location string) (all []trace) {
+	for {
+		before, after, found := bytes.Cut(content, []byte(notePrefix))
+		if !found || len(after) < noteDigits {
+			return all
+		}
+		content = after
+		note, err := strconv.Atoi(string(after[:noteDigits]))
+		if err == nil {
+			all = append(all, trace{note, s.placeOf(note, before, location), location})
+		}
+	}
+}
+
+// placeOf attributes an occurrence of a note by its file and the bytes before it.
+func (s *system) placeOf(note int, before []byte, location string) string {
+	for _, sink := range model.Sinks {
+		if strings.Contains(location, sink) {
+			return sink
+		}
+	}
+	for _, topic := range model.DerivedTopics {
+		if bytes.HasSuffix(before, []byte(topic+":")) {
+			return topic
+		}
+	}
+	return s.model.Notes[note].Topic
+}
