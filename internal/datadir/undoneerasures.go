@@ -28,9 +28,10 @@ type Repetition struct {
 	UndoneErasure
 	Requested time.Time          `json:"requested"`
 	Cause     event.ErasureCause `json:"cause,omitempty"`
-	// Anchor is set only for event.CauseOwner, and Tombstone only for event.CauseCopy.
-	Anchor    time.Time `json:"anchor,omitzero"`
-	Tombstone string    `json:"tombstone,omitempty"`
+	// The anchor is set only for event.CauseOwner, and Tombstone only for event.CauseCopy.
+	Anchor       time.Time `json:"anchor,omitzero"`
+	AnchorOffset uint64    `json:"anchor_offset,omitempty"`
+	Tombstone    string    `json:"tombstone,omitempty"`
 }
 
 // UndoneOwner is an owner's request that is missing or unfinished in the restored log.

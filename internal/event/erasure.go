@@ -84,6 +84,9 @@ type Erasure struct {
 	// Anchor is the recorded time of the first erased event other than a tombstone. It distinguishes the owner's
 	// stream from other uses of its key, and is set only for CauseOwner.
 	Anchor time.Time `json:"anchor,omitzero"`
+	// AnchorOffset is the offset of that event. Recorded times repeat after the clock was ahead, and offsets repeat
+	// after a restore, so only both identify it.
+	AnchorOffset uint64 `json:"anchor_offset,omitempty"`
 	// Prior is the newest request that this record replaces, with its progress at that time; see NewestRequest.
 	Prior *Erasure `json:"prior,omitempty"`
 	// Rewritten is the newest complete record, of any cause, that this one replaces. It keeps earlier receipts closed.

@@ -64,7 +64,7 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 	q.rescheduled = sameEvents && q.onlyReschedules(before)
 	if q.rescheduled {
 		e.Cause = causeOf(before)
-		e.Anchor = before.Anchor
+		e.Anchor, e.AnchorOffset = before.Anchor, before.AnchorOffset
 		e.Prior = before.Prior
 		e.Tombstone = before.Tombstone
 		if !before.Requested.IsZero() {
@@ -83,13 +83,13 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 	}
 	switch {
 	case e.Cause != event.CauseOwner:
-		e.Anchor = time.Time{}
+		e.Anchor, e.AnchorOffset = time.Time{}, 0
 	case sameEvents:
-		e.Anchor = before.Anchor
+		e.Anchor, e.AnchorOffset = before.Anchor, before.AnchorOffset
 	case e.Event != "":
-		e.Anchor = e.Since.UTC()
+		e.Anchor, e.AnchorOffset = e.Since.UTC(), e.Offset
 	default:
-		e.Anchor, err = w.anchorOf(ctx, e, first)
+		e.Anchor, e.AnchorOffset, err = w.anchorOf(ctx, e, first)
 	}
 	return err
 }
@@ -103,16 +103,16 @@ func causeOf(e *event.Erasure) event.ErasureCause {
 	return e.Cause
 }
 
-// anchorOf returns the recorded time of the stream's first event from a revision on that is not a tombstone, or zero.
-func (w *Worker) anchorOf(ctx context.Context, e *event.Erasure, first uint64) (time.Time, error) {
+// anchorOf returns the recorded time and offset of the first event from a revision on that is not a tombstone, or zero.
+func (w *Worker) anchorOf(ctx context.Context, e *event.Erasure, first uint64) (time.Time, uint64, error) {
 	log := Lineage{Read: w.Log.Read}
 	found, err := log.find(ctx, streamSpec(e.Topic, e.Key), func(r *eventwire.Recorded) bool {
 		return r.Revision >= first && r.Type != event.Tombstone
 	})
 	if found == nil {
-		return time.Time{}, err
+		return time.Time{}, 0, err
 	}
-	return found.RecordedTime.UTC(), nil
+	return found.RecordedTime.UTC(), found.Offset, nil
 }
 
 // inheritInCopy sets Prior and Rewritten in a record that a source has written without reading the one that it replaces.

@@ -68,14 +68,14 @@ func (l *Lineage) applies(ctx context.Context, e *datadir.Repetition) (bool, err
 	return true, nil
 }
 
-// hasAnchor reports whether a stream has an event that was recorded at the erasure's anchor.
+// hasAnchor reports whether a stream has the event that the erasure's anchor identifies.
 func (l *Lineage) hasAnchor(ctx context.Context, e *datadir.Repetition) (bool, error) {
 	spec := streamSpec(e.Topic, e.Key)
 	if e.Event != "" {
 		spec.From = event.Point{Kind: event.AtTime, Time: e.Anchor}
 	}
-	found, err := l.find(ctx, spec, func(r *eventwire.Recorded) bool { return !r.RecordedTime.Before(e.Anchor) })
-	return found != nil && found.RecordedTime.Equal(e.Anchor), ignoreTrimmed(err)
+	found, err := l.find(ctx, spec, func(r *eventwire.Recorded) bool { return r.Offset >= e.AnchorOffset })
+	return found != nil && found.Offset == e.AnchorOffset && found.RecordedTime.Equal(e.Anchor), ignoreTrimmed(err)
 }
 
 // awaitsTombstone reports whether the tombstone of a copy's input is restored, and has not been propagated yet. Another

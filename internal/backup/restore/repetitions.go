@@ -42,6 +42,7 @@ func newErasure(c *repository.Erasure) Erasure {
 	switch c.Cause {
 	case event.CauseOwner:
 		e.Anchor = c.Anchor.UTC()
+		e.AnchorOffset = c.AnchorOffset
 	case event.CauseCopy:
 		e.Tombstone = c.Tombstone
 	}
@@ -61,16 +62,19 @@ func (p *Plan) repeats(c *repository.Erasure) bool {
 	case event.CauseDeletion:
 		return false
 	case event.CauseOwner:
-		return !c.Anchor.IsZero() && slices.ContainsFunc(p.objects.Shards, func(s repository.ShardPlan) bool {
+		hasTime := slices.ContainsFunc(p.objects.Shards, func(s repository.ShardPlan) bool {
 			return s.Chain.Shard == c.Shard && c.Anchor.UnixNano() <= min(s.MaxTime, s.End.Recorded)
 		})
+		return !c.Anchor.IsZero() && hasTime && p.restoresOffset(c.Shard, c.AnchorOffset)
 	case event.CauseCopy:
 		input, known := event.InputOf(c.Tombstone)
-		return known && slices.ContainsFunc(p.Shards, func(s Shard) bool {
-			return s.Number == input.Shard && input.Offset <= s.LastOffset
-		})
+		return known && p.restoresOffset(input.Shard, input.Offset)
 	}
 	return true
+}
+
+func (p *Plan) restoresOffset(shard uint32, offset uint64) bool {
+	return slices.ContainsFunc(p.Shards, func(s Shard) bool { return s.Number == shard && offset <= s.LastOffset })
 }
 
 // isCertain reports whether the first start will find that a repeated erasure applies.
@@ -87,7 +91,9 @@ func (p *Plan) skips(requested time.Time) bool {
 type erasureSet map[datadir.Repetition]*Erasure
 
 func setKey(e *Erasure) datadir.Repetition {
-	return datadir.Repetition{UndoneErasure: e.UndoneErasure, Anchor: e.Anchor, Tombstone: e.Tombstone}
+	return datadir.Repetition{
+		UndoneErasure: e.UndoneErasure, Anchor: e.Anchor, AnchorOffset: e.AnchorOffset, Tombstone: e.Tombstone,
+	}
 }
 
 // add adds an erasure that is no older than those in the set.
