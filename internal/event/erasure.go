@@ -87,6 +87,8 @@ type Erasure struct {
 	// AnchorOffset is the offset of that event. Recorded times repeat after the clock was ahead, and offsets repeat
 	// after a restore, so only both identify it.
 	AnchorOffset uint64 `json:"anchor_offset,omitempty"`
+	// FollowsDeletion is set for CauseOwner if an earlier use of the key was deleted, and no request has named it since.
+	FollowsDeletion bool `json:"follows_deletion,omitempty"`
 	// Prior is the newest request that this record replaces, with its progress at that time; see NewestRequest.
 	Prior *Erasure `json:"prior,omitempty"`
 	// Rewritten is the newest complete record, of any cause, that this one replaces. It keeps earlier receipts closed.

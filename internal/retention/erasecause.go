@@ -65,6 +65,7 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 	if q.rescheduled {
 		e.Cause = causeOf(before)
 		e.Anchor, e.AnchorOffset = before.Anchor, before.AnchorOffset
+		e.FollowsDeletion = before.FollowsDeletion
 		e.Prior = before.Prior
 		e.Tombstone = before.Tombstone
 		if !before.Requested.IsZero() {
@@ -79,6 +80,7 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 	var first uint64 // earlier events belong to the replaced record, although they may not be hidden yet
 	if before != nil {
 		e.Prior = before.AsPrior()
+		e.FollowsDeletion = e.Cause == event.CauseOwner && recordsDeletion(before)
 		first = before.End
 	}
 	switch {
@@ -101,6 +103,11 @@ func causeOf(e *event.Erasure) event.ErasureCause {
 		return event.CauseDeletion
 	}
 	return e.Cause
+}
+
+// recordsDeletion reports whether a record's stream has lost events to a deletion that no request covers.
+func recordsDeletion(e *event.Erasure) bool {
+	return e.FollowsDeletion || causeOf(e) == event.CauseDeletion
 }
 
 // anchorOf returns the recorded time and offset of the first event from a revision on that is not a tombstone, or zero.

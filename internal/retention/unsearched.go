@@ -76,10 +76,9 @@ func (s *Erasures) Deletions(ctx context.Context, topic string) (deleted, record
 	for i := 0; i < len(topics) && !deleted; i++ {
 		hasCopies := false
 		err := s.eachRecord(ctx, topics[i], nil, func(f *eraseResult) bool {
-			isCopy := f.Cause == event.CauseCopy
-			hasCopies = hasCopies || isCopy
+			hasCopies = hasCopies || f.Cause == event.CauseCopy
 			recorded = true
-			deleted = !isCopy && !f.IsRequest()
+			deleted = recordsDeletion(&f.Erasure)
 			return !deleted
 		})
 		if err != nil {
