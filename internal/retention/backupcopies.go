@@ -51,15 +51,19 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	if !e.Due.IsZero() && (rewritten || e.Due.After(now)) {
 		until = e.Due.Add(rewriteMargin)
 	}
+	since := e.Since
+	if e.Event == "" && e.Events+1 < e.End { // Since omits the events that the stream had already lost
+		since = time.Time{}
+	}
 	for _, t := range b.Timelines {
 		if !t.Current {
 			// Without ranges, the timeline is incomplete or cannot be read.
-			if len(t.Ranges)+len(t.Points) == 0 || overlaps(t.Ranges, e.Since, until) || len(pointsIn(t.Points, e.Since, until)) > 0 {
+			if len(t.Ranges)+len(t.Points) == 0 || overlaps(t.Ranges, since, until) || len(pointsIn(t.Points, since, until)) > 0 {
 				add("the old timeline %s may contain the events until it is deleted (gesta backup delete --timeline %[1]s)", t.ID)
 			}
 			continue
 		}
-		for _, name := range pointsIn(t.Points, e.Since, until) {
+		for _, name := range pointsIn(t.Points, since, until) {
 			add("the restore point %s may contain the events until it is deleted (gesta backup delete %[1]s)", name)
 		}
 		expires := until.Add(b.Lifetime)
@@ -68,7 +72,7 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 			add("keeps a copy until the files have been rewritten and have left its retention window; use gesta erase to set a deadline")
 		case now.Before(expires):
 			add("the last copy in its retention window expires by the end of %s", expires.UTC().Format(time.DateOnly))
-		case overlaps(t.Ranges, e.Since, until):
+		case overlaps(t.Ranges, since, until):
 			add("keeps a copy that should have expired on %s; see \"gesta backup status\"", expires.UTC().Format(time.DateOnly))
 		}
 	}

@@ -16,13 +16,13 @@ import (
 type Part struct {
 	Key   string `json:"key,omitempty"`
 	Event string `json:"event,omitempty"`
-	// End and Since are those of the event.Erasure. If End is 0, the part is the erasure that ListErasures reports.
-	End   uint64    `json:"end,omitempty"`
-	Since time.Time `json:"since,omitzero"`
+	// End, Events and Since are those of the event.Erasure. If End is 0, the part is what ListErasures reports.
+	End    uint64    `json:"end,omitempty"`
+	Events uint64    `json:"events,omitempty"`
+	Since  time.Time `json:"since,omitzero"`
 }
 
-// Receipts returns the receipt of each part, or nil for one that the log lacks. The topic may have been deleted. The
-// count of events is that of the stream's newest erasure.
+// Receipts returns the receipt of each part, or nil for one that the log lacks. The topic may have been deleted.
 func (s *Erasures) Receipts(ctx context.Context, topic string, parts []Part) (all []*gestav1.Erasure, _ error) {
 	for some := range slices.Chunk(parts, maxErasuresPerCall) {
 		records, err := s.recordsOf(ctx, topic, some)
@@ -84,6 +84,8 @@ func (p Part) among(records []eraseResult) (_ eraseResult, exists bool) {
 		}
 		// Otherwise, the record is the part, or has inherited its deadline.
 		f.Removed = f.Removed || f.End != p.End
+		f.End = p.End
+		f.Events = p.Events
 		f.Since = p.Since
 		return f, true
 	}

@@ -156,7 +156,8 @@ func (s *Service) addErasures(
 ) (lost bool, _ error) {
 	var parts []retention.Part
 	for t, stored := range results {
-		parts = append(parts, retention.Part{Key: t.Key, Event: t.Event, End: stored.End, Since: stored.Since})
+		part := retention.Part{Key: t.Key, Event: t.Event, End: stored.End, Events: stored.Events, Since: stored.Since}
+		parts = append(parts, part)
 	}
 	slices.SortFunc(parts, func(a, b retention.Part) int {
 		return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Event, b.Event))
@@ -168,7 +169,7 @@ func (s *Service) addErasures(
 	for i, e := range receipts {
 		t := target{Key: parts[i].Key, Event: parts[i].Event}
 		if e != nil {
-			p.addErasure(totals, t, results[t], e)
+			p.addErasure(totals, t, e)
 		} else if t.Event == "" && !lost {
 			head, _, err := s.Router.Head(ctx, []byte(totals.Topic), []byte(t.Key))
 			if err != nil && errs.CodeOf(err) != errs.NotFound {
@@ -180,11 +181,8 @@ func (s *Service) addErasures(
 	return lost, nil
 }
 
-func (p *report) addErasure(totals *gestav1.OwnerErasureTopic, t target, stored result, e *gestav1.Erasure) {
-	if stored.End == 0 {
-		stored.Events = e.GetEvents()
-	}
-	p.count(totals, t, stored.Events)
+func (p *report) addErasure(totals *gestav1.OwnerErasureTopic, t target, e *gestav1.Erasure) {
+	p.count(totals, t, e.GetEvents())
 	p.limitState(e.GetState())
 	for _, h := range e.GetHolders() {
 		p.holders = addHolder(p.holders, holderOf(h))

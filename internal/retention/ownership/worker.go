@@ -208,7 +208,8 @@ func (s *Service) expediteDeletions(ctx context.Context, r *request) error {
 			return err
 		}
 		for _, e := range last {
-			q.Deletions = append(q.Deletions, retention.Part{Key: e.Key, Event: e.Event, End: e.End, Since: e.Since})
+			part := retention.Part{Key: e.Key, Event: e.Event, End: e.End, Events: e.Events, Since: e.Since}
+			q.Deletions = append(q.Deletions, part)
 		}
 	}
 	return nil
