@@ -140,6 +140,8 @@ type eraseResult struct {
 	// Asked is set if an erasure exists or would exist. Dry is set for a dry run. Before is set if an earlier request
 	// had already removed everything.
 	Asked, Dry, Before bool
+	// Settled is set with Before if the request has changed the cause of the record.
+	Settled bool `json:",omitempty"`
 	// Deleted is the recorded time of the tombstone, which precedes Requested if the request was repeated. It is set
 	// only in listings, and only until the tombstone expires.
 	Deleted time.Time `json:",omitzero"`
@@ -192,14 +194,18 @@ func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1
 	if err := s.eraseExpired(ctx, all); err != nil {
 		return nil, err
 	}
+	var recorded []*gestav1.Erasure
 	a, renamed := &gestav1.EraseResponse{}, s.o.Lineage.renamedCopies(ctx, q.Topic, all)
 	for i := range all {
 		holders := slices.Concat(erasedWith(copies, &all[i]), omitted[all[i].Key], renamed[i])
 		m := erasureMessage(&all[i], "", holders)
 		m.Warning = snapshotWarning(&all[i].Erasure, info.Reads)
 		a.Erasures = append(a.Erasures, m)
+		if all[i].isNewRequest() {
+			recorded = append(recorded, m)
+		}
 	}
-	s.warnOfStalledBackups(ctx, a.Erasures)
+	s.warnOfStalledBackups(ctx, recorded)
 	return a, nil
 }
 
@@ -401,7 +407,9 @@ func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests [
 				err = cmp.Or(err, failed)
 			default:
 				before := q.settled || !q.duplicate && !q.rescheduled && !e.Requested.IsZero() && e.Requested.Before(startedAt)
-				all = append(all, eraseResult{Erasure: e, Shard: number, Asked: e.End > 0, Dry: q.Dry, Before: before, offset: offset})
+				all = append(all, eraseResult{
+					Erasure: e, Shard: number, Asked: e.End > 0, Dry: q.Dry, Before: before, Settled: q.settled, offset: offset,
+				})
 			}
 		})
 	}

@@ -18,11 +18,18 @@ type Warning struct {
 // WarnNotBackedUp is the code of the warning about a stalled backup that lacks a request.
 const WarnNotBackedUp = "request_not_backed_up"
 
-// lacks reports whether a restore from the backup may be unaware of a request that was made at the given time.
+// lacks reports whether a restore from the backup may be unaware of a request that was made at the given time. Other
+// timelines may belong to copies of the cluster, so they count only until the current one can be restored.
 func (b *Backup) lacks(requested time.Time) bool {
-	return !slices.ContainsFunc(b.Timelines, func(t Timeline) bool {
+	covers := func(t Timeline) bool {
 		return slices.ContainsFunc(t.Ranges, func(p Period) bool { return !p.To.Before(requested) })
-	})
+	}
+	for _, t := range b.Timelines {
+		if t.Current && len(t.Ranges) > 0 {
+			return !covers(t)
+		}
+	}
+	return !slices.ContainsFunc(b.Timelines, covers)
 }
 
 // unshipped describes the backups that lack a request. That is normal until the next upload, so only a stalled backup
@@ -68,10 +75,11 @@ func (s *Erasures) Unshipped(ctx context.Context, requested time.Time) ([]Holder
 	return unshipped(s.o.Backups(ctx), requested)
 }
 
+// isNewRequest reports whether the call has recorded a request that no backup has yet.
+func (f *eraseResult) isNewRequest() bool { return f.Asked && !f.Dry && (!f.Before || f.Settled) }
+
 // warnOfStalledBackups adds warnings to the receipts of new requests, without waiting for a repository.
 func (s *Erasures) warnOfStalledBackups(ctx context.Context, receipts []*gestav1.Erasure) {
-	isOld := func(e *gestav1.Erasure) bool { return e.GetState() == "" || e.GetBefore() }
-	receipts = slices.DeleteFunc(slices.Clone(receipts), isOld)
 	if len(receipts) == 0 || s.o.StalledBackups == nil {
 		return
 	}

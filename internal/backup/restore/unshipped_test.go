@@ -1,0 +1,35 @@
+package restore_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/retention"
+)
+
+func TestUploadsOfACopyDoNotShipARequest(t *testing.T) {
+	withOwners(t, func(w *testEnv, s *server) {
+		staging, _ := w.resumed(s.backupStatus().Timeline)
+		w.must(s.PauseBackup(w.t.Context(), ""))
+		advanceTime(settleTime)
+		s.eraseOwner("ann")
+		staging.putBy("orders", "a", "bob")
+		staging.finish()
+		if codes := s.ownerReceipt("ann").WarningCodes; !slices.Contains(codes, retention.WarnNotBackedUp) {
+			w.t.Errorf("the receipt has the warnings %q, want %s", codes, retention.WarnNotBackedUp)
+		}
+	})
+}
+
+func TestRequestThatOnlyChangesTheCauseNeedsAnUpload(t *testing.T) {
+	withOwners(t, func(w *testEnv, s *server) {
+		s.putBy("orders", "a", "bob")
+		s.deleteStream("orders", "a")
+		s.eraseOwner("ann") // sets a deadline for the deletion
+		w.must(s.PauseBackup(w.t.Context(), ""))
+		advanceTime(settleTime)
+		if codes := s.eraseLater("orders", "a").WarningCodes; !slices.Contains(codes, retention.WarnNotBackedUp) {
+			w.t.Errorf("the response has the warnings %q, want %s", codes, retention.WarnNotBackedUp)
+		}
+	})
+}
