@@ -1,7 +1,6 @@
 package repository
 
 import (
-	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
@@ -101,12 +100,23 @@ func merge[T any](known, added []T, id func(*T) requestID, final func(*T) bool) 
 	return known
 }
 
-// Knows reports whether the timeline has recorded an erasure, which may come from another timeline.
-func (c *Catalog) Knows(e Erasure) bool {
-	return slices.ContainsFunc(c.Erasures, func(known Erasure) bool { return erasureID(&known) == erasureID(&e) })
+// RequestIndex is the set of the erasures and owners' requests that a timeline has recorded.
+type RequestIndex map[requestID]bool
+
+// IndexRequests returns the index of the catalog's requests.
+func (c *Catalog) IndexRequests() RequestIndex {
+	index := RequestIndex{}
+	for i := range c.Erasures {
+		index[erasureID(&c.Erasures[i])] = true
+	}
+	for i := range c.Owners {
+		index[ownerID(&c.Owners[i])] = true
+	}
+	return index
 }
 
-// KnowsOwner is like Knows, for an owner's request.
-func (c *Catalog) KnowsOwner(q event.OwnerRequest) bool {
-	return slices.ContainsFunc(c.Owners, func(known event.OwnerRequest) bool { return ownerID(&known) == ownerID(&q) })
-}
+// Has reports whether the index has an erasure, which may come from another timeline.
+func (x RequestIndex) Has(e Erasure) bool { return x[erasureID(&e)] }
+
+// HasOwner is like Has, for an owner's request.
+func (x RequestIndex) HasOwner(q event.OwnerRequest) bool { return x[ownerID(&q)] }

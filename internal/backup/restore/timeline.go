@@ -139,9 +139,10 @@ func (p *Plan) relateTimelines(ctx context.Context, all []*repository.Summary, o
 		erasure: func(e repository.Erasure) bool { return e.Requested.After(margin) },
 		owner:   func(q event.OwnerRequest) bool { return q.Ended.IsZero() || q.Ended.After(margin) },
 	}
+	known := own.Catalog.IndexRequests()
 	unknown := requestFilter{
-		erasure: func(e repository.Erasure) bool { return e.Requested.After(own.Created) && !own.Catalog.Knows(e) },
-		owner:   func(q event.OwnerRequest) bool { return q.Requested.After(own.Created) && !own.Catalog.KnowsOwner(q) },
+		erasure: func(e repository.Erasure) bool { return e.Requested.After(own.Created) && !known.Has(e) },
+		owner:   func(q event.OwnerRequest) bool { return q.Requested.After(own.Created) && !known.HasOwner(q) },
 	}
 	if err := p.addCandidates(ctx, own, own.Erasures, recent); err != nil {
 		return err
@@ -220,15 +221,22 @@ func (p *Plan) addCandidates(
 
 // countOmitted counts the selected requests of an ignored timeline that no candidate covers.
 func (p *Plan) countOmitted(s *repository.Summary, selects requestFilter) (count int) {
+	erased, owners := map[string]bool{}, map[string]bool{}
+	for _, c := range p.candidates {
+		if c.IsRequest() {
+			erased[c.Name()] = true
+		}
+	}
+	for _, c := range p.ownerCandidates {
+		owners[c.Name()] = true
+	}
 	for _, e := range s.Erasures {
-		covers := func(c repository.Erasure) bool { return c.IsRequest() && c.Name() == e.Name() }
-		if e.IsRequest() && selects.erasure(e) && !slices.ContainsFunc(p.candidates, covers) {
+		if e.IsRequest() && selects.erasure(e) && !erased[e.Name()] {
 			count++
 		}
 	}
 	for _, q := range s.Owners {
-		covers := func(c Owner) bool { return c.Name() == q.Name() }
-		if selects.owner(q) && !slices.ContainsFunc(p.ownerCandidates, covers) {
+		if selects.owner(q) && !owners[q.Name()] {
 			count++
 		}
 	}
