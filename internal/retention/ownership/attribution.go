@@ -106,6 +106,9 @@ func (a *attributor) checkStream(ctx context.Context, key []byte) error {
 		if err != nil {
 			return err
 		}
+		if slices.Contains(a.Unowned, location{a.topic.ShardOf(key), first}) { // an earlier scan has read all of it
+			return nil
+		}
 	}
 	if first > 0 { // otherwise the stream has just been deleted
 		a.addUnowned(key, first)
