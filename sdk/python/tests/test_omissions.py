@@ -5,12 +5,14 @@ import itertools
 from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from typing import Annotated, Any, NamedTuple, Self
 
 import pydantic
 import pytest
-from gestadb import Command, Decision, Entity, GestaError
+from gestadb import Command, Context, Decision, Entity, GestaError
 from gestadb._compare import parts_of
+from gestadb._pb.runtime_pb2 import Acceptance
 from gestadb.testing import Server, given
 from pydantic import BaseModel, Field, PlainSerializer
 
@@ -159,3 +161,36 @@ def test_impure_fold_is_not_blamed_on_the_field(node: Server, name: str) -> None
     entity = vaults(CARD, lambda _: next(clock), name)
     with node.client(TIMEOUT) as db, db.serving(entity, service=name):
         assert db.execute(entity, "k", Add(1)).revision == 1
+
+
+def decide_once(entity: Entity[Vault, Add, Any]) -> None:
+    """Emit the events of a command as a handler does. Unlike `given`, this accepts an impure fold."""
+    context = Context(entity.kind, "k", "Add", "id", 0, {}, datetime.now(UTC))
+    entity._emit_all(Acceptance(), Vault(), entity.decide(Vault(), Add(1), context).events, context)
+
+
+@pytest.mark.parametrize("tick", range(1, 6))
+def test_clock_that_ticks_during_the_check_is_no_reason(tick: int) -> None:
+    folds = itertools.count()
+    decide_once(vaults(CARD, lambda _: next(folds) >= tick))
+
+
+def test_clock_in_the_state_hides_no_loss() -> None:
+    clock = itertools.count()
+    entity = vaults(Paid(note="thanks", cards={"ann": CARD}), lambda event: [next(clock), has_code(event)])
+    with fails("invalid", field="data.cards.*.cvv") as refused:
+        decide_once(entity)
+    assert "note" not in str(refused.value)
+
+
+def test_fold_that_applies_the_fields_that_are_set_is_refused() -> None:
+    def changes(event: Card) -> dict[str, object]:
+        return {name: getattr(event, name) for name in sorted(event.model_fields_set)}
+
+    with fails("invalid", field="data.cvv"):
+        given(vaults(Card(cents=1, cvv=CODE), changes)).when(Add(1))
+
+
+def test_state_of_a_deleted_entity_is_no_reason() -> None:
+    entity = vaults(CARD, has_code, decide=lambda *_: Decision([CARD], delete=True))
+    given(entity).when(Add(1)).deletes()

@@ -252,7 +252,7 @@ class Entity(Generic[S, C, E]):
     def _emit_all(self, into: runtime_pb2.Acceptance, state: S, events: Sequence[E], context: Context) -> list[E]:
         """Encode the events that were decided on a state, and return them as they will be read back."""
         pairs = [(event, self._emit(into.events.add(), event, context)) for event in events]
-        if any(encoded.findings for _, encoded in pairs):
+        if not into.delete and any(encoded.findings for _, encoded in pairs):  # a deleted entity has no state
             emitted = [Emitted(self._emitted[type(event)][0], event, encoded) for event, encoded in pairs]
             encode_state = functools.partial(self._state.round_trip, mode=mode_of(self._rules))
             OmissionCheck(self.kind, state, emitted, self._fold, encode_state).run()

@@ -14,7 +14,6 @@ from gestadb._errors import GestaError, Rejected, RetryAfter
 from gestadb._findings import Changed, Effect, dotted
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._pb.entities_pb2 import Payload
-from gestadb._pb.runtime_pb2 import Acceptance
 from gestadb._results import time_of
 
 __unittest = True  # unittest and pytest then omit this module's frames from tracebacks
@@ -136,7 +135,7 @@ class Given(Generic[S, C, E]):
             return e, f"rejected the command with {e} {e.details}"
         except RetryAfter as e:
             return e, f"asked for a retry after {e.delay:g} s"
-        acceptance = Acceptance()
+        acceptance = pb.Acceptance(delete=bool(decision.delete))
         read = entity._emit_all(acceptance, state, decision.events, context)
         ids = [event.id for event in acceptance.events if event.id]
         require(len(ids) == len(set(ids)), f"the decision has duplicate event IDs: {ids}")

@@ -14,11 +14,11 @@ from typing import Any, NamedTuple
 import pydantic
 from gestadb._backup import clone
 from gestadb._codec import codec_for
-from gestadb._compare import Attribute, Path, difference, fields_of, part_at, walk
+from gestadb._compare import Attribute, Path, difference, differences, fields_of, part_at, walk
 from gestadb._errors import GestaError, invalid
 from gestadb._findings import Effect, dotted, without_keys
 from gestadb._iterators import with_changes
-from gestadb._round_trip import Encoded
+from gestadb._round_trip import Encoded, _prefixes
 from gestadb._writer import Mode
 
 
@@ -70,14 +70,23 @@ class OmissionCheck:
         if not any(event.omitted() for event in self.events):
             return
         replayed = self._stored_after(event.read() for event in self.events)
-        if _same(replayed, self._stored_after(clone(event.decided) for event in self.events)):
-            return
-        complete = self._stored_without(None)
-        if complete is None or _same(replayed, complete):
-            return
-        deterministic = _same(complete, self._stored_without(None))
-        if deterministic:  # otherwise the difference proves nothing
-            raise self._refusal(complete)
+        decided = self._stored_after(clone(event.decided) for event in self.events)
+        if _changed_parts(replayed, decided) and self._loses_effect(event.read() for event in self.events):
+            raise self._refusal()
+
+    def _loses_effect(self, events: Iterable[Any]) -> bool:
+        """Report whether these events produce another state than those that omit nothing.
+
+        A state may read a clock, as in a field's default. The complete events are therefore folded both before and
+        after the others, and the parts in which those two states differ are ignored.
+        """
+        before = self._stored_after(self._without(None))
+        stored = self._stored_after(events)
+        after = self._stored_after(self._without(None))
+        if before is None:
+            return False
+        unstable = _changed_parts(before, after)
+        return any(unstable.isdisjoint(_prefixes(path)) for path in _changed_parts(before, stored))
 
     def _stored_after(self, events: Iterable[Any]) -> Encoded | None:
         """Return the state after the events, or None if it cannot be folded or encoded."""
@@ -89,20 +98,18 @@ class OmissionCheck:
         except Exception:
             return None
 
-    def _refusal(self, complete: Encoded) -> GestaError:
+    def _refusal(self) -> GestaError:
         fields = dict.fromkeys(_field(event, path) for event in self.events for path in event.omitted())
-        needed = [field for field in fields if not _same(complete, self._stored_without(field))] or list(fields)
+        needed = [field for field in fields if self._loses_effect(self._without(field))] or list(fields)
         listed = " and ".join(f"{path} of the event {name}" for name, path in needed)
         problem = f"the state of {self.kind} depends on {listed}, which is excluded from the stored event"
         remedy = "remove that one exclusion to store the field, or clear the field in decide"
         return invalid(needed[0][1], f"the command's effect would be lost: {problem}; {remedy}")
 
-    def _stored_without(self, field: tuple[str, str] | None) -> Encoded | None:
-        """Return the state if the events omitted only this field, or none."""
-        return self._stored_after(
-            event.read([*event.derived(), *(path for path in event.omitted() if _field(event, path) != field)])
-            for event in self.events
-        )
+    def _without(self, field: tuple[str, str] | None) -> Iterator[Any]:
+        """Yield the events as if they omitted only this field, or none."""
+        for event in self.events:
+            yield event.read([*event.derived(), *(path for path in event.omitted() if _field(event, path) != field)])
 
 
 def _excluded_in_models(value: Any) -> Iterator[Path]:
@@ -121,11 +128,15 @@ def _field(event: Emitted, path: Path) -> tuple[str, str]:
     return event.name, dotted(without_keys(path))
 
 
-def _same(a: Encoded | None, b: Encoded | None) -> bool:
+def _changed_parts(a: Encoded | None, b: Encoded | None) -> set[Path]:
+    """Return the paths at which two stored states differ. The empty path is the whole state."""
     if a is None or b is None:
-        return a is b
-    readable = not (a.unreadable or b.unreadable)
-    return a.data == b.data or (readable and not difference(a.read, b.read))  # the order of a set may differ
+        return set() if a is b else {()}
+    if a.data == b.data:
+        return set()
+    if a.unreadable or b.unreadable:
+        return {()}
+    return {found.path for found in differences(a.read, b.read) if not found.private}
 
 
 def _restore(read: Any, decided: Any, paths: Sequence[Path]) -> Any:
@@ -144,4 +155,7 @@ def _restore(read: Any, decided: Any, paths: Sequence[Path]) -> Any:
         if not can_enter:
             return decided
         changes[step] = _restore(part, original, rest)
-    return with_changes(read, changes)
+    restored = with_changes(read, changes)
+    if isinstance(restored, pydantic.BaseModel) and isinstance(decided, pydantic.BaseModel):
+        restored.model_fields_set.update(changes.keys() & decided.model_fields_set)  # fold may apply only these
+    return restored
