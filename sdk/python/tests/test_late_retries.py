@@ -68,3 +68,18 @@ def test_call_that_a_stream_returns_late_is_not_sent(
 
     monkeypatch.setattr(_batching.CallStream, "add", hand_back)
     assert unary_attempts(node, flavor, _batching.APPENDS, "unavailable") == 0
+
+
+def test_retry_that_waits_in_a_stream_is_not_sent_late(node: Server) -> None:
+    with node.client(TIMEOUT) as db:
+        call = Call(db._cluster, TIMEOUT, "idempotent", "method", b"", bytes)
+        with call.begin() as attempt:
+            stream = _batching.CallStream[None](attempt, _batching.APPENDS)
+        stream.opened([_batching.ACCEPTED_HEADER])
+        call.failed(AttemptFailed(GestaError("busy", "refused"), answered=True))
+        call_id = stream.add(None, call)
+        use_up_time(call)  # flow control has blocked the sender
+        assert stream.next_frame() == b""
+        call.deadline = time.monotonic()
+        with fails("busy"):
+            call.failed(stream.time_out(call_id))

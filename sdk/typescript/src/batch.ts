@@ -43,6 +43,7 @@ function mayBeLimited({ headers }: Stream): boolean {
 interface Call {
   request: Uint8Array;
   deadline: number;
+  sendBy: number;
   sent: boolean;
   resolve: (response: Uint8Array | undefined) => void;
   reject: (failure: Failure) => void;
@@ -89,11 +90,14 @@ export class Batcher {
     return this.#calls.size > 0 || performance.now() - this.#idleSince < IDLE_TIMEOUT_MS;
   }
 
-  /** Returns the encoded response to a request, or undefined if it was not sent and needs another stream. Rejects with a Failure. */
-  call(request: Uint8Array, timeoutMs: number, signal: AbortSignal | undefined): Promise<Uint8Array | undefined> {
+  /**
+   * Returns the encoded response to a request, or undefined if it was not sent, because it needs another stream or has
+   * waited beyond the time `sendBy`. Rejects with a Failure.
+   */
+  call(request: Uint8Array, timeoutMs: number, signal: AbortSignal | undefined, sendBy: number): Promise<Uint8Array | undefined> {
     return new Promise((resolve, reject) => {
       const id = ++this.#lastId;
-      const call: Call = { request, deadline: performance.now() + timeoutMs, sent: false, resolve, reject, timer: undefined, detach: undefined };
+      const call: Call = { request, deadline: performance.now() + timeoutMs, sendBy, sent: false, resolve, reject, timer: undefined, detach: undefined };
       this.#calls.set(id, call);
       const origin = () => (call.sent ? "lost" : "refused");
       if (timeoutMs !== Infinity) {
@@ -152,6 +156,10 @@ export class Batcher {
       }
       this.#lastSentId++;
       if (!call) continue;
+      if (now > call.sendBy) {
+        this.#take(this.#lastSentId)?.resolve(undefined);
+        continue;
+      }
       call.sent = true;
       this.#sentCount++;
       this.#sentBytes += bytes;

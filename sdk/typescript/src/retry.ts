@@ -141,6 +141,7 @@ interface Call<T> {
 async function retry<T>(cluster: Cluster, { method, request, decode, signal, write, deadline, margin }: Call<T>): Promise<T> {
   const needsCancellation = signal !== undefined && write?.kind !== undefined && write.batch !== undefined;
   const remaining = () => deadline - performance.now();
+  const cutoff = deadline - Math.max(margin / 2, MIN_ATTEMPT_MS);
   const attempts = new Attempts(write);
   let renewed = false;
   for (let first = true; ; first = false) {
@@ -158,12 +159,13 @@ async function retry<T>(cluster: Cluster, { method, request, decode, signal, wri
       }
       if (needsCancellation && node.cancelsCalls === undefined) await within(node.negotiate(cluster.headers()), remaining() / 2, signal);
       if (signal?.aborted) continue;
-      if (!immediate && remaining() < Math.max(margin / 2, MIN_ATTEMPT_MS)) throw attempts.error();
+      const sendBy = immediate ? Infinity : cutoff;
+      if (performance.now() > sendBy) throw attempts.error();
       token = cluster.tokens.current;
       const headers = cluster.headers();
       const batch = needsCancellation && !node.cancelsCalls ? undefined : write?.batch;
       const batcher = batch && node.batcher(batch, headers);
-      const encoded = await (batcher ? batcher.call(request, remaining(), signal) : node.call(method, request, headers, remaining(), signal));
+      const encoded = await (batcher ? batcher.call(request, remaining(), signal, sendBy) : node.call(method, request, headers, remaining(), signal));
       if (!encoded) continue;
       const response = decode(encoded);
       cluster.succeeded(node);

@@ -6,6 +6,7 @@ import { setTimeout } from "node:timers";
 
 import { GestaError } from "gestadb";
 
+import { Batcher } from "../dist/batch.js";
 import { Log } from "../dist/gen/gesta/v1/log_pb.js";
 import { retryApply } from "../dist/resources.js";
 import { connect, fakeServer, timeoutMs } from "./support.js";
@@ -28,6 +29,20 @@ test("a write is not retried if its new token arrives late", async (t) => {
     return "new";
   };
   await assert.rejects(connect(t, { address, token }).append("t", "k", [{ type: "T" }]), { code: "unauthenticated" });
+  assert.equal(refuse.mock.callCount(), 1);
+});
+
+test("a retry that waits in a stream is not sent late", async (t) => {
+  const refuse = t.mock.fn(() => new GestaError("busy", "refused"));
+  const { address } = await fakeServer(t, [Log.method.append, refuse]);
+  const useUpTime = stopClock(t);
+  const { call } = Batcher.prototype;
+  t.mock.method(Batcher.prototype, "call", function (...args) {
+    const response = call.apply(this, args);
+    if (refuse.mock.callCount() > 0) useUpTime(); // as if flow control had blocked the stream
+    return response;
+  });
+  await assert.rejects(connect(t, { address }).append("t", "k", [{ type: "T" }]), { code: "busy" });
   assert.equal(refuse.mock.callCount(), 1);
 });
 

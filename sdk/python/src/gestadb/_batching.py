@@ -174,9 +174,9 @@ class CallStream(Generic[W]):
 
     def time_out(self, call_id: int) -> AttemptFailed:
         """Remove a call whose deadline has passed, and return its failure."""
-        self._calls.pop(call_id, None)
+        pending = self._calls.pop(call_id, None)
         error = GestaError("unavailable", f"call to {self._addr} failed: Deadline Exceeded")
-        return AttemptFailed(error, sent=self._accepted)
+        return AttemptFailed(error, sent=pending.sent if pending else self._accepted)
 
     def next_frame(self) -> bytes:
         """Return a frame of queued calls. If it is empty, the sender must complete `unsent`, and wait to be woken."""
@@ -196,7 +196,7 @@ class CallStream(Generic[W]):
         while queue and size < FRAME_TARGET_BYTES and len(entries) < MAX_FRAME_CALLS:
             call_id = queue.popleft()
             pending = self._calls.get(call_id)
-            if not pending or pending.call.deadline <= now:
+            if not pending or pending.call.deadline <= now or pending.call.is_late_retry():
                 continue
             call = pending.call
             size += len(call.request) + ENTRY_OVERHEAD

@@ -143,9 +143,13 @@ class Call(Policy, Generic[T]):
         """Return the time that an attempt needs. A later one would time out, and make a known outcome unknown."""
         return min(self._timeout / 8, 0.25)
 
+    def is_late_retry(self) -> bool:
+        """Report whether an attempt has failed, and too little time remains to send another."""
+        return self._previous is not None and self.remaining() < max(self._margin() / 2, MIN_ATTEMPT_TIME)
+
     def check_time_for_retry(self) -> None:
         """Raise the final error if the deadline is too close, as after a late wakeup or a slow token function."""
-        if self._previous and self.remaining() < max(self._margin() / 2, MIN_ATTEMPT_TIME):
+        if self._previous and self.is_late_retry():
             raise self._final(self._last or self._previous)
 
     def check_time_for_resend(self) -> None:
