@@ -152,8 +152,9 @@ test("a write with two responses has an unknown outcome", async (t) => {
     stream.on("error", () => undefined);
     if (answered) return stream.respond({ ":status": 403 }, { endStream: true });
     answered = true;
-    stream.respond({ ":status": 200, "content-type": "application/grpc" });
-    stream.write(Buffer.alloc(10)); // two empty messages
+    // This is how gRPC reports a second message. Given a real one, it may instead wait for the deadline.
+    const status = { "grpc-status": grpc.status.UNIMPLEMENTED, "grpc-message": "Too many responses received" };
+    stream.respond({ ":status": 200, "content-type": "application/grpc", ...status }, { endStream: true });
   });
   const db = connect(t, { address: await listen(t, proxy) });
   await assert.rejects(db.append("t", "k", [{ type: "T", data: new Uint8Array(40_000) }]), { code: "unknown_outcome" });
