@@ -43,6 +43,10 @@
 // -short, which compiles nothing and checks only the newest release. Each binary takes minutes to compile, so those of
 // older releases run only with -older-binaries, in "make test-long". Their recorded files are checked regardless.
 //
+// TestBehavior needs no recording. It generates expressions, SQL statements, resources and HTTP handler responses from
+// the files in grammars, and passes them to the release's binary and to the current one. To correct a wrong result, add
+// an entry to corrections, write its upgrade note, and mark the affected productions with their workarounds.
+//
 // To record a release, add it to releases, extend the scripts with its new features, and run this with PostgreSQL
 // installed:
 //
