@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -169,7 +170,11 @@ type instance struct {
 
 func startInstance(t *testing.T, program string, flags ...string) *instance {
 	p := serve(t, program, t.TempDir(), flags...)
-	return &instance{dial(t, p.grpc), t, program, p.grpc}
+	// The client would log the warnings of hundreds of inputs.
+	c, err := client.New(client.Options{Addrs: []string{p.grpc}, Timeout: testTimeout, Logger: slog.New(slog.DiscardHandler)})
+	must(t, err)
+	t.Cleanup(func() { _ = c.Close() }) // the error is irrelevant
+	return &instance{c, t, program, p.grpc}
 }
 
 func (n *instance) command(stdin string, args ...string) result {
