@@ -2,12 +2,36 @@ package shard
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
 )
+
+// A later rewrite does not reopen a complete erasure, but a fetched file may.
+func TestErasedUpToDuringFileChanges(t *testing.T) {
+	r := newFixture(t).open().mustServe()
+	defer r.close()
+	before, _, _ := r.s.ErasedUpTo()
+	for _, step := range []struct {
+		dir  string
+		want uint64
+	}{{compactDir, before}, {incomingDir, 0}, {compactDir, 0}} {
+		dir := filepath.Join(r.s.o.Dir, step.dir)
+		if err := r.s.o.FS.MkdirAll(filepath.Join(dir, "copy")); err != nil {
+			t.Fatal(err)
+		}
+		upTo, known, err := r.s.ErasedUpTo()
+		if err != nil || before == 0 || upTo != step.want || known != (step.want > 0) {
+			t.Errorf("with a copy in %s, got %d, %t and %v; want %d", step.dir, upTo, known, err, step.want)
+		}
+		if err := r.s.o.FS.RemoveAll(dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
 
 // TestRemovedStream deletes a stream with its history. The stream accepts new events, readers with any filter see the
 // tombstone, and the files keep the events until they are compacted.
