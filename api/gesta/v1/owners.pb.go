@@ -264,7 +264,7 @@ type OwnerErasure struct {
 	Requested *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=requested,proto3" json:"requested,omitempty"`
 	// The totals of each topic.
 	Topics []*OwnerErasureTopic `protobuf:"bytes,6,rep,name=topics,proto3" json:"topics,omitempty"`
-	// The locations that may still have a copy. The additional kind event is an event that cannot be erased yet.
+	// The locations that may still have a copy. Additional kinds are view, and event (not erasable yet).
 	Holders []*ErasureHolder `protobuf:"bytes,7,rep,name=holders,proto3" json:"holders,omitempty"`
 	// What was not searched or could not be attributed to an owner. An erased receipt can have warnings.
 	Warnings []string `protobuf:"bytes,8,rep,name=warnings,proto3" json:"warnings,omitempty"`

@@ -180,7 +180,7 @@ export type OwnerErasure = Message<"gesta.v1.OwnerErasure"> & {
   topics: OwnerErasureTopic[];
 
   /**
-   * The locations that may still have a copy. The additional kind event is an event that cannot be erased yet.
+   * The locations that may still have a copy. Additional kinds are view, and event (not erasable yet).
    *
    * @generated from field: repeated gesta.v1.ErasureHolder holders = 7;
    */
