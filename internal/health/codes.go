@@ -182,7 +182,7 @@ var catalog = map[Code]Definition{
 	SubscriptionSkipping: {"subscription", Warning, "correct the sink or the events; see gesta subscriptions describe SUBJECT"},
 	DataDirectoryFailed:  {"node", Error, "restore the directory's mount or permissions; if files were deleted, see docs/operations/runbook.md#data_directory_failed before you stop the node"},
 	ConfigurationInvalid: {"node", Warning, "correct the file before the node restarts; the check repeats every 30 seconds"},
-	ResourceUnusable:     {"resource", Warning, "correct the node's secret or its access to the external system; to retry a rejected login with the same secret, pause the resource until the problem disappears"},
+	ResourceUnusable:     {"resource", Warning, "correct the node's secret or its access to the external system; a rejected login is retried automatically, or at once if you resume the resource"},
 
 	BackupStopped:       {"backup", Error, "see gesta backup status --backup SUBJECT"},
 	BackupStalled:       {"backup", Error, "correct the cause; uploads resume automatically"},

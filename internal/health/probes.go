@@ -26,8 +26,9 @@ type Probe struct {
 	Version uint64
 	// Run returns an error that contains no secrets. It is never called concurrently with itself.
 	Run func(ctx context.Context) error
-	// Login, if not nil, follows a successful Run.
-	Login *Login
+	// Due, if not nil, reports whether the probe should run before its interval has passed. It has the restrictions of a
+	// Check.
+	Due func() bool
 }
 
 type probeKey struct {
@@ -41,7 +42,6 @@ type probeState struct {
 	startedAt time.Time // zero unless a run is in progress
 	failures  int       // consecutive
 	err       error
-	login     loginState // used only by the run in progress
 }
 
 // prober schedules the probes of one list.
@@ -54,7 +54,8 @@ type prober struct {
 }
 
 // RegisterProbes runs each probe in the background, twice per stall threshold, until ctx is done. A probe is a problem
-// if it hangs or fails twice in a row. list returns the current probes, and has the restrictions of a Check.
+// if it hangs, fails twice in a row, or fails with errs.Unauthenticated. list returns the current probes, and has the
+// restrictions of a Check.
 func (r *Registry) RegisterProbes(ctx context.Context, list func() []Probe) {
 	p := &prober{registry: r, slots: make(chan struct{}, maxRunningProbes)}
 	r.Register(func() []Problem { return p.check(ctx, list()) })
@@ -79,7 +80,8 @@ func (p *prober) check(ctx context.Context, probes []Probe) (problems []Problem)
 			s = &probeState{due: now.Add(p.shortInterval())}
 		}
 		states[k] = s
-		if !s.due.IsZero() && !now.Before(s.due) {
+		due := !now.Before(s.due) || probe.Due != nil && probe.Due()
+		if due && !s.due.IsZero() {
 			s.due = time.Time{}
 			go p.run(ctx, probe, s)
 		}
@@ -94,7 +96,7 @@ func (p *prober) check(ctx context.Context, probes []Probe) (problems []Problem)
 // cause returns why the probe is a problem, or "" if it is not.
 func (s *probeState) cause(now time.Time) string {
 	switch {
-	case s.failures > 1:
+	case s.failures > 1, errs.CodeOf(s.err) == errs.Unauthenticated:
 		return s.err.Error()
 	case !s.startedAt.IsZero() && now.Sub(s.startedAt) > 3*probeTimeout:
 		return "the check does not finish"
@@ -116,12 +118,7 @@ func (p *prober) run(ctx context.Context, probe Probe, s *probeState) {
 	s.startedAt = began
 	p.mu.Unlock()
 
-	err := errs.Guard(func() error {
-		if err := probe.Run(ctx); err != nil || probe.Login == nil {
-			return err
-		}
-		return s.login.check(ctx, probe.Login, began, p.registry.interval())
-	})
+	err := errs.Guard(func() error { return probe.Run(ctx) })
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -129,7 +126,7 @@ func (p *prober) run(ctx context.Context, probe Probe, s *probeState) {
 	if err != nil {
 		failures = s.failures + 1
 	}
-	*s = probeState{due: began.Add(p.registry.interval()), failures: failures, err: err, login: s.login}
+	*s = probeState{due: began.Add(p.registry.interval()), failures: failures, err: err}
 	if failures == 1 {
 		s.due = began.Add(p.shortInterval())
 	}

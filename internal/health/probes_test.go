@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -48,54 +47,6 @@ func TestProbes(t *testing.T) {
 				probe.Version++
 				if problems := r.Problems(); len(problems) > 0 {
 					t.Errorf("a new definition inherits %+v", problems)
-				}
-			})
-		})
-	}
-}
-
-// TestLogins counts the logins of one hour, and then corrects the secret.
-func TestLogins(t *testing.T) {
-	for name, c := range map[string]struct {
-		err    error
-		logins int32
-	}{
-		"accepted":    {nil, 12},
-		"rejected":    {errs.New(errs.Unauthenticated, "wrong password"), 3},
-		"unreachable": {errors.New("connection refused"), 121},
-	} {
-		t.Run(name, func(t *testing.T) {
-			testkit.Bubble(t, func(t *testing.T) {
-				var logins atomic.Int32
-				var secret atomic.Uint64
-				probe := Probe{Code: ResourceUnusable, Subject: "source/x", Run: func(context.Context) error { return nil }}
-				probe.Login = &Login{SecretVersion: secret.Load, Try: func(context.Context) error {
-					logins.Add(1)
-					if secret.Load() > 0 {
-						return nil
-					}
-					return c.err
-				}}
-				r := NewRegistry(clock.System(), time.Minute)
-				r.RegisterProbes(t.Context(), func() []Probe { return []Probe{probe} })
-				hasProblemAfter := func(seconds int) (found bool) {
-					for range seconds {
-						found = len(r.Problems()) > 0
-						<-time.After(time.Second)
-					}
-					return found
-				}
-				for minute := range 60 {
-					if got := hasProblemAfter(60); got != (c.err != nil) {
-						t.Fatalf("a problem in minute %d: %t", minute, got)
-					}
-				}
-				if logins.Load() != c.logins {
-					t.Errorf("%d logins, want %d", logins.Load(), c.logins)
-				}
-				secret.Add(1)
-				if hasProblemAfter(31) {
-					t.Error("the problem outlasts the wrong secret")
 				}
 			})
 		})

@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/health"
@@ -65,6 +66,9 @@ type options struct {
 	backedReader source.Factory
 	// secrets detects rotations of the secrets that the connectors read. It may be nil.
 	secrets *supervisor.Secrets
+	// logins is the connectors' registry, or nil. loginMonitor is set when the node starts.
+	logins       *login.Registry
+	loginMonitor *login.Monitor
 	// readSecret returns the value of a secret, and openS3 the store of a backup. Both may be nil.
 	readSecret func(name string) (string, error)
 	openS3     func(*resource.BackupS3) (objects.Store, error)

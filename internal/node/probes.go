@@ -29,6 +29,7 @@ func (n *Node) startProbes(ctx context.Context, o *options) {
 		all, _, changed := n.engine.host.Meta().Resources("")
 		return n.resourceProbes(o, all), changed
 	}))
+	n.startLoginProbes(ctx, o)
 }
 
 // dataProbes returns the probes of the data directory.
@@ -99,27 +100,24 @@ func canReread(files []string) bool {
 	return strings.Join(files, "") != ""
 }
 
-// resourceProbes returns a probe for each active resource that uses an external system. Any node may have to run it.
+// resourceProbes returns a probe for each active resource that uses an external system without a login. Any node may
+// have to run it.
 func (n *Node) resourceProbes(o *options, all []resource.Resource) (probes []health.Probe) {
 	for i := range all {
 		r := &all[i]
-		spec := externalSpec(r)
-		check, logsIn := n.resourceCheck(o, r, spec)
-		if check == nil {
-			continue
+		if check := n.resourceCheck(o, externalSpec(r)); check != nil {
+			probes = append(probes, n.resourceProbe(r.Kind, r.Name, r.Version().Change, check))
 		}
-		probe := health.Probe{
-			Code: health.ResourceUnusable, Subject: r.Kind + "/" + r.Name, Version: r.Version().Change,
-			Effect: r.Kind + " " + r.Name + " fails its check on node " + n.ID(), Run: withPlainError(check),
-		}
-		if logsIn {
-			secrets := (&resource.Declaration{Body: spec}).Secrets()
-			probe.Login = &health.Login{Try: probe.Run, SecretVersion: func() uint64 { return o.secrets.Version(secrets) }}
-			probe.Run = func(context.Context) error { return o.checkSecrets(secrets) }
-		}
-		probes = append(probes, probe)
 	}
 	return probes
+}
+
+// resourceProbe returns the probe that runs the check of a resource.
+func (n *Node) resourceProbe(kind, name string, version uint64, check func(context.Context) error) health.Probe {
+	return health.Probe{
+		Code: health.ResourceUnusable, Subject: kind + "/" + name, Version: version,
+		Effect: kind + " " + name + " fails its check on node " + n.ID(), Run: withPlainError(check),
+	}
 }
 
 // withPlainError redacts the error of a check, and joins the lines that a driver's error can have.
@@ -158,33 +156,35 @@ func externalSpec(r *resource.Resource) any {
 	return body
 }
 
-// resourceCheck returns the function that tests a resource on this node, or nil if it needs none. It also reports whether
-// that function logs in to a database or a broker.
-func (n *Node) resourceCheck(o *options, r *resource.Resource, body any) (func(context.Context) error, bool) {
+// resourceCheck returns the function that tests a resource on this node. It returns nil if the resource needs none, or
+// if loginResources covers it.
+func (n *Node) resourceCheck(o *options, body any) func(context.Context) error {
 	switch spec := body.(type) {
 	case *resource.Issuer:
 		return func(ctx context.Context) error {
 			_, err := oidc.CheckIssuer(ctx, spec)
 			return err
-		}, false
-	case *resource.Backup:
-		return n.backups.Pinger(spec), false
-	case *resource.Source, *resource.Topic:
-		if !o.idleConnectors {
-			return func(ctx context.Context) error { return n.sources.Ping(ctx, r) }, true
 		}
+	case *resource.Backup:
+		return n.backups.Pinger(spec)
 	case *resource.Subscription:
-		if !o.idleConnectors && !spec.Disabled {
-			return func(ctx context.Context) error {
-				return subscription.PingSink(ctx, o.sinks[spec.To.Kind()], spec, n.shouldConnect(spec))
-			}, spec.To.HTTP == nil
+		if !o.idleConnectors && !spec.Disabled && spec.To.HTTP != nil {
+			return func(ctx context.Context) error { return n.checkWebhook(ctx, o, spec) }
 		}
 	}
-	return nil, false
+	return nil
 }
 
-// shouldConnect reports whether a probe connects to a sink. One with an expected delay may be offline. A webhook has no
-// session that could outlast its credentials, so on a single node its deliveries test everything.
-func (n *Node) shouldConnect(s *resource.Subscription) bool {
-	return s.ExpectedDelay == 0 && (s.To.HTTP == nil || len(n.engine.otherMembers()) > 0)
+// checkWebhook reads a webhook's secrets, and connects to it if that is useful. One with an expected delay may be
+// offline. It has no session that could outlast its credentials, so on a single node its deliveries test everything.
+func (n *Node) checkWebhook(ctx context.Context, o *options, s *resource.Subscription) error {
+	target, err := subscription.OpenTarget(o.sinks[s.To.Kind()], s)
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+	if s.ExpectedDelay != 0 || len(n.engine.otherMembers()) == 0 {
+		return nil
+	}
+	return target.Ping(ctx)
 }

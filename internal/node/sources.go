@@ -27,6 +27,7 @@ func WithBackedTopics(write backed.Factory, read source.Factory) Option {
 
 // newSources creates the component that runs and checks sources. It adds the built-in connector for derived topics.
 func (n *Node) newSources(o *options) *source.Sources {
+	n.openLogins(o)
 	group, schemas := n.engine.host.Meta(), n.engine.schemas
 	topics, factories := placement.Topics{Meta: group}, map[string]source.Factory{}
 	maps.Copy(factories, o.sources)
@@ -34,6 +35,7 @@ func (n *Node) newSources(o *options) *source.Sources {
 	return source.NewSources(source.Options{
 		Health: n.health, Resources: group.ForWorkers().Resources, Factories: factories, Topics: topics, Limits: &n.config.Limits,
 		BackedFactory: o.backedReader, Observer: n.engine.backed.Observer, IsLeader: n.engine.shards.leads, Secrets: o.secrets,
+		Logins: o.logins, LoginMonitor: o.loginMonitor,
 		BackedUp: func(number uint32) uint64 {
 			s, _ := group.Shard(number)
 			return n.backups.Covered(repository.ChainID{Shard: number, History: s.History})

@@ -71,6 +71,7 @@ func (n *Node) startSubscriptions(o *options) {
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, SchemaView: func() event.SchemaView { return n.engine.schemas.View() },
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.WaitApplied(ctx) },
+		LoginMonitor:     o.loginMonitor,
 		OutputStates:     outputStates,
 		States:           n.states, Commands: openEntitySink, Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) },
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -74,6 +75,8 @@ type Environment struct {
 	// Backing is set if the source is the implicit source of a Kafka-backed topic. Every Kafka record then becomes an
 	// event, regardless of its producer.
 	Backing *resource.KafkaTopic
+	// Logins holds the state of the node's logins. It may be nil.
+	Logins *login.Registry
 	// Resources is Options.Resources. It is nil when the source is only being checked.
 	Resources func(kind string) ([]resource.Resource, uint64, <-chan struct{})
 }
@@ -221,7 +224,11 @@ func (g *GapError) Error() string { return g.Message }
 
 // StopError is an error that persists until an operator fixes the upstream system or changes the source's definition.
 // The source still retries periodically.
-type StopError struct{ Message string }
+type StopError struct {
+	Message string
+	// LoginRejected is set if package login schedules the next attempt, so that the source need not back off.
+	LoginRejected bool
+}
 
 func (s *StopError) Error() string { return s.Message }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -19,6 +20,7 @@ func (m *Sources) Check(ctx context.Context, r *resource.Resource, by event.Sche
 	if err != nil {
 		return nil, err
 	}
+	login.AccountOf(origin).Retry()
 	remote, ok := origin.(Checker)
 	if !ok {
 		return nil, nil
@@ -88,7 +90,7 @@ func (m *Sources) ReadTables(
 func (m *Sources) inspectionEnvironment(r *resource.Resource) Environment {
 	at := Environment{
 		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: m.opts.Limits, Validate: m.opts.Validate, Encode: m.opts.Encode, JSON: m.opts.JSON,
-		OwnsStream: func(string, string) bool { return true },
+		OwnsStream: func(string, string) bool { return true }, Logins: m.opts.Logins,
 	}
 	if m.opts.SchemaView != nil {
 		at.SchemaView = m.opts.SchemaView()

@@ -136,6 +136,7 @@ func (w *worker) awaitNextFeed(ctx context.Context, feed Feed) error {
 // Resume applies a resume patch, as Core.Resume does, to the source's workers on this node. It returns their number.
 func (m *Sources) Resume(ctx context.Context, name, mode string) (parts int, err error) {
 	return m.forEachShard(ctx, name, func(r *sourceRunner) (err error) {
+		m.retryLogin(r)
 		if w, _ := r.Worker(); w != nil {
 			err = w.resume(ctx, mode)
 		} else if mode != "" {

@@ -97,7 +97,10 @@ func (c *Core) fail(now time.Time, err error) {
 	}
 	c.reopenAt = now.Add(c.upstreamBackoff)
 	var gap *GapError
+	var stopped *StopError
 	switch {
+	case errors.As(err, &stopped) && stopped.LoginRejected:
+		c.reopenAt, c.upstreamBackoff = now.Add(initialUpstreamBackoff), 0
 	case errors.As(err, &gap) && gap.Resyncable && c.settings.Resync && c.mayResync(now):
 		c.Resume(Resync)
 	case NeedsOperator(err):

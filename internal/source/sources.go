@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/supervisor"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/health"
@@ -34,6 +35,10 @@ type Options struct {
 	Factories map[string]Factory
 	// Secrets detects rotated secrets. It may be nil.
 	Secrets *supervisor.Secrets
+	// LoginMonitor postpones the restart for a rotated secret while its login is rejected. It may be nil.
+	LoginMonitor *login.Monitor
+	// Logins is passed on as Environment.Logins.
+	Logins *login.Registry
 	// BackedFactory creates the connector for a Kafka-backed topic; it is nil if this build has none. Observer returns
 	// the observer of such a topic.
 	BackedFactory Factory
@@ -145,7 +150,7 @@ func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
 			watched := slices.DeleteFunc(slices.Collect(maps.Values(plan.Want)), func(s source) bool { return s.secrets == nil })
 			if len(watched) > 0 {
 				plan.Outdated = func() bool {
-					return slices.ContainsFunc(watched, func(s source) bool { return m.opts.Secrets.Version(s.secrets) != s.secretVersion })
+					return slices.ContainsFunc(watched, func(s source) bool { return m.secretVersion(&s) != s.secretVersion })
 				}
 			}
 			return plan
@@ -213,7 +218,7 @@ func (m *Sources) sources(declared []resource.Resource, by event.SchemaView, sha
 			}
 			if spec.Kafka == nil { // Kafka clients read their secrets on every login
 				s.secrets = (&resource.Declaration{Body: spec}).Secrets()
-				s.secretVersion = m.opts.Secrets.Version(s.secrets)
+				s.secretVersion = m.secretVersion(&s)
 			}
 			if by != nil && spec.Events != nil {
 				s.schemaView, s.fingerprint = by, by.Fingerprint(spec.Events.Reads)
@@ -293,7 +298,7 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
 	return factory(Environment{
 		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.opts.Limits, Validate: m.opts.Validate, Encode: m.opts.Encode, JSON: m.opts.JSON, SchemaView: s.schemaView,
 		OwnsStream: func(topic, key string) bool { return m.opts.Topics.Has(topic, key, shard) },
-		Written:    streamLister{log, s.name}, Backing: s.backing, Resources: m.opts.Resources,
+		Written:    streamLister{log, s.name}, Backing: s.backing, Resources: m.opts.Resources, Logins: m.opts.Logins,
 		DefinitionsSuffice: func(topic string, filled bool) bool {
 			return len(s.spec.Committed) == 0 && m.definitionsSuffice(topic, filled)
 		},

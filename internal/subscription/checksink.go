@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -26,6 +27,7 @@ func CheckSink(ctx context.Context, open Factory, s *resource.Subscription, time
 		opened = r.TxSink
 	}
 	defer opened.Close()
+	login.AccountOf(opened).Retry()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	switch remote := opened.(type) {

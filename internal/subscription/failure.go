@@ -56,6 +56,8 @@ type Failure struct {
 	RetryAfter time.Duration
 	// TimedOut is set if the sink did not respond in time. It is not sent to peers.
 	TimedOut bool `json:"-"`
+	// LoginRejected qualifies FaultSink. Package login schedules the next login, so the lane does not back off.
+	LoginRejected bool `json:"-"`
 	// MayBeOutage is set for a response that a sink also gives to every event while it is broken or overloaded, such as
 	// status 500 or a statement timeout.
 	MayBeOutage bool `json:"-"`

@@ -49,6 +49,9 @@ var foundation = map[string]rule{
 	"internal/connector/sqllex":      {layer: layerFoundation},                                          // the SQL lexer
 	"internal/base/tlsmux":           {layer: layerFoundation},                                          // serves TLS and plaintext on one address
 	"internal/peer":                  {layer: layerFoundation, imports: []string{"internal/base/errs"}}, // typed requests between nodes
+
+	// login schedules the logins of all connectors.
+	"internal/connector/login": {layer: layerFoundation, imports: []string{"internal/base/errs", "internal/base/retry", "internal/peer"}},
 }
 
 // public lists the packages that any package may import. They import nothing internal, so that other programs can use
@@ -254,7 +257,7 @@ var plan = map[string]rule{
 	"internal/entity/handler/local": {layer: layerServers, imports: []string{"internal/entity"}},
 
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
-	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/pgtable"}},
+	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/connector/postgres", "internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/pgtable"}},
 	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/connector/mysql", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/mysqltable"}},
 	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable", "internal/connector/sqltable/sqlitetable"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
@@ -273,7 +276,7 @@ var plan = map[string]rule{
 	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/event/tabledef", "internal/subscription", "internal/resource"}},
 	// sqlsink is the sink for any SQL database. It links no driver.
 	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/filter/jsonpath", "internal/event/tabledef", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable"}},
-	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
+	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/connector/postgres", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
 	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/source", "internal/resource"}},
 	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/connector/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
 	// cdc maps row changes to events for any SQL database.
@@ -281,7 +284,7 @@ var plan = map[string]rule{
 	// removes secrets from errors
 	"internal/base/redact": {layer: layerServers},
 	// kafka is shared by the Kafka sink, the Kafka source and Kafka-backed topics.
-	"internal/connector/kafka": {layer: layerServers, imports: []string{"internal/resource", "internal/event"}},
+	"internal/connector/kafka": {layer: layerServers, imports: []string{"internal/base/redact", "internal/resource", "internal/event"}},
 	// confluent converts records through an external schema registry, with the codecs in avro and decimal.
 	"internal/connector/kafka/confluent":              {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/avro", "internal/connector/kafka/decimal", "internal/base/redact", "internal/resource", "internal/schema", "internal/schema/framing"}},
 	"internal/connector/kafka/confluent/registrytest": {layer: layerServers},
@@ -294,7 +297,8 @@ var plan = map[string]rule{
 	"internal/connector/sqltable/pgtable":     {layer: layerServers, imports: []string{"internal/connector/sqltable", "internal/connector/sqltext", "internal/event/tabledef", "internal/filter"}},
 	"internal/connector/sqltable/mysqltable":  {layer: layerServers, imports: []string{"internal/connector/sqltext", "internal/event/tabledef", "internal/connector/sqltable", "internal/filter"}},
 	"internal/connector/sqltable/sqlitetable": {layer: layerServers, imports: []string{"internal/connector/sqltable", "internal/connector/sqltext", "internal/event/tabledef", "internal/filter"}},
-	"internal/connector/mysql":                {layer: layerServers}, // shared by the MySQL and MariaDB sink and source
+	"internal/connector/mysql":                {layer: layerServers, imports: []string{"internal/base/redact"}}, // shared by the MySQL and MariaDB sink and source
+	"internal/connector/postgres":             {layer: layerServers, imports: []string{"internal/base/redact"}},
 
 	// otlp implements the gateway's Tracer and exports spans.
 	"internal/server/otlp": {layer: layerServers, imports: []string{"internal/gateway"}},
@@ -353,6 +357,9 @@ var plan = map[string]rule{
 
 	// Tests of the health model.
 	"test/stalls": {layer: layerTop, imports: []string{"client", "internal/node", "internal/cli/servecmd"}},
+
+	// Tests of password rotation.
+	"test/rotation": {layer: layerTop, imports: []string{"client", "internal/cli/servecmd"}},
 
 	// Backward compatibility tests.
 	"test/compat": {layer: layerTop, imports: []string{".", "client", "internal/cli/localcluster", "internal/node", "internal/cli"}},
@@ -423,7 +430,7 @@ var plan = map[string]rule{
 // connectors lists the packages, including their subpackages, that talk to other products. The binary passes them to
 // the node. A program that embeds a node links only those that it imports itself.
 var connectors = []string{"internal/subscription/sink", "internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite", "internal/source/postgres", "internal/source/mysql", "internal/source/kafka",
-	"internal/source/cdc", "internal/source/backed/writer", "internal/connector/kafka", "internal/connector/mysql", "internal/compat", "internal/backup/objects/s3", "internal/view/sqlite"}
+	"internal/source/cdc", "internal/source/backed/writer", "internal/connector/kafka", "internal/connector/mysql", "internal/connector/postgres", "internal/compat", "internal/backup/objects/s3", "internal/view/sqlite"}
 
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
 // dependencies. A key also matches its subpackages. Tests may import any dependency.
@@ -452,7 +459,7 @@ var restrictedImports = map[string][]string{
 	"github.com/itchyny":              {"internal/compat/committed/jq"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
-	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/callbench", "bench/readbench", "bench/viewbench"},
+	"github.com/jackc/pgx":            {"internal/connector/postgres", "internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/callbench", "bench/readbench", "bench/viewbench"},
 	"github.com/sqlc-dev/meyer":       {"internal/view/typing"},
 	"github.com/cockroachdb/apd":      {"internal/view/sqlite"},
 	"modernc.org":                     {"internal/view/sqlite", "internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},

@@ -49,7 +49,7 @@ func TestKafkaRoundTrip(t *testing.T) {
 	defer broker.Stop()
 	plain := func(t resource.Text) (string, error) { return t.Value, nil }
 	n := testcluster.StartNode(t,
-		node.WithSink("kafka", func(s *resource.Subscription) (subscription.OpenedSink, error) { return sink.Open(s, plain) }),
+		node.WithSink("kafka", func(s *resource.Subscription) (subscription.OpenedSink, error) { return sink.Open(s, plain, nil) }),
 		node.WithSources(map[string]source.Factory{"kafka": func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			return kafkasource.New(at, s, plain)
 		}}))

@@ -86,7 +86,7 @@ func TestKafkaSinkSurvivesNodeKills(t *testing.T) {
 // describes the duplicates and their producers.
 func recordsOf(t *testing.T, address, topic string) (all *orderCheckingSink, again []string) {
 	t.Helper()
-	k, err := kafka.New(&resource.KafkaCluster{Brokers: []string{address}}, nil)
+	k, err := kafka.New(&resource.KafkaCluster{Brokers: []string{address}}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -235,7 +235,7 @@ func runUntilKilled(t *testing.T, config string) {
 		return subscription.OpenedSink{Sink: h}, err
 	}
 	sinks["kafka"] = func(s *resource.Subscription) (subscription.OpenedSink, error) {
-		return kafka.Open(s, func(t resource.Text) (string, error) { return t.Value, nil })
+		return kafka.Open(s, func(t resource.Text) (string, error) { return t.Value, nil }, nil)
 	}
 	sinks["sqlite"] = func(s *resource.Subscription) (subscription.OpenedSink, error) {
 		l, err := files.Open(s)

@@ -24,7 +24,7 @@ import (
 // redisSinks returns the option that adds the Redis sink.
 func redisSinks() node.Option {
 	return node.WithSinks(map[string]subscription.Factory{"redis": func(s *resource.Subscription) (subscription.OpenedSink, error) {
-		sink, err := redis.Open(s, s.To.Redis.URL.Value, nil)
+		sink, err := redis.Open(s, s.To.Redis.URL.Value, nil, nil)
 		return subscription.OpenedSink{TxSink: sink}, err
 	}})
 }

@@ -152,7 +152,7 @@ func (c *DemoCmd) startNode(a *command.App, dir string) (*node.Node, error) {
 	config.Data, config.LogLevel, config.Cluster.Name = filepath.Join(dir, "data"), "error", "demo"
 	config.GRPC, config.HTTP = cmp.Or(c.GRPC, addrOrFreePort(config.GRPC)), cmp.Or(c.HTTP, addrOrFreePort(config.HTTP))
 	config.TuneMemory()
-	opts := append(sinkOptions(redact.Store{}, filepath.Join(dir, "sqlite")), node.WithVersion(a.Version), node.WithLogger(config.NewLogger(a.Err)), node.WithConsole(console.Files()))
+	opts := append(sinkOptions(redact.Store{}, nil, filepath.Join(dir, "sqlite")), node.WithVersion(a.Version), node.WithLogger(config.NewLogger(a.Err)), node.WithConsole(console.Files()))
 	return node.Start(a.Ctx, config, opts...)
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/backupcmd"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/server/console"
 )
@@ -165,6 +166,7 @@ func (c *ServeCmd) Serve(a *command.App, config node.Config, log *slog.Logger, e
 func Connectors(secrets redact.Store, dir string) []node.Option {
 	keys := secrets
 	keys.Verbatim = true
-	return append(sinkOptions(secrets, dir), node.WithSources(sourceConnectors(secrets)), backedTopicsOption(secrets),
-		backupcmd.S3Option(secrets), node.WithSecrets(keys.Get))
+	logins := login.NewRegistry()
+	return append(sinkOptions(secrets, logins, dir), node.WithSources(sourceConnectors(secrets)),
+		backedTopicsOption(secrets, logins), backupcmd.S3Option(secrets), node.WithSecrets(keys.Get), node.WithLogins(logins))
 }

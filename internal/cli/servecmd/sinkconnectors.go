@@ -6,6 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/readside"
 	kafkaconnector "github.com/gesta-db/gesta/internal/connector/kafka"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	mysqlmirror "github.com/gesta-db/gesta/internal/mirror/mysql"
 	postgresmirror "github.com/gesta-db/gesta/internal/mirror/postgres"
 	sqlitemirror "github.com/gesta-db/gesta/internal/mirror/sqlite"
@@ -22,10 +23,10 @@ import (
 )
 
 // sinkOptions returns the node options that add the sink connectors and views. The sinks' SQLite files are stored in dir.
-func sinkOptions(secrets redact.Store, dir string) []node.Option {
+func sinkOptions(secrets redact.Store, logins *login.Registry, dir string) []node.Option {
 	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
-	var postgresPools postgres.Pools
-	var mysqlPools mysql.Pools
+	postgresPools := postgres.Pools{Logins: logins}
+	mysqlPools := mysql.Pools{Logins: logins}
 	files := sqlite.Files{Dir: dir}
 	factories := map[string]subscription.Factory{
 		"postgres": func(s *resource.Subscription) (subscription.OpenedSink, error) {
@@ -78,13 +79,13 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 			if err != nil {
 				return subscription.OpenedSink{}, errs.New(errs.Invalid, "to.redis.%w", err)
 			}
-			l, err := redis.Open(s, url, tls)
+			l, err := redis.Open(s, url, tls, logins)
 			if err != nil {
 				return subscription.OpenedSink{}, err
 			}
 			return subscription.OpenedSink{TxSink: l}, nil
 		},
-		"kafka": func(s *resource.Subscription) (subscription.OpenedSink, error) { return kafka.Open(s, text) },
+		"kafka": func(s *resource.Subscription) (subscription.OpenedSink, error) { return kafka.Open(s, text, logins) },
 		"http": func(s *resource.Subscription) (subscription.OpenedSink, error) {
 			o, err := http.Open(s, text)
 			if err != nil {

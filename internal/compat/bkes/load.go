@@ -59,7 +59,7 @@ func (d *Server) applyTopic(ctx context.Context) error {
 	t := topicResource{Kind: "topic", Name: d.settings.name(), Kafka: resource.KafkaTopic{
 		KafkaCluster: resource.KafkaCluster{Brokers: d.settings.Brokers}, Topic: d.settings.Topic, TransactionalID: d.settings.Topic + ".bkes",
 	}}
-	cluster, err := kafka.New(&t.Kafka.KafkaCluster, func(t resource.Text) (string, error) { return t.Value, nil })
+	cluster, err := kafka.New(&t.Kafka.KafkaCluster, func(t resource.Text) (string, error) { return t.Value, nil }, nil)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ func cluster(t testing.TB) *Cluster {
 	started = true
 	k, err := broker()
 	servers.Require(t, err)
-	c, err := New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil)
+	c, err := New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/secretfile"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -25,17 +26,21 @@ type Cluster struct {
 	resolveSecret func(resource.Text) (string, error)
 	tls           *tls.Config
 	aws           awsCache
+	logins        *login.Registry
 
 	simulated func(Role) (Client, error)
 }
 
 // New returns a Cluster after loading the configured TLS files. An error starts with the name of the field.
-func New(config *resource.KafkaCluster, text func(resource.Text) (string, error)) (*Cluster, error) {
+// logins may be nil.
+func New(
+	config *resource.KafkaCluster, text func(resource.Text) (string, error), logins *login.Registry,
+) (*Cluster, error) {
 	tls, err := LoadTLS(config.TLS)
 	if err != nil {
 		return nil, err
 	}
-	return &Cluster{config: config, resolveSecret: text, tls: tls}, nil
+	return &Cluster{config: config, resolveSecret: text, tls: tls, logins: logins}, nil
 }
 
 // LoadTLS loads the files of a client's TLS settings. It returns nil if there are no settings. An error starts with the
@@ -81,7 +86,8 @@ func (c *Cluster) Client(options ...kgo.Opt) (*kgo.Client, error) {
 		all = append(all, kgo.DialTLSConfig(c.tls))
 	}
 	if c.config.SASL != nil {
-		all = append(all, kgo.SASL(c.mechanism(c.config.SASL)))
+		gated := &gatedMechanism{Mechanism: c.mechanism(c.config.SASL), cluster: c, sessions: map[*gatedSession]string{}}
+		all = append(all, kgo.SASL(gated), kgo.WithHooks(gated))
 	}
 	return kgo.NewClient(append(all, options...)...)
 }
@@ -107,12 +113,12 @@ func (c *Cluster) mechanism(s *resource.KafkaSASL) sasl.Mechanism {
 	case "AWS_MSK_IAM":
 		return aws.ManagedStreamingIAM(c.awsAuth)
 	}
-	login := func(context.Context) (scram.Auth, error) {
+	auth := func(context.Context) (scram.Auth, error) {
 		password, err := c.credential(s.Password)
 		return scram.Auth{User: s.User, Pass: password}, err
 	}
 	if s.Mechanism == "SCRAM-SHA-256" {
-		return scram.Sha256(login)
+		return scram.Sha256(auth)
 	}
-	return scram.Sha512(login)
+	return scram.Sha512(auth)
 }

@@ -13,7 +13,7 @@ import (
 func TestSASLNotSupported(t *testing.T) {
 	open := cluster(t)
 	sasl := &resource.KafkaSASL{Mechanism: "PLAIN", User: "gesta", Password: resource.Text{Value: "word"}}
-	c, err := New(&resource.KafkaCluster{Brokers: open.config.Brokers, SASL: sasl}, func(of resource.Text) (string, error) { return of.Value, nil })
+	c, err := New(&resource.KafkaCluster{Brokers: open.config.Brokers, SASL: sasl}, func(of resource.Text) (string, error) { return of.Value, nil }, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

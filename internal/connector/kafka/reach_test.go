@@ -108,7 +108,7 @@ func (a *fakeBroker) start(t *testing.T, login *resource.KafkaSASL) *Cluster {
 			go a.serve(conn)
 		}
 	}()
-	c, err := New(&resource.KafkaCluster{Brokers: []string{address}, SASL: login}, func(of resource.Text) (string, error) { return of.Value, nil })
+	c, err := New(&resource.KafkaCluster{Brokers: []string{address}, SASL: login}, func(of resource.Text) (string, error) { return of.Value, nil }, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ func TestBrokerRestart(t *testing.T) {
 	k, err := servers.StartKafka("broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=500")
 	servers.Require(t, err)
 	t.Cleanup(k.Stop)
-	c, err := New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil)
+	c, err := New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

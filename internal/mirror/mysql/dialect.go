@@ -64,7 +64,7 @@ func openDialect(pools *sink.Pools, s *resource.Subscription, url string) (*dial
 	settings := sink.SessionSettings{Variables: maps.Clone(mirrorSettings.Variables)}
 	// A reader may be idle or slow while the other side of a comparison is read.
 	settings.Variables["wait_timeout"], settings.Variables["net_write_timeout"] = "28800", "3600"
-	autocommit, err := sink.OpenPool(url, s.To.MySQL.URL.Secret != "", settings)
+	autocommit, err := pools.OpenPool(url, s.To.MySQL.URL.Secret != "", settings)
 	if err != nil {
 		d.Close()
 		return nil, err
@@ -74,7 +74,7 @@ func openDialect(pools *sink.Pools, s *resource.Subscription, url string) (*dial
 
 // Close releases the connections.
 func (d *dialect) Close() {
-	_ = d.autocommit.Close()
+	d.autocommit.Close()
 	d.Dialect.Close()
 }
 

@@ -146,8 +146,13 @@ func TestMirrorSettingsDoNotAffectOtherSinks(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer other.Close()
+		session, err := other.Connect(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer session.Release()
 		var checks, marked bool
-		err = other.Pool.QueryRow("select @@foreign_key_checks, @gesta_mirror is not null").Scan(&checks, &marked)
+		err = session.QueryRowContext(t.Context(), "select @@foreign_key_checks, @gesta_mirror is not null").Scan(&checks, &marked)
 		if err != nil || !checks || marked {
 			t.Errorf("foreign_key_checks is %t, and @gesta_mirror is set: %t (%v)", checks, marked, err)
 		}

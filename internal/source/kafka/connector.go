@@ -56,7 +56,7 @@ func New(at source.Environment, s *resource.Source, text func(resource.Text) (st
 	if at.Backing != nil {
 		of = &resource.KafkaSource{KafkaCluster: at.Backing.KafkaCluster, Topic: at.Backing.Topic, StructuredCloudEvents: at.Backing.StructuredCloudEvents}
 	}
-	cluster, err := kafka.New(&of.KafkaCluster, text)
+	cluster, err := kafka.New(&of.KafkaCluster, text, at.Logins)
 	if err != nil {
 		return nil, err
 	}

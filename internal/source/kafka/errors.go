@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -16,7 +17,7 @@ func stop(format string, args ...any) error {
 
 // permanentErrors are the broker errors that persist until an operator intervenes.
 var permanentErrors = []*kerr.Error{
-	kerr.ClusterAuthorizationFailed, kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism,
+	kerr.ClusterAuthorizationFailed, kerr.UnsupportedSaslMechanism,
 	kerr.IllegalSaslState, kerr.InvalidTopicException, kerr.SecurityDisabled,
 }
 
@@ -26,6 +27,8 @@ func classify(err error) error {
 	switch {
 	case err == nil, source.NeedsOperator(err):
 		return err
+	case kafka.IsLoginRejected(err):
+		return &source.StopError{Message: "Kafka rejected the request: " + err.Error(), LoginRejected: true}
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return stop("not authorized: %s; grant the Kafka principal READ and DESCRIBE on the topic", err)
 	case slices.ContainsFunc(permanentErrors, func(one *kerr.Error) bool { return errors.Is(err, one) }):

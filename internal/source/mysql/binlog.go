@@ -65,7 +65,7 @@ func dial(ctx context.Context, a *address.Address) (*client.Conn, error) {
 // startDump requests all transactions except the known ones. serverID must be unique among the server's replicas.
 func startDump(ctx context.Context, s *settings, serverID uint32, known gtids) (dump, error) {
 	heartbeat := cmp.Or(s.heartbeat, defaultHeartbeat)
-	c, err := dial(ctx, s.address)
+	c, err := dialBinlog(ctx, s)
 	if err != nil {
 		return dump{}, err
 	}

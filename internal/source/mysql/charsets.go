@@ -15,7 +15,7 @@ import (
 // text whether it comes from the binlog or from a query.
 type charsets struct {
 	ctx context.Context
-	sql *sql.DB
+	sql *pool
 
 	mu          sync.Mutex
 	byCollation map[uint64]collation
@@ -40,7 +40,7 @@ type charset struct {
 }
 
 // newCharsets returns an empty cache, whose queries run under ctx.
-func newCharsets(ctx context.Context, db *sql.DB) *charsets {
+func newCharsets(ctx context.Context, db *pool) *charsets {
 	return &charsets{ctx: ctx, sql: db, byCollation: map[uint64]collation{}, byName: map[string]*charset{}}
 }
 

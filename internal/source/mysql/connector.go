@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	address "github.com/gesta-db/gesta/internal/connector/mysql"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
@@ -19,6 +20,7 @@ import (
 // settings is the configuration of a MySQL source.
 type settings struct {
 	address   *address.Address
+	account   *login.Account
 	serverID  uint32      // server_id, which must be unique among the server's replicas
 	tables    []tableName // the listed tables, without patterns
 	outbox    bool        // the only table is a transactional outbox
@@ -60,6 +62,7 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 	}
 	o := &Connector{settings: settings{address: a, serverID: serverIDOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
 		bounds: cdc.BoundsOf(at), cascadesInterval: time.Duration(m.CascadesEvery), routing: s, resource: s, environment: at, rows: databaseOf(m, a.Database)}, secrets: secrets, translate: translatorOf(s, a.Database), written: at.Written}
+	o.account = a.Account(at.Logins, secrets)
 	for _, name := range append(m.Tables[:len(m.Tables):len(m.Tables)], m.Outbox) {
 		if name != "" {
 			schema, table := splitTableName(name, a.Database)
@@ -126,7 +129,7 @@ func (cn *Connector) connect(ctx context.Context) (f *feed, err error) {
 	if cn.hasPatterns() { // the database may be dropped, and all queries qualify their tables
 		to.Database = ""
 	}
-	if f.sql, err = open(&to); err != nil {
+	if f.sql, err = open(&to, cn.account); err != nil {
 		return f, err
 	}
 	if f.server, err = inspectServer(ctx, f.sql); err != nil {

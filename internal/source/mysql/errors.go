@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -78,6 +79,9 @@ var permanentErrors = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698
 func classify(err error, secrets redact.Redactor) error {
 	if cdc.IsClassified(err) {
 		return err
+	}
+	if login.IsRejected(err) {
+		return &source.StopError{Message: secrets.Redact(err.Error()), LoginRejected: true}
 	}
 	text := secrets.Redact(strings.ReplaceAll(err.Error(), "\n", "; "))
 	switch n := errorNumber(err); {

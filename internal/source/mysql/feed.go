@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"strings"
 	"sync"
@@ -17,7 +16,7 @@ import (
 // feed streams the binlog and takes snapshots concurrently. Both write to a queue, from which Next takes the batches.
 type feed struct {
 	connector      *Connector
-	sql            *sql.DB
+	sql            *pool
 	server         *server
 	catalog        *catalog
 	checkpoint     checkpoint        // the checkpoint; its current table states are guarded by merger.mu

@@ -42,7 +42,7 @@ func binlogEvent(kind replication.EventType, body ...[]byte) []byte {
 func decodeEvents(t *testing.T, mariadb bool, events ...[]byte) ([]source.Event, error) {
 	db := sql.OpenDB(offlineConnector{})
 	defer func() { _ = db.Close() }()
-	f := &feed{connector: &Connector{settings: settings{tables: []tableName{{"shop", "t"}}}}, server: &server{mariadb: mariadb}, sql: db}
+	f := &feed{connector: &Connector{settings: settings{tables: []tableName{{"shop", "t"}}}}, server: &server{mariadb: mariadb}, sql: &pool{db}}
 	position := gtids{mariadb, map[string]sequenceNumbers{}}
 	f.catalog, f.merger = &catalog{newSelection(&f.connector.settings, false), db, f.server}, newMerger(position)
 	f.checkpoint.Tables, f.tracked = map[string]*tableState{"shop.t": {Types: declaredTypes{"binary value"}}}, map[string]trackedTable{}

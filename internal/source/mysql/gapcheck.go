@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"maps"
 	"slices"
@@ -78,7 +77,7 @@ func (f *feed) checkHistory(ctx context.Context, executed gtids) (err error) {
 }
 
 // purged returns the transactions that the server has removed from its binlog.
-func (s *server) purged(ctx context.Context, db *sql.DB) (gtids, error) {
+func (s *server) purged(ctx context.Context, db querier) (gtids, error) {
 	if !s.mariadb {
 		return s.gtids(ctx, db, "select @@global.gtid_purged")
 	}

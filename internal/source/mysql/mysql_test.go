@@ -77,8 +77,9 @@ func connect(t testing.TB, url string) *sql.DB {
 	t.Helper()
 	a, err := address.Parse(url)
 	must(t, err)
-	db, err := open(a)
+	opened, err := open(a, nil)
 	must(t, err)
+	db := opened.DB
 	db.SetMaxOpenConns(1)
 	db.SetConnMaxIdleTime(0)
 	_, err = db.ExecContext(t.Context(), "set session wait_timeout = 3600")

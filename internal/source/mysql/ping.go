@@ -1,6 +1,10 @@
 package mysql
 
-import "context"
+import (
+	"context"
+
+	"github.com/gesta-db/gesta/internal/connector/login"
+)
 
 // Ping implements source.Pinger.
 func (cn *Connector) Ping(ctx context.Context) error {
@@ -11,3 +15,6 @@ func (cn *Connector) Ping(ctx context.Context) error {
 	}
 	return nil
 }
+
+// Account implements login.Holder.
+func (cn *Connector) Account() *login.Account { return cn.account }

@@ -11,6 +11,7 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/gesta-db/gesta/internal/connector/login"
 	address "github.com/gesta-db/gesta/internal/connector/mysql"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
@@ -21,7 +22,7 @@ const maxIdleTime = 15 * time.Second
 // open creates the connection pool for queries. Regardless of server defaults, its settings fix the text format of
 // values, and make each query return a complete, current result and end its transaction. They also end slow queries,
 // because an ALTER TABLE would wait for them and block all other sessions.
-func open(a *address.Address) (*sql.DB, error) {
+func open(a *address.Address, account *login.Account) (*pool, error) {
 	config := a.Config()
 	config.Params["sql_mode"] = "''"
 	config.Params["autocommit"] = "1"
@@ -36,9 +37,9 @@ func open(a *address.Address) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	db := sql.OpenDB(connector)
+	db := sql.OpenDB(gatedConnector{connector, account})
 	db.SetConnMaxIdleTime(maxIdleTime)
-	return db, nil
+	return &pool{db}, nil
 }
 
 // server holds the properties of a MySQL or MariaDB server.
@@ -57,7 +58,7 @@ const variables = `'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_m
 	'innodb_native_foreign_keys'`
 
 // inspectServer reads the server variables that a source depends on.
-func inspectServer(ctx context.Context, db *sql.DB) (*server, error) {
+func inspectServer(ctx context.Context, db querier) (*server, error) {
 	all, err := queryRows(ctx, db, "show global variables where variable_name in ("+variables+")")
 	if err != nil {
 		return nil, err
@@ -152,7 +153,7 @@ func queryEach(ctx context.Context, db querier, queries []string) (all []result,
 		for _, rows := range sets {
 			all = append(all, result{rows: rows})
 		}
-		if errorNumber(err) != 0 {
+		if errorNumber(err) != 0 && !login.IsRejected(err) {
 			all = append(all, result{err: err})
 		} else if err != nil {
 			return nil, err

@@ -12,6 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/connector/login"
+	base "github.com/gesta-db/gesta/internal/connector/postgres"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
@@ -50,6 +52,7 @@ type Connector struct {
 	settings
 	config       *pgconn.Config
 	secrets      redact.Redactor
+	account      *login.Account
 	publications publications
 	translate    func() translator
 	written      source.StreamLister       // nil if the log cannot be queried
@@ -93,6 +96,7 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 	o, err := newConnector(set, translatorOf(s))
 	if err == nil {
 		o.written = at.Written
+		o.account = base.Account(at.Logins, o.config, o.secrets)
 	}
 	return o, err
 }
@@ -162,7 +166,7 @@ func (c *Connector) restarted(ctx context.Context) bool {
 	if lastStart == nil {
 		return false
 	}
-	sql, err := connect(ctx, c.config, nil)
+	sql, err := c.connect(ctx, nil)
 	if err != nil {
 		return false
 	}
@@ -177,7 +181,7 @@ func (c *Connector) Remove(ctx context.Context, at source.Checkpoint) error {
 	if err != nil || p.Slot == "" {
 		return err
 	}
-	sql, err := connect(ctx, c.config, nil)
+	sql, err := c.connect(ctx, nil)
 	if err != nil {
 		return c.cleanupError(p, err)
 	}

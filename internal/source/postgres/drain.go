@@ -11,7 +11,7 @@ import (
 // in progress. If a table then needs a new snapshot, it ends the feed and returns source.ErrReopen. Otherwise, it also
 // waits for the changes that are not streamed: new definitions, and the snapshots of polled tables.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
-	sql, err := connect(ctx, f.connector.config, nil)
+	sql, err := f.connector.connect(ctx, nil)
 	if err != nil {
 		return 0, f.connector.classify(err)
 	}

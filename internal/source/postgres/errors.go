@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -37,6 +38,9 @@ func isShuttingDown(err error) bool { return strings.HasPrefix(sqlState(err), "5
 func classify(err error, secrets redact.Redactor) error {
 	if cdc.IsClassified(err) {
 		return err
+	}
+	if login.IsRejected(err) {
+		return &source.StopError{Message: secrets.Redact(err.Error()), LoginRejected: true}
 	}
 	streaming := errors.As(err, new(streamError))
 	var connecting *pgconn.ConnectError
@@ -82,7 +86,7 @@ func withSuffix(more string, err error) error {
 	case errors.As(err, &lost):
 		return &source.GapError{Message: lost.Message + more, Resyncable: lost.Resyncable}
 	case errors.As(err, &stopped):
-		return &source.StopError{Message: stopped.Message + more}
+		return &source.StopError{Message: stopped.Message + more, LoginRejected: stopped.LoginRejected}
 	}
 	return errors.New(err.Error() + more)
 }

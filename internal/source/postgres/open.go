@@ -43,14 +43,14 @@ func (f *feed) open(ctx context.Context) error {
 // connectAndInspect opens the sessions and verifies the server and the tables.
 func (f *feed) connectAndInspect(ctx context.Context) (err error) {
 	o := f.connector
-	if f.sql, err = connect(ctx, o.config, nil); err != nil {
+	if f.sql, err = o.connect(ctx, nil); err != nil {
 		return err
 	}
 	if f.server, err = inspectServer(ctx, f.sql); err != nil {
 		return err
 	}
 	o.serverStart.Store(&f.server.startTime)
-	if f.replication, err = connect(ctx, o.config, map[string]string{"replication": "database", "wal_sender_timeout": senderTimeout}); err != nil {
+	if f.replication, err = o.connect(ctx, map[string]string{"replication": "database", "wal_sender_timeout": senderTimeout}); err != nil {
 		return err
 	}
 	if err = f.server.identify(ctx, f.replication); err != nil {

@@ -46,7 +46,7 @@ func (r *tableReader) ready(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	if r.sql, err = connect(ctx, r.connector.config, nil); err == nil {
+	if r.sql, err = r.connector.connect(ctx, nil); err == nil {
 		if r.server, err = inspectServer(ctx, r.sql); err != nil {
 			r.Close()
 		}

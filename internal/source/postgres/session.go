@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gesta-db/gesta/internal/connector/login"
 )
 
 // sessionSettings override role and database defaults. They fix the text format of values and the kind of transactions,
@@ -30,6 +32,12 @@ const connectTimeout = 10 * time.Second
 // session is a connection for SQL statements and, in replication mode, replication commands.
 type session struct {
 	*pgconn.PgConn
+}
+
+// connect opens a session if the source's account permits a login.
+func (c *Connector) connect(ctx context.Context, params map[string]string) (session, error) {
+	dial := func(ctx context.Context) (session, error) { return connect(ctx, c.config, params) }
+	return login.Connect(ctx, c.account, dial)
 }
 
 // connect opens a session. params holds additional run-time parameters for it.

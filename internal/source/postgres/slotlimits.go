@@ -76,7 +76,7 @@ func (c *Connector) MeasureRetention(ctx context.Context, at source.Checkpoint) 
 	if err != nil || p.Slot == "" {
 		return err
 	}
-	sql, err := connect(ctx, c.config, nil)
+	sql, err := c.connect(ctx, nil)
 	if err != nil {
 		return c.classify(err)
 	}

@@ -143,7 +143,7 @@ func (s *snapshotter) run(ctx context.Context) (err error) {
 	if len(s.currentRound().tables) == 0 && len(polled) == 0 && s.definitions == nil {
 		return nil
 	}
-	if s.sql, err = connect(ctx, s.connector.config, nil); err != nil {
+	if s.sql, err = s.connector.connect(ctx, nil); err != nil {
 		return err
 	}
 	defer s.sql.disconnect()

@@ -35,7 +35,7 @@ type watcher struct {
 // watch polls the database until ctx is done or the feed must end.
 func (f *feed) watch(ctx context.Context) error {
 	f.state.ExpectPoll(0)
-	sql, err := connect(ctx, f.connector.config, nil)
+	sql, err := f.connector.connect(ctx, nil)
 	if err != nil {
 		return err
 	}

@@ -102,6 +102,9 @@ func (fh *failureHandler) sinkFailed(f *subscription.Failure) {
 	h.lastFailure, h.sinkDown, h.suspect, h.retryFailingAt = f, true, nil, time.Time{}
 	h.batchSize, h.concurrency = 1, 1
 	h.backoffUntil = fh.now.Add(max(backoff(InitialBackoff, h.backoffs, MaxBackoff), f.RetryAfter))
+	if f.LoginRejected {
+		h.backoffUntil = fh.now.Add(InitialBackoff)
+	}
 	h.backoffs++
 }
 

@@ -36,6 +36,7 @@ func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) e
 	if len(lanes) == 0 {
 		return errNoLanes(name)
 	}
+	m.retryLogins(lanes)
 	failed := m.setPaused(ctx, name, lane, false)
 	if failed != nil && name != "" {
 		return failed

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/supervisor"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/peer"
@@ -52,6 +53,8 @@ type Options struct {
 	Factories map[string]subscription.Factory
 	// Secrets detects rotated secrets. It may be nil.
 	Secrets *supervisor.Secrets
+	// LoginMonitor postpones the restart for a rotated secret while its login is rejected. It may be nil.
+	LoginMonitor *login.Monitor
 	// Compile compiles a filter expression. The result is used by one goroutine at a time.
 	Compile func(expression string) (Condition, error)
 	// IsLocalNode reports whether node names this node, for SQLite files. An empty name refers to the only node.
@@ -156,9 +159,9 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 			m.pruneDeleted(declared, change)
 		}
 		for i := range all {
-			all[i].secretVersion, all[i].plannedVersion = m.opts.Secrets.Version(all[i].secrets), change
+			all[i].secretVersion, all[i].plannedVersion = m.secretVersion(&all[i]), change
 		}
-		rotated := func(s definition) bool { return m.opts.Secrets.Version(s.secrets) != s.secretVersion }
+		rotated := func(s definition) bool { return m.secretVersion(&s) != s.secretVersion }
 		topics, topicsChanged := m.topics()
 		logs = shards()
 		return supervisor.Plan[laneKey, definition]{

@@ -36,7 +36,7 @@ func startReal(t *testing.T) *realBroker {
 	servers.Require(t, err)
 	t.Cleanup(k.Stop)
 	r := &realBroker{t: t}
-	if r.cluster, err = kafka.New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil); err != nil {
+	if r.cluster, err = kafka.New(&resource.KafkaCluster{Brokers: []string{k.Addr}}, nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)

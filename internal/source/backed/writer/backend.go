@@ -25,6 +25,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
@@ -41,8 +42,10 @@ type Backend struct {
 }
 
 // New returns a Backend. It does not connect to Kafka.
-func New(at backed.Target, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Backend, error) {
-	cluster, err := kafka.New(&of.KafkaCluster, text)
+func New(
+	at backed.Target, of *resource.KafkaTopic, text func(resource.Text) (string, error), logins *login.Registry,
+) (*Backend, error) {
+	cluster, err := kafka.New(&of.KafkaCluster, text, logins)
 	if err != nil {
 		return nil, err
 	}

@@ -94,13 +94,15 @@ func (k *kafkaFixture) write(key, value string) {
 func options() []node.Option {
 	text := func(t resource.Text) (string, error) { return t.Value, nil }
 	return []node.Option{node.WithBackedTopics(
-		func(at backed.Target, t *resource.KafkaTopic) (backed.Backend, error) { return writer.New(at, t, text) },
+		func(at backed.Target, t *resource.KafkaTopic) (backed.Backend, error) {
+			return writer.New(at, t, text, nil)
+		},
 		func(at source.Environment, s *resource.Source) (source.Connector, error) {
 			o, err := kafkasource.New(at, s, text)
 			if err != nil {
 				return nil, err
 			}
-			return writer.NewConnector(o, at.Backing, text)
+			return writer.NewConnector(o, at.Backing, text, nil)
 		},
 	)}
 }

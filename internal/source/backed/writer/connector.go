@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -21,8 +22,10 @@ type Connector struct {
 }
 
 // NewConnector returns a Connector that wraps source.
-func NewConnector(source source.Connector, of *resource.KafkaTopic, text func(resource.Text) (string, error)) (*Connector, error) {
-	cluster, err := kafka.New(&of.KafkaCluster, text)
+func NewConnector(
+	source source.Connector, of *resource.KafkaTopic, text func(resource.Text) (string, error), logins *login.Registry,
+) (*Connector, error) {
+	cluster, err := kafka.New(&of.KafkaCluster, text, logins)
 	if err != nil {
 		return nil, err
 	}
@@ -176,10 +179,14 @@ func (w *monitoredFeed) Close() {
 // Next implements source.Feed.
 func (w *monitoredFeed) Next(ctx context.Context) (source.Batch, error) {
 	if time.Since(w.verifiedAt) > verifyInterval {
-		if err := w.connector.verify(ctx); err != nil {
+		switch err := w.connector.verify(ctx); {
+		case kafka.IsLoginRejected(err): // the feed's own connections may still work
+			w.verifiedAt = time.Now().Add(pollInterval - verifyInterval)
+		case err != nil:
 			return source.Batch{}, err
+		default:
+			w.verifiedAt = time.Now()
 		}
-		w.verifiedAt = time.Now()
 	}
 	return w.Feed.Next(ctx)
 }

@@ -208,7 +208,7 @@ func TestLargeTransaction(t *testing.T) {
 	k := newKafkaFixture(t)
 	k.createTopic(1, "retention.ms=-1", "retention.bytes=-1")
 	of := &resource.KafkaTopic{KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}}, Topic: k.topic}
-	there, err := writer.New(backed.Target{ID: k.topic, Topic: k.topic}, of, nil)
+	there, err := writer.New(backed.Target{ID: k.topic, Topic: k.topic}, of, nil, nil)
 	must(t, err)
 	w, _, err := there.Acquire(testcluster.Context(t))
 	must(t, err)

@@ -67,7 +67,7 @@ func TestOldTimestamp(t *testing.T) {
 	kafkatest.CreateTopic(t, k.admin, topic, 1, "retention.ms=-1")
 	s := k.open(declared)
 	s.commit(old)
-	r, err := Open(k.subscription(declared+", exactly_once: false"), plainText)
+	r, err := Open(k.subscription(declared+", exactly_once: false"), plainText, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ import (
 // check runs the checks of an apply.
 func (k *testBroker) check(declared string, text func(resource.Text) (string, error)) ([]string, error) {
 	k.t.Helper()
-	r, err := Open(k.subscription(declared), text)
+	r, err := Open(k.subscription(declared), text, nil)
 	if err != nil {
 		k.t.Fatal(err)
 	}
@@ -113,7 +113,7 @@ func TestPermissions(t *testing.T) {
 	try("")
 
 	// The brokers expire each session after four seconds. Reauthentication must not cause a failure.
-	r, err := Open(k.subscription("topic: t"+as), text)
+	r, err := Open(k.subscription("topic: t"+as), text, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -46,6 +47,7 @@ func (c *baseSink) failure(err error) error {
 		return err
 	}
 	f := &subscription.Failure{Fault: subscription.FaultSink, Message: err.Error()}
+	f.LoginRejected = kafka.IsLoginRejected(err)
 	var kafkaErr *kerr.Error
 	if errors.As(err, &kafkaErr) {
 		f.Code = strconv.Itoa(int(kafkaErr.Code))

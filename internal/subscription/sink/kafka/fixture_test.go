@@ -36,7 +36,7 @@ var (
 
 // waitForTransactions waits until a newly started broker can initialize transactional IDs.
 func waitForTransactions(address string) error {
-	c, err := kafka.New(&resource.KafkaCluster{Brokers: []string{address}}, plainText)
+	c, err := kafka.New(&resource.KafkaCluster{Brokers: []string{address}}, plainText, nil)
 	if err != nil {
 		return err
 	}
@@ -218,7 +218,7 @@ func (k *testBroker) openAs(lane subscription.Lane, declared string) *sink {
 
 func (k *testBroker) txSink(declared string) *TxSink {
 	k.t.Helper()
-	r, err := Open(k.subscription(declared), plainText)
+	r, err := Open(k.subscription(declared), plainText, nil)
 	if err != nil {
 		k.t.Fatal(err)
 	}

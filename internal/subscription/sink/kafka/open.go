@@ -7,6 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/connector/kafka/confluent"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -23,13 +24,16 @@ type baseSink struct {
 
 // Open returns the subscription's sink: a TxSink, or a Sink if exactly-once delivery is disabled. text resolves a
 // literal value or a secret reference. The sink connects on first use. An error means that the definition is invalid.
-func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (subscription.OpenedSink, error) {
+// logins may be nil.
+func Open(
+	s *resource.Subscription, text func(resource.Text) (string, error), logins *login.Registry,
+) (subscription.OpenedSink, error) {
 	to := s.To.Kafka
 	secrets, err := saslSecrets(to.SASL, text)
 	if err != nil {
 		return subscription.OpenedSink{}, err
 	}
-	cluster, err := kafka.New(&to.KafkaCluster, text)
+	cluster, err := kafka.New(&to.KafkaCluster, text, logins)
 	if err != nil { // a TLS file on this node is unreadable
 		return subscription.OpenedSink{}, errs.New(errs.Unavailable, "to.kafka.%w", err).With("field", "to.kafka.tls")
 	}

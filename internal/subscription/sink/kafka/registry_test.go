@@ -86,7 +86,7 @@ func TestSinksWriteEncodedValues(t *testing.T) {
 	declared := "topic: " + topic + ", partitions: 1, schema_registry: {url: '" + r.URL + "'}, value_schema: {format: avro, definition: '" + orderSchema + "'}"
 	s := k.open(declared)
 	s.commit(testEvent{"Placed", "a", jsonOrder})
-	plain, err := Open(k.subscription(declared+", exactly_once: false"), plainText)
+	plain, err := Open(k.subscription(declared+", exactly_once: false"), plainText, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ type Sink struct {
 	baseSink
 	turn   chan struct{}
 	writer *kafka.Writer // nil before the first delivery and after a failure
-	opened time.Time     // when writer was created
+	opened time.Time     // when writer was created, or last kept by renew
 }
 
 var _ subscription.Sink = (*Sink)(nil)
@@ -41,8 +41,8 @@ func (s *Sink) deliver(ctx context.Context, events []subscription.Event) (err er
 	if err := s.topics.ensure(ctx, records); err != nil {
 		return err
 	}
-	if time.Since(s.opened) > subscription.MaxConnAge {
-		s.Close()
+	if s.writer != nil && time.Since(s.opened) > subscription.MaxConnAge {
+		s.renew(ctx)
 	}
 	if s.writer == nil {
 		s.opened = time.Now()
@@ -55,6 +55,20 @@ func (s *Sink) deliver(ctx context.Context, events []subscription.Event) (err er
 		s.Close()
 	}
 	return err
+}
+
+// renew closes the writer, unless the brokers would reject the login of the next one.
+func (s *Sink) renew(ctx context.Context) {
+	if s.config.SASL != nil {
+		ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
+		defer cancel()
+		err := s.brokers.Ping(ctx)
+		if kafka.IsLoginRejected(err) {
+			s.opened = time.Now()
+			return
+		}
+	}
+	s.Close()
 }
 
 // Close closes the writer.

@@ -15,7 +15,7 @@ import (
 // TestWithoutTransactions checks that no record overtakes a rejected one in its partition.
 func TestWithoutTransactions(t *testing.T) {
 	k, topic := sharedBroker(t), uniqueTopic()
-	r, err := Open(k.subscription("topic: "+topic+", partitions: 1, compression: none, exactly_once: false"), plainText)
+	r, err := Open(k.subscription("topic: "+topic+", partitions: 1, compression: none, exactly_once: false"), plainText, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestWithoutTransactions(t *testing.T) {
 // a delivery while it is batching the rest.
 func TestFirstDeliveryIsOneBatch(t *testing.T) {
 	k, topic := sharedBroker(t), uniqueTopic()
-	r, err := Open(k.subscription("topic: "+topic+", partitions: 1, compression: none, exactly_once: false"), plainText)
+	r, err := Open(k.subscription("topic: "+topic+", partitions: 1, compression: none, exactly_once: false"), plainText, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -220,7 +220,7 @@ func TestReadOnlyServer(t *testing.T) {
 		defer db.exec("set global read_only = 0")
 		sqlsinktest.WantFailure(t, s.Try(event{"", "a", `{"total": 1}`}), subscription.FaultSink, "1290")
 		sqlsinktest.WantFailure(t, s.Reach(t.Context()), subscription.FaultSink, "1290")
-		if n := s.dialect.Pool.Stats().OpenConnections; n != 0 {
+		if n := s.dialect.Pool.Connections(); n != 0 {
 			t.Errorf("%d connections to the old server are kept", n)
 		}
 		db.exec("set global read_only = 0")

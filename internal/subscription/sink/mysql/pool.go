@@ -3,18 +3,19 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	sqldriver "database/sql/driver"
 	"maps"
 	"regexp"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	base "github.com/gesta-db/gesta/internal/connector/mysql"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -27,8 +28,8 @@ const (
 	// idleTransaction is the number of seconds after which the server ends a silent session, which releases the locks
 	// of a dead leader.
 	idleTransaction = 30
-	// idleConnection must be shorter than idleTransaction.
-	idleConnection = 20 * time.Second
+	// idleConnection must be shorter than idleTransaction, and longer than the pause between an idle lane's checks.
+	idleConnection = 25 * time.Second
 	// maxPacketBytes limits the memory for a batch's SQL text, even if the server accepts larger packets.
 	maxPacketBytes = 4 << 20
 )
@@ -57,15 +58,18 @@ var variables = map[string]string{
 
 // Pools holds one connection pool per database URL. The zero value is ready to use.
 type Pools struct {
+	// Logins may be nil.
+	Logins *login.Registry
+
 	pools sqlsink.Pools[*Pool]
 }
 
 // Pool is shared by all sinks with the same URL.
 type Pool struct {
-	*sql.DB
+	*login.Pool[*sql.Conn]
+	db             *sql.DB // opens the connections, and keeps none itself
 	User, database string
 	secrets        redact.Redactor
-	renewed        atomic.Int32
 	BeginSQL       string
 
 	infoMu sync.Mutex
@@ -82,9 +86,9 @@ type ServerInfo struct {
 	maxPacket int
 }
 
-// OpenPool returns a pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors,
-// not only its password.
-func OpenPool(url string, secretURL bool, settings SessionSettings) (*Pool, error) {
+// OpenPool returns an unshared pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from
+// errors, not only its password.
+func (p *Pools) OpenPool(url string, secretURL bool, settings SessionSettings) (*Pool, error) {
 	address, err := base.Parse(url)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %w", err)
@@ -101,25 +105,49 @@ func OpenPool(url string, secretURL bool, settings SessionSettings) (*Pool, erro
 	if secretURL {
 		words = redact.Of(url)
 	}
-	of := &Pool{DB: sql.OpenDB(connector), User: address.User, database: address.Database, secrets: words,
+	of := &Pool{db: sql.OpenDB(connector), User: address.User, database: address.Database, secrets: words,
 		BeginSQL: settings.BeginSQL}
-	of.SetMaxOpenConns(maxConnections)
-	of.SetMaxIdleConns(maxConnections)
-	of.SetConnMaxIdleTime(idleConnection)
-	of.SetConnMaxLifetime(subscription.MaxConnAge)
+	of.db.SetMaxIdleConns(0)
+	of.Pool = login.NewPool(login.PoolConfig[*sql.Conn]{
+		Account: address.Account(p.Logins, words),
+		Dial:    of.db.Conn,
+		Close:   func(c *sql.Conn) { _ = c.Close() }, // fails only if it is already closed
+		Alive:   isAlive,
+		Size:    maxConnections,
+		MaxAge:  subscription.MaxConnAge,
+		MaxIdle: idleConnection,
+	})
 	return of, nil
+}
+
+// isAlive reports whether neither side has closed a connection. It takes no round trip.
+func isAlive(ctx context.Context, c *sql.Conn, _ time.Duration) bool {
+	return c.Raw(func(raw any) error { return raw.(sqldriver.SessionResetter).ResetSession(ctx) }) == nil
+}
+
+// isValid reports whether the driver can continue to use a connection.
+func isValid(c *sql.Conn) (valid bool) {
+	err := c.Raw(func(raw any) error {
+		valid = raw.(sqldriver.Validator).IsValid()
+		return nil
+	})
+	return err == nil && valid
+}
+
+// Close closes the pool's connections.
+func (p *Pool) Close() {
+	p.Pool.Close()
+	_ = p.db.Close() // it has no connections of its own
 }
 
 // Connections returns the number of open connections in all pools.
 func (p *Pools) Connections() int {
-	return int(p.pools.Sum(func(of *Pool) int64 { return int64(of.Stats().OpenConnections) }))
+	return int(p.pools.Sum(func(of *Pool) int64 { return int64(of.Connections()) }))
 }
 
 // Renew discards all connections, because the URL may now lead to another server.
 func (p *Pool) Renew() {
-	p.renewed.Add(1)
-	p.SetMaxIdleConns(0)
-	p.SetMaxIdleConns(maxConnections)
+	p.Reset()
 	p.infoMu.Lock()
 	defer p.infoMu.Unlock()
 	p.info = nil

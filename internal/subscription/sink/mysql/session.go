@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -17,8 +18,8 @@ type Session struct {
 	*sql.Conn
 	Pool *Pool
 	Info *ServerInfo
-	// generation is the pool's renewal count when the connection was acquired.
-	generation int32
+
+	pooled *login.Pooled[*sql.Conn]
 	// committed is set if the last statement was a COMMIT, so that no rollback is needed.
 	committed bool
 	// Script holds the queued statements.
@@ -42,10 +43,7 @@ func (s *Session) Release() {
 	if s.unchecked {
 		s.cleanUp("set foreign_key_checks = 1")
 	}
-	if s.generation != s.Pool.renewed.Load() {
-		s.Discard()
-	}
-	_ = s.Close()
+	s.pooled.Release(isValid(s.Conn))
 }
 
 // sendQueued executes the queued statements.

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -53,13 +54,13 @@ func (p *Pools) OpenDialect(s *resource.Subscription, url string, settings Sessi
 		return nil, err
 	}
 	key := settings.Name + " " + url
-	of, err := p.pools.Acquire(key, func() (*Pool, error) { return OpenPool(url, to.URL.Secret != "", settings) })
+	of, err := p.pools.Acquire(key, func() (*Pool, error) { return p.OpenPool(url, to.URL.Secret != "", settings) })
 	if err != nil {
 		return nil, err
 	}
 	d := &Dialect{Pool: of, plan: plan, release: func() {
 		if p.pools.Release(key) {
-			_ = of.Close()
+			of.Close()
 		}
 	}}
 	if d.Database, _ = sqlsink.SplitName(plan.Table); d.Database == "" {
@@ -89,15 +90,18 @@ func (d *Dialect) Connect(ctx context.Context) (*Session, error) {
 
 // Connect acquires a connection.
 func (p *Pool) Connect(ctx context.Context) (*Session, error) {
-	c, err := p.Conn(ctx)
+	c, err := p.Acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s := &Session{Conn: c, Pool: p, generation: p.renewed.Load()}
+	s := &Session{Conn: c.Conn, Pool: p, pooled: c}
 	if s.Info, err = p.detectServer(ctx, s); err != nil {
-		_ = c.Close()
+		c.Release(isValid(c.Conn))
 		return nil, err
 	}
 	s.Script.Limit = min(s.Info.maxPacket/2, maxPacketBytes)
 	return s, nil
 }
+
+// Account implements login.Holder.
+func (d *Dialect) Account() *login.Account { return d.Pool.Account() }

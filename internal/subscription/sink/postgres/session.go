@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/pgtable"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -39,8 +39,8 @@ func (q Query) Encode() (values [][]byte, oids []uint32, formats []int16) {
 
 // Session is a connection that runs one transaction at a time.
 type Session struct {
-	*pgxpool.Conn
-	pool *pool
+	pooled *login.Pooled[*pgconn.PgConn]
+	pool   *pool
 	// queued holds the statements that are sent together with COMMIT.
 	queued []Query
 	// rowSecurity is set if row-level security applied to one of the plan's tables when the checkpoint was locked.
@@ -57,7 +57,7 @@ func (f *failedQuery) Unwrap() error { return f.error }
 
 // Run sends statements in one pipeline and returns their results. It stops at the first error.
 func (s *Session) Run(ctx context.Context, all ...Query) ([]*pgconn.Result, error) {
-	pipeline := s.Conn.Conn().PgConn().StartPipeline(ctx)
+	pipeline := s.pooled.Conn.StartPipeline(ctx)
 	for _, q := range all {
 		if q.parse {
 			pipeline.SendPrepare("", q.SQL, nil)
@@ -172,7 +172,7 @@ func (s *Session) Direct(ctx context.Context) (_ *pgconn.PgConn, err error) {
 	if len(s.queued) > 0 {
 		_, err = s.Flush(ctx, Query{SQL: "select"})
 	}
-	return s.Conn.Conn().PgConn(), err
+	return s.pooled.Conn, err
 }
 
 // Commit sends the queued statements and COMMIT in one round trip.
@@ -195,7 +195,7 @@ func (s *Session) Commit(ctx context.Context) error {
 // Rollback discards the queued statements and rolls back any open transaction.
 func (s *Session) Rollback() {
 	s.queued = nil
-	if c := s.Conn.Conn(); !c.IsClosed() && c.PgConn().TxStatus() != 'I' {
+	if c := s.pooled.Conn; !c.IsClosed() && c.TxStatus() != 'I' {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		_, _ = s.Run(ctx, Query{SQL: "rollback"}) // the pool closes a connection that is still in a transaction
@@ -205,7 +205,8 @@ func (s *Session) Rollback() {
 // Release returns the connection to the pool.
 func (s *Session) Release() {
 	s.Rollback()
-	s.Conn.Release()
+	c := s.pooled.Conn
+	s.pooled.Release(!c.IsClosed() && !c.IsBusy() && c.TxStatus() == 'I')
 }
 
 // Begin returns the statements that start a transaction and set its local timeouts. A dead leader holds its locks for

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -42,7 +43,7 @@ func (p *Pools) OpenDialect(s *resource.Subscription, url string) (*Dialect, err
 	if err != nil {
 		return nil, err
 	}
-	of, err := p.pools.Acquire(url, func() (*pool, error) { return openPool(url, to.URL.Secret != "") })
+	of, err := p.pools.Acquire(url, func() (*pool, error) { return openPool(url, to.URL.Secret != "", p.Logins) })
 	if err != nil {
 		return nil, err
 	}
@@ -64,8 +65,11 @@ func (d *Dialect) Close() { d.release() }
 // Connect acquires a connection from the pool.
 func (d *Dialect) Connect(ctx context.Context) (*Session, error) {
 	c, err := d.pool.Acquire(ctx)
-	return &Session{Conn: c, pool: d.pool}, err
+	return &Session{pooled: c, pool: d.pool}, err
 }
 
 // User returns the role in the URL.
 func (d *Dialect) User() string { return d.pool.user }
+
+// Account implements login.Holder.
+func (d *Dialect) Account() *login.Account { return d.pool.Account() }

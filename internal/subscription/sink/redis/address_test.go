@@ -2,8 +2,6 @@ package redis
 
 import (
 	"testing"
-
-	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 func TestIdleSinkFollowsItsAddress(t *testing.T) {
@@ -15,9 +13,7 @@ func TestIdleSinkFollowsItsAddress(t *testing.T) {
 	sink.address = current.Addr
 	must(t, sink.Verify(t.Context(), w.Lane, w.Row))
 
-	conn := <-sink.idle
-	conn.expires = conn.expires.Add(-subscription.MaxConnAge)
-	sink.idle <- conn
+	sink.pool.Reset() // as after subscription.MaxConnAge
 	wantConflict(t, sink.Verify(t.Context(), w.Lane, w.Row))
 	w.Reload()
 	w.Write(paid)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -24,6 +26,8 @@ const (
 	commandTimeout = 30 * time.Second
 	// minVersion is the first major version with script flags and redis.acl_check_cmd.
 	minVersion = 7
+	// maxConnections exceeds what a lane uses for its deliveries, checks and rebuild together.
+	maxConnections = 8
 )
 
 // client connects to one server on demand. It is safe for concurrent use.
@@ -32,18 +36,12 @@ type client struct {
 	database uint64
 	options  []redigo.DialOption
 	secrets  redact.Redactor
-	idle     chan connection
+	pool     *login.Pool[redigo.Conn]
 	pinned   redigo.Conn // if set, the only connection to use
 }
 
-// connection is a connection that may be reused until it expires.
-type connection struct {
-	redigo.Conn
-	expires time.Time
-}
-
 // newClient parses a URL. If it is secret, errors contain no part of it, and otherwise no password.
-func newClient(address string, secret bool, config *tls.Config) (*client, error) {
+func newClient(address string, secret bool, config *tls.Config, logins *login.Registry) (*client, error) {
 	invalid := func(problem string) (*client, error) {
 		return nil, errs.New(errs.Invalid, "invalid Redis URL: %s", problem)
 	}
@@ -63,7 +61,7 @@ func newClient(address string, secret bool, config *tls.Config) (*client, error)
 	}
 	c := &client{
 		address: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), database: database,
-		secrets: redact.Of(redact.Passwords(address)...), idle: make(chan connection, 1),
+		secrets: redact.Of(redact.Passwords(address)...),
 		options: []redigo.DialOption{
 			redigo.DialUsername(u.User.Username()), redigo.DialPassword(password),
 			redigo.DialReadTimeout(commandTimeout), redigo.DialWriteTimeout(commandTimeout),
@@ -75,7 +73,28 @@ func newClient(address string, secret bool, config *tls.Config) (*client, error)
 	if secret {
 		c.secrets = redact.Of(address)
 	}
+	account := fmt.Sprintf("%s %s %q", u.Scheme, c.address, u.User.Username())
+	c.pool = login.NewPool(login.PoolConfig[redigo.Conn]{
+		Account: logins.Account(login.Credential{Account: account, Secret: password}, c.rejectionReason),
+		Dial:    c.connect,
+		Close:   func(conn redigo.Conn) { _ = conn.Close() }, // nothing is buffered
+		Size:    maxConnections,
+		MaxAge:  subscription.MaxConnAge,
+		MaxIdle: subscription.MaxConnAge,
+	})
 	return c, nil
+}
+
+// loginRejection matches the replies to a wrong password, a missing one, and one that the server does not expect.
+var loginRejection = regexp.MustCompile(`^(WRONGPASS|NOAUTH|ERR AUTH) `)
+
+// rejectionReason returns the server's reply if it has rejected a login, and otherwise "".
+func (c *client) rejectionReason(err error) string {
+	var reply redigo.Error
+	if !errors.As(err, &reply) || !loginRejection.MatchString(string(reply)) {
+		return ""
+	}
+	return c.secrets.Redact(string(reply))
 }
 
 // dialTLS returns the option for a TLS connection. Unlike the library's own handshake, it ends with the context.
@@ -109,33 +128,15 @@ func (c *client) withConn(ctx context.Context, f func(redigo.Conn) error) (err e
 	if c.pinned != nil {
 		return c.failure(f(c.pinned))
 	}
-	conn, err := c.acquire(ctx)
+	conn, err := c.pool.Acquire(ctx)
 	if err != nil {
 		return c.failure(fmt.Errorf("cannot connect to Redis: %w", err))
 	}
-	if err = f(conn.Conn); err == nil {
-		select {
-		case c.idle <- conn:
-			return nil
-		default:
-		}
-	}
-	_ = conn.Close() // nothing is buffered
+	reusable := false
+	defer func() { conn.Release(reusable) }()
+	err = f(conn.Conn)
+	reusable = err == nil
 	return c.failure(err)
-}
-
-// acquire returns the idle connection, or a new one if there is none or it has expired.
-func (c *client) acquire(ctx context.Context) (connection, error) {
-	select {
-	case conn := <-c.idle:
-		if time.Now().Before(conn.expires) {
-			return conn, nil
-		}
-		_ = conn.Close() // nothing is buffered
-	default:
-	}
-	conn, err := c.connect(ctx)
-	return connection{conn, time.Now().Add(subscription.MaxConnAge)}, err
 }
 
 // do runs one command that writes nothing.
@@ -200,6 +201,7 @@ func (c *client) failure(err error) error {
 		return err
 	}
 	f := &subscription.Failure{Fault: subscription.FaultSink, Message: c.secrets.Redact(err.Error())}
+	f.LoginRejected = login.IsRejected(err)
 	if reply := redigo.Error(""); errors.As(err, &reply) {
 		code, _, _ := strings.Cut(string(reply), " ")
 		f.Code, f.Message = code, strings.Replace(f.Message, code+" ", "", 1)
@@ -207,11 +209,8 @@ func (c *client) failure(err error) error {
 	return f
 }
 
-// Close closes the idle connection.
-func (c *client) Close() {
-	select {
-	case conn := <-c.idle:
-		_ = conn.Close() // nothing is buffered
-	default:
-	}
-}
+// Close closes the connections.
+func (c *client) Close() { c.pool.Close() }
+
+// Account implements login.Holder.
+func (c *client) Account() *login.Account { return c.pool.Account() }

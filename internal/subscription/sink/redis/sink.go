@@ -10,6 +10,7 @@ import (
 
 	redigo "github.com/gomodule/redigo/redis"
 
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -33,14 +34,14 @@ var (
 )
 
 // Open returns a subscription's sink without connecting. url is the value of to.redis.url, and config holds the
-// certificates of to.redis.tls, or is nil.
-func Open(s *resource.Subscription, url string, config *tls.Config) (*Sink, error) {
+// certificates of to.redis.tls, or is nil. logins may be nil.
+func Open(s *resource.Subscription, url string, config *tls.Config, logins *login.Registry) (*Sink, error) {
 	to := s.To.Redis
 	plan, err := sqlsink.CompileKeyed(s.To.TableMapping(), "to.redis", s.WithState)
 	if err != nil {
 		return nil, err
 	}
-	c, err := newClient(url, to.URL.Secret != "", config)
+	c, err := newClient(url, to.URL.Secret != "", config, logins)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -26,6 +27,9 @@ func (s Store[C]) WithConn(ctx context.Context, f func(c C) error) error {
 	classified := s.db.Failure(err)
 	if failure, is := classified.(*subscription.Failure); is && classified != err {
 		failure.TimedOut = subscription.IsTimeout(err)
+		if login.IsRejected(err) {
+			failure.Fault, failure.LoginRejected = subscription.FaultSink, true
+		}
 	}
 	return classified
 }

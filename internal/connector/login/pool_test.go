@@ -1,0 +1,108 @@
+package login
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+// use holds a connection for a while, and returns its age when it was acquired.
+func use(ctx context.Context, p *Pool[time.Time], duration time.Duration) (time.Duration, error) {
+	c, err := p.Acquire(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer c.Release(true)
+	age := time.Since(c.Conn)
+	<-time.After(duration)
+	return age, nil
+}
+
+func TestPoolServesAllLanesWhileLoginsAreRejected(t *testing.T) {
+	forSeeds(t, 5, func(t *testing.T, random *rand.Rand) {
+		c := newCluster(1)
+		config := c.poolConfig(0, "old")
+		var closed atomic.Int32
+		config.Close = func(time.Time) { closed.Add(1) }
+		p := NewPool(config)
+		for phase, password := range []string{"old", "new", "old"} {
+			c.setPassword(password)
+			config.Account.Retry()
+			var lanes sync.WaitGroup
+			for range 1 + phase*4 {
+				work := time.Duration(1+random.IntN(200)) * time.Millisecond
+				lanes.Go(func() {
+					for range 120 {
+						age, err := use(t.Context(), p, work)
+						if err != nil || password == "old" && age > config.MaxAge {
+							t.Errorf("phase %d: got %v and the age %s, want a connection, renewed if possible", phase, err, age)
+							return
+						}
+						<-time.After(time.Second)
+					}
+				})
+			}
+			lanes.Wait()
+		}
+		<-time.After(config.MaxIdle)
+		if open := c.accepted - int(closed.Load()); open != 0 || p.Connections() != 0 {
+			t.Errorf("an unused pool has %d connections and reports %d, want 0", open, p.Connections())
+		}
+	})
+}
+
+func TestPoolDropsAConnectionUnlessItsReplacementIsRejected(t *testing.T) {
+	unreachable := &net.OpError{Op: "dial", Err: errors.New("connection refused")}
+	for name, c := range map[string]struct {
+		dialErr, want error
+		dead          bool
+	}{
+		"connection limit":  {dialErr: errors.New("too many connections")},
+		"unreachable":       {dialErr: unreachable, want: unreachable},
+		"dead and rejected": {dialErr: errDenied, want: errDenied, dead: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
+				config, results := newCluster(1).poolConfig(0, "old"), []error{nil, c.dialErr, nil}
+				config.MaxAge = time.Second
+				config.Alive = func(context.Context, time.Time, time.Duration) bool { return !c.dead }
+				config.Dial = func(context.Context) (_ time.Time, err error) {
+					err, results = results[0], results[1:]
+					return time.Now(), err
+				}
+				p := NewPool(config)
+				defer p.Close()
+				for _, want := range []error{nil, c.want} {
+					age, err := use(t.Context(), p, config.MaxAge)
+					if !errors.Is(err, want) || age != 0 {
+						t.Errorf("got %v and the age %s, want %v and no reuse", err, age, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestPoolKeepsItsMinimum(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c := newCluster(1)
+		config := c.poolConfig(0, "old")
+		config.MinOpen, config.FillInterval = 3, time.Minute
+		p := NewPool(config)
+		defer p.Close()
+		for range 2 {
+			<-time.After(100 * time.Second)
+			if got := p.Connections(); got != 3 {
+				t.Errorf("%d connections, want 3", got)
+			}
+			p.Reset()
+		}
+	})
+}
