@@ -119,3 +119,6 @@ func (k *Kafka) Stop() {
 	k.process.stop(syscall.SIGKILL)
 	_ = os.RemoveAll(k.dir) // best effort; this is a temporary directory
 }
+
+// Log returns up to 1 MiB of the server's latest output.
+func (k *Kafka) Log() string { return k.process.log.String() }

@@ -133,3 +133,6 @@ func (m *MySQL) Stop() {
 	m.process.stop(syscall.SIGKILL)
 	_ = os.RemoveAll(m.dir) // best effort; this is a temporary directory
 }
+
+// Log returns up to 1 MiB of the server's latest output.
+func (m *MySQL) Log() string { return m.process.log.String() }

@@ -107,6 +107,16 @@ func (p *Postgres) initialize() error {
 	})
 }
 
+// RequirePasswords restarts the server so that every user except postgres needs a password.
+func (p *Postgres) RequirePasswords() error {
+	const rules = "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
+	if err := os.WriteFile(filepath.Join(p.dir, "data", "pg_hba.conf"), []byte(rules), 0o600); err != nil {
+		return err
+	}
+	p.Shutdown()
+	return p.Start()
+}
+
 // Start restarts the server on the same port after Kill or Shutdown.
 func (p *Postgres) Start() error {
 	args := []string{"-D", filepath.Join(p.dir, "data"), "-p", p.port, "-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=", "-c", "logging_collector=off",
@@ -137,3 +147,6 @@ func (p *Postgres) Stop() {
 	p.process.stop(syscall.SIGQUIT)
 	_ = os.RemoveAll(p.dir) // best effort; this is a temporary directory
 }
+
+// Log returns up to 1 MiB of the server's latest output.
+func (p *Postgres) Log() string { return p.process.log.String() }
