@@ -14,6 +14,12 @@ import (
 // of a Protobuf state were only numbers.
 func (x *Value) MayUseInt64Text() bool { return mayUseInt64Text(x.tree) }
 
+// MayReturnInt64 reports whether the result could be or contain a 64-bit integer of a Protobuf state.
+func (x *Value) MayReturnInt64() bool {
+	a, _ := newInt64Analysis(x.tree)
+	return a.mayHaveInt64(x.tree.Expr())
+}
+
 // int64Analysis follows the values of a state through an expression. It may overestimate where they arrive.
 type int64Analysis struct {
 	tree *ast.AST
@@ -25,15 +31,20 @@ func mayUseInt64Text(tree *ast.AST) bool {
 	if reads := variablesOf(tree); !reads["state"] && !reads["item"] {
 		return false
 	}
-	a := int64Analysis{tree, map[string]bool{"state": true, "item": true}}
-	var all []ast.Expr
+	a, all := newInt64Analysis(tree)
+	return slices.ContainsFunc(all, a.usesText)
+}
+
+// newInt64Analysis also returns all subexpressions of the tree.
+func newInt64Analysis(tree *ast.AST) (a int64Analysis, all []ast.Expr) {
+	a = int64Analysis{tree, map[string]bool{"state": true, "item": true}}
 	ast.PostOrderVisit(tree.Expr(), ast.NewExprVisitor(func(e ast.Expr) {
 		all = append(all, e)
 		if e.Kind() == ast.ComprehensionKind {
 			a.carriers[e.AsComprehension().IterVar()] = true
 		}
 	}))
-	return slices.ContainsFunc(all, a.usesText)
+	return a, all
 }
 
 // usesText reports whether e is an operation that accepts both forms of a protoInt, and may choose the text.

@@ -165,6 +165,7 @@ func (s *Store) loadTables(f *file) (tables []*table, err error) {
 		t.progress.Int64Text = false
 		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
 		t.inferVersions()
+		t.loadInt64Columns()
 		return err
 	})
 	if err != nil {

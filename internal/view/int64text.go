@@ -8,12 +8,13 @@ import (
 
 // lacksInt64Text reports whether a table must be built again, because it may have rows for which the 64-bit integers of
 // Protobuf states were only numbers, as in release 0.5. An expression that needed their text has either failed, or is
-// one that MayUseInt64Text reports. The caller holds s.mu.
+// one that MayUseInt64Text reports. Such a table has also not recorded its Int64Columns. The caller holds s.mu.
 func (s *Store) lacksInt64Text(t *table) bool {
 	p := &t.progress
-	hadText := p.Int64Text && !p.Unmarked
-	mayNeedText := t.plan.mayUseInt64Text || p.Errors > 0
-	if hadText || !mayNeedText {
+	if p.Int64Text && !p.Unmarked {
+		return false
+	}
+	if !t.plan.mayUseInt64Text && p.Errors == 0 && !t.mayHaveInt64Columns() {
 		return false
 	}
 	d := s.deploymentOf(&t.def)
@@ -24,11 +25,52 @@ func anyMayUseInt64Text(all []*expression) bool {
 	return slices.ContainsFunc(all, func(x *expression) bool { return x.MayUseInt64Text() })
 }
 
-// convertResult is like convert, but a column without a type stores a state's uint64 as text if it is too large for SQLite.
+// mayHaveInt64Columns reports whether a column without a type has held a number that may come from a state.
+func (t *table) mayHaveInt64Columns() bool {
+	for i, x := range t.plan.values {
+		if x.mayStoreInt64 && !t.onlyText[t.plan.builtins+i].Load() {
+			return true
+		}
+	}
+	return false
+}
+
+// HasInt64 reports whether a column without a type has held a 64-bit integer of a Protobuf state. It becomes true
+// before the first one is committed.
+func (t *Table) HasInt64(column int) bool {
+	p := t.t.plan
+	i := column - p.builtins
+	return 0 <= i && i < len(p.values) && p.values[i].hasInt64.Load()
+}
+
+// int64Columns returns the value of progress.Int64Columns.
+func (t *table) int64Columns() (names []string) {
+	for _, x := range t.plan.values {
+		if x.hasInt64.Load() {
+			names = append(names, x.name)
+		}
+	}
+	return names
+}
+
+// loadInt64Columns restores what int64Columns has returned.
+func (t *table) loadInt64Columns() {
+	for _, x := range t.plan.values {
+		x.hasInt64.Store(slices.Contains(t.progress.Int64Columns, x.name))
+	}
+}
+
+// convertResult is like convert, but records that a column without a type has a 64-bit integer of a state. It stores a
+// uint64 as text if that is too large for SQLite.
 func (m *mapper) convertResult(x *expression, value filter.Result, columnType string) (any, error) {
 	stored, err := convert(value, columnType)
-	if err != nil && columnType == "" && value.Kind == filter.Number && x.IsInt64(&m.scope) {
+	isRecorded := err == nil && x.hasInt64.Load()
+	if !x.mayStoreInt64 || isRecorded || value.Kind != filter.Number || !x.IsInt64(&m.scope) {
+		return stored, err
+	}
+	x.hasInt64.Store(true)
+	if err != nil {
 		return value.Text, nil
 	}
-	return stored, err
+	return stored, nil
 }

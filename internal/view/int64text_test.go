@@ -16,6 +16,8 @@ const int64Views = `
 ---
 {kind: view, name: copied, topic: tab, with_state: true, columns: {v: state.revision, zero: state.revision == 0}}
 ---
+{kind: view, name: typed, topic: tab, with_state: true, columns: {v: {value: state.revision, type: text}, kind: state.type}}
+---
 {kind: view, name: other, topic: account, with_state: true, columns: {v: 'state.sum == "0" ? "text" : "number"'}}`
 
 func TestViewsThatNeedInt64TextAreRepaired(t *testing.T) {
@@ -46,23 +48,32 @@ func TestViewsThatNeedInt64TextAreRepaired(t *testing.T) {
 				n.want(name, "select group_concat(v order by key) from "+name, rows)
 			}
 		}
+		const copied = "0,18446744073709551615"
 		const joined = "#0,#18446744073709551615"
-		want("settled,open", joined, "0,18446744073709551615", "number")
+		want("settled,open", joined, copied, "number")
 
-		n.editFile(`update "@tables" set progress = json_remove(progress, '$.int64_text');
+		n.editFile(`update "@tables" set progress = json_remove(progress, '$.int64_text', '$.int64_columns');
+			update typed set v = 'kept';
 			update "@tables" set progress = json_set(progress, '$.errors', 2) where definition ->> 'name' = 'joined';
 			update joined set v = null, _error = '{"v":"no such overload"}';
 			update compared set v = 'open'; update copied set v = 'kept'; update other set v = 'kept'`)
-		want("settled,open", joined, "kept,kept", "kept")
+		want("settled,open", joined, copied, "kept")
+		n.want("typed", "select distinct v from typed", "kept")
 
 		n.editFile(`update compared set v = 'kept'`)
-		want("kept,kept", joined, "kept,kept", "kept")
+		want("kept,kept", joined, copied, "kept")
+		table := n.store.Catalog().Tables["copied"]
+		for i, column := range table.Columns {
+			if got, want := table.HasInt64(i), column.Name == "v"; got != want {
+				t.Errorf("HasInt64 of %s after a restart: got %t, want %t", column.Name, got, want)
+			}
+		}
 
 		// A node of release 0.5 supplies the states for a build, and is then upgraded.
 		n.lacksMarks.Store(true)
 		n.editFile(`update "@tables" set definition = json_set(definition, '$.schemas', 1) where definition ->> 'name' = 'compared'`)
-		want("open,open", joined, "kept,kept", "kept")
+		want("open,open", joined, copied, "kept")
 		n.lacksMarks.Store(false)
-		want("settled,open", joined, "kept,kept", "kept")
+		want("settled,open", joined, copied, "kept")
 	})
 }

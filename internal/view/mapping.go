@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -57,6 +58,9 @@ type expression struct {
 	name  string // the column or field, which is its key in _error
 	index int    // in plan.expressions
 	rowReferences
+	// mayStoreInt64 is set for a column without a type that may copy a value of a state.
+	mayStoreInt64 bool
+	hasInt64      atomic.Bool // see Table.HasInt64
 }
 
 // languages holds the languages by whether they have state, and by whether they have item.
@@ -125,6 +129,7 @@ func (p *plan) compileExpressions(v *resource.View) (err error) {
 		if kind, _ := x.Kind(); c.Type == "" {
 			c.Type = impliedTypes[kind]
 		}
+		x.mayStoreInt64 = v.WithState && c.Type == "" && x.MayReturnInt64()
 		p.values = append(p.values, x)
 		p.columns = append(p.columns, Column{name, c.Type})
 	}

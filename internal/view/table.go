@@ -115,6 +115,8 @@ type progress struct {
 	Corrected bool `json:"corrected,omitempty"`
 	// Int64Text is like Corrected, but release 0.5 drops it too; see Store.lacksInt64Text.
 	Int64Text bool `json:"int64_text,omitempty"`
+	// Int64Columns names the columns for which Table.HasInt64 is true.
+	Int64Columns []string `json:"int64_columns,omitempty"`
 	observations
 }
 

@@ -38,18 +38,21 @@ type statement struct {
 	// computed reports for each column whether it may have computed decimals.
 	computed []bool
 	warnings []view.Warning
-	// textColumns lists the columns without a type that sql assumes to have no numbers.
-	textColumns []viewColumn
+	// untypedColumns lists the columns without a type, with what sql assumes about their values.
+	untypedColumns []viewColumn
 }
 
 type viewColumn struct {
-	table *view.Table
-	index int
+	table              *view.Table
+	index              int
+	onlyText, hasInt64 bool
 }
 
-// isOutdated reports whether the statement must be compiled again, because a column has received its first number.
+// isOutdated reports whether the statement must be compiled again, because a column has received a new kind of value.
 func (s *statement) isOutdated() bool {
-	return slices.ContainsFunc(s.textColumns, func(c viewColumn) bool { return !c.table.HasOnlyText(c.index) })
+	return slices.ContainsFunc(s.untypedColumns, func(c viewColumn) bool {
+		return c.onlyText != c.table.HasOnlyText(c.index) || c.hasInt64 != c.table.HasInt64(c.index)
+	})
 }
 
 // statementKey has the parts of a request that a statement depends on.

@@ -126,9 +126,11 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 			add(c.Name, c.Type, indexed, typing.NumericKey)
 			columns[i].FewNulls = t.Nulls(i) == view.FewNulls
 			columns[i].MostlyNulls = t.Nulls(i) == view.MostlyNulls
-			if t.HasOnlyText(i) {
-				columns[i].OnlyText = true
-				x.statement.textColumns = append(x.statement.textColumns, viewColumn{t, i})
+			if c.Type == "" {
+				assumed := viewColumn{t, i, t.HasOnlyText(i), t.HasInt64(i)}
+				columns[i].OnlyText = assumed.onlyText
+				columns[i].HasInt64 = assumed.hasInt64
+				x.statement.untypedColumns = append(x.statement.untypedColumns, assumed)
 			}
 		}
 		return columns, nil

@@ -297,6 +297,19 @@ func toNumberOrText(r Result, args arguments) {
 	toNumber(r, args)
 }
 
+// toIntegerOrText converts text that is a signed 64-bit integer, and returns other values unchanged.
+func toIntegerOrText(r Result, args arguments) {
+	v := args.at(0)
+	if v.Kind() == Text {
+		n, err := strconv.ParseInt(borrow(v.Bytes()), 10, 64)
+		if err == nil {
+			r.Int(n)
+			return
+		}
+	}
+	r.value(v)
+}
+
 func (r Result) float(f float64) { lib.Xsqlite3_result_double(r.c.tls, r.p, f) }
 func (r Result) value(v Value)   { lib.Xsqlite3_result_value(r.c.tls, r.p, v.p) }
 

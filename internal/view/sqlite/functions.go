@@ -54,6 +54,7 @@ var functions = [...]function{
 	{InternalPrefix + "shortest", 1, toShortest, false},
 	{InternalPrefix + "number", 1, toNumber, false},
 	{InternalPrefix + "numeric", 1, toNumberOrText, false},
+	{InternalPrefix + "integer", 1, toIntegerOrText, false},
 	{InternalPrefix + "modifier", 1, checkModifier, false},
 	{InternalPrefix + "boolean", 1, toBoolean, false},
 	{InternalPrefix + "timestamp", 1, toTimestamp, false},

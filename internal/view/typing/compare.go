@@ -32,6 +32,8 @@ func compare(values []value, equality bool) {
 		collation = compareTimeTexts(values)
 	case anyIs(values, Boolean):
 		compareBooleans(values)
+	case comparesInt64WithText(values):
+		compareInt64s(values, equality)
 	case comparesNumberWithText(values):
 		for i, v := range values {
 			if v.typ == Text {

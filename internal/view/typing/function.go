@@ -135,7 +135,10 @@ func (r *rewriter) nullif(e *ast.FuncCall, args []value) value {
 	if first.typ != Decimal {
 		v = v.plain()
 	}
-	v.traits = traits{typ: first.typ, computed: first.computed, stored: first.stored}
+	if first.hasInt64 && args[1].isText() {
+		v.sql = "nullif(" + v.sql + ", " + r.withNumberedParameters(args[1]).integerOrText().sql + ")"
+	}
+	v.traits = traits{typ: first.typ, computed: first.computed, stored: first.stored, hasInt64: first.hasInt64}
 	return v
 }
 

@@ -47,6 +47,8 @@ type TableColumn struct {
 	Key     Key
 	// OnlyText means that a column of the type Unknown has no numbers.
 	OnlyText bool
+	// HasInt64 means that a column of the type Unknown has integers that also equal their text.
+	HasInt64 bool
 	// FewNulls and MostlyNulls are estimates, which affect only the plan.
 	FewNulls, MostlyNulls bool
 }

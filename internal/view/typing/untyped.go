@@ -188,7 +188,8 @@ func otherForms(searched, v value) []string {
 	switch {
 	case v.hasSpellings(searched):
 		return v.spellings(searched)
-	case searched.isUntypedColumn() && searched.indexed && !searched.onlyText && v.typ == Text:
+	case searched.isUntypedColumn() && searched.indexed && !searched.onlyText && v.typ == Text,
+		searched.hasInt64 && v.typ == Unknown && !v.hasInt64:
 		number := "cast(" + v.sql + " as numeric)"
 		return []string{v.sql, fmt.Sprintf("iif(cast(%[1]s as text) = %[2]s, %[1]s, %[2]s)", number, v.sql)}
 	}

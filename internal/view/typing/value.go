@@ -72,6 +72,7 @@ type traits struct {
 	affinity bool
 	indexed  bool
 	onlyText bool
+	hasInt64 bool
 	key      Key
 }
 
@@ -216,6 +217,7 @@ func convert(values []value, t Type) traits {
 	common := traits{typ: t}
 	for i, v := range values {
 		common.mayBeNumber = common.mayBeNumber || v.mayBeNumber
+		common.hasInt64 = t == Unknown && (common.hasInt64 || v.hasInt64)
 		switch {
 		case t == Decimal:
 			common.labeled = common.labeled || v.labeled || (v.literal != nil && !v.fits(Decimal))
