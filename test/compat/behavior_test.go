@@ -114,6 +114,7 @@ type comparison struct {
 func (c *comparison) run(g *grammar, count int) {
 	var answered, refusals int
 	corrected := map[string]int{}
+	applicable := map[string]bool{}
 	seen := map[string]bool{}
 	for range count {
 		in := g.expand("input")
@@ -128,16 +129,30 @@ func (c *comparison) run(g *grammar, count int) {
 		if was.Refusal != "" && is.Refusal != "" {
 			refusals++
 		}
-		if !is.preserves(was) {
+		for _, fix := range in.corrections {
+			applicable[fix.name] = true
+		}
+		if !is.preserves(was) || c.breaksAdapters(was, is) {
 			corrected[c.explain(in)]++
 		}
 	}
 	c.t.Logf("TEST_SEED=%d: %d distinct inputs, %d answered and %d refused by both; differences: %v",
 		testkit.Seed(), len(seen), answered, refusals, corrected)
+	for name := range applicable {
+		if corrected[name] == 0 {
+			c.t.Errorf("the correction %s changed no outcome; want at least one, or the release's fault is back", name)
+		}
+	}
 	// Two servers also agree if a mistake in the test makes them refuse everything.
 	if answered < len(seen)/3 || refusals == 0 {
 		c.t.Error("want both to answer a third of the inputs or their workarounds, and to refuse at least one")
 	}
+}
+
+// breaksAdapters reports whether a result has gained the warning that the SQL adapters, new in 0.5, raise as an error.
+func (c *comparison) breaksAdapters(was, is outcome) bool {
+	const code = "mismatched_comparison"
+	return c.release.hasDeployments() && slices.Contains(is.Warnings, code) && !slices.Contains(was.Warnings, code)
 }
 
 // explain returns the name of the correction that predicts the current outcome of an input. It fails the test if there

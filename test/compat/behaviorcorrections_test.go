@@ -34,7 +34,7 @@ var corrections = []*correction{
 	},
 	{
 		name: "int64-as-text", releases: in05, note: "64-bit integers in Protobuf states", predicts: equalsWorkaround,
-		reason: "Expressions that were written for 0.4, where the value is text, failed or were silently false.",
+		reason: "Expressions that were written for 0.4 failed or were silently false, and string returned 1e+06.",
 	},
 	{
 		name: "answered-again", releases: in05, note: "SQL without `typed`", predicts: warnsInsteadOfRefusing,
