@@ -92,10 +92,10 @@ func (p Part) among(records []eraseResult) (_ eraseResult, exists bool) {
 	return eraseResult{}, false
 }
 
-// reported returns the erasure that a stream's receipt describes. A deletion does not replace a complete request.
+// reported returns the erasure that a stream's receipt describes. A deletion does not replace a request.
 func (f eraseResult) reported() eraseResult {
 	request := f.NewestRequest()
-	if f.Cause != event.CauseDeletion || request == nil || request.Removal == 0 {
+	if f.Cause != event.CauseDeletion || request == nil {
 		return f
 	}
 	f.Erasure = *request
