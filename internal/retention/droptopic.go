@@ -21,6 +21,9 @@ func newDropTopicsJob(w *Worker) func(context.Context) error {
 			return err
 		}
 		for _, topic := range w.droppedTopics() {
+			if err := w.recordUnread(ctx, topic); err != nil {
+				return err
+			}
 			if err := w.Shard.CloseTopic(ctx, []byte(topic), maxSelected); err != nil {
 				return err
 			}

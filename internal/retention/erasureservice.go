@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/peer"
 )
 
@@ -147,6 +148,8 @@ type eraseResult struct {
 	Deleted time.Time `json:",omitzero"`
 	// Recorded is the offset of the erasure's newest event in event.Erasures. It is set only in listings.
 	Recorded uint64 `json:",omitempty"`
+	// Unread is that of the topic's coverage record. It is set only in listings.
+	Unread []coverage.Unread `json:",omitempty"`
 	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.
 	Listed []uint32 `json:",omitzero"`
 

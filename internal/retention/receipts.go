@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/peer"
 )
 
@@ -156,7 +157,15 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 		if err != nil {
 			return nil, err
 		}
+		if len(some) == 0 {
+			continue
+		}
+		record, err := loadCoverage(ctx, w.Log, coverage.TopicKey(q.Topic))
+		if err != nil {
+			return nil, err
+		}
 		for i := range some {
+			some[i].Unread = record.Unread
 			some[i].Deleted = w.tombstoneTime(ctx, &some[i].Erasure)
 			if some[i].End > 0 {
 				continue
@@ -304,6 +313,7 @@ func (o *clusterState) receipt(f *eraseResult) (state string, holders []Holder) 
 	for _, node := range o.removed {
 		holders = append(holders, Holder{HolderRemovedNode, node, "removed from the cluster; its disk may contain the events until its data directory is deleted"})
 	}
+	holders = append(holders, f.unreadHolders()...)
 	for i := range o.readers {
 		r := &o.readers[i]
 		known := func(h Holder) bool { return h.Kind == r.Kind && h.Name == r.Name }

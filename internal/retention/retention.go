@@ -103,7 +103,7 @@ type Worker struct {
 
 	termMu       longlock.Mutex // guards termRecorded
 	termRecorded bool
-	causesMu     longlock.Mutex // serializes recordCause
+	causesMu     longlock.Mutex // serializes the changes of topics' coverage records
 }
 
 // wake schedules a round as soon as possible.

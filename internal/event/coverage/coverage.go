@@ -48,6 +48,16 @@ type Record struct {
 	Term uint64 `json:"term,omitempty"`
 	// Removals has the highest offset of a topic that each cause has removed, or was about to remove.
 	Removals map[Cause]uint64 `json:"removals,omitempty"`
+	// Unread has the readers that were behind when a topic was deleted.
+	Unread []Unread `json:"unread,omitempty"`
+}
+
+// Unread is the range of offsets in which a subscription or a source may have missed a topic's events.
+type Unread struct {
+	Kind  string `json:"kind"`
+	Name  string `json:"name"`
+	After uint64 `json:"after"`
+	UpTo  uint64 `json:"up_to"`
 }
 
 type payload struct {

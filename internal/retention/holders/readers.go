@@ -32,7 +32,13 @@ const derivedTopicHold = 7 * 24 * time.Hour
 
 // PendingReaders returns the subscriptions and derived topics that may still need a shard's events up to offset upTo.
 func (f *Finder) PendingReaders(ctx context.Context, shard uint32, log retention.Log, upTo uint64) (all []retention.LaggingReader, err error) {
-	backlogs, err := f.o.Subscriptions.Backlogs(ctx, shard, log, upTo)
+	var deleted []string
+	for topic, shards := range f.meta.DroppedTopics() {
+		if slices.Contains(shards, shard) {
+			deleted = append(deleted, topic)
+		}
+	}
+	backlogs, err := f.o.Subscriptions.Backlogs(ctx, shard, log, upTo, deleted...)
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,8 @@ package runner
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -43,10 +45,21 @@ func (t *totals) flushDue(at laneKey) bool {
 
 // Backlogs returns the backlog up to offset upTo of every lane that reads the shard. It uses stored checkpoints,
 // because a lane's next worker would resume from them.
-func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upTo uint64) (all []Backlog, err error) {
+// It includes the subscriptions to the given deleted topics, whose events are still in the shard.
+func (m *Subscriptions) Backlogs(
+	ctx context.Context, shard uint32, log Log, upTo uint64, deleted ...string,
+) (all []Backlog, err error) {
 	declared, _, _ := m.opts.Resources("subscription")
 	topics, _ := m.topics()
-	for at, s := range lanesOf(m.subscriptions(declared), topics, map[uint32]Log{shard: log}) {
+	logs := map[uint32]Log{shard: log}
+	definitions := m.subscriptions(declared)
+	lanes := lanesOf(definitions, topics, logs)
+	for _, s := range definitions {
+		if slices.ContainsFunc(deleted, s.spec.Reads) {
+			maps.Copy(lanes, lanesOf([]definition{s}, nil, logs))
+		}
+	}
+	for at, s := range lanes {
 		lane := subscription.Lane{Subscription: s.id, Shard: shard, Number: at.lane}
 		c, err := m.laneCheckpoint(ctx, at, &s, log, upTo)
 		if err != nil {

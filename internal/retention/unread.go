@@ -1,0 +1,77 @@
+package retention
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/event/coverage"
+)
+
+// Deleting a topic removes its undelivered tombstones. A reader then passes their offsets without applying them, so its
+// position no longer shows that it has kept erased data.
+
+// recordUnread records the readers that have not received all events of a topic that is about to be removed.
+func (w *Worker) recordUnread(ctx context.Context, topic string) error {
+	last, err := w.Shard.NewestRetained([]byte(topic), math.MaxInt64)
+	if err != nil || last == 0 || w.Readers == nil {
+		return err
+	}
+	readers, err := w.Readers(ctx, w.Number, w.Log, last)
+	if err != nil {
+		return err
+	}
+	readers = slices.DeleteFunc(readers, func(r LaggingReader) bool { return r.receivedUpTo(topic) >= last })
+	if len(readers) == 0 {
+		return nil
+	}
+	w.causesMu.Lock()
+	defer w.causesMu.Unlock()
+	key := coverage.TopicKey(topic)
+	record, err := loadCoverage(ctx, w.Log, key)
+	if err != nil {
+		return err
+	}
+	for _, r := range readers {
+		unread := coverage.Unread{Kind: r.Kind, Name: r.Name, After: r.receivedUpTo(topic), UpTo: last}
+		record.Unread = addUnread(record.Unread, unread)
+	}
+	return w.appendCoverage(ctx, map[string]coverage.Record{key: record}, key)
+}
+
+// receivedUpTo returns an offset up to which the reader needs no event of a topic.
+func (r *LaggingReader) receivedUpTo(topic string) uint64 {
+	if !r.Reads(topic) {
+		return math.MaxUint64
+	}
+	offset := r.Position
+	for _, parked := range r.Parked {
+		if parked.Topic == topic {
+			offset = min(offset, parked.Offset-1)
+		}
+	}
+	return offset
+}
+
+// addUnread adds a range to a list that has one for each reader.
+func addUnread(all []coverage.Unread, u coverage.Unread) []coverage.Unread {
+	for i, known := range all {
+		if known.Kind == u.Kind && known.Name == u.Name {
+			all[i].After = min(known.After, u.After)
+			all[i].UpTo = max(known.UpTo, u.UpTo)
+			return all
+		}
+	}
+	return append(all, u)
+}
+
+// unreadHolders returns the readers that may have missed the erasure's tombstone.
+func (f *eraseResult) unreadHolders() (all []Holder) {
+	const reason = "may have missed the deletion when the topic was deleted; check it, and delete the data manually"
+	for _, u := range f.Unread {
+		if f.Event == "" && u.After < f.Offset && f.Offset <= u.UpTo {
+			all = append(all, Holder{u.Kind, u.Name, reason})
+		}
+	}
+	return all
+}
