@@ -15,13 +15,14 @@ import (
 // due. It removes no further events, and requires feature level 9.
 //
 // It returns the erasure of each shard that will complete last. Replicas apply removals in order, so its receipt covers
-// all the others.
+// all the others. The erasure with each shard's newest tombstone follows, and does the same for readers.
 func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) ([]event.Erasure, error) {
 	info, err := s.topic(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
 	last := map[uint32]event.Erasure{}
+	newest := map[uint32]event.Erasure{}
 	q := listRequest{Topic: topic, Limit: maxErasuresPerCall, Coverage: true}
 	for {
 		page, err := s.listShards(ctx, q, info.Shards)
@@ -29,7 +30,8 @@ func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) ([
 			return nil, err
 		}
 		if len(page) == 0 {
-			return slices.Collect(maps.Values(last)), nil
+			maps.DeleteFunc(newest, func(shard uint32, e event.Erasure) bool { return e.Offset == last[shard].Offset })
+			return slices.AppendSeq(slices.Collect(maps.Values(last)), maps.Values(newest)), nil
 		}
 		slices.SortFunc(page, func(a, b eraseResult) int { return cmp.Compare(a.Name(), b.Name()) })
 		page = page[:min(len(page), q.Limit)]
@@ -41,6 +43,9 @@ func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) ([
 		for _, e := range page {
 			if other, known := last[e.Shard]; !known || completesAfter(&e.Erasure, &other) {
 				last[e.Shard] = e.Erasure
+			}
+			if e.Event == "" && e.Offset > newest[e.Shard].Offset {
+				newest[e.Shard] = e.Erasure
 			}
 		}
 	}

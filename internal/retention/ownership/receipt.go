@@ -86,7 +86,6 @@ func (r *request) hasGaps() bool {
 
 // addUnnotified adds the places that the request may not have reached.
 func (s *Service) addUnnotified(ctx context.Context, p *report, r *record) {
-	p.holders = addHolders(p.holders, r.Copies...)
 	p.holders = addHolders(p.holders, r.Request.Copies...)
 	holders, warnings := s.Erasures.Unshipped(ctx, r.Request.Time)
 	p.holders = addHolders(p.holders, holders...)
@@ -118,6 +117,7 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 			p.warn(warnUndone, "a recovery or restore has undone erasures in topic %s; repeat the request", topic)
 		}
 	}
+	p.holders = addHolders(p.holders, r.Copies...)
 	for _, q := range r.Request.Searches {
 		if r.Request.Finished && q.Coverage == nil {
 			if err := s.coverOldSearch(ctx, &q); err != nil {
@@ -201,10 +201,23 @@ func (s *Service) addDeletions(ctx context.Context, p *report, q *search) error 
 			delays := pending && (h.GetKind() == retention.HolderNode || h.GetKind() == retention.HolderSource)
 			if delays || h.GetKind() == retention.HolderBackup || h.GetKind() == retention.HolderRemovedNode {
 				p.holders = addHolder(p.holders, holderOf(h))
+			} else if e.GetEventId() == "" {
+				p.addReader(q.Topic, holderOf(h))
 			}
 		}
 	}
 	return err
+}
+
+// addReader adds the holder of an earlier deletion if it is a reader that the report lacks. It replaces the reason,
+// which may have another person's key.
+func (p *report) addReader(topic string, h retention.Holder) {
+	isReader := h.Kind == retention.HolderSubscription || h.Kind == retention.HolderSource
+	same := func(known retention.Holder) bool { return known.Kind == h.Kind && known.Name == h.Name }
+	if isReader && !slices.ContainsFunc(p.holders, same) {
+		h.Reason = "may have the owner's data from streams that were removed earlier; see gesta erasures " + topic
+		p.holders = append(p.holders, h)
+	}
 }
 
 // describeSearch reports how far a topic has been searched, and what the search may have missed.
