@@ -8,4 +8,6 @@
 // seeds until one fails (caught) or the time is up (survived). A mutation that no simulation can reach names the reason
 // and a dedicated test that must fail instead. Every test run checks that each source excerpt occurs exactly once,
 // which keeps the list in step with the code.
+//
+// The mutations in [System] break the rules of restores and receipts. They run the scenarios of test/system instead.
 package mutations

@@ -26,9 +26,15 @@ var (
 
 const root = "../../.."
 
+// A mutation survives the whole-system test after this much work, which takes about a quarter of an hour.
+const (
+	scenarioRounds = 20
+	seedsPerRound  = 8
+)
+
 // TestListMatchesSource checks that each mutation's excerpt occurs exactly once.
 func TestListMatchesSource(t *testing.T) {
-	for _, m := range slices.Concat(List, Kafka) {
+	for _, m := range slices.Concat(List, Kafka, System) {
 		b, err := os.ReadFile(filepath.Join(root, m.File))
 		if err != nil {
 			t.Fatal(err)
@@ -48,7 +54,7 @@ func TestMutations(t *testing.T) {
 		t.Skip("it is run by make mutate")
 	}
 	wanted := regexp.MustCompile(*only)
-	for _, m := range slices.Concat(List, Kafka) {
+	for _, m := range slices.Concat(List, Kafka, System) {
 		if !wanted.MatchString(m.Rule) {
 			continue
 		}
@@ -90,13 +96,47 @@ func (m *Mutation) try(t *testing.T) (how string, err error) {
 	if m.Test != "" {
 		return m.runOwnTest(overlay)
 	}
+	if slices.Contains(System, *m) {
+		return runScenarios(dir, overlay)
+	}
 	return m.runSimulations(dir, overlay)
+}
+
+// runScenarios alternates between the seeds and the life-cycle sequences of the whole-system test. It omits the fixed
+// scenarios, so the test has to find the fault by itself.
+func runScenarios(dir, overlay string) (string, error) {
+	binary, err := buildTest(dir, overlay, "./test/system")
+	if err != nil {
+		return "", err
+	}
+	for round := range scenarioRounds {
+		out, err := runIn(dir, 30*time.Minute, "env", fmt.Sprint("TEST_SEED=", 1+round*seedsPerRound), binary,
+			"-test.failfast", "-test.run=^Test(Seeds|LifeCycles)$", "-shrink=0",
+			fmt.Sprint("-seeds=", seedsPerRound), fmt.Sprintf("-part=%d/200", 1+round))
+		if violation := firstLine(out, "violation of"); violation != "" {
+			return firstLine(out, "    --- FAIL") + " " + violation, nil
+		}
+		if err != nil {
+			return "", fmt.Errorf("%w\n%s", err, out)
+		}
+	}
+	return "", nil
+}
+
+// buildTest compiles a package's tests into dir.
+func buildTest(dir, overlay, pkg string) (binary string, _ error) {
+	binary = filepath.Join(dir, "mutated.test")
+	out, err := runIn(root, 5*time.Minute, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay="+overlay, "-o", binary, pkg)
+	if err != nil {
+		return "", fmt.Errorf("%w\n%s", err, out)
+	}
+	return binary, nil
 }
 
 // runOwnTest runs the mutation's dedicated test. A compilation failure does not count as catching it.
 func (m *Mutation) runOwnTest(overlay string) (string, error) {
 	args := strings.Fields(m.Test)
-	out, err := runIn(root, 5*time.Minute, "go", append([]string{"test", "-count=1", "-timeout=4m", "-overlay=" + overlay}, args...)...)
+	out, err := runIn(root, 5*time.Minute, "go", append([]string{"test", "-count=1", "-vet=off", "-timeout=4m", "-overlay=" + overlay}, args...)...)
 	switch {
 	case err == nil:
 		return "", nil
@@ -108,9 +148,9 @@ func (m *Mutation) runOwnTest(overlay string) (string, error) {
 
 // runSimulations runs each scenario in batches of a hundred seeds.
 func (m *Mutation) runSimulations(dir, overlay string) (string, error) {
-	binary := filepath.Join(dir, "sim.test")
-	if out, err := runIn(root, 5*time.Minute, "go", "test", "-c", "-ldflags=-s -w", "-overlay="+overlay, "-o", binary, "./test/sim"); err != nil {
-		return "", fmt.Errorf("%w\n%s", err, out)
+	binary, err := buildTest(dir, overlay, "./test/sim")
+	if err != nil {
+		return "", err
 	}
 	began := time.Now()
 	for first := 1; time.Since(began) < *budget; first += 100 {
