@@ -169,7 +169,7 @@ func (w *Worker) findEarlierErasure(ctx context.Context, q *eraseRequest, e *eve
 	e.End, e.Offset, e.Removal = end, tombstone, 0
 	if !q.Erase || !before.Due.IsZero() && (!q.Now || before.Removal > 0) && slices.Equal(before.Reimport, q.reimport) {
 		*e = *before
-		q.settled = q.extends(before)
+		q.settled = w.mustRecord(q, before)
 		return !q.settled, at, nil
 	}
 	return false, 0, nil
@@ -205,7 +205,7 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 		return e, 0, errs.New(errs.NotFound, "stream %s/%s has no event with ID %q", q.Topic, q.Key, q.Event)
 	case q.Now && before.Removal == 0 && before.Due.After(w.Clock.Now()):
 		return w.writeErasure(ctx, q, *before, time.Time{}, nil)
-	case q.extends(before):
+	case w.mustRecord(q, before):
 		q.settled = true
 		return w.writeErasure(ctx, q, *before, time.Time{}, nil)
 	default:

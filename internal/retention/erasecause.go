@@ -42,6 +42,13 @@ func reachOf(e *event.Erasure) int {
 // extends reports whether a restore must erase more for the request than for an earlier record of the same events.
 func (q *eraseRequest) extends(before *event.Erasure) bool { return reach(q.cause()) > reachOf(before) }
 
+// mustRecord reports whether a request needs a record although an earlier one covers the same events. After a restore, it
+// does because an old timeline may have events of the key that are newer than that record.
+func (w *Worker) mustRecord(q *eraseRequest, before *event.Erasure) bool {
+	isNewRequest := q.cause() == event.CauseNamed && q.Repeats.IsZero()
+	return q.extends(before) || isNewRequest && w.Shard.ForkedAfter(before.Requested)
+}
+
 // onlyReschedules reports whether the request leaves the origin of an earlier record of the same events unchanged.
 func (q *eraseRequest) onlyReschedules(before *event.Erasure) bool {
 	if q.extends(before) {

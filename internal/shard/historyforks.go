@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -68,6 +69,15 @@ func (l *Lineage) forkOffset(history uint64) (offset uint64, known bool) {
 		}
 	}
 	return 0, false
+}
+
+// ForkedAfter reports whether a restore or a forced recovery has forked the log after a time.
+func (s *store) ForkedAfter(t time.Time) bool {
+	l := s.o.Lineage
+	if l == nil || l.now.Load() == nil {
+		return false
+	}
+	return slices.ContainsFunc(l.now.Load().forks, func(f Fork) bool { return time.Unix(0, f.Forked).After(t) })
 }
 
 // widen returns the length of the deduplication window at time now, given its configured length. For one window after a
