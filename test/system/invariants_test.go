@@ -25,6 +25,7 @@ var invariants = []struct {
 	{"access", (*system).checkAccess},
 	{"audit", (*system).checkAudit},
 	{"copies", func(s *system) error { return eventually(s.checkCopies) }},
+	{"backup gap", (*system).checkBackup},
 	{"problems", (*system).checkProblems},
 }
 
@@ -84,6 +85,13 @@ func (s *system) checkAudit() error {
 		}
 	}
 	return compare("audited removals", got, s.model.Audit)
+}
+
+func (s *system) checkBackup() error {
+	if status := s.backupStatus(); status.Gaps > 0 && !s.model.Backup.MayHaveGap {
+		return fmt.Errorf("some times cannot be restored: %+v", status)
+	}
+	return nil
 }
 
 // checkProblems checks that the cluster reports no problem, except for what the operator has paused.

@@ -256,7 +256,7 @@ var faults = []operation{
 		},
 		run: func(s *system, a args) {
 			s.eraseOwner(a[0], true)
-			s.crash()
+			s.failOver()
 		},
 	},
 	{

@@ -149,11 +149,27 @@ func (s *system) resumeCopies() {
 // crash cuts the power of the named nodes, or of all, and starts them again.
 func (s *system) crash(names ...string) {
 	s.cluster.Crash(names...)
+	s.restart(names...)
+}
+
+func (s *system) restart(names ...string) {
 	for _, n := range s.cluster.Nodes(names...) {
 		s.resetConnectors(n)
 	}
 	s.cluster.Start(names...)
 	s.awaitRecovery()
+}
+
+// failOver crashes the leader of the reviews' shard, and starts it again once it has a successor, if it can have one.
+func (s *system) failOver() {
+	shard := uint32(s.shape.shards)
+	leader := s.cluster.Leader(shard)
+	s.cluster.Crash(leader)
+	if s.shape.nodes > 1 {
+		s.cluster.Leader(shard)
+		s.awaitBackup()
+	}
+	s.restart(leader)
 }
 
 // replaceNode replaces a node that has lost its disk.

@@ -42,9 +42,6 @@ func (s *system) awaitBackup() {
 		if status.State != "paused" && !status.RecoveryPoint.After(now) {
 			return fmt.Errorf("the backup has not reached %v: %+v", now, status)
 		}
-		if status.Gaps > 0 && !s.model.Backup.MayHaveGap {
-			s.report("backup gap", fmt.Errorf("some times cannot be restored: %+v", status))
-		}
 		return nil
 	})
 }

@@ -73,10 +73,11 @@ func (m *Model) lossOf(topic string) Loss {
 	return m.Losses[topic]
 }
 
-// removeOldest removes a stream's first events. Its tombstone may be removed with them.
+// removeOldest removes a stream's first events, and the tombstone before them.
 func (m *Model) removeOldest(topic string, stream *Stream, count int) {
 	stream.Events = stream.Events[count:]
 	if count > 0 {
+		stream.Deleted = 0
 		m.recordLoss(topic, CertainLoss)
 	} else if stream.Deleted > 0 {
 		m.recordLoss(topic, PossibleLoss)
