@@ -84,7 +84,8 @@ func lifeCycleScenarios() (all []scenario) {
 				sequence := []string{first, second, third}
 				all = append(all, lifeCycleScenario(sequence))
 				for position := range len(sequence) + 1 {
-					all = append(all, lifeCycleScenario(slices.Insert(slices.Clone(sequence), position, "erase-owner ann now")))
+					withErasure := slices.Insert(slices.Clone(sequence), position, "erase-owner ann now")
+					all = append(all, lifeCycleScenario(withErasure))
 				}
 			}
 		}

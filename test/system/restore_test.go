@@ -53,12 +53,14 @@ func (s *system) deleteOldTimelines() {
 	for _, timeline := range timelines {
 		if !timeline.Current {
 			// A timeline is protected until its cluster has been silent for a while.
-			s.await("timeline deletion", func() error { return s.admin.DeleteBackupTimeline(s.t.Context(), backupName, timeline.ID) })
+			s.await("timeline deletion", func() error {
+				return s.admin.DeleteBackupTimeline(s.t.Context(), backupName, timeline.ID)
+			})
 		}
 	}
 }
 
-// loseCluster cuts the power of all nodes for good, once the backup is up to date.
+// loseCluster cuts the power of all nodes permanently, once the backup is up to date.
 func (s *system) loseCluster() {
 	if len(s.cluster.Running()) == 0 {
 		return

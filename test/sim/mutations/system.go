@@ -118,7 +118,7 @@ var System = []Mutation{
 		New:  "if known || len(owners) >= 0 {",
 	},
 	{
-		Rule: "receipt: an expression that names nobody is not reported",
+		Rule: "receipt: an expression that names no owner is not reported",
 		File: "internal/retention/ownership/warnings.go",
 		Old:  "if a.HasEvents && a.Effective",
 		New:  "if false && a.Effective",

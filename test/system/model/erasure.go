@@ -151,18 +151,18 @@ func (m *Model) expectGaps(topic string, fields []string, receipt *Receipt) {
 	case CertainLoss:
 		receipt.require(unsearched)
 	}
-	nameNobody := func(events []Event, fields ...string) bool {
+	lackOwner := func(events []Event, fields ...string) bool {
 		return len(events) > 0 && !slices.ContainsFunc(events, func(e Event) bool { return m.isNamedBy(e, fields...) })
 	}
 	unowned := Warning{Code: "stream_without_owner", About: about}
 	ineffective := Warning{Code: "expression_without_owner", About: about}
 	hasIneffectiveField := func(events []Event) bool {
-		return slices.ContainsFunc(fields, func(field string) bool { return nameNobody(events, field) })
+		return slices.ContainsFunc(fields, func(field string) bool { return lackOwner(events, field) })
 	}
 	// A restore repeats the requests in any order, so each search may see any subset of the restored streams.
 	if receipt.Request.Step < m.Step {
 		for _, stream := range m.Backup.Restored.State.Streams[topic] {
-			if nameNobody(stream.Events, fields...) {
+			if lackOwner(stream.Events, fields...) {
 				receipt.allow(unowned)
 			}
 			if hasIneffectiveField(stream.Events) {
@@ -173,7 +173,7 @@ func (m *Model) expectGaps(topic string, fields []string, receipt *Receipt) {
 	}
 	var all []Event
 	for _, stream := range m.Streams[topic] {
-		if nameNobody(stream.Events, fields...) {
+		if lackOwner(stream.Events, fields...) {
 			receipt.require(unowned)
 		}
 		all = append(all, stream.Events...)
