@@ -90,9 +90,8 @@ func (p *Pool[C]) fillOne(ctx context.Context) bool {
 	if !wanted {
 		return false
 	}
-	select {
-	case p.slots <- struct{}{}:
-	default:
+	reserved := p.tryReserve()
+	if !reserved {
 		return false
 	}
 	c, err := p.dial(ctx)
@@ -102,6 +101,16 @@ func (p *Pool[C]) fillOne(ctx context.Context) bool {
 	}
 	c.Release(p.Connections() <= p.config.Size) // callers may have connected meanwhile
 	return true
+}
+
+// tryReserve takes a slot if one is free, and reports whether it did.
+func (p *Pool[C]) tryReserve() bool {
+	select {
+	case p.slots <- struct{}{}:
+		return true
+	default:
+		return false
+	}
 }
 
 // surplus returns the number of idle connections beyond the minimum. The pool must be locked.
@@ -138,6 +147,9 @@ func (p *Pool[C]) next(ctx context.Context) (*Pooled[C], error) {
 	c := p.takeIdle()
 	for c != nil && p.config.Alive != nil && !p.config.Alive(ctx, c.Conn, time.Since(c.releasedAt)) {
 		p.discard(c, 0)
+		if ctx.Err() != nil { // every other connection would fail its check too
+			return nil, ctx.Err()
+		}
 		c = p.takeIdle()
 	}
 	if c == nil {
@@ -149,22 +161,39 @@ func (p *Pool[C]) next(ctx context.Context) (*Pooled[C], error) {
 	if time.Since(c.openedAt)-c.jitter < p.config.MaxAge {
 		return c, nil
 	}
-	wasSpare := p.discard(c, 1)
+	return p.renew(ctx, c)
+}
+
+// renew replaces a connection that has reached its age. To stay within Size, it closes old first if another connection
+// is idle or the pool is full, but never the last one.
+func (p *Pool[C]) renew(ctx context.Context, old *Pooled[C]) (*Pooled[C], error) {
+	p.mu.Lock()
+	reserved := len(p.idle) == 0 && p.tryReserve()
+	p.mu.Unlock()
+	if reserved {
+		defer func() { <-p.slots }()
+		return p.replace(ctx, old)
+	}
+	wasSpare := p.discard(old, 1)
 	if wasSpare {
 		return p.dial(ctx)
 	}
-	return p.replace(ctx, c)
+	return p.replace(ctx, old)
 }
 
-// replace returns a new connection instead of old, or old if the login is rejected. After any other failure, old is
-// closed, because the address may no longer lead to its server.
+// replace returns a new connection instead of old, or old if the login is rejected. If ctx ends first, old stays in the
+// pool. After any other failure, it is closed, because the address may no longer lead to its server.
 func (p *Pool[C]) replace(ctx context.Context, old *Pooled[C]) (*Pooled[C], error) {
 	c, err := p.dial(ctx)
 	if IsRejected(err) {
 		return old, nil
 	}
+	if err != nil && ctx.Err() != nil {
+		p.put(old, true)
+		return nil, err
+	}
 	p.discard(old, 0)
-	if err == nil || ctx.Err() != nil || errors.As(err, new(net.Error)) {
+	if err == nil || errors.As(err, new(net.Error)) {
 		return c, err
 	}
 	return p.dial(ctx) // old may have taken the last connection that the server allows
@@ -241,7 +270,12 @@ func (p *Pool[C]) discard(c *Pooled[C], keep int) bool {
 
 // Release returns the connection to its pool, or closes it if it is not reusable.
 func (c *Pooled[C]) Release(reusable bool) {
-	p := c.pool
+	c.pool.put(c, reusable)
+	<-c.pool.slots
+}
+
+// put makes a connection idle, or closes it.
+func (p *Pool[C]) put(c *Pooled[C], reusable bool) {
 	p.mu.Lock()
 	reusable = reusable && !p.closed && c.generation == p.generation
 	if reusable {
@@ -254,7 +288,6 @@ func (c *Pooled[C]) Release(reusable bool) {
 	if !reusable {
 		p.discard(c, 0)
 	}
-	<-p.slots
 }
 
 // expire closes the surplus connections that have reached MaxIdle.

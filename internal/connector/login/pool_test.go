@@ -106,3 +106,71 @@ func TestPoolKeepsItsMinimum(t *testing.T) {
 		}
 	})
 }
+
+// agedPool returns a pool whose idle connections are due for replacement.
+func agedPool(t *testing.T, config PoolConfig[time.Time], connections int) *Pool[time.Time] {
+	p := NewPool(config)
+	t.Cleanup(p.Close)
+	var users sync.WaitGroup
+	for range connections {
+		users.Go(func() {
+			if _, err := use(t.Context(), p, config.MaxAge); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	users.Wait()
+	return p
+}
+
+// The verification of a mirror holds a connection for a long time, so the lanes cannot share that one.
+func TestPoolKeepsAConnectionWhileAnotherIsInUse(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c := newCluster(1)
+		p := agedPool(t, c.poolConfig(0, "old"), 2)
+		reader, err := p.Acquire(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer reader.Release(true)
+		c.setPassword("new")
+		if _, err := use(t.Context(), p, 0); err != nil {
+			t.Errorf("got %v, want the old connection", err)
+		}
+	})
+}
+
+func TestCanceledCallerLeavesWorkingConnectionsOpen(t *testing.T) {
+	for step, connections := range map[string]int{"login": 1, "ping": 2} {
+		t.Run(step, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
+				c := newCluster(1)
+				caller, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				survives := func(ctx context.Context, current string) bool {
+					if ctx == caller && current == step {
+						cancel()
+					}
+					return ctx.Err() == nil
+				}
+				config := c.poolConfig(0, "old")
+				dial := config.Dial
+				config.Alive = func(ctx context.Context, _ time.Time, _ time.Duration) bool { return survives(ctx, "ping") }
+				config.Dial = func(ctx context.Context) (time.Time, error) {
+					if !survives(ctx, "login") {
+						return time.Time{}, ctx.Err()
+					}
+					return dial(ctx)
+				}
+				p := agedPool(t, config, connections)
+				c.setPassword("new")
+				if _, err := use(caller, p, 0); !errors.Is(err, context.Canceled) {
+					t.Errorf("got %v, want the cancellation", err)
+				}
+				if _, err := use(t.Context(), p, 0); err != nil {
+					t.Errorf("got %v, want an old connection", err)
+				}
+			})
+		})
+	}
+}
