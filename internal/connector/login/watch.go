@@ -17,6 +17,9 @@ const (
 	sharedChangeWindow = 5 * time.Second
 )
 
+// previousPingTimeout leaves half of a probe's time for the new secret, if the previous one leads to a server that hangs.
+const previousPingTimeout = 5 * time.Second
+
 // Watch probes the login of one resource. It tries changed secrets before the workers use them, and performs the
 // retries that the workers do not, because they are idle or still connected.
 type Watch struct {
@@ -144,7 +147,9 @@ func (w *Watch) Probe(ctx context.Context) error {
 	if previous.Ping != nil && previous.Close == nil {
 		// A source does not renew its connections, as a sink does. This login resets the server's count of failures, or
 		// shows that the password has changed.
-		_ = previous.Ping(ctx) // the account records the outcome
+		limited, cancel := context.WithTimeout(ctx, previousPingTimeout)
+		defer cancel()
+		_ = previous.Ping(limited) // the account records the outcome
 	}
 	if b.Account.status().inDoubt {
 		b.Account.registry.exchange(ctx, b.Account.credential) // a peer's notification may have been lost

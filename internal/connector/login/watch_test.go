@@ -28,6 +28,7 @@ type node struct {
 
 	secret                      atomic.Uint64
 	running, unreachable, hangs atomic.Bool
+	oldHangs                    atomic.Bool // only pings with the first secret hang
 	hasProblem, interrupted     atomic.Bool
 	workingWith                 atomic.Uint64 // the version of the worker's secret, or 0 if its last work failed
 }
@@ -65,7 +66,7 @@ func (n *node) resources() ([]Resource, <-chan struct{}) {
 	return []Resource{{ID: "x", SecretVersion: n.secret.Load, Open: func() (Target, error) {
 		password := passwords[n.secret.Load()]
 		target := Target{Account: n.account(n.host, password), Ping: func(ctx context.Context) error {
-			if n.hangs.Load() {
+			if n.hangs.Load() || n.oldHangs.Load() && password == "old" || ctx.Err() != nil {
 				<-ctx.Done()
 				return ctx.Err()
 			}
@@ -210,6 +211,22 @@ func TestNewPasswordIsNotAdoptedWithoutAVerdict(t *testing.T) {
 		<-time.After(time.Minute)
 		if nodes[0].workingWith.Load() != 1 {
 			t.Error("want the worker to keep the old password")
+		}
+	})
+}
+
+// A source moves to a server that rejects it at first, and the previous server stops responding.
+func TestUnresponsivePreviousServerDoesNotPreventRetries(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c, nodes := startNodes(t, 1, true)
+		<-time.After(time.Minute)
+		nodes[0].oldHangs.Store(true)
+		nodes[0].secret.Store(2)
+		<-time.After(10 * time.Second)
+		c.setPassword("new")
+		<-time.After(time.Minute)
+		if nodes[0].workingWith.Load() != 2 {
+			t.Error("want the worker to use the new secret")
 		}
 	})
 }
