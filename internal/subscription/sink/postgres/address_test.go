@@ -21,3 +21,21 @@ func TestBusyConnectionsExpire(t *testing.T) {
 		t.Error("the sink still uses its first connection")
 	}
 }
+
+func TestShortIdleTimeCausesNoLoginForEachBatch(t *testing.T) {
+	url := newDatabase(t).url + "&pool_max_conn_idle_time=0s&pool_max_conn_lifetime=1h&pool_health_check_period=1h"
+	p, err := openPool(url, false, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	c, err := p.Acquire(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Release(true)
+	closed := testkit.PollFor(200*time.Millisecond, func() bool { return p.Connections() == 0 })
+	if closed {
+		t.Error("want the connection to stay open until the next health check")
+	}
+}

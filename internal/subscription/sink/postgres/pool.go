@@ -67,6 +67,7 @@ func openPool(url string, secretURL bool, logins *login.Registry) (*pool, error)
 	if config.MaxConnLifetime <= 0 {
 		config.MaxConnLifetime = math.MaxInt64
 	}
+	maxIdle := max(config.MaxConnIdleTime, config.HealthCheckPeriod) // pgxpool applies the limit only in a health check
 	server := &config.ConnConfig.Config
 	opened := login.NewPool(login.PoolConfig[*pgconn.PgConn]{
 		Account: base.Account(logins, server, redactor),
@@ -75,7 +76,7 @@ func openPool(url string, secretURL bool, logins *login.Registry) (*pool, error)
 		Alive:   pingWithin(cmp.Or(max(config.PingTimeout, 0), 10*time.Second)),
 		Size:    int(config.MaxConns),
 		MaxAge:  config.MaxConnLifetime,
-		MaxIdle: min(config.MaxConnIdleTime, max(config.MaxConnLifetime, subscription.MaxConnAge)),
+		MaxIdle: min(maxIdle, max(config.MaxConnLifetime, subscription.MaxConnAge)),
 
 		AgeJitter:    config.MaxConnLifetimeJitter,
 		MinOpen:      int(config.MinConns),
