@@ -5,10 +5,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -69,6 +71,7 @@ const checkConcurrency = 16
 
 // runChecks checks the resources concurrently on their nodes, and stores the results in the attempts.
 func (s *Server) runChecks(ctx context.Context, attempts []*connectivityCheck, by event.SchemaView) {
+	ctx = login.WithRequestStart(ctx, time.Now())
 	slots, deadline := make(chan struct{}, checkConcurrency), checkDeadline(ctx)
 	var wg sync.WaitGroup
 	for _, a := range attempts {

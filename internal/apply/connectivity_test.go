@@ -66,7 +66,7 @@ func TestCheckThatIgnoresItsTimeout(t *testing.T) {
 }
 
 func TestCheckRequestIsAResource(t *testing.T) {
-	body, err := json.Marshal(checkRequest{resource.Resource{Name: "s"}, time.Minute})
+	body, err := json.Marshal(checkRequest{Resource: resource.Resource{Name: "s"}, Timeout: time.Minute})
 	var older resource.Resource
 	var current checkRequest
 	if errors.Join(err, json.Unmarshal(body, &older), json.Unmarshal(body, &current)) != nil || older.Name != "s" || current.Timeout != time.Minute {

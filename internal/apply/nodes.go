@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -47,10 +48,12 @@ func checkTimeout(deadline time.Time) time.Duration {
 // methodCheck is the peer method that checks whether a resource would currently work on a node.
 var methodCheck = peer.NewMethod[json.RawMessage, outcome]("resources.try")
 
-// checkRequest is the body of methodCheck. An older release neither sends nor reads the timeout.
+// checkRequest is the body of methodCheck. An older release neither sends nor reads the durations.
 type checkRequest struct {
 	resource.Resource
 	Timeout time.Duration `json:"check_timeout,omitempty"`
+	// Elapsed is the time since the first check of the apply.
+	Elapsed time.Duration `json:"check_elapsed,omitempty"`
 }
 
 // outcome is the result of one node's check. Code is empty on success.
@@ -73,6 +76,7 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 		if err := json.Unmarshal(body, &r); err != nil || len(r.Versions) == 0 { // it may be from a later version
 			return outcome{}, errs.New(errs.Unsupported, "this node cannot parse the resource: %w", err)
 		}
+		ctx = login.WithRequestStart(ctx, time.Now().Add(-r.Elapsed))
 		return s.checkLocal(ctx, &r.Resource, nil, cmp.Or(r.Timeout, defaultTimeout/2)), nil
 	})
 }
@@ -216,7 +220,7 @@ func groupOutcomes(nodes []string, found []outcome) (all []*finding) {
 
 // checkRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
 func (s *Server) checkRemote(ctx context.Context, node string, r *resource.Resource, deadline time.Time) outcome {
-	body, err := json.Marshal(checkRequest{*r, checkTimeout(deadline)})
+	body, err := json.Marshal(checkRequest{*r, checkTimeout(deadline), time.Since(login.RequestStart(ctx))})
 	if err != nil {
 		return outcome{Code: errs.Internal, Message: err.Error()}
 	}

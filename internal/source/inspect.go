@@ -20,7 +20,7 @@ func (m *Sources) Check(ctx context.Context, r *resource.Resource, by event.Sche
 	if err != nil {
 		return nil, err
 	}
-	login.AccountOf(origin).Retry()
+	login.AccountOf(origin).RetryFor(ctx)
 	remote, ok := origin.(Checker)
 	if !ok {
 		return nil, nil

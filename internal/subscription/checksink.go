@@ -27,7 +27,7 @@ func CheckSink(ctx context.Context, open Factory, s *resource.Subscription, time
 		opened = r.TxSink
 	}
 	defer opened.Close()
-	login.AccountOf(opened).Retry()
+	login.AccountOf(opened).RetryFor(ctx)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	switch remote := opened.(type) {

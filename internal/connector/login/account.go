@@ -65,6 +65,24 @@ func Connect[C any](ctx context.Context, a *Account, dial func(context.Context) 
 // the account. Concurrent calls, also on different nodes, share that login.
 func (a *Account) Retry() { a.retryIfRejectedBy(time.Now()) }
 
+// RetryFor is like Retry, but all calls for one request share the login, however long the request takes.
+func (a *Account) RetryFor(ctx context.Context) { a.retryIfRejectedBy(RequestStart(ctx)) }
+
+type requestStartKey struct{}
+
+// WithRequestStart returns the context for an operator's request that started at the given time.
+func WithRequestStart(ctx context.Context, at time.Time) context.Context {
+	return context.WithValue(ctx, requestStartKey{}, at)
+}
+
+// RequestStart returns the time that was passed to WithRequestStart, or else the current time.
+func RequestStart(ctx context.Context) time.Time {
+	if at, ok := ctx.Value(requestStartKey{}).(time.Time); ok {
+		return at
+	}
+	return time.Now()
+}
+
 // retryIfRejectedBy permits one login, unless there is a rejection after the given time.
 func (a *Account) retryIfRejectedBy(at time.Time) {
 	a.update(func(e *entry) {
