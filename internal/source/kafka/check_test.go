@@ -19,7 +19,7 @@ func (j *fakeLog) check() ([]string, error) {
 }
 
 func asUser(user string) func(*fakeLog) {
-	return func(j *fakeLog) { j.spec.Kafka.SASL = login(user) }
+	return func(j *fakeLog) { j.spec.Kafka.SASL = saslOf(user) }
 }
 
 // awaitCheckError waits until Check fails with the given text, or succeeds if it is empty. ACL changes take a moment to apply.
@@ -47,7 +47,7 @@ func TestCheck(t *testing.T) {
 	k.source(startingFrom("0:1")).awaitCheckError("")
 	k.source(startingFrom("0:2")).awaitCheckError("has offsets 0 to 1")
 	k.source(func(j *fakeLog) { j.spec.Kafka.Topic = "other" }).awaitCheckError("Kafka topic other not found")
-	k.source(func(j *fakeLog) { j.spec.Kafka.SASL = login("nobody") }).awaitCheckError("Kafka rejected the request: ")
+	k.source(func(j *fakeLog) { j.spec.Kafka.SASL = saslOf("nobody") }).awaitCheckError("Kafka rejected the request: ")
 
 	user := k.source(asUser("gesta"))
 	user.awaitCheckError("READ and DESCRIBE")

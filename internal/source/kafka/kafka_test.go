@@ -50,7 +50,7 @@ var securedBrokerSettings = []string{
 	"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin;User:ANONYMOUS",
 }
 
-func login(user string) *resource.KafkaSASL {
+func saslOf(user string) *resource.KafkaSASL {
 	return &resource.KafkaSASL{Mechanism: "PLAIN", User: user, Password: resource.Text{Value: user + "-pw"}}
 }
 
@@ -145,7 +145,7 @@ func (k *kafkaFixture) source(change ...func(*fakeLog)) *fakeLog {
 	lim := limits.Default()
 	j := &fakeLog{t: k.t, checkpoint: map[string]any{}, pendingPatch: map[string]any{}, env: source.Environment{ID: "s", Limits: &lim, Cluster: "home"}}
 	j.spec = &resource.Source{Topic: "here", Kafka: &resource.KafkaSource{
-		KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}, SASL: login("admin")}, Topic: k.topic, OnGap: "stop",
+		KafkaCluster: resource.KafkaCluster{Brokers: []string{k.addr}, SASL: saslOf("admin")}, Topic: k.topic, OnGap: "stop",
 	}}
 	for _, f := range change {
 		f(j)
