@@ -95,10 +95,14 @@ func (b *backfill) target() (set *Set, c checkpoint, loaded bool) {
 	if set != nil {
 		basis = b.States.Basis(b.topic)
 	}
+	usesInt64Text := set.mayUseInt64Text() && b.States.HasInt64Text(b.topic)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if basis != "" {
 		basis += fmt.Sprintf(", history %x", b.history)
+		if usesInt64Text {
+			basis += int64TextSuffix
+		}
 	}
 	return set, b.progress.toward(set, basis), b.history != 0
 }

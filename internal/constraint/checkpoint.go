@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -28,17 +29,29 @@ type checkpoint struct {
 	Failed []string `json:"failed,omitempty"`
 }
 
+// int64TextSuffix ends the basis if the claims may depend on the text of a 64-bit integer, which was only a number in
+// release 0.5. It is part of the basis so that 0.5 also starts over after a rollback.
+const int64TextSuffix = ", int64 text"
+
 // isComplete reports whether the pass has recorded the values of all entities.
 func (c checkpoint) isComplete() bool { return c.AtEnd && len(c.Failed) == 0 }
 
 // toward returns the part of the progress that remains valid for a set and a basis, which is empty if it is unknown.
 func (c checkpoint) toward(set *Set, basis string) checkpoint {
 	basis = cmp.Or(basis, c.Basis)
+	isNewBasis := c.Basis != "" && c.Basis != basis
 	switch {
-	case c.Basis != "" && c.Basis != basis:
+	case isNewBasis && strings.TrimSuffix(c.Basis, int64TextSuffix) != strings.TrimSuffix(basis, int64TextSuffix):
 		c = checkpoint{}
-	case c.Set != set.identity():
-		c = checkpoint{Built: slices.DeleteFunc(set.versions(), func(v string) bool { return !slices.Contains(c.Built, v) })}
+	case isNewBasis, c.Set != set.identity():
+		var built []string
+		for _, u := range set.all() {
+			hasNewMeaning := isNewBasis && u.mayUseInt64Text
+			if slices.Contains(c.Built, u.version) && !hasNewMeaning {
+				built = append(built, u.version)
+			}
+		}
+		c = checkpoint{Built: built}
 	}
 	c.Set = set.identity()
 	c.Basis = basis

@@ -28,4 +28,5 @@
 //
 // States also depend on the handlers' state versions and on migrations, and a restore can change the resources
 // independently of the log. The backfill starts over after each of these, while the recorded values stay enforced.
+// It also does so if an upgrade changes the meaning of an expression; see int64TextSuffix.
 package constraint

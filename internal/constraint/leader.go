@@ -28,6 +28,9 @@ type States interface {
 	State(ctx context.Context, kind, key string, revision uint64) (*event.State, error)
 	// Basis describes what a kind's states depend on besides their events. It is empty if no handler is attached.
 	Basis(kind string) string
+	// HasInt64Text reports whether a kind has Protobuf states whose 64-bit integers also act as their text, on all
+	// nodes that have its handlers.
+	HasInt64Text(kind string) bool
 	// Changed returns a channel that is closed when a handler attaches or detaches.
 	Changed() <-chan struct{}
 }

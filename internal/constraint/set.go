@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -34,6 +35,8 @@ type constraint struct {
 	prefix       string
 	where, value *filter.Value // where may be nil
 	err          error         // why the resource cannot be compiled
+	// mayUseInt64Text is set if release 0.5 could compute other claims from a Protobuf state.
+	mayUseInt64Text bool
 }
 
 var language = sync.OnceValue(filter.NewConstraintValues)
@@ -96,7 +99,15 @@ func (c *constraint) compile(r *resource.Resource) error {
 	if err == nil && u.Where != "" {
 		c.where, err = CompileExpression("where", string(u.Where))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	c.mayUseInt64Text = c.value.MayUseInt64Text() || (c.where != nil && c.where.MayUseInt64Text())
+	return nil
+}
+
+func (s *Set) mayUseInt64Text() bool {
+	return slices.ContainsFunc(s.all(), func(c constraint) bool { return c.mayUseInt64Text })
 }
 
 // identity returns the value of event.Claims.Set.

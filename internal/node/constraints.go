@@ -110,4 +110,9 @@ func (s constraintStates) Basis(kind string) string {
 	return basis
 }
 
+func (s constraintStates) HasInt64Text(kind string) bool {
+	d := s.n.gateway.Deployment(kind)
+	return d.HasProtobufStates && !d.HasUnmarkedStates
+}
+
 func (s constraintStates) Changed() <-chan struct{} { return s.n.gateway.DeploymentChanged() }
