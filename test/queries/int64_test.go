@@ -30,7 +30,7 @@ func TestInt64ColumnComparesWithText(t *testing.T) {
 		}
 		for keys, conditions := range map[string][]string{
 			"a": {
-				"X = '0'", "X = 0", "'0' is X", "'0' in (X, 'x')", "X < '9'", "coalesce(X, '1') = '0'",
+				"X = '0'", "+X = '0'", "X = 0", "'0' is X", "'0' in (X, 'x')", "X < '9'", "coalesce(X, '1') = '0'",
 				"case X when '0' then true end", "nullif(X, '0') is null", "(X, key) = ('0', 'a')", "X in (select '0')",
 				"key in (select key from accounts group by key having max(X) = '0')",
 			},

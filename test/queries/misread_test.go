@@ -66,6 +66,37 @@ func TestMisreadExpressionsAreAnsweredUnlessTyped(t *testing.T) {
 	})
 }
 
+// Release 0.4 returned the year for such a cast. Release 0.5 answers these statements even if they are typed.
+func TestDateCastComparedWithNumberWarns(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		for want, conditions := range map[bool][]string{
+			true: {
+				"cast(placed as date) = 2026", "2026.0 < day", "day = '2026'", "day = ?1", "day in (2025, 2026)",
+				"day between 2025 and 2026", "day = quantity", "day = total", "day = ref", "+day is 2026",
+				"case day when 2026 then 1 end", "coalesce(day, 0) = 2026", "nullif(day, 2026)",
+				"(day, key) = (2026, 'a')", "2026 in (select max(day) from o)", "day in (select quantity from o)",
+				"exists (select 1 from o join (select 2026 as day) using (day))",
+				"exists (select 1 from o a join o b on a.day = b.quantity)",
+			},
+			false: {
+				"day = '2026-03-01'", "day > ''", "day = date(shipped)", "day < placed", "day is null",
+				"cast(placed as integer) = 2026", "cast(quantity as date) = 2", "length(day) = 10",
+			},
+		} {
+			for _, condition := range conditions {
+				sql := "with o as (select *, cast(placed as date) as day from orders) select ?1 from o where " + condition
+				for _, typed := range []bool{false, true} {
+					codes := f.run(client.Query{SQL: sql, Params: []any{2026}, Typed: typed}).WarningCodes
+					if slices.Contains(codes, "misread_expression") != want {
+						t.Errorf("%s, typed %t: got %v, want misread_expression: %t", condition, typed, codes, want)
+					}
+				}
+			}
+		}
+	})
+}
+
 func TestLargeCompilationIsAnsweredUnlessTyped(t *testing.T) {
 	testkit.Slow(t, "compiles a statement of more than 32 MiB")
 	testcluster.Run(t, func(t *testing.T) {

@@ -83,6 +83,10 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 	for _, reason := range edited.Misread {
 		s.warn(view.WarnMisreadExpression, reason)
 	}
+	if edited.ComparesDateWithNumber {
+		s.warn(view.WarnMisreadExpression, "cast(x as date) returns a date such as '2026-03-01', but is compared with a "+
+			"number; compare it with a date, or write cast(x as integer) for the year")
+	}
 	if edited.LocalTime {
 		s.warn(view.WarnLocalTime, "the modifier 'localtime' depends on the node's time zone; use at_zone(x, 'Europe/Paris')")
 	}

@@ -35,7 +35,8 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	v := r.compose(e, traits{typ: affinityOf(fold(target.Name)), affinity: true}, x)
 	switch {
 	case name == "date":
-		return v.replace(dateText, "date("+x.plain().sql+")")
+		v = v.replace(dateText, "date("+x.plain().sql+")")
+		v.dateCast = true
 	case isTime:
 		v = v.replace(Timestamp, call("timestamp", x.plain().sql))
 		v.declared = Timestamp
@@ -60,6 +61,24 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		return r.compose(e, v.traits, x.plain())
 	}
 	return v
+}
+
+// checkDateCast reports a comparison of the first value with the others that takes a cast to a date for its year.
+func (r *rewriter) checkDateCast(values []value) {
+	first := values[0]
+	for _, v := range values[1:] {
+		if (first.dateCast && v.mayBeYear()) || (v.dateCast && first.mayBeYear()) {
+			r.result.ComparesDateWithNumber = true
+		}
+	}
+}
+
+// mayBeYear reports whether v is a number, a string literal of digits, or a column that has held a number.
+func (v value) mayBeYear() bool {
+	if text, ok := v.stringLiteral(); ok {
+		return isDigits(text)
+	}
+	return v.typ.isNumber() || v.typ == Decimal || (v.isUntypedColumn() && !v.onlyText)
 }
 
 // affinityOf returns the result type of SQLite's own cast to a type name.

@@ -250,6 +250,7 @@ func (r *rewriter) compareFields(equality bool, rows ...row) []value {
 		if comparesLocalWithInstant(values) {
 			r.result.MixesZones = true
 		}
+		r.checkDateCast(values)
 		compare(values, equality)
 		for i, o := range rows {
 			o.fields[field] = values[i]

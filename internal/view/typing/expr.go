@@ -118,7 +118,7 @@ func (r *rewriter) unary(e *ast.UnaryExpr, s *scope) value {
 	case ast.OpBitNot:
 		return r.compose(e, traits{typ: Integer}, x.plain())
 	case ast.OpPlus:
-		v := r.compose(e, traits{typ: x.typ, computed: x.computed, stored: x.stored}, x)
+		v := r.compose(e, x.ofValue(), x)
 		v.exact = x.exact
 		return v
 	}

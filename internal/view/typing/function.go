@@ -127,6 +127,7 @@ func extreme(e *ast.FuncCall, args []value) traits {
 }
 
 func (r *rewriter) nullif(e *ast.FuncCall, args []value) value {
+	r.checkDateCast(args)
 	first := args[0]
 	if first.typ == Boolean {
 		compareBooleans(args)
@@ -138,7 +139,7 @@ func (r *rewriter) nullif(e *ast.FuncCall, args []value) value {
 	if first.hasInt64 && args[1].isText() {
 		v.sql = "nullif(" + v.sql + ", " + r.withNumberedParameters(args[1]).integerOrText().sql + ")"
 	}
-	v.traits = traits{typ: first.typ, computed: first.computed, stored: first.stored, hasInt64: first.hasInt64}
+	v.traits = first.ofValue()
 	return v
 }
 

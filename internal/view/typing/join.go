@@ -218,6 +218,7 @@ func (r *rewriter) equate(ref *ast.TableRef, left, right *column, f *filter) str
 	if sql := r.joinColumns(operands[0], operands[1], f); sql != "" {
 		return sql
 	}
+	r.checkDateCast(operands)
 	compare(operands, true)
 	return operands[0].sql + " = " + operands[1].sql
 }

@@ -80,6 +80,9 @@ type Statement struct {
 	ComparesList bool
 	// ScansKeys reports that a TextKey is joined to an integer column.
 	ScansKeys bool
+	// ComparesDateWithNumber is set if a cast to a date is compared with a number. It is not part of Misread, because
+	// release 0.5 answers such a statement even if it is typed.
+	ComparesDateWithNumber bool
 	// Misread describes the expressions that Options.Typed would refuse. They keep their meaning in SQLite.
 	Misread []string
 }

@@ -66,6 +66,8 @@ type traits struct {
 	labeled bool
 	// mayBeNumber is set for a cast to a timestamp, which returns a number for other values unless it is typed.
 	mayBeNumber bool
+	// dateCast is set for a cast to a date, which is the year in plain SQLite and in release 0.4.
+	dateCast bool
 	// local is set for the result of at_zone.
 	local bool
 	// affinity means that SQLite converts the other operand of a comparison, as it does for a column or a cast.
@@ -74,6 +76,11 @@ type traits struct {
 	onlyText bool
 	hasInt64 bool
 	key      Key
+}
+
+// ofValue returns the traits of an expression that returns the same value, but is not a column or a cast.
+func (t traits) ofValue() traits {
+	return traits{typ: t.typ, computed: t.computed, stored: t.stored, dateCast: t.dateCast, hasInt64: t.hasInt64}
 }
 
 // value is an edited expression.
@@ -217,6 +224,7 @@ func convert(values []value, t Type) traits {
 	common := traits{typ: t}
 	for i, v := range values {
 		common.mayBeNumber = common.mayBeNumber || v.mayBeNumber
+		common.dateCast = common.dateCast || v.dateCast
 		common.hasInt64 = t == Unknown && (common.hasInt64 || v.hasInt64)
 		switch {
 		case t == Decimal:
