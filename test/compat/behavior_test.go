@@ -72,6 +72,7 @@ type outcome struct {
 	Exit     int      `json:"exit,omitempty"`
 
 	answered bool   // the input produced a value, and not only errors or NULLs
+	typed    bool   // the input is a query with that option
 	message  string // explains the refusal in the test's output
 }
 
@@ -132,7 +133,8 @@ func (c *comparison) run(g *grammar, count int) {
 		for _, fix := range in.corrections {
 			applicable[fix.name] = true
 		}
-		if !is.preserves(was) || c.breaksAdapters(was, is) {
+		c.checkAdapters(in.text)
+		if !is.preserves(was) {
 			corrected[c.explain(in)]++
 		}
 	}
@@ -149,10 +151,15 @@ func (c *comparison) run(g *grammar, count int) {
 	}
 }
 
-// breaksAdapters reports whether a result has gained the warning that the SQL adapters, new in 0.5, raise as an error.
-func (c *comparison) breaksAdapters(was, is outcome) bool {
+// checkAdapters fails the test if a result has gained the warning that the SQL adapters, new in 0.5, raise as an error.
+// No correction excuses that.
+func (c *comparison) checkAdapters(text string) {
 	const code = "mismatched_comparison"
-	return c.release.hasDeployments() && slices.Contains(is.Warnings, code) && !slices.Contains(was.Warnings, code)
+	was, is := c.released(text), c.current(text)
+	worked := c.release.hasDeployments() && was.Refusal == "" && !slices.Contains(was.Warnings, code)
+	if worked && slices.Contains(is.Warnings, code) {
+		c.t.Errorf("the SQL adapters now fail for: %s\nwas %s\n is %s", text, was, is)
+	}
 }
 
 // explain returns the name of the correction that predicts the current outcome of an input. It fails the test if there
@@ -163,6 +170,7 @@ func (c *comparison) explain(in input) string {
 		if !fix.predicts(was, is, want) {
 			continue
 		}
+		c.checkAdapters(in.workaround)
 		got := c.current(in.workaround)
 		if !got.preserves(want) && !fix.predicts(want, got, want) {
 			c.t.Errorf("a workaround has changed: %s\nwas %s\n is %s", in.workaround, want, got)

@@ -38,7 +38,11 @@ var corrections = []*correction{
 	},
 	{
 		name: "answered-again", releases: in05, note: "SQL without `typed`", predicts: warnsInsteadOfRefusing,
-		reason: "Statements that 0.4 answered were refused. The comparison with 0.4 checks their values.",
+		reason: "Statements that 0.4 answered were refused.",
+	},
+	{
+		name: "int64-column", releases: in05, note: "64-bit integers in SQL", predicts: equalsWorkaround,
+		reason: "A condition that was written for 0.4, such as cents = '0', silently matched nothing.",
 	},
 	{
 		name: "misspelled-member", releases: in04, note: "HTTP handlers", predicts: failsInsteadOfLosing,
@@ -63,6 +67,10 @@ var corrections = []*correction{
 	{
 		name: "casts", releases: in04, note: "Casts in SQL", predicts: equalsWorkaround,
 		reason: "A cast to a type that SQLite does not know returned the leading digits, such as the year of a time.",
+	},
+	{
+		name: "date-as-year", releases: in04, note: "Casts in SQL", predicts: warnsAndEqualsWorkaround,
+		reason: "A cast to a date returned the year, so it could equal a number.",
 	},
 	{
 		name: "parameter-casts", releases: in04, note: "Parameters with a cast", predicts: equalsWorkaround,
@@ -94,8 +102,12 @@ func noLongerFails(was, is, workaround outcome) bool {
 	return was.Refusal == client.CodeInternal && is.preserves(workaround)
 }
 
-func warnsInsteadOfRefusing(was, is, _ outcome) bool {
-	return was.Refusal == client.CodeInvalid && slices.Contains(is.Warnings, "misread_expression")
+func warnsAndEqualsWorkaround(was, is, workaround outcome) bool {
+	return slices.Contains(is.Warnings, "misread_expression") && equalsWorkaround(was, is, workaround)
+}
+
+func warnsInsteadOfRefusing(was, is, workaround outcome) bool {
+	return was.Refusal == client.CodeInvalid && !is.typed && warnsAndEqualsWorkaround(was, is, workaround)
 }
 
 // failsInsteadOfLosing requires that nothing is written, and that the right spelling has another outcome in the release.
@@ -106,7 +118,7 @@ func failsInsteadOfLosing(was, is, workaround outcome) bool {
 // differsByRounding requires the types of the release.
 func differsByRounding(was, is, workaround outcome) bool {
 	sameType := func(a, b cell) bool { return a.goType() == b.goType() }
-	return cellsMatch(was, is, sameType) && approximatesWorkaround(was, is, workaround)
+	return cellsMatch(is, was, sameType) && approximatesWorkaround(was, is, workaround)
 }
 
 func approximatesWorkaround(_, is, workaround outcome) bool {
@@ -117,9 +129,38 @@ func approximatesWorkaround(_, is, workaround outcome) bool {
 	})
 }
 
-func cellsMatch(a, b outcome, match func(a, b cell) bool) bool {
+// cellsMatch is like is.preserves(was), but compares the cells with match.
+func cellsMatch(is, was outcome, match func(a, b cell) bool) bool {
 	rowsMatch := func(a, b []cell) bool { return slices.EqualFunc(a, b, match) }
-	return a.Refusal == b.Refusal && slices.Equal(a.Columns, b.Columns) && slices.EqualFunc(a.Rows, b.Rows, rowsMatch)
+	if !slices.EqualFunc(is.Rows, was.Rows, rowsMatch) {
+		return false
+	}
+	is.Rows = was.Rows
+	return is.preserves(was)
+}
+
+// TestBehaviorPredictions checks that a correction excuses only the difference that it describes.
+func TestBehaviorPredictions(t *testing.T) {
+	right := outcome{Rows: [][]cell{{cellOf(1.5)}}, Warnings: []string{"misread_expression"}, Output: "1.5"}
+	refusal := outcome{Refusal: client.CodeInvalid}
+	for name, change := range map[string]func(*outcome){
+		"nothing":       func(*outcome) {},
+		"the rows":      func(o *outcome) { o.Rows = [][]cell{{cellOf(2.5)}} },
+		"the exit code": func(o *outcome) { o.Exit = 1 },
+		"the output":    func(o *outcome) { o.Output = "2.5" },
+		"the warnings":  func(o *outcome) { o.Warnings = nil },
+	} {
+		is := right
+		change(&is)
+		got := []bool{
+			warnsInsteadOfRefusing(refusal, is, right),
+			differsByRounding(right, is, right),
+			approximatesWorkaround(right, is, right),
+		}
+		if want := name == "nothing"; slices.Contains(got, !want) {
+			t.Errorf("after changing %s: got the predictions %v, want all %t", name, got, want)
+		}
+	}
 }
 
 // TestBehaviorCorrections checks that each correction has a reason, an upgrade note and a production.

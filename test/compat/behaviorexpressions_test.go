@@ -58,6 +58,7 @@ var sampleTabs = []string{
 
 // startExpressions evaluates inputs of the form "TOPIC VARIABLE USE EXPRESSION". The topic is json or protobuf, and $ in
 // the expression stands for the variable, data or state. The use is "filter", "untyped" or the type of a view's column.
+// If " where CONDITION" follows, the outcome has the keys of the rows whose column v satisfies that SQL condition.
 func startExpressions(t *testing.T, program string) evaluator {
 	n := startInstance(t, program)
 	must(t, n.apply(tabSchema))
@@ -67,7 +68,8 @@ func startExpressions(t *testing.T, program string) evaluator {
 	}
 	n.attachTabs()
 	return func(text string) outcome {
-		words := strings.SplitN(text, " ", 4)
+		definition, condition, hasCondition := strings.Cut(text, " where ")
+		words := strings.SplitN(definition, " ", 4)
 		topic, variable, use := words[0], words[1], words[2]
 		expression := strings.ReplaceAll(words[3], "$", variable)
 		if use == "filter" {
@@ -83,7 +85,11 @@ func startExpressions(t *testing.T, program string) evaluator {
 		if err != nil {
 			return refused(err)
 		}
-		o := n.query(client.Query{SQL: "select v, _error is not null as failed from " + name + " order by key"})
+		sql := "select v, _error is not null as failed from " + name
+		if hasCondition {
+			sql = "select key from " + name + " where " + condition
+		}
+		o := n.query(client.Query{SQL: sql + " order by key"})
 		must(t, n.DeleteResource(t.Context(), "view", name))
 		return o
 	}

@@ -82,7 +82,7 @@ func (n *instance) query(q client.Query) outcome {
 	if err != nil {
 		return refused(err)
 	}
-	o := outcome{Warnings: result.WarningCodes}
+	o := outcome{Warnings: result.WarningCodes, typed: q.Typed}
 	for _, column := range result.Columns {
 		o.Columns = append(o.Columns, column.Name+" "+column.Type)
 	}
