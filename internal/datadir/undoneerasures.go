@@ -39,6 +39,8 @@ type UndoneOwner struct {
 	event.OwnerRequest
 	// OwnershipDiffers is set if the restored ownership is missing, or has other topics or expressions.
 	OwnershipDiffers bool `json:"ownership_differs,omitempty"`
+	// LastOffsets has the end of each restored log. If it is set, the request covers no later event.
+	LastOffsets map[uint32]uint64 `json:"last_offsets,omitempty"`
 }
 
 // Undone is the work that a restore leaves for the node's first start. Its JSON encoding is stored in restoredName.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -154,7 +155,7 @@ func (p *Plan) resolveErasures(scan *erasureScan) {
 }
 
 // undone returns the work for the node's first start.
-func (p *Plan) undone() (work datadir.Undone) {
+func (p *Plan) undone(logs map[uint32]meta.RestoredLog) (work datadir.Undone) {
 	streams := map[datadir.UndoneErasure]bool{}
 	for _, e := range p.Erasures {
 		if p.ErasesStream(e) && !streams[e.stream()] {
@@ -170,7 +171,12 @@ func (p *Plan) undone() (work datadir.Undone) {
 		}
 	}
 	clockAhead := slices.ContainsFunc(p.Shards, func(s Shard) bool { return s.ClockAhead })
+	lastOffsets := map[uint32]uint64{}
+	for shard, log := range logs {
+		lastOffsets[shard] = log.LastOffset
+	}
 	for _, o := range p.Owners {
+		o.LastOffsets = lastOffsets
 		if clockAhead { // recorded times do not show which events preceded the search
 			o.Ended = time.Time{}
 		}

@@ -3,6 +3,7 @@ package restore_test
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/node"
@@ -394,6 +396,34 @@ func TestUnfinishedRequestEndsBeforeStart(t *testing.T) {
 		r, _ = w.restore(restore.Request{SkipErasuresAfter: before}) // leaves only the restored log's own record
 		r.wantStream("orders", "a", nil)
 		r.wantCopies("a", 0)
+	})
+}
+
+// TestWaitingRequestCoversOnlyRestoredEvents hides the requests from the first start, because release 0.5 ignores them.
+func TestWaitingRequestCoversOnlyRestoredEvents(t *testing.T) {
+	withOwners(t, func(w *testEnv, s *server) {
+		s.putBy("orders", "old", "ann")
+		before := markTime()
+		w.refusesOwners.Store(true)
+		s.eraseOwner("ann")
+		s.finish()
+		w.refusesOwners.Store(false)
+		d := newDisk()
+		_, err := w.tryRestore(d, at(before))
+		w.must(err)
+
+		requests := filepath.Join(dataDir, datadir.RestoredOwnersName)
+		w.must(d.Rename(requests, requests+".hidden"))
+		r := w.start(d, nil)
+		order := r.putBy("orders", "new", "ann")
+		account := r.putBy("users", "ann", "")
+		r.stop()
+		w.must(d.Rename(requests+".hidden", requests))
+
+		r = w.start(d, nil)
+		r.wantStream("orders", "old", nil)
+		r.wantStream("orders", "new", order)
+		r.wantStream("users", "ann", account)
 	})
 }
 

@@ -57,7 +57,7 @@ func (p *Plan) Run(ctx context.Context, progress func(bytes int64)) (result Resu
 	if err != nil {
 		return result, err
 	}
-	return result, dir.Finish(p.repo.Origin(), slices.Sorted(maps.Keys(logs)), p.request.Recovery, p.undone())
+	return result, dir.Finish(p.repo.Origin(), slices.Sorted(maps.Keys(logs)), p.request.Recovery, p.undone(logs))
 }
 
 // checkSpace returns an error if the logs cannot fit in a new directory.

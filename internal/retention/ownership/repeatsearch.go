@@ -29,8 +29,10 @@ type repeatedSearch struct {
 	search
 	owner string
 	// ended is when the original search finished, or zero. Later events do not match, because the owner has returned.
-	ended   time.Time
-	targets map[target]bool
+	ended time.Time
+	// lastOffsets excludes the events that release 0.5 has accepted since the restore. It may be nil.
+	lastOffsets map[uint32]uint64
+	targets     map[target]bool
 	// keyReused is set if the stream whose key is the owner's ID has a later event.
 	keyReused bool
 }
@@ -39,6 +41,7 @@ func searchesOf(requests []datadir.UndoneOwner) (all []*repeatedSearch) {
 	for _, request := range requests {
 		for _, t := range request.Topics {
 			q := &repeatedSearch{owner: request.Owner, ended: request.Ended, targets: map[target]bool{}}
+			q.lastOffsets = request.LastOffsets
 			q.OwnedTopic = resource.OwnedTopic{Topic: t.Topic, TagPrefix: t.TagPrefix}
 			for _, expression := range t.Owners {
 				q.Owners = append(q.Owners, resource.Expression(expression))
@@ -88,7 +91,7 @@ func (s *Service) scanShared(ctx context.Context, shared *search, group []*repea
 	selects := func(owners []string, v *eventwire.View) (selected bool, _ error) {
 		for _, owner := range owners {
 			for _, q := range byOwner[owner] {
-				selected = q.add(v) || selected
+				selected = q.add(s.Router.ShardOf([]byte(q.Topic), v.Key), v) || selected
 			}
 		}
 		return selected, nil
@@ -109,8 +112,9 @@ func (s *Service) scanShared(ctx context.Context, shared *search, group []*repea
 }
 
 // add examines an event of the owner, and reports whether the request covers it.
-func (q *repeatedSearch) add(v *eventwire.View) bool {
-	if !q.ended.IsZero() && v.Recorded > q.ended.UnixNano() {
+func (q *repeatedSearch) add(shard uint32, v *eventwire.View) bool {
+	followsRestore := q.lastOffsets != nil && v.Offset > q.lastOffsets[shard]
+	if !q.ended.IsZero() && v.Recorded > q.ended.UnixNano() || followsRestore {
 		q.keyReused = q.keyReused || string(v.Key) == q.owner
 		return false
 	}
