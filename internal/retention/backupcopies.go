@@ -16,6 +16,8 @@ type Backup struct {
 	Err error
 	// Stalled is the state of a backup that is not uploading, such as paused, and otherwise empty.
 	Stalled string
+	// Forked is when the cluster first started after its last restore or recovery, or zero.
+	Forked time.Time
 	// Lifetime is how long the current timeline keeps data that has left the log.
 	Lifetime  time.Duration
 	Timelines []Timeline

@@ -19,7 +19,8 @@ type Warning struct {
 const WarnNotBackedUp = "request_not_backed_up"
 
 // lacks reports whether a restore from the backup may be unaware of a request that was made at the given time. Other
-// timelines may belong to copies of the cluster, so they count only until the current one can be restored.
+// timelines may belong to copies of the cluster, so they count only for the requests that a restore has inherited, and
+// only until the current one can be restored.
 func (b *Backup) lacks(requested time.Time) bool {
 	covers := func(t Timeline) bool {
 		return slices.ContainsFunc(t.Ranges, func(p Period) bool { return !p.To.Before(requested) })
@@ -29,7 +30,8 @@ func (b *Backup) lacks(requested time.Time) bool {
 			return !covers(t)
 		}
 	}
-	return !slices.ContainsFunc(b.Timelines, covers)
+	inherited := requested.Before(b.Forked)
+	return !inherited || !slices.ContainsFunc(b.Timelines, covers)
 }
 
 // unshipped describes the backups that lack a request. That is normal until the next upload, so only a stalled backup

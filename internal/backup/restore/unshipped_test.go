@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/backup/restore"
 	"github.com/gesta-db/gesta/internal/retention"
 )
 
@@ -30,6 +31,22 @@ func TestRequestThatOnlyChangesTheCauseNeedsAnUpload(t *testing.T) {
 		advanceTime(settleTime)
 		if codes := s.eraseLater("orders", "a").WarningCodes; !slices.Contains(codes, retention.WarnNotBackedUp) {
 			w.t.Errorf("the response has the warnings %q, want %s", codes, retention.WarnNotBackedUp)
+		}
+	})
+}
+
+func TestUploadsOfTheOriginalShipOnlyInheritedRequests(t *testing.T) {
+	withOwners(t, func(w *testEnv, s *server) {
+		s.eraseOwner("inherited")
+		r, _ := w.restore(restore.Request{})
+		r.eraseOwner("new")
+		s.putBy("orders", "a", "bob")
+		s.finish()
+		for owner, want := range map[string]bool{"inherited": false, "new": true} {
+			codes := r.ownerReceipt(owner).WarningCodes
+			if slices.Contains(codes, retention.WarnNotBackedUp) != want {
+				w.t.Errorf("the %s request has the warnings %q; want %s: %t", owner, codes, retention.WarnNotBackedUp, want)
+			}
 		}
 	})
 }

@@ -24,11 +24,21 @@ func (f *Finder) BackupCopies(ctx context.Context) (all []retention.Backup) {
 	defer cancel()
 	declared, _, _ := f.meta.Resources(resource.KindBackup)
 	for i := range declared {
-		b := retention.Backup{Name: declared[i].Name, Stalled: stalled[declared[i].Name]}
+		b := retention.Backup{Name: declared[i].Name, Stalled: stalled[declared[i].Name], Forked: f.forkTime()}
 		b.Lifetime, b.Timelines, b.Err = f.timelinesOf(ctx, &declared[i])
 		all = append(all, b)
 	}
 	return all
+}
+
+// forkTime returns the value of retention.Backup.Forked. A restore forks all shards, so the first one represents them.
+func (f *Finder) forkTime() time.Time {
+	shards := f.meta.Shards()
+	if len(shards) == 0 || len(shards[0].Forks) == 0 {
+		return time.Time{}
+	}
+	forks := shards[0].Forks
+	return time.Unix(0, forks[len(forks)-1].Forked)
 }
 
 // StalledBackups returns the name and state of each backup that is not uploading.
