@@ -3,26 +3,55 @@ package retention
 import (
 	"context"
 	"math"
-	"slices"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 )
 
 // Deleting a topic removes its undelivered tombstones. A reader then passes their offsets without applying them, so its
 // position no longer shows that it has kept erased data.
 
-// recordUnread records the readers that have not received all events of a topic that is about to be removed.
+// recordUnread records the readers that have not received all events of a topic that is about to be removed. No
+// reader may block the removal, so all count as behind if their positions are unknown.
 func (w *Worker) recordUnread(ctx context.Context, topic string) error {
 	last, err := w.Shard.NewestRetained([]byte(topic), math.MaxInt64)
 	if err != nil || last == 0 || w.Readers == nil {
 		return err
 	}
-	readers, err := w.Readers(ctx, w.Number, w.Log, last)
-	if err != nil {
-		return err
+	unread, err := w.findUnread(ctx, topic, last)
+	if err == nil {
+		err = w.appendUnread(ctx, topic, unread)
+		if errs.CodeOf(err) != errs.TooLarge {
+			return err
+		}
 	}
-	readers = slices.DeleteFunc(readers, func(r LaggingReader) bool { return r.receivedUpTo(topic) >= last })
-	if len(readers) == 0 {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	w.Logger.Warn("cannot record which readers of a deleted topic are behind; its receipts will name all of them",
+		"topic", topic, "error", err)
+	return w.appendUnread(ctx, topic, []coverage.Unread{
+		{Kind: HolderSubscription, Name: "*", UpTo: last},
+		{Kind: HolderSource, Name: "*", UpTo: last},
+	})
+}
+
+// findUnread returns a range for each reader that has not received a topic's events up to an offset.
+func (w *Worker) findUnread(ctx context.Context, topic string, last uint64) (all []coverage.Unread, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, removalTimeout/2) // a checkpoint may be in an unavailable shard
+	defer cancel()
+	readers, err := w.Readers(ctx, w.Number, w.Log, last)
+	for _, r := range readers {
+		if received := r.receivedUpTo(topic); received < last {
+			all = append(all, coverage.Unread{Kind: r.Kind, Name: r.Name, After: received, UpTo: last})
+		}
+	}
+	return all, err
+}
+
+// appendUnread adds ranges to a topic's coverage record.
+func (w *Worker) appendUnread(ctx context.Context, topic string, all []coverage.Unread) error {
+	if len(all) == 0 {
 		return nil
 	}
 	w.causesMu.Lock()
@@ -32,8 +61,7 @@ func (w *Worker) recordUnread(ctx context.Context, topic string) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range readers {
-		unread := coverage.Unread{Kind: r.Kind, Name: r.Name, After: r.receivedUpTo(topic), UpTo: last}
+	for _, unread := range all {
 		record.Unread = addUnread(record.Unread, unread)
 	}
 	return w.appendCoverage(ctx, map[string]coverage.Record{key: record}, key)
