@@ -14,12 +14,12 @@ import (
 // ExpediteTopic sets a deadline for every deletion of a topic that has none. With now, it also makes all pending erasures
 // due. It removes no further events, and requires feature level 9.
 //
-// It returns the erasure of each shard that will complete last. Replicas apply removals in order, so its receipt covers
-// all the others. The erasure with each shard's newest tombstone follows, and does the same for readers.
-func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) ([]event.Erasure, error) {
+// The result's Last has the erasure of each shard that will complete last. Replicas apply removals in order, so its
+// receipt covers all the others. The erasure with each shard's newest tombstone follows, and does the same for readers.
+func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) (d Deletions, _ error) {
 	info, err := s.topic(ctx, topic)
 	if err != nil {
-		return nil, err
+		return d, err
 	}
 	last := map[uint32]event.Erasure{}
 	newest := map[uint32]event.Erasure{}
@@ -27,18 +27,22 @@ func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) ([
 	for {
 		page, err := s.listShards(ctx, q, info.Shards)
 		if err != nil {
-			return nil, err
+			return d, err
 		}
 		if len(page) == 0 {
 			maps.DeleteFunc(newest, func(shard uint32, e event.Erasure) bool { return e.Offset == last[shard].Offset })
-			return slices.AppendSeq(slices.Collect(maps.Values(last)), maps.Values(newest)), nil
+			d.Last = slices.AppendSeq(slices.Collect(maps.Values(last)), maps.Values(newest))
+			return s.inheritDeletions(ctx, topic, d)
 		}
 		slices.SortFunc(page, func(a, b eraseResult) int { return cmp.Compare(a.Name(), b.Name()) })
 		page = page[:min(len(page), q.Limit)]
 		q.After = page[len(page)-1].Name()
+		for i := range page {
+			d.add(&page[i])
+		}
 		page, err = s.expedite(ctx, page, now)
 		if err != nil {
-			return nil, err
+			return d, err
 		}
 		for _, e := range page {
 			if other, known := last[e.Shard]; !known || completesAfter(&e.Erasure, &other) {

@@ -69,26 +69,62 @@ func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c C
 	return c
 }
 
-// Deletions reports whether a stream of a topic has been deleted without an erasure request, also by a deletion in the
-// input of a derived topic. recorded reports whether the topic has any deletion or erasure.
-func (s *Erasures) Deletions(ctx context.Context, topic string) (deleted, recorded bool, _ error) {
+// Deletions summarizes the erasure records of a topic.
+type Deletions struct {
+	// Recorded is set if the topic has any deletion or erasure.
+	Recorded bool
+	// Last is set only by ExpediteTopic.
+	Last []event.Erasure
+
+	deleted   bool
+	hasCopies bool
+}
+
+// LostStreams reports whether a stream has been deleted without an erasure request, also by a deletion in the input of a
+// derived topic.
+func (d *Deletions) LostStreams() bool { return d.deleted }
+
+func (d *Deletions) add(f *eraseResult) {
+	d.Recorded = true
+	d.hasCopies = d.hasCopies || f.Cause == event.CauseCopy
+	if !d.deleted {
+		d.deleted = recordsDeletion(&f.Erasure)
+	}
+}
+
+// Deletions returns the summary of a topic's records. Unlike ExpediteTopic, it changes nothing.
+func (s *Erasures) Deletions(ctx context.Context, topic string) (d Deletions, _ error) {
+	err := s.eachRecord(ctx, topic, nil, func(f *eraseResult) bool {
+		d.add(f)
+		return true
+	})
+	if err != nil {
+		return d, err
+	}
+	return s.inheritDeletions(ctx, topic, d)
+}
+
+// inheritDeletions completes the summary of a topic's own records with the deletions that its inputs have propagated.
+func (s *Erasures) inheritDeletions(ctx context.Context, topic string, d Deletions) (Deletions, error) {
 	topics := []string{topic}
-	for i := 0; i < len(topics) && !deleted; i++ {
-		hasCopies := false
-		err := s.eachRecord(ctx, topics[i], nil, func(f *eraseResult) bool {
-			hasCopies = hasCopies || f.Cause == event.CauseCopy
-			recorded = true
-			deleted = recordsDeletion(&f.Erasure)
-			return !deleted
-		})
-		if err != nil {
-			return false, false, err
+	for i := 0; i < len(topics) && !d.deleted; i++ {
+		one := d
+		if i > 0 {
+			one = Deletions{}
+			err := s.eachRecord(ctx, topics[i], nil, func(f *eraseResult) bool {
+				one.add(f)
+				return !one.deleted
+			})
+			if err != nil {
+				return d, err
+			}
 		}
-		if hasCopies {
+		d.deleted = one.deleted
+		if one.hasCopies {
 			topics = s.o.Lineage.appendInputs(topics, topics[i])
 		}
 	}
-	return deleted, recorded, nil
+	return d, nil
 }
 
 // appendInputs adds the topics from which the sources derive an output to a set.

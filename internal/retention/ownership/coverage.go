@@ -51,12 +51,17 @@ func (s *Service) newSurvey(ctx context.Context, owner string, restored bool) *s
 	return v
 }
 
-// recordCoverage stores what the searches could not read, and the copies that outlast the erasures.
+// recordCoverage stores what the searches could not read, and the copies that outlast the erasures. It also sets
+// the deadlines of deletions, so that each topic's records are listed only once.
 func (s *Service) recordCoverage(ctx context.Context, r *record) error {
 	v := s.newSurvey(ctx, r.Owner, r.Request.Repeated)
 	for i := range r.Request.Searches {
 		q := &r.Request.Searches[i]
-		erased, err := v.cover(ctx, q)
+		deletions, err := s.expediteDeletions(ctx, q, r.Request.Now)
+		if err != nil {
+			return err
+		}
+		erased, err := v.cover(ctx, q, deletions)
 		if err != nil {
 			return err
 		}
@@ -90,7 +95,7 @@ func limitHolders(all []retention.Holder, room int) []retention.Holder {
 }
 
 // cover sets q.Coverage. It reports whether the topic has a tombstone that may concern the owner.
-func (v *survey) cover(ctx context.Context, q *search) (erased bool, _ error) {
+func (v *survey) cover(ctx context.Context, q *search, deletions retention.Deletions) (erased bool, _ error) {
 	topic, exists, err := v.Router.Topic(ctx, []byte(q.Topic))
 	if err != nil {
 		return false, err
@@ -106,7 +111,8 @@ func (v *survey) cover(ctx context.Context, q *search) (erased bool, _ error) {
 			return true, nil
 		}
 	} else if exists {
-		erased, err = v.coverRemovals(ctx, q.Topic, c)
+		erased = deletions.Recorded
+		err = v.coverRemovals(ctx, q.Topic, deletions, c)
 	}
 	dropped := false
 	for _, shard := range v.Meta.Shards() {
@@ -132,16 +138,12 @@ func (v *survey) cover(ctx context.Context, q *search) (erased bool, _ error) {
 	return erased, err
 }
 
-// coverRemovals adds the losses of an existing topic to c, and reports whether it has any deletion or erasure.
-func (s *Service) coverRemovals(ctx context.Context, topic string, c *coverage) (erased bool, _ error) {
-	deleted, erased, err := s.Erasures.Deletions(ctx, topic)
-	if err != nil {
-		return false, err
-	}
-	if deleted {
+// coverRemovals adds the losses of an existing topic to c.
+func (s *Service) coverRemovals(ctx context.Context, topic string, d retention.Deletions, c *coverage) error {
+	if d.LostStreams() {
 		c.Losses = append(c.Losses, lostByDeletion)
 	}
-	return erased, s.coverPolicy(ctx, topic, c)
+	return s.coverPolicy(ctx, topic, c)
 }
 
 func (s *Service) coverPolicy(ctx context.Context, topic string, c *coverage) error {

@@ -19,8 +19,8 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/restore"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/datadir"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/retention/ownership"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -61,10 +61,10 @@ func (e stoppingEraser) Erase(ctx context.Context, q *gestav1.EraseRequest) (*ge
 	return response, e.stop(ctx, "erased "+q.Topic)
 }
 
-func (e stoppingEraser) ExpediteTopic(ctx context.Context, topic string, now bool) ([]event.Erasure, error) {
+func (e stoppingEraser) ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error) {
 	last, err := e.Eraser.ExpediteTopic(ctx, topic, now)
 	if err != nil {
-		return nil, err
+		return last, err
 	}
 	return last, e.stop(ctx, "expedited")
 }

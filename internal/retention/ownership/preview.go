@@ -9,6 +9,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retention"
 )
 
 // maxPreviewTargets limits the streams of one topic in a preview, which holds their keys in memory.
@@ -29,7 +30,14 @@ func (s *Service) preview(ctx context.Context, ownership, owner string, all []se
 		if err := s.previewTargets(ctx, p, totals, q, targets); err != nil {
 			return nil, err
 		}
-		if _, err := v.cover(ctx, q); err != nil {
+		var deletions retention.Deletions
+		if !q.isLookup() && q.Positions != nil { // a missing topic has no positions
+			deletions, err = s.Erasures.Deletions(ctx, q.Topic)
+			if err != nil {
+				return nil, err
+			}
+		}
+		if _, err := v.cover(ctx, q, deletions); err != nil {
 			return nil, err
 		}
 		p.describeSearch(totals, q)

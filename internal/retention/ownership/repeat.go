@@ -59,7 +59,7 @@ func (s *Service) Repeat(ctx context.Context, work datadir.Undone, reapply func(
 	}
 	erased := func(r *record) bool { return r.Erased == r.Stored }
 	finished := func(r *record) bool { return r.Request.Finished }
-	for _, done := range []func(*record) bool{erased, finished} { // expediteOnce requires this order
+	for _, done := range []func(*record) bool{erased, finished} { // surveyOnce requires this order
 		for _, one := range all {
 			if err := repeater.stepUntil(ctx, one.key, done); err != nil {
 				return err
@@ -72,7 +72,7 @@ func (s *Service) Repeat(ctx context.Context, work datadir.Undone, reapply func(
 // newRepeater returns a service for Repeat, once this node leads the first shard.
 func (s *Service) newRepeater(ctx context.Context) (*Service, error) {
 	options := s.Options
-	options.Erasures = &expediteOnce{Eraser: newSurveyOnce(s.Erasures), last: map[string][]event.Erasure{}}
+	options.Erasures = newSurveyOnce(s.Erasures)
 	repeater := New(options)
 	s.Router.RegisterWorker(func(term context.Context, lead router.LeaderHandle) {
 		if lead.Shard != router.FirstShard {
@@ -91,24 +91,6 @@ func (s *Service) newRepeater(ctx context.Context) (*Service, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-}
-
-// expediteOnce lists the erasures of each topic once for all owners. Nothing may be erased after the first listing.
-type expediteOnce struct {
-	Eraser
-	last map[string][]event.Erasure
-}
-
-// ExpediteTopic implements Eraser.
-func (e *expediteOnce) ExpediteTopic(ctx context.Context, topic string, now bool) ([]event.Erasure, error) {
-	if last, listed := e.last[topic]; listed {
-		return last, nil
-	}
-	last, err := e.Eraser.ExpediteTopic(ctx, topic, now)
-	if err == nil {
-		e.last[topic] = last
-	}
-	return last, err
 }
 
 // repeatSearches runs the searches of the missing and unfinished requests, and stores their results.

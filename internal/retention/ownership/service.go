@@ -40,10 +40,10 @@ const (
 type Eraser interface {
 	Erase(context.Context, *gestav1.EraseRequest) (*gestav1.EraseResponse, error)
 	Receipts(ctx context.Context, topic string, parts []retention.Part) ([]*gestav1.Erasure, error)
-	Deletions(ctx context.Context, topic string) (deleted, recorded bool, err error)
+	Deletions(ctx context.Context, topic string) (retention.Deletions, error)
 	CopiesOf(ctx context.Context, topic string, erased bool) retention.Copies
 	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []retention.Warning)
-	ExpediteTopic(ctx context.Context, topic string, now bool) ([]event.Erasure, error)
+	ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error)
 	CheckTopic(ctx context.Context, topic string) error
 }
 

@@ -10,11 +10,9 @@ import (
 // be erased after the first call.
 type surveyOnce struct {
 	Eraser
-	deletions map[string]topicDeletions
+	deletions map[string]retention.Deletions
 	copies    map[copiesQuery]retention.Copies
 }
-
-type topicDeletions struct{ deleted, recorded bool }
 
 type copiesQuery struct {
 	topic  string
@@ -22,19 +20,19 @@ type copiesQuery struct {
 }
 
 func newSurveyOnce(e Eraser) *surveyOnce {
-	return &surveyOnce{Eraser: e, deletions: map[string]topicDeletions{}, copies: map[copiesQuery]retention.Copies{}}
+	return &surveyOnce{Eraser: e, deletions: map[string]retention.Deletions{}, copies: map[copiesQuery]retention.Copies{}}
 }
 
-// Deletions implements Eraser.
-func (e *surveyOnce) Deletions(ctx context.Context, topic string) (deleted, recorded bool, err error) {
+// ExpediteTopic implements Eraser.
+func (e *surveyOnce) ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error) {
 	if d, known := e.deletions[topic]; known {
-		return d.deleted, d.recorded, nil
+		return d, nil
 	}
-	deleted, recorded, err = e.Eraser.Deletions(ctx, topic)
+	d, err := e.Eraser.ExpediteTopic(ctx, topic, now)
 	if err == nil {
-		e.deletions[topic] = topicDeletions{deleted, recorded}
+		e.deletions[topic] = d
 	}
-	return deleted, recorded, err
+	return d, err
 }
 
 // CopiesOf implements Eraser.

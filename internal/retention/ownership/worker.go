@@ -170,10 +170,7 @@ func (s *Service) nextBatch(ctx context.Context, r *record) (*batch, error) {
 	if q.Ended.IsZero() {
 		q.Ended = s.Clock.Now().UTC()
 	}
-	if err := s.recordCoverage(ctx, r); err != nil {
-		return nil, err
-	}
-	return nil, s.expediteDeletions(ctx, q)
+	return nil, s.recordCoverage(ctx, r)
 }
 
 // collect returns the next batch of a search, which may be empty, and errPaused if the topic has more events.
@@ -197,22 +194,19 @@ func (s *Service) collect(ctx context.Context, owner string, q *search) (*batch,
 }
 
 // expediteDeletions covers the events that were hidden before the search reached them.
-func (s *Service) expediteDeletions(ctx context.Context, r *request) error {
-	for i := range r.Searches {
-		q := &r.Searches[i]
-		if q.isLookup() {
-			continue
-		}
-		last, err := s.Erasures.ExpediteTopic(ctx, q.Topic, r.Now)
-		if err != nil && errs.CodeOf(err) != errs.NotFound {
-			return err
-		}
-		for _, e := range last {
-			part := retention.Part{Key: e.Key, Event: e.Event, End: e.End, Events: e.Events, Since: e.Since}
-			q.Deletions = append(q.Deletions, part)
-		}
+func (s *Service) expediteDeletions(ctx context.Context, q *search, now bool) (d retention.Deletions, err error) {
+	if q.isLookup() {
+		return d, nil
 	}
-	return nil
+	d, err = s.Erasures.ExpediteTopic(ctx, q.Topic, now)
+	if err != nil && errs.CodeOf(err) != errs.NotFound {
+		return d, err
+	}
+	for _, e := range d.Last {
+		part := retention.Part{Key: e.Key, Event: e.Event, End: e.End, Events: e.Events, Since: e.Since}
+		q.Deletions = append(q.Deletions, part)
+	}
+	return d, nil
 }
 
 func (s *Service) eraseBatch(ctx context.Context, r *record) error {
