@@ -54,7 +54,7 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 		until = e.Due.Add(rewriteMargin)
 	}
 	since := e.Since
-	if e.Event == "" && e.Events+1 < e.End { // Since omits the events that the stream had already lost
+	if followsRemoval(e) { // Since omits the events that the stream had already lost
 		since = time.Time{}
 	}
 	for _, t := range b.Timelines {

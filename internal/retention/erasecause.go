@@ -117,6 +117,9 @@ func recordsDeletion(e *event.Erasure) bool {
 	return e.FollowsDeletion || causeOf(e) == event.CauseDeletion
 }
 
+// followsRemoval reports whether a stream may have lost events before its erasure.
+func followsRemoval(e *event.Erasure) bool { return e.Event == "" && e.Events+1 < e.End }
+
 // anchorOf returns the recorded time and offset of the first event from a revision on that is not a tombstone, or zero.
 func (w *Worker) anchorOf(ctx context.Context, e *event.Erasure, first uint64) (time.Time, uint64, error) {
 	log := Lineage{Read: w.Log.Read}

@@ -76,17 +76,20 @@ type Deletions struct {
 	// Last is set only by ExpediteTopic.
 	Last []event.Erasure
 
-	deleted   bool
-	hasCopies bool
+	deleted bool
+	// hasCopies is set if a source has propagated a tombstone, and mayHideCopies if an owner's erasure may have replaced
+	// the record of one.
+	hasCopies, mayHideCopies bool
 }
 
-// LostStreams reports whether a stream has been deleted without an erasure request, also by a deletion in the input of a
-// derived topic.
+// LostStreams reports whether a stream may have been deleted without an erasure request, also by a deletion in the input
+// of a derived topic.
 func (d *Deletions) LostStreams() bool { return d.deleted }
 
 func (d *Deletions) add(f *eraseResult) {
 	d.Recorded = true
-	d.hasCopies = d.hasCopies || f.Cause == event.CauseCopy
+	d.hasCopies = d.hasCopies || f.Cause == event.CauseCopy || f.Cause == event.CauseUnknown && f.Tombstone != ""
+	d.mayHideCopies = d.mayHideCopies || f.Cause == event.CauseOwner && followsRemoval(&f.Erasure)
 	if !d.deleted {
 		d.deleted = recordsDeletion(&f.Erasure)
 	}
@@ -119,8 +122,9 @@ func (s *Erasures) inheritDeletions(ctx context.Context, topic string, d Deletio
 				return d, err
 			}
 		}
-		d.deleted = one.deleted
-		if one.hasCopies {
+		inputIsGone := one.hasCopies && len(s.o.Lineage.appendInputs(nil, topics[i])) == 0
+		d.deleted = one.deleted || inputIsGone
+		if one.hasCopies || one.mayHideCopies {
 			topics = s.o.Lineage.appendInputs(topics, topics[i])
 		}
 	}
