@@ -77,6 +77,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	}
 	now := s.collectClusterState(ctx, all)
 	list := &gestav1.ListErasuresResponse{Erasures: s.receipts(ctx, now, q.GetTopic(), all), Next: next}
+	s.addIndirectCopies(ctx, q.GetTopic(), list.Erasures)
 	for i, e := range list.Erasures {
 		if request := all[i].NewestRequest(); request != nil {
 			noteUnshipped(e, now.backups, request.Requested)

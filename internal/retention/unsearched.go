@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -25,6 +26,8 @@ type Copies struct {
 	Holders []Holder
 	// Stalled names the subscriptions that have such data until they deliver again.
 	Stalled []string
+
+	direct int // the number of first Holders that depend on the topic itself
 }
 
 // CopiesOf returns the copies in everything that depends on a topic, directly or through derived topics. If erased is
@@ -36,7 +39,7 @@ func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c C
 		topic  string
 		erased bool
 	}
-	reason := "may have data from events of topic " + topic + " that the search missed; delete the owner's data there"
+	reason := "may have data from topic " + topic + " that the erasure does not reach; delete it there"
 	dependents := s.o.Dependents(ctx)
 	inputs := []input{{topic, erased}}
 	for i := 0; i < len(inputs); i++ {
@@ -65,14 +68,35 @@ func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c C
 				c.Holders = append(c.Holders, Holder{HolderTopic, o.topic, reason})
 			}
 		}
+		if i == 0 {
+			c.direct = len(c.Holders)
+		}
 	}
 	return c
+}
+
+// addIndirectCopies adds the dependents of a topic's derived topics to its receipts.
+func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, receipts []*gestav1.Erasure) {
+	found := map[bool]Copies{}
+	for _, e := range receipts {
+		hasTombstone := e.GetEventId() == ""
+		copies, known := found[hasTombstone]
+		if !known {
+			copies = s.CopiesOf(ctx, topic, hasTombstone)
+			found[hasTombstone] = copies
+		}
+		for _, h := range copies.Holders[copies.direct:] {
+			e.Holders = append(e.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
+		}
+	}
 }
 
 // Deletions summarizes the erasure records of a topic.
 type Deletions struct {
 	// Recorded is set if the topic has any deletion or erasure.
 	Recorded bool
+	// KeyedEvents and KeylessEvents are set if such events have been erased individually, which notifies no reader.
+	KeyedEvents, KeylessEvents bool
 	// Last is set only by ExpediteTopic.
 	Last []event.Erasure
 
@@ -88,6 +112,8 @@ func (d *Deletions) LostStreams() bool { return d.deleted }
 
 func (d *Deletions) add(f *eraseResult) {
 	d.Recorded = true
+	d.KeyedEvents = d.KeyedEvents || f.Event != "" && f.Key != ""
+	d.KeylessEvents = d.KeylessEvents || f.Event != "" && f.Key == ""
 	d.hasCopies = d.hasCopies || f.Cause == event.CauseCopy || f.Cause == event.CauseUnknown && f.Tombstone != ""
 	d.mayHideCopies = d.mayHideCopies || f.Cause == event.CauseOwner && followsRemoval(&f.Erasure)
 	if !d.deleted {

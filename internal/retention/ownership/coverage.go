@@ -23,6 +23,7 @@ type coverage struct {
 // The elements of coverage.Losses, as warnings print them.
 const (
 	lostByDeletion      = "stream deletion"
+	lostByEventErasure  = "the erasure of individual events"
 	lostByTopicDeletion = "topic deletion"
 	lostByPolicy        = "retention or compaction"
 	lostByRestore       = "a restore or recovery"
@@ -70,6 +71,9 @@ func (s *Service) recordCoverage(ctx context.Context, r *record) error {
 			copies := s.Erasures.CopiesOf(ctx, q.Topic, true)
 			holders = append(holders, copies.Holders...)
 			r.Stalled = append(r.Stalled, copies.Stalled...)
+		}
+		if deletions.KeylessEvents {
+			holders = append(holders, s.Erasures.CopiesOf(ctx, q.Topic, false).Holders...)
 		}
 		r.Copies = addHolders(r.Copies, holders...)
 		r.Request.Copies = addHolders(r.Request.Copies, s.unattributedCopies(ctx, q)...)
@@ -142,6 +146,9 @@ func (v *survey) cover(ctx context.Context, q *search, deletions retention.Delet
 func (s *Service) coverRemovals(ctx context.Context, topic string, d retention.Deletions, c *coverage) error {
 	if d.LostStreams() {
 		c.Losses = append(c.Losses, lostByDeletion)
+	}
+	if d.KeyedEvents {
+		c.Losses = append(c.Losses, lostByEventErasure)
 	}
 	return s.coverPolicy(ctx, topic, c)
 }

@@ -32,3 +32,31 @@ func TestDeletionInAnInputStaysUnsearched(t *testing.T) {
 		})
 	}
 }
+
+func TestCopiesOfAnErasedEventAreNamed(t *testing.T) {
+	for key, warnings := range map[string]string{"a": "events_not_searched", "": ""} {
+		onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+			hers := client.Event{ID: "hers", Type: "Changed", Data: []byte(`{"by": 17}`)}
+			must(f.db.Append(t.Context(), client.Append{Topic: "article", Key: key, Events: []client.Event{hers}}))(t)
+			f.put("article/"+key, `{"by": 18}`)
+			f.apply(articleCopies)
+			awaitSources()
+			must(f.db.Erase(t.Context(), "article", []string{key}, client.EraseOptions{Events: []string{hers.ID}}))(t)
+			e := f.eraseNow()
+			want(t, codes(e), warnings)
+			wantText(t, places(e), "topic:same")
+			wantText(t, f.articleReceipt(key).Holders, "feed")
+		})
+	}
+}
+
+func TestReceiptOfAKeyNamesIndirectCopies(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		f.put("article/a", `{"by": 17}`)
+		f.apply(articleCopies)
+		awaitSources()
+		f.eraseNow()
+		got := places(client.OwnerErasure{Holders: f.articleReceipt("a").Holders})
+		want(t, got, "source:rekeyed source:same subscription:feed topic:rekeyed")
+	})
+}
