@@ -247,8 +247,9 @@ func erasedWith(copies []derivedCopy, e *eraseResult) (holders []Holder) {
 }
 
 // holders returns, for each erasure of a topic, the former derived topics that have or had a copy of its events, and
-// the derived topics in which it may remove other events too. It includes the result of renamedCopies.
-func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseResult) [][]Holder {
+// the derived topics in which it may remove other events too. It includes the result of renamedCopies. known is
+// the value of Copies.Outputs at the time of the erasures, or nil.
+func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseResult, known []string) [][]Holder {
 	all := l.renamedCopies(ctx, input, erasures)
 	if len(erasures) == 0 {
 		return all
@@ -265,6 +266,7 @@ func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseRes
 			all[i] = append(all[i], Holder{HolderTopic, "*", "some topics could not be checked for derived events: " + err.Error()})
 		}
 		for _, o := range outputs {
+			o.unrelated = known != nil && !slices.Contains(known, o.topic)
 			if reason := l.copyReason(ctx, &erasures[i].Erasure, &o); reason != "" {
 				all[i] = append(all[i], Holder{HolderTopic, o.topic, reason})
 			}
@@ -291,11 +293,11 @@ func (l *Lineage) copyReason(ctx context.Context, e *event.Erasure, o *output) s
 		return "it could not be checked for derived events: " + err.Error()
 	case c.copied > 0:
 		return fmt.Sprintf("it has events that may have been derived from the erased ones; run \"gesta read %s\" and erase those that were", stream)
-	case c.unknown > 0:
+	case c.unknown > 0 && !o.unrelated:
 		return fmt.Sprintf("it has events whose origin is no longer known; run \"gesta read %s\", and erase them only if they were derived from topic %s", stream, e.Topic)
 	case c.erased:
 		return fmt.Sprintf("its copy of the stream is erased too; run \"gesta erasures %s\" to track progress", stream)
-	case o.untraced:
+	case o.untraced && !o.unrelated:
 		return "it has events that a deleted source derived from an unknown topic; if that was " + e.Topic + ", erase those derived from this stream"
 	}
 	return ""

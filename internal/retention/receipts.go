@@ -76,7 +76,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 		all[i] = all[i].reported()
 	}
 	now := s.collectClusterState(ctx, all)
-	list := &gestav1.ListErasuresResponse{Erasures: s.receipts(ctx, now, q.GetTopic(), all), Next: next}
+	list := &gestav1.ListErasuresResponse{Erasures: s.receipts(ctx, now, q.GetTopic(), all, nil), Next: next}
 	s.addIndirectCopies(ctx, q.GetTopic(), list.Erasures)
 	for i, e := range list.Erasures {
 		if request := all[i].NewestRequest(); request != nil {
@@ -87,9 +87,11 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 }
 
 // receipts returns the receipts of a topic's erasures.
-func (s *Erasures) receipts(ctx context.Context, now *clusterState, topic string, all []eraseResult) []*gestav1.Erasure {
+func (s *Erasures) receipts(
+	ctx context.Context, now *clusterState, topic string, all []eraseResult, outputs []string,
+) []*gestav1.Erasure {
 	var receipts []*gestav1.Erasure
-	topics := s.o.Lineage.holders(ctx, topic, all)
+	topics := s.o.Lineage.holders(ctx, topic, all, outputs)
 	for i := range all {
 		state, holders := now.receipt(&all[i])
 		receipts = append(receipts, erasureMessage(&all[i], state, append(holders, topics[i]...)))

@@ -23,7 +23,10 @@ type Part struct {
 }
 
 // Receipts returns the receipt of each part, or nil for one that the log lacks. The topic may have been deleted.
-func (s *Erasures) Receipts(ctx context.Context, topic string, parts []Part) (all []*gestav1.Erasure, _ error) {
+// outputs is the value of Copies.Outputs at the time of the erasures, or nil.
+func (s *Erasures) Receipts(
+	ctx context.Context, topic string, parts []Part, outputs []string,
+) (all []*gestav1.Erasure, _ error) {
 	for some := range slices.Chunk(parts, maxErasuresPerCall) {
 		records, err := s.recordsOf(ctx, topic, some)
 		if err != nil {
@@ -39,7 +42,7 @@ func (s *Erasures) Receipts(ctx context.Context, topic string, parts []Part) (al
 			}
 			all = append(all, nil)
 		}
-		for i, receipt := range s.receipts(ctx, s.collectClusterState(ctx, found), topic, found) {
+		for i, receipt := range s.receipts(ctx, s.collectClusterState(ctx, found), topic, found, outputs) {
 			all[indexes[i]] = receipt
 		}
 	}

@@ -26,6 +26,8 @@ type Copies struct {
 	Holders []Holder
 	// Stalled names the subscriptions that have such data until they deliver again.
 	Stalled []string
+	// Outputs names the topics that may be derived directly from it. It is nil if they are unknown.
+	Outputs []string
 
 	direct int // the number of first Holders that depend on the topic itself
 }
@@ -57,6 +59,8 @@ func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c C
 		outputs, err := s.o.Lineage.outputs(ctx, in.topic, nil, time.Time{})
 		if err != nil {
 			c.Holders = append(c.Holders, Holder{HolderTopic, "*", "some topics could not be checked for derived events"})
+		} else if i == 0 {
+			c.Outputs = topicsOf(outputs)
 		}
 		for _, o := range outputs {
 			next := input{o.topic, in.erased && o.sameKeys && !o.formerKeys}
@@ -73,6 +77,14 @@ func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c C
 		}
 	}
 	return c
+}
+
+func topicsOf(outputs []output) []string {
+	topics := make([]string, len(outputs))
+	for i, o := range outputs {
+		topics[i] = o.topic
+	}
+	return topics
 }
 
 // addIndirectCopies adds the dependents of a topic's derived topics to its receipts.

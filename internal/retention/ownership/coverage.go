@@ -18,7 +18,11 @@ type coverage struct {
 	Losses []string `json:"losses,omitempty"`
 	// Unavailable has the other shards that could not report whether the topic has been deleted from them.
 	Unavailable []uint32 `json:"unavailable,omitempty"`
+	// Outputs has the topics that were derived from it. It is nil if they are unknown, or more than maxOutputs.
+	Outputs []string `json:"outputs,omitzero"`
 }
+
+const maxOutputs = 16
 
 // The elements of coverage.Losses, as warnings print them.
 const (
@@ -71,6 +75,9 @@ func (s *Service) recordCoverage(ctx context.Context, r *record) error {
 			copies := s.Erasures.CopiesOf(ctx, q.Topic, true)
 			holders = append(holders, copies.Holders...)
 			r.Stalled = append(r.Stalled, copies.Stalled...)
+			if len(copies.Outputs) <= maxOutputs {
+				q.Coverage.Outputs = copies.Outputs
+			}
 		}
 		if deletions.KeylessEvents {
 			holders = append(holders, s.Erasures.CopiesOf(ctx, q.Topic, false).Holders...)

@@ -60,3 +60,17 @@ func TestReceiptOfAKeyNamesIndirectCopies(t *testing.T) {
 		want(t, got, "source:rekeyed source:same subscription:feed topic:rekeyed")
 	})
 }
+
+func TestDeletingAnUnrelatedInputLeavesAReceiptUnchanged(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		f.put("article/a", `{"by": 17}`)
+		f.put("article/b", `{"by": 17}`)
+		f.put("order/b", `{}`)
+		f.apply("{kind: source, name: other, topic: other, events: {topic: order}}")
+		awaitSources()
+		f.eraseNow()
+		want(t, f.db.DeleteResource(t.Context(), "source", "other"), nil)
+		must(f.db.DeleteTopicWithEvents(t.Context(), "order", false))(t)
+		want(t, places(f.receipt()), "")
+	})
+}

@@ -84,6 +84,16 @@ func (r *request) hasGaps() bool {
 	return len(r.Refused) > 0 || slices.ContainsFunc(r.Searches, func(q search) bool { return q.Unchecked != "" })
 }
 
+// outputsOf returns the value of coverage.Outputs for a topic, or nil.
+func (r *request) outputsOf(topic string) []string {
+	for _, q := range r.Searches {
+		if q.Topic == topic && q.Coverage != nil {
+			return q.Coverage.Outputs
+		}
+	}
+	return nil
+}
+
 // addUnnotified adds the places that the request may not have reached.
 func (s *Service) addUnnotified(ctx context.Context, p *report, r *record) {
 	p.holders = addHolders(p.holders, r.Request.Copies...)
@@ -108,7 +118,7 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 	for _, topic := range r.Topics {
 		totals := &gestav1.OwnerErasureTopic{Topic: topic}
 		p.Topics = append(p.Topics, totals)
-		lost, err := s.addErasures(ctx, p, totals, erased[topic])
+		lost, err := s.addErasures(ctx, p, totals, erased[topic], r.Request.outputsOf(topic))
 		if err != nil {
 			return err
 		}
@@ -152,7 +162,7 @@ func (s *Service) loadResults(ctx context.Context, r *record) (map[string]map[ta
 
 // addErasures adds the receipts of a topic's targets. It reports whether one of the streams has events but no receipt.
 func (s *Service) addErasures(
-	ctx context.Context, p *report, totals *gestav1.OwnerErasureTopic, results map[target]result,
+	ctx context.Context, p *report, totals *gestav1.OwnerErasureTopic, results map[target]result, outputs []string,
 ) (lost bool, _ error) {
 	var parts []retention.Part
 	for t, stored := range results {
@@ -162,7 +172,7 @@ func (s *Service) addErasures(
 	slices.SortFunc(parts, func(a, b retention.Part) int {
 		return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Event, b.Event))
 	})
-	receipts, err := s.Erasures.Receipts(ctx, totals.Topic, parts)
+	receipts, err := s.Erasures.Receipts(ctx, totals.Topic, parts, outputs)
 	if err != nil {
 		return false, err
 	}
@@ -191,7 +201,7 @@ func (p *report) addErasure(totals *gestav1.OwnerErasureTopic, t target, e *gest
 
 // addDeletions adds the progress of the deletions and erasures that preceded the end of a search.
 func (s *Service) addDeletions(ctx context.Context, p *report, q *search) error {
-	receipts, err := s.Erasures.Receipts(ctx, q.Topic, q.Deletions)
+	receipts, err := s.Erasures.Receipts(ctx, q.Topic, q.Deletions, nil)
 	for _, e := range receipts {
 		pending := e != nil && e.GetState() != retention.StateErased
 		if pending {

@@ -39,7 +39,7 @@ const (
 // Eraser erases streams and events. retention.Erasures implements it.
 type Eraser interface {
 	Erase(context.Context, *gestav1.EraseRequest) (*gestav1.EraseResponse, error)
-	Receipts(ctx context.Context, topic string, parts []retention.Part) ([]*gestav1.Erasure, error)
+	Receipts(ctx context.Context, topic string, parts []retention.Part, outputs []string) ([]*gestav1.Erasure, error)
 	Deletions(ctx context.Context, topic string) (retention.Deletions, error)
 	CopiesOf(ctx context.Context, topic string, erased bool) retention.Copies
 	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []retention.Warning)
