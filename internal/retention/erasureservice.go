@@ -150,6 +150,8 @@ type eraseResult struct {
 	Recorded uint64 `json:",omitempty"`
 	// Unread is that of the topic's coverage record. It is set only in listings.
 	Unread []coverage.Unread `json:",omitempty"`
+	// Earlier is the result of earlierCopies. It is set only in listings that ask for it.
+	Earlier []event.Erasure `json:",omitempty"`
 	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.
 	Listed []uint32 `json:",omitzero"`
 

@@ -48,6 +48,8 @@ type listRequest struct {
 	Limit int
 	// Coverage asks for a result that names the shards which the node has listed.
 	Coverage bool `json:",omitempty"`
+	// Earlier asks for eraseResult.Earlier.
+	Earlier bool `json:",omitempty"`
 }
 
 const (
@@ -65,6 +67,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 		return nil, errs.New(errs.TooLarge, "cannot list erasures: limit must be at most %d, and at most %d keys can be given", maxPage, maxErasuresPerCall)
 	}
 	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage), Coverage: true}
+	p.Earlier = true
 	all, next, err := s.listPage(ctx, p)
 	if len(all) == 0 && missing != nil {
 		return nil, missing
@@ -72,9 +75,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	if err != nil {
 		return nil, err
 	}
-	for i := range all {
-		all[i] = all[i].reported()
-	}
+	s.selectReported(ctx, q.GetTopic(), all, nil)
 	now := s.collectClusterState(ctx, all)
 	list := &gestav1.ListErasuresResponse{Erasures: s.receipts(ctx, now, q.GetTopic(), all, nil), Next: next}
 	s.addIndirectCopies(ctx, q.GetTopic(), list.Erasures)
@@ -170,10 +171,13 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 		for i := range some {
 			some[i].Unread = record.Unread
 			some[i].Deleted = w.tombstoneTime(ctx, &some[i].Erasure)
-			if some[i].End > 0 {
-				continue
+			if some[i].End == 0 {
+				err = w.inheritInCopy(ctx, &some[i].Erasure)
 			}
-			if err := w.inheritInCopy(ctx, &some[i].Erasure); err != nil {
+			if err == nil && q.Earlier {
+				some[i].Earlier, err = w.earlierCopies(ctx, &some[i].Erasure)
+			}
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -1,6 +1,7 @@
 package ownership_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -72,5 +73,26 @@ func TestDeletingAnUnrelatedInputLeavesAReceiptUnchanged(t *testing.T) {
 		want(t, f.db.DeleteResource(t.Context(), "source", "other"), nil)
 		must(f.db.DeleteTopicWithEvents(t.Context(), "order", false))(t)
 		want(t, places(f.receipt()), "")
+	})
+}
+
+func TestOnlyAnErasureReopensTheReceiptOfACopy(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		f.put("order/a", `{}`)
+		f.apply("{kind: source, name: between, topic: between, events: {topic: order}}")
+		f.apply("{kind: source, name: article, topic: article, events: {topic: between}}")
+		awaitSources()
+		must(f.db.Erase(t.Context(), "order", []string{"a"}, client.EraseOptions{Now: true}))(t)
+		f.Await("the copy is erased", func() bool { return f.articleReceipt("a").State == "erased" })
+		original := fmt.Sprint(f.articleReceipt("a"))
+		for range 2 {
+			f.put("order/a", `{}`)
+			awaitSources()
+			must(f.db.DeleteStream(t.Context(), "order", "a", false))(t)
+			awaitSources()
+			want(t, fmt.Sprint(f.articleReceipt("a")), original)
+		}
+		must(f.db.Erase(t.Context(), "order", []string{"a"}, client.EraseOptions{}))(t)
+		want(t, f.articleReceipt("a").State, "removed")
 	})
 }
