@@ -70,6 +70,8 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 		}
 		expires := until.Add(b.Lifetime)
 		switch {
+		case e.Due.IsZero() && e.Cause == event.CauseCopy: // it is about to get a deadline
+			add("keeps a copy until the files have been rewritten and have left its retention window")
 		case e.Due.IsZero():
 			add("keeps a copy until the files have been rewritten and have left its retention window; use gesta erase to set a deadline")
 		case now.Before(expires):

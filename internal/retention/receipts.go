@@ -346,6 +346,8 @@ func (f *eraseResult) readerCopyReason(r *Reader) string {
 	case r.HasParked != nil && r.HasParked(f.Topic, f.Key):
 		return fmt.Sprintf("the stream is parked after a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name,
 			usertext.ShellWord(f.Topic+"/"+f.Key))
+	case !had && r.Kind == HolderSource: // a restore erases the copies itself
+		return "has not reached the deletion yet; its topic may have the data until then"
 	case !had:
 		return "has not reached the deletion yet; its sink keeps the data until then"
 	case f.precedes(r.Restarted):
@@ -368,6 +370,8 @@ func (f *eraseResult) nodeCopyReason(node string, nodes map[string]fileProgress)
 	switch {
 	case !answers:
 		return "unreachable; it will erase the events when it returns"
+	case f.Cause == event.CauseCopy && f.Due.IsZero():
+		return "the rewriting of its files is being scheduled"
 	case f.Removal == 0 && f.Due.IsZero():
 		return "files will be rewritten once enough of their events have been deleted; use gesta erase to set a deadline"
 	case f.Removal == 0:

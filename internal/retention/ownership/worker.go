@@ -59,7 +59,7 @@ func (s *Service) RunOnLeader(ctx context.Context, lead router.LeaderHandle) {
 			failure = ""
 		} else if ctx.Err() == nil && err.Error() != failure {
 			failure = err.Error()
-			s.Logger.Warn("the erasure of an owner failed; retrying", "error", err)
+			s.logRetry(err)
 		}
 		if advanced {
 			continue
@@ -70,6 +70,15 @@ func (s *Service) RunOnLeader(ctx context.Context, lead router.LeaderHandle) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// logRetry logs a failed round. Throttling is normal, and becomes a health problem if it lasts.
+func (s *Service) logRetry(err error) {
+	if errs.CodeOf(err) == errs.Busy {
+		s.Logger.Info("the erasure of an owner is delayed; retrying", "error", err)
+		return
+	}
+	s.Logger.Warn("the erasure of an owner failed; retrying", "error", err)
 }
 
 // round takes one step of each pending request, so that none blocks the others.
