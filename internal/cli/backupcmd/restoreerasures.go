@@ -13,7 +13,7 @@ var (
 	repeatedCauses = map[event.ErasureCause]string{
 		event.CauseNamed: "; named by a request",
 		event.CauseOwner: "; found for an owner, and repeated unless the key has other events instead",
-		event.CauseCopy:  "; a copy, repeated if the deletion of its input is restored",
+		event.CauseCopy:  "; a copy, repeated only if the deletion of its input is restored and has not reached it",
 	}
 	omittedCauses = map[event.ErasureCause]string{
 		event.CauseDeletion: "; a deletion",
