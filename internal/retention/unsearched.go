@@ -98,7 +98,10 @@ func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, receipts
 			found[hasTombstone] = copies
 		}
 		for _, h := range copies.Holders[copies.direct:] {
-			e.Holders = append(e.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
+			same := func(named *gestav1.ErasureHolder) bool { return named.GetKind() == h.Kind && named.GetName() == h.Name }
+			if !slices.ContainsFunc(e.Holders, same) {
+				e.Holders = append(e.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
+			}
 		}
 	}
 }
