@@ -93,13 +93,24 @@ func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 	x.respond(e) // for commands that were decided without the handler
 }
 
+// taskRoom returns how many commands the entity's next task may have. A task that hangs keeps its credit even after it
+// has timed out, so the batches of an entity whose last task failed leave half of the handler's credit to the others.
+func (b *binding) taskRoom(e *entity) int {
+	if b.singleCommand {
+		return 1
+	}
+	a := b.attachment
+	room := min(maxTaskCommands, a.credit)
+	if e.breaker != nil {
+		return min(room, max(1, a.credit-a.hello.Credit/2))
+	}
+	return room
+}
+
 // fillTask moves commands from the entity's queue into task t and its record active, up to the task limits and the
 // handler's credit. Commands that fail precheck or cannot be encoded go straight to the decided queue.
 func (x *executor) fillTask(e *entity, b *binding, t *Task, active *activeTask) {
-	room := min(maxTaskCommands, b.attachment.credit)
-	if b.singleCommand {
-		room = 1
-	}
+	room := b.taskRoom(e)
 	for size := 0; active.numCommands < room && size < maxTaskBytes && x.commands.pruneQueue(e); {
 		cmd := e.queue.first
 		if active.numCommands > 0 && (cmd.call.Expects || cmd.call.Command == "") {

@@ -203,14 +203,22 @@ func (h *hook) End(err error) {
 	}
 }
 
-// runTask executes a task whose last part has arrived, passes its result to the dispatcher and returns the credit that
-// it used.
+// runTask executes a task whose last part has arrived, and passes its result to the dispatcher. The task has taken one
+// credit for each command, but InFlight counts requests, so it keeps only one while it runs.
 func (h *hook) runTask(l *pendingTask, last *entity.Task) {
+	if len(last.Commands) > 1 {
+		h.report(nil, len(last.Commands)-1)
+	}
 	r := h.decide(l, last)
 	r.TaskID = last.ID
+	h.report([]*entity.Result{r}, 1)
+}
+
+// report passes results and credit to the dispatcher.
+func (h *hook) report(results []*entity.Result, credit int) {
 	select {
 	case <-h.attached:
-		h.attachment.Results([]*entity.Result{r}, max(1, len(last.Commands)))
+		h.attachment.Results(results, credit)
 	case <-h.ctx.Done():
 	}
 }
