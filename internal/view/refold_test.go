@@ -147,7 +147,7 @@ func TestAnotherBuildRepairsFailedRows(t *testing.T) {
 			c.deposit("bad", 1, "")
 			c.deposit("good", 1, "")
 			sum := fmt.Sprint(i + 1)
-			n.wantSums("balances", "1 row has", "<nil>", sum)
+			n.wantSums("balances", "in 1 of the rows", "<nil>", sum)
 			wait(time.Second)
 
 			n.stateFailure.Store(nil)
@@ -199,7 +199,7 @@ func TestNewVersionAfterErasedEvent(t *testing.T) {
 		stop()
 		stop = c.serve(accounts(1, 1, 10))
 		c.awaitReady()
-		n.wantSums("balances", "1 row has", "10", "<nil>")
+		n.wantSums("balances", "in 1 of the rows", "10", "<nil>")
 		if _, err := accounts(0, 0, 1).Send(t.Context(), c.db, "bob", deposit{}, ""); client.CodeOf(err) != client.CodeTrimmed {
 			t.Errorf("a command returned %v, want trimmed", err)
 		}

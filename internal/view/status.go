@@ -79,14 +79,13 @@ func (t *table) reason() string {
 func (t *table) warnings() (all []Warning) {
 	name, p := t.def.Name, &t.progress
 	if p.Errors > 0 {
-		count := fmt.Sprint(p.Errors, " rows have")
-		if p.Errors == 1 {
-			count = "1 row has"
-		} else if p.Errors == maxCountedErrors {
+		count := fmt.Sprint(p.Errors) // clients recognize a repeated warning if only its numbers change
+		if p.Errors == maxCountedErrors {
 			count = "at least " + count
 		}
 		all = append(all, Warningf(WarnRowErrors,
-			"view %s: %s a value that could not be computed or does not fit its type; see the column _error", name, count))
+			"view %s: in %s of the rows, a value could not be computed or does not fit its type; see the column _error",
+			name, count))
 	}
 	if p.Unmatched > 0 {
 		all = append(all, Warningf(WarnSkippedEvents,

@@ -16,7 +16,8 @@ func (c *Conn) SetLenient(lenient bool) { c.lenient = lenient }
 // Misread returns the first failure that a lenient connection tolerated in the latest statement, or "".
 func (c *Conn) Misread() string { return c.misread }
 
-// failOr fails the function, or calls fallback to set its result if the connection is lenient.
+// failOr fails the function, or calls fallback to set its result if the connection is lenient. The message is then a
+// warning, and must not quote a value, because clients log each distinct warning.
 func (r Result) failOr(fallback func(), format string, args ...any) {
 	if !r.c.lenient {
 		r.fail(format, args...)

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,8 +21,10 @@ func ParseTimeOperand(s string) (time.Time, bool) {
 	return ParseTimestamp(s)
 }
 
-const notTimeFormat = "%.40q is not a time; write it like '2026-03-01 09:00:00', " +
-	"or use datetime(x, 'unixepoch') for seconds"
+const (
+	notTime       = "is not a time; write it like '2026-03-01 09:00:00', or use datetime(x, 'unixepoch') for seconds"
+	notTimeFormat = "%.40q " + notTime
+)
 
 // timeOf returns the time that a text value spells.
 func timeOf(v Value) (time.Time, bool) {
@@ -73,7 +76,11 @@ func toTimestamp(r Result, args arguments) {
 		r.Text(Timestamp(t))
 		return
 	}
-	r.failOr(func() { r.numeric(v) }, notTimeFormat, v.Bytes())
+	subject := "a value that is cast to a timestamp"
+	if !r.c.lenient {
+		subject = fmt.Sprintf("%.40q", v.Bytes())
+	}
+	r.failOr(func() { r.numeric(v) }, "%s %s", subject, notTime)
 }
 
 // missingUnits has the units of PostgreSQL's intervals that SQLite's date modifiers lack.
@@ -84,9 +91,10 @@ var missingUnits = []string{"week", "quarter", "decade", "mon", "min", "sec", "m
 func checkModifier(r Result, args arguments) {
 	text := borrow(args.at(0).Bytes())
 	unit := strings.ToLower(text[strings.LastIndexByte(text, ' ')+1:])
-	if slices.Contains(missingUnits, strings.TrimSuffix(unit, "s")) {
+	unit = strings.TrimSuffix(unit, "s")
+	if slices.Contains(missingUnits, unit) {
 		r.failOr(func() { r.value(args.at(0)) },
-			"unknown date modifier %.60q; use seconds, minutes, hours, days, months or years, as in '+7 days'", text)
+			"unknown date modifier unit %q; use seconds, minutes, hours, days, months or years, as in '+7 days'", unit)
 		return
 	}
 	r.value(args.at(0))
