@@ -194,3 +194,17 @@ def test_fold_that_applies_the_fields_that_are_set_is_refused() -> None:
 def test_state_of_a_deleted_entity_is_no_reason() -> None:
     entity = vaults(CARD, has_code, decide=lambda *_: Decision([CARD], delete=True))
     given(entity).when(Add(1)).deletes()
+
+
+@pytest.mark.parametrize(
+    ("sample", "remedy"),
+    [
+        ("metadata", "remove that one exclusion"),
+        ("any", "remove that one exclusion"),
+        ("nested private attribute", "make the private attribute a field"),
+        ("nested serializer", "make the serializer keep the field"),
+    ],
+)
+def test_remedy_fits_the_cause(sample: str, remedy: str) -> None:
+    with pytest.raises(GestaError, match=f"; {remedy}, or clear"):
+        given(vaults(EVENTS[sample], has_code)).when(Add(1))

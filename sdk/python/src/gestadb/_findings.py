@@ -10,7 +10,7 @@ from gestadb._errors import GestaError
 
 log = logging.getLogger("gestadb")
 
-REVEAL = "set reveal_hidden=True on the client or the entity"
+REVEAL = "set reveal_hidden=True on the client or the entity, which exposes all excluded fields and secrets"
 MAX_WARNED_FIELDS = 10_000  # for programs that define classes or event types at run time
 
 _warned: set[object] = set()

@@ -18,7 +18,7 @@ from gestadb._compare import Attribute, Path, difference, differences, fields_of
 from gestadb._errors import GestaError, invalid
 from gestadb._findings import Effect, dotted, without_keys
 from gestadb._iterators import with_changes
-from gestadb._round_trip import Encoded, _prefixes
+from gestadb._round_trip import PRIVATE_ATTRIBUTE, Encoded, _prefixes
 from gestadb._writer import Mode
 
 
@@ -38,6 +38,15 @@ class Emitted(NamedTuple):
                 part = functools.reduce(part_at, found.path, self.decided)
                 paths += [(*found.path, *path) for path in _excluded_in_models(part)]
         return paths
+
+    def remedy(self, path: Path) -> str:
+        """Return the advice for storing an omitted part."""
+        for found in self.encoded.findings:
+            if found.path == path and found.dropped:
+                return "make the serializer keep the field"
+            if found.path == path and found.problem == PRIVATE_ATTRIBUTE:
+                return "make the private attribute a field"
+        return "remove that one exclusion"
 
     def derived(self) -> set[Path]:
         """Return the parts that change only because a validator computes them from an excluded field."""
@@ -99,11 +108,13 @@ class OmissionCheck:
             return None
 
     def _refusal(self) -> GestaError:
-        fields = dict.fromkeys(_field(event, path) for event in self.events for path in event.omitted())
+        fields = {_field(event, path): (event, path) for event in self.events for path in event.omitted()}
         needed = [field for field in fields if self._loses_effect(self._without(field))] or list(fields)
         listed = " and ".join(f"{path} of the event {name}" for name, path in needed)
         problem = f"the state of {self.kind} depends on {listed}, which is excluded from the stored event"
-        remedy = "remove that one exclusion to store the field, or clear the field in decide"
+        causes = (fields[field] for field in needed)
+        remedies = dict.fromkeys(event.remedy(path) for event, path in causes)
+        remedy = f"{' and '.join(remedies)}, or clear the field in decide"
         return invalid(needed[0][1], f"the command's effect would be lost: {problem}; {remedy}")
 
     def _without(self, field: tuple[str, str] | None) -> Iterator[Any]:

@@ -33,9 +33,13 @@ from gestadb._iterators import has_iterator
 from gestadb._schema import ZONES, Schema
 from gestadb._writer import Mode, Plan, Trace, Writer
 
-EXCLUDED_FIELD = f"this field is excluded, so its value is omitted; to include it, {REVEAL}"
+EXCLUDED_FIELD = (
+    "this field is excluded, so its value is omitted; to include it, remove that one exclusion "
+    "(reveal_hidden=True would expose all excluded fields and secrets)"
+)
 ITERATOR = "an iterator can be read only once; pass a list"
 MASKED_SECRET = f"this secret is masked; to return it, {REVEAL}"
+PRIVATE_ATTRIBUTE = "this private attribute is omitted, even with reveal_hidden=True; make it a field to keep its value"
 STORED_SECRET = "this secret is sent and stored in plain text; exclude or encrypt it to keep it out of the log"
 
 
@@ -334,8 +338,7 @@ def not_finite(value: float) -> str:
 
 
 def _private(lost: Iterable[Difference]) -> list[Finding]:
-    problem = "this private attribute is omitted, even with reveal_hidden=True; make it a field to keep its value"
-    return [Finding(Effect.HIDDEN, found.path, problem) for found in lost if found.private]
+    return [Finding(Effect.HIDDEN, found.path, PRIVATE_ATTRIBUTE) for found in lost if found.private]
 
 
 def _suspects(found: Difference) -> set[type[Any]]:
