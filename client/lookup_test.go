@@ -101,11 +101,18 @@ func mustReadFive(ctx context.Context, t *testing.T, c *Client) {
 	}
 }
 
+// firstRead makes a client's first call, which is never a lookup. gRPC can finish it before it reports the connection
+// as ready, so firstRead waits for that too.
+func firstRead(t *testing.T, c *Client) {
+	mustReadFive(t.Context(), t, c)
+	testkit.Eventually(t, "the client is connected", c.nodes.current().connected)
+}
+
 func TestShortReadsShareOneStream(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		l := newFakeLookups(t, nil)
 		c := newClient(t, Options{}, l.fake)
-		mustReadFive(t.Context(), t, c) // a client's first call is an ordinary one
+		firstRead(t, c)
 		var wg sync.WaitGroup
 		for range 20 {
 			wg.Go(func() { mustReadFive(t.Context(), t, c) })
@@ -124,7 +131,7 @@ func TestReadAfterALongOneIsNotALookup(t *testing.T) {
 		l := newFakeLookups(t, nil)
 		l.fill("orders", "long", longReadBytes/32)
 		c := newClient(t, Options{}, l.fake)
-		mustReadFive(t.Context(), t, c)
+		firstRead(t, c)
 		var lookups []int32
 		for _, key := range []string{"long", "long", "a", "a"} {
 			for _, err := range c.Read(t.Context(), StreamScope("orders", key), ReadOptions{}).All() {
@@ -173,7 +180,7 @@ func TestLookupsFallBackToRead(t *testing.T) {
 			testkit.VirtualTime(t, func(t *testing.T) {
 				l := newFakeLookups(t, tc.edit)
 				c := newClient(t, Options{}, l.fake)
-				mustReadFive(t.Context(), t, c)
+				firstRead(t, c)
 				for range 2 {
 					if err := readFive(t.Context(), t, c); CodeOf(err) != tc.want {
 						t.Errorf("got %v, want %q", err, tc.want)
@@ -195,7 +202,7 @@ func TestLookupLeavesASilentNode(t *testing.T) {
 		})
 		other := newFakeLookups(t, nil)
 		c := newClient(t, Options{}, silent.fake, other.fake)
-		mustReadFive(t.Context(), t, c)
+		firstRead(t, c)
 		mustReadFive(t.Context(), t, c)
 		if silent.calls.Load() != 1 || other.ordinaryReads() != 1 {
 			t.Errorf("%d lookups on the silent node, and %d reads on the other", silent.calls.Load(), other.ordinaryReads())
@@ -209,7 +216,7 @@ func TestLookupsUseTheCurrentToken(t *testing.T) {
 		var token atomic.Value
 		token.Store("first")
 		c := newClient(t, Options{TokenSource: func(context.Context) (string, error) { return token.Load().(string), nil }}, l.fake)
-		mustReadFive(t.Context(), t, c)
+		firstRead(t, c)
 		mustReadFive(t.Context(), t, c)
 		token.Store("second")
 		c.tokens.refresh(t.Context())
@@ -244,7 +251,7 @@ func TestTimeoutOfAQueryIncludesItsLookup(t *testing.T) {
 		})
 		f.fill("orders", "a", 5)
 		c := newClient(t, Options{}, f)
-		mustReadFive(t.Context(), t, c)
+		firstRead(t, c)
 		c.shortQueries.set("select", true)
 		began := time.Now()
 		_, err := c.Query(t.Context(), Query{SQL: "select"})
