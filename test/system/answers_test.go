@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -135,12 +136,15 @@ func (s *system) checkViews() error {
 			counts = append(counts, row(key, len(stream.Events)))
 		}
 	}
-	const search = "select key, note from ratings_search where ratings_search match search_terms('" + notePrefix + "')"
+	// The search looks for every note, including those that have been replaced or removed.
+	terms, _ := json.Marshal(noteTexts(slices.Collect(maps.Keys(s.model.Notes)))) // cannot fail for strings
+	const search = `select r.key, term.value from json_each(?) term cross join ratings_search r
+		where term.value is not null and ratings_search match search_terms(term.value)`
 	const count = "select key, count(*) from events where topic = 'review' and type in ('Posted', 'Edited') group by key"
 	err := errors.Join(
 		s.checkQuery(client.Query{SQL: "select key, person, notes, reminded from orders"}, s.orderRows()),
 		s.checkQuery(client.Query{SQL: "select key, author, note, stars from ratings"}, ratings),
-		s.checkQuery(client.Query{SQL: search}, matches),
+		s.checkQuery(client.Query{SQL: search, Params: []any{string(terms)}}, matches),
 		s.checkQuery(client.Query{SQL: count}, counts),
 	)
 	for _, build := range s.model.Config.Builds {

@@ -260,6 +260,14 @@ var faults = []operation{
 		},
 	},
 	{
+		name: "erase-owner-without-node", params: [][]string{people, nodeNames}, weight: 3, needsPeers: true,
+		expect: func(m *model.Model, a args) {
+			m.EraseOwner(a[0], true)
+			m.RebuildsViews = true
+		},
+		run: func(s *system, a args) { s.eraseOwnerWithout(a[0], a[1]) },
+	},
+	{
 		name: "crash-node", params: [][]string{nodeNames}, weight: 4, needsPeers: true,
 		expect: func(m *model.Model, _ args) { m.RebuildsViews = true },
 		run:    func(s *system, a args) { s.crash(a[0]) },

@@ -172,6 +172,16 @@ func (s *system) failOver() {
 	s.restart(leader)
 }
 
+// eraseOwnerWithout erases an owner while a node is down.
+func (s *system) eraseOwnerWithout(person, node string) {
+	s.cluster.Crash(node)
+	s.awaitBackup() // which needs a leader for each shard
+	s.eraseOwner(person, true)
+	s.cluster.Settle()
+	s.checkReceiptsDuringStep()
+	s.restart(node)
+}
+
 // replaceNode replaces a node that has lost its disk.
 func (s *system) replaceNode(name string) {
 	s.cluster.Crash(name)

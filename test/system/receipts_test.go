@@ -49,6 +49,9 @@ func (s *system) ownerReceipt(owner string) receipt {
 		return receipt{}
 	}
 	s.must(err)
+	if e.MustRepeat {
+		s.report("must repeat", fmt.Errorf("no search can fail, but the receipt is %+v", e))
+	}
 	var summary string
 	for _, topic := range e.Topics {
 		summary += fmt.Sprintf("%s: %d events in %d streams; ", topic.Topic, topic.Events, topic.Streams)
@@ -98,13 +101,46 @@ func (s *system) checkReceipts() {
 			erased[want] = got
 		}
 	}
-	if len(erased) > 0 {
-		s.checkPlaces(erased)
+	s.checkPlaces(erased)
+	for _, want := range s.model.Receipts {
+		if want.Request.Topic == model.Reviews {
+			s.checkDerivedReceipt(want)
+		}
+	}
+}
+
+// checkReceiptsDuringStep checks those receipts that claim to be complete while the cluster is degraded.
+func (s *system) checkReceiptsDuringStep() {
+	erased := map[*model.Receipt]receipt{}
+	for _, want := range s.model.Receipts {
+		if got := s.receiptOf(want.Request); got.state == "erased" {
+			erased[want] = got
+		}
+	}
+	s.checkPlaces(erased)
+}
+
+// checkDerivedReceipt checks that an immediate erasure of a review completes in the derived topic, and stays complete.
+func (s *system) checkDerivedReceipt(want *model.Receipt) {
+	derived := model.Request{Topic: model.Feed, Key: want.Request.Key}
+	id := receiptID{derived.Subject(), want.Changed}
+	before, wasComplete := s.completed[id]
+	justErased := want.Request.Step == s.model.Step && want.Due && !s.model.Lagging
+	got := s.receiptOf(derived)
+	if got.state != "" && (justErased || wasComplete && s.model.RebuildsViews) {
+		got = s.awaitErased(derived)
+		s.completed[id] = got
+	}
+	if wasComplete && got.outcome() != before.outcome() {
+		s.report("changed derived receipt", fmt.Errorf("%s:\n got %+v\nwant %+v", derived.Subject(), got, before))
 	}
 }
 
 // checkPlaces checks that complete receipts name every place that has a note which their requests cover.
 func (s *system) checkPlaces(erased map[*model.Receipt]receipt) {
+	if len(erased) == 0 {
+		return
+	}
 	traces := s.findTraces()
 	for want, got := range erased {
 		for _, found := range traces {
@@ -157,6 +193,13 @@ func (r receipt) accountsFor(found trace, want *model.Receipt) bool {
 		namesTopic := func(w warning) bool { return strings.Contains(w.text, "topic "+found.place) }
 		return slices.ContainsFunc(r.warnings, namesTopic) && !slices.Contains(want.Erased, found.note)
 	}
-	namesPlace := func(h client.ErasureHolder) bool { return strings.Contains(h.Name, found.place) }
-	return slices.ContainsFunc(r.holders, namesPlace)
+	return slices.ContainsFunc(r.holders, func(h client.ErasureHolder) bool {
+		return strings.Contains(h.Name, found.place) && (found.point == nil || found.point.isNamedIn(h.Reason))
+	})
+}
+
+// isNamedIn reports whether a holder's reason refers to the point, to its timeline, or to all points.
+func (p *restorePoint) isNamedIn(reason string) bool {
+	phrases := []string{"restore point " + p.Name + " ", p.timeline, "restore points"}
+	return slices.ContainsFunc(phrases, func(phrase string) bool { return strings.Contains(reason, phrase) })
 }

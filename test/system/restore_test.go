@@ -89,6 +89,7 @@ func (s *system) restore(byTime bool, crashAfter int) {
 	// The erasures must be in effect for the first client, while everything is paused.
 	s.report("restored events", s.checkEvents())
 	s.report("restored copies", s.checkErasedCopies())
+	s.checkReceiptsDuringStep()
 
 	if s.shape.nodes > 1 {
 		for _, name := range nodeNames[1:] {

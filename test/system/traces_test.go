@@ -2,7 +2,6 @@ package system
 
 import (
 	"bytes"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -20,12 +19,17 @@ type trace struct {
 	// place names the topic, sink or backup that the bytes belong to. A topic includes its snapshots, views and timers.
 	place    string
 	location string
+	// point is set if the place is the backup.
+	point *restorePoint
 }
 
-// findTraces searches every file and the log output of every node, and the model's restore points.
+// logOutput is a place that must never have a note.
+const logOutput = "log output"
+
+// findTraces searches every file and the log output of every node, running or not, and the model's restore points.
 func (s *system) findTraces() (all []trace) {
 	synctest.Wait() // until no file changes
-	for _, n := range s.cluster.Running() {
+	for _, n := range s.cluster.Nodes() {
 		s.must(filepath.WalkDir(n.Config.Data, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {
 				return err
@@ -37,11 +41,12 @@ func (s *system) findTraces() (all []trace) {
 			all = append(all, s.tracesIn(content, n.Name+strings.TrimPrefix(path, n.Config.Data))...)
 			return err
 		}))
-		all = append(all, s.tracesIn([]byte(n.Log()), "the log output of "+n.Name)...)
+		all = append(all, s.tracesIn([]byte(n.Log()), logOutput)...)
 	}
 	for _, point := range s.model.Backup.Points {
+		stored := s.points[point.Step]
 		for _, note := range point.State.ReadableNotes() {
-			all = append(all, trace{note, backupName, fmt.Sprint("the restore point of step ", point.Step)})
+			all = append(all, trace{note, backupName, "restore point " + stored.Name, &stored})
 		}
 	}
 	return all
@@ -56,13 +61,16 @@ func (s *system) tracesIn(content []byte, location string) (all []trace) {
 		content = after
 		note, err := strconv.Atoi(string(after[:noteDigits]))
 		if err == nil {
-			all = append(all, trace{note, s.placeOf(note, before, location), location})
+			all = append(all, trace{note: note, place: s.placeOf(note, before, location), location: location})
 		}
 	}
 }
 
 // placeOf attributes an occurrence of a note by its file and the bytes before it.
 func (s *system) placeOf(note int, before []byte, location string) string {
+	if location == logOutput {
+		return logOutput
+	}
 	for _, sink := range model.Sinks {
 		if strings.Contains(location, sink) {
 			return sink
