@@ -9,5 +9,5 @@
 // and a dedicated test that must fail instead. Every test run checks that each source excerpt occurs exactly once,
 // which keeps the list in step with the code.
 //
-// The mutations in [System] break the rules of restores and receipts. They run the scenarios of test/system instead.
+// The mutations in [System] break the rules of restores, receipts and auditing. They run test/system instead.
 package mutations

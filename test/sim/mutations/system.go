@@ -219,4 +219,10 @@ var System = []Mutation{
 		Old:  "p.holders = addHolders(p.holders, r.Request.Copies...)",
 		New:  "_ = r.Request",
 	},
+	{
+		Rule: "audit: the definition of an access rule is not recorded",
+		File: "internal/admin/audit/rules.go",
+		Old:  "addRule(list, kind, name string, spec []byte) {\n",
+		New:  "addRule(list, kind, name string, spec []byte) {\n\treturn\n",
+	},
 }
