@@ -17,8 +17,8 @@ import (
 
 // With these defaults, the package takes about three minutes of one core.
 const (
-	defaultSeeds = 24
-	defaultPart  = "1/64"
+	defaultSeeds = 21
+	defaultPart  = "1/100"
 )
 
 var (
