@@ -157,6 +157,7 @@ func (s *system) restart(names ...string) {
 		s.resetConnectors(n)
 	}
 	s.cluster.Start(names...)
+	s.awaitBackup()
 	s.awaitRecovery()
 }
 
@@ -189,6 +190,7 @@ func (s *system) replaceNode(name string) {
 	s.join(name)
 	s.awaitVoters()
 	s.startApplication()
+	s.awaitBackup()
 	if name == sinkNode {
 		s.rebuildSinks()
 	}
