@@ -35,28 +35,33 @@ func (t *table) mayHaveInt64Columns() bool {
 	return false
 }
 
-// HasInt64 reports whether a column without a type has held a 64-bit integer of a Protobuf state. It becomes true
-// before the first one is committed.
-func (t *Table) HasInt64(column int) bool {
+// HasInt64 reports whether a column without a type has held a 64-bit integer of a Protobuf state, and whether it has
+// held only numbers. Both change before the value is committed.
+func (t *Table) HasInt64(column int) (has, onlyNumbers bool) {
 	p := t.t.plan
 	i := column - p.builtins
-	return 0 <= i && i < len(p.values) && p.values[i].hasInt64.Load()
+	has = 0 <= i && i < len(p.values) && p.values[i].hasInt64.Load()
+	return has, has && !p.values[i].hasText.Load()
 }
 
-// int64Columns returns the value of progress.Int64Columns.
-func (t *table) int64Columns() (names []string) {
+// int64Columns returns the values of progress.Int64Columns and progress.StateTextColumns.
+func (t *table) int64Columns() (names, withText []string) {
 	for _, x := range t.plan.values {
 		if x.hasInt64.Load() {
 			names = append(names, x.name)
 		}
+		if x.hasText.Load() {
+			withText = append(withText, x.name)
+		}
 	}
-	return names
+	return names, withText
 }
 
 // loadInt64Columns restores what int64Columns has returned.
 func (t *table) loadInt64Columns() {
 	for _, x := range t.plan.values {
 		x.hasInt64.Store(slices.Contains(t.progress.Int64Columns, x.name))
+		x.hasText.Store(slices.Contains(t.progress.StateTextColumns, x.name))
 	}
 }
 
@@ -64,12 +69,16 @@ func (t *table) loadInt64Columns() {
 // uint64 as text if that is too large for SQLite.
 func (m *mapper) convertResult(x *expression, value filter.Result, columnType string) (any, error) {
 	stored, err := convert(value, columnType)
+	if _, isText := stored.(string); isText && x.mayStoreInt64 {
+		x.hasText.Store(true)
+	}
 	isRecorded := err == nil && x.hasInt64.Load()
 	if !x.mayStoreInt64 || isRecorded || value.Kind != filter.Number || !x.IsInt64(&m.scope) {
 		return stored, err
 	}
 	x.hasInt64.Store(true)
 	if err != nil {
+		x.hasText.Store(true)
 		return value.Text, nil
 	}
 	return stored, nil

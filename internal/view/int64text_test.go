@@ -64,7 +64,11 @@ func TestViewsThatNeedInt64TextAreRepaired(t *testing.T) {
 		want("kept,kept", joined, copied, "kept")
 		table := n.store.Catalog().Tables["copied"]
 		for i, column := range table.Columns {
-			if got, want := table.HasInt64(i), column.Name == "v"; got != want {
+			got, onlyNumbers := table.HasInt64(i)
+			if onlyNumbers {
+				t.Errorf("%s has only numbers after a restart; want it to remember the text of the large uint64", column.Name)
+			}
+			if want := column.Name == "v"; got != want {
 				t.Errorf("HasInt64 of %s after a restart: got %t, want %t", column.Name, got, want)
 			}
 		}

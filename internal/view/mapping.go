@@ -59,8 +59,8 @@ type expression struct {
 	index int    // in plan.expressions
 	rowReferences
 	// mayStoreInt64 is set for a column without a type that may copy a value of a state.
-	mayStoreInt64 bool
-	hasInt64      atomic.Bool // see Table.HasInt64
+	mayStoreInt64     bool
+	hasInt64, hasText atomic.Bool // see Table.HasInt64
 }
 
 // languages holds the languages by whether they have state, and by whether they have item.

@@ -117,6 +117,8 @@ type progress struct {
 	Int64Text bool `json:"int64_text,omitempty"`
 	// Int64Columns names the columns for which Table.HasInt64 is true.
 	Int64Columns []string `json:"int64_columns,omitempty"`
+	// StateTextColumns names the columns that may receive such integers, and have held text.
+	StateTextColumns []string `json:"state_text_columns,omitempty"`
 	observations
 }
 

@@ -104,7 +104,7 @@ func (r *runner) write(u *update) (err error) {
 	}
 	u.applyTo(&p, r.shard)
 	p.TextColumns = t.textColumns()
-	p.Int64Columns = t.int64Columns()
+	p.Int64Columns, p.StateTextColumns = t.int64Columns()
 	encoded, err := json.Marshal(p)
 	if err != nil {
 		return err

@@ -8,7 +8,8 @@ import (
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
-const int64View = `{kind: view, name: accounts, topic: bank, with_state: true, indexes: [[indexed]], columns: {
+const int64View = `{kind: view, name: accounts, topic: bank, with_state: true, indexes: [[indexed]],
+  search: [plain], columns: {blank: 'key == "a" ? dyn("") : state.balance',
   plain: state.balance, indexed: state.balance, digits: '"" + state.balance', number: int(state.balance),
   mixed: 'key == "a" ? dyn("9") : state.balance', late: 'key == "d" ? state.balance : dyn(1)'}}`
 
@@ -44,6 +45,11 @@ func TestInt64ColumnComparesWithText(t *testing.T) {
 				want(keys, condition)
 			}
 		}
+		want("a;b", "X in ('0', 9.0)")
+		want("b;c", "blank > '5'")
+		want("a;b", "mixed < '10'")
+		want("b;c", "coalesce(nullif(X, 0), '-') > '5'")
+		want("b", "key in (select key from accounts_search s where s.plain = '9')")
 		want("b", "nullif(X, ?) = ?", "0", "9")
 		want("b", "X = ? and key = ?", "9", "b")
 		want("a;b", "X in (select value from json_each(?))", `["0", 9]`)

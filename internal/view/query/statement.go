@@ -43,15 +43,21 @@ type statement struct {
 }
 
 type viewColumn struct {
-	table              *view.Table
-	index              int
-	onlyText, hasInt64 bool
+	table                           *view.Table
+	index                           int
+	onlyText, hasInt64, onlyNumbers bool
+}
+
+// viewColumnOf returns the kinds of values that a column has held so far.
+func viewColumnOf(t *view.Table, index int) viewColumn {
+	hasInt64, onlyNumbers := t.HasInt64(index)
+	return viewColumn{t, index, t.HasOnlyText(index), hasInt64, onlyNumbers}
 }
 
 // isOutdated reports whether the statement must be compiled again, because a column has received a new kind of value.
 func (s *statement) isOutdated() bool {
 	return slices.ContainsFunc(s.untypedColumns, func(c viewColumn) bool {
-		return c.onlyText != c.table.HasOnlyText(c.index) || c.hasInt64 != c.table.HasInt64(c.index)
+		return c != viewColumnOf(c.table, c.index)
 	})
 }
 

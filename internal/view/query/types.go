@@ -131,10 +131,10 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 			columns[i].FewNulls = t.Nulls(i) == view.FewNulls
 			columns[i].MostlyNulls = t.Nulls(i) == view.MostlyNulls
 			if c.Type == "" {
-				assumed := viewColumn{t, i, t.HasOnlyText(i), t.HasInt64(i)}
+				assumed := x.assume(t, i)
 				columns[i].OnlyText = assumed.onlyText
 				columns[i].HasInt64 = assumed.hasInt64
-				x.statement.untypedColumns = append(x.statement.untypedColumns, assumed)
+				columns[i].OnlyNumbers = assumed.onlyNumbers
 			}
 		}
 		return columns, nil
@@ -161,13 +161,31 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 		key = typing.TextKey
 		hidden = []string{name, "rank"}
 	}
-	for _, c := range stmt.Columns() {
+	for i, c := range stmt.Columns() {
 		add(c.Name, c.Type, false, key)
+		columns[i].HasInt64 = x.searchesInt64(name, c.Name)
 	}
 	for _, name := range hidden {
 		columns = append(columns, typing.TableColumn{Name: name, Hidden: true, OnlyText: name != "rank"})
 	}
 	return columns, nil
+}
+
+// assume returns the kinds of values in a column, and makes the statement depend on them.
+func (x *execution) assume(t *view.Table, column int) viewColumn {
+	assumed := viewColumnOf(t, column)
+	x.statement.untypedColumns = append(x.statement.untypedColumns, assumed)
+	return assumed
+}
+
+// searchesInt64 reports whether a column of a full-text table has held a 64-bit integer of a Protobuf state.
+func (x *execution) searchesInt64(table, column string) bool {
+	t := x.catalog.Tables[strings.TrimSuffix(table, "_search")]
+	if t == nil {
+		return false
+	}
+	i := slices.IndexFunc(t.Columns, func(c view.Column) bool { return c.Name == column })
+	return i >= 0 && x.assume(t, i).hasInt64
 }
 
 func parameterType(v *gestav1.Value) typing.Type {

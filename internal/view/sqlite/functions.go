@@ -68,6 +68,7 @@ const (
 	timeOrTextCollation
 	decimalOrTextCollation
 	timeOrNumberCollation
+	numberOrTextCollation
 )
 
 var collations = [...]string{
@@ -76,6 +77,7 @@ var collations = [...]string{
 	timeOrTextCollation:    TimeOrText,
 	decimalOrTextCollation: DecimalOrText,
 	timeOrNumberCollation:  TimeOrNumber,
+	numberOrTextCollation:  NumberOrText,
 }
 
 func (c *Conn) registerFunctions() (err error) {
@@ -142,6 +144,12 @@ func onCompare(tls *libc.TLS, collation uintptr, lenA int32, a uintptr, lenB int
 		order = connOf(tls).times.compareTimeOrText(x, y)
 	case decimalOrTextCollation:
 		order, _ = compareDecimals(x, y)
+	case numberOrTextCollation:
+		var areNumbers bool
+		order, areNumbers = compareDecimals(x, y)
+		if !areNumbers {
+			order = strings.Compare(x, y)
+		}
 	}
 	if !valid {
 		connOf(tls).mismatch = collations[collation]

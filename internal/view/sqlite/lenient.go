@@ -9,6 +9,9 @@ import (
 // numbers by value, and other text as the collation timestamp does. It is not transitive, so nothing is sorted by it.
 const TimeOrNumber = InternalPrefix + "time or number"
 
+// NumberOrText names a collation like TimeOrNumber that compares other text by its bytes.
+const NumberOrText = InternalPrefix + "number or text"
+
 // SetLenient selects what an internal function does if it cannot compute the right result. By default it fails. On a
 // lenient connection it returns what plain SQLite would, and Misread reports the reason.
 func (c *Conn) SetLenient(lenient bool) { c.lenient = lenient }

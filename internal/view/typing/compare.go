@@ -33,7 +33,7 @@ func compare(values []value, equality bool) {
 	case anyIs(values, Boolean):
 		compareBooleans(values)
 	case comparesInt64WithText(values):
-		compareInt64s(values, equality)
+		collation = compareInt64s(values, equality)
 	case comparesNumberWithText(values):
 		for i, v := range values {
 			if v.typ == Text {

@@ -1,6 +1,10 @@
 package typing
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
 
 // A column without a type stores a 64-bit integer of a Protobuf state as a number. Release 0.4 stored its text, so
 // programs compare it with either form.
@@ -19,11 +23,20 @@ func comparesInt64WithText(values []value) bool {
 }
 
 // compareInt64s tests equality on text, because the column may hold both forms. It orders by value, as ORDER BY does.
-func compareInt64s(values []value, equality bool) {
+func compareInt64s(values []value, equality bool) (collation string) {
+	mayBeText := func(v value) bool { return v.hasInt64 && !v.onlyNumbers }
+	if !equality && slices.ContainsFunc(values, mayBeText) { // SQLite would order all text after a converted bound
+		for i, v := range values {
+			values[i] = v.text()
+		}
+		return sqlite.NumberOrText
+	}
 	for i, v := range values {
 		switch {
 		case equality && v.hasInt64:
 			values[i] = v.text()
+		case equality && v.typ.isNumber():
+			values[i] = v.replace(Text, call("shortest", v.sql))
 		case !equality && v.isText():
 			values[i] = v.integerOrText()
 		}
@@ -31,4 +44,5 @@ func compareInt64s(values []value, equality bool) {
 	if equality {
 		compareKeys(values)
 	}
+	return ""
 }

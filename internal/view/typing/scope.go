@@ -166,6 +166,7 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 	for _, c := range columns {
 		t := traits{typ: c.Type, stored: c.Type == Decimal, affinity: true, indexed: c.Indexed, onlyText: c.OnlyText, key: c.Key}
 		t.hasInt64 = c.HasInt64
+		t.onlyNumbers = c.OnlyNumbers
 		src.columns = append(src.columns, &column{
 			traits: t, name: c.Name, folded: fold(c.Name), source: src, hidden: c.Hidden,
 			fewNulls: c.FewNulls, mostlyNulls: c.MostlyNulls,

@@ -49,6 +49,8 @@ type TableColumn struct {
 	OnlyText bool
 	// HasInt64 means that a column of the type Unknown has integers that also equal their text.
 	HasInt64 bool
+	// OnlyNumbers means that such a column has no text.
+	OnlyNumbers bool
 	// FewNulls and MostlyNulls are estimates, which affect only the plan.
 	FewNulls, MostlyNulls bool
 }

@@ -76,6 +76,8 @@ type traits struct {
 	onlyText bool
 	hasInt64 bool
 	key      Key
+	// onlyNumbers is set for a column with hasInt64 that has never held text.
+	onlyNumbers bool
 }
 
 // ofValue returns the traits of an expression that returns the same value, but is not a column or a cast.
