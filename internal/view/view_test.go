@@ -66,12 +66,12 @@ func TestWarnings(t *testing.T) {
 		wantWarnings("0|0")
 		c.put("t", "a", "Set", `{"size":1,"n":"x"}`)
 		c.put("t", "b", "Set", `{"size":1,"n":"y"}`, `{"n":1}`)
-		wantWarnings("2|2", "2 rows", "columns.title")
+		wantWarnings("2|2", "in 2 of the rows", "columns.title")
 		c.Await("the problem is reported", func() bool { return n.hasProblem(health.ViewWarning, "v") })
 
 		c.put("t", "a", "Set", `{"size":1,"title":"Dune"}`) // the error stays with its column
 		c.put("t", "b", "Set", `{"size":1,"n":1}`)
-		wantWarnings("2|1", "1 row")
+		wantWarnings("2|1", "in 1 of the rows")
 		status, _, err := c.db.Views(t.Context(), "v")
 		if err != nil || status[0].Rows != 2 || status[0].ErrorRows != 1 || status[0].SizeBytes == 0 || len(status[0].Warnings) != 1 {
 			t.Errorf("got %+v, %v", status, err)
