@@ -69,6 +69,14 @@ type Recovery struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
+// dialer returns Dial or its default.
+func (r Recovery) dialer() dialer {
+	if r.Dial == nil {
+		return dialTCP
+	}
+	return r.Dial
+}
+
 // Tokens selects what a forced recovery does with stored tokens. Keeping them makes tokens valid again that were
 // revoked after the directory was copied.
 type Tokens int
@@ -96,10 +104,7 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	if !how.AllowReachableNodes {
-		if how.Dial == nil {
-			how.Dial = dialTCP
-		}
-		if err := f.checkPeersUnreachable(how.Dial); err != nil {
+		if err := f.checkPeersUnreachable(how.dialer()); err != nil {
 			return nil, err
 		}
 	}

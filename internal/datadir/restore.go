@@ -96,8 +96,8 @@ func (r *RestoreDir) Finish(clusterID string, shards []uint32, how Recovery, wor
 func (r *RestoreDir) Close() error { return r.dir.Close() }
 
 // CheckUnreachable returns an error if the peer address of a node of the backed-up cluster accepts connections.
-func CheckUnreachable(members []meta.Member) error {
-	if m := reachableMember(dialTCP, members); m != nil {
+func (r Recovery) CheckUnreachable(members []meta.Member) error {
+	if m := reachableMember(r.dialer(), members); m != nil {
 		return errs.New(errs.Conflict, "node %s of the backed-up cluster is reachable at %s; stop all its nodes first. If the address belongs to another process, or you want a second cluster, pass --allow-reachable-nodes", m.Node, m.Peer).
 			With("node", m.Node)
 	}

@@ -304,7 +304,7 @@ func (p *Plan) checkOldNodes() error {
 	if p.request.Recovery.AllowReachableNodes {
 		return nil
 	}
-	return datadir.CheckUnreachable(p.meta.Members())
+	return p.request.Recovery.CheckUnreachable(p.meta.Members())
 }
 
 // survey finds each shard's last offset and the erasures to repeat. It reads as little of the logs as it can, which is
