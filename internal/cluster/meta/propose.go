@@ -43,6 +43,8 @@ func (m *Meta) propose(ctx context.Context, c command) error {
 	if err != nil {
 		return err
 	}
+	ctx, cancel := outlastRevocation(ctx)
+	defer cancel()
 	for began := time.Now(); ; {
 		index, err := m.Propose(ctx, payload)
 		if leader, can := m.forwardTarget(err); can {
