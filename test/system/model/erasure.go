@@ -62,7 +62,7 @@ func (m *Model) EraseStream(topic, key string, now bool) {
 	m.Audit = append(m.Audit, "Erase")
 }
 
-// EraseOwner erases every stream of which a readable event names a person.
+// EraseOwner erases every stream of which a readable event names a data subject.
 func (m *Model) EraseOwner(person string, now bool) {
 	m.submit(&Request{Step: m.Step, Owner: person, OwnerFields: m.Config.OwnerFields}, now)
 	m.Audit = append(m.Audit, "EraseOwner")

@@ -52,7 +52,7 @@ func (m *Model) Register(person, email string) {
 	m.write(Customers, person, Event{Type: "Registered", Person: person, Email: email})
 }
 
-// IsCustomer reports whether a person is registered.
+// IsCustomer reports whether a data subject is registered.
 func (m *Model) IsCustomer(person string) bool { return m.CustomersAt(m.Step)[person] != Customer{} }
 
 // Close deletes a customer's entity, which keeps its events.
