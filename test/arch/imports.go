@@ -19,9 +19,9 @@ type importEdge struct {
 
 // checkImport returns the reason why the import is forbidden, or "" if it is allowed.
 func checkImport(a importEdge) string {
-	from, known := find(a.from)
+	imports, known := find(a.from)
 	if !known {
-		return fmt.Sprintf("package %s is not assigned to a layer; add it to test/arch/plan.go and write a decision record", a.from)
+		return fmt.Sprintf("package %s is not listed; add it to test/arch/plan.go and write a decision record", a.from)
 	}
 	to, own := strings.CutPrefix(a.to, module)
 	if a.to+"/" == module {
@@ -30,26 +30,29 @@ func checkImport(a importEdge) string {
 	switch {
 	case !own:
 		return checkRestricted(a)
-	case to == a.from, listed(from.imports, to), isPublic(to):
+	case !a.test && pointsUp(a.from, to):
+		return fmt.Sprintf("%s: %s may not import %s, which is in a higher layer (test/arch/layers.go); "+
+			"move the shared code down, or the wiring up into internal/node", a.at, a.from, to)
+	case to == a.from, listed(imports, to), isPublic(to):
 		return ""
-	case isFoundation(to) && mayImportFoundation(a.from, from):
+	case isFoundation(to) && mayImportFoundation(a.from):
 		return ""
-	case a.test && testMayImport(a.from, to, from):
+	case a.test && testMayImport(a.from, to):
 		return ""
 	}
-	return fmt.Sprintf("%s: %s (layer %d) may not import %s; allowed imports: %s. To allow it, edit test/arch/plan.go and write a decision record",
-		a.at, a.from, from.layer, to, allowed(a.from, from))
+	return fmt.Sprintf("%s: %s may not import %s; allowed imports: %s. To allow it, edit test/arch/plan.go and write a decision record",
+		a.at, a.from, to, allowed(a.from, imports))
 }
 
 // mayImportFoundation reports whether a package may import every foundation package. The foundation packages
-// themselves, the public client and the examples may not.
-func mayImportFoundation(name string, at rule) bool {
-	return at.layer > layerFoundation && !isClient(name) || isVFS(name) && !isFoundation(name)
+// themselves, the public ones, the test support, the client and the examples may not.
+func mayImportFoundation(name string) bool {
+	return !isFoundation(name) && !isPublic(name) && !isTestSupport(name) && !isClient(name)
 }
 
 // testMayImport reports whether a package's tests may import another package. Tests may import from their own layer and
 // lower ones, and the packages listed in upwardTestImports.
-func testMayImport(name, to string, from rule) bool {
+func testMayImport(name, to string) bool {
 	if within(name, "client") && (within(to, "internal") || within(to, "test")) {
 		// "go mod tidy" in a program that imports the client also downloads what the client's tests import.
 		return to == "test/testkit" || to == "test/testbin" || slices.Contains(upwardTestImports[name], to)
@@ -57,8 +60,7 @@ func testMayImport(name, to string, from rule) bool {
 	if to == "test/testcluster" {
 		to = "internal/node" // a test that may use a node starts it with the fixture
 	}
-	at, known := find(to)
-	return known && at.layer <= from.layer || isVFS(to) || slices.Contains(upwardTestImports[name], to)
+	return !pointsUp(name, to) || slices.Contains(upwardTestImports[name], to)
 }
 
 func checkRestricted(a importEdge) string {
@@ -83,31 +85,35 @@ func listed(names []string, one string) bool {
 
 func within(path, prefix string) bool { return path == prefix || strings.HasPrefix(path, prefix+"/") }
 
-func find(name string) (rule, bool) {
-	for _, layer := range []map[string]rule{foundation, public, plan} {
-		if at, ok := layer[name]; ok {
-			return at, true
+// groups contains every package, with its allowed imports.
+var groups = []map[string][]string{foundation, public, testSupport, plan}
+
+// find returns the imports that plan.go lists for a package.
+func find(name string) (imports []string, known bool) {
+	for _, group := range groups {
+		if imports, ok := group[name]; ok {
+			return imports, true
 		}
 	}
-	for pattern, at := range plan {
+	for pattern, imports := range plan {
 		if below, ok := strings.CutSuffix(pattern, "/..."); ok && within(name, below) {
-			return at, true
+			return imports, true
 		}
 	}
-	return rule{}, false
+	return nil, false
 }
 
 func isPublic(name string) bool { _, ok := public[name]; return ok }
 
 func isFoundation(name string) bool { _, ok := foundation[name]; return ok }
 
-func isVFS(name string) bool { return within(name, "internal/base/vfs") }
+func isTestSupport(name string) bool { _, ok := testSupport[name]; return ok }
 
 // allowed returns the list of this module's packages that a package may import, for use in an error message.
-func allowed(name string, at rule) string {
-	imports := slices.Clone(at.imports)
-	if mayImportFoundation(name, at) {
-		imports = append(imports, "the foundation layer (errs, limits, clock, vfs)")
+func allowed(name string, imports []string) string {
+	imports = slices.Clone(imports)
+	if mayImportFoundation(name) {
+		imports = append(imports, "the foundation (errs, limits, clock, vfs)")
 	}
 	return list(append(imports, "api/..."))
 }

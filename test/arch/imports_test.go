@@ -1,6 +1,7 @@
 package arch
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,16 +27,27 @@ func TestImports(t *testing.T) {
 
 // TestPlanHasNoUpwardImports checks that plan.go allows no import of a higher layer or of an unlisted package.
 func TestPlanHasNoUpwardImports(t *testing.T) {
-	for _, layer := range []map[string]rule{foundation, public, plan} {
-		for name, from := range layer {
-			for _, to := range from.imports {
-				at, known := find(to)
-				if !known {
-					t.Errorf("%s may import %s, which is not assigned to a layer", name, to)
+	for _, group := range groups {
+		for name, imports := range group {
+			for _, to := range imports {
+				if _, known := find(to); !known {
+					t.Errorf("%s may import %s, which is not listed", name, to)
 				}
-				if at.layer > from.layer {
-					t.Errorf("%s (layer %d) may import %s (layer %d), which is in a higher layer", name, from.layer, to, at.layer)
+				if pointsUp(name, to) {
+					t.Errorf("%s may import %s, which is in a higher layer", name, to)
 				}
+			}
+		}
+	}
+}
+
+func TestPlanHasNoStaleRows(t *testing.T) {
+	var packages []string
+	forEachSource(t, func(s source) { packages = append(packages, s.pkg()) })
+	for _, group := range append(slices.Clone(groups), upwardTestImports) {
+		for name := range group {
+			if !slices.ContainsFunc(packages, func(pkg string) bool { return listed([]string{name}, pkg) }) {
+				t.Errorf("plan.go lists %s, which does not exist", name)
 			}
 		}
 	}
@@ -44,8 +56,8 @@ func TestPlanHasNoUpwardImports(t *testing.T) {
 // TestServersAreIndependent checks that no server imports another. The packages rpc and apidocs
 // are shared, and not servers.
 func TestServersAreIndependent(t *testing.T) {
-	for name, from := range plan {
-		for _, to := range from.imports {
+	for name, imports := range plan {
+		for _, to := range imports {
 			if strings.HasPrefix(name, "internal/server/") && strings.HasPrefix(to, "internal/server/") && to != "internal/server/rpc" && to != "internal/server/apidocs" {
 				t.Errorf("%s may import %s", name, to)
 			}
@@ -63,7 +75,10 @@ func TestCheckImport(t *testing.T) {
 		{"internal/seglog", module + "internal/base/errs", false, true},
 		{"internal/seglog", module + "internal/event", false, false},
 		{"internal/seglog", module + "internal/index", false, false},
-		{"internal/seglog", module + "internal/index", true, true},
+		{"internal/index", module + "internal/seglog", false, false},
+		{"internal/index", module + "internal/seglog", true, true},
+		{"internal/seglog", module + "internal/connector/sqllex", false, false},
+		{"test/system/model", module + "internal/base/errs", false, false},
 		{"internal/seglog", module + "internal/shard", true, false},
 		{"internal/seglog", module + "internal/base/vfs/crashfs", false, false},
 		{"internal/seglog", module + "internal/base/vfs/crashfs", true, true},

@@ -9,22 +9,13 @@ import (
 	"testing"
 )
 
-// TestDirectoryOrder checks that every directory of internal/ is listed, and that its imports point down.
-func TestDirectoryOrder(t *testing.T) {
+func TestEveryDirectoryIsALayer(t *testing.T) {
 	found := map[string]bool{}
 	forEachSource(t, func(s source) { found[directoryOf(s.pkg())] = true })
 	delete(found, "")
 	want := slices.Sorted(maps.Keys(found))
-	if got := slices.Sorted(slices.Values(directories)); !slices.Equal(got, want) {
-		t.Errorf("directories.go lists\n%v, but internal/ has\n%v", got, want)
-	}
-	for from, imports := range ownImports(t) {
-		slices.Sort(imports)
-		for _, to := range slices.Compact(imports) {
-			if reason := checkDirection(from, to); reason != "" {
-				t.Error(reason)
-			}
-		}
+	if got := slices.Sorted(slices.Values(layers)); !slices.Equal(got, want) {
+		t.Errorf("layers.go lists\n%v, but internal/ has\n%v", got, want)
 	}
 }
 
@@ -40,12 +31,12 @@ func TestPackageMap(t *testing.T) {
 	for _, names := range regexp.MustCompile(`(?m)^(\w+/ +)+`).FindAllString(section, -1) {
 		got = append(got, strings.Fields(strings.ReplaceAll(names, "/", ""))...)
 	}
-	if !slices.Equal(got, directories) {
-		t.Errorf("the package map lists\n%v, but directories.go has\n%v", got, directories)
+	if !slices.Equal(got, layers) {
+		t.Errorf("the package map lists\n%v, but layers.go has\n%v", got, layers)
 	}
 }
 
-func TestCheckDirection(t *testing.T) {
+func TestPointsUp(t *testing.T) {
 	for _, c := range []struct {
 		from, to string
 		allowed  bool
@@ -56,9 +47,11 @@ func TestCheckDirection(t *testing.T) {
 		{"internal/authz", "internal/auth/authn", false},
 		{"internal/base/cost", "api/jsonscan", true},
 		{"cmd/gesta", "internal/cli", true},
+		{"internal/gateway", "client", false},
+		{"test/testkit", "internal/event", false},
 	} {
-		if reason := checkDirection(c.from, c.to); (reason == "") != c.allowed {
-			t.Errorf("%s → %s: %q", c.from, c.to, reason)
+		if pointsUp(c.from, c.to) == c.allowed {
+			t.Errorf("%s → %s: want allowed = %t", c.from, c.to, c.allowed)
 		}
 	}
 }

@@ -1,0 +1,44 @@
+package arch
+
+import (
+	"slices"
+	"strings"
+)
+
+// layers lists the directories of internal/ from the top down. A package imports only from its own layer and later
+// ones. So do its tests, except for upwardTestImports. The package map in ARCHITECTURE.md has the same order.
+var layers = []string{
+	"cli", "node",
+	"compat", "server",
+	"view", "retention", "apply", "constraint", "action", "mirror", "subscription", "source", "connector", "backup",
+	"auth", "gateway", "entity",
+	"datadir", "inspect", "cluster", "router", "shard", "replica",
+	"index", "seglog",
+	"schema", "filter", "admin", "resource", "authz", "event",
+	"health", "peer", "base",
+}
+
+// directoryOf returns the directory of internal/ that contains a package, or "" if there is none.
+func directoryOf(pkg string) string {
+	rest, ok := strings.CutPrefix(pkg, "internal/")
+	if !ok {
+		return ""
+	}
+	dir, _, _ := strings.Cut(rest, "/")
+	return dir
+}
+
+// layerOf returns the index of a package's layer. Outside internal/, the public packages and the test support are in
+// the lowest layer, and all others in the highest.
+func layerOf(pkg string) int {
+	switch {
+	case within(pkg, "internal"):
+		return slices.Index(layers, directoryOf(pkg))
+	case isPublic(pkg), isTestSupport(pkg):
+		return len(layers) - 1
+	}
+	return 0
+}
+
+// pointsUp reports whether an import leads to a higher layer.
+func pointsUp(from, to string) bool { return layerOf(to) < layerOf(from) }
