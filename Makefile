@@ -24,37 +24,13 @@ RAPID_SEED ?= 1
 MEMORY_DIR = $(shell [ "$$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $$4 }')" -gt 12000000 ] 2>/dev/null && ! grep -q ' /dev/shm .*noexec' /proc/mounts && echo /dev/shm)
 TEST_ENV   = TMPDIR='$(or $(TMPDIR),$(MEMORY_DIR),/tmp)' GOGC=400
 
+# testrun replaces an argument such as tier:quick with the packages that test/testrun/tiers.go assigns to that tier.
 PACKAGE_TIMEOUT = 30m
 CACHED_TEST = $(TEST_ENV) TEST_SEED=$(TEST_SEED) RAPID_SEED=$(RAPID_SEED) go run ./test/testrun -vet=off -timeout $(PACKAGE_TIMEOUT)
 TEST = $(CACHED_TEST) -count=1
 
 # The seeds are read before the go command starts to record a test's inputs, so only the default seeds may use its cache.
 QUICK_TEST = $(if $(filter-out 1,$(TEST_SEED) $(RAPID_SEED)),$(TEST),$(CACHED_TEST))
-
-# Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
-CHAOS := /test/chaos
-
-# The simulators of whole Raft groups and clusters, and the whole-system test, which never wait for a clock.
-SIMULATORS := /test/(sim|system)(/|$$)
-
-# Packages that the quick tier does not compile: they test the docs, examples, old releases, external servers or test tools.
-NOT_QUICK := $(CHAOS)|/gesta/(bench|examples)/|/test/(apps|cdcoracle|committed|compat|doctest|projection|rotation|sdk|sim/|stalls|stress|system|testcluster)
-
-# The concurrent core, whose quick tests CI repeats under the race detector.
-CORE := ./test/testcluster ./client $(addprefix ./internal/,shard seglog replica index router gateway entity \
-  cluster server/transport subscription/runner subscription/consumer)
-
-# Packages that never run under the race detector: single-threaded code, tests of separate processes, and SQLite, which
-# takes minutes to compile for it.
-NO_RACE := /api/|/examples/|/views$$|/internal/(backup/repository|backup/restore|cli|cli/(command|demo|display|[a-z]+cmd)|base/errs|compat/committed/jq|event|filter|inspect|base/limits|schema|mirror/sqlite|subscription/sink/sqlite|base/vfs/crashfs|view)$$
-NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|queries|sdk|stress|testrun)$$|$(CHAOS)|$(SIMULATORS)
-
-# All packages. Tests start in this order, so that no slow package is left to run alone at the end.
-SLOWEST_FIRST := ./test/... ./internal/cli ./internal/source/... ./internal/subscription/... ./internal/mirror/... \
-  ./internal/view ./internal/shard ./internal/seglog ./internal/server/... ./...
-
-# The packages with tests that the quick tier omits or shortens.
-BEYOND_QUICK = $$(tools/slow-packages '$(NOT_QUICK)' $(SLOWEST_FIRST))
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
@@ -85,9 +61,12 @@ export CGO_ENABLED := 0
 export GOFLAGS := $(if $(filter $(OPTIMIZED),$(MAKECMDGOALS))$(filter-out off,$(PGO)),,$(QUICK_FLAGS)) $(GIVEN_GOFLAGS) \
   -trimpath -pgo=$(PGO) $(if $(GIVEN_TAGS),$(GIVEN_TAGS)$(COMMA),-tags=)grpcnotrace
 
+# SQLite takes minutes to compile for the race detector, which cannot see its memory, since that is outside Go's heap.
+RACE_FLAGS := -race '-gcflags=modernc.org/sqlite/lib=-race=false -dwarf=false -l'
+
 # The race detector needs a C compiler. Without one, the same tests run without it and print a note.
 HAVE_CC := $(shell PATH='$(PATH)'; command -v "$$(go env CC | cut -d' ' -f1)" 2>/dev/null)
-RACE_TEST = $(if $(HAVE_CC),CGO_ENABLED=1 $(TEST) -race,echo "NOTE: no C compiler found; testing without the race detector" >&2; $(TEST))
+RACE_TEST = $(if $(HAVE_CC),CGO_ENABLED=1 $(TEST) $(RACE_FLAGS),echo "NOTE: no C compiler found; testing without the race detector" >&2; $(TEST))
 
 STATICCHECK := bin/tools/staticcheck
 PROTO_TOOLS := bin/tools/buf bin/tools/protoc-gen-go bin/tools/protoc-gen-go-grpc
@@ -131,7 +110,7 @@ bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requir
 test: PACKAGE_TIMEOUT = 10m
 test: ## run the quick tests of the packages that have changed: no root, no external servers
 	@echo "compiling and testing; each package is listed when it has passed"
-	@$(QUICK_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $$(go list $(SLOWEST_FIRST) | grep -vE '$(NOT_QUICK)')
+	@$(QUICK_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) tier:quick
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
 BACKGROUND := lint-go test-simulations test-system test-bench test-openapi
@@ -165,10 +144,10 @@ test-upgrades: ## run the compatibility tests with the binaries of all releases,
 	$(TEST) ./test/compat -older-binaries
 
 test-race: ## run the quick tests of the concurrent core under the race detector
-	$(RACE_TEST) -short -p 3 $(CORE)
+	$(RACE_TEST) -short -p 3 tier:race
 
 test-race-all: ## run all tests of the concurrent packages under the race detector
-	$(RACE_TEST) -p 3 $$(go list $(SLOWEST_FIRST) | grep -vE '$(NO_RACE)')
+	$(RACE_TEST) -p 3 tier:race-all
 
 test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a separate module; needs Linux
 	go test -C bench/peers -vet=all -count=1 ./internal/... ./run
@@ -192,7 +171,7 @@ test-console: build ## drive the web console in a browser; needs Node and Chromi
 
 # Tests of external servers and processes spend much of their time waiting, so more packages run at once than there are cores.
 test-integration: ## test clusters, real databases, Kafka, docs, examples and the upgrade from the newest release
-	@packages=$(BEYOND_QUICK) && $(TEST) -p 4 $$(echo "$$packages" | grep -vE '$(CHAOS)|$(SIMULATORS)')
+	$(TEST) -p 4 tier:integration
 
 test-packed: export TEST_PACKED = 1
 test-packed: ## run the tests of shards, retention and views with every sealed segment compressed
@@ -200,19 +179,20 @@ test-packed: ## run the tests of shards, retention and views with every sealed s
 
 test-simulations: PACKAGE_TIMEOUT = 60m
 test-simulations: ## run the simulators of Raft groups and clusters
-	$(TEST) ./test/sim/...
+	$(TEST) tier:simulations
 
 test-system: PACKAGE_TIMEOUT = 60m
 test-system: ## run all features together against a model: some seeds, and a sample of the life-cycle sequences
-	$(TEST) ./test/system
+	$(TEST) tier:system
 
 test-system-long: ## run all life-cycle sequences of the whole-system test, in eight parts (PARTS='1 2' selects some)
 	@failed=0; for part in $(PARTS); do echo "part $$part of 8"; \
 	  $(TEST) ./test/system -run '^TestLifeCycles$$' -part $$part/8 || failed=1; done; exit $$failed
 
+# The chaos tests depend on timing, so their packages run one at a time.
 test-chaos: TEST_ENV =
 test-chaos: ## kill, freeze and partition real nodes, and fill their disks; needs root
-	$(TEST) -p 1 .$(CHAOS)/...
+	$(TEST) -p 1 tier:chaos
 
 unit: test-simulations test-system test-integration test-chaos
 

@@ -2,6 +2,8 @@
 // slowest packages and tests, and the outcome of quarantined tests. For a package that crashes, times out or is
 // interrupted, it prints the remaining output and the names of the tests that were running.
 //
+// An argument such as tier:quick is replaced with the packages of that tier, which tiers.go declares.
+//
 // It never reruns a test. A test that is listed in the quarantine file still runs and is reported, but its failure does
 // not fail the run.
 package main
@@ -33,6 +35,10 @@ func run(args []string) error {
 	quarantine, err := parseQuarantine(string(text))
 	if err != nil {
 		return fmt.Errorf("%s: %w", quarantineFile, err)
+	}
+	args, err = expandTiers(args)
+	if err != nil {
+		return err
 	}
 	cmd := exec.Command("go", append([]string{"test", "-json"}, args...)...)
 	cmd.Stderr = os.Stderr
