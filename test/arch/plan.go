@@ -74,6 +74,8 @@ var plan = map[string][]string{
 	"internal/base/vfs/faultfs": {},
 
 	"internal/event": {},
+	// logscan iterates over a read of the log.
+	"internal/event/logscan": {"internal/event"},
 	// claim defines the stored form of unique values.
 	"internal/event/claim": {"internal/event", "internal/event/action"},
 	// coverage defines the records of what the log does not cover.
@@ -113,7 +115,7 @@ var plan = map[string][]string{
 	"internal/cluster/meta": {"internal/event/action", "internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"},
 	"internal/cluster":      {"internal/shard", "internal/cluster/meta", "internal/replica", "internal/event"},
 	// The router reaches the cluster and its replicas through small interfaces.
-	"internal/router":  {"internal/event"},
+	"internal/router":  {"internal/event", "internal/event/logscan"},
 	"internal/inspect": {"internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event"},
 
 	// datadir locks the data directory, stores the node's identity, and performs forced recoveries.
@@ -121,7 +123,7 @@ var plan = map[string][]string{
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {"internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/filter", "internal/schema"},
+	"internal/gateway": {"internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/schema"},
 
 	// healthadmin collects the problems of all members.
 	"internal/node/healthadmin": {"internal/admin"},
@@ -137,10 +139,10 @@ var plan = map[string][]string{
 	"internal/resource": {"internal/authz", "internal/event"},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {"internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"},
+	"internal/apply": {"internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"},
 
 	// The registry validates events against their schemas. It is independent of shards.
-	"internal/schema/registry": {"internal/event", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"},
+	"internal/schema/registry": {"internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"},
 
 	// These packages authenticate callers and serve the token and access-control API.
 	// authenticates the other nodes
@@ -156,7 +158,7 @@ var plan = map[string][]string{
 	// consumer implements consumer groups, independently of lanes and the log.
 	"internal/subscription/consumer": {"internal/subscription"},
 	// runner runs the lanes of a node.
-	"internal/subscription/runner": {"internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/event/action", "internal/resource", "internal/event"},
+	"internal/subscription/runner": {"internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/event/action", "internal/resource", "internal/event", "internal/event/logscan"},
 	// subscriptionadmin serves the Subscriptions service.
 	"internal/subscription/subscriptionadmin": {"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/subscription/runner", "internal/event/action", "internal/resource", "internal/event"},
 	// test fixtures
@@ -164,14 +166,14 @@ var plan = map[string][]string{
 	// remotelog is the log of the subscriptions that do not run on the leader.
 	"internal/subscription/remotelog": {"internal/subscription/runner", "internal/router", "internal/event"},
 	// inbox records the outcomes of commands that are delivered to entities.
-	"internal/entity/inbox": {"internal/event", "internal/cluster/meta", "internal/router"},
+	"internal/entity/inbox": {"internal/event", "internal/event/logscan", "internal/cluster/meta", "internal/router"},
 	// timers fires the timers of entities.
-	"internal/action/timers": {"internal/event/action", "internal/event", "internal/cluster/meta", "internal/router"},
+	"internal/action/timers": {"internal/event/action", "internal/event", "internal/event/logscan", "internal/cluster/meta", "internal/router"},
 	// actionadmin serves the admin API for timers and actions.
-	"internal/action/actionadmin": {"internal/event/action", "internal/admin", "internal/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
+	"internal/action/actionadmin": {"internal/event/action", "internal/admin", "internal/authz", "internal/event", "internal/event/logscan", "internal/gateway", "internal/cluster/meta",
 		"internal/action/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/subscription/subscriptionadmin", "internal/action/timers"},
 	// constraint evaluates unique constraints, and records the values of existing entities.
-	"internal/constraint": {"internal/event", "internal/event/claim", "internal/filter", "internal/resource"},
+	"internal/constraint": {"internal/event", "internal/event/logscan", "internal/event/claim", "internal/filter", "internal/resource"},
 	// outbox delivers the actions of entities.
 	"internal/action/outbox": {"internal/event/action", "internal/entity", "internal/event", "internal/entity/inbox", "internal/subscription"},
 	// The built-in sink that delivers events to entities as commands. The node registers it.
@@ -185,7 +187,7 @@ var plan = map[string][]string{
 	// backed handles appends to Kafka-backed topics. A source reads the events back into the log.
 	"internal/source/backed": {"internal/source", "internal/event", "internal/resource"},
 	// The built-in source that derives topics from other topics. The node registers it.
-	"internal/source/derived": {"internal/source", "internal/event", "internal/filter", "internal/resource"},
+	"internal/source/derived": {"internal/source", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource"},
 
 	// verify compares a mirror with its sources. It reaches both through interfaces.
 	"internal/mirror/verify": {"internal/resource"},
@@ -199,7 +201,7 @@ var plan = map[string][]string{
 
 	// view maintains the tables of views. The node links only the feed; viewnode adds the rest, which links SQLite.
 	"internal/view/feed": {"internal/event"},
-	"internal/view": {"internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/filter", "internal/resource",
+	"internal/view": {"internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"},
 	"internal/view/typing":   {"internal/view/sqlite"},
 	"internal/view/query":    {"internal/retention", "internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"},
@@ -207,18 +209,18 @@ var plan = map[string][]string{
 	"views":                  {".", "internal/node/viewnode"}, // views for an embedded node
 
 	// ownership finds the streams of an owner, and has retention erase them.
-	"internal/retention/ownership": {"internal/datadir", "internal/retention", "internal/admin", "internal/authz", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router"},
+	"internal/retention/ownership": {"internal/datadir", "internal/retention", "internal/admin", "internal/authz", "internal/cluster/meta", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/router"},
 	// retention deletes expired events. It operates on the segments of the leader's replica.
-	"internal/retention": {"internal/event/coverage", "internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"},
+	"internal/retention": {"internal/event/coverage", "internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/event/logscan", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"},
 	// holders finds the features that need, or have copies of, the events to delete.
-	"internal/retention/holders": {"internal/event/action", "internal/subscription", "internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"},
+	"internal/retention/holders": {"internal/event/action", "internal/subscription", "internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"},
 
 	// contract tests
 	"internal/gateway/gatewaytest": {"internal/authz", "internal/router", "internal/gateway", "internal/event"},
 
 	// A server imports neither another server nor the packages behind the gateway.
 	"internal/server/grpc": {"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"},
-	"internal/server/http": {"internal/server/apidocs", "internal/authz", "internal/admin", "internal/gateway", "internal/entity", "internal/event"},
+	"internal/server/http": {"internal/server/apidocs", "internal/authz", "internal/admin", "internal/gateway", "internal/entity", "internal/event", "internal/event/logscan"},
 
 	// apidocs is the API page that HTTP servers share.
 	"internal/server/apidocs": {},
@@ -232,7 +234,7 @@ var plan = map[string][]string{
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {
 		"internal/compat/...", "internal/admin/audit", "internal/server/apidocs", "internal/schema", "internal/filter/jsonpath",
-		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/connector/kafka", "internal/connector/mysql", "internal/base/redact"},
+		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/event/logscan", "internal/subscription", "internal/resource", "internal/connector/kafka", "internal/connector/mysql", "internal/base/redact"},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
 	"internal/server/transport": {"internal/authz", "internal/server/rpc", "internal/event"},

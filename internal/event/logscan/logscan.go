@@ -24,6 +24,7 @@ import (
 	"iter"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -79,6 +80,25 @@ func Batches(ctx context.Context, read ReadFunc, spec event.ReadSpec) iter.Seq2[
 				yield(event.Batch{}, ctx.Err())
 				return
 			}
+		}
+	}
+}
+
+// Resume is like Batches, but restarts once at the oldest retained event if the read fails with errs.Trimmed. It suits
+// forward reads of system topics, whose events retention copies forward or keeps for as long as they are needed.
+func Resume(ctx context.Context, read ReadFunc, spec event.ReadSpec) iter.Seq2[event.Batch, error] {
+	retained := spec
+	retained.From = event.Point{Kind: event.Start}
+	return func(yield func(event.Batch, error) bool) {
+		trimmed := false
+		for b, err := range Batches(ctx, read, spec) {
+			trimmed = errs.CodeOf(err) == errs.Trimmed
+			if !trimmed && !yield(b, err) {
+				return
+			}
+		}
+		if trimmed {
+			Batches(ctx, read, retained)(yield)
 		}
 	}
 }

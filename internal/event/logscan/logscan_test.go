@@ -1,6 +1,7 @@
 package logscan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -30,12 +32,13 @@ type fakeLog struct {
 	random  *rand.Rand
 	slots   []string
 	openErr error
-	open    int // readers that are not closed
-	batches int // batches returned
+	readErr error // for an unreadable slot
+	open    int   // readers that are not closed
+	batches int   // batches returned
 }
 
 func randomLog(random *rand.Rand) *fakeLog {
-	l := &fakeLog{random: random}
+	l := &fakeLog{random: random, readErr: errShortFile}
 	for i := range random.IntN(20) {
 		switch random.IntN(40) {
 		case 0:
@@ -79,7 +82,7 @@ func (l *fakeLog) model(spec event.ReadSpec, stop int) (keys []string, err error
 		case slot == malformed:
 			return keys, eventwire.ErrMalformed
 		case slot == unreadable:
-			return keys, errShortFile
+			return keys, l.readErr
 		}
 		keys = append(keys, slot)
 	}
@@ -107,7 +110,7 @@ func (r *fakeReader) Next(context.Context) (event.Batch, error) {
 		return event.Batch{}, io.EOF
 	}
 	if size > 0 && r.slots[0] == unreadable {
-		return event.Batch{}, errShortFile
+		return event.Batch{}, r.log.readErr
 	}
 	for len(r.events) < size && len(r.slots) > 0 && r.slots[0] != unreadable {
 		r.events = append(r.events, encode(r.slots[0]))
@@ -202,6 +205,51 @@ func TestFirstAndNewestMatchModel(t *testing.T) {
 		want, wantErr := l.model(equivalent, 1)
 		if !slices.Equal(keys, want) || !errors.Is(err, wantErr) {
 			t.Fatalf("log %v: got %q, %v; want %q, %v", l.slots, keys, err, want, wantErr)
+		}
+	})
+}
+
+func TestResumeMatchesModel(t *testing.T) {
+	trimmed := errs.New(errs.Trimmed, "the position has been trimmed")
+	forEachLog(t, func(l *fakeLog) {
+		retained := randomLog(l.random)
+		for _, log := range []*fakeLog{l, retained} {
+			log.slots = slices.DeleteFunc(log.slots, func(slot string) bool { return slot == malformed })
+			switch l.random.IntN(3) {
+			case 0:
+				log.openErr = trimmed
+			case 1:
+				log.readErr = trimmed
+			}
+		}
+		read := func(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+			if spec.From.Kind == event.Start {
+				return retained.Read(ctx, spec)
+			}
+			return l.Read(ctx, spec)
+		}
+		spec := event.ReadSpec{From: event.Point{Kind: event.AtPosition}}
+		stop := 1 + l.random.IntN(40)
+		var keys []string
+		var failure error
+	scan:
+		for b, err := range Resume(t.Context(), read, spec) {
+			failure = cmp.Or(failure, err)
+			for e := range EventsOf(b) {
+				keys = append(keys, string(e.Key))
+				if len(keys) == stop {
+					break scan
+				}
+			}
+		}
+		want, wantErr := l.model(spec, stop)
+		if wantErr == trimmed {
+			var rest []string
+			rest, wantErr = retained.model(spec, stop-len(want))
+			want = append(want, rest...)
+		}
+		if !slices.Equal(keys, want) || failure != wantErr {
+			t.Fatalf("logs %v, %v: got %q, %v; want %q, %v", l.slots, retained.slots, keys, failure, want, wantErr)
 		}
 	})
 }
