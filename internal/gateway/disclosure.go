@@ -2,19 +2,17 @@ package gateway
 
 import (
 	"context"
-	"errors"
-	"io"
 	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 const (
@@ -111,10 +109,11 @@ func (d *disclosure) mayRead(s *sensitive.Subject) bool {
 func (d *disclosure) exists(ctx context.Context, s *sensitive.Subject) bool {
 	log := d.gateway.readService.log
 	if s.Revision > 0 && len(s.Topics) == 1 {
-		v, err := firstEvent(ctx, log, event.ReadSpec{
-			Scope: event.ScopeStream, Topic: []byte(s.Topics[0]), Key: []byte(s.Key), From: event.Point{Kind: event.Number, Number: s.Revision},
+		e, err := logscan.First(ctx, log.Read, event.ReadSpec{
+			Scope: event.ScopeStream, Topic: []byte(s.Topics[0]), Key: []byte(s.Key),
+			From: event.Point{Kind: event.Number, Number: s.Revision}, Stale: true,
 		})
-		return err == nil && v.Revision == s.Revision
+		return err == nil && e != nil && e.Revision == s.Revision
 	}
 	if s.Read.IsZero() {
 		return true
@@ -137,42 +136,18 @@ func (d *disclosure) latestErasure(ctx context.Context, shard uint32) (int64, er
 	if err != nil {
 		return 0, err
 	}
-	v, err := firstEvent(ctx, log, event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: event.Point{Kind: event.End}, Backwards: true,
-	})
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), Stale: true}
+	e, err := logscan.Newest(ctx, log.Read, spec)
 	if err != nil {
 		return 0, err
+	}
+	var at int64
+	if e != nil {
+		at = e.Recorded
 	}
 	if d.erased == nil {
 		d.erased = map[uint32]int64{}
 	}
-	d.erased[shard] = v.Recorded
-	return v.Recorded, nil
-}
-
-// firstEvent returns the revision and recorded time of the first event of a stale read. Both are 0 if there is none.
-func firstEvent(ctx context.Context, log interface {
-	Read(context.Context, event.ReadSpec) (event.Reader, error)
-}, spec event.ReadSpec,
-) (eventwire.View, error) {
-	spec.Limit, spec.Stale = 1, true
-	r, err := log.Read(ctx, spec)
-	if err != nil {
-		return eventwire.View{}, err
-	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return eventwire.View{}, nil
-		}
-		if err != nil {
-			return eventwire.View{}, err
-		}
-		if len(b.Events) > 0 {
-			var v eventwire.View
-			err := eventwire.ViewRecorded(b.Events[0], &v)
-			return eventwire.View{Revision: v.Revision, Recorded: v.Recorded}, err
-		}
-	}
+	d.erased[shard] = at
+	return at, nil
 }

@@ -1,14 +1,14 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"io"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -114,28 +114,22 @@ func (l *entityLog) Versions(ctx context.Context, topic, after string, found fun
 	if err != nil {
 		return after, err
 	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		switch {
-		case errors.Is(err, io.EOF):
-			return after, nil
-		case err == nil && ctx.Err() != nil:
-			err = ctx.Err()
-		}
+	opened := func(context.Context, event.ReadSpec) (event.Reader, error) { return r, nil }
+	for b, err := range logscan.Batches(ctx, opened, spec) {
+		err = cmp.Or(err, ctx.Err())
 		if errs.CodeOf(err) == errs.Trimmed {
 			after = "" // the next events were deleted; restart the scan
 		}
 		if err != nil {
 			return after, errs.New(errs.Unavailable, "still scanning the events of entity kind %s to find out which schema versions the handler must read; attach again shortly: %w", topic, err).With("reason", "versions")
 		}
-		for _, e := range b.Events {
-			var v eventwire.View
-			if err := eventwire.ViewRecorded(e, &v); err != nil {
+		for e, err := range logscan.EventsOf(b) {
+			if err != nil {
 				return after, err
 			}
-			found(v.Type, eventwire.ViewVersion(v.Event), v.Event)
+			found(e.Type, eventwire.ViewVersion(e.Event), e.Event)
 		}
 		after = string(b.Position.AppendAmong(nil, b.Others))
 	}
+	return after, nil
 }

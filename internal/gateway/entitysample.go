@@ -2,14 +2,13 @@ package gateway
 
 import (
 	"context"
-	"errors"
-	"io"
 	"math/rand/v2"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // A sample consists of windows of consecutive events: the newest, the oldest, and some at random times. Sampling events
@@ -43,30 +42,17 @@ func (l *entityLog) sampleEvents(ctx context.Context, kind string) ([]entity.Ent
 
 // readWindow adds the events of a topic from a starting point to a sample. From the end, it reads backward.
 func (l *entityLog) readWindow(ctx context.Context, topic string, from event.Point, s *eventSample) error {
-	r, err := l.Read(ctx, event.ReadSpec{
+	spec := event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(topic), From: from, Backwards: from.Kind == event.End,
 		Limit: sampleWindowEvents, Order: event.ByRecorded, // or the fastest shard would fill the window
-	})
-	if err != nil {
-		return err
 	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
+	for e, err := range logscan.Events(ctx, l.Read, spec) {
 		if err != nil {
 			return err
 		}
-		for _, e := range b.Events {
-			var v eventwire.View
-			if err := eventwire.ViewRecorded(e, &v); err != nil {
-				return err
-			}
-			s.add(&v)
-		}
+		s.add(&e.View)
 	}
+	return nil
 }
 
 // add adds an event to the sample.

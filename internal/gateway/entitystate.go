@@ -2,14 +2,12 @@ package gateway
 
 import (
 	"context"
-	"errors"
-	"io"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // StateQuery selects an entity's state after the event at Revision or, if Revision is 0, at the point At.
@@ -99,51 +97,28 @@ func (es *entityService) state(ctx context.Context, caller Caller, q *StateQuery
 
 // revisionAt returns the revision of an entity's last event at or before a point.
 func (es *entityService) revisionAt(ctx context.Context, kind, key string, at event.Point) (uint64, error) {
-	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(kind), Key: []byte(key), From: at, Backwards: true, Limit: 1}
-	r, err := es.log.Read(ctx, spec)
+	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(kind), Key: []byte(key), From: at, Backwards: true}
+	e, err := logscan.First(ctx, es.log.Read, spec)
 	if err != nil {
 		return 0, err
 	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return es.revisionBeforeOldest(ctx, kind, key)
-		}
-		if err != nil {
-			return 0, err
-		}
-		for _, e := range b.Events {
-			var v eventwire.View
-			if err := eventwire.ViewRecorded(e, &v); err != nil {
-				return 0, err
-			}
-			return v.Revision, nil
-		}
+	if e == nil {
+		return es.revisionBeforeOldest(ctx, kind, key)
 	}
+	return e.Revision, nil
 }
 
 // revisionBeforeOldest returns the revision that precedes an entity's oldest retained event, so that a query for an
 // earlier point is answered from whatever is still known. If there is no such revision, the entity had no events at
 // that point.
 func (es *entityService) revisionBeforeOldest(ctx context.Context, kind, key string) (uint64, error) {
-	r, err := es.log.Read(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(kind), Key: []byte(key), Limit: 1})
+	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(kind), Key: []byte(key)}
+	oldest, err := logscan.First(ctx, es.log.Read, spec)
 	if err != nil {
 		return 0, err
 	}
-	defer r.Close()
-	b, err := r.Next(ctx)
-	for ; err == nil && len(b.Events) == 0; b, err = r.Next(ctx) {
-	}
-	if err != nil && !errors.Is(err, io.EOF) {
-		return 0, err
-	}
-	var v eventwire.View
-	if err == nil {
-		err = eventwire.ViewRecorded(b.Events[0], &v)
-	}
-	if err != nil || v.Revision <= 1 {
+	if oldest == nil || oldest.Revision <= 1 {
 		return 0, errs.New(errs.NotFound, "entity %s/%s had no events at the requested point in its history", kind, key)
 	}
-	return v.Revision - 1, nil
+	return oldest.Revision - 1, nil
 }

@@ -3,17 +3,15 @@ package gateway
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 const (
@@ -170,26 +168,15 @@ func (es *entityService) stateAfter(ctx, foldCtx context.Context, q *StatesQuery
 
 // typeAt returns the type of the entity's event at a revision, or "" if the stream has no such event.
 func (es *entityService) typeAt(ctx context.Context, q *StatesQuery, revision uint64) (string, error) {
-	r, err := es.log.Read(ctx, event.ReadSpec{
+	e, err := logscan.First(ctx, es.log.Read, event.ReadSpec{
 		Scope: event.ScopeStream, Topic: []byte(q.Kind), Key: []byte(q.Key), From: event.Point{Kind: event.Number, Number: revision},
-		Backwards: true, Limit: 1,
+		Backwards: true,
 	})
-	var b event.Batch
-	if err == nil {
-		defer r.Close()
-	}
-	for err == nil && len(b.Events) == 0 {
-		b, err = r.Next(ctx)
-	}
-	switch {
-	case errors.Is(err, io.EOF), errs.CodeOf(err) == errs.Trimmed:
+	if errs.CodeOf(err) == errs.Trimmed {
 		return "", nil
-	case err != nil:
+	}
+	if err != nil || e == nil || e.Revision != revision {
 		return "", err
 	}
-	var v eventwire.View
-	if err := eventwire.ViewRecorded(b.Events[0], &v); err != nil || v.Revision != revision {
-		return "", err
-	}
-	return string(v.Type), nil
+	return string(e.Type), nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/router"
 )
@@ -35,6 +36,13 @@ func (s *readService) Read(ctx context.Context, caller Caller, shard uint32, spe
 		return nil, err
 	}
 	return s.instrument(r), nil
+}
+
+// ReadAs returns Read with a fixed caller and shard.
+func (s *readService) ReadAs(caller Caller, shard uint32) logscan.ReadFunc {
+	return func(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+		return s.Read(ctx, caller, shard, spec)
+	}
 }
 
 // read is Read without notifying the listener.

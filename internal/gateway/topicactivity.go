@@ -3,8 +3,6 @@ package gateway
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"maps"
 	"slices"
 	"sync"
@@ -17,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 const (
@@ -76,32 +75,24 @@ func (t topicsServer) ListEventTypes(ctx context.Context, q *gestav1.ListEventTy
 	if sample > MaxPageSize {
 		return nil, errs.New(errs.TooLarge, "sample %d exceeds the maximum of %d events", sample, MaxPageSize).With("field", "sample")
 	}
-	r, err := t.log.Read(ctx, event.ReadSpec{
+	spec := event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(q.GetTopic()), From: event.Point{Kind: event.End}, Backwards: true,
 		Order: event.ByRecorded, Limit: uint64(sample) + 1, // one extra event reveals whether the sample is complete
-	})
-	if err != nil {
-		return nil, err
 	}
-	defer r.Close()
-	list, types := &gestav1.ListEventTypesResponse{}, map[string]*gestav1.EventTypeCount{}
-	for bytes, full := 0, false; !full; {
-		b, err := r.Next(ctx)
-		if list.Complete = errors.Is(err, io.EOF); list.Complete {
-			break
-		}
+	list := &gestav1.ListEventTypesResponse{Complete: true}
+	types := map[string]*gestav1.EventTypeCount{}
+	size := 0
+	for e, err := range logscan.Events(ctx, t.log.Read, spec) {
 		if err != nil {
 			return nil, err
 		}
-		for _, e := range b.Events {
-			if full = list.Sampled == sample || bytes >= maxSampleBytes; full {
-				break
-			}
-			if err := countType(types, e); err != nil {
-				return nil, err
-			}
-			list.Sampled, bytes = list.Sampled+1, bytes+len(e)
+		if list.Sampled == sample || size >= maxSampleBytes {
+			list.Complete = false
+			break
 		}
+		countType(types, &e.View)
+		list.Sampled++
+		size += len(e.Encoded)
 	}
 	for _, name := range slices.Sorted(maps.Keys(types)) {
 		list.Types = append(list.Types, types[name])
@@ -110,16 +101,11 @@ func (t topicsServer) ListEventTypes(ctx context.Context, q *gestav1.ListEventTy
 }
 
 // countType adds an event to the count of its type. Events must be passed newest first.
-func countType(types map[string]*gestav1.EventTypeCount, recorded []byte) error {
-	var v eventwire.View
-	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
-		return err
-	}
+func countType(types map[string]*gestav1.EventTypeCount, v *eventwire.View) {
 	count := types[string(v.Type)]
 	if count == nil {
 		count = &gestav1.EventTypeCount{Type: string(v.Type), LastRecordedTime: timestamppb.New(time.Unix(0, v.Recorded))}
 		types[count.Type] = count
 	}
 	count.Events++
-	return nil
 }

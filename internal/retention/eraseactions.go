@@ -3,7 +3,6 @@ package retention
 import (
 	"context"
 	"errors"
-	"io"
 	"maps"
 	"slices"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
 	"github.com/gesta-db/gesta/internal/event/claim"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -127,43 +127,19 @@ func (w *Worker) spansOf(ctx context.Context, e *event.Erasure) ([]shard.Span, e
 	err = w.eachActionStream(action.Entity{Kind: e.Topic, Key: e.Key}, func(topic string, s event.StreamHead) error {
 		span := shard.Span{Topic: []byte(topic), Key: s.Key, First: 1, End: s.Revision}
 		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: span.Topic, Key: s.Key, From: event.Point{Kind: event.End}, Backwards: true}
-		err := w.scan(ctx, spec, func(v *eventwire.View) (more bool, err error) {
-			if v.Offset > e.Offset { // the marker, or an action of the recreated entity
-				span.End = min(span.End, v.Revision)
+		for later, err := range logscan.Events(ctx, w.Log.Read, spec) {
+			if err != nil {
+				return err
 			}
-			return v.Offset > e.Offset, nil
-		})
+			if later.Offset <= e.Offset {
+				break
+			}
+			span.End = min(span.End, later.Revision) // the marker, or an action of the recreated entity
+		}
 		spans = append(spans, span)
-		return err
+		return nil
 	})
 	return spans, err
-}
-
-// scan calls visit for each event of a read, until it returns false or an error.
-func (w *Worker) scan(ctx context.Context, spec event.ReadSpec, visit func(*eventwire.View) (more bool, err error)) error {
-	r, err := w.Log.Read(ctx, spec)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	for {
-		batch, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		for _, recorded := range batch.Events {
-			var v eventwire.View
-			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
-				return err
-			}
-			if more, err := visit(&v); !more || err != nil {
-				return err
-			}
-		}
-	}
 }
 
 // maxDroppedStreams limits the action streams of a deleted topic that are held in memory and removed together.
@@ -174,23 +150,26 @@ const maxDroppedStreams = 100_000
 func (w *Worker) dropActions(ctx context.Context, kind string) error {
 	for _, topic := range actionTopics {
 		keys := map[string]bool{}
-		err := w.scan(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}, func(v *eventwire.View) (more bool, err error) {
-			if _, _, data := eventwire.ViewPayload(v.Event); len(data) == 0 { // a marker, a firing or a cancellation
-				return true, nil
+		all := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}
+		for e, err := range logscan.Events(ctx, w.Log.Read, all) {
+			if err != nil {
+				return err
 			}
-			if a, err := action.Decode(v.Event); err != nil || a.From.Kind != kind { // an unknown sender must not block the deletion
-				return true, nil
+			if _, _, data := eventwire.ViewPayload(e.Event); len(data) == 0 { // a marker, a firing or a cancellation
+				continue
 			}
-			if keys[string(v.Key)] = true; len(keys) == maxDroppedStreams {
-				err = w.dropStreams(ctx, topic, keys)
+			if a, err := action.Decode(e.Event); err != nil || a.From.Kind != kind {
+				continue // an unknown sender must not block the deletion
+			}
+			keys[string(e.Key)] = true
+			if len(keys) == maxDroppedStreams {
+				if err := w.dropStreams(ctx, topic, keys); err != nil {
+					return err
+				}
 				clear(keys)
 			}
-			return true, err
-		})
-		if err == nil {
-			err = w.dropStreams(ctx, topic, keys)
 		}
-		if err != nil {
+		if err := w.dropStreams(ctx, topic, keys); err != nil {
 			return err
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/claim"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -33,18 +33,19 @@ func (w *Worker) dropClaims(ctx context.Context, kind string) error {
 	}
 	keys := map[string]bool{}
 	all := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Unique)}
-	err = w.scan(ctx, all, func(v *eventwire.View) (more bool, err error) {
-		if holder := claim.Holder(v); holder.Kind == kind {
+	for e, err := range logscan.Events(ctx, w.Log.Read, all) {
+		if err != nil {
+			return err
+		}
+		if holder := claim.Holder(&e.View); holder.Kind == kind {
 			keys[holder.Key] = true
 		}
 		if len(keys) == maxDroppedStreams {
-			err = w.dropClaimsOf(ctx, kind, keys)
+			if err := w.dropClaimsOf(ctx, kind, keys); err != nil {
+				return err
+			}
 			clear(keys)
 		}
-		return true, err
-	})
-	if err != nil {
-		return err
 	}
 	return w.dropClaimsOf(ctx, kind, keys)
 }
@@ -54,18 +55,19 @@ func (w *Worker) dropClaims(ctx context.Context, kind string) error {
 func (w *Worker) dropReleasedClaims(ctx context.Context) error {
 	var spans []shard.Span
 	all := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Unique)}
-	err := w.scan(ctx, all, func(v *eventwire.View) (more bool, err error) {
-		if string(v.Type) == claim.Exclusive && len(claim.Tags(v)) == 0 {
-			spans = append(spans, shard.Span{Topic: all.Topic, Key: slices.Clone(v.Key), First: 1, End: v.Revision})
+	for e, err := range logscan.Events(ctx, w.Log.Read, all) {
+		if err != nil {
+			return err
+		}
+		if string(e.Type) == claim.Exclusive && len(claim.Tags(&e.View)) == 0 {
+			spans = append(spans, shard.Span{Topic: all.Topic, Key: slices.Clone(e.Key), First: 1, End: e.Revision})
 		}
 		if len(spans) == maxDroppedStreams {
-			err = w.eraseSpans(ctx, spans)
+			if err := w.eraseSpans(ctx, spans); err != nil {
+				return err
+			}
 			spans = nil
 		}
-		return true, err
-	})
-	if err != nil {
-		return err
 	}
 	return w.eraseSpans(ctx, spans)
 }

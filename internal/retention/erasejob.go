@@ -3,8 +3,6 @@ package retention
 import (
 	"context"
 	"crypto/rand"
-	"errors"
-	"io"
 	"maps"
 	"math"
 	"slices"
@@ -16,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -206,20 +205,8 @@ func (e *eraseJob) readRequests(ctx context.Context) error {
 		}
 		e.started = true
 	}
-	r, err := e.w.Log.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: e.readPos, ReportEnd: true})
-	if errs.CodeOf(err) == errs.Trimmed {
-		e.readPos = event.Point{Kind: event.Start} // trimmed erasures were carried forward
-		return e.readRequests(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	for {
-		batch, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: e.readPos, ReportEnd: true}
+	for batch, err := range logscan.Resume(ctx, e.w.Log.Read, spec) { // trimmed erasures were carried forward
 		if err != nil {
 			return err
 		}
@@ -230,6 +217,7 @@ func (e *eraseJob) readRequests(ctx context.Context) error {
 		}
 		e.readPos = event.Point{Kind: event.AtPosition, Position: batch.Position}
 	}
+	return nil
 }
 
 // applyEvent updates the pending erasures with one event of @erasures.
@@ -432,23 +420,10 @@ func (w *Worker) newest(ctx context.Context, topic, key string) (*eventwire.Reco
 
 // readOne reads a single event of a stream.
 func (w *Worker) readOne(ctx context.Context, spec event.ReadSpec) (*eventwire.Recorded, error) {
-	spec.Scope, spec.Limit = event.ScopeStream, 1
-	r, err := w.Log.Read(ctx, spec)
-	if err != nil {
+	spec.Scope = event.ScopeStream
+	e, err := logscan.First(ctx, w.Log.Read, spec)
+	if err != nil || e == nil {
 		return nil, err
 	}
-	defer r.Close()
-	for {
-		batch, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		if len(batch.Events) > 0 {
-			found := &eventwire.Recorded{}
-			return found, eventwire.DecodeRecorded(batch.Events[0], found)
-		}
-	}
+	return e.Decode()
 }

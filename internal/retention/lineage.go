@@ -3,8 +3,6 @@ package retention
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"maps"
 	"slices"
 	"time"
@@ -13,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -161,33 +160,20 @@ func (l *Lineage) inspect(ctx context.Context, input string, o *output, key stri
 
 // each calls f for each event of a read. A topic that does not exist has no events.
 func (l *Lineage) each(ctx context.Context, spec event.ReadSpec, f func(*eventwire.Recorded) error) error {
-	r, err := l.Read(ctx, spec)
-	if code := errs.CodeOf(err); code == errs.NotFound || code == errs.Gone {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	return eachEvent(ctx, r, f)
-}
-
-// eachEvent calls f for each event of a reader, and closes it.
-func eachEvent(ctx context.Context, r event.Reader, f func(*eventwire.Recorded) error) error {
-	defer r.Close()
-	for {
-		batch, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
+	for e, err := range logscan.Events(ctx, l.Read, spec) {
+		if code := errs.CodeOf(err); code == errs.NotFound || code == errs.Gone {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
-		for _, b := range batch.Events {
-			e := &eventwire.Recorded{}
-			if err := eventwire.DecodeRecorded(b, e); err != nil {
-				return err
-			}
-			if err := f(e); err != nil {
-				return err
-			}
+		r, err := e.Decode()
+		if err != nil {
+			return err
+		}
+		if err := f(r); err != nil {
+			return err
 		}
 	}
+	return nil
 }

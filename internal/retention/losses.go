@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
 )
@@ -123,17 +123,13 @@ func (s *ShardLosses) ByPolicy(ctx context.Context, removed event.TopicRemoval) 
 
 // loadCoverage returns the newest coverage record with a key, or an empty one.
 func loadCoverage(ctx context.Context, log logReader, key string) (record coverage.Record, _ error) {
-	spec := streamSpec(event.Tables, key)
-	spec.From = event.Point{Kind: event.End}
-	spec.Backwards = true
-	spec.Limit = 1
-	reader, err := log.Read(ctx, spec)
+	newest, err := logscan.Newest(ctx, log.Read, streamSpec(event.Tables, key))
+	if err != nil || newest == nil {
+		return record, err
+	}
+	e, err := newest.Decode()
 	if err != nil {
 		return record, err
 	}
-	err = eachEvent(ctx, reader, func(e *eventwire.Recorded) (err error) {
-		record, err = coverage.Parse(key, e.Data)
-		return err
-	})
-	return record, err
+	return coverage.Parse(key, e.Data)
 }

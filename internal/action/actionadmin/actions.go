@@ -10,7 +10,6 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/action/outbox"
 	"github.com/gesta-db/gesta/internal/action/timers"
@@ -18,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -306,31 +306,43 @@ func (o *outboxScan) run(ctx context.Context, sender action.Entity) error {
 func (o *outboxScan) read(ctx context.Context, spec event.ReadSpec, isCandidate func(*outbox.Entry) bool) error {
 	spec.Topic = []byte(event.Outbox)
 	visited, undelivered := 0, "" // undelivered is a stream whose remaining actions are known to have no receipt
-	each := func(_ []byte, v *eventwire.View) error {
-		if event.RemovesHistory(v.Event) && string(v.Type) == event.Tombstone {
-			return nil
-		}
-		e, err := outbox.Read(o.shard, v)
-		if err != nil || !o.includes(e.From.Kind) || !isCandidate(e) {
-			return err
-		}
-		if e.Stream != undelivered {
-			if done, err := o.done(ctx, e); done || err != nil {
+	scan := func() error {
+		for v, err := range logscan.Events(ctx, o.log.Read, spec) {
+			if err != nil {
 				return err
 			}
-		}
-		h, held := o.checkpoints[e.To.Kind].Holds[subscription.HoldKey{Topic: event.Outbox, Key: e.Stream}]
-		e.Parked = held && h.Parked() && h.Revision == e.Sequence.Revision
-		o.visit(e)
-		if visited, undelivered = visited+1, e.Stream; visited == o.limit {
-			return errStop
+			if event.RemovesHistory(v.Event) && string(v.Type) == event.Tombstone {
+				continue
+			}
+			e, err := outbox.Read(o.shard, &v.Clone().View)
+			if err != nil {
+				return err
+			}
+			if !o.includes(e.From.Kind) || !isCandidate(e) {
+				continue
+			}
+			if e.Stream != undelivered {
+				done, err := o.done(ctx, e)
+				if err != nil {
+					return err
+				}
+				if done {
+					continue
+				}
+			}
+			h, held := o.checkpoints[e.To.Kind].Holds[subscription.HoldKey{Topic: event.Outbox, Key: e.Stream}]
+			e.Parked = held && h.Parked() && h.Revision == e.Sequence.Revision
+			o.visit(e)
+			if visited, undelivered = visited+1, e.Stream; visited == o.limit {
+				break
+			}
 		}
 		return nil
 	}
-	err := eachEvent(ctx, o.log, spec, each)
+	err := scan()
 	if errs.CodeOf(err) == errs.Trimmed && visited == 0 { // only delivered actions are trimmed
 		spec.From = event.Point{Kind: event.Start}
-		err = eachEvent(ctx, o.log, spec, each)
+		err = scan()
 	}
 	return err
 }

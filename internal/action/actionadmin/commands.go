@@ -2,16 +2,16 @@ package actionadmin
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/action/outbox"
 	"github.com/gesta-db/gesta/internal/action/timers"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -88,6 +88,9 @@ func (f *CommandFinder) eachIndex(ctx context.Context, kind string, search func(
 	}
 	return nil
 }
+
+// errStop ends actionLog.read without an error.
+var errStop = errors.New("stop reading")
 
 // actionLog is a sequence of timers or actions, each of which is pending until it ends permanently.
 type actionLog interface {
@@ -226,30 +229,40 @@ func (s *storedActions) read(ctx context.Context, after uint64, visit func(*outb
 	if s.topic == event.Timers {
 		spec.Types = [][]byte{[]byte(action.Set)}
 	}
-	each := func(_ []byte, v *eventwire.View) error {
-		if v.Offset <= after || string(v.Type) == event.Tombstone {
-			return nil
-		}
-		after = v.Offset
-		e, err := outbox.Read(s.shard, v)
-		if err != nil {
-			return nil // it never reaches a handler
-		}
-		return visit(e)
-	}
 	_, at, err := s.log.Head(ctx, spec.Topic, nil) // waits until the replica is current
 	if err != nil {
 		return err
 	}
 	if after > 0 {
-		resumed := spec
 		at.Offset = min(after, at.Offset)
-		resumed.From = event.Point{Kind: event.AtPosition, Position: at}
-		if err := eachEvent(ctx, s.log, resumed, each); errs.CodeOf(err) != errs.Trimmed { // pending entries are never trimmed
+		spec.From = event.Point{Kind: event.AtPosition, Position: at}
+	}
+	for b, err := range logscan.Resume(ctx, s.log.Read, spec) { // pending entries are never trimmed
+		if err != nil {
 			return err
 		}
+		for v, err := range logscan.EventsOf(b) {
+			if err != nil {
+				return err
+			}
+			if v.Offset <= after || string(v.Type) == event.Tombstone {
+				continue
+			}
+			after = v.Offset
+			e, err := outbox.Read(s.shard, &v.Clone().View)
+			if err != nil {
+				continue // it never reaches a handler
+			}
+			err = visit(e)
+			if errors.Is(err, errStop) {
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+		}
 	}
-	return eachEvent(ctx, s.log, spec, each)
+	return nil
 }
 
 // pending implements actionLog.

@@ -9,12 +9,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
-	"io"
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/action/outbox"
@@ -179,31 +176,4 @@ func eachStream(log *router.Shard, topic string, sender action.Entity, visit fun
 		}
 	}
 	return nil
-}
-
-// errStop ends a call of eachEvent without an error.
-var errStop = errors.New("stop reading")
-
-// eachEvent calls visit for each event of a read, with a copy of its encoding that visit may retain.
-func eachEvent(ctx context.Context, log *router.Shard, spec event.ReadSpec, visit func(recorded []byte, v *eventwire.View) error) error {
-	r, err := log.Read(ctx, spec)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	for err == nil {
-		var batch event.Batch
-		batch, err = r.Next(ctx)
-		for i := 0; err == nil && i < len(batch.Events); i++ {
-			var v eventwire.View
-			recorded := slices.Clone(batch.Events[i])
-			if err = eventwire.ViewRecorded(recorded, &v); err == nil {
-				err = visit(recorded, &v)
-			}
-		}
-	}
-	if errors.Is(err, io.EOF) || errors.Is(err, errStop) {
-		return nil
-	}
-	return err
 }

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 const (
@@ -210,30 +209,22 @@ func (d *Server) records(ctx context.Context, key []byte) ([]*bkespb.Record, err
 
 func (d *Server) read(ctx context.Context, key []byte, spec event.ReadSpec) (all []*bkespb.Record, err error) {
 	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(d.settings.name()), []byte(keyOf(key))
-	r, err := d.Gateway().Read(ctx, d.Caller(ctx), 0, spec)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	for size := 0; ; {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return all, nil
-		}
+	size := 0
+	for e, err := range logscan.Events(ctx, d.Gateway().ReadAs(d.Caller(ctx), 0), spec) {
 		if err != nil {
 			return nil, err
 		}
-		for _, recorded := range b.Events {
-			one, err := recordOf(recorded)
-			if err != nil {
-				return nil, err
-			}
-			if size += len(one.GetValue()) + recordOverhead; size > d.settings.ReplyBytes && spec.Limit == 0 {
-				return nil, replyTooLarge(key, d.settings.ReplyBytes)
-			}
-			all = append(all, one)
+		one, err := recordOf(e.Encoded)
+		if err != nil {
+			return nil, err
 		}
+		size += len(one.GetValue()) + recordOverhead
+		if size > d.settings.ReplyBytes && spec.Limit == 0 {
+			return nil, replyTooLarge(key, d.settings.ReplyBytes)
+		}
+		all = append(all, one)
 	}
+	return all, nil
 }
 
 // recordOverhead is the maximum encoded size of a record in a reply, excluding its value.

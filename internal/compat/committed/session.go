@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"errors"
-	"io"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -16,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -94,13 +93,13 @@ func (s *session) append(ctx context.Context, streams ...event.AppendSpec) error
 // scan calls visit for the events of a read until it returns false. at is the position after the event.
 // A topic that does not exist has no events.
 func (s *session) scan(ctx context.Context, spec event.ReadSpec, visit func(e *eventwire.Recorded, at position.Position) bool) error {
-	r, err := s.gateway.Read(ctx, s.caller, 0, spec)
-	if err == nil {
-		defer r.Close()
-	}
-	for err == nil {
-		var b event.Batch
-		b, err = r.Next(ctx)
+	for b, err := range logscan.Batches(ctx, s.gateway.ReadAs(s.caller, 0), spec) {
+		if errs.CodeOf(err) == errs.NotFound {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
 		for _, recorded := range b.Events {
 			var e eventwire.Recorded
 			if err := eventwire.DecodeRecorded(recorded, &e); err != nil {
@@ -111,10 +110,7 @@ func (s *session) scan(ctx context.Context, spec event.ReadSpec, visit func(e *e
 			}
 		}
 	}
-	if errors.Is(err, io.EOF) || errs.CodeOf(err) == errs.NotFound {
-		return nil
-	}
-	return err
+	return nil
 }
 
 // lastEvent returns the last event of a read and the position after it, or zero values.

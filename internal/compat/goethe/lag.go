@@ -6,11 +6,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
@@ -89,21 +89,11 @@ func revisionAt(ctx context.Context, g *gateway.Gateway, topic, token string) ui
 	}
 	at.Offset--
 	name, key := streamOf(topic)
-	r, err := g.Read(ctx, internalCaller(), 0, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(name), Key: []byte(key), From: after(at), Limit: 1, Stale: true})
-	if err != nil {
+	e, err := logscan.First(ctx, g.ReadAs(internalCaller(), 0), event.ReadSpec{
+		Scope: event.ScopeStream, Topic: []byte(name), Key: []byte(key), From: after(at), Stale: true,
+	})
+	if err != nil || e == nil {
 		return 0
 	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		if err != nil {
-			return 0
-		}
-		for _, recorded := range b.Events {
-			var v eventwire.View
-			if eventwire.ViewRecorded(recorded, &v) == nil {
-				return v.Revision
-			}
-		}
-	}
+	return e.Revision
 }

@@ -2,13 +2,12 @@ package inbox
 
 import (
 	"context"
-	"errors"
-	"io"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -42,26 +41,14 @@ func (s LogStore) Newest(ctx context.Context, to Target, key string) (revision u
 	if shard == nil {
 		return 0, nil, err
 	}
-	r, err := shard.Read(ctx, event.ReadSpec{
-		Scope: event.ScopeStream, Topic: []byte(event.Inbox), Key: []byte(key), From: event.Point{Kind: event.End}, Backwards: true, Limit: 1,
-	})
-	if err != nil {
+	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(event.Inbox), Key: []byte(key)}
+	e, err := logscan.Newest(ctx, shard.Read, spec)
+	if err != nil || e == nil {
 		return 0, nil, err
 	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		switch {
-		case errors.Is(err, io.EOF):
-			return 0, nil, nil
-		case err != nil:
-			return 0, nil, err
-		case len(b.Events) > 0:
-			var found eventwire.Recorded
-			err := eventwire.DecodeRecorded(b.Events[0], &found)
-			return found.Revision, found.Data, err
-		}
-	}
+	var found eventwire.Recorded
+	err = eventwire.AliasRecorded(e.Encoded, &found)
+	return found.Revision, found.Data, err
 }
 
 // Append implements Store. It writes nothing if the kind has no topic, and therefore no shard.

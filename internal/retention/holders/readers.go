@@ -2,16 +2,14 @@ package holders
 
 import (
 	"context"
-	"errors"
-	"io"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/source"
@@ -79,28 +77,18 @@ func beforeNextInput(ctx context.Context, log retention.Log, scope derivedScope,
 	if scope.offset >= upTo {
 		return scope.offset, nil
 	}
-	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.Number, Number: scope.offset + 1}})
-	if err != nil {
-		return 0, err
-	}
-	defer r.Close()
-	for skipped := 0; ; {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return upTo, nil
-		} else if err != nil {
+	spec := event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.Number, Number: scope.offset + 1}}
+	skipped := 0
+	for e, err := range logscan.Events(ctx, log.Read, spec) {
+		if err != nil {
 			return 0, err
 		}
-		for _, recorded := range b.Events {
-			var v eventwire.View
-			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
-				return 0, err
-			}
-			if skipped++; v.Offset > upTo || skipped > maxSkippedEvents || scope.reads(string(v.Topic)) {
-				return v.Offset - 1, nil
-			}
+		skipped++
+		if e.Offset > upTo || skipped > maxSkippedEvents || scope.reads(string(e.Topic)) {
+			return e.Offset - 1, nil
 		}
 	}
+	return upTo, nil
 }
 
 // ErasureReaders returns the subscriptions and derived topics that may have read erased events. The list is incomplete

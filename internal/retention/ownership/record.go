@@ -1,18 +1,18 @@
 package ownership
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
@@ -197,25 +197,15 @@ func (s *Service) read(ctx context.Context, shard uint32, spec event.ReadSpec, v
 	if err != nil {
 		return reached, err
 	}
-	reader, err := log.Read(ctx, spec)
-	if err != nil {
-		return reached, err
-	}
-	defer reader.Close()
-	var v eventwire.View
-	for ctx.Err() == nil {
-		b, err := reader.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return reached, nil
-		}
-		if err != nil {
+	for b, err := range logscan.Batches(ctx, log.Read, spec) {
+		if err := cmp.Or(err, ctx.Err()); err != nil { // previews and samples have a time budget
 			return reached, err
 		}
-		for _, recorded := range b.Events {
-			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+		for e, err := range logscan.EventsOf(b) {
+			if err != nil {
 				return reached, err
 			}
-			if err := visit(recorded, &v); err != nil {
+			if err := visit(e.Encoded, &e.View); err != nil {
 				return reached, err
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
 )
@@ -257,13 +258,14 @@ func search(
 	if last {
 		spec.From, spec.Backwards = event.Point{Kind: event.End}, true
 	}
-	r, err := log.Read(ctx, spec)
-	if errs.CodeOf(err) == errs.NotFound {
-		return nil
+	for e, err := range logscan.Events(ctx, log.Read, spec) {
+		if errs.CodeOf(err) == errs.NotFound {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		do(&e.View)
 	}
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	return each(ctx, r, do)
+	return nil
 }

@@ -3,9 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -145,26 +143,6 @@ func (f *Findings) sample(
 			f.add(c, v)
 		}
 	})
-}
-
-// each calls do for every event of r.
-func each(ctx context.Context, r event.Reader, do func(*eventwire.View)) error {
-	for {
-		batch, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		for _, recorded := range batch.Events {
-			var v eventwire.View
-			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
-				return err
-			}
-			do(&v)
-		}
-	}
 }
 
 // maxListedFields limits the number of fields listed in the output of an apply.

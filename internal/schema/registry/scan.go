@@ -2,14 +2,13 @@ package registry
 
 import (
 	"context"
-	"errors"
-	"io"
+	"iter"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // checkTimeSlice limits the duration of one CheckSchema call. The client continues from the returned position.
@@ -30,16 +29,11 @@ func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest)
 			return nil, err
 		}
 	}
-	r, err := s.log.Read(ctx, spec)
+	var f Findings
+	next, err := f.scanUntil(time.Now().Add(checkTimeSlice), logscan.Batches(ctx, s.log.Read, spec), c)
 	if errs.CodeOf(err) == errs.NotFound {
 		return &gestav1.CheckSchemaResponse{}, nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	var f Findings
-	next, err := f.scanUntil(ctx, time.Now().Add(checkTimeSlice), r, c)
 	resp := &gestav1.CheckSchemaResponse{Events: f.Events, Next: next}
 	for _, one := range f.Sorted() {
 		resp.Misfits = append(resp.Misfits, &gestav1.SchemaMisfit{
@@ -50,28 +44,24 @@ func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest)
 	return resp, err
 }
 
-// scanUntil validates the events of r until the given time. It returns the position at which it stopped, or "" if it
+// scanUntil validates batches of events until the given time. It returns the position at which it stopped, or "" if it
 // reached the end.
-func (f *Findings) scanUntil(ctx context.Context, end time.Time, r event.Reader, c *Schema) (next string, err error) {
-	for {
-		batch, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return "", nil
-		}
+func (f *Findings) scanUntil(end time.Time, batches iter.Seq2[event.Batch, error], c *Schema) (next string, err error) {
+	for batch, err := range batches {
 		if err != nil {
 			return "", err
 		}
-		for _, recorded := range batch.Events {
-			var v eventwire.View
-			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+		for e, err := range logscan.EventsOf(batch) {
+			if err != nil {
 				return "", err
 			}
-			f.add(c, &v)
+			f.add(c, &e.View)
 		}
 		if time.Now().After(end) {
 			return string(batch.Position.AppendAmong(nil, batch.Others)), nil
 		}
 	}
+	return "", nil
 }
 
 // schemaByName returns the schema with the given resource name.

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // pageBuilder accumulates one page of events.
@@ -89,31 +90,20 @@ func (p *pageBuilder) emptyReason(ctx context.Context, c *call) (string, error) 
 		return noEvents, nil
 	}
 	all := p.spec
-	all.Types, all.Tags, all.Query, all.KeyPrefix, all.Where, all.Limit, all.ReportEnd = nil, nil, nil, nil, nil, 1, false
-	reader, err := c.gw.Read(ctx, c.caller, p.shard, all)
-	if isUnknownTopic(err) {
-		return noEvents, nil
-	}
-	if err != nil {
+	all.Types, all.Tags, all.Query, all.KeyPrefix, all.Where, all.ReportEnd = nil, nil, nil, nil, nil, false
+	first, err := logscan.First(ctx, c.gw.ReadAs(c.caller, p.shard), all)
+	if err != nil && !isUnknownTopic(err) {
 		return "", err
 	}
-	defer reader.Close()
-	for {
-		b, err := reader.Next(ctx)
-		switch {
-		case errors.Is(err, io.EOF):
-			return noEvents, nil
-		case err != nil:
-			return "", err
-		case len(b.Events) > 0 && p.search != nil:
-			if inRange, err := p.search.advance(b.Events[0]); !inRange {
-				return noEvents, err
-			}
-			return noMatch, nil
-		case len(b.Events) > 0:
-			return noMatch, nil
+	if first == nil {
+		return noEvents, nil
+	}
+	if p.search != nil {
+		if inRange, err := p.search.advance(first.Encoded); !inRange {
+			return noEvents, err
 		}
 	}
+	return noMatch, nil
 }
 
 // isUnknownTopic reports whether err means that a topic does not exist.

@@ -2,9 +2,7 @@ package derived
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -12,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -54,35 +53,23 @@ func (o *connector) Check(ctx context.Context) ([]string, error) {
 func (t *dryRun) shard(ctx context.Context, o *connector, shard uint32) error {
 	spec := o.readSpec(o.spec.Patterns(), shard)
 	spec.From, spec.Backwards, spec.Limit = event.Point{Kind: event.End}, true, maxSampled
-	log, err := o.log.Read(ctx, shard, spec)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
-	for t.read < maxSampled {
-		batch, err := log.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
+	for e, err := range logscan.Events(ctx, o.readShard(shard), spec) {
+		if err != nil || t.read == maxSampled {
 			return err
 		}
-		for _, recorded := range batch.Events {
-			if err := t.event(ctx, recorded); err != nil {
-				return err
-			}
+		if err := t.event(ctx, e.Encoded, &e.View); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (t *dryRun) event(ctx context.Context, recorded []byte) error {
-	var v eventwire.View
-	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == maxSampled || !t.selects(&v) {
-		return err
+func (t *dryRun) event(ctx context.Context, recorded []byte, v *eventwire.View) error {
+	if !t.selects(v) {
+		return nil
 	}
 	t.read++
-	r, err := t.derive(ctx, recorded, &v, "trial")
+	r, err := t.derive(ctx, recorded, v, "trial")
 	if err != nil {
 		return err
 	}

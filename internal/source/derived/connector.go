@@ -2,13 +2,12 @@ package derived
 
 import (
 	"context"
-	"errors"
-	"io"
 	"slices"
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -129,23 +128,22 @@ func (o *connector) partSpec(p part, at position.Position, accepted uint64) even
 	return spec
 }
 
+// readShard returns the function that starts reads of a shard.
+func (o *connector) readShard(shard uint32) logscan.ReadFunc {
+	return func(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+		return o.log.Read(ctx, shard, spec)
+	}
+}
+
 // filteredAfter reports whether the type filter may have excluded events of a part after the given position.
 func (o *connector) filteredAfter(ctx context.Context, p part, at position.Position, accepted uint64) bool {
 	spec := o.partSpec(p, at, accepted)
 	if len(spec.Types) == 0 {
 		return false
 	}
-	spec.Types, spec.Limit = nil, 1
-	r, err := o.log.Read(ctx, p.shard, spec)
-	if err != nil {
-		return true
-	}
-	defer r.Close()
-	for {
-		if b, err := r.Next(ctx); err != nil || len(b.Events) > 0 {
-			return !errors.Is(err, io.EOF)
-		}
-	}
+	spec.Types = nil
+	first, err := logscan.First(ctx, o.readShard(p.shard), spec)
+	return err != nil || first != nil
 }
 
 // readSpec returns the specification for reading the given topics from a shard.

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
@@ -122,17 +123,22 @@ func (m *Subscriptions) findPending(ctx context.Context, r *laneRunner, at *idle
 			at.reads.From = event.Point{Kind: event.AtPosition, Position: p}
 		}
 	}
-	err := readBatches(ctx, r.log, *at.reads, func(b *event.Batch) (bool, error) {
+	for b, err := range logscan.Batches(ctx, r.log.Read, *at.reads) {
+		if err != nil && ctx.Err() != nil {
+			return nil // the next status request continues the search
+		}
+		if err != nil {
+			return err
+		}
 		if err := at.scan(b.Events); err != nil {
-			return false, err
+			return err
 		}
 		at.scanned, at.reads.From = b.Position.Offset, event.Point{Kind: event.AtPosition, Position: b.Position}
-		return !b.Live && at.pending < maxCounted, nil
-	})
-	if ctx.Err() != nil {
-		return nil // the next status request continues the search
+		if b.Live || at.pending >= maxCounted {
+			break
+		}
 	}
-	return err
+	return nil
 }
 
 // scan counts the pending events and records the time of the first. It ignores events that are blocked or already

@@ -2,47 +2,21 @@ package runner
 
 import (
 	"context"
-	"errors"
-	"io"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// readBatches passes the batches of a read to visit until the read ends or visit returns false.
-func readBatches(ctx context.Context, log Log, spec event.ReadSpec, visit func(*event.Batch) (more bool, err error)) error {
-	r, err := log.Read(ctx, spec)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if more, err := visit(&b); !more || err != nil {
-			return err
-		}
-	}
-}
-
 // firstEvent returns the first event of a read. Its offset and revision are 0 if there is none.
-func firstEvent(ctx context.Context, log Log, spec event.ReadSpec) (first subscription.Event, err error) {
-	spec.Limit = 1
-	err = readBatches(ctx, log, spec, func(b *event.Batch) (bool, error) {
-		events, err := copyEvents(b.Events, nil)
-		if len(events) > 0 {
-			first = events[0]
-		}
-		return len(events) == 0, err
-	})
-	return first, err
+func firstEvent(ctx context.Context, log Log, spec event.ReadSpec) (subscription.Event, error) {
+	e, err := logscan.First(ctx, log.Read, spec)
+	if err != nil || e == nil {
+		return subscription.Event{}, err
+	}
+	return subscription.Event{Recorded: e.Encoded, View: e.View, ReadAt: time.Now()}, nil
 }
 
 // firstLocalOffset returns the offset of a read's first event, or 0 if there is none. The result may be stale.

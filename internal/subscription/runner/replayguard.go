@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -132,18 +133,22 @@ func (w *worker) findOverwritten(ctx context.Context, req lane.StreamRead, repla
 // The progress of other lanes is unknown, so all of their events count as applied.
 func (w *worker) findApplied(ctx context.Context, spec event.ReadSpec, applied *lane.AppliedSince, matches func(subscription.Event) bool) (found uint64, err error) {
 	inLane := w.pipeline.guard.inLane
-	err = readBatches(ctx, w.log, spec, func(b *event.Batch) (bool, error) {
+	for b, err := range logscan.Batches(ctx, w.log.Read, spec) {
+		if err != nil {
+			return 0, err
+		}
 		events, err := w.pipeline.copyEvents(b.Events, removalMark{}, nil)
 		for _, e := range events {
 			if e.View.Offset > applied.UpTo && inLane == nil {
-				return false, err
+				return 0, err
 			}
 			if (e.View.Offset <= applied.UpTo && applied.Contains(&e.View) || inLane != nil && !inLane(e.View.Key)) && matches(e) {
-				found = e.View.Offset
-				return false, err
+				return e.View.Offset, err
 			}
 		}
-		return true, err
-	})
-	return found, err
+		if err != nil {
+			return 0, err
+		}
+	}
+	return 0, nil
 }

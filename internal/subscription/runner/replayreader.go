@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
@@ -75,20 +76,25 @@ func (w *worker) readStream(ctx context.Context, req lane.StreamRead, units *uni
 		size, count, done = size+len(v.Event), count+1, more
 		return !more
 	}
-	err = readBatches(ctx, w.log, spec, func(b *event.Batch) (bool, error) {
+	for b, err := range logscan.Batches(ctx, w.log.Read, spec) {
+		if err != nil {
+			return events, more, err
+		}
 		some, err := w.pipeline.copyEvents(b.Events, before, keep)
 		if err == nil && units != nil {
-			err = units.describe(ctx, b, some)
+			err = units.describe(ctx, &b, some)
 		} else if n := len(some); n > 0 && spec.Commits {
-			markCommits(b, some, w.set.Mode)
+			markCommits(&b, some, w.set.Mode)
 			if !req.Commit { // the events can end inside a commit
 				var rest int
-				rest, _, err = restOfCommit(b, b.Events, n)
+				rest, _, err = restOfCommit(&b, b.Events, n)
 				some[n-1].EndsCommit = rest == 0
 			}
 		}
 		events = append(events, some...)
-		return !done && !(req.Commit && b.Position.Offset >= req.UpTo), err
-	})
-	return events, more, err
+		if err != nil || done || req.Commit && b.Position.Offset >= req.UpTo {
+			return events, more, err
+		}
+	}
+	return events, more, nil
 }

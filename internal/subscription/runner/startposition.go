@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
@@ -22,16 +23,23 @@ func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (bef
 			point = event.Point{} // the shard was created later
 		}
 	}
-	err = readBatches(ctx, log, event.ReadSpec{Scope: event.ScopeAll, From: point, ReportEnd: true}, func(b *event.Batch) (bool, error) {
-		if before = b.Position; len(b.Events) == 0 {
-			return !b.Live, nil
+	spec := event.ReadSpec{Scope: event.ScopeAll, From: point, ReportEnd: true}
+	for b, err := range logscan.Batches(ctx, log.Read, spec) {
+		if err != nil {
+			return before, err
 		}
-		var v eventwire.View
-		err := eventwire.ViewRecorded(b.Events[0], &v)
-		before.Offset = v.Offset - 1
-		return false, err
-	})
-	return before, err
+		before = b.Position
+		if len(b.Events) > 0 {
+			var v eventwire.View
+			err := eventwire.ViewRecorded(b.Events[0], &v)
+			before.Offset = v.Offset - 1
+			return before, err
+		}
+		if b.Live {
+			break
+		}
+	}
+	return before, nil
 }
 
 // initialCheckpoint returns the checkpoint of a lane that has none yet.

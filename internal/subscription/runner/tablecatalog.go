@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -101,19 +102,19 @@ func (c *tableCatalog) scan(ctx context.Context, spec event.ReadSpec, progress f
 	if at := c.position(); at.Offset > 0 {
 		spec.From = event.Point{Kind: event.AtPosition, Position: at}
 	}
-	add := func(b *event.Batch) (bool, error) {
-		err := c.add(b)
-		if err == nil && (len(b.Events) > 0 || b.Live) {
+	// Retention appends the definitions in force again before it deletes them.
+	for b, err := range logscan.Resume(ctx, c.log.Read, spec) {
+		if err != nil {
+			return err
+		}
+		if err := c.add(&b); err != nil {
+			return err
+		}
+		if len(b.Events) > 0 || b.Live {
 			progress()
 		}
-		return true, err
 	}
-	err := readBatches(ctx, c.log, spec, add)
-	if errs.CodeOf(err) == errs.Trimmed { // retention appends the definitions in force again before it deletes them
-		spec.From = event.Point{}
-		return readBatches(ctx, c.log, spec, add)
-	}
-	return err
+	return nil
 }
 
 // add adds the definitions of a batch, except those that a concurrent scan has already added.

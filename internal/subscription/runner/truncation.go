@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -51,15 +52,22 @@ func (w *worker) readNewestFirst(ctx context.Context, topic []byte, yield func([
 	spec := event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: topic, KeyPrefix: w.pipeline.Spec.KeyPrefix, From: event.Point{Kind: event.End}, Backwards: true,
 	}
-	err := readBatches(ctx, w.log, spec, func(b *event.Batch) (bool, error) {
-		events, err := copyEvents(b.Events, nil)
+	for b, err := range logscan.Batches(ctx, w.log.Read, spec) {
+		var events []subscription.Event
+		if err == nil {
+			events, err = copyEvents(b.Events, nil)
+		}
+		if err != nil {
+			message := "cannot read the log to check a TRUNCATE: " + err.Error()
+			yield(nil, &subscription.Failure{Fault: subscription.FaultTransient, Message: message})
+			return
+		}
 		for i := range events {
 			events[i].View.JSON = w.pipeline.json
 		}
-		return err == nil && yield(events, nil), err
-	})
-	if err != nil {
-		yield(nil, &subscription.Failure{Fault: subscription.FaultTransient, Message: "cannot read the log to check a TRUNCATE: " + err.Error()})
+		if !yield(events, nil) {
+			return
+		}
 	}
 }
 

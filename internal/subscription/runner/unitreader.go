@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
@@ -224,17 +225,18 @@ func findEnd(ctx context.Context, t *lane.SplitTransaction, log Log, in position
 	if t.Key == nil {
 		return nil
 	}
-	return readBatches(ctx, log, streamFrom([]byte(event.Cursors), t.Key, t.Revision+1), func(b *event.Batch) (bool, error) {
-		events, err := copyEvents(b.Events, nil)
-		for i := range events {
-			if number, changes := partOf(&events[i]); changes && number <= 1 {
-				t.Last = events[i].View.Offset
-				return false, nil
-			}
-			t.Revision = events[i].View.Revision
+	for e, err := range logscan.Events(ctx, log.Read, streamFrom([]byte(event.Cursors), t.Key, t.Revision+1)) {
+		if err != nil {
+			return err
 		}
-		return true, err
-	})
+		number, changes := partOf(&subscription.Event{Recorded: e.Encoded, View: e.View})
+		if changes && number <= 1 {
+			t.Last = e.Offset
+			break
+		}
+		t.Revision = e.Revision
+	}
+	return nil
 }
 
 // findCheckpoint looks for the checkpoint update in the commit of the transaction's first part.

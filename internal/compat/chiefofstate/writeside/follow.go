@@ -2,12 +2,14 @@ package writeside
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
@@ -47,26 +49,19 @@ func (f *follower) run(ctx context.Context) error {
 }
 
 func (f *follower) read(ctx context.Context) error {
-	r, err := f.gateway.Read(ctx, f.caller, 0, f.spec)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
+	for b, err := range logscan.Batches(ctx, f.gateway.ReadAs(f.caller, 0), f.spec) {
 		if err != nil {
 			return err
 		}
-		for _, recorded := range b.Events {
-			var v eventwire.View
-			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+		for e, err := range logscan.EventsOf(b) {
+			if err != nil {
 				return err
 			}
-			if err := f.onEvent(&v); err != nil {
+			if err := f.onEvent(&e.View); err != nil {
 				return err
 			}
 			taken := b.Position
-			taken.Offset = v.Offset
+			taken.Offset = e.Offset
 			f.spec.From = event.Point{Kind: event.AtPosition, Position: taken, Others: b.Others}
 		}
 		f.spec.From = event.Point{Kind: event.AtPosition, Position: b.Position, Others: b.Others}
@@ -77,4 +72,5 @@ func (f *follower) read(ctx context.Context) error {
 			}
 		}
 	}
+	return io.ErrUnexpectedEOF // a following read has no end
 }
