@@ -1,7 +1,9 @@
 package index
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -102,6 +104,20 @@ func TestCostStaysSmall(t *testing.T) {
 		if opens > 4 {
 			t.Errorf("%d segments: looking up an absent stream, a time and a total opened %d files", segments, opens)
 		}
+	}
+}
+
+// Readers of the log would take io.EOF for the end of their read.
+func TestTruncatedMergedTableIsMalformed(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "merged")
+	write(t, vfs.Default, path, make([]byte, lineBytes/2))
+	f, err := vfs.Default.Open(path)
+	ok(t, err)
+	defer f.Close()
+	unmapped := &mergedTable{file: f, mergedFooter: mergedFooter{lines: 1}}
+	_, err = unmapped.find(streamID{}, new(mergedStream))
+	if !errors.Is(err, errMalformed) || errors.Is(err, io.EOF) {
+		t.Errorf("got %v, want %v", err, errMalformed)
 	}
 }
 

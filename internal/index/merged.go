@@ -1,6 +1,7 @@
 package index
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -212,8 +213,10 @@ func (m *mergedTable) read(at int64, n int, buf *[]byte) ([]byte, error) {
 		return m.data[at : at+int64(n)], nil
 	}
 	*buf = slices.Grow((*buf)[:0], n)[:n]
-	_, err := m.file.ReadAt(*buf, at)
-	return *buf, err
+	if got, err := m.file.ReadAt(*buf, at); got < n {
+		return nil, cmp.Or(notEOF(err), errMalformed)
+	}
+	return *buf, nil
 }
 
 // recoverFault converts a fault on a mapped page, caused by an I/O error, into an error.
