@@ -161,7 +161,7 @@ func (l *Lineage) inspect(ctx context.Context, input string, o *output, key stri
 // each calls f for each event of a read. A topic that does not exist has no events.
 func (l *Lineage) each(ctx context.Context, spec event.ReadSpec, f func(*eventwire.Recorded) error) error {
 	for e, err := range logscan.Events(ctx, l.Read, spec) {
-		if code := errs.CodeOf(err); code == errs.NotFound || code == errs.Gone {
+		if errs.CodeOf(err) == errs.NotFound {
 			return nil
 		}
 		if err != nil {
