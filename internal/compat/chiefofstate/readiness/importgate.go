@@ -2,18 +2,16 @@ package readiness
 
 import (
 	"context"
-	"errors"
-	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
@@ -144,23 +142,13 @@ func topicSpec(name string) event.ReadSpec {
 
 // latestType returns the type of the latest event in the scope of spec, or "" if there is none.
 func latestType(ctx context.Context, g *gateway.Gateway, spec event.ReadSpec) (string, error) {
-	spec.From, spec.Backwards, spec.Limit = event.Point{Kind: event.End}, true, 1
-	r, err := g.Read(ctx, gateway.Caller{Name: "chief-of-state", Local: true}, gateway.FirstShard, spec)
+	caller := gateway.Caller{Name: "chief-of-state", Local: true}
+	e, err := logscan.Newest(ctx, g.ReadAs(caller, gateway.FirstShard), spec)
 	if errs.CodeOf(err) == errs.NotFound {
 		return "", nil
 	}
-	if err != nil {
+	if err != nil || e == nil {
 		return "", err
 	}
-	defer r.Close()
-	b, err := r.Next(ctx)
-	if errors.Is(err, io.EOF) {
-		return "", nil
-	}
-	if err != nil || len(b.Events) == 0 {
-		return "", err
-	}
-	var v eventwire.View
-	err = eventwire.ViewRecorded(b.Events[0], &v)
-	return string(v.Type), err
+	return string(e.Type), nil
 }

@@ -13,7 +13,9 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -140,4 +142,39 @@ func TestShutdownWhileWaiting(t *testing.T) {
 		default:
 		}
 	})
+}
+
+// skippingShard starts each read with an empty batch, as a replica does after it has skipped many offsets.
+type skippingShard struct{ *gatewaytest.Shard }
+
+func (s skippingShard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+	r, err := s.Shard.Read(ctx, spec)
+	return &skippingReader{Reader: r}, err
+}
+
+type skippingReader struct {
+	event.Reader
+	started bool
+}
+
+func (r *skippingReader) Next(ctx context.Context) (event.Batch, error) {
+	if r.started {
+		return r.Reader.Next(ctx)
+	}
+	r.started = true
+	return event.Batch{}, nil
+}
+
+func TestIncompleteImportIsFoundAfterEmptyBatch(t *testing.T) {
+	topics := gatewaytest.NewTopics(markerTopic)
+	log := gatewaytest.Log(topics, skippingShard{gatewaytest.NewShard()})
+	g := gateway.New(gateway.Options{Log: log, Topics: topics})
+	marker := gatewaytest.Commit(event.Expect{}, [2]string{markerTopic, "journal"})
+	if _, _, err := g.Append(t.Context(), gateway.Caller{}, marker); err != nil {
+		t.Fatal(err)
+	}
+	gate := &ImportGate{opts: GateOptions{MarkerTopic: markerTopic, EndMarker: ended}}
+	if reason := gate.waitReason(t.Context(), g); !strings.Contains(reason, "incomplete") {
+		t.Errorf("got the reason %q, want an incomplete import", reason)
+	}
 }
