@@ -1,19 +1,33 @@
 package health
 
 import (
-	"slices"
+	"fmt"
+	"strconv"
 	"strings"
 )
 
-// CLIAdviceToken is in the User-Agent of a CLI that knows recentAdvice. Its version would not show that, because a build
-// from source may have none.
-const CLIAdviceToken = "advice/1"
+// A CLI takes a code that it does not know for a failure, so it must not receive the advice of later releases. It states
+// its advice level in its User-Agent, because a build from source may have no version. Release 0.5 has level 0.
+const adviceTokenPrefix = "advice/"
 
-// recentAdvice lists the advice for which `gesta status --check` of release 0.5 or earlier would fail.
-var recentAdvice = []Code{OldStatesDiffer, ErasureIncomplete}
+// CLIAdviceToken is the part of the User-Agent that states this build's advice level.
+var CLIAdviceToken = adviceTokenPrefix + strconv.Itoa(maxAdviceLevel())
+
+func maxAdviceLevel() (level int) {
+	for _, d := range catalog {
+		level = max(level, d.adviceLevel)
+	}
+	return level
+}
 
 // IsMistakenBy reports whether the client with a User-Agent would take advice with this code for a failure.
 func (c Code) IsMistakenBy(userAgent string) bool {
-	isEarlierCLI := strings.HasPrefix(userAgent, "gesta-cli/") && !strings.Contains(userAgent, CLIAdviceToken)
-	return isEarlierCLI && slices.Contains(recentAdvice, c)
+	if !strings.HasPrefix(userAgent, "gesta-cli/") {
+		return false
+	}
+	level := 0
+	_, stated, _ := strings.Cut(userAgent, adviceTokenPrefix)
+	_, _ = fmt.Sscanf(stated, "%d", &level) // without a token, the level remains 0
+	d := c.Definition()
+	return d.Advice && level < d.adviceLevel
 }

@@ -15,6 +15,24 @@ type Definition struct {
 	Severity Severity
 	// Remedy is the default remedy. SUBJECT stands for the problem's subject.
 	Remedy string
+	// Advice is set if a cluster can have the problem although its requests succeed with correct results, and a
+	// failover would work. `gesta status --check` ignores advice, or a rollout that waits for it would never finish.
+	Advice bool
+	// adviceLevel is the lowest level of a CLI that knows that the problem is advice.
+	adviceLevel int
+}
+
+func failure(kind, remedy string) Definition {
+	return Definition{Kind: kind, Severity: Error, Remedy: remedy}
+}
+
+func warning(kind, remedy string) Definition {
+	return Definition{Kind: kind, Severity: Warning, Remedy: remedy}
+}
+
+// advice defines a warning that is advice. New advice needs a higher level than any that has been released.
+func advice(level int, kind, remedy string) Definition {
+	return Definition{Kind: kind, Severity: Warning, Remedy: remedy, Advice: true, adviceLevel: level}
 }
 
 // Codes returns all codes in alphabetical order.
@@ -122,80 +140,80 @@ const freeSpaceRemedy = "enlarge the volume or free space on it; never delete fi
 	"preview a retention policy with gesta apply --dry-run, and use keep.state for entities, which limits would reset"
 
 var catalog = map[Code]Definition{
-	NodeDown:            {"node", Error, "start the node or restore its network; if it is permanently lost, run gesta cluster remove SUBJECT"},
-	NodeNotReady:        {"node", Error, "see the node's /ready and its log"},
-	NodeUnchecked:       {"node", Warning, "see the node's log, and finish the upgrade if one is in progress"},
-	PeerRejected:        {"node", Warning, "correct the rejected node's certificate, cluster or address, or stop it"},
-	ClockSkew:           {"node", Warning, "synchronize the clocks with NTP"},
-	DiskFilling:         {"node", Warning, freeSpaceRemedy},
-	DiskLow:             {"node", Warning, freeSpaceRemedy},
-	DiskFull:            {"node", Error, freeSpaceRemedy},
-	CertificateExpiring: {"certificate", Warning, "replace the certificate's files; the node reloads them"},
-	TokenExpiring:       {"token", Warning, "replace the token with gesta tokens rotate NAME, or revoke it if it is unused"},
-	AuditGap:            {"node", Warning, "save the lines with \"audit record not stored\" from the log of node SUBJECT"},
-	NoLeader:            {"shard", Error, "bring a majority of the shard's voters back; see gesta cluster status"},
-	QuorumAtRisk:        {"shard", Warning, "bring the missing voters back before you stop another node; see gesta cluster status"},
-	UnderReplicated:     {"shard", Warning, "add or start a node, cancel a move with gesta shards cancel SUBJECT, or lower the factor with gesta shards replicate SUBJECT N"},
-	ReplicaLagging:      {"replica", Warning, "check the node's disk and network"},
-	ReplicaStalled:      {"replica", Error, "check the node's disk, its network and its log"},
-	ReplicaStopped:      {"replica", Error, "correct the cause, then restart the node"},
-	CompressionStalled:  {"shard", Warning, "correct the cause; compression resumes automatically"},
-	ReplicaCorrupt:      {"replica", Error, "check the disk, and see docs/operations/corruption.md"},
+	NodeDown:            failure("node", "start the node or restore its network; if it is permanently lost, run gesta cluster remove SUBJECT"),
+	NodeNotReady:        failure("node", "see the node's /ready and its log"),
+	NodeUnchecked:       warning("node", "see the node's log, and finish the upgrade if one is in progress"),
+	PeerRejected:        warning("node", "correct the rejected node's certificate, cluster or address, or stop it"),
+	ClockSkew:           warning("node", "synchronize the clocks with NTP"),
+	DiskFilling:         advice(0, "node", freeSpaceRemedy),
+	DiskLow:             warning("node", freeSpaceRemedy),
+	DiskFull:            failure("node", freeSpaceRemedy),
+	CertificateExpiring: warning("certificate", "replace the certificate's files; the node reloads them"),
+	TokenExpiring:       warning("token", "replace the token with gesta tokens rotate NAME, or revoke it if it is unused"),
+	AuditGap:            warning("node", "save the lines with \"audit record not stored\" from the log of node SUBJECT"),
+	NoLeader:            failure("shard", "bring a majority of the shard's voters back; see gesta cluster status"),
+	QuorumAtRisk:        warning("shard", "bring the missing voters back before you stop another node; see gesta cluster status"),
+	UnderReplicated:     warning("shard", "add or start a node, cancel a move with gesta shards cancel SUBJECT, or lower the factor with gesta shards replicate SUBJECT N"),
+	ReplicaLagging:      warning("replica", "check the node's disk and network"),
+	ReplicaStalled:      failure("replica", "check the node's disk, its network and its log"),
+	ReplicaStopped:      failure("replica", "correct the cause, then restart the node"),
+	CompressionStalled:  advice(0, "shard", "correct the cause; compression resumes automatically"),
+	ReplicaCorrupt:      failure("replica", "check the disk, and see docs/operations/corruption.md"),
 
-	SubscriptionStopped:      {"subscription", Error, "correct the cause, then run gesta subscriptions resume SUBJECT"},
-	SubscriptionStalled:      {"subscription", Error, "correct the cause, and delivery resumes automatically; see gesta subscriptions describe SUBJECT"},
-	SubscriptionBehind:       {"subscription", Warning, "speed up the sink or its consumers, or set expected_delay if the delay is normal"},
-	SubscriptionParked:       {"subscription", Warning, "correct the cause, then run gesta subscriptions replay SUBJECT"},
-	SubscriptionPaused:       {"subscription", Warning, "run gesta subscriptions resume SUBJECT"},
-	SubscriptionFilterFailed: {"subscription", Warning, "correct the filter, then restart the subscription from before the skipped events, which delivers all later events again"},
-	SubscriptionRolledBack:   {"subscription", Warning, "run gesta subscriptions rebuild SUBJECT"},
-	SourceStopped:            {"source", Error, "correct the cause, then run gesta sources resume SUBJECT"},
-	SourceStalled:            {"source", Error, "correct the cause; ingestion resumes automatically"},
-	SourceBehind:             {"source", Warning, "check the load on the upstream and on the shard's leader"},
-	SourcePaused:             {"source", Warning, "run gesta sources resume SUBJECT"},
-	SourceRefused:            {"source", Warning, "read the gesta.refused events for the reasons"},
-	SourceWarning:            {"source", Warning, "see gesta sources describe SUBJECT"},
-	ActionsStalled:           {"entity", Error, "attach a working handler for SUBJECT; see gesta actions list"},
-	ActionsParked:            {"entity", Error, "correct the cause, then replay or abandon the actions; see gesta actions list"},
-	ActionsPaused:            {"entity", Warning, "resume the kind's subscription; see gesta subscriptions list"},
-	TimersStalled:            {"shard", Error, "correct the cause; overdue timers then fire"},
-	TimersPaused:             {"cluster", Warning, "run gesta timers resume"},
-	HandlerFailing:           {"entity", Error, "see the handler's log, and correct it or roll it back"},
-	CommandFieldDropped:      {"entity", Warning, "deploy a build that declares the field, or stop sending it; set the kind option strict to make such commands fail"},
-	EventFieldIgnored:        {"entity", Warning, "if fold uses the field, add a version of the event instead of changing it, and increase the state version"},
-	RollbackLimited:          {"entity", Warning, "keep a build attached that reads these events; deploy a build that reads an event before one that writes it"},
-	CommandsMissing:          {"entity", Warning, "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"},
-	SchemaViolated:           {"schema", Warning, "correct the producer or the schema; see gesta schemas list"},
-	NoFittingBuild:           {"entity", Error, "start a build of SUBJECT that writes the state version"},
-	StaleSnapshots:           {"entity", Warning, "increase the state version of SUBJECT, deploy that build, and then run gesta subscriptions rebuild for each table that stores its states"},
-	OldStatesDiffer:          {"entity", Warning, "if the difference is not intended, increase the state version of SUBJECT without old_states"},
-	RetentionStalled:         {"shard", Warning, "correct the cause; retention resumes automatically"},
-	RetentionPaused:          {"cluster", Warning, "check the policies, then run gesta topics resume-retention --all, which deletes the expired events"},
-	RetentionHoldExpiring:    {"topic", Warning, "let the reader catch up, or extend its hold"},
-	EntitiesExpiring:         {"topic", Warning, "replace the limits with keep.state, or accept the loss with keep.expire_entities: true"},
-	ErasureStalled:           {"shard", Error, "correct the cause; the erasure resumes automatically"},
-	ErasureIncomplete:        {"ownership", Warning, "run gesta erasures --owner SUBJECT/ID for the owners in the restore's plan, correct the cause, and repeat the request"},
+	SubscriptionStopped:      failure("subscription", "correct the cause, then run gesta subscriptions resume SUBJECT"),
+	SubscriptionStalled:      failure("subscription", "correct the cause, and delivery resumes automatically; see gesta subscriptions describe SUBJECT"),
+	SubscriptionBehind:       warning("subscription", "speed up the sink or its consumers, or set expected_delay if the delay is normal"),
+	SubscriptionParked:       warning("subscription", "correct the cause, then run gesta subscriptions replay SUBJECT"),
+	SubscriptionPaused:       warning("subscription", "run gesta subscriptions resume SUBJECT"),
+	SubscriptionFilterFailed: warning("subscription", "correct the filter, then restart the subscription from before the skipped events, which delivers all later events again"),
+	SubscriptionRolledBack:   advice(0, "subscription", "run gesta subscriptions rebuild SUBJECT"),
+	SourceStopped:            failure("source", "correct the cause, then run gesta sources resume SUBJECT"),
+	SourceStalled:            failure("source", "correct the cause; ingestion resumes automatically"),
+	SourceBehind:             warning("source", "check the load on the upstream and on the shard's leader"),
+	SourcePaused:             warning("source", "run gesta sources resume SUBJECT"),
+	SourceRefused:            warning("source", "read the gesta.refused events for the reasons"),
+	SourceWarning:            warning("source", "see gesta sources describe SUBJECT"),
+	ActionsStalled:           failure("entity", "attach a working handler for SUBJECT; see gesta actions list"),
+	ActionsParked:            failure("entity", "correct the cause, then replay or abandon the actions; see gesta actions list"),
+	ActionsPaused:            warning("entity", "resume the kind's subscription; see gesta subscriptions list"),
+	TimersStalled:            failure("shard", "correct the cause; overdue timers then fire"),
+	TimersPaused:             warning("cluster", "run gesta timers resume"),
+	HandlerFailing:           failure("entity", "see the handler's log, and correct it or roll it back"),
+	CommandFieldDropped:      advice(0, "entity", "deploy a build that declares the field, or stop sending it; set the kind option strict to make such commands fail"),
+	EventFieldIgnored:        advice(0, "entity", "if fold uses the field, add a version of the event instead of changing it, and increase the state version"),
+	RollbackLimited:          advice(0, "entity", "keep a build attached that reads these events; deploy a build that reads an event before one that writes it"),
+	CommandsMissing:          warning("entity", "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"),
+	SchemaViolated:           warning("schema", "correct the producer or the schema; see gesta schemas list"),
+	NoFittingBuild:           failure("entity", "start a build of SUBJECT that writes the state version"),
+	StaleSnapshots:           warning("entity", "increase the state version of SUBJECT, deploy that build, and then run gesta subscriptions rebuild for each table that stores its states"),
+	OldStatesDiffer:          advice(1, "entity", "if the difference is not intended, increase the state version of SUBJECT without old_states"),
+	RetentionStalled:         warning("shard", "correct the cause; retention resumes automatically"),
+	RetentionPaused:          warning("cluster", "check the policies, then run gesta topics resume-retention --all, which deletes the expired events"),
+	RetentionHoldExpiring:    warning("topic", "let the reader catch up, or extend its hold"),
+	EntitiesExpiring:         advice(0, "topic", "replace the limits with keep.state, or accept the loss with keep.expire_entities: true"),
+	ErasureStalled:           failure("shard", "correct the cause; the erasure resumes automatically"),
+	ErasureIncomplete:        advice(1, "ownership", "run gesta erasures --owner SUBJECT/ID for the owners in the restore's plan, correct the cause, and repeat the request"),
 
-	RequestsFailing:      {"node", Error, "resolve the other problems first, then see the error's code in docs/reference/errors.md"},
-	CommandsFailing:      {"entity", Error, "start a handler for SUBJECT, or see its log and correct it or roll it back"},
-	SnapshotsFailing:     {"entity", Warning, "see the node's log; make the state smaller, or raise limits.state_bytes"},
-	SubscriptionSkipping: {"subscription", Warning, "correct the sink or the events; see gesta subscriptions describe SUBJECT"},
-	DataDirectoryFailed:  {"node", Error, "restore the directory's mount or permissions; if files were deleted, see docs/operations/runbook.md#data_directory_failed before you stop the node"},
-	ConfigurationInvalid: {"node", Warning, "correct the file before the node restarts; the check repeats every 30 seconds"},
-	ResourceUnusable:     {"resource", Warning, "correct the node's secret or its access to the external system; a rejected login is retried automatically, or at once if you resume the resource"},
+	RequestsFailing:      failure("node", "resolve the other problems first, then see the error's code in docs/reference/errors.md"),
+	CommandsFailing:      failure("entity", "start a handler for SUBJECT, or see its log and correct it or roll it back"),
+	SnapshotsFailing:     advice(0, "entity", "see the node's log; make the state smaller, or raise limits.state_bytes"),
+	SubscriptionSkipping: warning("subscription", "correct the sink or the events; see gesta subscriptions describe SUBJECT"),
+	DataDirectoryFailed:  failure("node", "restore the directory's mount or permissions; if files were deleted, see docs/operations/runbook.md#data_directory_failed before you stop the node"),
+	ConfigurationInvalid: warning("node", "correct the file before the node restarts; the check repeats every 30 seconds"),
+	ResourceUnusable:     warning("resource", "correct the node's secret or its access to the external system; a rejected login is retried automatically, or at once if you resume the resource"),
 
-	BackupStopped:       {"backup", Error, "see gesta backup status --backup SUBJECT"},
-	BackupStalled:       {"backup", Error, "correct the cause; uploads resume automatically"},
-	BackupPaused:        {"backup", Warning, "run gesta backup resume --backup SUBJECT"},
-	BackupCorrupt:       {"backup", Error, "run gesta backup verify --backup SUBJECT"},
-	BackupGap:           {"backup", Warning, "see gesta backup status --backup SUBJECT for the times that cannot be restored"},
-	BackupUnverified:    {"backup", Warning, "run gesta backup verify --backup SUBJECT"},
-	BackupExpiryFailing: {"backup", Warning, "allow the backup to delete its objects"},
+	BackupStopped:       failure("backup", "see gesta backup status --backup SUBJECT"),
+	BackupStalled:       failure("backup", "correct the cause; uploads resume automatically"),
+	BackupPaused:        warning("backup", "run gesta backup resume --backup SUBJECT"),
+	BackupCorrupt:       failure("backup", "run gesta backup verify --backup SUBJECT"),
+	BackupGap:           warning("backup", "see gesta backup status --backup SUBJECT for the times that cannot be restored"),
+	BackupUnverified:    warning("backup", "run gesta backup verify --backup SUBJECT"),
+	BackupExpiryFailing: warning("backup", "allow the backup to delete its objects"),
 
-	UniqueViolated: {"unique", Warning, "change, delete or erase the entities that gesta unique describe SUBJECT lists"},
-	UniqueStalled:  {"unique", Error, "start a handler, or correct the constraint or the entities; see gesta unique describe SUBJECT"},
+	UniqueViolated: warning("unique", "change, delete or erase the entities that gesta unique describe SUBJECT lists"),
+	UniqueStalled:  failure("unique", "start a handler, or correct the constraint or the entities; see gesta unique describe SUBJECT"),
 
-	ViewStopped: {"view", Error, "correct the view's definition and apply it again"},
-	ViewStalled: {"view", Error, "correct the cause; the view resumes automatically"},
-	ViewWarning: {"view", Warning, "correct the view's definition or the data; see gesta views describe SUBJECT"},
+	ViewStopped: failure("view", "correct the view's definition and apply it again"),
+	ViewStalled: failure("view", "correct the cause; the view resumes automatically"),
+	ViewWarning: warning("view", "correct the view's definition or the data; see gesta views describe SUBJECT"),
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/health"
 )
 
 // problemList is the cluster's problems, or the reason why they are unknown.
@@ -65,16 +66,7 @@ func (l problemList) check() error {
 	return errs.New(errs.Conflict, "the cluster has %s", display.Count(uint64(len(failing)), "problem"))
 }
 
-// isAdvice reports whether a cluster can have a problem although its requests succeed with correct results, and a failover
-// would work. A rollout that waits for --check would otherwise never finish.
-func isAdvice(p client.Problem) bool {
-	switch p.Code {
-	case "rollback_limited", "event_field_ignored", "command_field_dropped", "subscription_rolled_back", "old_states_differ",
-		"disk_filling", "entities_expiring", "snapshots_failing", "compression_stalled", "erasure_incomplete":
-		return true
-	}
-	return false
-}
+func isAdvice(p client.Problem) bool { return health.Code(p.Code).Definition().Advice }
 
 // actionReasons returns the causes of the problems with actions, which scripts expect among a status's reasons.
 func (l problemList) actionReasons() (reasons []string) {
