@@ -60,7 +60,9 @@ func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
 	return &maintainer{
 		s: s, admission: a, halted: halted, hiddenFractions: map[uint64]hiddenFraction{}, removals: removalHealth{progress: s.o.Health.NewProgress()},
 		wakeCh: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1),
-		packs: packState{incompressible: map[uint64]uint64{}, unreadable: map[uint64]time.Time{}},
+		packs: packState{
+			incompressible: map[uint64]uint64{}, unreadable: map[uint64]time.Time{}, progress: s.o.Health.NewProgress(),
+		},
 	}
 }
 

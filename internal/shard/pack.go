@@ -57,6 +57,7 @@ type packState struct {
 	unreadable     map[uint64]time.Time // when it was tried, by segment
 	failedAt       time.Time
 	failure        atomic.Pointer[error] // of the last attempt
+	progress       *health.Progress      // of the current attempt
 }
 
 // packRound packs at most one segment, so that merges and removals do not wait for a backlog.
@@ -129,6 +130,8 @@ func (k *maintainer) nextToPack(cutoff time.Time) (seglog.Segment, bool) {
 // deleted nor rewritten while the copy exists.
 func (k *maintainer) pack(s seglog.Segment) (err error) {
 	o := &k.s.o
+	k.packs.progress.Working("compressing segment " + s.Name)
+	defer k.packs.progress.Idle()
 	if err := k.clearCompactDir(); err != nil {
 		return err
 	}
@@ -172,6 +175,7 @@ func (k *maintainer) packThrottle() func(bytes int) error {
 		if k.bytesSincePause == 0 && !wasDue && k.isErasureDue() {
 			return errErasureDue
 		}
+		k.packs.progress.Advance()
 		return k.throttle(bytes)
 	}
 }
@@ -200,12 +204,13 @@ func (k *maintainer) enableCompression() error {
 
 // packProblems is the health check of packing.
 func (k *maintainer) packProblems() []health.Problem {
+	subject := strconv.Itoa(int(k.s.o.Number))
 	failure := k.packs.failure.Load()
 	if failure == nil {
-		return nil
+		return k.packs.progress.Problems(health.CompressionStalled, subject)
 	}
 	return []health.Problem{{
-		Code: health.CompressionStalled, Subject: strconv.Itoa(int(k.s.o.Number)), Transient: true,
+		Code: health.CompressionStalled, Subject: subject, Transient: true,
 		Cause: fmt.Sprintf("cannot compress a segment: %v", *failure),
 	}}
 }
