@@ -264,7 +264,7 @@ groups:
           description: "Backup {{ $labels.backup }} fails to delete expired objects."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#backup_expiry_failing
       - alert: GestaError
-        expr: 'max by (job, code, subject) (gesta_problems{code=~"commands_failing|data_directory_failed|no_fitting_build|replica_stalled|requests_failing|unique_stalled|view_stalled|view_stopped"} > 0 unless gesta_problems{code=~"commands_failing|requests_failing",severity="warning"} > 0)'
+        expr: 'max by (job, code, subject) (gesta_problems{code=~"commands_failing|data_directory_failed|no_fitting_build|replica_stalled|requests_failing|unique_stalled|view_stalled|view_stopped|worker_stalled"} > 0 unless gesta_problems{code=~"commands_failing|requests_failing",severity="warning"} > 0)'
         for: 5m
         labels: {severity: page}
         annotations:

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -67,6 +68,8 @@ type leadership struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	log    Log
+	// start is like Server.start, but a panic ends the leadership, which the restarted worker replaces.
+	start func(work func())
 }
 
 // shipperWorker is a Shipper with the goroutine that uploads its segments.
@@ -132,12 +135,23 @@ func (s *Server) start(work func()) {
 // RunOnLeader makes the log of a shard that this node leads available until ctx is done; see also KeepLeading.
 func (s *Server) RunOnLeader(ctx context.Context, shard uint32, log Log) {
 	l := &leadership{log: log}
+	l.start = func(work func()) {
+		s.start(func() { background.Contain(ctx, work) })
+	}
 	l.ctx, l.cancel = context.WithCancel(s.ctx)
-	s.mu.Lock()
-	s.leaderships[shard] = l
-	s.mu.Unlock()
-	s.reconcile()
+	defer s.resign(shard, l)
+	background.NewJob(ctx, "starting backups").Retry(ctx, func() error {
+		s.mu.Lock()
+		s.leaderships[shard] = l
+		s.mu.Unlock()
+		s.reconcile()
+		return nil
+	})
 	<-ctx.Done()
+}
+
+// resign ends the leadership of a shard, unless KeepLeading has been called.
+func (s *Server) resign(shard uint32, l *leadership) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.keepLeading {
@@ -173,7 +187,7 @@ func (s *Server) reconcile() <-chan struct{} {
 			ctx, _ := current.during(term)
 			coordinator := newRunner(ctx, current)
 			current.runner, current.runnerTerm = coordinator, term
-			s.start(func() { coordinator.run(ctx) })
+			term.start(func() { coordinator.run(ctx) })
 		}
 	}
 	for name, old := range s.sessions {
@@ -363,7 +377,7 @@ func (s *session) shipper(repo *repository.Repository, chain repository.ChainID)
 	}}
 	w.ctx, w.cancel = s.during(term)
 	s.shippers[chain.Shard] = w
-	server.start(w.uploadSegments)
+	term.start(w.uploadSegments)
 	return w, nil
 }
 

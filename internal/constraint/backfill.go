@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/base/retry"
@@ -25,7 +26,7 @@ const (
 	maxExpedited = 10_000
 	// saveInterval limits the work that a new leader repeats.
 	saveInterval = 5 * time.Second
-	// A failed step is retried, and duplicates are looked up again, at intervals between these limits.
+	// A busy handler is called again, and duplicates are looked up again, at intervals between these limits.
 	minRetryInterval = 50 * time.Millisecond
 	maxRetryInterval = 5 * time.Second
 	// stepTimeout allows for entities with long histories.
@@ -39,6 +40,8 @@ type backfill struct {
 	topic   string
 	urgent  chan string // keys whose commands wait for the backfill
 
+	recording, searching *background.Job
+
 	// Only run uses these fields.
 	saved   checkpoint
 	savedAt time.Time
@@ -48,13 +51,12 @@ type backfill struct {
 	history    uint64 // of the log; 0 until the checkpoint is loaded
 	progress   checkpoint
 	expedited  map[string]bool       // the keys that this pass has checked out of order
-	failure    error                 // of the last step
 	duplicates map[string]duplicates // by constraint.prefix
 }
 
 // run keeps the topic's recorded values complete until ctx is done.
 func (b *backfill) run(ctx context.Context) {
-	backoff := retry.Backoff{Min: minRetryInterval, Max: maxRetryInterval}
+	poll := retry.Backoff{Min: minRetryInterval, Max: maxRetryInterval}
 	var urgent []string
 	for ctx.Err() == nil {
 		_, _, resourcesChanged := b.service.store.Resources(resource.KindUnique)
@@ -62,18 +64,29 @@ func (b *backfill) run(ctx context.Context) {
 		for range len(b.urgent) {
 			urgent = append(urgent, <-b.urgent)
 		}
-		more, err := b.step(ctx, urgent)
+		var more, violated bool
+		recordErr := b.recording.Do(ctx, func() (err error) {
+			more, err = b.step(ctx, urgent)
+			return err
+		})
 		urgent = nil
-		b.mu.Lock()
-		b.failure = err
-		b.mu.Unlock()
 		if more {
-			backoff.Reset()
+			b.searching.Idle() // until the pass ends
+			poll.Reset()
 			continue
 		}
+		searchErr := b.searching.Do(ctx, func() (err error) {
+			violated, err = b.isViolated(ctx)
+			return err
+		})
 		var again <-chan time.Time
-		if b.mayBeViolated(ctx) || err != nil {
-			again = time.After(backoff.Next())
+		switch {
+		case recordErr != nil:
+			again = time.After(b.recording.NextDelay())
+		case searchErr != nil:
+			again = time.After(b.searching.NextDelay())
+		case violated:
+			again = time.After(poll.Next())
 		}
 		select {
 		case key := <-b.urgent:
@@ -268,7 +281,11 @@ func (b *backfill) recordAll(ctx context.Context, set *Set, streams []event.Stre
 	results := make([]error, len(streams))
 	var group sync.WaitGroup
 	for i, stream := range streams {
-		group.Go(func() { results[i] = b.record(ctx, set, stream) })
+		group.Go(func() {
+			defer errs.Recover(&results[i])
+			results[i] = b.record(ctx, set, stream)
+			b.recording.Advance()
+		})
 	}
 	group.Wait()
 	for i, err := range results {
@@ -287,7 +304,6 @@ func (b *backfill) recordAll(ctx context.Context, set *Set, streams []event.Stre
 // record records the values of an entity at a revision, unless a command has recorded newer ones. Without a set, it
 // releases them.
 func (b *backfill) record(ctx context.Context, set *Set, stream event.StreamHead) (err error) {
-	defer errs.Recover(&err)
 	guard := event.Append{Topic: []byte(b.topic), Key: stream.Key, Claims: &event.Claims{}}
 	if set != nil {
 		guard.Expect = event.Expect{Kind: event.Exact, Revision: stream.Revision}

@@ -27,17 +27,21 @@ type duplicates struct {
 	from event.Point
 }
 
-// mayBeViolated searches for the duplicates of the topic's constraints, and reports whether to do so again later.
-func (b *backfill) mayBeViolated(ctx context.Context) (again bool) {
+// isViolated searches for the duplicates of the topic's constraints, and reports whether it found any. It does not
+// search until the checkpoint is loaded.
+func (b *backfill) isViolated(ctx context.Context) (violated bool, failure error) {
 	set, _, loaded := b.target()
 	if !loaded {
-		return true
+		return false, nil
 	}
 	for _, c := range set.all() {
 		groups, err := b.findDuplicates(ctx, c.prefix)
-		again = again || err != nil || len(groups) > 0
+		violated = violated || len(groups) > 0
+		if err != nil {
+			failure = err
+		}
 	}
-	return again
+	return violated, failure
 }
 
 // findDuplicates returns the first groups of entities that share a tag with a constraint's prefix.
@@ -80,6 +84,7 @@ func (b *backfill) search(ctx context.Context, prefix string, from event.Point) 
 		if err != nil {
 			return duplicates{}, err
 		}
+		b.searching.Advance()
 		if len(s.groups) == 0 {
 			s.from = event.Point{Kind: event.AtPosition, Position: batch.Position}
 		}

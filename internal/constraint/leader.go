@@ -3,11 +3,9 @@ package constraint
 import (
 	"context"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/claim"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -49,38 +47,34 @@ type Leader struct {
 
 // RunOnLeader runs a backfill for each of a shard's topics that has or has had constraints, until ctx is done.
 func (s *Service) RunOnLeader(ctx context.Context, l *Leader) {
-	var group sync.WaitGroup
-	defer group.Wait()
 	running := map[string]*backfill{}
+	defer func() {
+		for topic, b := range running {
+			s.backfills.CompareAndDelete(topic, b)
+		}
+	}()
 	start := func(topic string) {
 		if !l.Stores(topic) {
 			return
 		}
 		if running[topic] == nil {
 			b := &backfill{Leader: l, service: s, topic: topic, urgent: make(chan string, pageSize)}
+			b.recording = background.NewJobWithReport(ctx, "recording the unique values of "+topic, b.reportStall)
+			b.searching = background.NewJob(ctx, "searching for duplicate values in "+topic)
 			running[topic] = b
-			group.Go(func() { b.run(ctx) })
+			background.Go(ctx, func() { b.run(ctx) })
 		}
 		s.backfills.Store(topic, running[topic]) // the topic may have been in another shard meanwhile
 	}
-	for l.eachCheckpoint(start) != nil {
-		if retry.Sleep(ctx, time.Second) != nil {
-			break
-		}
-	}
-	for ctx.Err() == nil {
+	job := background.NewJob(ctx, "loading unique constraints")
+	job.Retry(ctx, func() error { return l.eachCheckpoint(start) })
+	job.Watch(ctx, func() (<-chan struct{}, error) {
 		_, _, changed := s.store.Resources(resource.KindUnique)
 		for topic := range s.current().sets {
 			start(topic)
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-	for topic, b := range running {
-		s.backfills.CompareAndDelete(topic, b)
-	}
+		return changed, nil
+	})
 }
 
 // eachCheckpoint calls visit with each topic that has a checkpoint.

@@ -112,15 +112,17 @@ func (s *Service) status(ctx context.Context, status *gestav1.ConstraintStatus) 
 
 // failureText describes why the last step of the pass with the given progress failed, or returns "".
 func (b *backfill) failureText(progress checkpoint) string {
+	failure := b.recording.Err()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.failure == nil || (len(b.progress.Failed) > 0 && len(progress.Failed) == 0) { // a new pass is about to start
+	if failure == nil || (len(b.progress.Failed) > 0 && len(progress.Failed) == 0) { // a new pass is about to start
 		return ""
 	}
-	return errs.As(b.failure).Message
+	return errs.As(failure).Message
 }
 
-// Problems is the health check that reports the violated and stalled constraints of the shards that this node leads.
+// Problems is the health check that reports the constraints that are violated or that fail for some entities, in the
+// shards that this node leads.
 func (s *Service) Problems() (problems []health.Problem) {
 	for topic := range s.current().sets {
 		if b := s.backfillOf(topic); b != nil {
@@ -140,12 +142,30 @@ func (b *backfill) problems() (problems []health.Problem) {
 		case isBuilt && len(b.duplicates[c.prefix].groups) > 0:
 			cause := "existing entities share a value of unique constraint " + c.name
 			problems = append(problems, health.Problem{Code: health.UniqueViolated, Subject: c.name, Cause: cause})
-		case !isBuilt && failure != "":
-			problems = append(problems, health.Problem{
-				Code: health.UniqueStalled, Subject: c.name, Transient: len(progress.Failed) == 0,
-				Cause: "unique constraint " + c.name + " does not cover all existing entities yet: " + failure,
-			})
+		case !isBuilt && failure != "" && len(progress.Failed) > 0:
+			problems = append(problems, stalledProblem(c.name, failure))
 		}
 	}
 	return problems
+}
+
+// reportStall attributes a stall of the backfill to the constraints that wait for it, if any do.
+func (b *backfill) reportStall(stall health.Problem) (problems []health.Problem) {
+	set, progress, _ := b.target()
+	for _, c := range set.all() {
+		if !slices.Contains(progress.Built, c.version) {
+			p := stalledProblem(c.name, stall.Cause)
+			p.Since = stall.Since
+			problems = append(problems, p)
+		}
+	}
+	if len(problems) == 0 {
+		return []health.Problem{stall}
+	}
+	return problems
+}
+
+func stalledProblem(name, reason string) health.Problem {
+	cause := "unique constraint " + name + " does not cover all existing entities yet: " + reason
+	return health.Problem{Code: health.UniqueStalled, Subject: name, Cause: cause}
 }

@@ -62,6 +62,7 @@ const (
 	ReplicaStopped      Code = "replica_stopped"
 	CompressionStalled  Code = "compression_stalled"
 	ReplicaCorrupt      Code = "replica_corrupt"
+	WorkerStalled       Code = "worker_stalled"
 )
 
 // Problems of subscriptions, sources, entities and retention.
@@ -159,6 +160,7 @@ var catalog = map[Code]Definition{
 	ReplicaStopped:      failure("replica", "correct the cause, then restart the node"),
 	CompressionStalled:  advice(0, "shard", "correct the cause; compression resumes automatically"),
 	ReplicaCorrupt:      failure("replica", "check the disk, and see docs/operations/corruption.md"),
+	WorkerStalled:       failure("worker", "correct the cause; the worker resumes automatically"),
 
 	SubscriptionStopped:      failure("subscription", "correct the cause, then run gesta subscriptions resume SUBJECT"),
 	SubscriptionStalled:      failure("subscription", "correct the cause, and delivery resumes automatically; see gesta subscriptions describe SUBJECT"),

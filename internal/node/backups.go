@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/shard"
@@ -41,7 +42,7 @@ func (n *Node) startBackups(o *options) {
 	n.metrics.backupMetrics(n.backups.CachedStatuses, o.clock.Now)
 	gestav1.RegisterBackupsServer(n.gateway.Admin(), n.backups)
 	n.backups.ServePeers(&n.engine.mux)
-	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
+	n.engine.router.RegisterWorker("backups", health.WorkerStalled, func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := n.engine.awaitReplica(ctx, lead.Shard); replica != nil {
 			n.backups.RunOnLeader(ctx, lead.Shard, leaderLog{replica.BackupLog(), replica, lead.Term})
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/schema/registry"
@@ -60,7 +61,7 @@ func (n *Node) startConstraints() {
 	server.ServePeers(&e.mux)
 	gestav1.RegisterConstraintsServer(n.gateway.Admin(), server)
 	n.health.Register(e.constraints.Problems)
-	e.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
+	e.router.RegisterWorker("constraints", health.WorkerStalled, func(ctx context.Context, lead router.LeaderHandle) {
 		replica := e.awaitReplica(ctx, lead.Shard)
 		if replica == nil {
 			return

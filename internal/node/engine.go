@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/auth/peerauth"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cluster"
@@ -125,7 +126,10 @@ func (e *engine) newBackedTopics(c *Config, opts *options) *backed.Topics {
 func (e *engine) routerOptions(c *Config, m *metrics, opts *options) router.Options {
 	o := router.Options{
 		Cluster: e.shards, Topics: e.shards, Self: e.host.Identity().Replica, Limits: &c.Limits, Clock: opts.clock,
-		Logger: opts.log.With("part", "router"), Panicked: m.workerPanics.Inc,
+		Runner: background.Runner{
+			Health: opts.health, Logger: opts.log.With("part", "workers"), Panicked: m.workerPanics.Inc,
+			Fault: opts.workerFault,
+		},
 	}
 	if e.peers != nil {
 		o.Transport = e.peers.transport

@@ -120,7 +120,7 @@ func (m *metrics) indexMetrics() {
 	m.indexBuild = m.histogram("gesta_index_build_seconds", "Time to build the index file of a sealed segment, in seconds.", latencyBuckets)
 	m.indexIngest = m.histogram("gesta_index_ingest_seconds", "Time to add a sealed segment's index file to the shard's index, in seconds.", latencyBuckets)
 	m.indexDiscarded = m.counter("gesta_index_discarded_total", "Times that an unusable index was discarded and rebuilt.")
-	m.workerPanics = m.counter("gesta_worker_panics_total", "Panics in background workers on a shard's leader. The worker restarts at the next leader change.")
+	m.workerPanics = m.counter("gesta_worker_panics_total", "Panics in background workers on a shard's leader. The worker restarts automatically.")
 }
 
 func (m *metrics) handler() http.Handler {

@@ -211,7 +211,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.startBackground(o)
 	n.startWebhooks(hooks, o.network)
 	for _, workers := range o.workers {
-		n.engine.router.RegisterWorker(workers(n.gateway, n.components))
+		n.engine.router.RegisterWorker("extension", health.WorkerStalled, workers(n.gateway, n.components))
 	}
 	for _, d := range o.extraServers {
 		n.log.Info("listening", "door", d.Name, "addr", n.listeners.addr(d.Name))

@@ -50,6 +50,7 @@ type options struct {
 	extraServers []ExtraServer
 	workers      []Workers
 	checks       []func() gateway.Check
+	workerFault  func(worker, activity string) error
 	// stallThreshold is the time after which work without progress is a problem.
 	stallThreshold time.Duration
 	// sinks holds the sink connectors for subscriptions.
@@ -197,6 +198,11 @@ type Workers func(g *gateway.Gateway, p *Components) func(context.Context, route
 
 // WithWorkers runs a worker for every shard for as long as the node leads that shard.
 func WithWorkers(w Workers) Option { return func(o *options) { o.workers = append(o.workers, w) } }
+
+// WithWorkerFault sets background.Runner.Fault, for tests.
+func WithWorkerFault(fault func(worker, activity string) error) Option {
+	return func(o *options) { o.workerFault = fault }
+}
 
 // WithCheck adds a readiness check. While it fails, its reason is included wherever the node reports readiness.
 func WithCheck(check func() gateway.Check) Option {

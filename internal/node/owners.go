@@ -18,7 +18,7 @@ func (n *Node) startOwners(o *options) {
 		Meta: e.host.Meta(), Router: e.router, Erasures: n.erasures, Authorize: n.gateway.Allow, CallPeers: e.callOthers,
 		Losses:  e.losses(),
 		Schemas: func() event.SchemaView { return e.schemas.View() },
-		Limits:  &n.config.Limits, Clock: o.clock, Health: n.health, Logger: n.log.With("part", "ownership"),
+		Limits:  &n.config.Limits, Clock: o.clock, Health: n.health,
 	}
 	if o.ownership != nil {
 		o.ownership(&opts)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/gesta-db/gesta/internal/datadir"
+	"github.com/gesta-db/gesta/internal/health"
 )
 
 // repeatErasures repeats the requests that a restore has undone. It must return before clients are admitted, and
@@ -38,7 +39,7 @@ func (n *Node) resumeErasures(ctx context.Context) error {
 	if err := n.repeatErasures(ctx); err != nil {
 		return err
 	}
-	n.engine.router.RegisterWorker(n.owners.RunOnLeader)
-	n.engine.router.RegisterWorker(n.owners.WatchRepetitions)
+	n.engine.router.RegisterWorker("ownership", health.ErasureStalled, n.owners.RunOnLeader)
+	n.engine.router.RegisterWorker("repetitions", health.WorkerStalled, n.owners.WatchRepetitions)
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/action/actionadmin"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/retention/holders"
 	"github.com/gesta-db/gesta/internal/router"
@@ -25,14 +26,14 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		AllowExpiry: func(ctx context.Context) error {
 			return group.RequireFeatureLevel(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
 		},
-		Clock: o.clock, Logger: n.log.With("part", "retention"), Health: n.health,
+		Clock: o.clock, Logger: n.log.With("part", "retention"),
 	}
 	o.retention(&opts)
 	here := retention.New(opts)
 	n.health.Register(here.Problems)
 	n.health.Register(retention.PauseCheck(group))
 	n.metrics.retentionMetrics(here)
-	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
+	n.engine.router.RegisterWorker("retention", health.RetentionStalled, func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := n.engine.awaitReplica(ctx, lead.Shard); replica != nil {
 			here.RunOnLeader(ctx, lead.Shard, lead, replica)
 		}

@@ -5,6 +5,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/schema/registry"
@@ -33,5 +34,7 @@ func (n *Node) startSchemas() {
 	gestav1.RegisterSchemasServer(n.gateway.Admin(), server)
 	server.ServePeers(&n.engine.mux)
 	n.metrics.schemaMetrics(schemas.ViolationCounts)
-	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { schemas.RunOnLeader(ctx, lead) })
+	n.engine.router.RegisterWorker("schemas", health.WorkerStalled, func(ctx context.Context, lead router.LeaderHandle) {
+		schemas.RunOnLeader(ctx, lead)
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/backed"
@@ -54,9 +55,13 @@ func (n *Node) startSources(o *options) {
 	gestav1.RegisterSourcesServer(n.gateway.Admin(), n.sourceServer)
 	n.sourceServer.ServePeers(&n.engine.mux)
 	if !o.idleConnectors {
-		n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.sources.Lead(ctx, lead.Shard, lead) })
+		n.engine.router.RegisterWorker("sources", health.WorkerStalled, func(ctx context.Context, lead router.LeaderHandle) {
+			n.sources.Lead(ctx, lead.Shard, lead)
+		})
 	}
-	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.engine.backed.Lead(ctx, lead.Shard, lead) })
+	n.engine.router.RegisterWorker("kafka-topics", health.WorkerStalled, func(ctx context.Context, lead router.LeaderHandle) {
+		n.engine.backed.Lead(ctx, lead.Shard, lead)
+	})
 }
 
 // derivedInput is the view of the event log from which derived topics read.

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/retention/holders"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/shard"
@@ -85,7 +86,9 @@ func (n *Node) startSubscriptions(o *options) {
 	server.ServePeers(&n.engine.mux)
 	n.verifier.ServePeers(&n.engine.mux)
 	if !o.idleConnectors {
-		n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
+		n.engine.router.RegisterWorker("subscriptions", health.WorkerStalled, func(ctx context.Context, lead router.LeaderHandle) {
+			n.subscriptions.Lead(ctx, lead.Shard, lead)
+		})
 	}
 }
 

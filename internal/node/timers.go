@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/internal/action/actionadmin"
 	"github.com/gesta-db/gesta/internal/action/timers"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -54,7 +55,7 @@ func (n *Node) startTimers(o *options) *actionadmin.Server {
 	})
 	n.health.Register(n.timerControl.Problems)
 	n.metrics.timerGauges(n.timers, n.timerControl.Control)
-	n.engine.router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
+	n.engine.router.RegisterWorker("timers", health.TimersStalled, func(ctx context.Context, lead router.LeaderHandle) {
 		if replica := n.engine.awaitReplica(ctx, lead.Shard); replica != nil {
 			n.timers.RunOnLeader(ctx, lead.Shard, timers.Log{Replica: replica, Submit: lead.Submit})
 		}

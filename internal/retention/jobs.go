@@ -2,12 +2,12 @@ package retention
 
 import (
 	"context"
-	"strconv"
 
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/health"
 )
 
-// jobs lists the jobs of every shard in execution order. Each is created once per term and then called in every round.
+// jobs lists the jobs of every shard in execution order. Each is created once per Worker and then called in every round.
 // It does the work that is due, and returns quickly if there is none. A long round calls Worker.advance.
 var jobs = []jobType{
 	{"causes", "recording the causes of earlier removals", health.RetentionStalled, newCausesJob},
@@ -28,48 +28,35 @@ type jobType struct {
 // job is a running job.
 type job struct {
 	jobType
-	run      func(context.Context) error
-	progress *health.Progress
-	failed   string // the error of the previous round
+	run   func(context.Context) error
+	steps *background.Job // set by supervise
 }
 
 // newJobs creates the jobs of a worker, in execution order.
 func newJobs(w *Worker) (all []*job) {
 	for _, j := range jobs {
-		all = append(all, &job{jobType: j, run: j.begin(w), progress: w.Health.NewProgress()})
+		all = append(all, &job{jobType: j, run: j.begin(w)})
 	}
 	return all
 }
 
-// round runs the job once. It does not log the same error twice in a row.
+// supervise adds the job to the background worker that ctx belongs to.
+func (j *job) supervise(ctx context.Context) {
+	j.steps = background.NewJobWithReport(ctx, j.activity, func(stall health.Problem) []health.Problem {
+		stall.Code = j.stalled
+		return []health.Problem{stall}
+	})
+}
+
+// round runs the job once. A failure does not delay the other jobs, and is retried in the next round.
 func (j *job) round(ctx context.Context, w *Worker) {
 	w.running = j
-	j.progress.Working(j.activity)
-	err := j.run(ctx)
-	if err == nil || ctx.Err() != nil {
-		j.failed = ""
-		j.progress.Idle()
-		return
-	}
-	j.progress.Fail(err)
-	if err.Error() != j.failed {
-		w.Logger.Warn("retention job failed; retrying", "job", j.name, "error", err)
-	}
-	j.failed = err.Error()
+	_ = j.steps.Do(ctx, func() error { return j.run(ctx) })
 }
 
-// advance records progress within the running job's round. It does not count after a failure, because each retry
-// repeats the same work.
+// advance records progress within the running job's round.
 func (w *Worker) advance() {
-	if j := w.running; j != nil && j.failed == "" {
-		j.progress.Advance()
+	if w.running != nil {
+		w.running.steps.Advance()
 	}
-}
-
-// jobProblems reports the jobs of a shard that make no progress.
-func jobProblems(shard uint32, all []*job) (problems []health.Problem) {
-	for _, j := range all {
-		problems = append(problems, j.progress.Problems(j.stalled, strconv.Itoa(int(shard)))...)
-	}
-	return problems
 }

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
-	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -54,8 +54,6 @@ type Options struct {
 	CountActions func(ctx context.Context, sender action.Entity) (uint64, error)
 	Clock        clock.Clock
 	Logger       *slog.Logger
-	// Health receives the problems of the jobs. It may be nil.
-	Health *health.Registry
 }
 
 // Retention enforces the retention policies on the shards that this node leads.
@@ -152,11 +150,19 @@ func (r *Retention) RunOnLeader(ctx context.Context, number uint32, log Log, rep
 	defer replica.BeforeRemoval(nil)
 	defer r.workers.add(w)()
 	defer r.dropStatus(number)
-	defer r.o.Health.Register(func() []health.Problem { return jobProblems(number, all) })()
+	for _, j := range all {
+		j.supervise(ctx)
+	}
+	reading := background.NewJob(ctx, "reading the retention policies")
 	for ctx.Err() == nil {
-		w.Rules, w.changed = r.o.Policies(number)
+		ready := false
+		reading.Retry(ctx, func() error {
+			w.Rules, w.changed = r.o.Policies(number)
+			ready = r.o.Ready()
+			return nil
+		})
 		w.nextRoundIn = roundInterval
-		if r.o.Ready() {
+		if ready {
 			for _, j := range all {
 				j.round(ctx, w)
 			}

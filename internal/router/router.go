@@ -2,12 +2,12 @@ package router
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
@@ -66,10 +66,9 @@ type Options struct {
 	Self      uint64    // this node's replica ID
 	Transport Transport // nil if other nodes cannot be reached
 	Limits    *limits.Limits
-	Clock     clock.Clock  // defaults to the system clock
-	Logger    *slog.Logger // nil discards log output
-	// Panicked, if set, is called when a worker panics.
-	Panicked func()
+	Clock     clock.Clock // defaults to the system clock
+	// Runner supervises the workers.
+	Runner background.Runner
 }
 
 // Router routes requests to shards. It is safe for concurrent use.
@@ -85,13 +84,7 @@ func New(o Options) *Router {
 	if o.Clock == nil {
 		o.Clock = clock.System()
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.Panicked == nil {
-		o.Panicked = func() {}
-	}
-	return &Router{o: o, leads: workerSupervisor{log: o.Logger, panicked: o.Panicked, terms: map[uint32]*term{}}}
+	return &Router{o: o, leads: workerSupervisor{runner: o.Runner, terms: map[uint32]*term{}}}
 }
 
 // Close fails the calls that wait for a leader, and stops any workers that Drain has not.

@@ -2,13 +2,14 @@ package router
 
 import (
 	"context"
-	"log/slog"
-	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 )
 
 const (
@@ -17,14 +18,11 @@ const (
 	// resumeDelay is the delay after the last transfer attempt before the workers restart on a shard that this node
 	// still leads. It is a few times the duration of an attempt.
 	resumeDelay = 3 * time.Second
-	// stuckWorkerThreshold is how long a worker may outlive its term before a warning is logged.
-	stuckWorkerThreshold = 10 * time.Second
 )
 
-// workerSupervisor runs the workers of the shards that this node leads.
+// workerSupervisor starts and stops workers as this node gains and loses the leadership of shards.
 type workerSupervisor struct {
-	log      *slog.Logger
-	panicked func()
+	runner background.Runner
 
 	mu      sync.Mutex
 	workers []*worker
@@ -34,8 +32,10 @@ type workerSupervisor struct {
 
 // worker is a function registered with RegisterWorker.
 type worker struct {
-	work func(context.Context, LeaderHandle)
-	last map[uint32]*run // the latest run by shard; the next one waits for it
+	name    string
+	problem health.Code
+	work    func(context.Context, LeaderHandle)
+	last    map[uint32]*run // the latest run by shard; the next one waits for it
 }
 
 // term is one term in which this node leads a shard.
@@ -54,8 +54,15 @@ type term struct {
 
 // run is the execution of one worker in one term.
 type run struct {
-	token event.FencingToken
+	token atomic.Pointer[event.FencingToken] // replaced at each restart; nil until the worker starts
 	done  chan struct{}
+}
+
+// fence rejects the worker's further writes. Its context must be canceled first, or it could restart with a new token.
+func (r *run) fence() {
+	if token := r.token.Load(); token != nil {
+		token.Revoke()
+	}
 }
 
 // ended reports whether the worker has returned.
@@ -73,19 +80,31 @@ func (r *run) ended() bool {
 //
 // The worker's context is canceled when leadership is lost, before it is transferred, and before the node stops. The
 // worker may then still write its checkpoint through its LeaderHandle. It is given at most a second, after which the
-// LeaderHandle rejects writes. A worker never runs twice concurrently for the same shard. A panic stops only that
-// worker, until the next term.
-func (r *Router) RegisterWorker(work func(context.Context, LeaderHandle)) {
+// LeaderHandle rejects writes. A worker never runs twice concurrently for the same shard.
+//
+// Package background restarts the worker after a panic, and reports it with the given problem code.
+func (r *Router) RegisterWorker(name string, problem health.Code, work func(context.Context, LeaderHandle)) {
 	l := &r.leads
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	w := &worker{work: work, last: map[uint32]*run{}}
+	w := &worker{name: name, problem: problem, work: work, last: map[uint32]*run{}}
 	l.workers = append(l.workers, w)
 	for _, t := range l.terms {
 		if t.firstTransferAt.IsZero() && !l.closed {
 			l.start(t, w)
 		}
 	}
+}
+
+// Workers returns the names of the registered workers.
+func (r *Router) Workers() (names []string) {
+	l := &r.leads
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, w := range l.workers {
+		names = append(names, w.name)
+	}
+	return names
 }
 
 // SetLeaderTerm records that the local replica leads a shard in the given term, or no longer leads it if the term is 0.
@@ -140,7 +159,7 @@ func (r *Router) Drain(ctx context.Context) {
 		case <-run.done:
 		case <-ctx.Done():
 		}
-		run.token.Revoke()
+		run.fence()
 	}
 }
 
@@ -167,44 +186,24 @@ func (l *workerSupervisor) startAll(t *term) {
 
 // start starts a worker for a term, once its previous run for the shard has finished. The caller must hold l.mu.
 func (l *workerSupervisor) start(t *term, w *worker) {
-	before, ctx := w.last[t.shard], t.ctx
+	before, termCtx := w.last[t.shard], t.ctx
 	r := &run{done: make(chan struct{})}
-	r.token.Term = t.number
 	w.last[t.shard], t.runs = r, append(t.runs, r)
+	attempt := func(ctx context.Context) {
+		token := &event.FencingToken{Term: t.number}
+		defer token.Revoke()
+		r.token.Store(token)
+		if termCtx.Err() == nil { // otherwise fence may have missed the token
+			w.work(ctx, LeaderHandle{Shard: t.shard, Term: t.number, replica: t.replica, token: token})
+		}
+	}
 	go func() {
 		defer close(r.done)
-		defer r.token.Revoke()
-		l.awaitPrevious(before, t)
-		if ctx.Err() == nil {
-			l.run(ctx, w, LeaderHandle{Shard: t.shard, Term: t.number, replica: t.replica, token: &r.token})
+		if before != nil {
+			<-before.done
 		}
+		l.runner.Run(termCtx, background.Worker{Name: w.name, Shard: t.shard, Problem: w.problem}, attempt)
 	}()
-}
-
-// awaitPrevious waits for a worker's previous run, and logs a warning if that takes long.
-func (l *workerSupervisor) awaitPrevious(before *run, t *term) {
-	if before == nil {
-		return
-	}
-	select {
-	case <-before.done:
-	case <-time.After(stuckWorkerThreshold):
-		l.log.Warn("shard worker from the previous term is still running; waiting for it to stop",
-			"shard", t.shard, "ended_term", before.token.Term, "term", t.number)
-		<-before.done
-	}
-}
-
-// run runs a worker and contains its panics.
-func (l *workerSupervisor) run(ctx context.Context, w *worker, handle LeaderHandle) {
-	defer func() {
-		if why := recover(); why != nil {
-			l.log.Error("shard worker panicked; it will restart after the next leader change",
-				"shard", handle.Shard, "term", handle.Term, "panic", why, "stack", string(debug.Stack()))
-			l.panicked()
-		}
-	}()
-	w.work(ctx, handle)
 }
 
 // resume restarts the workers of a term after a failed leadership transfer.
@@ -228,7 +227,7 @@ func (t *term) stop() {
 // fence rejects all further writes of the term's workers.
 func (t *term) fence() {
 	for _, r := range t.runs {
-		r.token.Revoke()
+		r.fence()
 	}
 }
 

@@ -2,7 +2,6 @@ package router
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -39,7 +39,7 @@ func becomeLeader(r *Router, l *leaderLog, term uint64) {
 	r.SetLeaderTerm(1, l, term)
 }
 
-func newWorkerRouter() *Router { return New(Options{Logger: slog.New(slog.DiscardHandler)}) }
+func newWorkerRouter() *Router { return New(Options{}) }
 
 // workerRecorder records the terms in which a worker ran, and fails the test if two run concurrently.
 type workerRecorder struct {
@@ -81,11 +81,11 @@ func writes(t *testing.T, l LeaderHandle) error {
 func TestWorkerRunsOncePerTerm(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		r, log, early, late := newWorkerRouter(), &leaderLog{}, &workerRecorder{t: t}, &workerRecorder{t: t}
-		r.RegisterWorker(early.work)
+		r.RegisterWorker("test", health.WorkerStalled, early.work)
 		early.expect(0)
 		becomeLeader(r, log, 3)
 		early.expect(1, 3)
-		r.RegisterWorker(late.work)
+		r.RegisterWorker("test", health.WorkerStalled, late.work)
 		late.expect(1, 3)
 		if err := writes(t, early.handles[0]); err != nil {
 			t.Error(err)
@@ -117,7 +117,7 @@ func TestTransferWaitsForWorkers(t *testing.T) {
 		}
 		becomeLeader(r, log, 0) // otherwise the worker would also start in term 2
 		var handle LeaderHandle
-		r.RegisterWorker(func(ctx context.Context, l LeaderHandle) {
+		r.RegisterWorker("test", health.WorkerStalled, func(ctx context.Context, l LeaderHandle) {
 			handle = l
 			<-ctx.Done()
 			time.Sleep(transferWaitTimeout / 2)
@@ -146,7 +146,7 @@ func TestTransferWaitTimesOut(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		r, log, release := newWorkerRouter(), &leaderLog{}, make(chan struct{})
 		var handle LeaderHandle
-		r.RegisterWorker(func(_ context.Context, l LeaderHandle) {
+		r.RegisterWorker("test", health.WorkerStalled, func(_ context.Context, l LeaderHandle) {
 			handle = l
 			<-release
 		})
@@ -172,7 +172,7 @@ func TestTransferWaitTimesOut(t *testing.T) {
 func TestWorkersResumeAfterFailedTransfer(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		r, log, s := newWorkerRouter(), &leaderLog{}, &workerRecorder{t: t}
-		r.RegisterWorker(s.work)
+		r.RegisterWorker("test", health.WorkerStalled, s.work)
 		becomeLeader(r, log, 3)
 		s.expect(1, 3)
 		for range 20 {
@@ -197,7 +197,7 @@ func TestStuckWorkerIsFenced(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		r, log, release := newWorkerRouter(), &leaderLog{}, make(chan struct{})
 		var stuck LeaderHandle
-		r.RegisterWorker(func(_ context.Context, l LeaderHandle) {
+		r.RegisterWorker("test", health.WorkerStalled, func(_ context.Context, l LeaderHandle) {
 			stuck = l
 			<-release
 		})
@@ -215,19 +215,27 @@ func TestStuckWorkerIsFenced(t *testing.T) {
 	})
 }
 
-func TestWorkerPanicIsContained(t *testing.T) {
+func TestWorkerRestartsWithNewHandleAfterPanic(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		var panics atomic.Int64
-		r := New(Options{Logger: slog.New(slog.DiscardHandler), Panicked: func() { panics.Add(1) }})
-		log, s := &leaderLog{}, &workerRecorder{t: t}
-		r.RegisterWorker(func(context.Context, LeaderHandle) { panic("a fault") })
-		r.RegisterWorker(s.work)
+		r, log, restarted, other := newWorkerRouter(), &leaderLog{}, &workerRecorder{t: t}, &workerRecorder{t: t}
+		var crashed LeaderHandle
+		r.RegisterWorker("test", health.WorkerStalled, func(ctx context.Context, l LeaderHandle) {
+			if crashed.Term == 0 {
+				crashed = l
+				panic("a fault")
+			}
+			restarted.work(ctx, l)
+		})
+		r.RegisterWorker("test", health.WorkerStalled, other.work)
 		becomeLeader(r, log, 3)
-		s.expect(1, 3)
-		becomeLeader(r, log, 4)
-		s.expect(1, 3, 4)
-		if panics.Load() != 2 {
-			t.Errorf("%d panics were counted, want one in each term", panics.Load())
+		time.Sleep(time.Second)
+		restarted.expect(1, 3)
+		other.expect(1, 3)
+		if err := writes(t, crashed); errs.CodeOf(err) != errs.NoLeader {
+			t.Errorf("a write of the crashed worker returned %v, want no_leader", err)
+		}
+		if err := writes(t, restarted.handles[0]); err != nil {
+			t.Errorf("the restarted worker cannot write: %v", err)
 		}
 		r.Drain(t.Context())
 	})

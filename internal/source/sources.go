@@ -8,11 +8,11 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/retry"
@@ -135,15 +135,9 @@ func NewSources(o Options) *Sources { return &Sources{opts: o} }
 // Lead runs the sources of a shard on its leader until ctx is done. A source whose definition or secrets have changed
 // is replaced, and resumes from its checkpoint.
 func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	watching.Go(func() {
-		defer errs.Contain(ctx)
-		m.watchPaused(ctx, shard)
-	})
+	background.Go(ctx, func() { m.watchPaused(ctx, shard) })
 	m.all.Run(ctx, supervisor.Loop[sourceKey, source, *sourceRunner]{
+		Monitor: background.NewJob(ctx, "starting and stopping sources").Retry,
 		Plan: func() supervisor.Plan[sourceKey, source] {
 			declared, change, changed, reading := m.currentResources()
 			plan := supervisor.Plan[sourceKey, source]{Want: m.sources(declared, reading, shard), Version: change, Resources: changed}

@@ -12,10 +12,13 @@ import (
 	"testing"
 )
 
-// connectorDirs are the directories under internal whose goroutines must not crash the node.
-var connectorDirs = []string{"connector", "mirror", "source", "subscription"}
+// guardedDirs are the directories under internal whose goroutines must not crash the node.
+var guardedDirs = []string{
+	"connector", "mirror", "source", "subscription",
+	"action/timers", "constraint", "retention/ownership", "schema/registry",
+}
 
-// unguardedPrefixes name the files in connectorDirs that run no connector code: test support, and the server side of
+// unguardedPrefixes name the files in guardedDirs that run no connector code: test support, and the server side of
 // the consumer and peer protocols.
 var unguardedPrefixes = []string{
 	"connector/kafka/kafkatest/", "mirror/verify/", "subscription/sink/sqlsink/sqlsinktest/",
@@ -24,7 +27,7 @@ var unguardedPrefixes = []string{
 
 func TestConnectorGoroutinesAreGuarded(t *testing.T) {
 	set, packages := token.NewFileSet(), map[string][]*ast.File{}
-	for _, dir := range connectorDirs {
+	for _, dir := range guardedDirs {
 		err := filepath.WalkDir(filepath.Join("../../internal", dir), func(path string, _ fs.DirEntry, err error) error {
 			exempt := func(prefix string) bool { return strings.HasPrefix(filepath.ToSlash(path), "../../internal/"+prefix) }
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") ||
@@ -41,7 +44,7 @@ func TestConnectorGoroutinesAreGuarded(t *testing.T) {
 	}
 	for _, files := range packages {
 		for _, at := range unguardedGoroutines(files) {
-			t.Errorf("%s: a panic in this goroutine would crash the node; start it with `defer errs.Contain(ctx)`",
+			t.Errorf("%s: a panic in this goroutine would crash the node; use background.Go or `defer errs.Contain(ctx)`",
 				set.Position(at))
 		}
 	}
@@ -59,7 +62,8 @@ func TestUnguardedGoroutinesAreFound(t *testing.T) {
 		"go func() { _ = errs.Guard(f); work() }()":       1,
 		"go func() { defer close(c); defer errs.Recover(&err); work() }()": 0,
 		"group.Go(func() { c <- errs.Guard(f) })":                          0,
-		"go safe()": 0,
+		"go safe()":                0,
+		"background.Go(ctx, work)": 0,
 	} {
 		source := "package p; func work() { f() }; func safe() { defer errs.Contain(ctx) }; func start() { " + statement + " }"
 		file, err := parser.ParseFile(token.NewFileSet(), "", source, 0)
@@ -97,6 +101,9 @@ func unguardedGoroutines(files []*ast.File) (found []token.Pos) {
 			case *ast.GoStmt:
 				check(n.Call.Fun)
 			case *ast.CallExpr:
+				if types.ExprString(n.Fun) == "background.Go" {
+					continue
+				}
 				if name := lastName(n.Fun); len(n.Args) > 0 && (name == "Go" || name == "AfterFunc") {
 					check(n.Args[len(n.Args)-1])
 				}

@@ -15,7 +15,7 @@ var layers = []string{
 	"datadir", "inspect", "cluster", "router", "shard", "replica",
 	"index", "seglog",
 	"schema", "filter", "admin", "resource", "authz", "event",
-	"health", "peer", "base",
+	"background", "health", "peer", "base",
 }
 
 // directoryOf returns the directory of internal/ that contains a package, or "" if there is none.

@@ -28,6 +28,7 @@ var foundation = map[string][]string{
 	"internal/base/text/yamltext":    {"internal/base/text/usertext"},
 	"internal/event/tabledef":        {}, // describes captured tables, for sources and sinks
 	"internal/health":                {"internal/base/clock", "internal/base/errs"},
+	"internal/background":            {"internal/base/errs", "internal/base/retry", "internal/health"},
 	"internal/connector/sqllex":      {},                     // the SQL lexer
 	"internal/base/tlsmux":           {},                     // serves TLS and plaintext on one address
 	"internal/peer":                  {"internal/base/errs"}, // typed requests between nodes

@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -36,7 +37,7 @@ type workerTracker struct {
 }
 
 func (w *workerTracker) register(c *testCluster, name string) {
-	c.Node(name).Internals().Router.RegisterWorker(func(ctx context.Context, lead router.LeaderHandle) {
+	c.Node(name).Internals().Router.RegisterWorker("test", health.WorkerStalled, func(ctx context.Context, lead router.LeaderHandle) {
 		l := &workerRun{LeaderHandle: lead, node: name}
 		w.mu.Lock()
 		w.runs = append(w.runs, l)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
@@ -266,7 +267,9 @@ func (f *fixture) lead() (ws *Workers, stop func()) {
 	ws.limits = f.limits
 	ctx, cancel := context.WithCancel(f.Context())
 	var running sync.WaitGroup
-	running.Go(func() { ws.RunOnLeader(ctx, 1, Log{f.log, f.log.Submit}) })
+	runner := background.Runner{Logger: ws.o.Logger, Panicked: func() { f.Error("the worker panicked") }}
+	work := func(ctx context.Context) { ws.RunOnLeader(ctx, 1, Log{f.log, f.log.Submit}) }
+	running.Go(func() { runner.Run(ctx, background.Worker{Name: "timers", Shard: 1}, work) })
 	stop = func() {
 		cancel()
 		running.Wait()

@@ -1,39 +1,60 @@
 package timers
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/health"
 )
 
-// track records whether the worker has work. It runs on the worker's loop, which performs no I/O, so a read or write
-// that hangs leaves the progress waiting.
-func (w *worker) track(control Control) {
-	now, _ := w.now()
-	switch c := w.core; {
-	case control.Paused:
-		w.progress.Idle()
-	case len(c.firing) > 0 || c.earliest(now) < now:
-		w.progress.Working("firing timers")
-	case !c.live || c.loading:
-		w.progress.Working("loading timers")
-	default:
-		w.progress.Idle()
+// jobs holds the background jobs of a worker.
+type jobs struct {
+	schedule, follow, load, fire, checkpoint, pause *background.Job
+}
+
+// newJobs returns jobs that report no stall while timers are paused.
+func (w *worker) newJobs(ctx context.Context) jobs {
+	unlessPaused := func(stall health.Problem) []health.Problem {
+		if control, _ := w.Control(); control.Paused {
+			return nil
+		}
+		return []health.Problem{stall}
+	}
+	job := func(activity string) *background.Job { return background.NewJobWithReport(ctx, activity, unlessPaused) }
+	return jobs{
+		schedule:   job("scheduling timers"),
+		follow:     job("reading new timers"),
+		load:       job("loading timers"),
+		fire:       job("firing timers"),
+		checkpoint: job("writing the timer checkpoint"),
+		pause:      job("pausing timers after a jump of the clock"),
 	}
 }
 
-// problems is the worker's health check.
+// markIdleJobs ends the failures that the last step has found no reason to retry.
+func (w *worker) markIdleJobs() {
+	if !w.core.loading {
+		w.jobs.load.Idle()
+	}
+	if len(w.core.firing) == 0 {
+		w.jobs.fire.Idle()
+	}
+	if !w.checkpointing {
+		w.jobs.checkpoint.Idle()
+	}
+	if !w.pausing {
+		w.jobs.pause.Idle()
+	}
+}
+
+// problems is the health check that reports a backlog of overdue timers.
 func (w *worker) problems() []health.Problem {
 	subject := strconv.Itoa(int(w.shard))
 	if control, _ := w.Control(); control.Paused {
 		return nil
-	}
-	for _, p := range []*health.Progress{w.progress, w.following} {
-		if problems := p.Problems(health.TimersStalled, subject); problems != nil {
-			return problems
-		}
 	}
 	if overdue := time.Duration(w.overdue.Load()); overdue > w.Health.Threshold() {
 		cause := fmt.Sprintf("the earliest timer is %s overdue", overdue.Round(time.Second))

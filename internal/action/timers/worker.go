@@ -13,8 +13,8 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/clock"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
@@ -23,8 +23,6 @@ import (
 const (
 	// clockPollInterval is how often a worker with pending timers reads the wall clock, which may jump.
 	clockPollInterval = time.Second
-	// retryInterval is the delay after a failed read or write.
-	retryInterval = 250 * time.Millisecond
 	// metaTimeout limits each request to the meta group.
 	metaTimeout = 5 * time.Second
 )
@@ -105,19 +103,17 @@ type worker struct {
 	core   *core
 
 	results       chan func()
-	tasks         sync.WaitGroup
+	jobs          jobs
 	checkpointing bool
 	pausing       bool
 
 	queued, overdue atomic.Int64 // see Stats
-	// progress tracks loading and firing, and following the reader of new timers.
-	progress, following *health.Progress
 }
 
 // RunOnLeader fires the timers of a shard on its leader until ctx is done.
 func (ws *Workers) RunOnLeader(ctx context.Context, shard uint32, log Log) {
 	w := &worker{Options: &ws.o, shard: shard, log: log, logger: ws.o.Logger.With("shard", shard), results: make(chan func())}
-	w.progress, w.following = ws.o.Health.NewProgress(), ws.o.Health.NewProgress()
+	w.jobs = w.newJobs(ctx)
 	defer ws.o.Health.Register(w.problems)()
 	from, at, ok := w.start(ctx)
 	if !ok {
@@ -126,44 +122,36 @@ func (ws *Workers) RunOnLeader(ctx context.Context, shard uint32, log Log) {
 	ws.mu.Lock()
 	ws.running[shard] = w
 	ws.mu.Unlock()
-	ctx, cancel := context.WithCancel(ctx)
 	defer func() {
-		cancel()
-		w.tasks.Wait()
 		ws.mu.Lock()
 		defer ws.mu.Unlock()
 		delete(ws.running, shard)
 	}()
 	w.core = newCore(from, ws.limits)
-	w.tasks.Go(func() { w.follow(ctx, at, from.Offset) })
+	background.Go(ctx, func() { w.follow(ctx, at, from.Offset) })
 	w.run(ctx)
 }
 
 // start waits until the cluster can have timers and this node knows whether they are paused. It returns the results of
 // readCheckpoint, or false if ctx is done.
-func (w *worker) start(ctx context.Context) (checkpoint, position.Position, bool) {
-	for ctx.Err() == nil {
-		if control, changed := w.Control(); !control.Enabled {
-			select {
-			case <-changed:
-			case <-ctx.Done():
-			}
-			continue
+func (w *worker) start(ctx context.Context) (cp checkpoint, at position.Position, ok bool) {
+	for control, changed := w.Control(); !control.Enabled; control, changed = w.Control() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return cp, at, false
 		}
-		w.progress.Working("loading timers")
-		limited, cancel := context.WithTimeout(ctx, metaTimeout)
-		err := w.Refresh(limited)
-		if cancel(); err != nil {
-			w.backOff(ctx, w.progress, "cannot check whether timers are paused; retrying", err)
-			continue
-		}
-		cp, at, err := readCheckpoint(ctx, w.log)
-		if err == nil {
-			return cp, at, true
-		}
-		w.backOff(ctx, w.progress, "failed to read the timer checkpoint; retrying", err)
 	}
-	return checkpoint{}, position.Position{}, false
+	ok = w.jobs.load.Retry(ctx, func() (err error) {
+		limited, cancel := context.WithTimeout(ctx, metaTimeout)
+		defer cancel()
+		if err := w.Refresh(limited); err != nil {
+			return fmt.Errorf("cannot check whether timers are paused: %w", err)
+		}
+		cp, at, err = readCheckpoint(ctx, w.log)
+		return err
+	})
+	return cp, at, ok
 }
 
 // run steps the core whenever a result arrives, a timer is due or the control state changes.
@@ -171,13 +159,20 @@ func (w *worker) run(ctx context.Context) {
 	wakeTimer := time.NewTimer(0)
 	defer wakeTimer.Stop()
 	for {
-		control, changed := w.Control()
-		if wait := w.step(ctx, control); w.core.isDormant() {
+		var wait time.Duration
+		var changed <-chan struct{}
+		w.jobs.schedule.Retry(ctx, func() error {
+			var control Control
+			control, changed = w.Control()
+			wait = w.step(ctx, control)
+			return nil
+		})
+		if w.core.isDormant() {
 			wakeTimer.Stop()
 		} else {
 			wakeTimer.Reset(wait)
 		}
-		w.track(control)
+		w.markIdleJobs()
 		select {
 		case apply := <-w.results:
 			apply()
@@ -212,24 +207,24 @@ func (w *worker) step(ctx context.Context, control Control) (wait time.Duration)
 	if jump := c.checkClock(wall, confirmed, w.MaxClockJump); jump > 0 {
 		if !control.Paused && !w.pausing {
 			w.pausing = true
-			w.tasks.Go(func() { w.pause(ctx, jump, control.Confirmed) })
+			background.Go(ctx, func() { w.pause(ctx, jump, control.Confirmed) })
 		}
 		return clockPollInterval
 	}
 	if l, ok := c.startLoad(now); ok {
-		w.tasks.Go(func() { w.load(ctx, l) })
+		background.Go(ctx, func() { w.load(ctx, l) })
 	}
 	if !w.checkpointing {
 		if cp, ok := c.startCheckpoint(wall); ok {
 			w.checkpointing = true
-			w.tasks.Go(func() { w.writeCheckpoint(ctx, cp) })
+			background.Go(ctx, func() { w.writeCheckpoint(ctx, cp) })
 		}
 	}
 	if control.Paused {
 		return clockPollInterval
 	}
 	if batch := c.startFiring(now); len(batch) > 0 {
-		w.tasks.Go(func() { w.fireBatch(ctx, batch) })
+		background.Go(ctx, func() { w.fireBatch(ctx, batch) })
 	}
 	if due, ok := c.nextDue(); ok && due > now {
 		return min(time.Duration(due-now), clockPollInterval)
@@ -245,14 +240,14 @@ func (w *worker) report(ctx context.Context, apply func()) {
 	}
 }
 
-// backOff logs an error unless it is due to overload or a change of leader, and waits before the next attempt. It
-// records the error in the progress of the work that it blocks, which may be nil.
-func (w *worker) backOff(ctx context.Context, blocked *health.Progress, message string, err error) {
-	blocked.Fail(err)
-	if code := errs.CodeOf(err); ctx.Err() == nil && code != errs.NoLeader && code != errs.Busy {
-		w.logger.Warn(message, "error", err)
+// try runs a step once, and reports whether it succeeded. After a failure, it waits before it returns, because the core
+// then starts the next attempt.
+func try(ctx context.Context, job *background.Job, step func() error) (succeeded bool) {
+	err := job.Do(ctx, step)
+	if err != nil {
+		_ = retry.Sleep(ctx, job.NextDelay()) // the caller checks ctx
 	}
-	_ = retry.Sleep(ctx, retryInterval) // the caller checks ctx
+	return err == nil
 }
 
 // entries returns the entries of a batch of set events, and the recorded time of the first. It logs and skips a timer
@@ -274,30 +269,34 @@ func (w *worker) entries(b *event.Batch) (all []entry, recorded int64) {
 func (w *worker) follow(ctx context.Context, at position.Position, offset uint64) {
 	spec := setEvents()
 	spec.Follow, spec.Quiet = true, true
-	for ctx.Err() == nil {
-		err := readAfter(ctx, w.log, spec, at, offset, func(b *event.Batch) error {
-			w.following.Idle()
-			at, offset = b.Position, b.Position.Offset
-			f := followBatch{offset: offset, live: b.Live}
-			f.sets, f.recorded = w.entries(b)
-			w.report(ctx, func() {
-				if !w.core.live {
-					w.progress.Advance()
-				}
-				now, wall := w.now()
-				w.core.follow(f, now, wall)
-			})
-			return nil
+	visit := func(b *event.Batch) error {
+		w.jobs.follow.Advance()
+		if b.Live {
+			w.jobs.follow.Idle()
+		}
+		at, offset = b.Position, b.Position.Offset
+		f := followBatch{offset: offset, live: b.Live}
+		f.sets, f.recorded = w.entries(b)
+		w.report(ctx, func() {
+			now, wall := w.now()
+			w.core.follow(f, now, wall)
 		})
-		w.backOff(ctx, w.following, "failed to read new timers; retrying", err)
+		return nil
 	}
+	w.jobs.follow.Retry(ctx, func() error {
+		if err := readAfter(ctx, w.log, spec, at, offset, visit); err != nil {
+			return err
+		}
+		return io.ErrUnexpectedEOF // the read has no end
+	})
 }
 
 // load performs a load.
 func (w *worker) load(ctx context.Context, l load) {
 	spec := dueBetween(l.from.due, l.to)
 	spec.Stale = true // this replica has applied l.upTo
-	err := read(ctx, w.log, spec, func(b *event.Batch) error {
+	visit := func(b *event.Batch) error {
+		w.jobs.load.Advance()
 		found, _ := w.entries(b)
 		w.report(ctx, func() {
 			for _, e := range found {
@@ -310,38 +309,37 @@ func (w *worker) load(ctx context.Context, l load) {
 			return io.EOF
 		}
 		return nil
-	})
-	if err != nil {
-		w.backOff(ctx, w.progress, "failed to load timers; retrying", err)
-	} else {
-		w.progress.Advance()
 	}
-	w.report(ctx, func() { w.core.finishLoad(err == nil) })
+	complete := try(ctx, w.jobs.load, func() error { return read(ctx, w.log, spec, visit) })
+	w.report(ctx, func() { w.core.finishLoad(complete) })
 }
 
 // fireBatch fires a batch. It delays the next one only if the whole batch has failed.
 func (w *worker) fireBatch(ctx context.Context, batch []entry) {
-	failed, err := w.fire(ctx, batch)
-	if len(failed) == len(batch) {
-		w.backOff(ctx, w.progress, "failed to fire timers; retrying", err)
-	} else {
-		w.progress.Advance()
-	}
+	failed := batch
+	try(ctx, w.jobs.fire, func() (err error) {
+		failed, err = w.fire(ctx, batch)
+		if len(failed) < len(batch) {
+			return nil
+		}
+		return err
+	})
 	w.report(ctx, func() { w.core.finishFiring(failed) })
 }
 
 // writeCheckpoint appends a checkpoint. After a failure, a later one replaces it.
 func (w *worker) writeCheckpoint(ctx context.Context, cp checkpoint) {
-	data, err := json.Marshal(cp)
-	if err == nil {
+	saved := try(ctx, w.jobs.checkpoint, func() error {
+		data, err := json.Marshal(cp)
+		if err != nil {
+			return err
+		}
 		e := &event.Event{ID: rand.Text(), Type: CheckpointKey, ContentType: "application/json", Data: data}
-		err = submit(ctx, w.log, []*event.Commit{event.NewSystem(event.Cursors, CheckpointKey, event.Expect{}, e, nil)})[0]
-	}
-	if err != nil {
-		w.backOff(ctx, nil, "failed to write the timer checkpoint", err)
-	}
+		return submit(ctx, w.log, []*event.Commit{event.NewSystem(event.Cursors, CheckpointKey, event.Expect{}, e, nil)})[0]
+	})
 	w.report(ctx, func() {
-		if w.checkpointing = false; err == nil {
+		w.checkpointing = false
+		if saved {
 			w.core.checkpointSaved(cp)
 		}
 	})
@@ -352,9 +350,8 @@ func (w *worker) pause(ctx context.Context, jump time.Duration, confirmed time.T
 	reason := "the clock is " + describe(jump) + " past the last checkpoint"
 	limited, cancel := context.WithTimeout(ctx, metaTimeout)
 	defer cancel()
-	if err := w.Pause(limited, reason, confirmed); err != nil {
-		w.backOff(ctx, w.progress, "failed to record that timers are paused: "+reason, err)
-	} else if control, _ := w.Control(); control.Paused {
+	recorded := try(ctx, w.jobs.pause, func() error { return w.Pause(limited, reason, confirmed) })
+	if control, _ := w.Control(); recorded && control.Paused {
 		w.logger.Warn("timers are paused: "+reason, "remedy", "check the clock, then run gesta timers resume")
 	}
 	w.report(ctx, func() { w.pausing = false })

@@ -17,6 +17,33 @@ type Loop[K comparable, D any, M Member] struct {
 	// New returns the task for a definition. previous is the stopped task that it replaces, or nil. All new tasks are
 	// created before the first of them starts.
 	New func(key K, definition D, previous M) M
+	// Monitor, if not nil, runs each step of the loop, and can thus detect one that hangs. It skips the step and returns
+	// false only if ctx is done.
+	Monitor func(ctx context.Context, step func() error) bool
+}
+
+// do runs a step of the loop.
+func (l *Loop[K, D, M]) do(ctx context.Context, step func()) {
+	if l.Monitor == nil {
+		step()
+		return
+	}
+	l.Monitor(ctx, func() error {
+		step()
+		return nil
+	})
+}
+
+// plan returns the desired state. Its Outdated runs as a step, because it may read files.
+func (l *Loop[K, D, M]) plan(ctx context.Context) Plan[K, D] {
+	p := l.Plan()
+	if check := p.Outdated; check != nil {
+		p.Outdated = func() (outdated bool) {
+			l.do(ctx, func() { outdated = check() })
+			return outdated
+		}
+	}
+	return p
 }
 
 // Plan is the desired state of a reconcile loop.
@@ -54,8 +81,11 @@ func (g *Group[K, D, M]) Run(ctx context.Context, loop Loop[K, D, M]) {
 		g.swap(own, nil)
 	}()
 	for pending := (chan struct{})(nil); ctx.Err() == nil; {
-		plan := loop.Plan()
-		g.reconcile(ctx, &loop, own, plan.Want)
+		var plan Plan[K, D]
+		loop.do(ctx, func() {
+			plan = loop.plan(ctx)
+			g.reconcile(ctx, &loop, own, plan.Want)
+		})
 		if pending != nil {
 			close(pending)
 		}
@@ -81,12 +111,17 @@ func (g *Group[K, D, M]) reconcile(ctx context.Context, loop *Loop[K, D, M], own
 	prepared.Wait()
 	stop(old)
 	next := map[K]M{}
+	defer g.replace(ctx, own, old, next) // also if New panics, because a task releases its resources when it stops
 	for key, d := range want {
 		_, replaced := old[key]
 		if _, exists := own[key]; !exists || replaced {
 			next[key] = loop.New(key, d, old[key])
 		}
 	}
+}
+
+// replace removes the stopped tasks in old, starts those in next, and updates own.
+func (g *Group[K, D, M]) replace(ctx context.Context, own, old, next map[K]M) {
 	g.swap(old, next)
 	for key := range old {
 		delete(own, key)

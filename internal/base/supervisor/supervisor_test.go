@@ -197,3 +197,26 @@ func TestPanicStopsTaskUntilResumed(t *testing.T) {
 		}
 	})
 }
+
+func TestPanicOfLoopStopsTheTasksThatItHasCreated(t *testing.T) {
+	var g Group[string, int, *job]
+	created, stopped := 0, 0
+	loop := Loop[string, int, *job]{
+		Plan: func() Plan[string, int] { return Plan[string, int]{Want: map[string]int{"a": 1, "b": 1}} },
+		New: func(string, int, *job) *job {
+			if created == 1 {
+				panic("bug")
+			}
+			created++
+			work := func(ctx context.Context) error { return retry.Sleep(ctx, time.Hour) }
+			return &job{Task: NewTask[int](Config{Work: work, Stopped: func() { stopped++ }})}
+		},
+	}
+	err := errs.Guard(func() error {
+		g.Run(t.Context(), loop)
+		return nil
+	})
+	if errs.AsPanic(err) == nil || stopped != 1 || len(g.All()) != 0 {
+		t.Errorf("got %v, %d stopped tasks and %d remaining; want a panic, 1 and 0", err, stopped, len(g.All()))
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
 )
@@ -74,7 +75,7 @@ func (s *Service) newRepeater(ctx context.Context) (*Service, error) {
 	options := s.Options
 	options.Erasures = newSurveyOnce(s.Erasures)
 	repeater := New(options)
-	s.Router.RegisterWorker(func(term context.Context, lead router.LeaderHandle) {
+	s.Router.RegisterWorker("restore", health.ErasureStalled, func(term context.Context, lead router.LeaderHandle) {
 		if lead.Shard != router.FirstShard {
 			return
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/router"
@@ -27,16 +28,22 @@ func (s *Service) WatchRepetitions(ctx context.Context, lead router.LeaderHandle
 	}
 	failed := &failedRepetitions{ownerships: map[string]string{}}
 	defer s.Health.Register(failed.problems)()
-	var reached position.Position
-	for {
-		var err error
-		reached, err = s.readRecords(ctx, reached, failed.update) // RunOnLeader reports a failure to read the records
-		resolved := err == nil && len(failed.problems()) == 0
-		if resolved || retry.Sleep(ctx, pollInterval) != nil {
-			break
-		}
+	job := background.NewJob(ctx, "checking the erasures that a restore has repeated")
+	update := func(e *eventwire.Recorded) error {
+		job.Advance()
+		return failed.update(e)
 	}
-	<-ctx.Done()
+	var reached position.Position
+	for ctx.Err() == nil {
+		job.Retry(ctx, func() (err error) {
+			reached, err = s.readRecords(ctx, reached, update)
+			return err
+		})
+		if len(failed.problems()) == 0 {
+			return
+		}
+		_ = retry.Sleep(ctx, pollInterval) // the loop checks ctx
+	}
 }
 
 func (f *failedRepetitions) update(e *eventwire.Recorded) error {

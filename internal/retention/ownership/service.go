@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -59,7 +58,6 @@ type Options struct {
 	Limits    *limits.Limits
 	Clock     clock.Clock
 	Health    *health.Registry
-	Logger    *slog.Logger
 }
 
 // Service implements the gRPC service Owners. It works on any node.

@@ -6,16 +6,15 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
 )
@@ -37,7 +36,7 @@ type worker struct {
 	*Service
 	pending  map[string]bool // by the record's key
 	position position.Position
-	failing  bool // a step of the last round failed
+	job      *background.Job
 }
 
 // RunOnLeader executes the requests until ctx is done, if the shard is the one that stores them.
@@ -48,19 +47,13 @@ func (s *Service) RunOnLeader(ctx context.Context, lead router.LeaderHandle) {
 	s.leader.Store(&lead)
 	defer s.leader.Store(nil)
 	w := &worker{Service: s, pending: map[string]bool{}}
-	progress := s.Health.NewProgress()
-	defer s.Health.Register(func() []health.Problem {
-		return progress.Problems(health.ErasureStalled, strconv.Itoa(int(lead.Shard)))
-	})()
-	failure := ""
+	w.job = background.NewJob(ctx, "erasing the streams of an owner")
 	for ctx.Err() == nil {
-		advanced, err := w.round(ctx, progress)
-		if err == nil {
-			failure = ""
-		} else if ctx.Err() == nil && err.Error() != failure {
-			failure = err.Error()
-			s.logRetry(err)
-		}
+		advanced := false
+		_ = w.job.Do(ctx, func() (err error) { // the next round retries
+			advanced, err = w.round(ctx)
+			return err
+		})
 		if advanced {
 			continue
 		}
@@ -72,40 +65,22 @@ func (s *Service) RunOnLeader(ctx context.Context, lead router.LeaderHandle) {
 	}
 }
 
-// logRetry logs a failed round. Throttling is normal, and becomes a health problem if it lasts.
-func (s *Service) logRetry(err error) {
-	if errs.CodeOf(err) == errs.Busy {
-		s.Logger.Info("the erasure of an owner is delayed; retrying", "error", err)
-		return
-	}
-	s.Logger.Warn("the erasure of an owner failed; retrying", "error", err)
-}
-
 // round takes one step of each pending request, so that none blocks the others.
-func (w *worker) round(ctx context.Context, progress *health.Progress) (advanced bool, failure error) {
+func (w *worker) round(ctx context.Context) (advanced bool, failure error) {
 	if w.Meta.FeatureLevel() < meta.FeatureDeployments {
 		return false, nil
 	}
 	if err := w.readRequests(ctx); err != nil {
-		progress.Fail(err)
 		return false, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(w.pending)) {
-		progress.Working("erasing the streams of an owner")
 		err := errs.Guard(func() error { return w.step(ctx, key) })
 		if err != nil {
 			failure = err
-			progress.Fail(err)
 			continue
 		}
 		advanced = true
-		if failure == nil && !w.failing { // other requests must not hide one that keeps failing
-			progress.Advance()
-		}
-	}
-	w.failing = failure != nil
-	if !w.failing {
-		progress.Idle()
+		w.job.Advance()
 	}
 	return advanced, failure
 }
@@ -114,6 +89,7 @@ func (w *worker) round(ctx context.Context, progress *health.Progress) (advanced
 func (w *worker) readRequests(ctx context.Context) (err error) {
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.OwnerErasures), KeyPrefix: []byte(recordPrefix)}
 	w.position, err = w.resume(ctx, router.FirstShard, w.position, spec, func(_ []byte, v *eventwire.View) error {
+		w.job.Advance()
 		if string(v.Type) == typePending {
 			w.pending[string(v.Key)] = true
 		} else {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
@@ -28,26 +29,16 @@ type Loader interface {
 // in effect from that position on, under any leader.
 func (b *Registry) RunOnLeader(ctx context.Context, log Log) {
 	var in recordedChange
-	backoff := retry.Backoff{Min: minRetryInterval, Max: maxRetryInterval}
-	for ctx.Err() == nil {
+	background.NewJob(ctx, "recording a schema change").Watch(ctx, func() (<-chan struct{}, error) {
 		all, _, changed := b.store.Resources("")
-		if err := b.record(ctx, log, latestChange(all), &in); err != nil {
-			if backoff.Wait(ctx) != nil {
-				return
-			}
-			continue
-		}
-		backoff.Reset()
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
+		return changed, b.record(ctx, log, latestChange(all), &in)
+	})
 }
 
+// Await polls at intervals between these limits.
 const (
 	minRetryInterval = 10 * time.Millisecond
-	maxRetryInterval = time.Second
+	maxRetryInterval = 250 * time.Millisecond
 )
 
 func (b *Registry) record(ctx context.Context, log Log, change uint64, in *recordedChange) error {
@@ -125,7 +116,7 @@ func Await(ctx context.Context, change uint64, shards []uint32,
 	defer cancel()
 	for _, shard := range shards {
 		var in recordedChange
-		backoff := retry.Backoff{Min: minRetryInterval, Max: maxRetryInterval / 4}
+		backoff := retry.Backoff{Min: minRetryInterval, Max: maxRetryInterval}
 		for in.change < change {
 			l, err := log(shard)
 			if err == nil {

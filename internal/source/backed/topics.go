@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
@@ -264,14 +265,11 @@ func (t *Topics) Lead(ctx context.Context, shard uint32, log Log) {
 			r.stop()
 		}
 	}()
-	for ctx.Err() == nil {
+	background.NewJob(ctx, "starting and stopping Kafka-backed topics").Watch(ctx, func() (<-chan struct{}, error) {
 		resources, _, changed := t.opts.Resources(resource.KindTopic)
 		t.reconcile(ctx, runners, t.topicsOn(resources, shard), log)
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
+		return changed, nil
+	})
 }
 
 // topicsOn returns the Kafka-backed topics of a shard.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/ordered"
 	"github.com/gesta-db/gesta/internal/base/retry"
@@ -170,8 +171,9 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 		}
 	}
 	m.lanes.Run(ctx, supervisor.Loop[laneKey, definition, *laneRunner]{
-		Plan: plan,
-		Keep: (*laneRunner).adopt,
+		Monitor: background.NewJob(ctx, "starting and stopping subscriptions").Retry,
+		Plan:    plan,
+		Keep:    (*laneRunner).adopt,
 		BeforeStop: func(r *laneRunner, next definition) {
 			if next.version != r.sub.version || next.schemaFingerprint != r.sub.schemaFingerprint || next.secretVersion != r.sub.secretVersion ||
 				next.paused && !r.sub.paused && !r.sub.isTransactional() {
