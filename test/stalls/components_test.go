@@ -286,3 +286,22 @@ func startBackup(s *site, _ *shared) {
 	s.setSecret(strings.Repeat("5a", 32))
 	s.apply(backupResource)
 }
+
+func startOwnership(s *site, _ *shared) {
+	s.keepAppending()
+	s.apply("{kind: ownership, name: x, topics: [{topic: orders, owners: [key]}]}")
+}
+
+// startConstrainedKind attaches a handler whose fold passes s.requests.
+func startConstrainedKind(s *site, _ *shared) {
+	s.apply("{kind: topic, name: target, writers: handler}")
+	kind := noteKind("target", func() ([]client.Action, error) { return nil, nil })
+	kind.Fold = func(note, note) note {
+		if err := s.requests.pass(); err != nil {
+			panic(err)
+		}
+		return note{Note: "confidential"}
+	}
+	s.attach = func() { s.detach = s.serve("target", kind) }
+	s.attach()
+}

@@ -16,15 +16,17 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // row is a component, and how it reacts to each kind of obstacle.
 type row struct {
-	name  string
-	nodes int // the size of the cluster, if it is more than 1
-	start func(*site, *shared)
+	name     string
+	nodes    int // the size of the cluster, if it is more than 1
+	start    func(*site, *shared)
+	settings []func(*node.Config)
 	// realTime is set if the connector opens real sockets.
 	realTime bool
 
@@ -94,9 +96,9 @@ func sinkRow(name string, start func(*site, *shared), diskFull cell) row {
 func rewriteRow(name string, code health.Code, work func(*site)) row {
 	with := func(o obstacle, cause string) cell { return raises(thenSeal(thenWork(o, work)), code, "1", cause) }
 	return row{name: name,
-		refuses:     with(func(s *site) func() { return s.disk().rewrites.refuse(syscall.EACCES) }, "permission denied"),
-		hangs:       with(func(s *site) func() { return s.disk().rewrites.hang() }, "no progress while removing deleted events"),
-		diskFull:    with(func(s *site) func() { return s.disk().rewrites.refuse(syscall.ENOSPC) }, noSpaceCause),
+		refuses:     with(rewritesDenied, "permission denied"),
+		hangs:       with(rewritesHang, "no progress while removing deleted events"),
+		diskFull:    with(rewritesLackSpace, noSpaceCause),
 		nodeRemoved: onEveryNode, secretMissing: noSecret, handlerMissing: noHandler}
 }
 
@@ -107,6 +109,18 @@ func jobRow(name string, code health.Code, activity string, work func(*site)) ro
 		hangs:       raises(thenWork(func(s *site) func() { return s.metadata.hang() }, work), code, "1", "no progress while "+activity),
 		diskFull:    because("a full disk still accepts removal records, so that deleting events can free it"),
 		nodeRemoved: followsLeader, secretMissing: noSecret, handlerMissing: noHandler}
+}
+
+func constraintStalls(o obstacle, cause string) cell {
+	return raises(thenConstrain(o), health.UniqueStalled, "x", cause)
+}
+
+func ownershipStalls(o obstacle, cause string) cell {
+	return raises(o, health.ErasureStalled, "1", cause)
+}
+
+func compressionStalls(o obstacle, cause string) cell {
+	return raises(thenWork(o, func(s *site) { s.fillSegments("large") }), health.CompressionStalled, "1", cause)
 }
 
 var errRefused = errors.New("access denied")
@@ -168,6 +182,22 @@ var matrix = []row{
 	rewriteRow("compaction", health.RetentionStalled, supersede),
 	jobRow("topic deletion", health.ErasureStalled, "removing the events of deleted topics", deleteTopic),
 	rewriteRow("erasure", health.ErasureStalled, erase),
+	{name: "ownership", start: startOwnership,
+		refuses:     ownershipStalls(thenWork(erasuresRefused, eraseOwner), "of an owner: "+errRefused.Error()),
+		hangs:       ownershipStalls(thenWork(erasuresHang, eraseOwner), "no progress while erasing the streams of an owner"),
+		diskFull:    ownershipStalls(withPendingOwner(fillDisk), lowDiskCause),
+		nodeRemoved: followsLeader, secretMissing: noSecret, handlerMissing: noHandler},
+	{name: "constraint", start: startConstrainedKind,
+		refuses:     constraintStalls(targetRefuses, "cannot compute the state"),
+		hangs:       constraintStalls(targetHangs, "no progress while recording the unique values of target"),
+		diskFull:    constraintStalls(fillDisk, lowDiskCause),
+		nodeRemoved: followsLeader, secretMissing: noSecret,
+		handlerMissing: constraintStalls(detach, "no handler for target is attached")},
+	{name: "compression", settings: []func(*node.Config){func(c *node.Config) { c.CompressAfter = "1s" }},
+		refuses:     compressionStalls(rewritesDenied, "permission denied"),
+		hangs:       compressionStalls(rewritesHang, "no progress while compressing segment"),
+		diskFull:    compressionStalls(rewritesLackSpace, noSpaceCause),
+		nodeRemoved: onEveryNode, secretMissing: noSecret, handlerMissing: noHandler},
 
 	{name: "backup", start: startBackup,
 		refuses:       raises(targetRefuses, health.BackupStalled, "x", errRefused.Error()),
@@ -208,7 +238,7 @@ func TestMatrixWithServers(t *testing.T) {
 }
 
 func (r *row) test(t *testing.T, all *shared) {
-	s := newSite(t, max(r.nodes, 1), 2*time.Second)
+	s := newSite(t, max(r.nodes, 1), 2*time.Second, r.settings...)
 	if r.start != nil {
 		r.start(s, all)
 	}
@@ -272,18 +302,6 @@ func failsProbe(o obstacle, cause string) obstacle {
 	})
 }
 
-// awaitHealthy waits until the cluster has had no problem for longer than the threshold, so that none is pending.
-func (s *site) awaitHealthy(when string) {
-	s.t.Helper()
-	last := time.Now()
-	s.Await("no problem remains "+when, func() bool {
-		if len(s.problems()) > 0 {
-			last = time.Now()
-		}
-		return time.Since(last) > s.threshold+time.Second
-	})
-}
-
 func (s *site) disk() *disk { return s.members["n1"].disk }
 
 func serverRefuses(s *site) func() { return s.proxy.refuse() }
@@ -292,6 +310,12 @@ func targetRefuses(s *site) func() { return s.requests.refuse(errRefused) }
 func targetHangs(s *site) func()   { return s.requests.hang() }
 func fillTarget(s *site) func()    { return s.requests.refuse(syscall.ENOSPC) }
 func logHangs(s *site) func()      { return s.disk().syncs.hang() }
+
+func erasuresRefused(s *site) func()   { return s.erasures.refuse(errRefused) }
+func erasuresHang(s *site) func()      { return s.erasures.hang() }
+func rewritesDenied(s *site) func()    { return s.disk().rewrites.refuse(syscall.EACCES) }
+func rewritesHang(s *site) func()      { return s.disk().rewrites.hang() }
+func rewritesLackSpace(s *site) func() { return s.disk().rewrites.refuse(syscall.ENOSPC) }
 
 func detach(s *site) func() {
 	s.detach()
@@ -444,6 +468,39 @@ func erase(s *site) {
 	s.background(func(ctx context.Context) {
 		_, _ = s.client.Erase(ctx, "orders", []string{"0"}, client.EraseOptions{Now: true})
 	})
+}
+
+// eraseOwner stores a request to erase an owner who has a stream.
+func eraseOwner(s *site) {
+	ctx, owner := s.t.Context(), rand.Text()
+	events := []client.Event{{Type: "Noted", Data: []byte(eventData)}}
+	_, err := s.client.Append(ctx, client.Append{Topic: "orders", Key: owner, Events: events})
+	s.must(err)
+	_, err = s.client.EraseOwner(ctx, "x", owner, client.EraseOwnerOptions{})
+	s.must(err)
+}
+
+// withPendingOwner returns an obstacle that is put in place during the erasure of an owner.
+func withPendingOwner(o obstacle) obstacle {
+	return func(s *site) func() {
+		defer erasuresHang(s)()
+		eraseOwner(s)
+		return o(s)
+	}
+}
+
+// thenConstrain returns an obstacle that is put in place just before the backfill of a new constraint.
+func thenConstrain(o obstacle) obstacle {
+	return func(s *site) func() {
+		s.retry(func() error { return s.send(s.t.Context(), "target", 0) })
+		release := s.steps.of(job{"constraints", "recording the unique values of target"}).hang()
+		s.apply("{kind: unique, name: x, topic: target, value: \"state.note + '%s'\"}", rand.Text())
+		detach(s)() // the next handler has no cached state
+		remove := o(s)
+		release()
+		<-time.After(s.threshold) // the gate's own stall must not count
+		return remove
+	}
 }
 
 func deleteTopic(s *site) {

@@ -1,6 +1,7 @@
 package stalls
 
 import (
+	"context"
 	"io"
 	"io/fs"
 	"net"
@@ -9,7 +10,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/retention/ownership"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -142,7 +145,7 @@ type disk struct {
 	full      atomic.Bool // no space is reported as free
 	syncs     gate        // syncs of the shards' segments
 	creations gate        // creation of any file
-	rewrites  gate        // creation of the files to which segments are compacted
+	rewrites  gate        // creation of the files to which segments are compacted or compressed
 }
 
 func (d *disk) Free(dir string) (uint64, error) {
@@ -188,4 +191,19 @@ func (f gatedFile) SyncData() error {
 		return err
 	}
 	return f.File.SyncData()
+}
+
+type gatedEraser struct {
+	ownership.Eraser
+	gate *gate
+}
+
+// Erase passes the gate first, unless it is a preview.
+func (e gatedEraser) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1.EraseResponse, error) {
+	if !q.GetDryRun() {
+		if err := e.gate.pass(); err != nil {
+			return nil, err
+		}
+	}
+	return e.Eraser.Erase(ctx, q)
 }

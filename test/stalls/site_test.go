@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/ownership"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -38,6 +39,8 @@ type site struct {
 	store    *memstore.Store // the only object store
 	requests gate            // the calls to the store, the consumer and the handler of kind target
 	metadata gate            // the calls of retention to the meta group
+	erasures gate            // the calls that erase the streams of an owner
+	steps    stepGates       // the steps of the leader workers
 	proxy    *proxy          // leads to the component's server, if it has one
 	exec     func(statement string) error
 	detach   func() // stops the handler or consumer
@@ -51,12 +54,15 @@ type member struct {
 }
 
 // newSite starts a cluster whose nodes are named n1, n2 and so on.
-func newSite(t *testing.T, size int, threshold time.Duration) *site {
+func newSite(t *testing.T, size int, threshold time.Duration, settings ...func(*node.Config)) *site {
 	s := &site{t: t, threshold: threshold, members: map[string]*member{}, secrets: t.TempDir(), store: memstore.New(time.Now)}
 	s.store.Inject(func(memstore.Op, string) memstore.Fault { return memstore.Fault{Err: s.requests.pass()} })
 	s.Cluster = testcluster.New(t, []string{"n1", "n2", "n3"}[:size]...)
 	for _, n := range s.Nodes() {
 		s.configure(n)
+		for _, set := range settings {
+			set(&n.Config)
+		}
 	}
 	s.start()
 	n1 := s.members["n1"]
@@ -79,6 +85,8 @@ func (s *site) configure(n *testcluster.Node) {
 	secrets := redact.Store{Dir: s.secrets, Env: func(string) (string, bool) { return "", false }}
 	n.Options = append(servecmd.Connectors(secrets, filepath.Join(n.Config.Data, "sqlite")),
 		node.WithStallThreshold(s.threshold),
+		node.WithWorkerFault(s.steps.pass),
+		node.WithOwnership(func(o *ownership.Options) { o.Erasures = gatedEraser{o.Erasures, &s.erasures} }),
 		node.WithS3(func(*resource.BackupS3) (objects.Store, error) { return s.store, nil }),
 		node.WithRetention(func(o *retention.Options) {
 			refresh := o.Refresh
@@ -98,6 +106,8 @@ func (s *site) start(names ...string) {
 	s.t.Cleanup(func() {
 		s.requests.open()
 		s.metadata.open()
+		s.erasures.open()
+		s.steps.open()
 		for _, m := range s.members {
 			m.disk.syncs.open()
 			m.disk.rewrites.open()
@@ -128,6 +138,18 @@ func (s *site) problems() []client.Problem {
 		}
 	}
 	return all
+}
+
+// awaitHealthy waits until the cluster has had no problem for longer than the threshold, so that none is pending.
+func (s *site) awaitHealthy(when string) {
+	s.t.Helper()
+	last := time.Now()
+	s.Await("no problem remains "+when, func() bool {
+		if len(s.problems()) > 0 {
+			last = time.Now()
+		}
+		return time.Since(last) > s.threshold+time.Second
+	})
 }
 
 // apply applies a resource. It retries, because the checks of a busy machine can time out.
@@ -216,7 +238,7 @@ type note struct {
 }
 
 // noteKind returns an entity kind whose only command, Note, has the given actions.
-func noteKind(name string, decide func() ([]client.Action, error)) client.Kind {
+func noteKind(name string, decide func() ([]client.Action, error)) *client.Entity[note, note, note] {
 	return &client.Entity[note, note, note]{
 		Kind: name, Sends: []string{"target"}, Commands: client.Commands[note]{"Note": {}}, Events: client.Events[note]{"Noted": {0: {}}},
 		Fold: func(note, note) note { return note{} },
