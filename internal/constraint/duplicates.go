@@ -2,8 +2,6 @@ package constraint
 
 import (
 	"context"
-	"errors"
-	"io"
 	"slices"
 	"strings"
 
@@ -11,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/claim"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 const (
@@ -66,25 +65,25 @@ func (b *backfill) findDuplicates(ctx context.Context, prefix string) (_ [][]str
 // search reads the shared claims from a point, and looks up the current holders of their tags.
 func (b *backfill) search(ctx context.Context, prefix string, from event.Point) (duplicates, error) {
 	s := duplicateSearch{duplicates: duplicates{from: from}, leader: b.Leader, prefix: prefix, resolved: map[string]bool{}}
-	r, err := b.Log.Read(ctx, event.ReadSpec{
+	spec := event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(event.Unique), Types: [][]byte{[]byte(claim.Shared)}, From: from, ReportEnd: true,
-	})
-	if err != nil {
-		return duplicates{}, err
 	}
-	defer r.Close()
-	for len(s.groups) < maxListed {
-		batch, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		for i := 0; err == nil && i < len(batch.Events) && len(s.groups) < maxListed; i++ {
-			err = s.examine(batch.Events[i])
-		}
+	for batch, err := range logscan.Batches(ctx, b.Log.Read, spec) {
 		if err != nil {
 			return duplicates{}, err
 		}
 		b.searching.Advance()
+		for e, err := range logscan.EventsOf(batch) {
+			if err != nil {
+				return duplicates{}, err
+			}
+			if err := s.examine(&e.View); err != nil {
+				return duplicates{}, err
+			}
+			if len(s.groups) >= maxListed {
+				return s.duplicates, nil
+			}
+		}
 		if len(s.groups) == 0 {
 			s.from = event.Point{Kind: event.AtPosition, Position: batch.Position}
 		}
@@ -102,12 +101,8 @@ type duplicateSearch struct {
 }
 
 // examine adds a group if several entities still have the constraint's tag in a recorded event.
-func (s *duplicateSearch) examine(recorded []byte) error {
-	var v eventwire.View
-	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
-		return err
-	}
-	for _, tag := range claim.Tags(&v) {
+func (s *duplicateSearch) examine(v *eventwire.View) error {
+	for _, tag := range claim.Tags(v) {
 		if !strings.HasPrefix(tag, s.prefix) || s.resolved[tag] || slices.Contains(s.listed, tag) {
 			continue
 		}

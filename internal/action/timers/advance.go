@@ -1,17 +1,18 @@
 package timers
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // maxShift keeps the test clock within the range of Unix nanoseconds.
@@ -137,24 +138,29 @@ type shardView struct {
 // update reads the new timer events and the end of the outbox.
 func (v *shardView) update(ctx context.Context) error {
 	timers := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Timers)}
-	if err := readAfter(ctx, v.log, timers, v.at, v.at.Offset, v.observe); err != nil {
-		return err
-	}
-	outbox := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Outbox), From: event.Point{Kind: event.End}, Backwards: true, Limit: 1}
-	return read(ctx, v.log, outbox, v.observe)
-}
-
-// observe applies a batch of timer events or outbox events.
-func (v *shardView) observe(b *event.Batch) error {
-	for _, recorded := range b.Events {
-		var e eventwire.View
-		if err := eventwire.ViewRecorded(recorded, &e); err != nil {
+	for b, err := range readAfter(ctx, v.log, timers, v.at, v.at.Offset) {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		if v.newest = max(v.newest, e.Offset); string(e.Topic) != event.Timers {
-			continue
+		if err := v.observe(b); err != nil {
+			return err
 		}
-		t, err := Decode(recorded)
+	}
+	sent, err := logscan.Newest(ctx, v.log.Read, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Outbox)})
+	if sent != nil {
+		v.newest = max(v.newest, sent.Offset)
+	}
+	return err
+}
+
+// observe applies a batch of timer events.
+func (v *shardView) observe(b event.Batch) error {
+	for e, err := range logscan.EventsOf(b) {
+		if err != nil {
+			return err
+		}
+		v.newest = max(v.newest, e.Offset)
+		t, err := Decode(e.Encoded)
 		if err != nil {
 			return err
 		}

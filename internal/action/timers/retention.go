@@ -3,10 +3,10 @@ package timers
 import (
 	"context"
 	"crypto/rand"
-	"io"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // CopyForward appends a copy of each pending timer that precedes an offset, so that the log can be trimmed up to there.
@@ -15,7 +15,10 @@ import (
 // A copy expects the revision of its original, so it cannot revive a timer that is cancelled or fires meanwhile. After
 // such a conflict, the timer's newest event is beyond the offset too.
 func CopyForward(ctx context.Context, log Log, before uint64) (written uint64, err error) {
-	err = read(ctx, log, setEvents(), func(b *event.Batch) error {
+	for b, err := range logscan.Batches(ctx, log.Read, setEvents()) {
+		if err != nil {
+			return written, err
+		}
 		commits, err := copies(ctx, log, b.Events, before)
 		for _, result := range submit(ctx, log, commits) {
 			if result == nil {
@@ -24,12 +27,11 @@ func CopyForward(ctx context.Context, log Log, before uint64) (written uint64, e
 				err = result
 			}
 		}
-		if err == nil && b.Position.Offset >= before {
-			return io.EOF
+		if err != nil || b.Position.Offset >= before {
+			return written, err
 		}
-		return err
-	})
-	return written, err
+	}
+	return written, nil
 }
 
 // copies returns the commits that copy the pending timers among events that precede an offset. The timers of deleted

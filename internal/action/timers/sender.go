@@ -1,15 +1,13 @@
 package timers
 
 import (
-	"bytes"
 	"context"
-	"io"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // StreamLister lists the streams of a shard.
@@ -18,15 +16,12 @@ type StreamLister interface {
 }
 
 // Newest returns the timer of a stream in event.Timers, or nil if it has none that is pending.
-func Newest(ctx context.Context, log Reader, key []byte) (t *Timer, err error) {
-	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(event.Timers), Key: key, From: event.Point{Kind: event.End}, Backwards: true, Limit: 1}
-	err = read(ctx, log, spec, func(b *event.Batch) (err error) {
-		if len(b.Events) > 0 {
-			t, err = Decode(bytes.Clone(b.Events[0]))
-		}
-		return err
-	})
-	return t, err
+func Newest(ctx context.Context, log Reader, key []byte) (*Timer, error) {
+	e, err := logscan.Newest(ctx, log.Read, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(event.Timers), Key: key})
+	if err != nil || e == nil {
+		return nil, err
+	}
+	return Decode(e.Encoded)
 }
 
 // streamsPage is the number of a sender's timers that are in memory at once.
@@ -83,14 +78,13 @@ func sendersDeleted(ctx context.Context, log Reader, all []*Timer) ([]bool, erro
 		}
 		spec := event.ReadSpec{
 			Scope: event.ScopeStream, Topic: heads[i].Topic, Key: heads[i].Key, From: event.Point{Kind: event.Number, Number: t.Revision + 1},
-			Types: [][]byte{[]byte(event.Tombstone)}, Limit: 1, Stale: true, // the lookup was a barrier
+			Types: [][]byte{[]byte(event.Tombstone)}, Stale: true, // the lookup was a barrier
 		}
-		if err := read(ctx, log, spec, func(b *event.Batch) error {
-			deleted[i] = deleted[i] || len(b.Events) > 0
-			return nil
-		}); err != nil {
+		tombstone, err := logscan.First(ctx, log.Read, spec)
+		if err != nil {
 			return nil, err
 		}
+		deleted[i] = tombstone != nil
 	}
 	return deleted, nil
 }
@@ -127,19 +121,18 @@ func CancelIfDeleted(ctx context.Context, log Log, streams StreamLister, sender 
 // an offset.
 func CancelDeleted(ctx context.Context, log Log, streams StreamLister, kind string, from position.Position, upTo uint64) error {
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(kind), Types: [][]byte{[]byte(event.Tombstone)}}
-	return readAfter(ctx, log, spec, from, from.Offset, func(b *event.Batch) error {
-		for _, recorded := range b.Events {
-			var v eventwire.View
-			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+	for b, err := range readAfter(ctx, log, spec, from, from.Offset) {
+		if err != nil {
+			return err
+		}
+		for e, err := range logscan.EventsOf(b) {
+			if err != nil || e.Offset > upTo {
 				return err
 			}
-			if v.Offset > upTo {
-				return io.EOF
-			}
-			if err := CancelIfDeleted(ctx, log, streams, action.Entity{Kind: kind, Key: string(v.Key)}); err != nil {
+			if err := CancelIfDeleted(ctx, log, streams, action.Entity{Kind: kind, Key: string(e.Key)}); err != nil {
 				return err
 			}
 		}
-		return nil
-	})
+	}
+	return nil
 }

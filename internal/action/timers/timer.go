@@ -2,16 +2,17 @@ package timers
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
-	"io"
+	"iter"
 	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // CheckpointKey is the key of the checkpoint's stream in event.Cursors. It cannot collide with a cursor, whose key has
@@ -96,29 +97,6 @@ func dueBetween(from, to int64) event.ReadSpec {
 	return spec
 }
 
-// read calls visit with each batch of a read, until it ends or visit returns an error. io.EOF ends the read without an
-// error.
-func read(ctx context.Context, log Reader, spec event.ReadSpec, visit func(*event.Batch) error) error {
-	r, err := log.Read(ctx, spec)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	for err == nil {
-		var b event.Batch
-		if b, err = r.Next(ctx); err == nil {
-			err = visit(&b)
-		}
-		if err == nil {
-			err = ctx.Err()
-		}
-	}
-	if err == io.EOF {
-		return nil
-	}
-	return err
-}
-
 // decodeAll returns the timers among recorded events for which keep returns true. They alias the events.
 func decodeAll(events [][]byte, keep func(*Timer) bool) ([]*Timer, error) {
 	var all []*Timer
@@ -168,31 +146,32 @@ func readCheckpoint(ctx context.Context, log Reader) (cp checkpoint, at position
 	spec := event.ReadSpec{
 		Scope: event.ScopeStream, Topic: []byte(event.Cursors), Key: []byte(CheckpointKey), From: event.Point{Kind: event.End}, Backwards: true, Limit: 1,
 	}
-	err = read(ctx, log, spec, func(b *event.Batch) error {
+	for b, err := range logscan.Batches(ctx, log.Read, spec) {
+		if err != nil {
+			return cp, at, err
+		}
 		if len(b.Events) == 0 {
-			return nil
+			continue
 		}
 		var r eventwire.Recorded
 		if err := eventwire.AliasRecorded(b.Events[0], &r); err != nil {
-			return err
+			return cp, at, err
 		}
-		at = b.Position
-		return json.Unmarshal(r.Data, &cp)
-	})
-	return cp, at, err
+		err = json.Unmarshal(r.Data, &cp)
+		return cp, b.Position, err
+	}
+	return cp, at, nil
 }
 
-// readAfter is like read, but starts after an offset, or at the first retained event if the offset is 0 or later events
+// readAfter returns the batches after an offset. It starts at the first retained event if the offset is 0 or later events
 // have been trimmed. That misses no pending timer, because those are copied forward. at is a position of the shard.
-func readAfter(ctx context.Context, log Reader, spec event.ReadSpec, at position.Position, offset uint64, visit func(*event.Batch) error) error {
+func readAfter(
+	ctx context.Context, log Reader, spec event.ReadSpec, at position.Position, offset uint64,
+) iter.Seq2[event.Batch, error] {
 	if offset > 0 {
-		resumed := spec
-		resumed.From = after(at, offset)
-		if err := read(ctx, log, resumed, visit); errs.CodeOf(err) != errs.Trimmed {
-			return err
-		}
+		spec.From = after(at, offset)
 	}
-	return read(ctx, log, spec, visit)
+	return logscan.Resume(ctx, log.Read, spec)
 }
 
 // Pending calls visit for each pending timer of a shard that matches and is due before a time in Unix nanoseconds, in no
@@ -203,9 +182,11 @@ func Pending(ctx context.Context, log Reader, before int64, matches, visit func(
 	if err != nil {
 		return err
 	}
-	stopped := false
-	report := func(keep func(*Timer) bool) func(*event.Batch) error {
-		return func(b *event.Batch) error {
+	report := func(batches iter.Seq2[event.Batch, error], keep func(*Timer) bool) (more bool, err error) {
+		for b, err := range batches {
+			if err := cmp.Or(err, ctx.Err()); err != nil {
+				return false, err
+			}
 			events := make([][]byte, len(b.Events))
 			for i, recorded := range b.Events {
 				events[i] = bytes.Clone(recorded)
@@ -217,23 +198,28 @@ func Pending(ctx context.Context, log Reader, before int64, matches, visit func(
 			if err == nil {
 				all, err = Live(ctx, log, all)
 			}
+			if err != nil {
+				return false, err
+			}
 			for _, t := range all {
-				if stopped = !visit(t); stopped {
-					return io.EOF
+				if !visit(t) {
+					return false, nil
 				}
 			}
-			return err
 		}
+		return true, nil
 	}
 	for from, end := cp.Due, min(before-1, cp.Latest); from <= end; {
 		last := end
 		if end/interval-from/interval <= maxIntervals {
 			last = min(end, from-from%interval+interval-1)
 		}
-		if err := read(ctx, log, dueBetween(from, last+1), report(func(t *Timer) bool { return t.Offset <= cp.Offset })); err != nil || stopped {
+		due := logscan.Batches(ctx, log.Read, dueBetween(from, last+1))
+		if more, err := report(due, func(t *Timer) bool { return t.Offset <= cp.Offset }); !more {
 			return err
 		}
 		from = last + 1
 	}
-	return readAfter(ctx, log, setEvents(), at, cp.Offset, report(func(t *Timer) bool { return t.Offset > cp.Offset }))
+	_, err = report(readAfter(ctx, log, setEvents(), at, cp.Offset), func(t *Timer) bool { return t.Offset > cp.Offset })
+	return err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/health"
 )
 
@@ -252,7 +253,7 @@ func try(ctx context.Context, job *background.Job, step func() error) (succeeded
 
 // entries returns the entries of a batch of set events, and the recorded time of the first. It logs and skips a timer
 // that cannot be decoded.
-func (w *worker) entries(b *event.Batch) (all []entry, recorded int64) {
+func (w *worker) entries(b event.Batch) (all []entry, recorded int64) {
 	for _, e := range b.Events {
 		if t, _ := Decode(e); t == nil {
 			var v eventwire.View
@@ -269,23 +270,22 @@ func (w *worker) entries(b *event.Batch) (all []entry, recorded int64) {
 func (w *worker) follow(ctx context.Context, at position.Position, offset uint64) {
 	spec := setEvents()
 	spec.Follow, spec.Quiet = true, true
-	visit := func(b *event.Batch) error {
-		w.jobs.follow.Advance()
-		if b.Live {
-			w.jobs.follow.Idle()
-		}
-		at, offset = b.Position, b.Position.Offset
-		f := followBatch{offset: offset, live: b.Live}
-		f.sets, f.recorded = w.entries(b)
-		w.report(ctx, func() {
-			now, wall := w.now()
-			w.core.follow(f, now, wall)
-		})
-		return nil
-	}
 	w.jobs.follow.Retry(ctx, func() error {
-		if err := readAfter(ctx, w.log, spec, at, offset, visit); err != nil {
-			return err
+		for b, err := range readAfter(ctx, w.log, spec, at, offset) {
+			if err != nil {
+				return err
+			}
+			w.jobs.follow.Advance()
+			if b.Live {
+				w.jobs.follow.Idle()
+			}
+			at, offset = b.Position, b.Position.Offset
+			f := followBatch{offset: offset, live: b.Live}
+			f.sets, f.recorded = w.entries(b)
+			w.report(ctx, func() {
+				now, wall := w.now()
+				w.core.follow(f, now, wall)
+			})
 		}
 		return io.ErrUnexpectedEOF // the read has no end
 	})
@@ -295,22 +295,26 @@ func (w *worker) follow(ctx context.Context, at position.Position, offset uint64
 func (w *worker) load(ctx context.Context, l load) {
 	spec := dueBetween(l.from.due, l.to)
 	spec.Stale = true // this replica has applied l.upTo
-	visit := func(b *event.Batch) error {
-		w.jobs.load.Advance()
-		found, _ := w.entries(b)
-		w.report(ctx, func() {
-			for _, e := range found {
-				if l.wants(e) {
-					w.core.add(e)
-				}
+	complete := try(ctx, w.jobs.load, func() error {
+		for b, err := range logscan.Batches(ctx, w.log.Read, spec) {
+			if err != nil {
+				return err
 			}
-		})
-		if b.Position.Offset >= l.upTo {
-			return io.EOF
+			w.jobs.load.Advance()
+			found, _ := w.entries(b)
+			w.report(ctx, func() {
+				for _, e := range found {
+					if l.wants(e) {
+						w.core.add(e)
+					}
+				}
+			})
+			if b.Position.Offset >= l.upTo {
+				break
+			}
 		}
 		return nil
-	}
-	complete := try(ctx, w.jobs.load, func() error { return read(ctx, w.log, spec, visit) })
+	})
 	w.report(ctx, func() { w.core.finishLoad(complete) })
 }
 
