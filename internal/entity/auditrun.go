@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity/statediff"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -147,7 +148,7 @@ func (a *auditRun) check(ctx context.Context, earlier *earlierState) (*StaleStat
 	}
 	// An encoding that varies by itself proves nothing.
 	again, err := a.fold(ctx, earlier.EntityRevision, start)
-	if again.State == nil || !conf.equivalent(folded.State, again.State) {
+	if again.State == nil || !conf.auditAccepts(folded.State, again.State) {
 		return nil, err
 	}
 	stale := &StaleState{
@@ -164,7 +165,7 @@ func (a *auditRun) check(ctx context.Context, earlier *earlierState) (*StaleStat
 // matches reports whether an earlier state has the value of a recomputed one.
 func (a *auditRun) matches(ctx context.Context, earlier *earlierState, folded *event.State) (bool, error) {
 	conf := a.binding.conf
-	same := conf.equivalent(folded, earlier.state)
+	same := conf.auditAccepts(folded, earlier.state)
 	if same || !earlier.isDelivered() {
 		return same, nil
 	}
@@ -173,7 +174,19 @@ func (a *auditRun) matches(ctx context.Context, earlier *earlierState, folded *e
 	if endsAudit(err) {
 		return false, err
 	}
-	return encoded.State != nil && conf.equivalent(folded, encoded.State), nil
+	return encoded.State != nil && conf.auditAccepts(folded, encoded.State), nil
+}
+
+// auditAccepts reports whether two states may be encodings of the same value. An audit must not report a correct
+// application, so it accepts reordered arrays, which may be sets, and undecodable states, whose encoding may vary.
+func (k *KindConfig) auditAccepts(a, b *event.State) bool {
+	asJSON := func(p event.Payload) event.Payload {
+		if !k.Schema.Has(p.Type) {
+			p.Type = k.State // the message may have been renamed
+		}
+		return payloadAsJSON(k.Schema, p, false)
+	}
+	return statediff.Compare(a.Payload, b.Payload, statediff.Lenient, asJSON).Verdict != statediff.Different
 }
 
 // load looks up a snapshot of an entity.

@@ -355,25 +355,6 @@ func TestPastStateOfRecreatedTopic(t *testing.T) {
 	}
 }
 
-func TestSameDataComparesJSONByValue(t *testing.T) {
-	for _, c := range []struct {
-		contentType, a, b string
-		same              bool
-	}{
-		{"application/json", `{"a":1,"b":[2]}`, `{ "b": [2], "a": 1 }`, true},
-		{"application/json", `{"a":9007199254740993}`, `{"a":9007199254740992}`, false},
-		{"application/json", `{"a":1} 1`, `{"a":1} 2`, false},
-		{"application/protobuf", "1 ", "1\n", false},
-	} {
-		state := func(data string) *event.State {
-			return &event.State{Payload: event.Payload{ContentType: c.contentType, Data: []byte(data)}}
-		}
-		if got := SameData(state(c.a), state(c.b)); got != c.same {
-			t.Errorf("SameData(%q, %q) = %t", c.a, c.b, got)
-		}
-	}
-}
-
 // Without snapshots, a read continues from an earlier result, unless the handler encodes only a part of its state.
 func TestIncompleteStateIsFoldedFromEvents(t *testing.T) {
 	for _, stateless := range []bool{false, true} {

@@ -1,13 +1,10 @@
 package entity
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
-	"reflect"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity/statediff"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -106,7 +103,7 @@ func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, er
 		case o == nil:
 			done(true, nil)
 		default:
-			done(!sameVersion(o.State, check.want) || fr.sameValue(check.binding.conf, o.State, check.want), nil)
+			done(!sameVersion(o.State, check.want) || fr.reproduces(check.binding.conf, o.State, check.want), nil)
 		}
 	}
 	fr.begin(check)
@@ -148,37 +145,14 @@ func errReplay(call *Call, revision uint64) error {
 // sameVersion reports whether two states have the same type and version, so that their data can be compared.
 func sameVersion(a, b *event.State) bool { return a.Type == b.Type && a.Version == b.Version }
 
-// sameValue is like SameData, but also compares described Protobuf messages by value, because their encodings differ in
-// the order of map entries.
-func (fr *foldRunner) sameValue(conf *KindConfig, a, b *event.State) bool {
-	asJSON := func(s *event.State) *event.State {
-		p := payloadAsJSON(conf.Schema, s.Payload, false)
+// reproduces reports whether check_replay and past-state reads accept a recomputed state, which must equal the snapshot.
+func (fr *foldRunner) reproduces(conf *KindConfig, folded, snapshot *event.State) bool {
+	asJSON := func(p event.Payload) event.Payload {
+		p = payloadAsJSON(conf.Schema, p, false)
 		if fr.cfg.Descriptors != nil && !isJSON(p.ContentType) {
 			p = fr.cfg.Descriptors.PayloadAsJSON(conf.Name, p, false)
 		}
-		return &event.State{Payload: p}
+		return p
 	}
-	return bytes.Equal(a.Data, b.Data) || SameData(asJSON(a), asJSON(b))
-}
-
-// SameData reports whether two states are equal. JSON is compared by value, since imported states and some encoders
-// differ in key order and whitespace.
-func SameData(a, b *event.State) bool {
-	if bytes.Equal(a.Data, b.Data) {
-		return true
-	}
-	x, okX := jsonValue(a)
-	y, okY := jsonValue(b)
-	return okX && okY && reflect.DeepEqual(x, y)
-}
-
-// jsonValue decodes a state's data, preserving the text of numbers. ok is false if the state is not valid JSON.
-func jsonValue(s *event.State) (v any, ok bool) {
-	if !strings.Contains(s.ContentType, "json") || !json.Valid(s.Data) {
-		return nil, false
-	}
-	d := json.NewDecoder(bytes.NewReader(s.Data))
-	d.UseNumber()
-	err := d.Decode(&v)
-	return v, err == nil
+	return statediff.Compare(snapshot.Payload, folded.Payload, statediff.Exact, asJSON).Verdict == statediff.Equal
 }

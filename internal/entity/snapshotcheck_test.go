@@ -34,10 +34,29 @@ func TestSnapshotCheckIgnoresOrderOfProtobufMaps(t *testing.T) {
 		return &event.State{Payload: event.Payload{ContentType: typeProtobuf, Type: "google.protobuf.Struct", Data: data}}
 	}
 	folds, conf := &foldRunner{env: &env{}}, &KindConfig{Schema: messages}
-	if !folds.sameValue(conf, state("a", "b"), state("b", "a")) {
+	if !folds.reproduces(conf, state("a", "b"), state("b", "a")) {
 		t.Error("maps in different orders differ")
 	}
-	if folds.sameValue(conf, state("a", "b"), state("a", "c")) {
+	if folds.reproduces(conf, state("a", "b"), state("a", "c")) {
 		t.Error("maps with different keys are equal")
+	}
+}
+
+func TestWhatTheChecksAccept(t *testing.T) {
+	state := func(data string) *event.State { return &event.State{Payload: event.Payload{Data: []byte(data)}} }
+	folds, conf := &foldRunner{env: &env{}}, &KindConfig{}
+	for data, want := range map[string]struct{ replay, audit bool }{
+		`[1, null]`:  {true, true},
+		`[1.0,null]`: {false, true},
+		`[1,[]]`:     {false, true},
+		`[null,1]`:   {false, true},
+		`binary`:     {false, true},
+		`[2,null]`:   {false, false},
+	} {
+		replay := folds.reproduces(conf, state(data), state(`[1,null]`))
+		audit := conf.auditAccepts(state(data), state(`[1,null]`))
+		if replay != want.replay || audit != want.audit {
+			t.Errorf("%s: got replay:%t audit:%t, want %+v", data, replay, audit, want)
+		}
 	}
 }

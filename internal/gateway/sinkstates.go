@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/statediff"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -96,7 +97,7 @@ func (st SinkStates) contradictsSnapshot(ctx context.Context, q StateQuery, fold
 			return false, err
 		}
 	}
-	return !entity.SameData(folded, stored), nil
+	return statediff.Compare(stored.Payload, folded.Payload, statediff.Exact, nil).Verdict != statediff.Equal, nil
 }
 
 func (st SinkStates) compute(ctx context.Context, q StateQuery) (*event.State, error) {

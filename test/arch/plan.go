@@ -124,7 +124,7 @@ var plan = map[string][]string{
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {"internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/schema"},
+	"internal/gateway": {"internal/entity/statediff", "internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/schema"},
 
 	// healthadmin collects the problems of all members.
 	"internal/node/healthadmin": {"internal/admin"},
@@ -134,7 +134,9 @@ var plan = map[string][]string{
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
 	"internal/entity/fields": {},
-	"internal/entity":        {"internal/entity/fields", "internal/event/action", "internal/event", "internal/schema"},
+	"internal/entity":        {"internal/entity/statediff", "internal/entity/fields", "internal/event/action", "internal/event", "internal/schema"},
+
+	"internal/entity/statediff": {"internal/event"},
 
 	// Resource definitions are independent of cluster state and of delivery.
 	"internal/resource": {"internal/authz", "internal/event"},
@@ -318,7 +320,7 @@ var plan = map[string][]string{
 	"internal/cli/benchcmd":    {".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"},
 	"internal/cli/clustercmd":  {"client", "internal/cli/command", "internal/cli/display", "internal/event/action"},
 	"internal/cli/compatcmd":   {"client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"},
-	"internal/cli/entitycmd":   {"client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook", "internal/cli/candidate", "internal/entity", "internal/event", "internal/schema"},
+	"internal/cli/entitycmd":   {"internal/entity/statediff", "client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook", "internal/cli/candidate", "internal/entity", "internal/event", "internal/schema"},
 	"internal/cli/eventcmd":    {"client", "internal/cli/command", "internal/cli/display", "internal/cli/importcmd", "internal/resource"},
 	"internal/cli/importcmd":   {"client", "internal/cli/command", "internal/cli/display", "internal/cli/tabular", "internal/resource", "internal/schema"},
 	"internal/cli/resourcecmd": {"client", "internal/cli/command", "internal/cli/display", "internal/authz", "internal/resource", "internal/schema", "internal/schema/registry"},

@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
@@ -123,7 +124,7 @@ func verifyEntity(a *command.App, server *client.Client, kind, key string, descr
 		return v, err
 	}
 	v.Revision = stored.Revision
-	snapshot := encodedState{stored.State.ContentType, stored.State.Data}
+	snapshot := event.Payload{ContentType: stored.State.ContentType, Type: stored.State.Type, Data: stored.State.Data}
 	made, err := server.State(a.Ctx, kind, key, client.AtRevision(stored.Revision), client.FromEvents())
 	switch {
 	case client.CodeOf(err) == client.CodeTrimmed:
@@ -132,9 +133,7 @@ func verifyEntity(a *command.App, server *client.Client, kind, key string, descr
 		return v, err
 	case made.Type != stored.State.Type || made.Version != stored.State.Version:
 		v.Result = stateOtherVersion
-	case encodedState{made.ContentType, made.Data}.reproduces(snapshot):
-		v.Result = stateSame
-	case !snapshot.isJSON() && isReordered(descriptors(), made.Type, made.Data, snapshot.data):
+	case matchesSnapshot(snapshot, event.Payload{ContentType: made.ContentType, Data: made.Data}, descriptors):
 		v.Result = stateSame
 	default:
 		v.Result = stateDiffers

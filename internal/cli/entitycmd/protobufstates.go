@@ -1,12 +1,13 @@
 package entitycmd
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/entity/statediff"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
@@ -30,14 +31,30 @@ func findDescriptors(ctx context.Context, server *client.Client, kind string) (s
 	return sets
 }
 
-// isReordered reports whether two encodings of a Protobuf message differ only in the order of fields and map entries.
-func isReordered(sets []*schema.Set, message string, a, b []byte) bool {
-	i := slices.IndexFunc(sets, func(s *schema.Set) bool { return s.Has(message) })
-	// Outdated descriptors would hide a change in a newer field, so both must also consist of the same bytes.
-	if i < 0 || !bytes.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b))) {
-		return false
+// matchesSnapshot reports whether gesta entities verify accepts a replayed state, which must equal the snapshot.
+// Outdated descriptors would hide a change in a newer field, so they are used only if both consist of the same bytes.
+func matchesSnapshot(snapshot, replayed event.Payload, descriptors func() []*schema.Set) bool {
+	asJSON := func(p event.Payload) event.Payload {
+		if byteCounts(snapshot.Data) != byteCounts(replayed.Data) {
+			return p
+		}
+		sets := descriptors()
+		i := slices.IndexFunc(sets, func(s *schema.Set) bool { return s.Has(snapshot.Type) })
+		if i < 0 {
+			return p
+		}
+		text, ok := sets[i].Decode(snapshot.Type, p.Data)
+		if !ok {
+			return p
+		}
+		return event.Payload{Data: text}
 	}
-	x, okX := sets[i].Decode(message, a)
-	y, okY := sets[i].Decode(message, b)
-	return okX && okY && bytes.Equal(x, y)
+	return statediff.Compare(snapshot, replayed, statediff.Exact, asJSON).Verdict == statediff.Equal
+}
+
+func byteCounts(data []byte) (counts [256]int) {
+	for _, b := range data {
+		counts[b]++
+	}
+	return counts
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/cli/candidate"
 	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/entity/statediff"
 )
 
 type entitiesRehearseCmd struct {
@@ -260,19 +261,19 @@ func (c *entitiesRehearseCmd) awaitKinds(
 
 // parseAllowedChanges returns the paths of --allow-change by kind. A kind's name may contain periods, so the longest
 // one that matches applies. kinds must be sorted.
-func parseAllowedChanges(flags, kinds []string) (map[string][]statePath, error) {
-	allowed := map[string][]statePath{}
+func parseAllowedChanges(flags, kinds []string) (map[string][]statediff.Path, error) {
+	allowed := map[string][]statediff.Path{}
 	for _, flag := range flags {
 		var kind string
 		for _, name := range kinds {
-			if strings.HasPrefix(flag+".", name+".") || strings.HasPrefix(flag, name+anyElement) {
+			if strings.HasPrefix(flag+".", name+".") || strings.HasPrefix(flag, name+statediff.AnyElement) {
 				kind = name
 			}
 		}
 		if kind == "" {
 			return nil, errNotServed(fmt.Sprintf("--allow-change has the form KIND.FIELD, but %q", flag), kinds)
 		}
-		path := parseStatePath(flag[len(kind):])
+		path := statediff.ParsePath(flag[len(kind):])
 		if slices.Contains(path, "") {
 			return nil, errs.New(errs.Invalid, "--allow-change %s has an empty field name; use KIND or KIND.FIELD", flag)
 		}

@@ -8,7 +8,9 @@ import (
 	"regexp"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/entity/statediff"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -90,7 +92,7 @@ func (r *kindRehearsal) compare(ctx context.Context, result *entityResult) error
 			return nil // the snapshot would differ for the same reason
 		}
 	}
-	for _, d := range compareStates(loaded, replayed) {
+	for d := range differences(loaded, replayed) {
 		remedy := fmt.Sprintf("correct or remove the conversion from state version %d", snapshot.GetVersion())
 		if r.writes(snapshot) {
 			remedy = fmt.Sprintf("another fold stored state version %d, so use a new version", snapshot.GetVersion())
@@ -106,18 +108,18 @@ func (r *kindRehearsal) writes(s *gestav1.EntityState) bool {
 }
 
 // changes returns the findings for the differences between the running build's state and the candidate's.
-func (r *kindRehearsal) changes(served *gestav1.EntityState, state encodedState) (findings []finding) {
-	for _, d := range compareStates(r.asJSON(served), state) {
+func (r *kindRehearsal) changes(served *gestav1.EntityState, state event.Payload) (findings []finding) {
+	for d := range differences(r.asJSON(served), state) {
 		switch {
 		case r.writes(served):
 			findings = append(findings, newStateFinding(findingChanged, d, "increase the state version"))
-		case r.allows(d.path):
+		case r.allows(d.Path):
 			findings = append(findings, newStateFinding(findingAllowed, d, ""))
 		default:
 			findings = append(findings, newStateFinding(findingChanged, d, "if this is intended, add --allow-change"))
 		}
 	}
-	if findings == nil && r.declaration.CheckReplay && r.writes(served) && !state.reproduces(r.asJSON(served)) {
+	if findings == nil && r.declaration.CheckReplay && r.writes(served) && !passesCheckReplay(r.asJSON(served), state) {
 		return []finding{{
 			Type: findingChanged, Subject: "the encoding, such as 1.0 for 1",
 			Remedy: "increase the state version, or check_replay rejects the snapshots",
@@ -126,14 +128,25 @@ func (r *kindRehearsal) changes(served *gestav1.EntityState, state encodedState)
 	return findings
 }
 
+// differences yields what a rehearsal reports about two states. It accepts another notation of a number, but not another
+// order of an array.
+func differences(before, after event.Payload) iter.Seq[statediff.Difference] {
+	return statediff.Compare(before, after, statediff.Numeric, nil).Differences()
+}
+
+// passesCheckReplay reports whether the server would accept a state as the replay of a snapshot.
+func passesCheckReplay(snapshot, state event.Payload) bool {
+	return statediff.Compare(snapshot, state, statediff.Exact, nil).Verdict == statediff.Equal
+}
+
 // asJSON converts a state to JSON if it is a Protobuf message that the candidate has described.
-func (r *kindRehearsal) asJSON(s *gestav1.EntityState) encodedState {
-	state := encodedState{s.ContentType, s.Data}
-	if state.isJSON() {
+func (r *kindRehearsal) asJSON(s *gestav1.EntityState) event.Payload {
+	state := event.Payload{ContentType: s.ContentType, Data: s.Data}
+	if s.ContentType == "" || jsondata.IsType(s.ContentType) {
 		return state
 	}
 	if text, ok := r.messages.Decode(s.Type, s.Data); ok {
-		return encodedState{"application/json", text}
+		return event.Payload{ContentType: jsondata.TypeJSON, Data: text}
 	}
 	return state
 }
@@ -146,28 +159,28 @@ func (r *kindRehearsal) load(ctx context.Context, q *gestav1.LoadRequest) (*gest
 }
 
 // replay returns the state that the candidate computes from all events up to a revision.
-func (r *kindRehearsal) replay(ctx context.Context, key string, revision uint64) (encodedState, error) {
+func (r *kindRehearsal) replay(ctx context.Context, key string, revision uint64) (event.Payload, error) {
 	first, err := r.load(ctx, &gestav1.LoadRequest{Key: key, Revision: revision, FromEvents: true})
 	if err != nil {
-		return encodedState{}, err
+		return event.Payload{}, err
 	}
 	return r.state(ctx, first, true)
 }
 
 // state returns the state that the candidate computes for a task, or a foldError that names the cause of its failure.
-func (r *kindRehearsal) state(ctx context.Context, first *gestav1.LoadResponse, fromEvents bool) (encodedState, error) {
+func (r *kindRehearsal) state(ctx context.Context, first *gestav1.LoadResponse, fromEvents bool) (event.Payload, error) {
 	folded, err := r.fold(ctx, first)
 	switch {
 	case err != nil:
-		return encodedState{}, err
+		return event.Payload{}, err
 	case folded.Failure != nil:
-		return encodedState{}, r.locateFailure(ctx, first.Task, fromEvents, folded.Failure)
+		return event.Payload{}, r.locateFailure(ctx, first.Task, fromEvents, folded.Failure)
 	case folded.State == nil:
-		return encodedState{}, &foldError{finding{
+		return event.Payload{}, &foldError{finding{
 			Type: findingUnloadable, Subject: "the candidate returned no state", Remedy: "return it if want_state is set",
 		}}
 	case !r.writes(folded.State):
-		return encodedState{}, &foldError{finding{
+		return event.Payload{}, &foldError{finding{
 			Type: findingUnloadable, Subject: fmt.Sprintf("the candidate returned state version %d", folded.State.Version),
 			Remedy: "declare the version that it returns",
 		}}

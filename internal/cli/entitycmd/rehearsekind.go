@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/entity/statediff"
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
@@ -37,7 +38,7 @@ type kindRehearsal struct {
 	build   candidateBuild
 	kind    string
 	hello   *gestav1.Hello
-	allowed []statePath
+	allowed []statediff.Path
 	running *client.ServedKind // nil if the kind had no handler when the command started
 
 	// Set by run before it checks the first entity.
@@ -130,8 +131,8 @@ func (r *kindRehearsal) compareDeclarations() (findings []*finding) {
 }
 
 // allows reports whether --allow-change covers a path.
-func (r *kindRehearsal) allows(path statePath) bool {
-	return slices.ContainsFunc(r.allowed, func(p statePath) bool { return p.covers(path) })
+func (r *kindRehearsal) allows(path statediff.Path) bool {
+	return slices.ContainsFunc(r.allowed, func(p statediff.Path) bool { return p.Covers(path) })
 }
 
 // checkBuild has the server check the declaration, which takes several calls for a large topic.

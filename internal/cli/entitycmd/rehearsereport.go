@@ -10,6 +10,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/entity/statediff"
 )
 
 // The results of rehearsing a kind.
@@ -62,18 +63,18 @@ func (f *finding) fails() bool { return slices.Contains(failingTypes, f.Type) }
 
 // newStateFinding returns the finding for a difference. Its subject is the top-level field, because deeper names are
 // often the keys of a map, and therefore data.
-func newStateFinding(typ string, d difference, remedy string) finding {
+func newStateFinding(typ string, d statediff.Difference, remedy string) finding {
 	f := finding{Type: typ, Subject: "the whole state", Remedy: remedy}
-	f.Detail = formatStateValue(d.before) + " -> " + formatStateValue(d.after)
-	if len(d.path) > 0 {
-		f.Subject = d.path[0]
-		f.Detail = d.path.String() + ": " + f.Detail
+	f.Detail = formatStateValue(d.Before) + " -> " + formatStateValue(d.After)
+	if len(d.Path) > 0 {
+		f.Subject = d.Path[0]
+		f.Detail = d.Path.String() + ": " + f.Detail
 	}
 	return f
 }
 
 func formatStateValue(value any) string {
-	if _, missing := value.(absent); missing {
+	if _, missing := value.(statediff.Absent); missing {
 		return "(absent)"
 	}
 	var text strings.Builder

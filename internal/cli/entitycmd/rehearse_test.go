@@ -3,9 +3,11 @@ package entitycmd
 import (
 	"fmt"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/event"
 )
 
-func TestCompareStates(t *testing.T) {
+func TestAllowedChanges(t *testing.T) {
 	for _, c := range []struct{ before, after, allow, want string }{
 		{`{"a":1,"b":"<"}`, `{"b": "\u003c", "a": 1.0}`, "k.x", ""},
 		{`{"a":9007199254740992}`, `{"a":9007199254740993}`, "k.x", "a;"},
@@ -24,9 +26,9 @@ func TestCompareStates(t *testing.T) {
 		}
 		r := kindRehearsal{allowed: allowed["k"]}
 		var got string
-		for _, d := range compareStates(encodedState{data: []byte(c.before)}, encodedState{data: []byte(c.after)}) {
-			if !r.allows(d.path) {
-				got += d.path.String() + ";"
+		for d := range differences(event.Payload{Data: []byte(c.before)}, event.Payload{Data: []byte(c.after)}) {
+			if !r.allows(d.Path) {
+				got += d.Path.String() + ";"
 			}
 		}
 		if got != c.want {
