@@ -42,3 +42,6 @@ export function matches(pattern: string, name: string): boolean {
 
 /** Capitalizes a message from the server and ends it with a period. */
 export const sentence = (text: string): string => text.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase()).replace(/[^.?!]$/, "$&.");
+
+/** Returns "a", "a and b" or "a, b and c". */
+export const list = (words: string[]): string => (words.length < 2 ? words.join("") : `${words.slice(0, -1).join(", ")} and ${words.at(-1)}`);

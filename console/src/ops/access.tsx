@@ -4,12 +4,11 @@ import { send, type Result } from "../api/client";
 import { useAction, useGet } from "../api/hooks";
 import { useSession, useGesta } from "../api/session";
 import { dash, formatNumber, plural } from "../lib/format";
-import { sentence, visible } from "../lib/text";
+import { list, sentence, visible } from "../lib/text";
 import { Ago, Async, Button, Command, CopyButton, Dialog, ErrorNotice, Field, Icon, Notice, Panel, Segmented, Table, Time } from "../ui";
 import { resourceLink } from "./model";
 import { Confirm, Message } from "./parts";
 import { slow } from "./queries";
-import { list } from "./reasons";
 
 type AccessStatus = Result<"/v1/access">;
 type Rule = Partial<Record<"subjects" | "actions" | "topics" | "subscriptions" | "sources" | "cursors", string[]>>;

@@ -3,7 +3,7 @@
 import { formatDuration, plural } from "../lib/format";
 import { sentence } from "../lib/text";
 import { actionTarget, age, problemOf, sum, withProblem, type Backup, type Health, type Problem, type Source, type Subscription } from "./model";
-import { explainFailure } from "./reasons";
+import { explainFailure, reasonKind } from "./wiretext";
 
 const are = (count: number, noun: string) => `${plural(count, noun)} ${count === 1 ? "is" : "are"}`;
 const join = (...sentences: (string | false)[]) => sentences.filter(Boolean).join(" ");
@@ -11,15 +11,16 @@ const join = (...sentences: (string | false)[]) => sentences.filter(Boolean).joi
 /** Explains in a few sentences why a subscription is not delivering everything. It is empty if nothing is wrong. */
 export function diagnose({ name, definition, lanes, held, parked, state, reason, lag, lagSeconds, problem }: Subscription): string {
   const noun = actionTarget(name) ? "action" : "event";
-  const stalled = reason.startsWith("delivery is stalled: ");
+  const kind = reasonKind(reason);
+  const stalled = kind === "stalled";
   const cause = stalled ? lanes.find((lane) => lane.reason === reason)?.last_error : (held.find((event) => event.parked) ?? held[0])?.reason;
   const failing = held.length - parked;
 
   let headline = sentence(reason);
   if (stalled && cause) headline = "Delivery is stalled.";
-  else if (state === "retrying" && /^(revision \d+ of|stream) /.test(reason) && failing > 0) headline = "";
+  else if (state === "retrying" && kind === "event" && failing > 0) headline = "";
   else if (state === "stopped") headline = `Delivery has stopped. ${headline}`;
-  else if (reason.startsWith("paused by an operator")) headline = "An operator paused delivery.";
+  else if (kind === "paused") headline = "An operator paused delivery.";
   else if (reason === "" && held.length === 0 && problem) headline = sentence(problem.cause);
 
   const delayed = state !== "running" || reason !== "";

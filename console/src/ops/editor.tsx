@@ -1,6 +1,6 @@
 import { ListChecks } from "lucide";
 import { useRef, useState } from "preact/hooks";
-import { url, type ApiError } from "../api/client";
+import { url } from "../api/client";
 import { useAction } from "../api/hooks";
 import { plural } from "../lib/format";
 import { href } from "../lib/router";
@@ -10,6 +10,7 @@ import { drafts } from "./drafts";
 import { resourceLink } from "./model";
 import { Message, Requires } from "./parts";
 import { changesNothing, Effects, submit, type Plan } from "./plan";
+import { canForce, problemsOf } from "./wiretext";
 
 export const crumbs = [{ label: "Resources", href: href(["resources"]) }];
 
@@ -45,15 +46,6 @@ export function NewResources() {
       </Requires>
     </Page>
   );
-}
-
-/** Splits a validation error into its problems. It returns none unless the error names a line. */
-function problemsOf(error: ApiError | undefined): { line?: number; text: string }[] {
-  const problems = (error?.message.split("\n") ?? []).map((text) => {
-    const [, line, rest] = /^line (\d+): (.*)$/.exec(text) ?? [];
-    return rest === undefined ? { text } : { line: Number(line), text: rest };
-  });
-  return problems.some((problem) => problem.line) ? problems : [];
 }
 
 interface EditorProps {
@@ -159,12 +151,12 @@ export function Editor({ id, initial: opened, load, onApplied, onCancel }: Edito
                 </p>
               ))}
             </Notice>
-          ) : apply.error?.message.includes("modified concurrently") ? (
+          ) : apply.error?.code === "conflict" && apply.error.details.actual !== undefined ? (
             <Notice tone="error">Nothing was applied, because resources changed after the dry run. Do another dry run, and then apply again.</Notice>
           ) : (
             <ErrorNotice error={error} />
           )}
-          {(force || error?.message.includes("--force")) && (
+          {(force || canForce(error)) && (
             <label class="inline">
               <input type="checkbox" checked={force} onChange={(event) => setForce(event.currentTarget.checked)} />
               Apply even if a check fails (--force)

@@ -3,14 +3,13 @@ import type { Result } from "../api/client";
 import { useGet, useQuery } from "../api/hooks";
 import { dash, plural } from "../lib/format";
 import { topicLink } from "../lib/router";
-import { visible } from "../lib/text";
+import { list, visible } from "../lib/text";
 import { listTopics } from "../search/sources";
 import { useUnserved } from "../topics/kinds";
 import { Async, Badge, Empty, Notice, Page, Panel, Table } from "../ui";
 import type { Health } from "./model";
 import { Status } from "./parts";
 import { live, slow } from "./queries";
-import { list } from "./reasons";
 
 type Kind = Result<"/v1/entities">["kinds"][number];
 type Handler = Kind["handlers"][number];

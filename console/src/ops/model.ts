@@ -4,6 +4,7 @@ import type { Result } from "../api/client";
 import { formatNumber } from "../lib/format";
 import { href } from "../lib/router";
 import type { Tone } from "../ui";
+import { stalledEvent } from "./wiretext";
 
 export type ClusterStatus = Result<"/v1/cluster">;
 export type ClusterNode = ClusterStatus["nodes"][number];
@@ -104,9 +105,9 @@ export const heldId = ({ topic, key, revision }: Held): string => `${topic}/${re
 
 /** Returns the event at which a whole lane is stalled, if there is one. The server names it only in the lane's reason. */
 function stalledAt(lane: Lane): Held[] {
-  const [, revision, topic, key] = /^delivery is stalled: .*; the last attempted event was revision (\d+) of ([^/]+)\/(.*?); if it is the cause, skip it with /s.exec(lane.reason) ?? [];
-  if (topic === undefined || key === undefined) return [];
-  const event = { topic, key, revision: Number(revision), alone: false, parked: false, tries: 0, since: null, next: null, reason: lane.last_error };
+  const at = stalledEvent(lane.reason);
+  if (!at) return [];
+  const event = { ...at, alone: false, parked: false, tries: 0, since: null, next: null, reason: lane.last_error };
   return lane.held.some((other) => heldId(other) === heldId(event)) ? [] : [event];
 }
 

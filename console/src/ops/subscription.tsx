@@ -14,7 +14,7 @@ import { actionTarget, heldId, needsAttention, stateHealth, sum, summarizeSubscr
 import { Confirm, Message, Section, Status } from "./parts";
 import { diagnose } from "./diagnosis";
 import { live } from "./queries";
-import { explainFailure } from "./reasons";
+import { explainFailure } from "./wiretext";
 
 const pageSize = 20;
 

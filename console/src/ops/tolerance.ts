@@ -1,7 +1,6 @@
 import { plural } from "../lib/format";
-import { sentence } from "../lib/text";
+import { list, sentence } from "../lib/text";
 import { groupName, type ClusterNode, type ClusterStatus, type Group, type Health } from "./model";
-import { list } from "./reasons";
 
 const nodeStates: Record<string, Health> = {
   ready: { tone: "ok", label: "Ready" },
