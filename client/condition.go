@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"strconv"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -116,16 +115,4 @@ func (q EventQuery) toProto() *gestav1.EventQuery {
 		m.Items = append(m.Items, &gestav1.QueryItem{Types: item.Types, Tags: item.Tags})
 	}
 	return m
-}
-
-// explainUnknownField replaces the messages with which an older node rejects conditions and queries. They name neither
-// the feature nor the node.
-func explainUnknownField(addr, message string) string {
-	switch {
-	case strings.HasPrefix(message, "request has unknown field 6 "):
-		return "node " + addr + " does not support append conditions; upgrade it"
-	case strings.HasPrefix(message, "filter has a field that"):
-		return "node " + addr + " does not support reads with a query; upgrade it"
-	}
-	return message
 }

@@ -6,6 +6,7 @@ import { type ErrorCode, GestaError } from "./errors.js";
 import { decodeEntry } from "./events.js";
 import { grpc } from "./grpc.js";
 import { FieldReader } from "./protobuf.js";
+import { unsupportedFeature } from "./wiretext.js";
 
 const Status = grpc.status;
 
@@ -52,15 +53,9 @@ const refusals: Partial<Record<grpc.status, ErrorCode>> = {
   [Status.UNIMPLEMENTED]: "unsupported",
 };
 
-/** An older node rejects these features with messages that name neither the feature nor the node. */
-const unknownFields = [
-  ["request has unknown field 6 ", "append conditions"],
-  ["filter has a field that", "reads with a query"],
-] as const;
-
 /** Returns the failure for an error that a node has reported. */
 export function serverFailure(address: string, error: GestaError): Failure {
-  const feature = unknownFields.find(([prefix]) => error.message.startsWith(prefix))?.[1];
+  const feature = unsupportedFeature(error.message);
   if (feature) error.message = `node ${address} does not support ${feature}; upgrade it`;
   return new Failure(error, "server");
 }

@@ -13,7 +13,7 @@ from gestadb._actions import Action, write_action
 from gestadb._codec import Codec, codec_for, encode_reply, mode_of, redact
 from gestadb._compare import difference
 from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, invalid
-from gestadb._findings import REVEAL, Changed, Effect, Finding, Rules
+from gestadb._findings import REVEAL, Changed, Effect, Finding, Rules, dotted
 from gestadb._omissions import Emitted, OmissionCheck
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
 from gestadb._results import RecordedEvent, Snapshot
@@ -311,13 +311,12 @@ class Entity(Generic[S, C, E]):
             found = difference(state, encoded.read)
             problem = "it would be converted; give each field a value of exactly its annotated type"
             lost = [Finding(Effect.CHANGED, found.path if found else (), problem)]
+        if error := self._rules.first_error(lost):
+            message = f"the state of {self.kind} changes when it is stored and loaded"
+            raise Changed("invalid", f"{message}: {dotted(error.path)}: {error.problem}", {"field": "state"})
         if lost:
             subject = f"the state of {self.kind}" + ("" if self._kind.snapshots.never else " (no snapshot is taken)")
-            try:
-                self._rules.report(lost, type(state), subject)
-            except Changed as e:
-                message = f"the state of {self.kind} changes when it is stored and loaded"
-                raise Changed("invalid", message + e.message.partition(subject)[2], {"field": "state"}) from None
+            self._rules.report(lost, type(state), subject)
         if exposed:
             self._rules.report(exposed, type(state), f"the state of {self.kind}")
         return encoded, lost

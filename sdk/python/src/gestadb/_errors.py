@@ -10,6 +10,8 @@ import grpc
 from google.protobuf.message import DecodeError
 from google.rpc import error_details_pb2, status_pb2
 
+from gestadb._wiretext import unsupported_feature
+
 T = TypeVar("T")
 
 ErrorCode: TypeAlias = Literal[
@@ -198,8 +200,6 @@ _INTERRUPTED = ("Stream removed", "error from Core", "ping timeout")
 _HTTP_STATUS = re.compile(r"http2 header with status: (\d+)")
 _REFUSED_STREAM = re.compile(r"RST_STREAM with error code 7\b")
 _OVERSIZED_RESPONSE = re.compile(r"(^|CLIENT: )Received message larger than max")
-# An older node rejects these features with messages that name neither the feature nor the node.
-_UNKNOWN_FIELDS = {"request has unknown field 6 ": "append conditions", "filter has a field that": "reads with a query"}
 _HINTS = {
     "Connection refused": "check that a server is running there, or start one with `gesta serve`",
     "HTTP/2": "check that this is the gRPC port (7070 by default)",
@@ -210,9 +210,8 @@ _HINTS = {
 def failure_of(addr: str, rpc_error: Any) -> AttemptFailed:
     """Convert the grpc.RpcError of a sync or async call to addr."""
     if error := _server_error(rpc_error):
-        for prefix, feature in _UNKNOWN_FIELDS.items():
-            if error.message.startswith(prefix):
-                error = GestaError(error.code, f"node {addr} does not support {feature}; upgrade it", error.details)
+        if feature := unsupported_feature(error.message):
+            error = GestaError(error.code, f"node {addr} does not support {feature}; upgrade it", error.details)
         return AttemptFailed(error, answered=True)
     status, text = rpc_error.code(), rpc_error.details() or ""
     failure = _classify(status, text, f"call to {addr} failed: {text or status.name}")

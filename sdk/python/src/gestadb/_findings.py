@@ -48,14 +48,18 @@ class Rules(NamedTuple):
     def __or__(self, other: "Rules") -> "Rules":
         return Rules(self.strict or other.strict, self.reveal_hidden or other.reveal_hidden)
 
+    def first_error(self, findings: Iterable[Finding]) -> Finding | None:
+        """Return the first finding that prevents a value from being stored."""
+        errors = (finding for finding in findings if finding.effect in (Effect.CHANGED, Effect.UNZONED))
+        return next(errors, None) if self.strict else None
+
     def report(self, findings: Iterable[Finding], cls: object, subject: str = "", root: str = "data") -> None:
         """Raise the first finding that is an error, or else warn of each. `subject` describes the value."""
         subject = subject or getattr(cls, "__name__", str(cls))
         findings = list(findings)
-        for finding in findings if self.strict else ():
-            if finding.effect in (Effect.CHANGED, Effect.UNZONED):
-                field = dotted(finding.path, root)
-                raise Changed("invalid", f"cannot store {subject}: {field}: {finding.problem}", {"field": field})
+        if error := self.first_error(findings):
+            field = dotted(error.path, root)
+            raise Changed("invalid", f"cannot store {subject}: {field}: {error.problem}", {"field": field})
         for finding in findings:
             _warn_once(finding, cls, subject, root)
 
