@@ -7,19 +7,15 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"strings"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
-// divergenceRemedy follows the reason in the status of a diverged backup.
-const divergenceRemedy = ". This cluster, or another one that writes to the repository, is a clone or an old copy. " +
-	"To continue, run gesta backup resume --new-timeline"
-
 // divergenceOf returns the reason of a diverged backup without the remedy.
 func divergenceOf(st *gestav1.BackupStatus) string {
-	return strings.TrimSuffix(st.GetReason(), divergenceRemedy)
+	return wiretext.DivergenceCause(st.GetReason())
 }
 
 // maxReasonBytes limits how much of a saved reason is read.

@@ -11,6 +11,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 )
 
 // The states of a backup.
@@ -84,7 +85,7 @@ func countDamaged(c *repository.Catalog) (n uint32) {
 func (c *Coordinator) condition(failure error) (state, reason string) {
 	switch {
 	case c.diverged != "":
-		return Diverged, c.diverged + divergenceRemedy
+		return Diverged, c.diverged + wiretext.DivergenceRemedy
 	case failure != nil:
 		return Retrying, failure.Error()
 	}

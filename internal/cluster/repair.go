@@ -2,8 +2,8 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -152,7 +152,7 @@ func (r *repairer) isRepairable(number uint32, cause error) bool {
 
 // withRemedy adds the remedy to the error of a corrupt replica that no other replica can repair, unless it names one.
 func (r *repairer) withRemedy(number uint32, cause error) error {
-	hasRemedy := strings.Contains(cause.Error(), replica.LostStateRemedy)
+	hasRemedy := errors.Is(cause, replica.ErrLostState)
 	if errs.CodeOf(cause) != errs.Corrupt || r.isRepairable(number, cause) || hasRemedy {
 		return cause
 	}

@@ -271,15 +271,7 @@ func (c *plannedProgram) run(s *Scope, vars any) (Result, error) {
 	case missing(err) && !c.inSummand(err):
 		return Result{}, nil
 	}
-	return Result{}, errs.New(errs.Invalid, "expression evaluation failed: %s%w", hint(err), err)
-}
-
-// hint returns a prefix that explains an obscure CEL error, or "".
-func hint(err error) string {
-	if strings.Contains(err.Error(), "no such overload") {
-		return "type mismatch: "
-	}
-	return ""
+	return Result{}, errs.New(errs.Invalid, "%w", &evaluationError{err})
 }
 
 // missing reports whether an evaluation read a missing field or element. The library indicates this only in its error

@@ -14,7 +14,6 @@ package health
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -55,9 +54,9 @@ type Problem struct {
 
 // Stopped returns the problem of a component that waits for an operator. If the cause names the command that continues
 // it, the default remedy does not apply, because a plain resume would stop it again.
-func Stopped(code Code, cause string) Problem {
+func Stopped(code Code, cause string, namesCommand bool) Problem {
 	p := Problem{Code: code, Cause: cause}
-	if strings.Contains(cause, "`gesta ") {
+	if namesCommand {
 		p.Remedy = "follow the steps in the cause; first see docs/operations/runbook.md#" + string(code) +
 			" for what they lose or repeat"
 	}

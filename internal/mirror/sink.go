@@ -110,7 +110,7 @@ func lossFailure(lost []*mirrored) error {
 	if len(lost) > 1 {
 		others = fmt.Sprintf(" (and %d more)", len(lost)-1)
 	}
-	return &subscription.Failure{Fault: subscription.FaultStop, Table: name, Message: fmt.Sprintf(
+	return &subscription.Failure{Fault: subscription.FaultStop, NamesCommand: true, Table: name, Message: fmt.Sprintf(
 		"the table%s was dropped or replaced in the target; resume the subscription to continue with the next event, "+
 			"then run `gesta sources resync %s` to copy the rows again", others, lost[0].Definition.Source)}
 }

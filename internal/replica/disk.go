@@ -66,6 +66,9 @@ func hasPeers(fsys vfs.FS, dir string) bool {
 const LostStateRemedy = "on a single node, restore the data directory from the latest intact backup; in a cluster, remove the node " +
 	"(gesta cluster remove) and restart it with an empty data directory, never with a copy"
 
+// ErrLostState is wrapped by the errors of a replica that has lost its durable state. Its text is the remedy.
+var ErrLostState = errors.New(LostStateRemedy)
+
 // checkNotLost returns an error if dir has no log although it once held a replica. That is the case if the replica is
 // not new, or if a hard state exists, because the first segment is durable before the hard state is created.
 func checkNotLost(fsys vfs.FS, dir string, isNew bool) error {
@@ -81,7 +84,7 @@ func checkNotLost(fsys vfs.FS, dir string, isNew bool) error {
 	if state {
 		problem = "has Raft hard state but no log segments"
 	}
-	return errs.New(errs.Corrupt, "%s %s; %s", dir, problem, LostStateRemedy).With("file", dir).With("offset", "0")
+	return errs.New(errs.Corrupt, "%s %s; %w", dir, problem, ErrLostState).With("file", dir).With("offset", "0")
 }
 
 // recoverState persists the voting restriction caused by a truncation and computes the commit and loadable indexes.

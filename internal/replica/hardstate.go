@@ -251,7 +251,7 @@ func (s *StateFile) read() (corrupt []int64, err error) {
 		}
 	}
 	if len(corrupt) == 2 {
-		return nil, errs.New(errs.Corrupt, "Raft hard state file %s stores the term and vote twice, and both copies are corrupt, so this replica's vote is unknown; %s", s.name, LostStateRemedy).With("file", s.name).With("offset", "0")
+		return nil, errs.New(errs.Corrupt, "Raft hard state file %s stores the term and vote twice, and both copies are corrupt, so this replica's vote is unknown; %w", s.name, ErrLostState).With("file", s.name).With("offset", "0")
 	}
 	return corrupt, nil
 }
@@ -445,5 +445,5 @@ func VerifyState(fsys vfs.FS, dir string) error {
 
 // missingState returns the error for a directory that has a log but no hard state.
 func missingState(name string) error {
-	return errs.New(errs.Corrupt, "%s is missing although the log exists, so this replica's vote is unknown; %s", name, LostStateRemedy).With("file", name)
+	return errs.New(errs.Corrupt, "%s is missing although the log exists, so this replica's vote is unknown; %w", name, ErrLostState).With("file", name)
 }

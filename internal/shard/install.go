@@ -137,7 +137,7 @@ func readIntent(fsys vfs.FS, dir string) (lost uint64, m Manifest, found bool, e
 		return 0, m, false, diskError(err, path)
 	}
 	if len(b) < 12 || binary.LittleEndian.Uint32(b) != crc32.Checksum(b[4:], castagnoli) {
-		return 0, m, false, errs.New(errs.Corrupt, "%s is corrupt, so the interrupted installation of segments from another replica cannot be completed; %s", path, replica.LostStateRemedy).With("file", path).With("offset", "0")
+		return 0, m, false, errs.New(errs.Corrupt, "%s is corrupt, so the interrupted installation of segments from another replica cannot be completed; %w", path, replica.ErrLostState).With("file", path).With("offset", "0")
 	}
 	m, err = DecodeManifest(b[12:])
 	return binary.LittleEndian.Uint64(b[4:]), m, err == nil, err

@@ -21,7 +21,7 @@ func settingsOf(disk *replica.Disk, tables IndexFS, dir string) (event.Settings,
 	if log.First() > 1 {
 		r, _, err := newestRemoval(disk, tables, dir)
 		if err == nil && r == nil {
-			err = errs.New(errs.Corrupt, "%s starts at entry %d, but no removal record accounts for the earlier entries; %s", dir, log.First(), replica.LostStateRemedy).With("file", dir).With("offset", "0")
+			err = errs.New(errs.Corrupt, "%s starts at entry %d, but no removal record accounts for the earlier entries; %w", dir, log.First(), replica.ErrLostState).With("file", dir).With("offset", "0")
 		}
 		if err != nil {
 			return event.Settings{}, err

@@ -218,6 +218,8 @@ type GapError struct {
 	Message string
 	// Resyncable reports whether a resync repairs the gap.
 	Resyncable bool
+	// NamesCommand reports whether Message names the command that continues the source. If not, the status adds it.
+	NamesCommand bool
 }
 
 func (g *GapError) Error() string { return g.Message }

@@ -89,6 +89,12 @@ type sample struct {
 	writeErr error
 	// startErr is the reason why there is no worker, or nil.
 	startErr error
+	panicked bool
+}
+
+// namesCommand reports whether the reason of a stopped source names the command that continues it.
+func (s *sample) namesCommand() bool {
+	return s.panicked || errors.As(s.core.upstreamErr, new(*GapError))
 }
 
 // problems returns the source's problems, without their subject. threshold is the time after which a wait is a stall.
@@ -111,7 +117,7 @@ func (r *sourceRunner) problems(threshold time.Duration) (all []health.Problem) 
 		cause += "; until it is resumed, " + r.def.pauseEffect()
 		all = append(all, health.Problem{Code: health.SourcePaused, Cause: cause})
 	case s.GetState() == Stopped:
-		all = append(all, health.Stopped(health.SourceStopped, s.GetReason()))
+		all = append(all, health.Stopped(health.SourceStopped, s.GetReason(), s.namesCommand()))
 	case s.startErr != nil:
 		all = append(all, health.Problem{Code: health.SourceStalled, Cause: "cannot start: " + s.startErr.Error()})
 	case stalled != nil:

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 )
 
 // The states of a source.
@@ -76,12 +76,12 @@ func (s *coreStatus) state(name string) (state, reason string) {
 // remedy returns the sentences to append to a gap's message that explain how to continue, or "" if the message already
 // names a command.
 func (s *coreStatus) remedy(gap *GapError, name string) string {
-	if strings.Contains(gap.Message, "gesta sources") {
+	if gap.NamesCommand {
 		return ""
 	}
 	text := fmt.Sprintf(". If no changes are missing, run `gesta sources resume %s --accept-history`", name)
 	if gap.Resyncable {
-		text = fmt.Sprintf(". To take a new snapshot, run `gesta sources resync %s`.%s", name, text[1:])
+		text = fmt.Sprintf(". To take a new snapshot, run `%s %s`.%s", wiretext.ResyncCommand, name, text[1:])
 	}
 	if s.resyncs >= maxResyncs {
 		text += fmt.Sprintf(". Automatic resync is suspended after %d resyncs within one day", s.resyncs)
@@ -107,6 +107,7 @@ func (w *worker) sample(name string) sample {
 		if reason := w.observer.WriteErr(); reason != nil {
 			if errs.AsPanic(reason) != nil {
 				s.State, s.Reason, s.LastError = Stopped, panicReason(name, reason), reason.Error()
+				s.panicked = true
 				return s
 			}
 			s.writeErr, s.Warnings = reason, append(s.Warnings, "appends are blocked: "+reason.Error())
@@ -171,6 +172,7 @@ func (r *sourceRunner) sample() sample {
 		s.setRetention(r.whilePaused.Load())
 	case errs.AsPanic(reason) != nil:
 		s.State, s.Reason, s.LastError = Stopped, panicReason(r.def.name, reason), reason.Error()
+		s.panicked = true
 	case reason != nil:
 		s.State, s.Reason, s.LastError, s.startErr = Retrying, reason.Error(), reason.Error(), reason
 	case s.State == Running && r.def.isDatabase() && !s.core.positioned:

@@ -40,11 +40,15 @@ func TestStates(t *testing.T) {
 		{coreStatus{upstreamErr: &GapError{Message: "the slot is gone", Resyncable: true}}, Stopped, "gesta sources resync shop"},
 		{coreStatus{upstreamErr: &GapError{Message: "the slot is gone", Resyncable: true}, resyncs: maxResyncs}, Stopped, "3 resyncs within one day"},
 		{coreStatus{upstreamErr: &GapError{Message: "the slot is gone"}}, Stopped, "gesta sources resume shop --accept-history"},
-		{coreStatus{upstreamErr: &GapError{Message: "gone: gesta sources resume shop --accept-history"}}, Stopped, "gesta sources resume shop --accept-history"},
+		{coreStatus{upstreamErr: &GapError{NamesCommand: true, Message: "gone: gesta sources resume shop --accept-history"}}, Stopped, "gesta sources resume shop --accept-history"},
 	} {
 		state, reason := c.is.state("shop")
 		if state != c.state || !strings.Contains(reason, c.want) || strings.Count(reason, "--accept-history") > 1 {
 			t.Errorf("%+v is %s: %s", c.is, state, reason)
+		}
+		s := sample{core: c.is}
+		if want := strings.Contains(reason, "--accept-history"); s.namesCommand() != want {
+			t.Errorf("namesCommand is %t for %q, want %t", !want, reason, want)
 		}
 	}
 }

@@ -61,6 +61,8 @@ type Failure struct {
 	// MayBeOutage is set for a response that a sink also gives to every event while it is broken or overloaded, such as
 	// status 500 or a statement timeout.
 	MayBeOutage bool `json:"-"`
+	// NamesCommand qualifies FaultStop: Message names the command that continues the subscription.
+	NamesCommand bool `json:"-"`
 
 	// The lane sets the remaining fields, and they are not sent to peers.
 	Quotes   *sensitive.Subject `json:"-"` // the events that Message may quote, or nil
@@ -193,3 +195,11 @@ func IsTimeout(err error) bool {
 	return errors.As(err, &f) && (f.TimedOut || f.Fault == FaultTransient) || errors.Is(err, context.DeadlineExceeded) ||
 		errors.As(err, &timeout) && timeout.Timeout()
 }
+
+// UnknownOutcomeError is ErrOutcomeUnknown with the reason why the sink received no response.
+type UnknownOutcomeError struct{ Reason string }
+
+func (e *UnknownOutcomeError) Error() string { return ErrOutcomeUnknown.Error() + ": " + e.Reason }
+
+// Unwrap returns ErrOutcomeUnknown.
+func (e *UnknownOutcomeError) Unwrap() error { return ErrOutcomeUnknown }

@@ -26,9 +26,6 @@ const (
 	Ahead    = "ahead" // stopped, because the sink has events that a recovery or restore removed from the log
 )
 
-// ParkedByOperator is the stored reason of an event that an operator has parked.
-const ParkedByOperator = "parked by an operator"
-
 // LaneOf returns the lane of a stream key. It uses Java's String.hashCode, so that streams are partitioned as in Akka
 // and Chief of State.
 func LaneOf(key []byte, lanes int) int {

@@ -11,6 +11,8 @@ package arch
 // foundation lists the packages that plan allows implicitly. They may import each other only as listed.
 var foundation = map[string][]string{
 	"internal/base/errs":             {},
+	"internal/base/errs/errfield":    {"internal/base/errs"},
+	"internal/base/errs/wiretext":    {"internal/base/errs"},
 	"internal/base/clock":            {},
 	"internal/base/limits":           {"internal/base/errs"},
 	"internal/base/cost":             {"internal/base/errs", "internal/base/limits"},

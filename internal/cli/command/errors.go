@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/errfield"
 )
 
 // ExitInterrupted is the conventional exit code of a process that was terminated by Ctrl-C.
@@ -38,7 +39,7 @@ func WithFlagName(err error, field, flag string) error {
 		return err
 	}
 	e := *remote
-	e.Message = strings.Replace(e.Message, field, flag, 1)
+	e.Message = errfield.Rename(&errs.Error{Message: e.Message, Details: e.Details}, flag).Message
 	return &e
 }
 

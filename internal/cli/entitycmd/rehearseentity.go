@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"regexp"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 	"github.com/gesta-db/gesta/internal/entity/statediff"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -230,9 +230,6 @@ func errUnreadable(e *gestav1.UnreadableEvent) error {
 	return &foldError{f}
 }
 
-// invalidField matches the name of a field in the decoding errors of the SDKs. The rest of a message may quote data.
-var invalidField = regexp.MustCompile(`\bdata\.[A-Za-z_]\w{0,63}`)
-
 // locateFailure returns a foldError for the snapshot or the first event of a task on which the candidate fails. A
 // failure is only a message, so it bisects the history.
 func (r *kindRehearsal) locateFailure(ctx context.Context, t *gestav1.Task, fromEvents bool, failure *gestav1.Failure) error {
@@ -275,7 +272,7 @@ func (r *kindRehearsal) locateFailure(ctx context.Context, t *gestav1.Task, from
 	for _, e := range last.Task.Events {
 		f.Subject = fmt.Sprintf("%s version %d", e.GetEvent().GetType(), e.GetEvent().GetSchemaVersion())
 	}
-	if field := invalidField.FindString(failure.Message); field != "" {
+	if field := wiretext.UndecodedField(failure.Message); field != "" {
 		f.Subject += ": " + field
 	}
 	f.Remedy = "the candidate fails to decode or fold it"

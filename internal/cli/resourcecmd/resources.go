@@ -107,7 +107,7 @@ func (c *ApplyCmd) Run(a *command.App) error {
 	if err != nil {
 		return err
 	}
-	return c.apply(a, texts)
+	return splitProblems(c.apply(a, texts))
 }
 
 // apply applies resources with the files that they reference, and prints the effects.
@@ -129,7 +129,7 @@ func (c *ApplyCmd) apply(a *command.App, texts []client.Declarations) error {
 	if !c.DryRun && c.mayAsk(a, c.OutputFlag) && mayExpireEntities(texts) {
 		preview, _, err := server.Apply(a.Ctx, texts, append(opts, client.DryRun())...)
 		if err != nil {
-			return splitProblems(err)
+			return err
 		}
 		if err := confirmEntityExpiry(a, preview...); err != nil {
 			return err
@@ -137,16 +137,19 @@ func (c *ApplyCmd) apply(a *command.App, texts []client.Declarations) error {
 	}
 	effects, change, err := server.Apply(a.Ctx, texts, opts...)
 	if err != nil {
-		return splitProblems(err)
+		return err
 	}
 	return printEffects(a, c.OutputFlag, c.DryRun, effects, change)
 }
 
 // splitProblems formats a multi-line validation error so that each problem is printed on its own line.
 func splitProblems(err error) error {
+	if client.CodeOf(err) != client.CodeInvalid {
+		return err
+	}
 	_, message := command.CodeOf(err)
 	problems := strings.Split(message, "\n")
-	if client.CodeOf(err) != client.CodeInvalid || len(problems) == 1 {
+	if len(problems) == 1 {
 		return err
 	}
 	if strings.HasPrefix(problems[1], " ") { // indented lines continue a single problem

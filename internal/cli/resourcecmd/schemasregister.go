@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/errfield"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -45,23 +46,11 @@ func (c *schemasRegisterCmd) Run(a *command.App) error {
 	}
 	apply := ApplyCmd{Remote: c.Remote, OutputFlag: c.OutputFlag, Force: c.Force}
 	name := file + " (descriptors)"
-	if err := apply.apply(a, []client.Declarations{{Name: name, Text: text}}); err != nil {
-		return withoutLocation(err, name+":1: ")
+	err = apply.apply(a, []client.Declarations{{Name: name, Text: text}})
+	if remote, ok := errors.AsType[*client.Error](err); ok && remote.Details["file"] == name {
+		// The user has not seen the generated resource, so a location in it would not help.
+		message := errfield.Unlocated(&errs.Error{Message: remote.Message, Details: remote.Details})
+		err = &client.Error{Code: remote.Code, Message: message}
 	}
-	return nil
-}
-
-// withoutLocation removes a location in the generated resource, which the user has not seen, from an error and its hints.
-func withoutLocation(err error, location string) error {
-	var hinted command.HintedError
-	if errors.As(err, &hinted) {
-		for i, line := range hinted.Lines {
-			hinted.Lines[i] = strings.ReplaceAll(line, location, "")
-		}
-	}
-	code, message := command.CodeOf(err)
-	if !strings.Contains(message, location) {
-		return err
-	}
-	return command.WithHint(errs.New(code, "%s", strings.ReplaceAll(message, location, "")), hinted.Lines...)
+	return splitProblems(err)
 }

@@ -29,7 +29,7 @@ func Verify(fsys vfs.FS, dir string) (topics int, corruptions []seglog.Corruptio
 	if loadErr != nil {
 		err = loadErr
 	} else if err == nil && len(report.Segments) == 0 && len(report.Corruptions) == 0 {
-		err = errs.New(errs.Corrupt, "%s contains no meta log segments; %s", dir, replica.LostStateRemedy).With("file", dir).With("offset", "0")
+		err = errs.New(errs.Corrupt, "%s contains no meta log segments; %w", dir, replica.ErrLostState).With("file", dir).With("offset", "0")
 	} else if err == nil && report.First > s.Index+1 {
 		err = errMissingEntries(dir, report.First, s.Index)
 	}

@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -35,17 +34,12 @@ type deadLetter struct {
 	recorded time.Time // the time of the commit
 }
 
-var statementField = regexp.MustCompile(`to\.(postgres|mysql)\.statements\.[a-z.]+: `)
-
-// withoutStatement removes the name of a generated statement, which is not in the user's document, from a message.
-func withoutStatement(message string) string { return statementField.ReplaceAllString(message, "") }
-
 // parkedLetters returns the parked commits or events of a lane, in log order.
 func (r *request) parkedLetters(lane *gestav1.SubscriptionLane) (all []deadLetter, err error) {
 	all = []deadLetter{}
 	for _, held := range lane.GetHeld() {
 		letter := deadLetter{Timestamp: held.GetSince().AsTime(), Kind: "permanent", Message: withoutStatement(held.GetReason()), held: held}
-		if strings.HasPrefix(held.GetReason(), subscription.ParkedByOperator) {
+		if wiretext.IsParkedByOperator(held.GetReason()) {
 			letter.Kind = "manual"
 		}
 		spec := event.ReadSpec{

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 
 	driver "github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/compat/committed/projection"
 	"github.com/gesta-db/gesta/internal/event"
@@ -63,18 +61,6 @@ func checkProjection(c *catalog, e entry, env document.Lookup) error {
 		}
 	}
 	return checkUnshared(c, e, table.Names()[1:], env, "the projection needs that name for a helper table, so choose another table, column or lookup name")
-}
-
-// inProjectionTerms makes an error about a table name the fields of a projection, instead of those of a SQL syncable.
-func inProjectionTerms(t *document.Table, err error) error {
-	prefix := t.TopicField[:strings.IndexByte(t.TopicField, '.')+1]
-	fields := strings.NewReplacer("sql.db", prefix+"db", "sql.table", prefix+"table", "sql.mappings", prefix+"columns")
-	e := errs.As(err)
-	renamed := errs.New(e.Code, "%s", fields.Replace(e.Message))
-	if field := e.Details["field"]; field != "" {
-		return renamed.With("field", fields.Replace(field))
-	}
-	return renamed
 }
 
 // checkHelperNames returns an error if an application's table has the name of a helper table, which would replace it.

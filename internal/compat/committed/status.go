@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -87,7 +87,7 @@ func ingestableStatusOf(in *document.Ingestable, source *gestav1.SourceStatus) *
 	case "retrying":
 		status.WorkerState = workerRecovering
 	case "stopped", "paused":
-		status.WorkerState, status.ReSnapshotRequired = workerParked, strings.Contains(source.GetReason(), "gesta sources resync")
+		status.WorkerState, status.ReSnapshotRequired = workerParked, wiretext.NeedsResync(source.GetReason())
 	}
 	switch {
 	case source.GetPhase() == "":
@@ -204,9 +204,6 @@ func (r *request) firstCommitEnd(types []string, after position.Position) (first
 	return first, err
 }
 
-// restartAdvice matches the remedy for a dropped table, which names operations that Committed's API does not have.
-var restartAdvice = regexp.MustCompile(`restart the subscription to populate .* continue with the next event`)
-
 // syncableStatusOf describes a lane. pending is the last event of its first undelivered commit, or has the offset 0.
 func syncableStatusOf(lane *gestav1.SubscriptionLane, pending *eventwire.Recorded, now time.Time) *syncableStatus {
 	status := &syncableStatus{
@@ -225,7 +222,7 @@ func syncableStatusOf(lane *gestav1.SubscriptionLane, pending *eventwire.Recorde
 		status.Stuck = !status.CaughtUp && now.Sub(pending.RecordedTime) >= stuckAfter
 	}
 	if status.Stuck || status.WorkerState == workerParked {
-		status.Index, status.Since, status.Message = pending.Offset, pending.RecordedTime, restartAdvice.ReplaceAllString(withoutStatement(lane.GetReason()), "rebuild the syncable")
+		status.Index, status.Since, status.Message = pending.Offset, pending.RecordedTime, inSyncableTerms(lane.GetReason())
 	}
 	return status
 }

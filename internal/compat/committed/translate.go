@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -134,20 +133,6 @@ func (s *session) webhook(ctx context.Context, w *document.Webhook, typeName str
 	return to, err
 }
 
-// documentFields rewrites the messages of an apply for Committed's users, who know the fields of documents.
-var documentFields = strings.NewReplacer(
-	"line 1: ", "", "; pass --force to apply it anyway", "",
-	"to.postgres cannot be used: to.postgres.table", "sql.table", "to.mysql cannot be used: to.mysql.table", "sql.table",
-	"to.postgres failed", "sql.db failed", "to.mysql failed", "sql.db failed", "to.postgres cannot", "sql.table cannot", "to.mysql cannot", "sql.table cannot",
-	"to.postgres.table", "sql.table", "to.mysql.table", "sql.table", "remove it from the source", "remove it from sql.tables",
-	`, or exclude those events with a "where" filter`, "",
-	"to.http failed", "http.url failed", "to.http cannot", "http cannot", "to.http.", "http.",
-	"postgres failed its", "sql.connectionString failed its", "mysql failed its", "sql.connectionString failed its",
-	"postgres cannot be used", "sql cannot be used", "mysql cannot be used", "sql cannot be used",
-	"postgres.slot", "sql.postgres.slot_name", "postgres.tables", "sql.tables", "mysql.tables", "sql.tables",
-	"committed.key", "sql.primaryKey", "committed.fields", "sql.mappings", "committed.omit", "sql.excludeColumns", "committed.json_columns", "sql.jsonColumns",
-)
-
 // apply applies the resources of a document with the options in q, and returns the notes about a source.
 func (s *session) apply(ctx context.Context, c *catalog, e entry, q *gestav1.ApplyResourcesRequest) (notes []string, err error) {
 	if q.Files, err = s.translate(ctx, c, e); err != nil || len(q.Files) == 0 {
@@ -155,7 +140,7 @@ func (s *session) apply(ctx context.Context, c *catalog, e entry, q *gestav1.App
 	}
 	applied, err := gestav1.NewResourcesClient(s.admin).ApplyResources(ctx, q)
 	if code := errs.CodeOf(err); code == errs.Invalid || code == errs.TooLarge || code == errs.Exists {
-		message := documentFields.Replace(errs.As(err).Message)
+		message := inDocumentTerms(errs.As(err).Message)
 		if e.kind == document.KindType {
 			return nil, document.FieldError("type.schema", "cannot be used: %s", message)
 		}

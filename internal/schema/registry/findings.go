@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -81,8 +82,11 @@ func (c *Schema) validateMigrated(version uint32, v *eventwire.View) *schema.Vio
 			err = c.migrate(&e, v, version)
 		}
 		if err != nil {
-			return &schema.Violation{Field: versionPath(version) + ".migrate", Rule: "cannot be applied: " +
-				strings.TrimPrefix(err.Error(), versionPath(version)+".migrate: ")}
+			reason := err.Error()
+			if step, ok := errors.AsType[*stepError](err); ok {
+				reason = step.reason
+			}
+			return &schema.Violation{Field: versionPath(version) + ".migrate", Rule: "cannot be applied: " + reason}
 		}
 		if m := checkForm(c.versions[version], v.Type, e.ContentType, e.Data); m != nil {
 			return &schema.Violation{Field: m.Field, ValidNames: m.ValidNames, Rule: fmt.Sprintf("%s after migration to version %d", m.Rule,

@@ -3,10 +3,10 @@ package registry
 import (
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/errfield"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -26,8 +26,7 @@ func migrationOf(spec *resource.Migration) (*migration, []schema.Violation) {
 	m := &migration{}
 	var problems []schema.Violation
 	refuse := func(field string, err error) {
-		e := errs.As(err)
-		problems = append(problems, schema.Violation{Field: field, Rule: strings.TrimPrefix(e.Message, field+": "), Panic: panicIn(err)})
+		problems = append(problems, schema.Violation{Field: field, Rule: errfield.Reason(err), Panic: panicIn(err)})
 	}
 	value := func(field string, x resource.Expression) *filter.Value {
 		v, err := expressions().Value(string(x), field)
@@ -91,3 +90,11 @@ func (m *migration) apply(s *filter.Scope) (doc []byte, err error) {
 	}
 	return doc, err
 }
+
+// stepError is the failure of the migration to one version.
+type stepError struct {
+	to     uint32
+	reason string // quotes no values
+}
+
+func (e *stepError) Error() string { return versionPath(e.to) + ".migrate: " + e.reason }

@@ -114,7 +114,7 @@ func (c *Schema) migrate(e *eventwire.Event, v *eventwire.View, to uint32) error
 		if errs.AsPanic(err) != nil {
 			return err
 		} else if err != nil {
-			return errs.New(errs.CodeOf(err), "%s.migrate: %s", versionPath(c.steps[at].to), filter.WithoutValues(err))
+			return errs.New(errs.CodeOf(err), "%w", &stepError{c.steps[at].to, filter.WithoutValues(err)})
 		}
 		s.SetData(doc)
 		changed = true

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/base/cost"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/errfield"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -300,11 +301,7 @@ func (req *appendRequest) translateError(err error) error {
 	if name == field || req.format == bodyNative && req.scope == scopeCommit {
 		return err
 	}
-	translated := e.With("field", name)
-	if rest, named := strings.CutPrefix(e.Message, field); named {
-		translated.Message = name + rest
-	}
-	return translated
+	return errfield.Rename(e, name)
 }
 
 // requestFieldName maps a field path of gesta.v1.AppendRequest to its name in the HTTP request.

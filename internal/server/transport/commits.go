@@ -2,9 +2,9 @@ package transport
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -97,7 +97,7 @@ func (c *commit) complete(r *reply) {
 // explainUnknownField replaces the error with which an older peer rejects the field of a feature. Its own message names
 // neither the feature nor the node.
 func (t *Transport) explainUnknownField(err error, peer uint64, feature string) error {
-	if errs.CodeOf(err) == errs.Unsupported && (strings.Contains(err.Error(), "has unknown field") || strings.Contains(err.Error(), "has a field that")) {
+	if wiretext.IsUnknownField(err) {
 		return errs.New(errs.Unsupported, "node %s does not support %s; upgrade it", t.nodeOf(peer), feature)
 	}
 	return err

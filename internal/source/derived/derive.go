@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/errfield"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
@@ -240,7 +241,8 @@ func (w *derivation) check(e *source.Event) error {
 		return w.check(e)
 	}
 	if err != nil { // there is only one event, so drop the index from the message
-		return errs.New(errs.CodeOf(err), "%s", strings.TrimPrefix(err.Error(), "streams[0].events[0]."))
+		field := strings.TrimPrefix(errs.As(err).Details["field"], "streams[0].events[0].")
+		return errfield.Rename(err, field)
 	}
 	if w.env.Validate != nil {
 		return w.env.Validate(e.Topic, e.Type, e.SchemaVersion, e.ContentType, e.Data)

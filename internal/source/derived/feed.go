@@ -153,7 +153,7 @@ func (f *feed) run(r *follower, s *followerState) error {
 
 // gapError returns the error for a shard that no longer has the events after a position.
 func (f *feed) gapError(at position.Position, err error) error {
-	return &source.GapError{Message: fmt.Sprintf(
+	return &source.GapError{NamesCommand: true, Message: fmt.Sprintf(
 		"shard %d no longer has the events after offset %d, the checkpoint of topic %s (%s); "+
 			"continue with the remaining events using `gesta sources resume %s --accept-history`",
 		at.Shard, at.Offset, f.mapping.topic, err, f.mapping.env.Name)}

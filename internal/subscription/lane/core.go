@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -278,7 +277,10 @@ func (c *Core) Delivered(now time.Time, id uint64, err error) {
 	case errors.Is(err, subscription.ErrOutcomeUnknown):
 		c.stored.load = ioNeeded
 		c.stored.inDoubt = d
-		d.doubt = strings.TrimPrefix(err.Error(), subscription.ErrOutcomeUnknown.Error()+": ")
+		d.doubt = err.Error()
+		if unknown, ok := errors.AsType[*subscription.UnknownOutcomeError](err); ok {
+			d.doubt = unknown.Reason
+		}
 	default:
 		c.settle(d, err)
 	}

@@ -161,7 +161,7 @@ func (c *Core) Resume(now time.Time) error {
 // Stop halts delivery until an operator resumes the lane.
 func (c *Core) Stop(f *subscription.Failure) {
 	c.health.lastFailure = f
-	c.health.stop(f.Error())
+	c.health.stopAfter(f)
 }
 
 // Busy reports whether a delivery or a checkpoint write is in flight.

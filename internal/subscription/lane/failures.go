@@ -64,7 +64,7 @@ func (fh *failureHandler) handleFailure(d *Delivery, f *subscription.Failure) {
 	}
 	switch {
 	case f.Fault == subscription.FaultStop:
-		fh.health.stop(f.Error())
+		fh.health.stopAfter(f)
 	case f.Fault == subscription.FaultTransient && f.Lost: // a consumer disconnected, which is routine
 	case f.Fault == subscription.FaultTransient:
 		if h.transient == 0 {

@@ -25,6 +25,7 @@ type health struct {
 	downSince              time.Time
 	retryFailingAt         time.Time // set while the sink is down for some streams at least: when to retry those
 	stopReason             string    // if not empty, why the lane is stopped until an operator resumes it
+	namesCommand           bool      // stopReason names the command that continues the lane
 	attempts               int       // in strict order, the failure count of the first event
 	failingSince           time.Time // time of the first of those failures
 	lastFailure            *subscription.Failure
@@ -99,8 +100,13 @@ func (s *Settings) isOverdue(now time.Time, h subscription.Hold) bool {
 	return now.UnixMilli()-h.Since >= s.MinRetryDuration.Milliseconds()
 }
 
-// stop halts delivery until an operator resumes the lane. The reason must state the remedy.
-func (h *health) stop(reason string) { h.stopReason = reason }
+// stop halts delivery until an operator resumes the lane. The reason must name the command that continues it.
+func (h *health) stop(reason string) { h.stopReason, h.namesCommand = reason, true }
+
+// stopAfter is like stop, for a failure that states its own remedy.
+func (h *health) stopAfter(f *subscription.Failure) {
+	h.stopReason, h.namesCommand = f.Error(), f.NamesCommand
+}
 
 // ResumeHint is the remedy that ends the reason for a stop.
 const ResumeHint = "; fix the cause, then run `gesta subscriptions resume`"

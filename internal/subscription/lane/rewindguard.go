@@ -48,7 +48,7 @@ func (pr *progress) checkRewind(offset uint64) error {
 // StopLost stops a lane whose checkpoint or table is lost.
 func (c *Core) StopLost(f *subscription.Failure) {
 	if err := c.stored.checkStartOver(); err != nil {
-		f = &subscription.Failure{Fault: subscription.FaultStop, Message: f.Message + "; " + err.Error()}
+		f = &subscription.Failure{Fault: subscription.FaultStop, NamesCommand: true, Message: f.Message + "; " + err.Error()}
 	}
 	c.Stop(f)
 }

@@ -61,6 +61,8 @@ type Status struct {
 	Preparing bool
 	// Incomplete explains why the log may lack rows of a table that a mirror copies, if so.
 	Incomplete string
+	// NamesCommand reports whether the Reason of a stopped lane names the command that continues it.
+	NamesCommand bool `json:"-"`
 }
 
 // Lag returns the number of events that the lane has yet to deliver. It is an upper bound if the backlog is too long to
@@ -103,6 +105,7 @@ func (c *Core) Status(now time.Time) Status {
 	if h.lastFailure != nil {
 		s.LastError = h.lastFailure.Error()
 	}
+	s.NamesCommand = h.namesCommand
 	switch retrying := h.sinkDown || h.attempts > 0 || h.stuck(now); {
 	case c.stored.ahead != nil && s.Loaded:
 		s.State, s.Reason = subscription.Ahead, c.stored.aheadReason()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -154,7 +155,7 @@ func (c *Core) ParkFailing(now time.Time) error {
 		return errs.New(errs.NotFound, "no failing event to park; see `gesta subscriptions describe`")
 	case failing[0].state == itemInFlight:
 		return errs.New(errs.Busy, "the failing event is being retried; repeat the request when that attempt has ended")
-	case !c.failures.parkSingle(failing[0], &subscription.Failure{Reason: subscription.ParkedByOperator}):
+	case !c.failures.parkSingle(failing[0], &subscription.Failure{Reason: wiretext.ParkedByOperator}):
 		return errs.New(errs.Rejected, "the dead-letter queue is full; replay or skip some of its events")
 	}
 	c.health.resume()

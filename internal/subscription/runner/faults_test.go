@@ -234,7 +234,7 @@ func (f *fatalTable) Commit(ctx context.Context, lane subscription.Lane, known s
 	f.tries.Add(1)
 	for _, e := range events {
 		if string(e.View.Key) == "bad" {
-			return fmt.Errorf("%w: the session has ended", subscription.ErrOutcomeUnknown)
+			return &subscription.UnknownOutcomeError{Reason: "the session has ended"}
 		}
 	}
 	return f.MemTable.Commit(ctx, lane, known, next, events)

@@ -202,7 +202,7 @@ func (w *worker) deliveryProblems(name string, s *sample, threshold, expected ti
 	case s.State == subscription.Ahead:
 		return []health.Problem{{Code: health.SubscriptionStopped, Cause: s.Reason, Remedy: "see docs/operations/runbook.md before you change the target"}}
 	case s.State == subscription.Stopped:
-		return []health.Problem{health.Stopped(health.SubscriptionStopped, withName(s.Reason, name))}
+		return []health.Problem{health.Stopped(health.SubscriptionStopped, withName(s.Reason, name), s.NamesCommand)}
 	case s.LacksHandler && s.busy && expected <= threshold:
 		return []health.Problem{{Code: health.SubscriptionStalled, Cause: deliveries(name) + " are waiting because no handler is attached"}}
 	case s.atHoldLimit:

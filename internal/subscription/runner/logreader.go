@@ -60,7 +60,7 @@ func (f *logReader) run(ctx context.Context) {
 			continue
 		}
 		if code := errs.CodeOf(err); code == errs.Invalid || code == errs.Trimmed {
-			reason := &subscription.Failure{Fault: subscription.FaultStop, Message: err.Error() + lane.ResumeHint}
+			reason := &subscription.Failure{Fault: subscription.FaultStop, NamesCommand: true, Message: err.Error() + lane.ResumeHint}
 			if code == errs.Trimmed {
 				reason = trimmedFailure(f.at.Offset, err, f.w.isRebuildable())
 			}

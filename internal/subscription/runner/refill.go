@@ -17,7 +17,7 @@ func (w *worker) checkRefill(ctx context.Context, at position.Position) error {
 	case errs.Trimmed:
 		const text = "the sink has lost its checkpoint, and a refill would be incomplete because retention has deleted events; " +
 			"`gesta subscriptions resume %s` refills it from the retained events"
-		return &subscription.Failure{Fault: subscription.FaultStop, Message: fmt.Sprintf(text, w.set.Name)}
+		return &subscription.Failure{Fault: subscription.FaultStop, NamesCommand: true, Message: fmt.Sprintf(text, w.set.Name)}
 	case "", errs.Invalid: // the lane's reader reports an invalid position
 		w.logger.Warn("the sink has lost its checkpoint; refilling it from the start")
 		return nil

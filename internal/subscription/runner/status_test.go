@@ -428,7 +428,11 @@ func TestStopReasonHasRemedy(t *testing.T) {
 			})}})
 			log.Add("orders", "bad", "Paid", 1)
 			<-time.After(time.Hour)
-			if s := singleLaneStatus(t, m); s.State != subscription.Stopped || !strings.HasSuffix(s.Reason, want) {
+			s := singleLaneStatus(t, m)
+			if want := policy != ""; s.NamesCommand != want {
+				t.Errorf("NamesCommand is %t for %q, want %t", s.NamesCommand, s.Reason, want)
+			}
+			if s.State != subscription.Stopped || !strings.HasSuffix(s.Reason, want) {
 				t.Errorf("it is %s: %s; want %s", s.State, s.Reason, want)
 			}
 		})

@@ -99,6 +99,6 @@ func trimmedFailure(after uint64, err error, table bool) *subscription.Failure {
 	if table {
 		hint = "`gesta subscriptions rebuild NAME` rebuilds the table from the retained events, and " + hint + " and keeps the existing rows"
 	}
-	return &subscription.Failure{Fault: subscription.FaultStop, Message: fmt.Sprintf(
+	return &subscription.Failure{Fault: subscription.FaultStop, NamesCommand: true, Message: fmt.Sprintf(
 		"%s, from offset %d up to %s, because the subscription lagged for longer than its retention hold; %s", trimmedPrefix, after+1, first, hint)}
 }

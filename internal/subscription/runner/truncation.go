@@ -41,10 +41,11 @@ func (w *worker) checkTruncation(ctx context.Context, batch []subscription.Event
 		return err
 	}
 	name, at := w.set.Name, subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key), EventRevision: v.Revision}
-	return &subscription.Failure{Fault: subscription.FaultStop, Event: at, Message: fmt.Sprintf("cannot follow a TRUNCATE in %s: the target table has "+
-		"rows (at least %d) without events in the log, and the source writes no deletions for those; delete the truncated rows "+
-		"from the target and run `gesta subscriptions resume %s`, or keep them with %s; a sink with `mirror: true` does not "+
-		"have this limitation", at.Topic, n, name, lane.SkipCommand(name, at))}
+	return &subscription.Failure{Fault: subscription.FaultStop, NamesCommand: true, Event: at, Message: fmt.Sprintf(
+		"cannot follow a TRUNCATE in %s: the target table has "+
+			"rows (at least %d) without events in the log, and the source writes no deletions for those; delete the truncated rows "+
+			"from the target and run `gesta subscriptions resume %s`, or keep them with %s; a sink with `mirror: true` does not "+
+			"have this limitation", at.Topic, n, name, lane.SkipCommand(name, at))}
 }
 
 // readNewestFirst yields the events that all lanes read from a topic, before any filter on their contents.

@@ -3,7 +3,6 @@ package readside
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -205,7 +205,7 @@ func (m *management) skipAll(ctx context.Context, id string) (bool, error) {
 	failures := make([]error, len(list.GetLanes()))
 	var asked sync.WaitGroup
 	for i, l := range list.GetLanes() {
-		if !strings.Contains(l.GetLastError(), unreachableReason) {
+		if !wiretext.IsHandlerUnreachable(l.GetLastError()) {
 			asked.Go(func() { _, failures[i] = m.skipIn(ctx, id, l.GetLane()) })
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs/wiretext"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
@@ -159,12 +160,9 @@ func eventFailure(code, message string) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultEvent, Code: code, Message: message}
 }
 
-// unreachableReason is part of every transient failure, even for a caller who may not see its message.
-const unreachableReason = "the handler cannot be reached"
-
 // transientFailure returns a failure to reach the handler, which is retried indefinitely.
 func transientFailure(code string, err error) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Reason: "code " + code + ": " + unreachableReason, Message: err.Error()}
+	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Reason: "code " + code + ": " + wiretext.HandlerUnreachable, Message: err.Error()}
 }
 
 // request builds the handler request for an event. Its metadata comes from the stored state.

@@ -195,7 +195,7 @@ func (l *TxSink) commitFailure(h *laneState, err error, elapsed time.Duration, e
 	l.topics.forget()
 	switch {
 	case errors.Is(err, kafka.ErrOutcomeUnknown):
-		return fmt.Errorf("%w: %s", subscription.ErrOutcomeUnknown, l.secrets.Redact(err.Error()))
+		return &subscription.UnknownOutcomeError{Reason: l.secrets.Redact(err.Error())}
 	case !expired:
 		return err
 	case elapsed > slowTransaction && events > 1:

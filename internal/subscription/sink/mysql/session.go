@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-	"fmt"
 	"strings"
 	"time"
 
@@ -69,7 +68,7 @@ func (s *Session) Commit(ctx context.Context) error {
 	}
 	err := s.Run(ctx, last)
 	if err != nil && outcomeUnknown(err) {
-		return fmt.Errorf("%w: %s", subscription.ErrOutcomeUnknown, s.Pool.secrets.Redact(err.Error()))
+		return &subscription.UnknownOutcomeError{Reason: s.Pool.secrets.Redact(err.Error())}
 	}
 	s.releaseLock()
 	s.committed = err == nil

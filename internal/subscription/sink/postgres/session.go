@@ -180,7 +180,7 @@ func (s *Session) Commit(ctx context.Context) error {
 	result, err := s.Flush(ctx, Query{SQL: "commit"})
 	switch {
 	case err != nil && outcomeUnknown(err):
-		return fmt.Errorf("%w: %s", subscription.ErrOutcomeUnknown, s.pool.secrets.Redact(err.Error()))
+		return &subscription.UnknownOutcomeError{Reason: s.pool.secrets.Redact(err.Error())}
 	case replaced(err):
 		return subscription.ErrCheckpointConflict
 	case err != nil:

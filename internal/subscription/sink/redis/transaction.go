@@ -99,7 +99,7 @@ func (c *client) run(ctx context.Context, t *transaction) error {
 	err := c.withConn(ctx, func(conn redigo.Conn) (err error) {
 		failed, err = redigo.Int(script.DoContext(ctx, conn, slices.Concat(keys, t.keys, args)...))
 		if _, rejected := err.(redigo.Error); err != nil && !rejected {
-			return fmt.Errorf("%w: %s", subscription.ErrOutcomeUnknown, c.secrets.Redact(err.Error()))
+			return &subscription.UnknownOutcomeError{Reason: c.secrets.Redact(err.Error())}
 		}
 		return err
 	})

@@ -3,7 +3,6 @@ package sqlite
 import (
 	"context"
 	"errors"
-	"fmt"
 	"regexp"
 	"strconv"
 
@@ -53,7 +52,7 @@ func commitFailure(err error) error {
 	if err == nil || errors.As(err, &dbErr) && dbErr.Code()&0xff == lib.SQLITE_BUSY {
 		return failure(err, false)
 	}
-	return fmt.Errorf("%w: %w", subscription.ErrOutcomeUnknown, err)
+	return &subscription.UnknownOutcomeError{Reason: err.Error()}
 }
 
 // Failure classifies an error. If the columns are derived from event fields, a single bad event may name an unknown
