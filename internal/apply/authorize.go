@@ -30,7 +30,7 @@ func (s *Server) authorize(ctx context.Context, topic string) error {
 
 // authorizeKind returns an error unless the caller may manage some resources of a kind.
 func (s *Server) authorizeKind(ctx context.Context, kind string) error {
-	if resource.IsManagedByTopic(kind) {
+	if resource.KindOf(kind).ManagedByTopic {
 		return nil
 	}
 	return s.authorize(ctx, "")
@@ -107,7 +107,7 @@ func (s *Server) authorizeExposed(ctx context.Context, effects []resource.Effect
 
 // sees reports whether a response may mention a resource of a kind that authorizeKind has accepted.
 func (s *Server) sees(ctx context.Context, r *resource.Resource) bool {
-	return !resource.IsManagedByTopic(r.Kind) ||
+	return !resource.KindOf(r.Kind).ManagedByTopic ||
 		s.Access.IsAllowed(admin.CallerOf(ctx), authz.ManageViews, []byte(resource.ManagedTopic(r.Kind, r.Version().Spec)))
 }
 

@@ -39,10 +39,10 @@ func (s *Server) checkAll(
 ) error {
 	var attempts []*connectivityCheck
 	for i, d := range all {
-		if d.Kind == resource.KindTopic && !isExternal(d.Body) || slices.Contains(uncheckedKinds, d.Kind) || effects[i].Action == resource.Unchanged {
+		if d.Kind == resource.KindTopic && !d.IsExternal() || slices.Contains(uncheckedKinds, d.Kind) || effects[i].Action == resource.Unchanged {
 			continue
 		}
-		if isExternal(d.Body) {
+		if d.IsExternal() {
 			if err := s.AuthorizeExternal(admin.CallerOf(ctx)); err != nil {
 				return err
 			}
@@ -60,12 +60,6 @@ func (s *Server) checkAll(
 	return errs.New(errs.Unavailable, "%s", errs.As(slow.Err()).Message) // the resources may be valid
 }
 
-// isExternal reports whether a resource uses an external system through the nodes' network and secrets.
-func isExternal(body any) bool {
-	b, is := body.(interface{ IsExternal() bool })
-	return is && b.IsExternal()
-}
-
 // checkConcurrency limits how many resources are checked against external systems at once.
 const checkConcurrency = 16
 
@@ -77,7 +71,7 @@ func (s *Server) runChecks(ctx context.Context, attempts []*connectivityCheck, b
 	for _, a := range attempts {
 		slots <- struct{}{}
 		wg.Go(func() {
-			a.findings, a.err = s.checkOnNodes(ctx, a.declaration.Body, a.planned, by, deadline)
+			a.findings, a.err = s.checkOnNodes(ctx, a.declaration, a.planned, by, deadline)
 			<-slots
 		})
 	}
@@ -111,7 +105,7 @@ func (a *connectivityCheck) report(problems, slow *resource.Problems, accepted b
 		case f.Code == errs.Invalid:
 			problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "cannot be used: %s", f))
 		case f.Code == "" && !f.unreachable:
-		case accepted, f.unreachable && isExternal(a.declaration.Body): // other nodes can run the resource
+		case accepted, f.unreachable && a.declaration.IsExternal(): // other nodes can run the resource
 			a.effect.Notes = append(a.effect.Notes, f.String())
 		case f.Slow:
 			slow.Add(a.declaration.Problem(connectionField(a.declaration.Body),

@@ -11,32 +11,6 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
-// deletionNotes describes the consequences of deleting a resource of each kind.
-var deletionNotes = map[string][]string{
-	resource.KindTopic: {"The topic itself is deleted, which requires that it has no events."},
-	resource.KindSubscription: {
-		"Delivery stops, and the subscription's checkpoints and its list of parked events are deleted.",
-		"Data that was already delivered remains in the sink.",
-	},
-	resource.KindDescriptors: {
-		"The topic's Protobuf events and states are no longer converted to JSON, unless a schema or handler describes them.",
-	},
-	resource.KindOwnership: {
-		"Its owners can no longer be erased. Erasures in progress continue, and receipts remain.",
-	},
-	resource.KindSource: {
-		"Ingestion stops, and any replication slot and publication that Gesta created for the source are dropped.",
-		"The ingested events remain.",
-	},
-	resource.KindSchema: {"New events are no longer validated against the schema. Stored events do not change."},
-	resource.KindUnique: {"Entities may have the same value from now on. Their events do not change."},
-	resource.KindAccess: {"The rule's subjects lose the permissions that no other rule grants them."},
-	resource.KindAudit:  {"Callers and operations are no longer recorded. The audit log remains, and can then be erased."},
-	resource.KindIssuer: {"Tokens from the issuer are no longer accepted."},
-	resource.KindBackup: {"New events are no longer backed up. The repository's contents remain."},
-	resource.KindView:   {"Every node deletes the view's table, and queries that read it fail. The events remain."},
-}
-
 // PlanResourceDeletion runs the checks of DeleteResource and describes the consequences, without changing anything. It
 // is a call of its own because an older node would ignore a dry_run field in DeleteResourceRequest, and delete.
 func (s *Server) PlanResourceDeletion(ctx context.Context, q *gestav1.PlanResourceDeletionRequest) (*gestav1.PlanResourceDeletionResponse, error) {
@@ -44,7 +18,7 @@ func (s *Server) PlanResourceDeletion(ctx context.Context, q *gestav1.PlanResour
 	if err != nil {
 		return nil, err
 	}
-	plan := &gestav1.PlanResourceDeletionResponse{Notes: slices.Clone(deletionNotes[r.Kind])}
+	plan := &gestav1.PlanResourceDeletionResponse{Notes: slices.Clone(resource.KindOf(r.Kind).DeletionNotes)}
 	for _, loss := range s.deletionLosses(ctx, &r) {
 		plan.Notes = append(plan.Notes, resource.DeletionWarning+loss+".")
 	}

@@ -154,12 +154,12 @@ func (f *finding) String() string {
 // nodesFor returns the IDs of the nodes on which a resource must be checked. For a SQLite sink, this is the node that
 // stores the file. For a resource that connects to an external system, it is every node, because any node can become a
 // shard's leader. Otherwise it is this node.
-func (s *Server) nodesFor(body any) ([]string, error) {
+func (s *Server) nodesFor(d *resource.Declaration) ([]string, error) {
 	all := append([]string{s.Self}, s.Nodes.Peers()...)
-	if spec, is := body.(*resource.Subscription); is && spec.To.SQLite != nil {
+	if spec, is := d.Body.(*resource.Subscription); is && spec.To.SQLite != nil {
 		return ownerOf(spec.To.SQLite.NodeID, all)
 	}
-	if isExternal(body) {
+	if d.IsExternal() {
 		return all, nil
 	}
 	return all[:1], nil
@@ -179,8 +179,8 @@ func ownerOf(name string, all []string) ([]string, error) {
 }
 
 // checkOnNodes checks a resource concurrently on every node that may run it.
-func (s *Server) checkOnNodes(ctx context.Context, body any, r resource.Resource, by event.SchemaView, deadline time.Time) ([]*finding, error) {
-	nodes, err := s.nodesFor(body)
+func (s *Server) checkOnNodes(ctx context.Context, d *resource.Declaration, r resource.Resource, by event.SchemaView, deadline time.Time) ([]*finding, error) {
+	nodes, err := s.nodesFor(d)
 	if err != nil {
 		return nil, err
 	}

@@ -246,7 +246,7 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 	if r.Kind == resource.KindAudit {
 		defer s.awaitPeers(ctx)
 	}
-	if resource.IsManagedByTopic(r.Kind) {
+	if resource.KindOf(r.Kind).ManagedByTopic {
 		return &gestav1.DeleteResourceResponse{}, s.deleteView(ctx, q)
 	}
 	if r.Kind == resource.KindAccess {

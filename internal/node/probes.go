@@ -146,14 +146,14 @@ func (o *options) checkSecrets(names []string) error {
 // externalSpec returns the definition of an active resource that uses an external system, and otherwise nil. The
 // components themselves report the definitions that they cannot parse.
 func externalSpec(r *resource.Resource) any {
-	if r.Paused || r.Kind == resource.KindSchema || r.Kind == resource.KindDescriptors { // large, and never external
+	if r.Paused || !resource.KindOf(r.Kind).MayBeExternal() { // avoids parsing large schemas
 		return nil
 	}
-	body, err := resource.Parse(r.Kind, r.Version().Spec)
-	if b, ok := body.(interface{ IsExternal() bool }); err != nil || !ok || !b.IsExternal() {
+	d, err := resource.FromSpec(r.Kind, r.Name, r.Version().Spec)
+	if err != nil || !d.IsExternal() {
 		return nil
 	}
-	return body
+	return d.Body
 }
 
 // resourceCheck returns the function that tests a resource on this node. It returns nil if the resource needs none, or

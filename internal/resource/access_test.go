@@ -83,8 +83,8 @@ func TestWorkerTopicsAndFeatureLevel(t *testing.T) {
 		}
 		d := all[0]
 		topics := WorkerTopics([]Resource{{Kind: d.Kind, Name: d.Name, Versions: []Version{{Spec: d.Spec}}}})
-		application := ChangeSet{Items: []Item{{Kind: d.Kind, Name: d.Name, Spec: d.Spec}}}
-		if got := fmt.Sprint(topics, application.ExtendsAccess()); got != want {
+		item := Item{Kind: d.Kind, Name: d.Name, Spec: d.Spec}
+		if got := fmt.Sprint(topics, item.Requirement() == extendedAccess); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}

@@ -102,9 +102,6 @@ func (l BackupLocation) Overlaps(other BackupLocation) bool {
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
-// IsExternal returns true, because a backup sends all data out of the cluster, using the nodes' network and secrets.
-func (b *Backup) IsExternal() bool { return true }
-
 func (b *Backup) setDefaults() {}
 
 func (b *Backup) check(report reportFunc) {

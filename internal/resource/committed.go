@@ -133,31 +133,3 @@ func (s *Source) checkCommitted(report reportFunc) {
 		report("committed", "must list each of the source's tables exactly once")
 	}
 }
-
-// UsesCommitted reports whether the application contains a resource with one of the fields that the Committed
-// compatibility mode needs.
-func (a *ChangeSet) UsesCommitted() bool {
-	return slices.ContainsFunc(a.Items, func(d Item) bool {
-		if d.Kind != KindSource {
-			return false // such a webhook also has per_commit, which requires the same feature level
-		}
-		body, _ := Parse(d.Kind, d.Spec)
-		s, is := body.(*Source)
-		return is && (len(s.Committed) > 0 || s.Postgres != nil && s.Postgres.ManagePublication)
-	})
-}
-
-// ExtendsCommitted reports whether an item is a source with exact_format, or a SQL sink with select.
-func ExtendsCommitted(item Item) bool {
-	if item.Kind != KindSource && item.Kind != KindSubscription {
-		return false
-	}
-	body, _ := Parse(item.Kind, item.Spec) // an invalid item is rejected later
-	switch body := body.(type) {
-	case *Source:
-		return slices.ContainsFunc(body.Committed, func(rows CommittedRows) bool { return rows.ExactFormat })
-	case *Subscription:
-		return body.To != nil && body.To.TableMapping() != nil && body.To.TableMapping().hasSelect()
-	}
-	return false
-}

@@ -12,14 +12,6 @@ type Descriptors struct {
 	Descriptors string `json:"descriptors,omitempty"`
 }
 
-// maxBytesOf returns the size limit for a resource of a kind. Descriptors cover a whole application, not one event type.
-func maxBytesOf(kind string) int {
-	if kind == KindDescriptors {
-		return 4 * MaxBytes
-	}
-	return MaxBytes
-}
-
 func (d *Descriptors) setDefaults() {}
 
 func (d *Descriptors) check(report reportFunc) {
@@ -27,6 +19,3 @@ func (d *Descriptors) check(report reportFunc) {
 		report("", `needs exactly one of proto and descriptors, for example descriptors: "@app.binpb"`)
 	}
 }
-
-// IsDescriptors reports whether an item is the descriptor set of a topic.
-func IsDescriptors(item Item) bool { return item.Kind == KindDescriptors }

@@ -1,6 +1,5 @@
-// Package resource defines the declarative resources (topics, subscriptions, sources, schemas, access rules,
-// issuers, backups and views) and parses them. Start with Read in read.go for parsing, and state.go for the stored
-// form.
+// Package resource defines the declarative resources, such as topics, subscriptions and views, and parses them. Start
+// with kinds.go, which describes each kind. See Read in read.go for parsing, and state.go for the stored form.
 //
 // # Terms
 //

@@ -46,9 +46,6 @@ func (i *Issuer) setDefaults() {
 	}
 }
 
-// IsExternal returns true, because nodes contact the issuer to fetch its keys.
-func (i *Issuer) IsExternal() bool { return true }
-
 // multiTenant matches Microsoft's multi-tenant endpoints, which never appear as the issuer of a token.
 var multiTenant = regexp.MustCompile(`^https://(login\.microsoftonline\.com|sts\.windows\.net)/(common|organizations|consumers|\{tenantid\})(/|$)`)
 

@@ -48,7 +48,7 @@ func Schema(name string) ([]byte, error) {
 }
 
 // schema returns the JSON Schema of a kind, including the fields that all kinds have.
-func (k *kind) schema() map[string]any {
+func (k *Kind) schema() map[string]any {
 	s := objectSchema(k.shape().object)
 	members := s["properties"].(map[string]any)
 	members["kind"] = map[string]any{"const": k.name}

@@ -168,17 +168,6 @@ type KafkaTopic struct {
 // KeepStructured is the value of StructuredCloudEvents that disables unwrapping.
 const KeepStructured = "keep"
 
-// KeepsStructuredCloudEvents reports whether an item is a source or topic that does not unwrap structured CloudEvents.
-func KeepsStructuredCloudEvents(item Item) bool {
-	switch body, _ := Parse(item.Kind, item.Spec); body := body.(type) {
-	case *Source:
-		return body.Kafka != nil && body.Kafka.StructuredCloudEvents == KeepStructured
-	case *Topic:
-		return body.Kafka != nil && body.Kafka.StructuredCloudEvents == KeepStructured
-	}
-	return false
-}
-
 // kafkaTopicName matches valid Kafka topic names.
 var kafkaTopicName = lazy.Regexp(`^[a-zA-Z0-9._-]{1,249}$`)
 

@@ -3,45 +3,57 @@ package resource
 import (
 	"cmp"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/feature"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// CheckName returns an error if name is not a valid resource name. The rules are those for topic names. Subscription
-// names may also contain capital letters, so that migrated read sides keep their names. A view cannot have the name
-// of a built-in table.
-func CheckName(kind, name string) error {
-	if kind == KindView {
-		return cmp.Or(event.CheckTopic(name), checkViewName(name))
-	}
-	if kind == KindSubscription {
-		name = strings.Map(func(r rune) rune {
-			if r >= 'A' && r <= 'Z' {
-				return r + 'a' - 'A'
-			}
-			return r
-		}, name)
-	}
-	return event.CheckTopic(name)
-}
-
-// kind is a resource kind and its Go type.
-type kind struct {
+// Kind describes a resource kind: the facts that do not depend on the state of a cluster. See kinds.go.
+type Kind struct {
 	name string
 	body reflect.Type
+	// maxBytes replaces MaxBytes, and checkName replaces the rules for topic names.
+	maxBytes  int
+	checkName func(name string) error
+
+	// requires is what every resource of the kind requires of the cluster. features lists what only some require, in
+	// any order.
+	requires feature.Requirement
+	features []optionalFeature
+
+	// These implement the methods of Declaration. Each is nil if it does not apply to the kind.
+	reads       func(d *Declaration, topic string) bool
+	declares    func(d *Declaration) []string
+	isExternal  func(d *Declaration) bool
+	environment func(d *Declaration, field string) Environment
+
+	// ConsumesEvents is set if the resources process each event of the topics that they read, as it arrives.
+	ConsumesEvents bool
+	// ManagedByTopic is set if the permissions on the topic in the field topic decide who manages a resource.
+	ManagedByTopic bool
+	// AutoPaused is set if a recovery, a restore or the flag --paused pauses all resources of the kind.
+	AutoPaused bool
+	// DeletionNotes describes the consequences of deleting a resource, in complete sentences.
+	DeletionNotes []string
 }
 
-// kinds lists all kinds, in the order in which they are created.
-var kinds = []kind{
-	{KindTopic, reflect.TypeFor[Topic]()}, {KindSubscription, reflect.TypeFor[Subscription]()}, {KindSource, reflect.TypeFor[Source]()},
-	{KindAccess, reflect.TypeFor[Access]()}, {KindIssuer, reflect.TypeFor[Issuer]()}, {KindSchema, reflect.TypeFor[EventSchema]()},
-	{KindDescriptors, reflect.TypeFor[Descriptors]()}, {KindUnique, reflect.TypeFor[Unique]()}, {KindAudit, reflect.TypeFor[Audit]()},
-	{KindBackup, reflect.TypeFor[Backup]()}, {KindView, reflect.TypeFor[View]()},
-	{KindOwnership, reflect.TypeFor[Ownership]()},
+// optionalFeature is a requirement of those resources that use something which an older member would misread.
+type optionalFeature struct {
+	requires feature.Requirement
+	isUsed   func(d *Declaration) bool
+}
+
+// when adapts a predicate on the Go type of a kind.
+func when[B body](f func(B) bool) func(*Declaration) bool {
+	return func(d *Declaration) bool { return f(d.Body.(B)) }
+}
+
+// method adapts a method of the Go type of a kind.
+func method[B body, R any](f func(B, string) R) func(*Declaration, string) R {
+	return func(d *Declaration, arg string) R { return f(d.Body.(B), arg) }
 }
 
 // The resource kinds.
@@ -60,14 +72,22 @@ const (
 	KindOwnership    = "ownership"
 )
 
-// indexOf returns the index of the named kind in kinds, or -1.
-func indexOf(name string) int {
-	return slices.IndexFunc(kinds, func(k kind) bool { return k.name == name })
+// unknownKind describes the kinds of newer releases.
+var unknownKind = &Kind{requires: AnyResource}
+
+// KindOf returns the description of a kind, which the caller must not modify. That of an unknown kind is empty.
+func KindOf(name string) *Kind {
+	for _, k := range kinds {
+		if k.name == name {
+			return k
+		}
+	}
+	return unknownKind
 }
 
 // CheckKind returns an error if name is not a resource kind.
 func CheckKind(name string) error {
-	if indexOf(name) < 0 {
+	if KindOf(name) == unknownKind {
 		return errs.New(errs.Invalid, "kind is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), suggest.DidYouMean(name, Kinds())).With("field", "kind")
 	}
 	return nil
@@ -79,4 +99,63 @@ func Kinds() (all []string) {
 		all = append(all, k.name)
 	}
 	return all
+}
+
+// CheckName returns an error if name is not a valid name for a resource of a kind.
+func CheckName(kind, name string) error {
+	if check := KindOf(kind).checkName; check != nil {
+		return check(name)
+	}
+	return event.CheckTopic(name)
+}
+
+// maxBytesOf returns the size limit for a resource of a kind.
+func maxBytesOf(kind string) int { return cmp.Or(KindOf(kind).maxBytes, MaxBytes) }
+
+// Requirement returns the highest requirement of the item's kind and of the features that it uses. It omits those that
+// only compiling its expressions or schemas reveals.
+func (item *Item) Requirement() feature.Requirement {
+	k := KindOf(item.Kind)
+	highest := k.requires
+	d, err := FromSpec(item.Kind, item.Name, item.Spec)
+	if err != nil { // validation rejects the item
+		return highest
+	}
+	for _, f := range k.features {
+		if f.isUsed(d) {
+			highest = feature.Max(highest, f.requires)
+		}
+	}
+	return highest
+}
+
+// ReadsTopics reports whether resources of the kind can be among the readers of a topic.
+func (k *Kind) ReadsTopics() bool { return k.reads != nil }
+
+// Reads reports whether the resource reads the events of a topic.
+func (d *Declaration) Reads(topic string) bool {
+	k := KindOf(d.Kind)
+	return k.ReadsTopics() && k.reads(d, topic)
+}
+
+// DeclaredTopics returns the topics for application events that exist once the resource is applied.
+func (d *Declaration) DeclaredTopics() []string {
+	if declares := KindOf(d.Kind).declares; declares != nil {
+		return declares(d)
+	}
+	return nil
+}
+
+// MayBeExternal reports whether resources of the kind can use an external system.
+func (k *Kind) MayBeExternal() bool { return k.isExternal != nil }
+
+// IsExternal reports whether the resource uses an external system, through the nodes' network and secrets.
+func (d *Declaration) IsExternal() bool {
+	k := KindOf(d.Kind)
+	return k.MayBeExternal() && k.isExternal(d)
+}
+
+// Environment returns the environment of the expression in a field, which Expressions must have visited.
+func (d *Declaration) Environment(field string) Environment {
+	return KindOf(d.Kind).environment(d, field)
 }

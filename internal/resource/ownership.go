@@ -1,6 +1,9 @@
 package resource
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Limits on an ownership, whose definition is stored with each checkpoint of an erasure.
 const (
@@ -75,5 +78,7 @@ func (o *Ownership) check(report reportFunc) {
 	}
 }
 
-// IsOwnership reports whether an item is an ownership.
-func IsOwnership(item Item) bool { return item.Kind == KindOwnership }
+// reads reports whether an erasure searches a topic for the streams of an owner.
+func (o *Ownership) reads(topic string) bool {
+	return slices.ContainsFunc(o.Topics, func(t OwnedTopic) bool { return t.Topic == topic })
+}

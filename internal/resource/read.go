@@ -192,18 +192,18 @@ func (r *reader) document(file string, n *yaml.Node) {
 }
 
 // kind returns a document's kind, which determines how its other fields are validated.
-func (c *checker) kind(n *yaml.Node) (*kind, bool) {
+func (c *checker) kind(n *yaml.Node) (*Kind, bool) {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value != "kind" {
 			continue
 		}
 		name := n.Content[i+1].Value
-		at := indexOf(name)
-		if at < 0 {
+		k := KindOf(name)
+		if k == unknownKind {
 			c.report(n.Content[i+1].Line, "kind", "is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), suggest.DidYouMean(name, Kinds()))
 			return nil, false
 		}
-		return &kinds[at], true
+		return k, true
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if name := n.Content[i]; strings.EqualFold(name.Value, "kind") {
@@ -246,11 +246,11 @@ type body interface {
 	setDefaults()
 }
 
-func (k *kind) shape() *shape { return shapeOf(k.body) }
+func (k *Kind) shape() *shape { return shapeOf(k.body) }
 
 // newDeclaration builds a Declaration from parsed fields. It encodes the spec again from the Go type to make it
 // canonical.
-func (k *kind) newDeclaration(members map[string]any) (*Declaration, error) {
+func (k *Kind) newDeclaration(members map[string]any) (*Declaration, error) {
 	d := &Declaration{Kind: k.name}
 	d.Name, _ = members["name"].(string)
 	d.PreviousName, _ = members["was"].(string)
@@ -281,11 +281,11 @@ func FromSpec(kind, name string, spec []byte) (*Declaration, error) {
 // Parse decodes a spec that was validated earlier into the type of the named kind, such as *Topic, and applies
 // defaults.
 func Parse(name string, spec []byte) (any, error) {
-	i := indexOf(name)
-	if i < 0 {
+	k := KindOf(name)
+	if k == unknownKind {
 		return nil, fmt.Errorf("this version does not support resource kind %q", name)
 	}
-	b := reflect.New(kinds[i].body)
+	b := reflect.New(k.body)
 	if err := json.Unmarshal(spec, b.Interface()); err != nil {
 		return nil, err
 	}

@@ -136,11 +136,11 @@ func clusterIn(v reflect.Value) *KafkaCluster {
 
 // eachText returns a spec with change applied to every Text.
 func eachText(kind string, spec json.RawMessage, change func(field string, t Text) Text) (json.RawMessage, error) {
-	i := indexOf(kind)
-	if i < 0 {
+	k := KindOf(kind)
+	if k == unknownKind {
 		return nil, fmt.Errorf("this version does not support resource kind %q", kind)
 	}
-	body := reflect.New(kinds[i].body)
+	body := reflect.New(k.body)
 	if err := json.Unmarshal(spec, body.Interface()); err != nil {
 		return nil, err
 	}

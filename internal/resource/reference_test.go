@@ -123,8 +123,7 @@ func referencePage(t *testing.T) string {
 	}
 	fmt.Fprintf(&page, strings.ReplaceAll(referenceIntro, "~", "`"),
 		strings.Join(links, ", "), nameDescription, wasDescription)
-	for i := range kinds {
-		k := &kinds[i]
+	for _, k := range kinds {
 		doc, example := comments()[k.body.Name()], referenceExamples[k.name]
 		if doc == "" || example == "" {
 			t.Errorf("kind %s needs a description and an example", k.name)

@@ -31,7 +31,7 @@ func TestSchemaRegistrySettings(t *testing.T) {
 		all, err := Read(File{Name: "a.yaml", Text: []byte(strings.Replace(c.resource, "FIELDS", c.fields, 1))})
 		if (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("%s: %v", c.fields, err)
-		} else if err == nil && !(&ChangeSet{Items: []Item{{Kind: all[0].Kind, Spec: all[0].Spec}}}).ExtendsKafka() {
+		} else if err == nil && (&Item{Kind: all[0].Kind, Spec: all[0].Spec}).Requirement() != extendedKafka {
 			t.Errorf("%s does not raise the feature level", c.fields)
 		}
 	}

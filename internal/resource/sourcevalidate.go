@@ -56,6 +56,9 @@ func (s *Source) Kind() string {
 // IsExternal reports whether the source reads an external system, using the nodes' network and secrets.
 func (s *Source) IsExternal() bool { return s.Events == nil }
 
+// reads reports whether the source derives its events from a topic.
+func (s *Source) reads(topic string) bool { return s.Events != nil && s.Events.Reads(topic) }
+
 // placeholder matches a placeholder in a source's topic name, such as {table}.
 var placeholder = regexp.MustCompile(`\{([^{}]*)\}`)
 

@@ -2,8 +2,6 @@ package resource
 
 import (
 	"encoding/json"
-	"reflect"
-	"slices"
 	"time"
 )
 
@@ -105,60 +103,6 @@ type ChangeSet struct {
 	Salt string `json:"salt,omitempty"`
 	// MaxTopics is the maximum number of topics in the cluster, or 0 for no limit.
 	MaxTopics int `json:"topics,omitempty"`
-}
-
-// HasKafkaBacked reports whether the application contains a Kafka-backed topic.
-func (a *ChangeSet) HasKafkaBacked() bool {
-	return a.anyTopic(func(t *Topic) bool { return t.Kafka != nil })
-}
-
-// HasRetention reports whether the application contains a topic with a retention policy.
-func (a *ChangeSet) HasRetention() bool {
-	return a.anyTopic(func(t *Topic) bool { return t.Keep != nil })
-}
-
-// HasMirrorOrTablePattern reports whether the application contains a mirror, or a source that selects tables by a
-// pattern.
-func (a *ChangeSet) HasMirrorOrTablePattern() bool {
-	return slices.ContainsFunc(a.Items, func(d Item) bool {
-		if d.Kind != KindSource && d.Kind != KindSubscription {
-			return false
-		}
-		switch body, _ := Parse(d.Kind, d.Spec); body := body.(type) {
-		case *Source:
-			return body.HasPatterns()
-		case *Subscription:
-			return body.IsMirror()
-		}
-		return false
-	})
-}
-
-// ExtendsKafka reports whether the application contains a resource that uses a schema registry, structured CloudEvents,
-// SASL extensions or MSK IAM.
-func (a *ChangeSet) ExtendsKafka() bool {
-	return slices.ContainsFunc(a.Items, func(d Item) bool {
-		if d.Kind != KindSource && d.Kind != KindSubscription && d.Kind != KindTopic {
-			return false
-		}
-		body, _ := Parse(d.Kind, d.Spec)
-		if s, is := body.(*Subscription); is && s.To != nil && s.To.Kafka != nil && s.To.Kafka.CloudEvents == "structured" {
-			return true
-		}
-		c := clusterIn(reflect.ValueOf(body))
-		return c != nil && (c.SchemaRegistry != nil || c.SASL != nil && (len(c.SASL.Extensions) > 0 || c.SASL.AWS != nil))
-	})
-}
-
-// anyTopic reports whether the application contains a topic that satisfies the predicate.
-func (a *ChangeSet) anyTopic(predicate func(*Topic) bool) bool {
-	return slices.ContainsFunc(a.Items, func(d Item) bool {
-		if d.Kind != KindTopic {
-			return false
-		}
-		body, err := Parse(d.Kind, d.Spec)
-		return err == nil && predicate(body.(*Topic))
-	})
 }
 
 // Item is the desired state of one resource.

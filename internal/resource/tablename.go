@@ -2,7 +2,6 @@ package resource
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 )
 
@@ -61,19 +60,3 @@ func cutName(s string) (name, rest string, found bool) {
 }
 
 func isQuote(r rune) bool { return r == '"' || r == '`' }
-
-// ExtendsTableNames reports whether an item is a mirror that renames or casts tables, or a source with a quoted name.
-func ExtendsTableNames(item Item) bool {
-	if item.Kind != KindSource && item.Kind != KindSubscription {
-		return false
-	}
-	switch body, _ := Parse(item.Kind, item.Spec); body := body.(type) {
-	case *Subscription:
-		return body.IsMirror() && len(body.To.TableMapping().Tables) > 0
-	case *Source:
-		r := body.rows()
-		return r != nil && slices.ContainsFunc(slices.Concat(r.tables, r.excludedTables, r.excludedColumns, []string{r.outbox}),
-			func(name string) bool { return strings.ContainsFunc(name, isQuote) })
-	}
-	return false
-}

@@ -25,6 +25,3 @@ type Topic struct {
 	// all events.
 	Keep *RetentionPolicy `json:"keep,omitempty"`
 }
-
-// IsExternal reports whether the topic uses an external system, through the nodes' network and secrets.
-func (t *Topic) IsExternal() bool { return t.Kafka != nil }

@@ -33,12 +33,9 @@ func (u *Unique) check(report reportFunc) {
 	}
 }
 
-// IsManagedByTopic reports whether the permissions on a topic decide who manages the resources of a kind.
-func IsManagedByTopic(kind string) bool { return kind == KindView || kind == KindUnique }
-
 // ManagedTopic returns the topic in the spec of a view or a unique constraint, and "" for other kinds.
 func ManagedTopic(kind string, spec []byte) string {
-	if !IsManagedByTopic(kind) {
+	if !KindOf(kind).ManagedByTopic {
 		return ""
 	}
 	return ViewTopic(KindView, spec) // both have the field topic

@@ -99,6 +99,16 @@ func (s *Subscription) Reads(topic string) bool {
 	return matchesAny(s.Patterns(), topic)
 }
 
+// checkSubscriptionName also allows capital letters, so that migrated read sides keep their names.
+func checkSubscriptionName(name string) error {
+	return event.CheckTopic(strings.Map(func(r rune) rune {
+		if r >= 'A' && r <= 'Z' {
+			return r + 'a' - 'A'
+		}
+		return r
+	}, name))
+}
+
 // checkScope validates the topics to read and the starting point.
 func (s *Subscription) checkScope(report reportFunc) {
 	switch {

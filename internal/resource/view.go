@@ -135,14 +135,8 @@ func ViewTopic(kind string, spec []byte) string {
 	return v.Topic
 }
 
-// ExtendsView reports whether an item is a view with rules, captured or history.
-func ExtendsView(item Item) bool {
-	var v View
-	if item.Kind != KindView || json.Unmarshal(item.Spec, &v) != nil {
-		return false
-	}
-	return len(v.Rules) > 0 || v.Captured || v.History
-}
+// reads reports whether the view reads a topic.
+func (v *View) reads(topic string) bool { return v.Topic == topic }
 
 // EventTypes returns the event types that the view reads, or nil if it reads all.
 func (v *View) EventTypes() []string {

@@ -151,7 +151,10 @@ func definitionsSize(tables []*tabledef.Table) (n int) {
 
 // definitionsSuffice implements Environment.DefinitionsSuffice. Only mirrors apply definitions to existing rows.
 func (m *Sources) definitionsSuffice(topic string, filled bool) bool {
-	for _, kind := range []string{resource.KindSubscription, resource.KindSource, resource.KindView} {
+	for _, kind := range resource.Kinds() {
+		if !resource.KindOf(kind).ConsumesEvents {
+			continue
+		}
 		all, _, _ := m.opts.Resources(kind)
 		if slices.ContainsFunc(all, func(r resource.Resource) bool { return needsRows(&r, topic) }) {
 			return false
@@ -162,14 +165,11 @@ func (m *Sources) definitionsSuffice(topic string, filled bool) bool {
 
 // needsRows reports whether a resource other than a mirror may read a topic.
 func needsRows(r *resource.Resource, topic string) bool {
-	switch r.Kind {
-	case resource.KindSubscription:
-		s, err := r.Subscription()
-		return err != nil || s.Reads(topic) && !s.IsMirror()
-	case resource.KindSource:
-		s, err := r.Source()
-		return err != nil || s.Events != nil && s.Events.Reads(topic)
+	d, err := resource.FromSpec(r.Kind, r.Name, r.Version().Spec)
+	if err != nil {
+		return true
 	}
-	v, err := r.View()
-	return err != nil || v.Topic == topic
+	s, isSubscription := d.Body.(*resource.Subscription)
+	isMirror := isSubscription && s.IsMirror()
+	return d.Reads(topic) && !isMirror
 }

@@ -14,6 +14,7 @@ var foundation = map[string][]string{
 	"internal/base/errs/errfield":    {"internal/base/errs"},
 	"internal/base/errs/wiretext":    {"internal/base/errs"},
 	"internal/base/clock":            {},
+	"internal/base/feature":          {},
 	"internal/base/limits":           {"internal/base/errs"},
 	"internal/base/cost":             {"internal/base/errs", "internal/base/limits"},
 	"internal/base/vfs":              {"internal/base/errs"},
@@ -141,7 +142,7 @@ var plan = map[string][]string{
 	"internal/entity/statediff": {"internal/event"},
 
 	// Resource definitions are independent of cluster state and of delivery.
-	"internal/resource": {"internal/authz", "internal/event"},
+	"internal/resource": {"internal/authz", "internal/event", "internal/event/action"},
 
 	// apply validates resources against the cluster state and stores them.
 	"internal/apply": {"internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"},

@@ -14,9 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// actionsFeature describes FeatureActions in errors.
-const actionsFeature = "a handler that declares sends"
-
 // actionConcurrency is the number of actions that one shard delivers to one kind at a time.
 const actionConcurrency = 1024
 
@@ -43,17 +40,11 @@ func (m *Meta) EnableActions(ctx context.Context, kinds []string) error {
 	if _, _, err := m.Plan(a); err != nil { // a refusal must not raise the feature level
 		return err
 	}
-	if err := m.RequireFeatureLevel(ctx, FeatureActions, actionsFeature); err != nil {
+	if err := m.RequireFeatureLevel(ctx, resource.ActionDelivery.Level, resource.ActionDelivery.What); err != nil {
 		return err
 	}
 	_, _, err := m.ApplyResources(ctx, a)
 	return err
-}
-
-// deliversActions reports whether an item is the built-in subscription of a kind.
-func deliversActions(item resource.Item) bool {
-	_, is := action.KindOf(item.Name)
-	return is
 }
 
 // checkActionKind rejects an item that would make a kind both Kafka-backed and a sender or target of actions. The

@@ -9,8 +9,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-func isAudit(item resource.Item) bool { return item.Kind == resource.KindAudit }
-
 // AuditPolicy returns the policy of the audit resource, or nil if there is none. It does not allocate, because every
 // write calls it.
 func (c *catalog) AuditPolicy() *event.AuditPolicy { return c.state.Load().summary.audit.policy }

@@ -20,8 +20,7 @@ func (m *Meta) PauseExternal(ctx context.Context) error {
 	for i := range all {
 		r := &all[i]
 		_, isBacked := backed[r.Name]
-		external := slices.Contains([]string{resource.KindSubscription, resource.KindSource, resource.KindBackup}, r.Kind)
-		if !r.Paused && (external || r.Kind == resource.KindTopic && isBacked) {
+		if !r.Paused && (resource.KindOf(r.Kind).AutoPaused || r.Kind == resource.KindTopic && isBacked) {
 			p.Refs = append(p.Refs, refOf(r))
 		}
 	}
@@ -70,17 +69,6 @@ func pauseRetention(r *resource.Resource, on bool) {
 		next := *r.Retention
 		next.Paused, r.Retention = on, &next
 	}
-}
-
-// confirmsBackedUp reports whether an item is a source with confirm: backed_up. An older member would confirm changes
-// that no backup contains.
-func confirmsBackedUp(item resource.Item) bool {
-	if item.Kind != resource.KindSource {
-		return false
-	}
-	body, _ := resource.Parse(item.Kind, item.Spec)
-	s, is := body.(*resource.Source)
-	return is && s.ConfirmsBackedUp()
 }
 
 // PauseWarnings counts what a recovery, a restore or --paused has paused, and names the commands that resume it. It

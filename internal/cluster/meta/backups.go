@@ -16,16 +16,6 @@ import (
 // isBackup reports whether an item is a backup.
 func isBackup(item resource.Item) bool { return item.Kind == resource.KindBackup }
 
-// trustsPrivateCA reports whether an item is a backup with a CA for its store, which an older member would ignore.
-func trustsPrivateCA(item resource.Item) bool {
-	if !isBackup(item) {
-		return false
-	}
-	body, _ := resource.Parse(item.Kind, item.Spec)
-	b, is := body.(*resource.Backup)
-	return is && b.To.S3 != nil && b.To.S3.CA != ""
-}
-
 // checkBackups rejects an application after which two backups would write to the same repository.
 func (s *state) checkBackups(a *resource.ChangeSet) error {
 	if !slices.ContainsFunc(a.Items, isBackup) {

@@ -8,8 +8,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-func isConstraint(item resource.Item) bool { return item.Kind == resource.KindUnique }
-
 // checkConstraints rejects a state with a unique constraint that cannot be enforced completely.
 func (s *state) checkConstraints() error {
 	counts := map[string]int{}

@@ -1,0 +1,112 @@
+package resource
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/base/feature"
+)
+
+// recordedItem is a line of testdata/levels.txt.
+type recordedItem struct {
+	Item
+	level uint32
+}
+
+func recordedItems(t *testing.T) (all []recordedItem) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", "levels.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(text)) {
+		if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		fields := strings.SplitN(line, " ", 4)
+		level, err := strconv.ParseUint(fields[0], 10, 32)
+		if err != nil || len(fields) != 4 {
+			t.Fatalf("got the line %q, want LEVEL KIND NAME SPEC", line)
+		}
+		all = append(all, recordedItem{Item{Kind: fields[1], Name: fields[2], Spec: []byte(fields[3])}, uint32(level)})
+	}
+	return all
+}
+
+func TestRecordedResourcesKeepTheirLevels(t *testing.T) {
+	for _, r := range recordedItems(t) {
+		if got := r.Requirement(); got.Level != r.level {
+			t.Errorf("%s %s requires %+v, want level %d", r.Kind, r.Spec, got, r.level)
+		}
+	}
+}
+
+// A feature that only occurs together with one of a higher level could change its own level unnoticed.
+func TestEveryRequirementDecidesARecordedLevel(t *testing.T) {
+	recorded := recordedItems(t)
+	for _, k := range kinds {
+		for _, f := range append([]optionalFeature{{k.requires, always}}, k.features...) {
+			decides := func(r recordedItem) bool {
+				if r.Kind != k.name || r.Requirement() != f.requires {
+					return false
+				}
+				d, err := FromSpec(r.Kind, r.Name, r.Spec)
+				return err == nil && f.isUsed(d)
+			}
+			if !slices.ContainsFunc(recorded, decides) {
+				t.Errorf("testdata/levels.txt needs a resource of kind %s that requires only %+v", k.name, f.requires)
+			}
+		}
+	}
+}
+
+// declaredKinds returns the values of the package's constants whose names begin with Kind.
+func declaredKinds(t *testing.T) (names []string) {
+	t.Helper()
+	constant := regexp.MustCompile(`\bKind[A-Z]\w* += "(\w+)"`)
+	files, _ := filepath.Glob("*.go") // the pattern is valid
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range constant.FindAllSubmatch(text, -1) {
+			names = append(names, string(m[1]))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// hasExpressions reports whether a value of a type can contain an expression or a template.
+func hasExpressions(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map:
+		return hasExpressions(t.Elem())
+	case reflect.Struct:
+		return slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+			return f.Tag.Get("template") != "" || hasExpressions(f.Type)
+		})
+	}
+	return t == reflect.TypeFor[Expression]()
+}
+
+func TestEveryKindIsDescribed(t *testing.T) {
+	if got, want := slices.Sorted(slices.Values(Kinds())), declaredKinds(t); !slices.Equal(got, want) {
+		t.Errorf("kinds describes %q, want %q", got, want)
+	}
+	for _, k := range kinds {
+		if k.requires.Level < feature.Resources || len(k.DeletionNotes) == 0 {
+			t.Errorf("kind %s needs a feature level and deletion notes", k.name)
+		}
+		if got, want := k.environment != nil, hasExpressions(k.body); got != want {
+			t.Errorf("kind %s has an environment for expressions: %t, want %t", k.name, got, want)
+		}
+	}
+}
