@@ -3,7 +3,6 @@ package apply
 import (
 	"testing"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -33,7 +32,7 @@ func TestLockoutCheckOnDeletion(t *testing.T) {
 		kind, name string
 		want       int // number of remaining subjects
 	}{{resource.KindIssuer, "corp", 2}, {resource.KindIssuer, "other", 4}, {resource.KindAccess, "admins", 0}} {
-		if err := s.checkAdminLockout(t.Context(), &gestav1.DeleteResourceRequest{Kind: c.kind, Name: c.name}); err != nil {
+		if err := s.checkers[c.kind].checkDeletion(t.Context(), &resource.Resource{Name: c.name}, false); err != nil {
 			t.Fatal(err)
 		}
 		n := 0

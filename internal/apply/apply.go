@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -29,7 +30,7 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 	if len(all) == 0 {
 		return nil, errs.New(errs.Invalid, "no resources found; each resource needs a kind and a name")
 	}
-	if err := s.authorizeDeclared(ctx, all); err != nil {
+	if err := s.permissions.authorizeDeclared(ctx, all); err != nil {
 		return nil, err
 	}
 	if err := checkSize(all); err != nil {
@@ -39,8 +40,8 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 	if all, err = inlineAttachments(ctx, all, q.GetAttachments()); err != nil {
 		return nil, err
 	}
-	s.keepStoredDescriptors(all)
-	if err := checkExpressions(ctx, all); err != nil {
+	keepStoredDescriptors(s.store, all)
+	if err := s.checkers.checkExpressions(ctx, all); err != nil {
 		return nil, err
 	}
 	effects, change, err := s.apply(ctx, all, applyOptions{dryRun: q.GetDryRun(), force: q.GetForce(), skipGracePeriod: q.GetNow(), expect: q.Expect, written: written})
@@ -56,6 +57,9 @@ type applyOptions struct {
 	// written holds the schema versions as they appeared in the files.
 	written map[string]map[string]resource.SchemaVersion
 }
+
+// isForcedByCaller reports whether the caller has asked for force, which a rollback merely implies.
+func (o *applyOptions) isForcedByCaller() bool { return o.force && !o.rollback }
 
 // maxAttempts limits how often an apply is validated again after concurrent changes.
 const maxAttempts = 5
@@ -86,7 +90,7 @@ func (s *Server) applyOnce(
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, 0, err
 	}
-	all, expect, err := s.restoreSecrets(all)
+	all, expect, err := restoreSecrets(s.store, all)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -107,118 +111,63 @@ func (s *Server) applyOnce(
 	if err != nil {
 		return nil, 0, err
 	}
-	if err := s.authorizeReplaced(ctx, effects); err != nil {
-		return nil, 0, err
-	}
-	if err := s.authorizeExposed(ctx, effects); err != nil {
-		return nil, 0, err
-	}
-	resp := make([]*gestav1.ResourceEffect, len(effects))
-	for i := range effects {
-		if resp[i], err = s.effect(ctx, &effects[i], &a.Items[i], all[i]); err != nil {
+	p := s.newPlan(all, &a, effects, opts)
+	for _, check := range s.checks {
+		if err := check(ctx, p); err != nil {
 			return nil, 0, err
 		}
 	}
-	if err := s.checkRederivations(ctx, all, effects, a.Items, resp, opts); err != nil {
-		return nil, 0, err
-	}
-	if err := s.checkTableLoops(effects); err != nil {
-		return nil, 0, err
-	}
-	if err := s.checkBackedTopicsEmpty(effects); err != nil {
-		return nil, 0, err
-	}
-	s.noteTopics(all, effects, resp)
-	s.noteDescribedTopics(all, resp)
-	s.noteViews(ctx, all, effects, resp)
-	if err := s.checkCapturedTables(ctx, all, effects, resp); err != nil {
-		return nil, 0, err
-	}
-	if err := s.checkOwnerships(ctx, all, effects, resp); err != nil {
-		return nil, 0, err
-	}
-	noteEmptyScopes(all, resp)
-	s.noteCallerTopics(all, resp)
-	s.noteKafkaLoops(effects, resp)
-	s.noteRedisPrefixes(effects, resp)
-	s.noteParkedStreams(ctx, all, effects, resp)
-	if err := s.checkAccessRules(ctx, effects, resp, opts); err != nil {
-		return nil, 0, err
-	}
-	if err := s.checkAll(ctx, all, effects, resp, opts); err != nil {
-		return nil, 0, err
-	}
-	readers := s.readersAfter(effects)
-	if err := s.checkSchemaEdits(ctx, all, effects, resp, readers, opts); err != nil {
-		return nil, 0, err
-	}
-	if err := checkDescriptorEdits(effects, resp, opts); err != nil {
-		return nil, 0, err
-	}
-	s.noteUndescribedEvents(ctx, all, effects, resp)
-	if err := s.validateStoredEvents(ctx, all, effects, resp); err != nil {
-		return nil, 0, err
-	}
-	if err := s.noteMigrations(ctx, all, effects, resp, readers); err != nil {
-		return nil, 0, err
-	}
-	if err := s.checkKeyCompaction(ctx, all, effects); err != nil {
-		return nil, 0, err
-	}
-	if err := s.checkHistories(ctx, all, effects); err != nil {
-		return nil, 0, err
-	}
-	if err := s.tryConstraints(ctx, all, effects, resp, opts.force); err != nil {
-		return nil, 0, err
-	}
-	if err := s.noteRemovals(ctx, all, effects, resp, readers, opts.dryRun); err != nil {
-		return nil, 0, err
-	}
-	if err := s.trials(ctx, all, effects, resp, opts.dryRun); err != nil {
-		return nil, 0, err
-	}
-	if err := s.prepareBackups(ctx, all, effects, resp, opts); err != nil {
-		return nil, 0, err
-	}
-	s.noteRaisedLevels(all, a.Items, resp)
 	if opts.dryRun || !resource.HasChanges(effects) {
-		return resp, s.store.ResourceVersion(), nil
+		return p.results(), s.store.ResourceVersion(), nil
 	}
-	if err := s.requireCompiledLevels(ctx, all, effects); err != nil {
+	if err := s.levels.requireCompiledLevels(ctx, p); err != nil {
 		return nil, 0, err
 	}
 	before := planned - 1
 	a.Expect = &before
-	_, change, err := s.store.ApplyResources(ctx, a)
+	_, p.version, err = s.store.ApplyResources(ctx, a)
 	if err != nil {
 		return nil, 0, err
 	}
 	auditChanges(ctx, effects)
-	s.expiry.observeApplied(readers)
-	s.confirmAudit(ctx, resp)
-	s.awaitEnforcement(ctx, all, effects, resp, change)
-	s.awaitConstraints(ctx, effects, resp)
-	if s.WaitApplied != nil && slices.ContainsFunc(effects, changesRunningWorkers) {
-		s.WaitApplied(ctx)
+	s.expiry.observeApplied(p.readers)
+	for _, wait := range s.waits {
+		wait(ctx, p)
 	}
-	return resp, change, nil
+	if s.waitApplied != nil && slices.ContainsFunc(p.changes, s.checkers.affectsWorkers) {
+		s.waitApplied(ctx)
+	}
+	return p.results(), p.version, nil
 }
 
-// changesRunningWorkers reports whether an effect changes the behavior of existing subscriptions or sources.
-func changesRunningWorkers(e resource.Effect) bool {
-	return (e.New.Kind == resource.KindSubscription || e.New.Kind == resource.KindSource) && e.Action == resource.Changed ||
-		(e.New.Kind == resource.KindSchema || e.New.Kind == resource.KindDescriptors) && e.Action != resource.Unchanged
+// newPlan joins each declaration with its item in a change set, and with the effect that the store has planned for it.
+func (s *Server) newPlan(
+	all []*resource.Declaration, a *resource.ChangeSet, effects []resource.Effect, opts applyOptions,
+) *plan {
+	p := &plan{applyOptions: opts, after: overlay{s.store, effects}, readers: s.readersAfter(effects)}
+	p.topics = sync.OnceValue(func() map[string]bool { return topicsWith(s.log, all) })
+	for i, d := range all {
+		c := &change{Declaration: d, Effect: effects[i], item: &a.Items[i]}
+		c.result = &gestav1.ResourceEffect{Kind: d.Kind, Name: d.Name, Action: c.Action}
+		if c.Old != nil {
+			c.result.Differences = differences(d.Kind, c.Old.Version().Spec, d.Spec)
+		}
+		p.changes = append(p.changes, c)
+	}
+	return p
 }
 
 // restoreSecrets replaces redaction markers with the stored passwords. It also returns the resource version that they
 // were read from.
-func (s *Server) restoreSecrets(all []*resource.Declaration) (full []*resource.Declaration, at *uint64, err error) {
-	change := s.store.ResourceVersion()
+func restoreSecrets(
+	store StoreReader, all []*resource.Declaration,
+) (full []*resource.Declaration, at *uint64, err error) {
+	change := store.ResourceVersion()
 	var problems resource.Problems
 	for _, d := range all {
-		r, known := s.store.Resource(d.Kind, d.Name)
+		r, known := store.Resource(d.Kind, d.Name)
 		if !known && d.PreviousName != "" {
-			r, known = s.store.Resource(d.Kind, d.PreviousName)
+			r, known = store.Resource(d.Kind, d.PreviousName)
 		}
 		var was []byte
 		if known {
@@ -239,15 +188,4 @@ func actorOf(caller admin.Caller) string {
 		return host
 	}
 	return caller.Addr
-}
-
-// effect describes the effect on one resource, and sets the item's starting positions.
-func (s *Server) effect(
-	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration,
-) (*gestav1.ResourceEffect, error) {
-	resp := &gestav1.ResourceEffect{Kind: d.Kind, Name: d.Name, Action: e.Action}
-	if e.Old != nil {
-		resp.Differences = differences(d.Kind, e.Old.Version().Spec, d.Spec)
-	}
-	return resp, s.setStart(ctx, e, item, d, resp)
 }

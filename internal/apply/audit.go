@@ -7,12 +7,17 @@ import (
 	"sync"
 	"time"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin/audit"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 )
+
+// auditChecker is the checker of the audit resource.
+type auditChecker struct {
+	baseChecker
+	nodes Nodes
+}
 
 // methodConfirm is the peer method that responds once a node has applied all committed changes.
 var methodConfirm = peer.NewMethod[peer.Empty, peer.Empty]("resources.confirm")
@@ -21,16 +26,12 @@ var methodConfirm = peer.NewMethod[peer.Empty, peer.Empty]("resources.confirm")
 const confirmTimeout = 2 * time.Second
 
 // noteCallerTopics warns if an audit resource lists a topic that does not exist, because it may be misspelled.
-func (s *Server) noteCallerTopics(all []*resource.Declaration, resp []*gestav1.ResourceEffect) {
-	for i, d := range all {
-		a, ok := d.Body.(*resource.Audit)
-		if !ok || resp[i].Action == resource.Unchanged {
-			continue
-		}
-		known := s.topicsWith(all)
+func (*auditChecker) noteCallerTopics(_ context.Context, p *plan) {
+	for c, a := range modified[*resource.Audit](p) {
+		known := p.topics()
 		for _, name := range a.Callers {
 			if !strings.Contains(name, "*") && !known[name] {
-				resp[i].Notes = append(resp[i].Notes, missingTopicNote(name, known))
+				c.note(missingTopicNote(name, known))
 			}
 		}
 	}
@@ -56,27 +57,29 @@ func auditChanges(ctx context.Context, effects []resource.Effect) {
 }
 
 // confirmAudit waits until the other nodes have applied a changed audit resource, and names those that have not.
-func (s *Server) confirmAudit(ctx context.Context, effects []*gestav1.ResourceEffect) {
-	for _, e := range effects {
-		if e.Kind != resource.KindAudit || e.Action == resource.Unchanged {
-			continue
-		}
-		for _, node := range s.awaitPeers(ctx) {
-			e.Notes = append(e.Notes, "warning: node "+node+" has not confirmed the change, "+
+func (ac *auditChecker) confirmAudit(ctx context.Context, p *plan) {
+	for c := range modified[*resource.Audit](p) {
+		for _, node := range ac.awaitPeers(ctx) {
+			c.note("warning: node " + node + " has not confirmed the change, " +
 				"and uses the previous audit settings until it catches up")
 		}
 	}
 }
 
+func (ac *auditChecker) delete(ctx context.Context, d *deletion) error {
+	defer ac.awaitPeers(ctx)
+	return d.deleteByName(ctx)
+}
+
 // awaitPeers waits briefly until the other nodes have applied all changes, and returns those that have not.
-func (s *Server) awaitPeers(ctx context.Context) (unconfirmed []string) {
+func (ac *auditChecker) awaitPeers(ctx context.Context) (unconfirmed []string) {
 	timeout := min(confirmTimeout, time.Until(checkDeadline(ctx)))
-	peers := s.Nodes.Peers()
+	peers := ac.nodes.Peers()
 	unconfirmed = make([]string, len(peers))
 	var wg sync.WaitGroup
 	for i, node := range peers {
 		wg.Go(func() {
-			if _, err := methodConfirm.Send(ctx, s.Nodes.Sender(node).WithTimeout(timeout), peer.Empty{}); err != nil {
+			if _, err := methodConfirm.Send(ctx, ac.nodes.Sender(node).WithTimeout(timeout), peer.Empty{}); err != nil {
 				unconfirmed[i] = node
 			}
 		})

@@ -4,50 +4,48 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// checkCapturedTables compares the changed readers with the definitions of the captured tables that can be read in time.
-func (s *Server) checkCapturedTables(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
-) error {
-	var problems resource.Problems
+// capturedTables provides the definitions of captured tables to the checkers.
+type capturedTables struct {
+	checkers    checkers
+	log         LogReader
+	definitions func(ctx context.Context, shard uint32) ([]*tabledef.Table, error)
+}
+
+// check compares the modified consumers with the definitions that can be read in time.
+func (ct capturedTables) check(ctx context.Context, p *plan) error {
 	ctx, cancel := context.WithTimeout(ctx, applyTrialTimeout)
 	defer cancel()
-	var tables []*tabledef.Table
-	unread := s.Definitions != nil
-	for i, d := range all {
-		var reads func(topic string) bool
-		if v, is := d.Body.(*resource.View); is {
-			reads = func(topic string) bool { return topic == v.Topic }
-		} else if r := readerOf(d.Body); r != nil {
-			reads = r.Reads
-		} else {
+	all := sync.OnceValue(func() []*tabledef.Table { return ct.read(ctx) })
+	var problems resource.Problems
+	for _, c := range p.changes {
+		k, is := ct.checkers[c.Kind].(consumerChecker)
+		if !is || c.isUnchanged() {
 			continue
 		}
-		if effects[i].Action == resource.Unchanged {
-			continue
+		own := func() []*tabledef.Table {
+			return slices.DeleteFunc(slices.Clone(all()), func(t *tabledef.Table) bool { return !c.Reads(t.Topic) })
 		}
-		if unread {
-			for _, shard := range s.log.Shards() {
-				some, _ := s.Definitions(ctx, shard)
-				tables, unread = append(tables, some...), false
-			}
-		}
-		own := slices.DeleteFunc(slices.Clone(tables), func(t *tabledef.Table) bool { return !reads(t.Topic) })
-		if v, is := d.Body.(*resource.View); is {
-			resp[i].Notes = append(resp[i].Notes, capturedViewNotes(v, own)...)
-			problems = append(problems, capturedViewProblems(d, v, own)...)
-		} else if out, is := d.Body.(*resource.Subscription); is && out.IsMirror() {
-			resp[i].Notes = append(resp[i].Notes, unknownTableNotes(out.To.TableMapping().Tables, own)...)
-		} else if readerOf(d.Body).StartingPoint() != "end" {
-			resp[i].Notes = append(resp[i].Notes, staleColumnNotes(own)...)
-		}
+		problems = append(problems, k.checkCaptured(c, own)...)
 	}
 	return problems.Err()
+}
+
+// read returns the definitions in the available shards.
+func (ct capturedTables) read(ctx context.Context) (tables []*tabledef.Table) {
+	if ct.definitions == nil {
+		return nil
+	}
+	for _, shard := range ct.log.Shards() {
+		some, _ := ct.definitions(ctx, shard)
+		tables = append(tables, some...)
+	}
+	return tables
 }
 
 // unknownTableNotes warns about the tables and columns in a mirror's tables field that have no definition.

@@ -10,6 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
+func (*viewChecker) checkCaptured(c *change, tables func() []*tabledef.Table) resource.Problems {
+	v, definitions := c.Body.(*resource.View), tables()
+	c.note(capturedViewNotes(v, definitions)...)
+	return capturedViewProblems(c.Declaration, v, definitions)
+}
+
 // capturedViewProblems returns the mistakes in a captured view that the definitions of its topic reveal. Without any, the
 // source has yet to start.
 func capturedViewProblems(d *resource.Declaration, v *resource.View, definitions []*tabledef.Table) (all resource.Problems) {

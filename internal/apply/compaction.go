@@ -13,41 +13,40 @@ import (
 
 // checkKeyCompaction rejects compaction by key for topics in which the newest event does not supersede the earlier
 // ones.
-func (s *Server) checkKeyCompaction(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
+func (tc *topicChecker) checkKeyCompaction(ctx context.Context, p *plan) error {
 	var problems resource.Problems
-	for i, d := range all {
-		t, is := d.Body.(*resource.Topic)
-		if !is || t.Keep == nil || !t.Keep.Newest || effects[i].Action == resource.Unchanged {
+	for c, t := range modified[*resource.Topic](p) {
+		if t.Keep == nil || !t.Keep.Newest {
 			continue
 		}
 		service := ""
-		if s.HandlerService != nil {
-			service = s.HandlerService(d.Name)
+		if tc.handlerService != nil {
+			service = tc.handlerService(c.Name)
 		}
-		keyless, err := s.newestOf(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(d.Name)})
+		keyless, err := newestOf(ctx, tc.log, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(c.Name)})
 		if err != nil {
 			return err
 		}
-		last, err := s.newestOf(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(d.Name)})
+		last, err := newestOf(ctx, tc.log, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(c.Name)})
 		if err != nil {
 			return err
 		}
 		switch {
 		case service != "":
-			problems.Add(d.Problem("keep", "cannot be newest: service %s has a handler for this kind of entity, which needs earlier events; compact by snapshot instead, for example {state: order/3}", service))
+			problems.Add(c.Problem("keep", "cannot be newest: service %s has a handler for this kind of entity, which needs earlier events; compact by snapshot instead, for example {state: order/3}", service))
 		case last != nil && event.HasCausationID(last):
-			problems.Add(d.Problem("keep", "cannot be newest: the topic's events were produced by a handler, which needs earlier events; compact by snapshot instead, for example {state: order/3}"))
+			problems.Add(c.Problem("keep", "cannot be newest: the topic's events were produced by a handler, which needs earlier events; compact by snapshot instead, for example {state: order/3}"))
 		case keyless != nil:
-			problems.Add(d.Problem("keep", "cannot be newest: the topic has events without a key, and only one of them would be retained; append them with keys to another topic, or limit retention with keep.age, keep.bytes or keep.events instead"))
+			problems.Add(c.Problem("keep", "cannot be newest: the topic has events without a key, and only one of them would be retained; append them with keys to another topic, or limit retention with keep.age, keep.bytes or keep.events instead"))
 		}
 	}
 	return problems.Err()
 }
 
 // newestOf returns the newest event of a read, or nil if there is none.
-func (s *Server) newestOf(ctx context.Context, of event.ReadSpec) ([]byte, error) {
+func newestOf(ctx context.Context, log LogReader, of event.ReadSpec) ([]byte, error) {
 	of.From, of.Backwards, of.Limit = event.Point{Kind: event.End}, true, 1
-	r, err := s.log.Read(ctx, of)
+	r, err := log.Read(ctx, of)
 	if errs.CodeOf(err) == errs.NotFound {
 		return nil, nil
 	}

@@ -66,8 +66,8 @@ func TestKeyCompactionIsRejected(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := New(Options{Log: &c.log, HandlerService: func(string) string { return c.service }})
-		err = s.checkKeyCompaction(t.Context(), all, []resource.Effect{{Action: resource.Created}})
+		s := topicChecker{log: &c.log, handlerService: func(string) string { return c.service }}
+		err = s.checkKeyCompaction(t.Context(), planOf(t, nil, creation(all[0])))
 		if c.refused == "" && err == nil {
 			continue
 		}
@@ -80,12 +80,12 @@ func TestKeyCompactionIsRejected(t *testing.T) {
 // TestSnapshotMismatchIsNoted checks the note for compaction by a snapshot type that the handler does not write.
 func TestSnapshotMismatchIsNoted(t *testing.T) {
 	for state, noted := range map[string]bool{"order/4": false, "order/3": true, "ordre/4": true, "": false} {
-		s := New(Options{SnapshotType: func(string) (string, uint32) { return "order", 4 }})
+		s := topicChecker{snapshotType: func(string) (string, uint32) { return "order", 4 }}
 		if got := s.snapshotMismatch("orders", &resource.RetentionPolicy{State: state}); strings.Contains(got, "writes snapshots of type order/4") != noted {
 			t.Errorf("%s: %q", state, got)
 		}
 	}
-	s := New(Options{SnapshotType: func(string) (string, uint32) { return "", 0 }})
+	s := topicChecker{snapshotType: func(string) (string, uint32) { return "", 0 }}
 	if got := s.snapshotMismatch("orders", &resource.RetentionPolicy{State: "order/3"}); got != "no connected handler reports its snapshot type; entities without a snapshot of type order/3 are not compacted" {
 		t.Errorf("without a handler: %q", got)
 	}

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -28,7 +27,6 @@ func (noPeers) Sender(string) peer.Sender { return nil }
 
 func TestSlowDatabaseIsUnavailable(t *testing.T) {
 	d := declaration(t, "{kind: subscription, name: s, topic: orders, to: {postgres: {url: 'postgres://db/shop', table: t}}}")
-	planned := resource.Effect{Action: resource.Created, New: resource.Resource{Kind: d.Kind, Versions: []resource.Version{{Spec: d.Spec}}}}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Hour)
 	defer cancel()
 	for failure, want := range map[error]errs.Code{
@@ -43,7 +41,9 @@ func TestSlowDatabaseIsUnavailable(t *testing.T) {
 				return nil, errs.New(errs.Unavailable, "%w", failure)
 			}})
 		for force, want := range map[bool]errs.Code{false: want, true: ""} {
-			err := s.checkAll(ctx, []*resource.Declaration{d}, []resource.Effect{planned}, []*gestav1.ResourceEffect{{}}, applyOptions{force: force})
+			p := planOf(t, s.store, creation(d))
+			p.force = force
+			err := s.connectivity.checkAll(ctx, p)
 			if (err == nil) != (want == "") || err != nil && errs.CodeOf(err) != want {
 				t.Errorf("%v, force %t: got %v, want code %q", failure, force, err, want)
 			}
@@ -59,7 +59,7 @@ func TestCheckThatIgnoresItsTimeout(t *testing.T) {
 			<-ctx.Done()
 			return nil, nil
 		}})
-		if o := s.checkLocal(ctx, &resource.Resource{Kind: resource.KindSource}, nil, time.Second); !o.Slow || ctx.Err() != nil {
+		if o := s.connectivity.checkLocal(ctx, &resource.Resource{Kind: resource.KindSource}, nil, time.Second); !o.Slow || ctx.Err() != nil {
 			t.Errorf("got %+v, %v; want a timeout before the caller's", o, ctx.Err())
 		}
 	})
@@ -83,12 +83,12 @@ func TestMisspelledStateField(t *testing.T) {
 	d := declaration(t, `{kind: subscription, name: s, topic: prices, with_state: true,
 		to: {sqlite: {file: f, table: t, upsert: {id: key}, columns: {a: state.total, b: state.totl, c: data.nte}}}}`)
 	for failure, want := range map[error]string{nil: "data.nte state.totl", errors.New("no handler"): "data.nte"} {
-		s := New(Options{Log: oneShard{&newestLog{key: "a", event: &event.Event{ID: "1", Type: "Price", Data: []byte(`{"note": 1}`)}}},
-			StateAfter: func(context.Context, string, string, uint64, *uint32) (*event.State, error) {
+		s := subscriptionChecker{log: oneShard{&newestLog{key: "a", event: &event.Event{ID: "1", Type: "Price", Data: []byte(`{"note": 1}`)}}},
+			stateAfter: func(context.Context, string, string, uint64, *uint32) (*event.State, error) {
 				state := new(event.State)
 				state.Data = []byte(`{"total": 1}`)
 				return state, failure
-			}})
+			}}
 		notes, err := s.runTrial(t.Context(), d, d.Body.(*resource.Subscription), registry.SchemaViewOf(nil), false)
 		var missing []string
 		for _, note := range notes {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/constraint"
@@ -22,32 +23,39 @@ const (
 	constraintPollInterval = 10 * time.Millisecond
 )
 
-// checkConstraintExpression compiles the expression in a field of a unique constraint.
-func checkConstraintExpression(field, text string) error {
-	_, err := constraint.CompileExpression(field, text)
-	return err
+// uniqueChecker is the checker of unique constraints.
+type uniqueChecker struct {
+	baseChecker
+	log        LogReader
+	entities   entityFinder
+	stateAfter stateFunc
+	status     func(ctx context.Context, r *resource.Resource) *gestav1.ConstraintStatus
 }
 
-// changesConstraint reports whether an effect creates or edits a unique constraint.
-func changesConstraint(e *resource.Effect) bool {
-	return e.New.Kind == resource.KindUnique && (e.Action == resource.Created || e.Action == resource.Changed)
+// extraPermissions returns the permission of a handler, because a constraint rejects commands.
+func (*uniqueChecker) extraPermissions() []authz.Action { return []authz.Action{authz.Serve} }
+
+func (*uniqueChecker) errForbidden(r *resource.Resource, v *resource.Version) error {
+	return errs.New(errs.Forbidden, "version %d of unique constraint %s requires manage_views and serve on its topic; "+
+		"use another name, or ask an admin", v.Change, r.Name).With("constraint", r.Name)
 }
+
+func (*uniqueChecker) delete(ctx context.Context, d *deletion) error { return d.deleteChecked(ctx) }
 
 // tryConstraints rejects a constraint that cannot be evaluated on a sample of entities, since it would fail their
 // commands. It warns if none of them claims a value, because has() hides a misspelled field.
-func (s *Server) tryConstraints(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
-	resp []*gestav1.ResourceEffect, force bool) error {
+func (uc *uniqueChecker) tryConstraints(ctx context.Context, p *plan) error {
 	var problems resource.Problems
-	for i, d := range all {
-		if force || !changesConstraint(&effects[i]) {
+	for c, u := range modified[*resource.Unique](p) {
+		if p.force || c.Action == resource.Renamed {
 			continue
 		}
-		sample, err := s.trySet(ctx, d.Body.(*resource.Unique).Topic, constraint.NewSet(effects[i].New))
+		sample, err := uc.trySet(ctx, u.Topic, constraint.NewSet(c.New))
 		if err != nil {
-			problems.Add(d.Problem("", "%s. The commands of an existing entity would fail; pass --force to apply it anyway",
+			problems.Add(c.Problem("", "%s. The commands of an existing entity would fail; pass --force to apply it anyway",
 				errs.As(err).Message))
 		} else if sample.entities > 0 && sample.values == 0 {
-			resp[i].Notes = append(resp[i].Notes, "warning: none of the latest entities claims a value; "+
+			c.note("warning: none of the latest entities claims a value; " +
 				"compare the field names in value and where with the output of gesta state")
 		}
 	}
@@ -59,8 +67,10 @@ type claimSample struct{ entities, values int }
 
 // trySet evaluates constraints on the entities that have changed last. It skips those whose states are unavailable,
 // which the backfill reports.
-func (s *Server) trySet(ctx context.Context, topic string, set *constraint.Set) (sample claimSample, failure error) {
-	if s.StateAfter == nil || !s.handlerEvidence(topic).certain {
+func (uc *uniqueChecker) trySet(
+	ctx context.Context, topic string, set *constraint.Set,
+) (sample claimSample, failure error) {
+	if uc.stateAfter == nil || !uc.entities.handlerEvidence(topic).certain {
 		return sample, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
@@ -69,13 +79,13 @@ func (s *Server) trySet(ctx context.Context, topic string, set *constraint.Set) 
 	newest := event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(topic), From: event.Point{Kind: event.End}, Backwards: true, Limit: evidenceEvents,
 	}
-	_, _ = s.findEvent(ctx, newest, func(v *eventwire.View) (done bool) {
+	_, _ = findEvent(ctx, uc.log, newest, func(v *eventwire.View) (done bool) {
 		key := string(v.Key)
 		if seen[key] {
 			return false
 		}
 		seen[key] = true
-		if state, err := s.StateAfter(ctx, topic, key, v.Revision, nil); err == nil && state != nil {
+		if state, err := uc.stateAfter(ctx, topic, key, v.Revision, nil); err == nil && state != nil {
 			claims, err := set.Claims(v.Key, &state.Payload)
 			if err != nil {
 				failure = err
@@ -90,24 +100,24 @@ func (s *Server) trySet(ctx context.Context, topic string, set *constraint.Set) 
 }
 
 // awaitConstraints waits until the changed constraints are enforced, and adds a note to those that are not valid yet.
-func (s *Server) awaitConstraints(ctx context.Context, effects []resource.Effect, resp []*gestav1.ResourceEffect) {
+func (uc *uniqueChecker) awaitConstraints(ctx context.Context, p *plan) {
 	ctx, cancel := context.WithTimeout(ctx, constraintTimeout)
 	defer cancel()
-	for i := range effects {
-		if !changesConstraint(&effects[i]) || s.ConstraintStatus == nil {
+	for c := range modified[*resource.Unique](p) {
+		if c.Action == resource.Renamed || uc.status == nil {
 			continue
 		}
-		r := &effects[i].New
-		status := s.ConstraintStatus(ctx, r)
+		r := &c.New
+		status := uc.status(ctx, r)
 		for isStarting(status) && retry.Sleep(ctx, constraintPollInterval) == nil {
-			status = s.ConstraintStatus(ctx, r)
+			status = uc.status(ctx, r)
 		}
 		switch status.GetState() {
 		case constraint.Valid:
 		case constraint.Violated:
-			resp[i].Notes = append(resp[i].Notes, "warning: existing entities share a value; see gesta unique describe "+r.Name)
+			c.note("warning: existing entities share a value; see gesta unique describe " + r.Name)
 		default:
-			resp[i].Notes = append(resp[i].Notes, fmt.Sprintf("the values of existing entities are being recorded, "+
+			c.note(fmt.Sprintf("the values of existing entities are being recorded, "+
 				"which needs a handler; to wait for that, run: gesta unique wait %s", r.Name))
 		}
 	}
@@ -120,9 +130,8 @@ func isStarting(s *gestav1.ConstraintStatus) bool {
 }
 
 // constraintsOf returns the kind and name of each unique constraint of a topic.
-func (s *Server) constraintsOf(topic string) (names []string) {
-	all, _, _ := s.store.Resources(resource.KindUnique)
-	for _, r := range all {
+func (l *readerList) constraintsOf(topic string) (names []string) {
+	for _, r := range l.after.resources(resource.KindUnique) {
 		if resource.ManagedTopic(r.Kind, r.Version().Spec) == topic {
 			names = append(names, r.Kind+" "+r.Name)
 		}

@@ -3,7 +3,6 @@ package apply
 import (
 	"testing"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -18,9 +17,11 @@ func TestEmptyScopeWarns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		resp := []*gestav1.ResourceEffect{{}}
-		if noteEmptyScopes(all, resp); len(resp[0].Notes) != want {
-			t.Errorf("%q: got notes %q, want %d", rule, resp[0].Notes, want)
+		p := planOf(t, nil, creation(all[0]))
+		p.changes[0].Declaration = all[0] // a spec omits empty lists
+		new(accessChecker).noteEmptyScopes(t.Context(), p)
+		if notes := p.results()[0].Notes; len(notes) != want {
+			t.Errorf("%q: got notes %q, want %d", rule, notes, want)
 		}
 	}
 }

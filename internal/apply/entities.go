@@ -59,12 +59,18 @@ func evidenceOf(v *eventwire.View) evidence {
 	return causedEvents
 }
 
+// entityFinder looks for evidence of entities outside of the resources.
+type entityFinder struct {
+	log            LogReader
+	handlerService func(kind string) string
+}
+
 // handlerEvidence returns evidence if a handler for the topic is attached to any node.
-func (s *Server) handlerEvidence(topic string) evidence {
-	if s.HandlerService == nil {
+func (f entityFinder) handlerEvidence(topic string) evidence {
+	if f.handlerService == nil {
 		return evidence{}
 	}
-	service := s.HandlerService(topic)
+	service := f.handlerService(topic)
 	if service == "" {
 		return evidence{}
 	}
@@ -72,7 +78,7 @@ func (s *Server) handlerEvidence(topic string) evidence {
 }
 
 // eventEvidence searches a topic's newest and oldest events for one that a handler produced.
-func (s *Server) eventEvidence(ctx context.Context, topic string) (found evidence, err error) {
+func (f entityFinder) eventEvidence(ctx context.Context, topic string) (found evidence, err error) {
 	ctx, cancel := context.WithTimeout(ctx, evidenceTimeout)
 	defer cancel()
 	oldest := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Limit: evidenceEvents}
@@ -81,7 +87,7 @@ func (s *Server) eventEvidence(ctx context.Context, topic string) (found evidenc
 	newest.Backwards = true
 	for _, spec := range []event.ReadSpec{newest, oldest} {
 		size := 0
-		_, err = s.findEvent(ctx, spec, func(v *eventwire.View) bool {
+		_, err = findEvent(ctx, f.log, spec, func(v *eventwire.View) bool {
 			size += len(v.Event)
 			found = cmp.Or(evidenceOf(v), found)
 			return found.certain || size >= evidenceBytes

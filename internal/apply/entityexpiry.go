@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -27,10 +28,10 @@ const entityLoss = "an entity starts again from an empty state once all its even
 	"and fails with trimmed if some expire that no retained snapshot covers"
 
 // entityExpiryNote returns the warning for retention limits on a topic with entities.
-func (s *Server) entityExpiryNote(topic string, found evidence) string {
+func (tc *topicChecker) entityExpiryNote(topic string, found evidence) string {
 	snapshot := "TYPE/VERSION"
-	if s.SnapshotType != nil {
-		if state, version := s.SnapshotType(topic); state != "" {
+	if tc.snapshotType != nil {
+		if state, version := tc.snapshotType(topic); state != "" {
 			snapshot = fmt.Sprintf("%s/%d", state, version)
 		}
 	}
@@ -53,7 +54,10 @@ type expiringTopic struct {
 // expiryMonitor tracks which expiring topics store entities. Entities can appear after the policy was applied, so the
 // warning of an apply is not sufficient. Each node has its own monitor, so the problem survives a failover.
 type expiryMonitor struct {
-	server *Server
+	store    StoreReader
+	checkers checkers
+	entities entityFinder
+	logger   *slog.Logger
 
 	mu      sync.Mutex // never held during I/O
 	version uint64     // the resource version from which topics was built
@@ -62,11 +66,11 @@ type expiryMonitor struct {
 
 // current returns the expiring topics by name. m.mu must be held.
 func (m *expiryMonitor) current() map[string]*expiringTopic {
-	if m.topics != nil && m.version == m.server.store.ResourceVersion() {
+	if m.topics != nil && m.version == m.store.ResourceVersion() {
 		return m.topics
 	}
-	resources, version, _ := m.server.store.Resources(resource.KindTopic)
-	declared := sync.OnceValue(func() *declaredReaders { return m.server.declaredReadersAfter(nil) })
+	resources, version, _ := m.store.Resources(resource.KindTopic)
+	declared := sync.OnceValue(func() *declaredReaders { return m.checkers.declaredReaders(overlay{store: m.store}) })
 	topics := map[string]*expiringTopic{}
 	for _, r := range resources {
 		if r.Retention == nil {
@@ -90,7 +94,7 @@ func (m *expiryMonitor) current() map[string]*expiringTopic {
 
 // observed returns the evidence that the monitor has found for a topic.
 func (m *expiryMonitor) observed(topic string) evidence {
-	r, _ := m.server.store.Resource(resource.KindTopic, topic)
+	r, _ := m.store.Resource(resource.KindTopic, topic)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if t := m.topics[topic]; t != nil && t.id == r.ID {
@@ -108,7 +112,7 @@ func (m *expiryMonitor) observe(t *expiringTopic, found evidence) {
 	}
 	m.mu.Unlock()
 	if isNew {
-		m.server.Logger.Warn("retention limits delete the state of entities; use keep.state instead, "+
+		m.logger.Warn("retention limits delete the state of entities; use keep.state instead, "+
 			"or accept the loss with keep.expire_entities: true", "topic", t.name)
 	}
 }
@@ -148,14 +152,14 @@ func (m *expiryMonitor) check(ctx context.Context, now time.Time) {
 		return
 	}
 	for _, t := range topics {
-		m.observe(t, m.server.handlerEvidence(t.name))
+		m.observe(t, m.entities.handlerEvidence(t.name))
 	}
 	topics = slices.DeleteFunc(topics, func(t *expiringTopic) bool { return t.nextSample.After(now) })
 	slices.SortFunc(topics, func(a, b *expiringTopic) int { return a.nextSample.Compare(b.nextSample) })
 	for _, t := range topics[:min(len(topics), maxSamplesPerCheck)] {
 		t.nextSample = now.Add(t.sampleInterval)
 		t.sampleInterval = min(2*t.sampleInterval, maxSampleInterval)
-		found, err := m.server.eventEvidence(ctx, t.name)
+		found, err := m.entities.eventEvidence(ctx, t.name)
 		if err != nil {
 			return // an unavailable shard is a problem of its own, and the topic is sampled again
 		}
@@ -182,7 +186,7 @@ func (s *Server) Problems() (problems []health.Problem) {
 	s.expiry.mu.Lock()
 	defer s.expiry.mu.Unlock()
 	for name, t := range s.expiry.current() {
-		if found := cmp.Or(t.observed, t.declared, s.handlerEvidence(name)); found.certain {
+		if found := cmp.Or(t.observed, t.declared, s.entities.handlerEvidence(name)); found.certain {
 			cause := fmt.Sprintf("topic %s has retention limits and %s; %s", name, found, entityLoss)
 			problems = append(problems, health.Problem{Code: health.EntitiesExpiring, Subject: name, Cause: cause})
 		}

@@ -36,7 +36,7 @@ func TestApplyAndWorkersAcceptSameFilters(t *testing.T) {
 	} {
 		for _, withState := range []bool{false, true} {
 			s := &resource.Subscription{Topic: "orders", Where: resource.Expression(text), WithState: withState}
-			refused := checkExpressions(t.Context(), []*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
+			refused := New(Options{}).checkers.checkExpressions(t.Context(), []*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
 			x, err := worker.Compile(text)
 			if (refused == nil) != (err == nil) {
 				t.Errorf("%.60s: apply returned %v, but the worker returned %v", text, refused, err)
@@ -73,7 +73,7 @@ func paidEvent(t *testing.T) (encoded []byte, v eventwire.View) {
 
 func TestStateInWhere(t *testing.T) {
 	s := &resource.Subscription{Topic: "a", Where: "state.balance > 5", WithState: true}
-	err := checkExpressions(t.Context(), []*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
+	err := New(Options{}).checkers.checkExpressions(t.Context(), []*resource.Declaration{{Kind: "subscription", Name: "s", Body: s}})
 	if err == nil || !strings.Contains(err.Error(), "where is not a valid expression: state is not available") {
 		t.Error(err)
 	}
@@ -90,7 +90,7 @@ func TestItemRequiresSplit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := checkExpressions(t.Context(), all); (err == nil) != valid {
+		if err := New(Options{}).checkers.checkExpressions(t.Context(), all); (err == nil) != valid {
 			t.Errorf("%s: got %v", mapping, err)
 		}
 	}

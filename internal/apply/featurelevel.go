@@ -3,7 +3,7 @@ package apply
 import (
 	"context"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/feature"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -15,26 +15,31 @@ type Features interface {
 	RequireFeatureLevel(ctx context.Context, level uint32, what string) error
 }
 
-// compiledLevel returns the feature level that a resource's expressions or schemas need, and a description of the
-// feature. The store enforces the levels that it can determine without compiling.
-func compiledLevel(d *resource.Declaration) (level uint32, what string) {
-	switch {
-	case usesCaller(d):
-		return meta.FeatureDeployments, "an expression with caller"
-	case isExtendedSchema(d):
-		return meta.FeatureMirrors, "a JSON Schema with ignored keywords or formats, ECMA-262 patterns, or references by $id"
+// compiledRequirement returns what a resource's expressions or schemas require. The store enforces the requirements that
+// it can determine without compiling.
+func compiledRequirement(d *resource.Declaration) feature.Requirement {
+	highest := feature.None
+	if usesCaller(d) {
+		highest = feature.Max(highest, feature.Requires(feature.Deployments, "an expression with caller"))
 	}
-	return meta.FeatureCluster, ""
+	if isExtendedSchema(d) {
+		highest = feature.Max(highest, feature.Requires(feature.Mirrors,
+			"a JSON Schema with ignored keywords or formats, ECMA-262 patterns, or references by $id"))
+	}
+	return highest
 }
 
-// requireCompiledLevels raises the feature level to the compiledLevel of each changed resource.
-func (s *Server) requireCompiledLevels(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
-	for i, d := range all {
-		if effects[i].Action == resource.Unchanged {
+// levels compares the requirements of resources with the cluster's feature level.
+type levels struct{ features Features }
+
+// requireCompiledLevels raises the feature level to the compiledRequirement of each changed resource.
+func (l levels) requireCompiledLevels(ctx context.Context, p *plan) error {
+	for _, c := range p.changes {
+		if c.isUnchanged() {
 			continue
 		}
-		level, what := compiledLevel(d)
-		if err := s.Features.RequireFeatureLevel(ctx, level, what); err != nil {
+		r := compiledRequirement(c.Declaration)
+		if err := l.features.RequireFeatureLevel(ctx, r.Level, r.What); err != nil {
 			return err
 		}
 	}
@@ -42,16 +47,15 @@ func (s *Server) requireCompiledLevels(ctx context.Context, all []*resource.Decl
 }
 
 // noteRaisedLevels warns about each resource whose feature level can prevent a rollback.
-func (s *Server) noteRaisedLevels(all []*resource.Declaration, items []resource.Item, resp []*gestav1.ResourceEffect) {
-	supported := s.Features.SupportedFeatureLevel()
-	for i, d := range all {
-		if resp[i].Action == resource.Unchanged {
+func (l levels) noteRaisedLevels(_ context.Context, p *plan) {
+	supported := l.features.SupportedFeatureLevel()
+	for _, c := range p.changes {
+		if c.isUnchanged() {
 			continue
 		}
-		level, _ := compiledLevel(d)
-		level = max(level, meta.LevelOf(items[i], supported))
-		if warning := s.Features.LevelWarning(level); warning != "" {
-			resp[i].Notes = append(resp[i].Notes, "warning: "+warning)
+		level := max(compiledRequirement(c.Declaration).Level, meta.LevelOf(*c.item, supported))
+		if warning := l.features.LevelWarning(level); warning != "" {
+			c.note("warning: " + warning)
 		}
 	}
 }

@@ -73,14 +73,7 @@ func fieldUsers(readers []topicReader, field string) (users []string) {
 // payloadUsers returns the readers that pass an event's data to code or tables whose use of it is unknown.
 func payloadUsers(readers []topicReader) (users []topicReader) {
 	for _, r := range readers {
-		passes := r.kind == resource.ReaderEntity
-		switch body := r.body().(type) {
-		case *resource.Source:
-			passes = body.Events.Data == "" && body.Events.Split == ""
-		case *resource.Subscription:
-			passes = !mapsColumns(r.declaration, body)
-		}
-		if passes {
+		if r.passesData {
 			users = append(users, r)
 		}
 	}

@@ -11,24 +11,24 @@ import (
 
 // checkHistories rejects the changes that would leave a view with an incomplete history, or without the name of its
 // history table. Of two resources that conflict, it rejects the one that is being applied.
-func (s *Server) checkHistories(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
+func (vc *viewChecker) checkHistories(ctx context.Context, p *plan) error {
 	views := map[string]*resource.View{}
-	for _, r := range s.resourcesAfter(resource.KindView, effects) {
+	for _, r := range p.after.resources(resource.KindView) {
 		if v, err := r.View(); err == nil { // an error means that a newer version wrote it
 			views[r.Name] = v
 		}
 	}
 	var problems resource.Problems
-	for i, d := range all {
-		switch body := d.Body.(type) {
+	for _, c := range p.changes {
+		switch body := c.Body.(type) {
 		case *resource.Topic:
-			checkRetentionWithHistory(&problems, d, body, views)
+			checkRetentionWithHistory(&problems, c.Declaration, body, views)
 		case *resource.View:
-			checkHistoryName(&problems, d, views)
-			if !body.History || hadHistory(&effects[i], body.Topic) {
+			checkHistoryName(&problems, c.Declaration, views)
+			if !body.History || hadHistory(&c.Effect, body.Topic) {
 				continue
 			}
-			if err := s.checkCompleteTopic(ctx, &problems, d, body.Topic, effects); err != nil {
+			if err := vc.checkCompleteTopic(ctx, &problems, c.Declaration, body.Topic, p.after); err != nil {
 				return err
 			}
 		}
@@ -76,10 +76,10 @@ func checkHistoryName(problems *resource.Problems, d *resource.Declaration, view
 }
 
 // checkCompleteTopic rejects the history of a topic that may lose events to retention or compaction, or has lost some.
-func (s *Server) checkCompleteTopic(
-	ctx context.Context, problems *resource.Problems, d *resource.Declaration, topic string, effects []resource.Effect,
+func (vc *viewChecker) checkCompleteTopic(
+	ctx context.Context, problems *resource.Problems, d *resource.Declaration, topic string, after overlay,
 ) error {
-	for _, r := range s.resourcesAfter(resource.KindTopic, effects) {
+	for _, r := range after.resources(resource.KindTopic) {
 		if r.Name != topic {
 			continue
 		}
@@ -88,10 +88,10 @@ func (s *Server) checkCompleteTopic(
 			return nil
 		}
 	}
-	if s.LostByPolicy == nil {
+	if vc.lostByPolicy == nil {
 		return nil
 	}
-	lost, err := s.LostByPolicy(ctx, topic)
+	lost, err := vc.lostByPolicy(ctx, topic)
 	if err != nil {
 		return errs.New(errs.CodeOf(err), "cannot determine whether topic %s has all its events: %w", topic, err)
 	}

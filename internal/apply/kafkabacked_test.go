@@ -22,7 +22,7 @@ func (l countedLog) Topics(yield func(string, uint64) bool) {
 
 func TestTopicWithEventsCannotBecomeBacked(t *testing.T) {
 	const ordinary, backed = `{}`, `{"kafka":{"brokers":["k:9092"],"topic":"t"}}`
-	s := New(Options{Log: countedLog{events: map[string]uint64{"used": 1, "empty": 0}}})
+	s := topicChecker{log: countedLog{events: map[string]uint64{"used": 1, "empty": 0}}}
 	for _, c := range []struct {
 		name, was, now string
 		rejected       bool
@@ -36,7 +36,8 @@ func TestTopicWithEventsCannotBecomeBacked(t *testing.T) {
 			}
 			return &resource.Resource{Kind: resource.KindTopic, Name: c.name, Versions: []resource.Version{{Spec: []byte(spec)}}}
 		}
-		if err := s.checkBackedTopicsEmpty([]resource.Effect{{Old: topic(c.was), New: *topic(c.now)}}); (err != nil) != c.rejected {
+		p := planOf(t, nil, resource.Effect{Old: topic(c.was), New: *topic(c.now)})
+		if err := s.checkBackedTopicsEmpty(t.Context(), p); (err != nil) != c.rejected {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

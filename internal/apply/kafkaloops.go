@@ -1,19 +1,18 @@
 package apply
 
 import (
+	"context"
 	"fmt"
-	"slices"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // noteKafkaLoops warns if a subscription writes to a Kafka topic that a source reads back into the subscription's
 // input. The loop is not infinite, because records carry their origin, but other producers' records are written a
 // second time.
-func (s *Server) noteKafkaLoops(effects []resource.Effect, resp []*gestav1.ResourceEffect) {
+func (*subscriptionChecker) noteKafkaLoops(_ context.Context, p *plan) {
 	into := map[string]*resource.Source{}
-	for _, r := range s.resourcesAfter(resource.KindSource, effects) {
+	for _, r := range p.after.resources(resource.KindSource) {
 		if of, err := r.Source(); err == nil && of.Kafka != nil {
 			into[r.Name] = of
 		}
@@ -21,7 +20,7 @@ func (s *Server) noteKafkaLoops(effects []resource.Effect, resp []*gestav1.Resou
 	if len(into) == 0 {
 		return
 	}
-	for _, r := range s.resourcesAfter(resource.KindSubscription, effects) {
+	for _, r := range p.after.resources(resource.KindSubscription) {
 		out, err := r.Subscription()
 		if err != nil || out.Where != "" { // a filter may exclude the events that came from Kafka
 			continue
@@ -32,29 +31,12 @@ func (s *Server) noteKafkaLoops(effects []resource.Effect, resp []*gestav1.Resou
 			}
 			note := fmt.Sprintf("source %s reads Kafka topic %s, which subscription %s writes to; records from other producers will be "+
 				"duplicated unless the subscription has where: '!has(metadata.kafka_offset)'", name, in.Kafka.Topic, r.Name)
-			for i := range effects {
-				now := &effects[i].New
-				isSelf := now.Kind == resource.KindSource && now.Name == name || now.Kind == resource.KindSubscription && now.Name == r.Name
-				if isSelf && effects[i].Action != resource.Unchanged {
-					resp[i].Notes = append(resp[i].Notes, note)
+			ends := []*change{p.modification(resource.KindSource, name), p.modification(r.Kind, r.Name)}
+			for _, c := range ends {
+				if c != nil {
+					c.note(note)
 				}
 			}
 		}
 	}
-}
-
-// resourcesAfter returns the resources of a kind as they will be after the effects.
-func (s *Server) resourcesAfter(kind string, effects []resource.Effect) []resource.Resource {
-	all, _, _ := s.store.Resources(kind)
-	all = slices.Clone(all)
-	for i := range effects {
-		e := &effects[i]
-		if e.New.Kind != kind {
-			continue
-		}
-		all = append(slices.DeleteFunc(all, func(r resource.Resource) bool {
-			return r.Name == e.New.Name || e.Old != nil && r.Name == e.Old.Name
-		}), e.New)
-	}
-	return all
 }

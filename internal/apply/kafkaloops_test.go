@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -26,7 +25,8 @@ func TestKafkaLoopsAreNoted(t *testing.T) {
 		return resource.Resource{Kind: kind, Name: name, Versions: []resource.Version{{Spec: []byte(spec)}}}
 	}
 	in := made(resource.KindSource, "in", `{"topic":"orders","kafka":{"brokers":["a:1","k:9092"],"topic":"shop"}}`)
-	s := New(Options{Store: singleResourceStore{resource: in}})
+	store := singleResourceStore{resource: in}
+	var checker subscriptionChecker
 	for spec, noted := range map[string]bool{
 		`{"topic":"orders","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                       true,
 		`{"topic":"*","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                            true,
@@ -35,8 +35,9 @@ func TestKafkaLoopsAreNoted(t *testing.T) {
 		`{"topic":"orders","to":{"kafka":{"brokers":["other:9092"],"topic":"shop"}}}`:                                   false,
 		`{"topic":"invoices","to":{"kafka":{"brokers":["k:9092"],"topic":"shop"}}}`:                                     false,
 	} {
-		resp := []*gestav1.ResourceEffect{{}}
-		s.noteKafkaLoops([]resource.Effect{{Action: resource.Created, New: made(resource.KindSubscription, "out", spec)}}, resp)
+		p := planOf(t, store, resource.Effect{Action: resource.Created, New: made(resource.KindSubscription, "out", spec)})
+		checker.noteKafkaLoops(t.Context(), p)
+		resp := p.results()
 		if got := strings.Join(resp[0].GetNotes(), "\n"); strings.HasPrefix(got, "source in reads Kafka topic shop, which subscription out writes to") != noted {
 			t.Errorf("%s: %q", spec, got)
 		}

@@ -40,24 +40,24 @@ func (s *rejectedSink) Reach(ctx context.Context) error {
 
 func TestLargeApplySendsAWrongPasswordOnce(t *testing.T) {
 	d := declaration(t, "{kind: subscription, name: s, topic: orders, to: {postgres: {url: 'postgres://db/shop', table: t}}}")
-	planned := resource.Resource{Kind: d.Kind, Versions: []resource.Version{{Spec: d.Spec}}}
+	planned := &change{Declaration: d, Effect: creation(d)}
 	testkit.Bubble(t, func(t *testing.T) {
 		sink := &rejectedSink{account: login.NewRegistry().Account(login.Credential{}, error.Error)}
 		open := func(*resource.Subscription) (subscription.OpenedSink, error) {
 			return subscription.OpenedSink{Sink: sink}, nil
 		}
 		nodes := &onePeer{}
-		s := New(Options{Nodes: nodes, Logger: slog.New(slog.DiscardHandler)})
-		s.TrySink = func(ctx context.Context, spec *resource.Subscription, timeout time.Duration) ([]string, error) {
+		trySink := func(ctx context.Context, spec *resource.Subscription, timeout time.Duration) ([]string, error) {
 			return subscription.CheckSink(ctx, open, spec, timeout)
 		}
+		s := New(Options{Nodes: nodes, Logger: slog.New(slog.DiscardHandler), TrySink: trySink})
 		s.ServePeers(&nodes.mux)
 		var checks []*connectivityCheck
 		for range 6 * checkConcurrency {
-			checks = append(checks, &connectivityCheck{declaration: d, planned: planned})
+			checks = append(checks, &connectivityCheck{change: planned, connection: &connection{}})
 		}
 		for applies := int32(1); applies <= 2; applies++ {
-			s.runChecks(t.Context(), checks, nil)
+			s.connectivity.runChecks(t.Context(), checks, nil)
 			if got := sink.logins.Load(); got != applies {
 				t.Fatalf("%d logins after %d applies, want one for each", got, applies)
 			}

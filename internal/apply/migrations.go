@@ -7,43 +7,32 @@ import (
 	"slices"
 	"strings"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
-// schemaViewAfter returns the schema view that applies after the effects.
-func (s *Server) schemaViewAfter(effects []resource.Effect) registry.SchemaView {
-	schemas := s.resourcesAfter(resource.KindSchema, effects)
-	return registry.SchemaViewOf(append(schemas, s.resourcesAfter(resource.KindDescriptors, effects)...))
-}
-
 // noteMigrations adds notes for the operator if existing events will be migrated differently, or will reach readers in
 // several versions.
-func (s *Server) noteMigrations(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
-	resp []*gestav1.ResourceEffect, readers *readerList) error {
-	for i, d := range all {
-		spec, is := d.Body.(*resource.EventSchema)
-		if !is || effects[i].Action == resource.Unchanged {
-			continue
-		}
+func (sc *schemaChecker) noteMigrations(ctx context.Context, p *plan) error {
+	for c, spec := range modified[*resource.EventSchema](p) {
 		was := &resource.EventSchema{} // has no versions
-		if r := effects[i].Old; r != nil {
+		if r := c.Old; r != nil {
 			if before, err := r.Schema(); err == nil && sameEvents(before, spec) {
 				was = before
 			}
 		}
-		notes, err := s.migrationNotes(ctx, d.Name, was, spec, readers)
+		notes, err := sc.migrationNotes(ctx, c.Name, was, spec, p.readers)
 		if err != nil {
 			return err
 		}
-		resp[i].Notes = slices.Concat(resp[i].Notes, notes, changedFieldNotes(ctx, d.Name, was, spec, readers))
+		c.note(notes...)
+		c.note(changedFieldNotes(ctx, c.Name, was, spec, p.readers)...)
 	}
 	return nil
 }
 
 // migrationNotes describes the changed and missing migrations that affect existing events.
-func (s *Server) migrationNotes(
+func (sc *schemaChecker) migrationNotes(
 	ctx context.Context, name string, was, now *resource.EventSchema, readers *readerList,
 ) (notes []string, err error) {
 	c, _ := registry.Compile(name, now) // already validated
@@ -56,15 +45,15 @@ func (s *Server) migrationNotes(
 		if !changed && !missing {
 			continue
 		}
-		old, err := registry.HasEventsBelow(ctx, s.log, c, number)
+		old, err := registry.HasEventsBelow(ctx, sc.log, c, number)
 		switch {
 		case err != nil:
 			return nil, err
 		case !old:
 		case missing:
-			notes = append(notes, mixedVersionNotes(numbers[i], number, readers.ofSchema(ctx, now, false))...)
+			notes = append(notes, mixedVersionNotes(numbers[i], number, readers.ofOneVersion(ctx, now, false))...)
 		default:
-			notes = append(notes, staleDataNotes(now, number, readers.ofSchema(ctx, now, false))...)
+			notes = append(notes, staleDataNotes(now, number, readers.ofOneVersion(ctx, now, false))...)
 			noted = true
 		}
 	}
@@ -90,41 +79,28 @@ func staleDataNotes(of *resource.EventSchema, version uint32, readers []topicRea
 	notes := []string{fmt.Sprintf("the migration to version %d changed; it applies to future reads, "+
 		"and existing derived data is not updated", version)}
 	for _, r := range readers {
-		switch b := r.body().(type) {
-		case *resource.Subscription:
-			if b.To.TableMapping() != nil {
-				notes = append(notes, "  `gesta subscriptions rebuild "+r.name+"` rebuilds its table")
-			}
-		case *resource.Source:
-			notes = append(notes, "  `gesta sources resync "+r.name+"` derives all events again in topic "+b.Topic)
-		case *resource.View:
-			notes = append(notes, "  view "+r.name+" is rebuilt automatically")
+		if r.rebuild != "" {
+			notes = append(notes, "  "+r.rebuild)
 		}
 	}
 	return append(notes, "  a handler for "+of.Topic+" rebuilds its snapshots when you increase their version")
 }
 
-// ofSchema returns the readers that receive a schema's events with migration. If stored is set, it includes those that
-// read them as stored.
+// ofSchema returns the readers that receive a schema's events with migration. If stored is set, it includes those
+// that read them as stored.
 func (l *readerList) ofSchema(ctx context.Context, of *resource.EventSchema, stored bool) (readers []topicReader) {
-	receives := func(form string, types []string) bool {
-		return (stored || form != resource.SchemaStored) && (len(types) == 0 || slices.ContainsFunc(types, of.HasType))
-	}
 	for _, r := range l.of(ctx, of.Topic) {
-		affected := r.evidence.certain
-		switch b := r.body().(type) {
-		case *resource.Subscription:
-			affected = receives(b.Schema, b.Types)
-		case *resource.Source:
-			affected = receives(b.Events.Schema, b.Events.Types)
-		case *resource.View:
-			affected = !b.WithState && receives("", b.EventTypes())
-		}
-		if affected {
+		readsType := len(r.types) == 0 || slices.ContainsFunc(r.types, of.HasType)
+		if r.readsData && readsType && (stored || !r.readsStored) {
 			readers = append(readers, r)
 		}
 	}
 	return readers
+}
+
+// ofOneVersion is like ofSchema, but returns only the readers that expect a single version of the events.
+func (l *readerList) ofOneVersion(ctx context.Context, of *resource.EventSchema, stored bool) []topicReader {
+	return slices.DeleteFunc(l.ofSchema(ctx, of, stored), func(r topicReader) bool { return r.readsAnyVersion })
 }
 
 // changedFieldNotes names the readers of the fields that events will no longer have, or that a new migration sets.
@@ -143,13 +119,13 @@ func changedFieldNotes(ctx context.Context, name string, was, now *resource.Even
 		}
 	}
 	for _, field := range after.RemovedFields(before) {
-		noteRemoved(field, list.ofSchema(ctx, now, false))
+		noteRemoved(field, list.ofOneVersion(ctx, now, false))
 	}
 	for _, field := range before.Renamed(after) {
-		noteRemoved(field, list.ofSchema(ctx, now, true))
+		noteRemoved(field, list.ofOneVersion(ctx, now, true))
 	}
 	for _, field := range after.NewlySetFields(before) {
-		if users := fieldUsers(list.ofSchema(ctx, now, false), field); len(users) > 0 {
+		if users := fieldUsers(list.ofOneVersion(ctx, now, false), field); len(users) > 0 {
 			notes = append(notes, fmt.Sprintf("a migration now sets %s in older events, which is read by: %s",
 				field, strings.Join(users, ", ")))
 		}

@@ -77,19 +77,21 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 			return outcome{}, errs.New(errs.Unsupported, "this node cannot parse the resource: %w", err)
 		}
 		ctx = login.WithRequestStart(ctx, time.Now().Add(-r.Elapsed))
-		return s.checkLocal(ctx, &r.Resource, nil, cmp.Or(r.Timeout, defaultTimeout/2)), nil
+		return s.connectivity.checkLocal(ctx, &r.Resource, nil, cmp.Or(r.Timeout, defaultTimeout/2)), nil
 	})
 }
 
 // checkLocal checks a resource on this node. by is the schema view to use, or nil for the current one. It returns
 // before the caller's deadline even if a driver ignores the timeout, or the caller would see an unknown outcome.
-func (s *Server) checkLocal(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) outcome {
+func (cn *connectivity) checkLocal(
+	ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration,
+) outcome {
 	var overdue <-chan time.Time
 	if deadline, limited := ctx.Deadline(); limited {
 		overdue = time.After((timeout + time.Until(deadline)) / 2)
 	}
 	done := make(chan outcome, 1)
-	go func() { done <- s.runCheck(ctx, r, by, timeout) }()
+	go func() { done <- cn.runCheck(ctx, r, by, timeout) }()
 	select {
 	case o := <-done:
 		return o
@@ -98,40 +100,27 @@ func (s *Server) checkLocal(ctx context.Context, r *resource.Resource, by event.
 	}
 }
 
-// runCheck is like checkLocal, but waits for the driver.
-func (s *Server) runCheck(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) (o outcome) {
+// runCheck is like checkLocal, but waits for the driver. It has nothing to report for an unknown kind.
+func (cn *connectivity) runCheck(
+	ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration,
+) (o outcome) {
+	k, is := cn.checkers[r.Kind].(connectorChecker)
+	if !is { // the request is from a later version
+		return outcome{}
+	}
 	deadline := time.Now().Add(timeout)
 	var notes []string
 	err := errs.Guard(func() (err error) {
-		notes, err = s.tryConnector(ctx, r, by, timeout)
+		notes, err = k.try(ctx, r, by, timeout)
 		return err
 	})
-	errs.LogPanic(s.Logger.With(r.Kind, r.Name), err)
+	errs.LogPanic(cn.logger.With(r.Kind, r.Name), err)
 	if o.Notes = strings.Join(notes, "\n"); err != nil {
 		// driver errors can span several lines
 		o.Code, o.Message = errs.CodeOf(err), strings.Join(strings.Fields(err.Error()), " ")
 		o.Slow = o.Code != errs.Invalid && (subscription.IsTimeout(err) || !time.Now().Before(deadline))
 	}
 	return o
-}
-
-// tryConnector checks the external system that a resource connects to.
-func (s *Server) tryConnector(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) (notes []string, err error) {
-	switch r.Kind {
-	case resource.KindSource, resource.KindTopic:
-		return s.TrySource(ctx, r, by, timeout)
-	case resource.KindIssuer:
-		body, err := resource.Parse(r.Kind, r.Version().Spec)
-		if err != nil {
-			return nil, err
-		}
-		return s.TryIssuer(ctx, body.(*resource.Issuer))
-	}
-	spec, err := r.Subscription()
-	if err != nil {
-		return nil, err
-	}
-	return s.TrySink(ctx, spec, timeout)
 }
 
 // finding is an outcome that one or more nodes share.
@@ -154,12 +143,12 @@ func (f *finding) String() string {
 // nodesFor returns the IDs of the nodes on which a resource must be checked. For a SQLite sink, this is the node that
 // stores the file. For a resource that connects to an external system, it is every node, because any node can become a
 // shard's leader. Otherwise it is this node.
-func (s *Server) nodesFor(d *resource.Declaration) ([]string, error) {
-	all := append([]string{s.Self}, s.Nodes.Peers()...)
-	if spec, is := d.Body.(*resource.Subscription); is && spec.To.SQLite != nil {
-		return ownerOf(spec.To.SQLite.NodeID, all)
+func (cn *connectivity) nodesFor(a *connectivityCheck) ([]string, error) {
+	all := append([]string{cn.self}, cn.nodes.Peers()...)
+	if a.fileNode != nil {
+		return ownerOf(*a.fileNode, all)
 	}
-	if d.IsExternal() {
+	if a.IsExternal() {
 		return all, nil
 	}
 	return all[:1], nil
@@ -179,21 +168,24 @@ func ownerOf(name string, all []string) ([]string, error) {
 }
 
 // checkOnNodes checks a resource concurrently on every node that may run it.
-func (s *Server) checkOnNodes(ctx context.Context, d *resource.Declaration, r resource.Resource, by event.SchemaView, deadline time.Time) ([]*finding, error) {
-	nodes, err := s.nodesFor(d)
+func (cn *connectivity) checkOnNodes(
+	ctx context.Context, a *connectivityCheck, by event.SchemaView, deadline time.Time,
+) ([]*finding, error) {
+	nodes, err := cn.nodesFor(a)
 	if err != nil {
 		return nil, err
 	}
+	r := a.New
 	r.Versions = r.Versions[len(r.Versions)-1:]
 	found := make([]outcome, len(nodes))
 	var wg sync.WaitGroup
 	for i, node := range nodes {
 		wg.Go(func() {
-			if node == s.Self {
-				found[i] = s.checkLocal(ctx, &r, by, checkTimeout(deadline))
+			if node == cn.self {
+				found[i] = cn.checkLocal(ctx, &r, by, checkTimeout(deadline))
 				return
 			}
-			found[i] = s.checkRemote(ctx, node, &r, deadline)
+			found[i] = cn.checkRemote(ctx, node, &r, deadline)
 		})
 	}
 	wg.Wait()
@@ -219,12 +211,12 @@ func groupOutcomes(nodes []string, found []outcome) (all []*finding) {
 }
 
 // checkRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
-func (s *Server) checkRemote(ctx context.Context, node string, r *resource.Resource, deadline time.Time) outcome {
+func (cn *connectivity) checkRemote(ctx context.Context, node string, r *resource.Resource, deadline time.Time) outcome {
 	body, err := json.Marshal(checkRequest{*r, checkTimeout(deadline), time.Since(login.RequestStart(ctx))})
 	if err != nil {
 		return outcome{Code: errs.Internal, Message: err.Error()}
 	}
-	o, err := methodCheck.Send(ctx, s.Nodes.Sender(node).WithTimeout(time.Until(deadline)), body)
+	o, err := methodCheck.Send(ctx, cn.nodes.Sender(node).WithTimeout(time.Until(deadline)), body)
 	if err != nil && errs.CodeOf(err) != errs.Unsupported {
 		return outcome{unreachable: true}
 	}

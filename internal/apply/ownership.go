@@ -2,43 +2,55 @@ package apply
 
 import (
 	"context"
+	"slices"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
+// ownershipChecker is the checker of ownerships.
+type ownershipChecker struct {
+	baseChecker
+	tryOwners func(ctx context.Context, t resource.OwnedTopic, by event.SchemaView) ([]string, error)
+}
+
+// usage lists no losses, because noteOwnershipGaps reports them, whichever of the two resources is applied last.
+func (*ownershipChecker) usage(d *resource.Declaration, topic string) usage {
+	u := usage{readsAnyVersion: true}
+	for _, t := range d.Body.(*resource.Ownership).Topics {
+		if t.Topic == topic {
+			u.readsData = slices.ContainsFunc(t.Owners, func(x resource.Expression) bool { return readsField(x, "data") })
+		}
+	}
+	return u
+}
+
 // checkOwnerships refuses an ownership of a topic that cannot be erased, and warns about entries that may miss streams.
-func (s *Server) checkOwnerships(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
-) error {
+func (oc *ownershipChecker) checkOwnerships(ctx context.Context, p *plan) error {
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	var problems resource.Problems
-	for i, d := range all {
-		o, is := d.Body.(*resource.Ownership)
-		if !is || effects[i].Action == resource.Unchanged {
-			continue
-		}
-		known := s.topicsWith(all)
+	for c, o := range modified[*resource.Ownership](p) {
+		known := p.topics()
 		backed := map[string]bool{}
-		for _, r := range s.resourcesAfter(resource.KindTopic, effects) {
+		for _, r := range p.after.resources(resource.KindTopic) {
 			topic, err := r.Topic()
 			backed[r.Name] = err == nil && topic.Kafka != nil
 		}
 		for _, t := range o.Topics {
 			if backed[t.Topic] {
-				problems.Add(d.Problem("topics", "lists the Kafka-backed topic %s; remove it, and erase its data in Kafka", t.Topic))
+				problems.Add(c.Problem("topics", "lists the Kafka-backed topic %s; remove it, and erase its data in Kafka", t.Topic))
 			}
 			if !known[t.Topic] {
-				resp[i].Notes = append(resp[i].Notes, missingTopicNote(t.Topic, known))
+				c.note(missingTopicNote(t.Topic, known))
 			}
-			notes, err := s.TryOwners(ctx, t, s.schemaViewAfter(effects))
+			notes, err := oc.tryOwners(ctx, t, p.after.schemaView())
 			if err != nil {
-				problems.Add(d.Problem("topics", "is not valid for topic %s: %v", t.Topic, err))
+				problems.Add(c.Problem("topics", "is not valid for topic %s: %v", t.Topic, err))
 			}
-			resp[i].Notes = append(resp[i].Notes, notes...)
+			c.note(notes...)
 		}
 	}
-	s.noteOwnershipGaps(effects, resp)
+	noteOwnershipGaps(p)
 	return problems.Err()
 }

@@ -1,11 +1,11 @@
 package apply
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
@@ -18,50 +18,40 @@ type ownedTopic struct {
 
 // noteOwnershipGaps warns about each ownership that a retention policy or a migration defeats. The note goes to the one
 // of the two resources that changes, or to the ownership if both do.
-func (s *Server) noteOwnershipGaps(effects []resource.Effect, resp []*gestav1.ResourceEffect) {
-	owned := s.ownedTopicsAfter(effects)
+func noteOwnershipGaps(p *plan) {
+	owned := ownedTopicsAfter(p)
 	if len(owned) == 0 {
 		return
 	}
-	type name struct{ kind, name string }
-	changed := map[name]int{}
-	ownershipChanges := false
-	for i, e := range effects {
-		if e.Action != resource.Unchanged {
-			changed[name{e.New.Kind, e.New.Name}] = i
-			ownershipChanges = ownershipChanges || e.New.Kind == resource.KindOwnership
-		}
-	}
 	check := func(was, now *resource.Resource) {
 		for _, gap := range ownershipGaps(owned, was, now) {
-			i, changes := changed[name{resource.KindOwnership, gap.ownership}]
-			if !changes {
-				i, changes = changed[name{now.Kind, now.Name}]
-			}
-			if changes && !slices.Contains(resp[i].Notes, gap.note) {
-				resp[i].Notes = append(resp[i].Notes, gap.note)
+			c := cmp.Or(p.modification(resource.KindOwnership, gap.ownership), p.modification(now.Kind, now.Name))
+			if c != nil && !slices.Contains(c.result.Notes, gap.note) {
+				c.note(gap.note)
 			}
 		}
 	}
-	for _, e := range effects {
-		if e.Action != resource.Unchanged {
-			check(e.Old, &e.New)
+	ownershipChanges := false
+	for _, c := range p.changes {
+		if !c.isUnchanged() {
+			check(c.Old, &c.New)
+			ownershipChanges = ownershipChanges || c.Kind == resource.KindOwnership
 		}
 	}
 	if !ownershipChanges {
 		return
 	}
 	for _, kind := range []string{resource.KindTopic, resource.KindSchema} {
-		for _, r := range s.resourcesAfter(kind, effects) {
+		for _, r := range p.after.resources(kind) {
 			check(nil, &r)
 		}
 	}
 }
 
 // ownedTopicsAfter returns, by topic, the entries of ownerships that need more than a stream's key.
-func (s *Server) ownedTopicsAfter(effects []resource.Effect) map[string][]ownedTopic {
+func ownedTopicsAfter(p *plan) map[string][]ownedTopic {
 	owned := map[string][]ownedTopic{}
-	for _, r := range s.resourcesAfter(resource.KindOwnership, effects) {
+	for _, r := range p.after.resources(resource.KindOwnership) {
 		body, err := resource.Parse(r.Kind, r.Version().Spec)
 		if err != nil { // a newer version wrote it
 			continue

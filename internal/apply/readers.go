@@ -17,18 +17,29 @@ type topicReader struct {
 	// declaration is set for a resource, and evidence for entities.
 	declaration *resource.Declaration
 	evidence    evidence
+	usage
+}
+
+// usage describes how a reader uses the events of a topic, and what it loses without them.
+type usage struct {
+	// readsData is set if the reader depends on the data of the events that have one of types. No types means all.
+	readsData bool
+	types     []string
+	// readsStored is set if it receives them without migration.
+	readsStored bool
+	// readsAnyVersion is set if it tries both the stored and the latest version of each event.
+	readsAnyVersion bool
+	// passesData is set if it passes the data to code or tables whose use of it is unknown.
+	passesData bool
+	// rebuild explains how to update what it has derived from earlier events, if that is possible.
+	rebuild string
+	// expiryLoss and compactionLoss describe what it loses through a retention policy, if anything.
+	expiryLoss     string
+	compactionLoss func(*resource.RetentionPolicy) string
 }
 
 // String returns the reader's kind and name.
 func (r topicReader) String() string { return r.kind + " " + r.name }
-
-// body returns the reader's definition, or nil if it is not a resource.
-func (r topicReader) body() any {
-	if r.declaration == nil {
-		return nil
-	}
-	return r.declaration.Body
-}
 
 // joinReaders lists readers in a message.
 func joinReaders(readers []topicReader) string {
@@ -42,8 +53,10 @@ func joinReaders(readers []topicReader) string {
 // readerList finds the readers of topics for one request. Every check of what a change affects uses it, so that none
 // overlooks a kind of reader. It loads nothing until it is first used.
 type readerList struct {
-	server  *Server
-	effects []resource.Effect // the pending changes
+	after    overlay
+	checkers checkers
+	entities entityFinder
+	expiry   *expiryMonitor
 
 	declared *declaredReaders
 	byTopic  map[string][]topicReader
@@ -53,33 +66,38 @@ type readerList struct {
 
 // readersAfter returns the readers as they will be after the effects.
 func (s *Server) readersAfter(effects []resource.Effect) *readerList {
-	return &readerList{server: s, effects: effects, byTopic: map[string][]topicReader{}}
+	return &readerList{
+		after: overlay{s.store, effects}, checkers: s.checkers, entities: s.entities, expiry: s.expiry,
+		byTopic: map[string][]topicReader{},
+	}
 }
 
-// of returns a topic's views, subscriptions, derived topics, entities and timers. The caller must not modify the result.
+// of returns the resources, entities and timers that read a topic. The caller must not modify the result.
 func (l *readerList) of(ctx context.Context, topic string) []topicReader {
 	if readers, known := l.byTopic[topic]; known {
 		return readers
 	}
 	readers := l.resourcesOf(topic)
 	if found := l.findEntities(ctx, topic); found.reason != "" {
-		readers = append(readers, topicReader{kind: resource.ReaderEntity, name: topic, evidence: found})
+		entities := topicReader{kind: resource.ReaderEntity, name: topic, evidence: found, usage: entityUsage(found)}
+		readers = append(readers, entities)
 	}
 	if l.declared.usesActions[topic] {
-		readers = append(readers, topicReader{kind: resource.ReaderTimers, name: topic})
+		readers = append(readers, topicReader{kind: resource.ReaderTimers, name: topic, usage: timerUsage})
 	}
 	l.byTopic[topic] = readers
 	return readers
 }
 
-// resourcesOf returns a topic's views, subscriptions and derived topics, without reading the log.
+// resourcesOf returns the resources that read a topic, without reading the log.
 func (l *readerList) resourcesOf(topic string) (readers []topicReader) {
 	if l.declared == nil {
-		l.declared = l.server.declaredReadersAfter(l.effects)
+		l.declared = l.checkers.declaredReaders(l.after)
 	}
 	for _, d := range l.declared.resources {
-		if readsTopic(d.Body, topic) {
-			readers = append(readers, topicReader{kind: d.Kind, name: d.Name, declaration: d})
+		if d.Reads(topic) {
+			u := l.checkers[d.Kind].(readerChecker).usage(d, topic)
+			readers = append(readers, topicReader{kind: d.Kind, name: d.Name, declaration: d, usage: u})
 		}
 	}
 	return readers
@@ -87,19 +105,19 @@ func (l *readerList) resourcesOf(topic string) (readers []topicReader) {
 
 // findEntities returns the evidence that a topic stores entities. It reads the topic only if there is no other.
 func (l *readerList) findEntities(ctx context.Context, topic string) evidence {
-	if found := l.server.handlerEvidence(topic); found.certain {
+	if found := l.entities.handlerEvidence(topic); found.certain {
 		return found
 	}
 	if found := l.declaredEvidence(topic); found.certain {
 		return found
 	}
-	if found := l.server.expiry.observed(topic); found.certain {
+	if found := l.expiry.observed(topic); found.certain {
 		return found
 	}
 	if l.unreadable {
 		return unreadableEvents
 	}
-	found, err := l.server.eventEvidence(ctx, topic)
+	found, err := l.entities.eventEvidence(ctx, topic)
 	if err != nil {
 		l.unreadable = true
 		return unreadableEvents
@@ -113,7 +131,7 @@ func (l *readerList) findEntities(ctx context.Context, topic string) evidence {
 // replacedEvidence returns the evidence in the definition of a topic that the pending changes replace. An apply resets
 // omitted fields, so a file that only sets limits removes that evidence.
 func (l *readerList) replacedEvidence(topic string) evidence {
-	r, exists := l.server.store.Resource(resource.KindTopic, topic)
+	r, exists := l.after.store.Resource(resource.KindTopic, topic)
 	if !exists {
 		return evidence{}
 	}
@@ -126,13 +144,7 @@ func (l *readerList) replacedEvidence(topic string) evidence {
 
 // declaredEvidence returns the evidence of entities in the topic's own resource, or in those that refer to it.
 func (l *readerList) declaredEvidence(topic string) evidence {
-	r, exists := l.server.store.Resource(resource.KindTopic, topic)
-	for i := range l.effects {
-		if e := &l.effects[i]; e.New.Kind == resource.KindTopic && e.New.Name == topic {
-			r, exists = e.New, true
-		}
-	}
-	if exists {
+	if r, exists := l.after.topic(topic); exists {
 		if spec, err := r.Topic(); err == nil {
 			return l.declared.evidenceFor(topic, spec)
 		}
@@ -140,65 +152,47 @@ func (l *readerList) declaredEvidence(topic string) evidence {
 	return l.declared.entities[topic]
 }
 
-// readsTopic reports whether a resource reads a topic.
-func readsTopic(body any, topic string) bool {
-	if v, is := body.(*resource.View); is {
-		return v.Topic == topic
-	}
-	r := readerOf(body)
-	return r != nil && r.Reads(topic)
-}
-
 // declaredReaders holds what the resources reveal about the readers of topics. The maps are keyed by topic.
 type declaredReaders struct {
-	resources   []*resource.Declaration // all views, subscriptions and sources
+	resources   []*resource.Declaration // those of the kinds that read topics
 	entities    map[string]evidence
 	usesActions map[string]bool
 	isDerived   map[string]bool
 }
 
-// declaredReadersAfter parses the resources as they will be after the effects.
-func (s *Server) declaredReadersAfter(effects []resource.Effect) *declaredReaders {
+// declaredReaders parses the resources of the kinds that read topics.
+func (k checkers) declaredReaders(o overlay) *declaredReaders {
 	all := &declaredReaders{entities: map[string]evidence{}, usesActions: map[string]bool{}, isDerived: map[string]bool{}}
-	for _, kind := range []string{resource.KindSubscription, resource.KindSource, resource.KindView} {
-		for _, r := range s.resourcesAfter(kind, effects) {
+	for _, kind := range resource.Kinds() {
+		if !resource.KindOf(kind).ReadsTopics() {
+			continue
+		}
+		for _, r := range o.resources(kind) {
 			d, err := resource.FromSpec(r.Kind, r.Name, r.Version().Spec)
 			if err == nil { // an error means that a newer version wrote it
-				all.add(d)
+				all.add(d, k[kind])
 			}
 		}
 	}
 	return all
 }
 
-// add records one resource.
-func (all *declaredReaders) add(d *resource.Declaration) {
-	markEntities := func(topic, reason string) { all.entities[topic] = evidence{reason: reason, certain: true} }
-	switch body := d.Body.(type) {
-	case *resource.View:
-		if body.WithState {
-			markEntities(body.Topic, "view "+d.Name+" reads their states")
-		}
-	case *resource.Source:
-		if body.Events != nil {
-			all.isDerived[body.Topic] = true
-		}
-	case *resource.Subscription:
-		if kind, is := action.KindOf(d.Name); is {
-			all.usesActions[kind] = true
-			markEntities(kind, "they use timers or actions")
-			return
-		}
-		if body.To != nil && body.To.Entity != nil {
-			markEntities(body.To.Entity.Kind, "subscription "+d.Name+" sends them commands")
-		}
-		if body.WithState {
-			for _, topic := range body.Patterns() {
-				markEntities(topic, "subscription "+d.Name+" reads their states")
-			}
-		}
+// add records one resource. The built-in subscription of an entity kind stands for its timers.
+func (all *declaredReaders) add(d *resource.Declaration, k checker) {
+	if topic, is := action.KindOf(d.Name); is {
+		all.usesActions[topic] = true
+		all.markEntities(topic, "they use timers or actions")
+		return
+	}
+	if consumer, is := k.(consumerChecker); is {
+		consumer.addEvidence(d, all)
 	}
 	all.resources = append(all.resources, d)
+}
+
+// markEntities records why it is certain that a topic stores entities.
+func (all *declaredReaders) markEntities(topic, reason string) {
+	all.entities[topic] = evidence{reason: reason, certain: true}
 }
 
 // evidenceFor returns the evidence of entities in a topic that has the given definition.
@@ -225,7 +219,7 @@ func (s *Server) UsersOf(topic string) (users []string) {
 			users = append(users, d.Kind+" "+d.Name)
 		}
 	}
-	users = append(users, s.constraintsOf(topic)...)
+	users = append(users, list.constraintsOf(topic)...)
 	slices.Sort(users)
 	return slices.Compact(users)
 }

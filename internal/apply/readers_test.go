@@ -43,7 +43,7 @@ func TestLimitsThatReplaceAnEntityDefinitionWarn(t *testing.T) {
 		s := New(Options{Store: topicStore{topic: old}, Log: emptyLog{}})
 		effect := resource.Effect{Action: resource.Changed, Old: &old, New: topic(`{"keep":{"events":10}}`)}
 		readers := s.readersAfter([]resource.Effect{effect}).of(t.Context(), "account")
-		notes := strings.Join(s.lossNotes(readers, &resource.RetentionPolicy{Events: 10}), "\n")
+		notes := strings.Join(new(topicChecker).lossNotes(readers, &resource.RetentionPolicy{Events: 10}), "\n")
 		if strings.HasPrefix(notes, resource.EntityExpiryWarning) != want {
 			t.Errorf("%s: want a warning: %t, got %q", spec, want, notes)
 		}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -20,21 +19,17 @@ import (
 
 // checkRederivations rejects a derived topic that would start over on input events whose results it already has. That
 // happens after a rollback, when an input topic is added again, and when the source is deleted and applied again.
-func (s *Server) checkRederivations(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, items []resource.Item,
-	resp []*gestav1.ResourceEffect, opts applyOptions,
-) error {
+func (sc *sourceChecker) checkRederivations(ctx context.Context, p *plan) error {
 	var problems resource.Problems
-	for i, d := range all {
-		spec, is := d.Body.(*resource.Source)
-		if !is || spec.Events == nil {
+	for c, spec := range declared[*resource.Source](p) {
+		if spec.Events == nil {
 			continue
 		}
-		start := freshStartOf(&effects[i], &items[i], spec)
+		start := freshStartOf(&c.Effect, c.item, spec)
 		if start == nil {
 			continue
 		}
-		topic, until, err := s.findRederived(ctx, start)
+		topic, until, err := sc.findRederived(ctx, start)
 		if err != nil {
 			return err
 		}
@@ -42,11 +37,11 @@ func (s *Server) checkRederivations(
 			continue
 		}
 		repeats := fmt.Sprintf("topic %s already has results for events of %s, which would be derived twice", spec.Topic, topic)
-		if opts.force && !opts.rollback {
-			resp[i].Notes = append(resp[i].Notes, "warning: "+repeats)
+		if p.isForcedByCaller() {
+			c.note("warning: " + repeats)
 			continue
 		}
-		problems.Add(d.Problem("from", "is too early: %s; to continue after them, apply the source with from: time:%s; "+
+		problems.Add(c.Problem("from", "is too early: %s; to continue after them, apply the source with from: time:%s; "+
 			"otherwise, write to a new topic, or apply it with --force", repeats, until.UTC().Format(time.RFC3339Nano)))
 	}
 	return problems.Err()
@@ -78,10 +73,10 @@ func freshStartOf(e *resource.Effect, item *resource.Item, spec *resource.Source
 
 // findRederived returns an input topic with events that would be derived twice, or "". until is the recorded time from
 // which events have not been derived.
-func (s *Server) findRederived(ctx context.Context, f *freshStart) (topic string, until time.Time, err error) {
+func (sc *sourceChecker) findRederived(ctx context.Context, f *freshStart) (topic string, until time.Time, err error) {
 	var inputs []string
 	filled := false
-	for name, events := range s.log.Topics {
+	for name, events := range sc.log.Topics {
 		if filled = filled || name == f.output && events > 0; f.reads(name) {
 			inputs = append(inputs, name)
 		}
@@ -89,7 +84,7 @@ func (s *Server) findRederived(ctx context.Context, f *freshStart) (topic string
 	if !filled {
 		return "", until, nil
 	}
-	orphaned, err := s.orphanedInputs(ctx, f, inputs)
+	orphaned, err := sc.orphanedInputs(ctx, f, inputs)
 	if err != nil {
 		return "", until, err
 	}
@@ -98,7 +93,7 @@ func (s *Server) findRederived(ctx context.Context, f *freshStart) (topic string
 		if before.IsZero() {
 			continue
 		}
-		repeats, err := s.hasEventBefore(ctx, input, f.from, before)
+		repeats, err := sc.hasEventBefore(ctx, input, f.from, before)
 		if err != nil {
 			return "", until, err
 		}
@@ -128,9 +123,11 @@ func (f *freshStart) derivedUntil(input string) time.Time {
 
 // orphanedInputs finds the recent output events whose source has lost its checkpoint. For each of the given topics from
 // which some were derived, it returns the time just after the last such input event.
-func (s *Server) orphanedInputs(ctx context.Context, f *freshStart, topics []string) (map[string]time.Time, error) {
+func (sc *sourceChecker) orphanedInputs(
+	ctx context.Context, f *freshStart, topics []string,
+) (map[string]time.Time, error) {
 	running := map[string]bool{}
-	sources, _, _ := s.store.Resources(resource.KindSource)
+	sources, _, _ := sc.store.Resources(resource.KindSource)
 	for i := range sources {
 		r := &sources[i]
 		if spec, err := r.Source(); err == nil && spec.Topic == f.output && !(f.recreated && r.ID == f.previous.ID) {
@@ -139,7 +136,7 @@ func (s *Server) orphanedInputs(ctx context.Context, f *freshStart, topics []str
 	}
 	var inputs []position.Position
 	newest := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(f.output), From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents}
-	_, err := s.findEvent(ctx, newest, func(v *eventwire.View) bool {
+	_, err := findEvent(ctx, sc.log, newest, func(v *eventwire.View) bool {
 		// The ID of a derived event begins with the end of its source's ID and the input's position.
 		source, rest, _ := strings.Cut(string(v.ID), "-")
 		if at := leadingPosition(rest); !running[source] && at.Offset > 0 {
@@ -157,7 +154,7 @@ func (s *Server) orphanedInputs(ctx context.Context, f *freshStart, topics []str
 		}
 		at.Offset--
 		next := event.ReadSpec{Scope: event.ScopeAll, Shard: at.Shard, From: event.Point{Kind: event.AtPosition, Position: at}, Limit: 1}
-		input, err := s.findEvent(ctx, next, func(v *eventwire.View) bool { return v.Offset == at.Offset+1 })
+		input, err := findEvent(ctx, sc.log, next, func(v *eventwire.View) bool { return v.Offset == at.Offset+1 })
 		switch code := errs.CodeOf(err); {
 		case code == errs.Invalid, code == errs.Trimmed, code == errs.NotFound:
 			// the input has been deleted, or the output was imported from another cluster
@@ -183,9 +180,9 @@ func leadingPosition(text string) position.Position {
 
 // hasEventBefore reports whether a topic may have an event after the position token from that was recorded before a
 // time. A token spans all shards, so it is checked against the next event of any topic in each.
-func (s *Server) hasEventBefore(ctx context.Context, topic, from string, before time.Time) (bool, error) {
+func (sc *sourceChecker) hasEventBefore(ctx context.Context, topic, from string, before time.Time) (bool, error) {
 	earlier := func(v *eventwire.View) bool { return v.Recorded < before.UnixNano() }
-	found, err := s.findEvent(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Limit: 1}, earlier)
+	found, err := findEvent(ctx, sc.log, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Limit: 1}, earlier)
 	if found == nil || from == "" {
 		return found != nil, err
 	}
@@ -198,7 +195,7 @@ func (s *Server) hasEventBefore(ctx context.Context, topic, from string, before 
 		if at.Offset > 0 {
 			next.From = event.Point{Kind: event.AtPosition, Position: at}
 		}
-		if found, err := s.findEvent(ctx, next, earlier); found != nil || err != nil {
+		if found, err := findEvent(ctx, sc.log, next, earlier); found != nil || err != nil {
 			return found != nil, err
 		}
 	}
@@ -206,8 +203,10 @@ func (s *Server) hasEventBefore(ctx context.Context, topic, from string, before 
 }
 
 // findEvent returns the first event of a read that matches, or nil.
-func (s *Server) findEvent(ctx context.Context, spec event.ReadSpec, match func(*eventwire.View) bool) (*eventwire.View, error) {
-	r, err := s.log.Read(ctx, spec)
+func findEvent(
+	ctx context.Context, log LogReader, spec event.ReadSpec, match func(*eventwire.View) bool,
+) (*eventwire.View, error) {
+	r, err := log.Read(ctx, spec)
 	if err != nil {
 		return nil, err
 	}

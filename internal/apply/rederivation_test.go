@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -98,8 +97,11 @@ func TestRederivationIsRejected(t *testing.T) {
 		if c.was != nil {
 			store.all = []resource.Resource{*c.was}
 		}
-		err := New(Options{Log: log, Store: store}).checkRederivations(t.Context(), []*resource.Declaration{source(c.inputs)},
-			[]resource.Effect{{Old: c.was}}, []resource.Item{c.item}, []*gestav1.ResourceEffect{{}}, c.opts)
+		effect := creation(source(c.inputs))
+		effect.Old = c.was
+		p := planOf(t, store, effect)
+		p.applyOptions, p.changes[0].item = c.opts, &c.item
+		err := (&sourceChecker{log: log, store: store}).checkRederivations(t.Context(), p)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
@@ -112,7 +114,7 @@ type storedNames struct{ event.SchemaView }
 func (storedNames) WithAliases(_ []byte, types [][]byte) [][]byte { return types }
 
 func TestUnusedStatements(t *testing.T) {
-	s := New(Options{Log: &shortLog{topics: []string{"orders"}, ids: []string{"a"}}})
+	s := subscriptionChecker{log: &shortLog{topics: []string{"orders"}, ids: []string{"a"}}}
 	for _, c := range []struct{ selection, typ, want string }{
 		{"topic: orders", "Placed", ""},
 		{"topic: orders", "'*'", ""},

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -26,31 +25,27 @@ type Removal struct {
 
 // noteRemovals adds notes on which events changed retention policies will delete, when, and what their readers lose. An
 // unchanged policy only repeats the warning about entities, if that is a current problem.
-func (s *Server) noteRemovals(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
-	readers *readerList, dry bool,
-) error {
-	for i, d := range all {
-		t, is := d.Body.(*resource.Topic)
-		if !is || t.Keep == nil || s.EstimateRemoval == nil {
+func (tc *topicChecker) noteRemovals(ctx context.Context, p *plan) error {
+	for c, t := range declared[*resource.Topic](p) {
+		if t.Keep == nil || tc.estimateRemoval == nil {
 			continue
 		}
-		if effects[i].Action == resource.Unchanged {
+		if c.isUnchanged() {
 			if t.Keep.EndangersEntities() {
-				resp[i].Notes = append(resp[i].Notes, s.lossNotes(certainEntities(readers.of(ctx, d.Name)), t.Keep)...)
+				c.note(tc.lossNotes(certainEntities(p.readers.of(ctx, c.Name)), t.Keep)...)
 			}
 			continue
 		}
-		losses := s.lossNotes(readers.of(ctx, d.Name), t.Keep)
-		r, err := s.EstimateRemoval(ctx, d.Name, t.Keep)
+		losses := tc.lossNotes(p.readers.of(ctx, c.Name), t.Keep)
+		r, err := tc.estimateRemoval(ctx, c.Name, t.Keep)
 		if err != nil {
-			return errs.New(errs.CodeOf(err), "cannot determine which events topic %s would delete: %w", d.Name, err)
+			return errs.New(errs.CodeOf(err), "cannot determine which events topic %s would delete: %w", c.Name, err)
 		}
-		if note := s.snapshotMismatch(d.Name, t.Keep); note != "" {
-			resp[i].Notes = append(resp[i].Notes, note)
+		if note := tc.snapshotMismatch(c.Name, t.Keep); note != "" {
+			c.note(note)
 		}
-		resp[i].Notes = append(resp[i].Notes, r.notes(t.Keep, effects[i].New.Retention, dry)...)
-		resp[i].Notes = append(resp[i].Notes, losses...)
+		c.note(r.notes(t.Keep, c.New.Retention, p.dryRun)...)
+		c.note(losses...)
 	}
 	return nil
 }
@@ -98,11 +93,11 @@ func (r *Removal) notes(k *resource.RetentionPolicy, when *resource.RetentionSta
 
 // snapshotMismatch returns a warning if compaction requires a snapshot type that the topic's handler is not known to
 // write, and "" otherwise.
-func (s *Server) snapshotMismatch(topic string, k *resource.RetentionPolicy) string {
-	if k.State == "" || s.SnapshotType == nil {
+func (tc *topicChecker) snapshotMismatch(topic string, k *resource.RetentionPolicy) string {
+	if k.State == "" || tc.snapshotType == nil {
 		return ""
 	}
-	state, version := s.SnapshotType(topic)
+	state, version := tc.snapshotType(topic)
 	if state == "" {
 		return "no connected handler reports its snapshot type; entities without a snapshot of type " + k.State + " are not compacted"
 	}

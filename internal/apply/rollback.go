@@ -12,7 +12,7 @@ import (
 
 // RollbackResource restores an earlier version of a resource.
 func (s *Server) RollbackResource(ctx context.Context, q *gestav1.RollbackResourceRequest) (*gestav1.RollbackResourceResponse, error) {
-	r, err := s.find(ctx, q.GetKind(), q.GetName())
+	r, err := s.catalog.find(ctx, q.GetKind(), q.GetName())
 	if err != nil {
 		return nil, err
 	}
@@ -20,7 +20,7 @@ func (s *Server) RollbackResource(ctx context.Context, q *gestav1.RollbackResour
 	if err != nil {
 		return nil, err
 	}
-	if err := s.authorizeStored(ctx, &r, v); err != nil {
+	if err := s.permissions.authorizeStored(ctx, &r, v); err != nil {
 		return nil, err
 	}
 	d, err := resource.FromSpec(r.Kind, r.Name, v.Spec)

@@ -14,6 +14,26 @@ import (
 	"github.com/gesta-db/gesta/internal/schema/registry"
 )
 
+// schemaChecker is the checker of event schemas.
+type schemaChecker struct {
+	baseChecker
+	log                LogReader
+	waitSchemaEnforced func(ctx context.Context, change uint64) (from string, left []uint32)
+}
+
+func (*schemaChecker) affectsWorkers(c *change) bool { return !c.isUnchanged() }
+
+func (*schemaChecker) planDeletion(ctx context.Context, r *resource.Resource, p *deletionPlan) {
+	spec, err := r.Schema()
+	if err != nil {
+		return // written by a newer version
+	}
+	if compiled, _ := registry.Compile(r.Name, spec); compiled.Transforms() {
+		readers := p.readers.ofSchema(ctx, spec, false)
+		p.warnReaders("these readers get events as stored, without the schema's conversions", readers)
+	}
+}
+
 // maxAttachmentBytes limits the total size of the schema files in one apply.
 const maxAttachmentBytes = 16 << 20
 
@@ -52,12 +72,12 @@ func inlineAttachments(ctx context.Context, all []*resource.Declaration, sent []
 
 // keepStoredDescriptors replaces each schema with the stored one if they differ only in unused Protobuf definitions,
 // which older releases store. Applying an unchanged file then creates no version.
-func (s *Server) keepStoredDescriptors(all []*resource.Declaration) {
+func keepStoredDescriptors(store StoreReader, all []*resource.Declaration) {
 	for i, d := range all {
 		if d.Kind != resource.KindSchema {
 			continue
 		}
-		if r, exists := s.store.Resource(d.Kind, d.Name); exists && !bytes.Equal(r.Version().Spec, d.Spec) {
+		if r, exists := store.Resource(d.Kind, d.Name); exists && !bytes.Equal(r.Version().Spec, d.Spec) {
 			all[i] = registry.KeepStored(d, &r)
 		}
 	}
@@ -65,25 +85,23 @@ func (s *Server) keepStoredDescriptors(all []*resource.Declaration) {
 
 // awaitEnforcement waits until the shards enforce the changed schemas, and adds notes with the position from which they
 // do.
-func (s *Server) awaitEnforcement(ctx context.Context, all []*resource.Declaration, effects []resource.Effect,
-	resp []*gestav1.ResourceEffect, change uint64) {
-	var refusing []*gestav1.ResourceEffect
-	for i, d := range all {
-		if effects[i].Action != resource.Unchanged && enforcesSchema(d.Body) {
-			refusing = append(refusing, resp[i])
+func (sc *schemaChecker) awaitEnforcement(ctx context.Context, p *plan) {
+	var refusing []*change
+	for _, c := range p.changes {
+		if !c.isUnchanged() && enforcesSchema(c.Body) {
+			refusing = append(refusing, c)
 		}
 	}
-	if len(refusing) == 0 || s.WaitSchemaEnforced == nil {
+	if len(refusing) == 0 || sc.waitSchemaEnforced == nil {
 		return
 	}
-	from, left := s.WaitSchemaEnforced(ctx, change)
-	for _, a := range refusing {
+	from, left := sc.waitSchemaEnforced(ctx, p.version)
+	for _, c := range refusing {
 		if from != "" {
-			a.Notes = append(a.Notes, "events that violate the schema are rejected starting at position "+from)
+			c.note("events that violate the schema are rejected starting at position " + from)
 		}
 		if len(left) > 0 {
-			a.Notes = append(a.Notes,
-				fmt.Sprintf("these unavailable shards will enforce the schema once they have a leader: %v", left))
+			c.note(fmt.Sprintf("these unavailable shards will enforce the schema once they have a leader: %v", left))
 		}
 	}
 }
@@ -100,20 +118,14 @@ func enforcesSchema(body any) bool {
 }
 
 // validateStoredEvents validates existing events against the changed schemas and adds the results as notes.
-func (s *Server) validateStoredEvents(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
-) error {
-	for i, d := range all {
-		spec, is := d.Body.(*resource.EventSchema)
-		if !is || effects[i].Action == resource.Unchanged {
-			continue
-		}
-		c, _ := registry.Compile(d.Name, spec) // already validated
-		found, err := registry.ValidateSample(ctx, s.log, c)
+func (sc *schemaChecker) validateStoredEvents(ctx context.Context, p *plan) error {
+	for c, spec := range modified[*resource.EventSchema](p) {
+		compiled, _ := registry.Compile(c.Name, spec) // already validated
+		found, err := registry.ValidateSample(ctx, sc.log, compiled)
 		if err != nil {
 			return err
 		}
-		resp[i].Notes = slices.Concat(resp[i].Notes, c.Ignored(), found.Notes(c), c.SlowPathNotes())
+		c.note(slices.Concat(compiled.Ignored(), found.Notes(compiled), compiled.SlowPathNotes())...)
 	}
 	return nil
 }
@@ -140,30 +152,26 @@ func versionsOf(all []*resource.Declaration) map[string]map[string]resource.Sche
 }
 
 // checkSchemaEdits rejects edits that would make valid events invalid or leave them without a schema.
-func (s *Server) checkSchemaEdits(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
-	readers *readerList, opts applyOptions,
-) error {
-	for i, d := range all {
-		spec, is := d.Body.(*resource.EventSchema)
-		if !is || effects[i].Action != resource.Changed {
+func (sc *schemaChecker) checkSchemaEdits(ctx context.Context, p *plan) error {
+	for c, spec := range declared[*resource.EventSchema](p) {
+		if c.Action != resource.Changed {
 			continue
 		}
-		before, err := effects[i].Old.Schema()
+		before, err := c.Old.Schema()
 		if err != nil {
 			continue // written by a newer version
 		}
-		err = s.checkTypeNames(ctx, d.Name, before, spec, effects)
+		err = sc.checkTypeNames(ctx, c.Name, before, spec, p)
 		if err == nil && sameEvents(before, spec) {
-			edit := registry.Edit{SourceVersions: opts.written[d.Name],
-				Readers: func(field string) []string { return fieldUsers(readers.ofSchema(ctx, spec, true), field) }}
-			edit.Old, _ = registry.Compile(d.Name, before)
-			edit.New, _ = registry.Compile(d.Name, spec)
-			err = edit.CheckCompatibility(ctx, s.log)
+			edit := registry.Edit{SourceVersions: p.written[c.Name],
+				Readers: func(field string) []string { return fieldUsers(p.readers.ofSchema(ctx, spec, true), field) }}
+			edit.Old, _ = registry.Compile(c.Name, before)
+			edit.New, _ = registry.Compile(c.Name, spec)
+			err = edit.CheckCompatibility(ctx, sc.log)
 		}
-		if errs.CodeOf(err) == errs.Invalid && opts.force && !opts.rollback {
+		if errs.CodeOf(err) == errs.Invalid && p.isForcedByCaller() {
 			first, _, _ := strings.Cut(errs.As(err).Message, "\n")
-			resp[i].Notes = append(resp[i].Notes, "forced: "+first)
+			c.note("forced: " + first)
 		} else if err != nil {
 			return err
 		}

@@ -45,7 +45,7 @@ func TestUnprunedDescriptorsAreKeptUntilTheSchemaChanges(t *testing.T) {
 	if old, err = old.WithBody(old.Body); err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{store: oneResource{spec: old.Spec}}
+	store := oneResource{spec: old.Spec}
 	for _, c := range []struct {
 		fields, source string
 		kept           bool
@@ -59,7 +59,7 @@ func TestUnprunedDescriptorsAreKeptUntilTheSchemaChanges(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s.keepStoredDescriptors(all); bytes.Equal(all[0].Spec, old.Spec) != c.kept {
+		if keepStoredDescriptors(store, all); bytes.Equal(all[0].Spec, old.Spec) != c.kept {
 			t.Errorf("%q, %.70s: kept = %v, want %v", c.fields, c.source, !c.kept, c.kept)
 		}
 	}
@@ -93,7 +93,7 @@ func TestExtendedSchemasNeedSupportOnAllNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.requireCompiledLevels(t.Context(), all, []resource.Effect{{Action: resource.Created}}); !errors.Is(err, want) {
+		if err := s.levels.requireCompiledLevels(t.Context(), planOf(t, nil, creation(all[0]))); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", version, err, want)
 		}
 	}

@@ -40,85 +40,63 @@ func readerOf(body any) reader {
 	return nil
 }
 
-// setStart sets the starting positions of a resource that reads the log: for all topics if it is new, and for the added
-// topics if it has changed.
-func (s *Server) setStart(
-	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration,
-	resp *gestav1.ResourceEffect,
-) error {
-	if s, is := d.Body.(*resource.Subscription); is {
-		item.Paused = s.StartPaused
-	}
-	if now := readerOf(d.Body); e.Action == resource.Created && now != nil {
-		return s.resolveFrom(ctx, d, now.Reads, &item.From, resp)
-	}
-	if e.Action != resource.Changed {
-		return nil
-	}
-	switch now := d.Body.(type) {
-	case *resource.Subscription:
-		return s.updateSubscriptionStart(ctx, e, item, d, now, resp)
-	case *resource.Source:
-		return s.updateSourceStart(ctx, e, item, d, now, resp)
-	}
-	return nil
+// start sets the starting positions of all topics of a resource.
+func (s startResolver) start(ctx context.Context, c *change) error {
+	return s.resolveFrom(ctx, c, c.Reads, &c.item.From)
 }
 
-// updateSourceStart implements setStart for a changed source.
-func (s *Server) updateSourceStart(
-	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Source,
-	resp *gestav1.ResourceEffect,
-) error {
-	was, err := e.Old.Source()
+// restart is like start for an existing resource, which loses its checkpoints. The note explains why.
+func (s startResolver) restart(ctx context.Context, c *change, note string) error {
+	c.note(note)
+	c.item.Recreate = true
+	return s.start(ctx, c)
+}
+
+// updateSourceStart implements completeItem for a changed source.
+func (sc *sourceChecker) updateSourceStart(ctx context.Context, c *change, now *resource.Source) error {
+	was, err := c.Old.Source()
 	switch {
 	case err != nil:
 		return err
 	case was.Kind() != now.Kind():
-		return resource.Problems{d.Problem(now.Kind(), "cannot replace %s, because the stored source position is not valid for another type of upstream; "+
+		return resource.Problems{c.Problem(now.Kind(), "cannot replace %s, because the stored source position is not valid for another type of upstream; "+
 			"create a source with another name", was.Kind())}.Err()
 	case now.Events == nil:
 		return nil
 	case was.Topic != now.Topic:
-		resp.Notes = append(resp.Notes, "the output topic changed, so the source restarts")
-		item.Recreate = true
-		return s.resolveFrom(ctx, d, now.Events.Reads, &item.From, resp)
+		return sc.starts.restart(ctx, c, "the output topic changed, so the source restarts")
 	}
-	if err := s.widen(ctx, e.Old, readerOf(was), item, d, resp); err != nil || item.Recreate {
+	if err := sc.starts.widen(ctx, c, readerOf(was)); err != nil || c.item.Recreate {
 		return err
 	}
-	resp.Notes = append(resp.Notes, "the change applies from the current position; existing derived events are unchanged")
+	c.note("the change applies from the current position; existing derived events are unchanged")
 	return nil
 }
 
-// updateSubscriptionStart implements setStart for a changed subscription.
-func (s *Server) updateSubscriptionStart(
-	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Subscription,
-	resp *gestav1.ResourceEffect,
+// updateSubscriptionStart implements completeItem for a changed subscription.
+func (sc *subscriptionChecker) updateSubscriptionStart(
+	ctx context.Context, c *change, now *resource.Subscription,
 ) error {
-	was, err := e.Old.Subscription()
+	was, err := c.Old.Subscription()
 	if err != nil {
 		return err
 	}
 	if was.To.Kind() != now.To.Kind() {
-		resp.Notes = append(resp.Notes, "the sink type changed, so the subscription restarts")
-		item.Recreate = true
-		return s.resolveFrom(ctx, d, now.Reads, &item.From, resp)
+		return sc.starts.restart(ctx, c, "the sink type changed, so the subscription restarts")
 	}
 	if was.Lanes != now.Lanes && was.From != now.From {
-		resp.Notes = append(resp.Notes, "the number of lanes changed, so the subscription restarts")
-		item.Recreate = true
-		return s.resolveFrom(ctx, d, now.Reads, &item.From, resp)
+		return sc.starts.restart(ctx, c, "the number of lanes changed, so the subscription restarts")
 	}
 	if was.Lanes != now.Lanes {
-		return resource.Problems{d.Problem("lanes", "cannot change to %d from %d, because each lane has its own checkpoint; "+
+		return resource.Problems{c.Problem("lanes", "cannot change to %d from %d, because each lane has its own checkpoint; "+
 			"to restart the subscription with the new lanes, also change its \"from\" setting, or use another name", now.Lanes, was.Lanes)}.Err()
 	}
-	if again := "gesta subscriptions restart " + d.Name + " --from start"; filtersDiffer(resp.Differences) {
-		resp.Notes = append(resp.Notes, "the new filter applies from the current checkpoint; to deliver earlier events too, run: "+again)
-	} else if columnsDiffer(resp.Differences) {
-		resp.Notes = append(resp.Notes, "existing rows are not updated until their next event; to update them all, run: "+again)
+	if again := "gesta subscriptions restart " + c.Name + " --from start"; filtersDiffer(c.result.Differences) {
+		c.note("the new filter applies from the current checkpoint; to deliver earlier events too, run: " + again)
+	} else if columnsDiffer(c.result.Differences) {
+		c.note("existing rows are not updated until their next event; to update them all, run: " + again)
 	}
-	return s.widen(ctx, e.Old, was, item, d, resp)
+	return sc.starts.widen(ctx, c, was)
 }
 
 // filtersDiffer reports whether the change selects different events from the same topics.
@@ -135,50 +113,44 @@ func columnsDiffer(all []*gestav1.ResourceDifference) bool {
 
 // widen adds a scope for the topics that are new to a reader, so that they start at the configured point rather than at
 // the position of its other topics.
-func (s *Server) widen(
-	ctx context.Context, r *resource.Resource, was reader, item *resource.Item, d *resource.Declaration,
-	resp *gestav1.ResourceEffect,
-) error {
-	now, scopes := readerOf(d.Body), r.Scopes
+func (s startResolver) widen(ctx context.Context, c *change, was reader) error {
+	now, scopes := readerOf(c.Body), c.Old.Scopes
 	if scopes == nil {
-		scopes = []resource.Scope{{Topics: was.Patterns(), From: r.From}}
+		scopes = []resource.Scope{{Topics: was.Patterns(), From: c.Old.From}}
 	}
 	kept, added := resource.Rescope(scopes, now.Patterns())
 	switch {
 	case len(added) == 0:
-		if r.Scopes != nil {
-			item.Scopes = kept
+		if c.Old.Scopes != nil {
+			c.item.Scopes = kept
 		}
 		return nil
 	case !slices.ContainsFunc(kept, func(s resource.Scope) bool { return len(s.Topics) > 0 }):
-		resp.Notes = append(resp.Notes, "all input topics changed, so it restarts")
-		item.Recreate = true
-		return s.resolveFrom(ctx, d, now.Reads, &item.From, resp)
+		return s.restart(ctx, c, "all input topics changed, so it restarts")
 	case len(kept) == resource.MaxScopes:
-		return resource.Problems{d.Problem("topics", "have already been extended %d times, which is a fixed limit; "+
-			"create the %s under another name, or use a topic pattern such as invoices-*", resource.MaxScopes-1, d.Kind)}.Err()
+		return resource.Problems{c.Problem("topics", "have already been extended %d times, which is a fixed limit; "+
+			"create the %s under another name, or use a topic pattern such as invoices-*", resource.MaxScopes-1, c.Kind)}.Err()
 	}
 	next := resource.Scope{Topics: added}
-	item.Scopes = append(kept, next)
-	isNew := func(topic string) bool { return resource.ScopeOf(item.Scopes, topic) == len(kept) }
-	if err := s.resolveFrom(ctx, d, isNew, &item.Scopes[len(kept)].From, resp); err != nil {
+	c.item.Scopes = append(kept, next)
+	isNew := func(topic string) bool { return resource.ScopeOf(c.item.Scopes, topic) == len(kept) }
+	if err := s.resolveFrom(ctx, c, isNew, &c.item.Scopes[len(kept)].From); err != nil {
 		return err
 	}
-	resp.Notes = append(resp.Notes, fmt.Sprintf("%s: added, starting from %s",
+	c.note(fmt.Sprintf("%s: added, starting from %s",
 		strings.Join(added, ", "), now.StartingPoint()))
 	return nil
 }
 
 // resolveFrom resolves the starting positions of the topics that reads selects and stores them in *at as a position
-// token. It adds the estimated number of events to deliver to resp.
-func (s *Server) resolveFrom(
-	ctx context.Context, d *resource.Declaration, reads func(topic string) bool, at *string,
-	resp *gestav1.ResourceEffect,
+// token. It adds the estimated number of events to deliver to the result.
+func (s startResolver) resolveFrom(
+	ctx context.Context, c *change, reads func(topic string) bool, at *string,
 ) (err error) {
-	*at, resp.Events, err = s.resolveStart(ctx, readerOf(d.Body).StartingPoint(), reads)
+	*at, c.result.Events, err = s.resolveStart(ctx, readerOf(c.Body).StartingPoint(), reads)
 	if err != nil {
 		e := *errs.As(err)
-		e.Message = fmt.Sprintf("cannot determine the starting position of %s %s: %s", d.Kind, d.Name, e.Message)
+		e.Message = fmt.Sprintf("cannot determine the starting position of %s %s: %s", c.Kind, c.Name, e.Message)
 		return &e
 	}
 	return nil

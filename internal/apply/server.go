@@ -22,29 +22,39 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Store holds resources. The meta group implements it.
-type Store interface {
-	// Refresh waits until all changes that were committed before the call are visible on this node.
-	Refresh(ctx context.Context) error
+// StoreReader reads the resources on this node.
+type StoreReader interface {
 	// Resources returns the resources of a kind, sorted by name, and the current resource version. An empty kind
 	// selects all.
 	Resources(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
 	Resource(kind, name string) (resource.Resource, bool)
 	ResourceVersion() uint64
+}
+
+// Store holds resources. The meta group implements it.
+type Store interface {
+	StoreReader
+	// Refresh waits until all changes that were committed before the call are visible on this node.
+	Refresh(ctx context.Context) error
 	// Plan returns the effects that ApplyResources would have now.
 	Plan(a resource.ChangeSet) (effects []resource.Effect, change uint64, err error)
 	ApplyResources(ctx context.Context, a resource.ChangeSet) (effects []resource.Effect, change uint64, err error)
 	DeleteResource(ctx context.Context, kind, name string, expect *uint64) error
 }
 
-// Log provides access to the stored events.
-type Log interface {
+// LogReader reads the stored events.
+type LogReader interface {
 	// Shards returns the shard numbers.
 	Shards() []uint32
 	// Read reads events, from whichever nodes lead the shards.
 	Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
 	// Topics yields each topic and its number of events.
 	Topics(yield func(name string, events uint64) bool)
+}
+
+// Log provides access to the stored events.
+type Log interface {
+	LogReader
 	// DeleteTopic deletes an empty topic.
 	DeleteTopic(ctx context.Context, caller admin.Caller, name string) error
 }
@@ -65,7 +75,7 @@ type Options struct {
 	// TrySource checks on this node that the upstream of a source or Kafka-backed topic would work. The notes are
 	// warnings for the operator. An Invalid error means that the resource itself is wrong. by is the schema view to
 	// use, or nil for the current one. TrySink and TryIssuer do the same for a subscription and an OIDC issuer.
-	TrySource func(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) (notes []string, err error)
+	TrySource tryFunc
 	TrySink   func(ctx context.Context, s *resource.Subscription, timeout time.Duration) (notes []string, err error)
 	TryIssuer func(ctx context.Context, i *resource.Issuer) (notes []string, err error)
 	// TryOwners validates an entry of an ownership, and tests it on recent events.
@@ -84,7 +94,7 @@ type Options struct {
 	// unknown. It may be nil.
 	SnapshotType func(kind string) (state string, version uint32)
 	// StateAfter returns an entity's state after an event, for a subscription with that state_version. It may be nil.
-	StateAfter func(ctx context.Context, kind, key string, revision uint64, version *uint32) (*event.State, error)
+	StateAfter stateFunc
 	// EstimateRemoval estimates what a retention policy would delete now. It may be nil.
 	EstimateRemoval func(ctx context.Context, topic string, k *resource.RetentionPolicy) (Removal, error)
 	// LostByPolicy reports whether a topic has lost events to retention or compaction. It may be nil.
@@ -103,25 +113,37 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Server implements the Resources service.
+// The types of the Options that several checkers use.
+type (
+	tryFunc   = func(ctx context.Context, r *resource.Resource, by event.SchemaView, timeout time.Duration) ([]string, error)
+	stateFunc = func(ctx context.Context, kind, key string, revision uint64, version *uint32) (*event.State, error)
+)
+
+// Server implements the Resources service. It leaves the rules of each kind to that kind's checker.
 type Server struct {
 	gestav1.UnimplementedResourcesServer
-	Options
-	store  Store
-	log    Log
-	expiry expiryMonitor
+	pipeline
+	store       Store
+	log         LogReader
+	catalog     catalog
+	entities    entityFinder
+	expiry      *expiryMonitor
+	waitApplied func(ctx context.Context)
 }
 
 // New returns a Server.
 func New(o Options) *Server {
-	s := &Server{Options: o, store: o.Store, log: o.Log}
-	s.expiry.server = s
+	s := &Server{store: o.Store, log: o.Log, waitApplied: o.WaitApplied}
+	s.entities = entityFinder{log: o.Log, handlerService: o.HandlerService}
+	s.pipeline = newPipeline(&o, s.entities)
+	s.catalog = catalog{store: o.Store, log: o.Log, permissions: s.permissions}
+	s.expiry = &expiryMonitor{store: o.Store, checkers: s.checkers, entities: s.entities, logger: o.Logger}
 	return s
 }
 
 // ListResources returns the resources of one kind, or of all kinds.
 func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequest) (*gestav1.ListResourcesResponse, error) {
-	if err := s.authorizeKind(ctx, q.GetKind()); err != nil {
+	if err := s.permissions.authorizeKind(ctx, q.GetKind()); err != nil {
 		return nil, err
 	}
 	if q.GetKind() != "" {
@@ -135,7 +157,7 @@ func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequ
 	all, change, _ := s.store.Resources(q.GetKind())
 	list := &gestav1.ListResourcesResponse{Change: change}
 	for i := range all {
-		if resource.CheckName(all[i].Kind, all[i].Name) == nil && s.sees(ctx, &all[i]) { // internal resources cannot be applied
+		if resource.CheckName(all[i].Kind, all[i].Name) == nil && s.permissions.sees(ctx, &all[i]) { // internal resources cannot be applied
 			list.Resources = append(list.Resources, resourceMessage(&all[i]))
 		}
 	}
@@ -151,35 +173,42 @@ func resourceMessage(r *resource.Resource) *gestav1.Resource {
 	}
 }
 
+// catalog looks up resources on behalf of a caller.
+type catalog struct {
+	store       Store
+	log         LogReader
+	permissions permissions
+}
+
 // find returns a resource that the caller may manage, including the effects of all acknowledged changes.
-func (s *Server) find(ctx context.Context, kind, name string) (resource.Resource, error) {
-	if err := cmp.Or(s.authorizeKind(ctx, kind), resource.CheckKind(kind)); err != nil {
+func (c catalog) find(ctx context.Context, kind, name string) (resource.Resource, error) {
+	if err := cmp.Or(c.permissions.authorizeKind(ctx, kind), resource.CheckKind(kind)); err != nil {
 		return resource.Resource{}, err
 	}
-	if err := s.store.Refresh(ctx); err != nil {
+	if err := c.store.Refresh(ctx); err != nil {
 		return resource.Resource{}, err
 	}
-	r, ok := s.store.Resource(kind, name)
+	r, ok := c.store.Resource(kind, name)
 	if !ok {
-		all, _, _ := s.store.Resources(kind)
+		all, _, _ := c.store.Resources(kind)
 		var names []string
 		for i := range all {
-			if s.sees(ctx, &all[i]) {
+			if c.permissions.sees(ctx, &all[i]) {
 				names = append(names, all[i].Name)
 			}
 		}
 		hint := suggest.DidYouMean(name, names)
-		if _, undeclared := s.topicsWith(nil)[name]; undeclared && kind == resource.KindTopic {
+		if _, undeclared := topicsWith(c.log, nil)[name]; undeclared && kind == resource.KindTopic {
 			hint = ": the topic was created implicitly by an append; see `gesta topics`"
 		}
 		return r, errs.New(errs.NotFound, "%s resource %s not found%s", kind, name, hint).With(kind, name)
 	}
-	return r, s.authorizeStored(ctx, &r, r.Version())
+	return r, c.permissions.authorizeStored(ctx, &r, r.Version())
 }
 
 // GetResource returns one resource.
 func (s *Server) GetResource(ctx context.Context, q *gestav1.GetResourceRequest) (*gestav1.GetResourceResponse, error) {
-	r, err := s.find(ctx, q.GetKind(), q.GetName())
+	r, err := s.catalog.find(ctx, q.GetKind(), q.GetName())
 	if err != nil {
 		return nil, err
 	}
@@ -188,14 +217,14 @@ func (s *Server) GetResource(ctx context.Context, q *gestav1.GetResourceRequest)
 
 // ListResourceVersions returns the versions of a resource, newest first.
 func (s *Server) ListResourceVersions(ctx context.Context, q *gestav1.ListResourceVersionsRequest) (*gestav1.ListResourceVersionsResponse, error) {
-	r, err := s.find(ctx, q.GetKind(), q.GetName())
+	r, err := s.catalog.find(ctx, q.GetKind(), q.GetName())
 	if err != nil {
 		return nil, err
 	}
 	list := &gestav1.ListResourceVersionsResponse{}
 	for i := len(r.Versions) - 1; i >= 0; i-- {
 		v := &r.Versions[i]
-		if err := s.authorizeStored(ctx, &r, v); err != nil {
+		if err := s.permissions.authorizeStored(ctx, &r, v); err != nil {
 			return nil, err
 		}
 		m := &gestav1.ResourceVersion{Change: v.Change, Time: timestamppb.New(v.Time), Actor: v.Actor, SpecJson: resource.Redact(r.Kind, v.Spec)}
@@ -224,54 +253,43 @@ func differences(kind string, was, now []byte) (all []*gestav1.ResourceDifferenc
 
 // DeleteResource deletes a resource.
 func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) (*gestav1.DeleteResourceResponse, error) {
-	r, err := s.find(ctx, q.GetKind(), q.GetName())
-	if err == nil && r.Kind == resource.KindSchema && !q.GetForce() {
-		err = s.checkSchemaDeletion(ctx, &r)
-	}
+	r, err := s.catalog.find(ctx, q.GetKind(), q.GetName())
 	if err != nil {
 		return nil, err
 	}
-	if q.GetKind() == resource.KindTopic { // deleting the topic also deletes its resource
-		if _, version, _ := s.store.Resources(r.Kind); q.Expect != nil && q.GetExpect() != version {
-			return nil, errModified(version, q.GetExpect())
-		}
-		return &gestav1.DeleteResourceResponse{}, s.log.DeleteTopic(ctx, admin.CallerOf(ctx), q.GetName())
-	}
-	if err := s.checkAdminLockout(ctx, q); err != nil {
+	k := s.checkers[r.Kind]
+	if err := k.checkDeletion(ctx, &r, q.GetForce()); err != nil {
 		return nil, err
 	}
-	if err := s.cleanUpUpstream(ctx, q); err != nil {
-		return nil, err
+	d := &deletion{catalog: s.catalog, kind: r.Kind, name: r.Name, force: q.GetForce(), expect: q.Expect}
+	return &gestav1.DeleteResourceResponse{}, k.delete(ctx, d)
+}
+
+// deletion is an authorized request to delete a resource. The kind's checker chooses the method.
+type deletion struct {
+	catalog    catalog
+	kind, name string
+	force      bool
+	expect     *uint64 // the resource version that must be current; nil for any
+}
+
+// checkVersion returns an error if the request expects another resource version than the current one.
+func (d *deletion) checkVersion() error {
+	if version := d.catalog.store.ResourceVersion(); d.expect != nil && *d.expect != version {
+		return errModified(version, *d.expect)
 	}
-	if r.Kind == resource.KindAudit {
-		defer s.awaitPeers(ctx)
-	}
-	if resource.KindOf(r.Kind).ManagedByTopic {
-		return &gestav1.DeleteResourceResponse{}, s.deleteView(ctx, q)
-	}
-	if r.Kind == resource.KindAccess {
-		return &gestav1.DeleteResourceResponse{}, s.deleteChecked(ctx, q)
-	}
-	return &gestav1.DeleteResourceResponse{}, s.store.DeleteResource(ctx, q.GetKind(), q.GetName(), q.Expect)
+	return nil
+}
+
+// deleteByName deletes the resource, whatever its definition is by now.
+func (d *deletion) deleteByName(ctx context.Context) error {
+	return d.catalog.store.DeleteResource(ctx, d.kind, d.name, d.expect)
 }
 
 // errModified returns the error for a request that expects another resource version than the current one.
 func errModified(version, expected uint64) error {
 	return errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry",
 		version, expected).With("actual", fmt.Sprint(version))
-}
-
-// cleanUpUpstream drops the upstream objects of a source that is being deleted.
-func (s *Server) cleanUpUpstream(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
-	_, change, _ := s.store.Resources(q.GetKind())
-	if q.GetKind() != resource.KindSource || q.GetForce() || q.Expect != nil && q.GetExpect() != change {
-		return nil
-	}
-	if err := s.RemoveSource(ctx, q.GetName()); err != nil {
-		return errs.New(errs.CodeOf(err), "source %s was paused but not deleted: %w. Pass --force to delete it anyway and leave "+
-			"its upstream objects in place", q.GetName(), err)
-	}
-	return nil
 }
 
 // GetResourceSchema returns the JSON Schema of a resource kind.

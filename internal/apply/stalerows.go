@@ -12,7 +12,7 @@ import (
 
 // staleRowNotes warns about the rows and values that a view which treats events as patches may keep although they are
 // outdated. Its expressions are valid.
-func (c *expressions) staleRowNotes(v *resource.View) (notes []string) {
+func (c *compiler) staleRowNotes(v *resource.View) (notes []string) {
 	if len(v.Rules) > 0 || v.Captured || v.WithState || v.PerEvent {
 		return nil
 	}
@@ -25,7 +25,7 @@ func (c *expressions) staleRowNotes(v *resource.View) (notes []string) {
 	}
 	var stale []string
 	for _, name := range slices.Sorted(maps.Keys(v.Columns)) {
-		x, err := c.valuesOf(variables{}).Value(string(v.Columns[name].Value), name)
+		x, err := c.language(eventValues).Value(string(v.Columns[name].Value), name)
 		if err == nil && canGoStale(x) {
 			stale = append(stale, name)
 		}
@@ -38,8 +38,8 @@ func (c *expressions) staleRowNotes(v *resource.View) (notes []string) {
 }
 
 // filtersHidingDelete names the fields that may exclude an event for which delete is true. It returns "" if there are none.
-func (c *expressions) filtersHidingDelete(v *resource.View) string {
-	language := c.valuesOf(variables{})
+func (c *compiler) filtersHidingDelete(v *resource.View) string {
+	language := c.language(eventValues)
 	deletes, err := language.Condition(string(v.Delete), "delete")
 	if err != nil { // there is none, or it applies to items
 		return ""

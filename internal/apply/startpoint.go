@@ -10,9 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
+// startResolver sets the starting positions of subscriptions and derived topics.
+type startResolver struct{ log LogReader }
+
 // resolveStart resolves a starting point to a position in each shard, and estimates the number of events after it. The
 // estimate is the lower of the selected topics' total and the number of later events in the shards.
-func (s *Server) resolveStart(
+func (s startResolver) resolveStart(
 	ctx context.Context, text string, reads func(topic string) bool,
 ) (from string, events uint64, err error) {
 	point, err := event.ParsePoint(text, false)
@@ -45,7 +48,7 @@ func (s *Server) resolveStart(
 }
 
 // resolve returns the position just before the first event that a starting point selects in a shard.
-func (s *Server) resolve(ctx context.Context, shard uint32, point event.Point) (position.Position, error) {
+func (s startResolver) resolve(ctx context.Context, shard uint32, point event.Point) (position.Position, error) {
 	if point.Kind == event.AtPosition {
 		at, ok := point.FullPosition().In(shard)
 		if !ok {

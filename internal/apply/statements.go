@@ -25,15 +25,17 @@ func statementKey(spec *resource.Subscription, typ string) string {
 
 // unusedStatements returns a warning for each custom statement whose event type the subscription excludes, or that none
 // of its topics' recent events has.
-func (s *Server) unusedStatements(ctx context.Context, spec *resource.Subscription, by event.SchemaView) (notes []string) {
+func (sc *subscriptionChecker) unusedStatements(
+	ctx context.Context, spec *resource.Subscription, by event.SchemaView,
+) (notes []string) {
 	table := spec.To.TableMapping()
 	if table == nil || len(table.Statements) == 0 {
 		return nil
 	}
 	seen := map[string]bool{}
-	for topic := range s.log.Topics {
+	for topic := range sc.log.Topics {
 		if spec.Reads(topic) && ctx.Err() == nil {
-			s.newestTypes(ctx, topic, seen)
+			newestTypes(ctx, sc.log, topic, seen)
 		}
 	}
 	known := slices.Sorted(maps.Keys(seen))

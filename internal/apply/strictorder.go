@@ -13,27 +13,24 @@ import (
 const lanesTimeout = 2 * time.Second
 
 // noteParkedStreams warns if a changed subscription with strict order still has parked streams, which that order omits.
-func (s *Server) noteParkedStreams(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect,
-) {
-	if s.Lanes == nil {
+func (sc *subscriptionChecker) noteParkedStreams(ctx context.Context, p *plan) {
+	if sc.lanes == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, lanesTimeout)
 	defer cancel()
-	for i, d := range all {
-		spec, ok := d.Body.(*resource.Subscription)
-		if !ok || spec.Order != "strict" || effects[i].Action != resource.Changed {
+	for c, spec := range declared[*resource.Subscription](p) {
+		if spec.Order != "strict" || c.Action != resource.Changed {
 			continue
 		}
-		list, err := s.Lanes(ctx, &gestav1.ListSubscriptionsRequest{Name: effects[i].Old.Name})
+		list, err := sc.lanes(ctx, &gestav1.ListSubscriptionsRequest{Name: c.Old.Name})
 		count := fmt.Sprint(countParkedStreams(list))
 		if err != nil {
 			count = "number unknown"
 		}
 		if count != "0" {
-			resp[i].Notes = append(resp[i].Notes, fmt.Sprintf("warning: parked streams (%s) stay parked, so other streams "+
-				"overtake their events despite order: strict; run gesta subscriptions replay %s", count, d.Name))
+			c.note(fmt.Sprintf("warning: parked streams (%s) stay parked, so other streams "+
+				"overtake their events despite order: strict; run gesta subscriptions replay %s", count, c.Name))
 		}
 	}
 }

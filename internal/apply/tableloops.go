@@ -1,7 +1,7 @@
 package apply
 
 import (
-	"slices"
+	"context"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -9,14 +9,10 @@ import (
 
 // checkTableLoops rejects a change after which a subscription writes to a table that is captured back into its own
 // input. Each event would then produce another one forever.
-func (s *Server) checkTableLoops(effects []resource.Effect) error {
-	changes := func(kind, name string) bool {
-		return slices.ContainsFunc(effects, func(e resource.Effect) bool {
-			return e.New.Kind == kind && e.New.Name == name && e.Action != resource.Unchanged
-		})
-	}
+func (*subscriptionChecker) checkTableLoops(_ context.Context, p *plan) error {
+	changes := func(kind, name string) bool { return p.modification(kind, name) != nil }
 	into := map[string]*resource.Source{}
-	for _, r := range s.resourcesAfter(resource.KindSource, effects) {
+	for _, r := range p.after.resources(resource.KindSource) {
 		if of, err := r.Source(); err == nil {
 			into[r.Name] = of
 		}
@@ -24,7 +20,7 @@ func (s *Server) checkTableLoops(effects []resource.Effect) error {
 	if len(into) == 0 {
 		return nil
 	}
-	for _, r := range s.resourcesAfter(resource.KindSubscription, effects) {
+	for _, r := range p.after.resources(resource.KindSubscription) {
 		out, err := r.Subscription()
 		if err != nil {
 			continue // written by a newer version

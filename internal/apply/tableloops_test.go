@@ -12,13 +12,16 @@ func TestTableFeedbackLoops(t *testing.T) {
 		return resource.Resource{Kind: kind, Name: name, Versions: []resource.Version{{Spec: []byte(spec)}}}
 	}
 	in := made(resource.KindSource, "in", `{"topic":"orders","mysql":{"url":"mysql://db/shop","tables":["orders"]}}`)
-	s := New(Options{Store: singleResourceStore{resource: in}})
+	store := singleResourceStore{resource: in}
+	var checker subscriptionChecker
 	for table, code := range map[string]errs.Code{"orders": errs.Invalid, "copies": ""} {
 		out := made(resource.KindSubscription, "out", `{"topic":"orders","to":{"mysql":{"url":"mysql://db/shop","table":"`+table+`"}}}`)
-		if err := s.checkTableLoops([]resource.Effect{{Action: resource.Created, New: out}}); (err == nil) != (code == "") || err != nil && errs.CodeOf(err) != code {
+		created := planOf(t, store, resource.Effect{Action: resource.Created, New: out})
+		if err := checker.checkTableLoops(t.Context(), created); (err == nil) != (code == "") || err != nil && errs.CodeOf(err) != code {
 			t.Errorf("%s: %v", table, err)
 		}
-		if err := s.checkTableLoops([]resource.Effect{{Action: resource.Unchanged, New: out}}); err != nil {
+		unchanged := planOf(t, store, resource.Effect{Action: resource.Unchanged, New: out})
+		if err := checker.checkTableLoops(t.Context(), unchanged); err != nil {
 			t.Errorf("an existing loop blocks unrelated changes: %v", err)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
@@ -55,7 +54,9 @@ type exprResult struct {
 }
 
 // runTrial tests a subscription's expressions on its most recent events, and returns notes on the results.
-func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *resource.Subscription, by event.SchemaView, dry bool) ([]string, error) {
+func (sc *subscriptionChecker) runTrial(
+	ctx context.Context, d *resource.Declaration, spec *resource.Subscription, by event.SchemaView, dry bool,
+) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	t := &trial{spec: spec, schemaView: by}
@@ -75,50 +76,46 @@ func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *re
 			t.values = append(t.values, &exprResult{Value: v, kind: statementOf(field)})
 		}
 	})
-	misspelled := s.misspelledTypes(ctx, spec, by)
-	misspelled = append(misspelled, s.unusedStatements(ctx, spec, by)...)
-	for _, shard := range s.log.Shards() {
-		if err := t.testShard(ctx, s.log, shard); err != nil && ctx.Err() == nil {
+	misspelled := sc.misspelledTypes(ctx, spec, by)
+	misspelled = append(misspelled, sc.unusedStatements(ctx, spec, by)...)
+	for _, shard := range sc.log.Shards() {
+		if err := t.testShard(ctx, sc.log, shard); err != nil && ctx.Err() == nil {
 			return nil, err
 		}
 	}
-	s.testStates(ctx, t)
+	sc.testStates(ctx, t)
 	return append(misspelled, t.notes(dry)...), nil
 }
 
-// trials adds the trial results of each changed subscription to its effect. Outside of a dry run, it reports only
+// runTrials adds the trial results of each changed subscription to its effect. Outside of a dry run, it reports only
 // problems, uses a short timeout and never fails.
-func (s *Server) trials(
-	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, resp []*gestav1.ResourceEffect, dry bool,
-) error {
-	if !dry {
+func (sc *subscriptionChecker) runTrials(ctx context.Context, p *plan) error {
+	if !p.dryRun {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, applyTrialTimeout)
 		defer cancel()
 	}
-	by := s.schemaViewAfter(effects)
-	for i, d := range all {
-		spec, is := d.Body.(*resource.Subscription)
-		if !is || effects[i].Action == resource.Unchanged {
-			continue
-		}
-		notes, err := s.runTrial(ctx, d, spec, by, dry)
-		if err != nil && dry {
+	by := p.after.schemaView()
+	for c, spec := range modified[*resource.Subscription](p) {
+		notes, err := sc.runTrial(ctx, c.Declaration, spec, by, p.dryRun)
+		if err != nil && p.dryRun {
 			return err
 		}
-		resp[i].Notes = append(resp[i].Notes, notes...)
+		c.note(notes...)
 	}
 	return nil
 }
 
 // misspelledTypes returns a note for each selected type that no recent event has, if a similar type exists.
-func (s *Server) misspelledTypes(ctx context.Context, spec *resource.Subscription, by event.SchemaView) (notes []string) {
+func (sc *subscriptionChecker) misspelledTypes(
+	ctx context.Context, spec *resource.Subscription, by event.SchemaView,
+) (notes []string) {
 	if len(spec.Types) == 0 {
 		return nil
 	}
 	seen := map[string]bool{}
 	for _, topic := range spec.Patterns() {
-		s.newestTypes(ctx, topic, seen)
+		newestTypes(ctx, sc.log, topic, seen)
 	}
 	return unseenTypeNotes(spec.Types, seen, by)
 }
@@ -136,8 +133,8 @@ func unseenTypeNotes(types []string, seen map[string]bool, by event.SchemaView) 
 }
 
 // newestTypes adds the types of a topic's recent events to seen. A pattern or a missing topic adds none.
-func (s *Server) newestTypes(ctx context.Context, topic string, seen map[string]bool) {
-	r, err := s.log.Read(ctx, event.ReadSpec{
+func newestTypes(ctx context.Context, log LogReader, topic string, seen map[string]bool) {
+	r, err := log.Read(ctx, event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(topic), From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents,
 	})
 	if err != nil {
@@ -169,7 +166,7 @@ func statementOf(field string) string {
 }
 
 // testShard tests the expressions on a shard's newest matching events, until the trial has read trialEvents.
-func (t *trial) testShard(ctx context.Context, log Log, shard uint32) error {
+func (t *trial) testShard(ctx context.Context, log LogReader, shard uint32) error {
 	types := toBytes(t.spec.Types)
 	r, err := log.Read(ctx, event.ReadSpec{
 		Scope: event.ScopeAll, Shard: shard, From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents,
@@ -240,7 +237,7 @@ func (t *trial) testEvent(recorded []byte, types [][]byte) error {
 
 // testStates tests the expressions that read the state. It stops at the first state that is not available, for example
 // because no handler is connected yet.
-func (s *Server) testStates(ctx context.Context, t *trial) {
+func (sc *subscriptionChecker) testStates(ctx context.Context, t *trial) {
 	if deadline, limited := ctx.Deadline(); limited { // leave time for the trials of other subscriptions
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
@@ -248,10 +245,10 @@ func (s *Server) testStates(ctx context.Context, t *trial) {
 	}
 	for _, recorded := range t.stateEvents {
 		var v eventwire.View
-		if s.StateAfter == nil || eventwire.ViewRecorded(recorded, &v) != nil {
+		if sc.stateAfter == nil || eventwire.ViewRecorded(recorded, &v) != nil {
 			return
 		}
-		state, err := s.StateAfter(ctx, string(v.Topic), string(v.Key), v.Revision, t.spec.StateVersion)
+		state, err := sc.stateAfter(ctx, string(v.Topic), string(v.Key), v.Revision, t.spec.StateVersion)
 		if err != nil || state == nil {
 			return
 		}

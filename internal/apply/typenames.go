@@ -11,10 +11,10 @@ import (
 )
 
 // checkTypeNames rejects a schema edit that leaves existing events with one of its former type names without a schema.
-func (s *Server) checkTypeNames(
-	ctx context.Context, name string, was, now *resource.EventSchema, effects []resource.Effect,
+func (sc *schemaChecker) checkTypeNames(
+	ctx context.Context, name string, was, now *resource.EventSchema, p *plan,
 ) error {
-	after := s.resourcesAfter(resource.KindSchema, effects)
+	after := p.after.resources(resource.KindSchema)
 	for _, typ := range append([]string{was.Type}, was.Aliases...) {
 		described := func(r resource.Resource) bool {
 			other, err := r.Schema()
@@ -23,7 +23,7 @@ func (s *Server) checkTypeNames(
 		if slices.ContainsFunc(after, described) {
 			continue
 		}
-		example, err := registry.FindEventOfType(ctx, s.log, was.Topic, typ)
+		example, err := registry.FindEventOfType(ctx, sc.log, was.Topic, typ)
 		if err != nil {
 			return err
 		}
@@ -47,8 +47,11 @@ func withoutSchema(name, typ, example string, was, now *resource.EventSchema) er
 		With("schema", name).With("field", "type")
 }
 
-// checkSchemaDeletion rejects deleting a schema that transforms existing events on read.
-func (s *Server) checkSchemaDeletion(ctx context.Context, r *resource.Resource) error {
+// checkDeletion rejects deleting a schema that transforms existing events on read.
+func (sc *schemaChecker) checkDeletion(ctx context.Context, r *resource.Resource, force bool) error {
+	if force {
+		return nil
+	}
 	spec, err := r.Schema()
 	if err != nil {
 		return nil // written by a newer version
@@ -58,7 +61,7 @@ func (s *Server) checkSchemaDeletion(ctx context.Context, r *resource.Resource) 
 		return nil
 	}
 	for _, typ := range append([]string{spec.Type}, spec.Aliases...) {
-		example, err := registry.FindEventOfType(ctx, s.log, spec.Topic, typ)
+		example, err := registry.FindEventOfType(ctx, sc.log, spec.Topic, typ)
 		if err != nil {
 			return err
 		}

@@ -14,23 +14,12 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// checkRule compiles the expression in a field of a view's rule.
-func (c *expressions) checkRule(field, text string, v *resource.View) error {
-	if c.rules == nil {
-		c.rules = filter.NewRuleValues()
-	}
-	_, column, isValue := strings.Cut(field, ".set.")
-	compile := c.rules.Condition
-	if isValue {
-		compile = c.rules.Value
-	}
-	x, err := compile(text, field)
-	if err != nil {
-		return err
-	}
+// checkRule validates the expression in a field of a view's rule.
+func checkRule(x *filter.Value, field string, v *resource.View) error {
 	if err := checkRowReferences(x, v); err != nil {
 		return err
 	}
+	_, column, _ := strings.Cut(field, ".set.")
 	kind, _ := x.Kind()
 	columnType := v.Columns[column].Type
 	fitting, isRestricted := fittingKinds[columnType]
@@ -70,11 +59,11 @@ func checkRowReferences(x *filter.Value, v *resource.View) error {
 }
 
 // ruleNotes warns about what may make the rules of a view compute other rows than intended.
-func (s *Server) ruleNotes(ctx context.Context, v *resource.View, effects []resource.Effect) (notes []string) {
+func (vc *viewChecker) ruleNotes(ctx context.Context, v *resource.View, p *plan) (notes []string) {
 	if len(v.Rules) == 0 {
 		return nil
 	}
-	for _, r := range s.resourcesAfter(resource.KindTopic, effects) {
+	for _, r := range p.after.resources(resource.KindTopic) {
 		if r.Name != v.Topic {
 			continue
 		}
@@ -84,7 +73,7 @@ func (s *Server) ruleNotes(ctx context.Context, v *resource.View, effects []reso
 				"; rows are then recomputed without them, "+ruleLoss)
 		}
 	}
-	if !s.Access.IsAllowed(admin.CallerOf(ctx), authz.Read, []byte(v.Topic)) { // a suggestion reveals an event's type
+	if !vc.access.IsAllowed(admin.CallerOf(ctx), authz.Read, []byte(v.Topic)) { // a suggestion reveals an event's type
 		return notes
 	}
 	var types []string
@@ -95,8 +84,8 @@ func (s *Server) ruleNotes(ctx context.Context, v *resource.View, effects []reso
 	ctx, cancel := context.WithTimeout(ctx, applyTrialTimeout)
 	defer cancel()
 	seen := map[string]bool{}
-	s.newestTypes(ctx, v.Topic, seen)
-	return append(notes, unseenTypeNotes(slices.Compact(types), seen, s.schemaViewAfter(effects))...)
+	newestTypes(ctx, vc.log, v.Topic, seen)
+	return append(notes, unseenTypeNotes(slices.Compact(types), seen, p.after.schemaView())...)
 }
 
 // removesEvents reports whether a policy expires or compacts events.

@@ -28,7 +28,7 @@ rules:
 		if err != nil {
 			return err
 		}
-		return checkExpressions(t.Context(), all)
+		return New(Options{}).checkers.checkExpressions(t.Context(), all)
 	}
 	if err := check(valid); err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ rules:
 }
 
 func TestStaleRowNotes(t *testing.T) {
-	var c expressions
+	var c compiler
 	for fields, want := range map[string]string{
 		`types: [Opened], delete: 'type == "Returned"'`:                              "match types,",
 		`types: [Opened], delete: 'type != "Opened"'`:                                "match types,",

@@ -210,8 +210,8 @@ var System = []Mutation{
 	{
 		Rule: "receipt: apply does not name a defeated ownership",
 		File: "internal/apply/ownership.go",
-		Old:  "s.noteOwnershipGaps(effects, resp)",
-		New:  "_ = resp",
+		Old:  "noteOwnershipGaps(p)",
+		New:  "_ = p",
 	},
 	{
 		Rule: "receipt: the copies of streams without an owner are not named",
