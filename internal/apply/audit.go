@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/admin/audit"
-	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -35,16 +34,6 @@ func (*auditChecker) noteCallerTopics(_ context.Context, p *plan) {
 			}
 		}
 	}
-}
-
-// usesCaller reports whether one of a resource's expressions reads the variable caller.
-func usesCaller(d *resource.Declaration) bool {
-	language := sync.OnceValue(filter.New)
-	used := false
-	d.Expressions(func(_ string, x resource.Expression) {
-		used = used || (strings.Contains(string(x), "caller") && language().Uses(string(x), "caller"))
-	})
-	return used
 }
 
 // auditChanges reports stored changes to the audit log.

@@ -2,10 +2,8 @@ package apply
 
 import (
 	"context"
-	"slices"
 
 	"github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/admin/audit"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -88,47 +86,8 @@ func (ps permissions) authorizeReplaced(ctx context.Context, p *plan) error {
 	return nil
 }
 
-// authorizeExposed returns an error if the caller changes a view that others may query, without the permission to read
-// its topic. The view's definition decides what they see.
-func (vc *viewChecker) authorizeExposed(ctx context.Context, p *plan) error {
-	for c, v := range modified[*resource.View](p) {
-		if vc.access.IsAllowed(admin.CallerOf(ctx), authz.Read, []byte(v.Topic)) {
-			continue
-		}
-		stored, _, _ := vc.store.Resources(resource.KindAccess)
-		if slices.ContainsFunc(resource.Rules(stored), func(rule authz.Rule) bool { return rule.Exposes(c.Name) }) {
-			return errs.New(errs.Forbidden, "an access rule grants query on view %s, so defining it also requires read on "+
-				"topic %s; use another name, or ask an admin", c.Name, v.Topic).
-				With("action", authz.Read.String()).With("topic", v.Topic).With("view", c.Name)
-		}
-	}
-	return nil
-}
-
 // sees reports whether a response may mention a resource of a kind that authorizeKind has accepted.
 func (ps permissions) sees(ctx context.Context, r *resource.Resource) bool {
 	return !resource.KindOf(r.Kind).ManagedByTopic ||
 		ps.access.IsAllowed(admin.CallerOf(ctx), authz.ManageViews, []byte(resource.ManagedTopic(r.Kind, r.Version().Spec)))
-}
-
-// deleteChecked deletes exactly the version of a resource that it has authorized, and reports that to the audit log.
-// A change of another resource never fails the deletion, unless the request expects a resource version.
-func (d *deletion) deleteChecked(ctx context.Context) error {
-	for {
-		checked := d.catalog.store.ResourceVersion()
-		r, err := d.catalog.find(ctx, d.kind, d.name)
-		if err != nil {
-			return err
-		}
-		if d.expect != nil && *d.expect != checked {
-			return errModified(checked, *d.expect)
-		}
-		err = d.catalog.store.DeleteResource(ctx, d.kind, d.name, &checked)
-		if err == nil {
-			audit.RecordChange(ctx, &r, nil)
-		}
-		if !isConcurrentChange(err) || d.expect != nil {
-			return err
-		}
-	}
 }

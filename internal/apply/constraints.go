@@ -128,13 +128,3 @@ func isStarting(s *gestav1.ConstraintStatus) bool {
 	isIdle := s.GetState() == constraint.Building && s.GetCheckedEntities() == 0 && s.GetReason() == ""
 	return isIdle || s.GetState() == constraint.Unknown
 }
-
-// constraintsOf returns the kind and name of each unique constraint of a topic.
-func (l *readerList) constraintsOf(topic string) (names []string) {
-	for _, r := range l.after.resources(resource.KindUnique) {
-		if resource.ManagedTopic(r.Kind, r.Version().Spec) == topic {
-			names = append(names, r.Kind+" "+r.Name)
-		}
-	}
-	return names
-}

@@ -2,9 +2,12 @@ package apply
 
 import (
 	"context"
+	"strings"
+	"sync"
 
 	"github.com/gesta-db/gesta/internal/base/feature"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -58,4 +61,14 @@ func (l levels) noteRaisedLevels(_ context.Context, p *plan) {
 			c.note("warning: " + warning)
 		}
 	}
+}
+
+// usesCaller reports whether one of a resource's expressions reads the variable caller.
+func usesCaller(d *resource.Declaration) bool {
+	language := sync.OnceValue(filter.New)
+	used := false
+	d.Expressions(func(_ string, x resource.Expression) {
+		used = used || (strings.Contains(string(x), "caller") && language().Uses(string(x), "caller"))
+	})
+	return used
 }

@@ -79,9 +79,3 @@ func payloadUsers(readers []topicReader) (users []topicReader) {
 	}
 	return users
 }
-
-// mapsColumns reports whether expressions define what a subscription writes to a table.
-func mapsColumns(d *resource.Declaration, s *resource.Subscription) (found bool) {
-	d.Expressions(func(path string, _ resource.Expression) { found = found || strings.HasPrefix(path, "to.") })
-	return found && s.To.TableMapping() != nil
-}

@@ -223,3 +223,13 @@ func (s *Server) UsersOf(topic string) (users []string) {
 	slices.Sort(users)
 	return slices.Compact(users)
 }
+
+// constraintsOf returns the kind and name of each unique constraint of a topic.
+func (l *readerList) constraintsOf(topic string) (names []string) {
+	for _, r := range l.after.resources(resource.KindUnique) {
+		if resource.ManagedTopic(r.Kind, r.Version().Spec) == topic {
+			names = append(names, r.Kind+" "+r.Name)
+		}
+	}
+	return names
+}

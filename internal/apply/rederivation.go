@@ -3,9 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -200,29 +198,4 @@ func (sc *sourceChecker) hasEventBefore(ctx context.Context, topic, from string,
 		}
 	}
 	return false, nil
-}
-
-// findEvent returns the first event of a read that matches, or nil.
-func findEvent(
-	ctx context.Context, log LogReader, spec event.ReadSpec, match func(*eventwire.View) bool,
-) (*eventwire.View, error) {
-	r, err := log.Read(ctx, spec)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	for {
-		batch, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil, nil
-		} else if err != nil {
-			return nil, err
-		}
-		for _, recorded := range batch.Events {
-			var v eventwire.View
-			if eventwire.ViewRecorded(slices.Clone(recorded), &v) == nil && match(&v) {
-				return &v, nil
-			}
-		}
-	}
 }

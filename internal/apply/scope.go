@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -50,65 +49,6 @@ func (s startResolver) restart(ctx context.Context, c *change, note string) erro
 	c.note(note)
 	c.item.Recreate = true
 	return s.start(ctx, c)
-}
-
-// updateSourceStart implements completeItem for a changed source.
-func (sc *sourceChecker) updateSourceStart(ctx context.Context, c *change, now *resource.Source) error {
-	was, err := c.Old.Source()
-	switch {
-	case err != nil:
-		return err
-	case was.Kind() != now.Kind():
-		return resource.Problems{c.Problem(now.Kind(), "cannot replace %s, because the stored source position is not valid for another type of upstream; "+
-			"create a source with another name", was.Kind())}.Err()
-	case now.Events == nil:
-		return nil
-	case was.Topic != now.Topic:
-		return sc.starts.restart(ctx, c, "the output topic changed, so the source restarts")
-	}
-	if err := sc.starts.widen(ctx, c, readerOf(was)); err != nil || c.item.Recreate {
-		return err
-	}
-	c.note("the change applies from the current position; existing derived events are unchanged")
-	return nil
-}
-
-// updateSubscriptionStart implements completeItem for a changed subscription.
-func (sc *subscriptionChecker) updateSubscriptionStart(
-	ctx context.Context, c *change, now *resource.Subscription,
-) error {
-	was, err := c.Old.Subscription()
-	if err != nil {
-		return err
-	}
-	if was.To.Kind() != now.To.Kind() {
-		return sc.starts.restart(ctx, c, "the sink type changed, so the subscription restarts")
-	}
-	if was.Lanes != now.Lanes && was.From != now.From {
-		return sc.starts.restart(ctx, c, "the number of lanes changed, so the subscription restarts")
-	}
-	if was.Lanes != now.Lanes {
-		return resource.Problems{c.Problem("lanes", "cannot change to %d from %d, because each lane has its own checkpoint; "+
-			"to restart the subscription with the new lanes, also change its \"from\" setting, or use another name", now.Lanes, was.Lanes)}.Err()
-	}
-	if again := "gesta subscriptions restart " + c.Name + " --from start"; filtersDiffer(c.result.Differences) {
-		c.note("the new filter applies from the current checkpoint; to deliver earlier events too, run: " + again)
-	} else if columnsDiffer(c.result.Differences) {
-		c.note("existing rows are not updated until their next event; to update them all, run: " + again)
-	}
-	return sc.starts.widen(ctx, c, was)
-}
-
-// filtersDiffer reports whether the change selects different events from the same topics.
-func filtersDiffer(all []*gestav1.ResourceDifference) bool {
-	return slices.ContainsFunc(all, func(d *gestav1.ResourceDifference) bool {
-		return slices.Contains([]string{"types", "tags", "key_prefix", "where"}, d.GetField())
-	})
-}
-
-// columnsDiffer reports whether the change affects a table's column mapping.
-func columnsDiffer(all []*gestav1.ResourceDifference) bool {
-	return slices.ContainsFunc(all, func(d *gestav1.ResourceDifference) bool { return strings.Contains(d.GetField(), ".columns") })
 }
 
 // widen adds a scope for the topics that are new to a reader, so that they start at the configured point rather than at

@@ -3,7 +3,6 @@ package apply
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
 	"strings"
 	"time"
@@ -249,47 +248,6 @@ func differences(kind string, was, now []byte) (all []*gestav1.ResourceDifferenc
 		all = append(all, &gestav1.ResourceDifference{Field: d.Field, WasJson: d.Old, NowJson: d.New})
 	}
 	return all
-}
-
-// DeleteResource deletes a resource.
-func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) (*gestav1.DeleteResourceResponse, error) {
-	r, err := s.catalog.find(ctx, q.GetKind(), q.GetName())
-	if err != nil {
-		return nil, err
-	}
-	k := s.checkers[r.Kind]
-	if err := k.checkDeletion(ctx, &r, q.GetForce()); err != nil {
-		return nil, err
-	}
-	d := &deletion{catalog: s.catalog, kind: r.Kind, name: r.Name, force: q.GetForce(), expect: q.Expect}
-	return &gestav1.DeleteResourceResponse{}, k.delete(ctx, d)
-}
-
-// deletion is an authorized request to delete a resource. The kind's checker chooses the method.
-type deletion struct {
-	catalog    catalog
-	kind, name string
-	force      bool
-	expect     *uint64 // the resource version that must be current; nil for any
-}
-
-// checkVersion returns an error if the request expects another resource version than the current one.
-func (d *deletion) checkVersion() error {
-	if version := d.catalog.store.ResourceVersion(); d.expect != nil && *d.expect != version {
-		return errModified(version, *d.expect)
-	}
-	return nil
-}
-
-// deleteByName deletes the resource, whatever its definition is by now.
-func (d *deletion) deleteByName(ctx context.Context) error {
-	return d.catalog.store.DeleteResource(ctx, d.kind, d.name, d.expect)
-}
-
-// errModified returns the error for a request that expects another resource version than the current one.
-func errModified(version, expected uint64) error {
-	return errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry",
-		version, expected).With("actual", fmt.Sprint(version))
 }
 
 // GetResourceSchema returns the JSON Schema of a resource kind.

@@ -95,3 +95,24 @@ func (sc *sourceChecker) completeItem(ctx context.Context, c *change) error {
 	}
 	return nil
 }
+
+// updateSourceStart implements completeItem for a changed source.
+func (sc *sourceChecker) updateSourceStart(ctx context.Context, c *change, now *resource.Source) error {
+	was, err := c.Old.Source()
+	switch {
+	case err != nil:
+		return err
+	case was.Kind() != now.Kind():
+		return resource.Problems{c.Problem(now.Kind(), "cannot replace %s, because the stored source position is not valid for another type of upstream; "+
+			"create a source with another name", was.Kind())}.Err()
+	case now.Events == nil:
+		return nil
+	case was.Topic != now.Topic:
+		return sc.starts.restart(ctx, c, "the output topic changed, so the source restarts")
+	}
+	if err := sc.starts.widen(ctx, c, readerOf(was)); err != nil || c.item.Recreate {
+		return err
+	}
+	c.note("the change applies from the current position; existing derived events are unchanged")
+	return nil
+}

@@ -3,6 +3,9 @@ package apply
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -101,6 +104,79 @@ func (sc *subscriptionChecker) completeItem(ctx context.Context, c *change) erro
 		return sc.starts.start(ctx, c)
 	case resource.Changed:
 		return sc.updateSubscriptionStart(ctx, c, spec)
+	}
+	return nil
+}
+
+// updateSubscriptionStart implements completeItem for a changed subscription.
+func (sc *subscriptionChecker) updateSubscriptionStart(
+	ctx context.Context, c *change, now *resource.Subscription,
+) error {
+	was, err := c.Old.Subscription()
+	if err != nil {
+		return err
+	}
+	if was.To.Kind() != now.To.Kind() {
+		return sc.starts.restart(ctx, c, "the sink type changed, so the subscription restarts")
+	}
+	if was.Lanes != now.Lanes && was.From != now.From {
+		return sc.starts.restart(ctx, c, "the number of lanes changed, so the subscription restarts")
+	}
+	if was.Lanes != now.Lanes {
+		return resource.Problems{c.Problem("lanes", "cannot change to %d from %d, because each lane has its own checkpoint; "+
+			"to restart the subscription with the new lanes, also change its \"from\" setting, or use another name", now.Lanes, was.Lanes)}.Err()
+	}
+	if again := "gesta subscriptions restart " + c.Name + " --from start"; filtersDiffer(c.result.Differences) {
+		c.note("the new filter applies from the current checkpoint; to deliver earlier events too, run: " + again)
+	} else if columnsDiffer(c.result.Differences) {
+		c.note("existing rows are not updated until their next event; to update them all, run: " + again)
+	}
+	return sc.starts.widen(ctx, c, was)
+}
+
+// filtersDiffer reports whether the change selects different events from the same topics.
+func filtersDiffer(all []*gestav1.ResourceDifference) bool {
+	return slices.ContainsFunc(all, func(d *gestav1.ResourceDifference) bool {
+		return slices.Contains([]string{"types", "tags", "key_prefix", "where"}, d.GetField())
+	})
+}
+
+// columnsDiffer reports whether the change affects a table's column mapping.
+func columnsDiffer(all []*gestav1.ResourceDifference) bool {
+	return slices.ContainsFunc(all, func(d *gestav1.ResourceDifference) bool { return strings.Contains(d.GetField(), ".columns") })
+}
+
+// mapsColumns reports whether expressions define what a subscription writes to a table.
+func mapsColumns(d *resource.Declaration, s *resource.Subscription) (found bool) {
+	d.Expressions(func(path string, _ resource.Expression) { found = found || strings.HasPrefix(path, "to.") })
+	return found && s.To.TableMapping() != nil
+}
+
+// noteMirrors warns about a mirror whose topics no source writes to, or that may miss expired events.
+func (*subscriptionChecker) noteMirrors(_ context.Context, p *plan) {
+	sources := sync.OnceValue(p.after.tableSources)
+	for c, spec := range modified[*resource.Subscription](p) {
+		if !spec.IsMirror() {
+			continue
+		}
+		if !slices.ContainsFunc(sources(), spec.MayRead) {
+			c.note("warning: no PostgreSQL or MySQL source captures tables into " +
+				strings.Join(spec.Patterns(), ", ") + "; a mirror copies only such tables")
+		}
+		if c.Old == nil {
+			c.note(expiryNotes(p.after.store, spec)...)
+		}
+	}
+}
+
+// expiryNotes warns if a new mirror reads a topic whose old events may have expired.
+func expiryNotes(store StoreReader, mirror *resource.Subscription) []string {
+	topics, _, _ := store.Resources(resource.KindTopic)
+	for _, r := range topics {
+		if t, err := r.Topic(); err == nil && t.Keep != nil && t.Keep.Limited() && mirror.Reads(r.Name) {
+			return []string{"warning: the retention policy of topic " + r.Name + " deletes old events, so the copy may lack " +
+				"rows or large values until you run `gesta sources resync`"}
+		}
 	}
 	return nil
 }

@@ -132,25 +132,6 @@ func unseenTypeNotes(types []string, seen map[string]bool, by event.SchemaView) 
 	return notes
 }
 
-// newestTypes adds the types of a topic's recent events to seen. A pattern or a missing topic adds none.
-func newestTypes(ctx context.Context, log LogReader, topic string, seen map[string]bool) {
-	r, err := log.Read(ctx, event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: []byte(topic), From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents,
-	})
-	if err != nil {
-		return
-	}
-	defer r.Close()
-	for batch, err := r.Next(ctx); err == nil; batch, err = r.Next(ctx) {
-		for _, recorded := range batch.Events {
-			var v eventwire.View
-			if eventwire.ViewRecorded(recorded, &v) == nil {
-				seen[string(v.Type)] = true
-			}
-		}
-	}
-}
-
 // statementOf returns the event type of the custom statement that contains a field, for example OrderPaid for
 // to.postgres.statements.OrderPaid[0].args[1].
 func statementOf(field string) string {

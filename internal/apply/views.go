@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
@@ -135,4 +136,21 @@ func (*viewChecker) extraPermissions() []authz.Action { return nil }
 func (*viewChecker) errForbidden(r *resource.Resource, v *resource.Version) error {
 	return errs.New(errs.Forbidden, "version %d of view %s reads a topic whose views you are not permitted to manage; use another name, or ask an admin",
 		v.Change, r.Name).With("action", authz.ManageViews.String()).With("view", r.Name)
+}
+
+// authorizeExposed returns an error if the caller changes a view that others may query, without the permission to read
+// its topic. The view's definition decides what they see.
+func (vc *viewChecker) authorizeExposed(ctx context.Context, p *plan) error {
+	for c, v := range modified[*resource.View](p) {
+		if vc.access.IsAllowed(admin.CallerOf(ctx), authz.Read, []byte(v.Topic)) {
+			continue
+		}
+		stored, _, _ := vc.store.Resources(resource.KindAccess)
+		if slices.ContainsFunc(resource.Rules(stored), func(rule authz.Rule) bool { return rule.Exposes(c.Name) }) {
+			return errs.New(errs.Forbidden, "an access rule grants query on view %s, so defining it also requires read on "+
+				"topic %s; use another name, or ask an admin", c.Name, v.Topic).
+				With("action", authz.Read.String()).With("topic", v.Topic).With("view", c.Name)
+		}
+	}
+	return nil
 }
