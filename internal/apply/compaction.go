@@ -2,12 +2,10 @@ package apply
 
 import (
 	"context"
-	"errors"
-	"io"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -34,7 +32,7 @@ func (tc *topicChecker) checkKeyCompaction(ctx context.Context, p *plan) error {
 		switch {
 		case service != "":
 			problems.Add(c.Problem("keep", "cannot be newest: service %s has a handler for this kind of entity, which needs earlier events; compact by snapshot instead, for example {state: order/3}", service))
-		case last != nil && event.HasCausationID(last):
+		case last != nil && event.HasCausationID(last.Event):
 			problems.Add(c.Problem("keep", "cannot be newest: the topic's events were produced by a handler, which needs earlier events; compact by snapshot instead, for example {state: order/3}"))
 		case keyless != nil:
 			problems.Add(c.Problem("keep", "cannot be newest: the topic has events without a key, and only one of them would be retained; append them with keys to another topic, or limit retention with keep.age, keep.bytes or keep.events instead"))
@@ -44,27 +42,10 @@ func (tc *topicChecker) checkKeyCompaction(ctx context.Context, p *plan) error {
 }
 
 // newestOf returns the newest event of a read, or nil if there is none.
-func newestOf(ctx context.Context, log LogReader, of event.ReadSpec) ([]byte, error) {
-	of.From, of.Backwards, of.Limit = event.Point{Kind: event.End}, true, 1
-	r, err := log.Read(ctx, of)
+func newestOf(ctx context.Context, log LogReader, of event.ReadSpec) (*logscan.Event, error) {
+	e, err := logscan.Newest(ctx, log.Read, of)
 	if errs.CodeOf(err) == errs.NotFound {
 		return nil, nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	for {
-		b, err := r.Next(ctx)
-		switch {
-		case errors.Is(err, io.EOF) || errs.CodeOf(err) == errs.NotFound:
-			return nil, nil
-		case err != nil:
-			return nil, err
-		case len(b.Events) > 0:
-			var v eventwire.View
-			err := eventwire.ViewRecorded(b.Events[0], &v)
-			return v.Event, err
-		}
-	}
+	return e, err
 }

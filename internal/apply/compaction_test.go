@@ -22,7 +22,7 @@ type newestLog struct {
 // newestReader returns that event once.
 type newestReader struct {
 	event.Reader
-	left [][]byte
+	left, returned [][]byte
 }
 
 func (r *newestReader) Next(context.Context) (event.Batch, error) {
@@ -30,11 +30,16 @@ func (r *newestReader) Next(context.Context) (event.Batch, error) {
 		return event.Batch{}, io.EOF
 	}
 	b := event.Batch{Events: r.left}
-	r.left = nil
+	r.left, r.returned = nil, r.left
 	return b, nil
 }
 
-func (*newestReader) Close() {}
+// Close invalidates the events, as the reader of another node does.
+func (r *newestReader) Close() {
+	for _, e := range r.returned {
+		clear(e)
+	}
+}
 
 func (l *newestLog) Read(_ context.Context, of event.ReadSpec) (event.Reader, error) {
 	if l.event == nil {

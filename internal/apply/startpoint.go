@@ -3,11 +3,11 @@ package apply
 import (
 	"context"
 	"errors"
-	"io"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // startResolver sets the starting positions of subscriptions and derived topics.
@@ -56,16 +56,9 @@ func (s startResolver) resolve(ctx context.Context, shard uint32, point event.Po
 		}
 		point.Position, point.Others = at, nil
 	}
-	r, err := s.log.Read(ctx, event.ReadSpec{Scope: event.ScopeAll, Shard: shard, From: point, ReportEnd: true})
-	if err != nil {
-		return position.Position{}, err
-	}
-	defer r.Close()
-	for {
-		batch, err := r.Next(ctx)
+	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: shard, From: point, ReportEnd: true}
+	for batch, err := range logscan.Batches(ctx, s.log.Read, spec) {
 		switch {
-		case errors.Is(err, io.EOF):
-			return position.Position{}, errors.New("unexpected end of read while resolving the starting position")
 		case err != nil:
 			return position.Position{}, err
 		case len(batch.Events) > 0:
@@ -74,6 +67,7 @@ func (s startResolver) resolve(ctx context.Context, shard uint32, point event.Po
 			return batch.Position, nil
 		}
 	}
+	return position.Position{}, errors.New("unexpected end of read while resolving the starting position")
 }
 
 // positionBefore returns the position just before a batch's first event.

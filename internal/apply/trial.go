@@ -2,9 +2,7 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -148,27 +147,21 @@ func statementOf(field string) string {
 
 // testShard tests the expressions on a shard's newest matching events, until the trial has read trialEvents.
 func (t *trial) testShard(ctx context.Context, log LogReader, shard uint32) error {
+	if t.read == trialEvents {
+		return nil
+	}
 	types := toBytes(t.spec.Types)
-	r, err := log.Read(ctx, event.ReadSpec{
+	newest := event.ReadSpec{
 		Scope: event.ScopeAll, Shard: shard, From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents,
 		Types: t.schemaView.WithAliases(nil, types), Tags: toBytes(t.spec.Tags), KeyPrefix: []byte(t.spec.KeyPrefix),
-	})
-	if err != nil {
-		return err
 	}
-	defer r.Close()
-	for t.read < trialEvents {
-		batch, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
+	for e, err := range logscan.Events(ctx, log.Read, newest) {
 		if err != nil {
 			return err
 		}
-		for _, recorded := range batch.Events {
-			if err := t.testEvent(recorded, types); err != nil {
-				return err
-			}
+		t.testEvent(e.Encoded, e.View, types)
+		if t.read == trialEvents {
+			break
 		}
 	}
 	return nil
@@ -182,11 +175,9 @@ func toBytes(all []string) (out [][]byte) {
 }
 
 // testEvent tests the expressions on one recorded event.
-func (t *trial) testEvent(recorded []byte, types [][]byte) error {
-	var v eventwire.View
-	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == trialEvents || !t.spec.Reads(string(v.Topic)) ||
-		len(types) > 0 && !t.schemaView.HasType(&v, types) {
-		return err
+func (t *trial) testEvent(recorded []byte, v eventwire.View, types [][]byte) {
+	if !t.spec.Reads(string(v.Topic)) || len(types) > 0 && !t.schemaView.HasType(&v, types) {
+		return
 	}
 	t.read++
 	v.JSON = t.schemaView.DataAsJSON
@@ -194,7 +185,7 @@ func (t *trial) testEvent(recorded []byte, types [][]byte) error {
 		var err error
 		if recorded, err = t.schemaView.Latest(recorded, &v); err != nil {
 			t.migrationErrors.fail(&v, err)
-			return nil
+			return
 		}
 	}
 	t.scope.Set(&v, nil)
@@ -205,7 +196,7 @@ func (t *trial) testEvent(recorded []byte, types [][]byte) error {
 			t.filterErrors.fail(&v, err)
 		}
 		if err != nil || !wanted {
-			return nil
+			return
 		}
 	}
 	t.matched++
@@ -213,7 +204,6 @@ func (t *trial) testEvent(recorded []byte, types [][]byte) error {
 		t.stateEvents = append(t.stateEvents, slices.Clone(recorded))
 	}
 	t.evaluate(t.values, &v)
-	return nil
 }
 
 // testStates tests the expressions that read the state. It stops at the first state that is not available, for example
