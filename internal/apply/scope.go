@@ -14,7 +14,6 @@ import (
 type reader interface {
 	StartingPoint() string
 	Patterns() []string
-	Reads(topic string) bool
 }
 
 // derivation adapts the source of a derived topic to reader.
@@ -26,7 +25,7 @@ type derivation struct {
 // StartingPoint returns the starting point.
 func (d derivation) StartingPoint() string { return d.from }
 
-// readerOf returns a resource's reader, or nil if it does not read the log.
+// readerOf returns a resource's reader, or nil if it has no starting point.
 func readerOf(body any) reader {
 	switch b := body.(type) {
 	case *resource.Subscription:
@@ -77,8 +76,7 @@ func (s startResolver) widen(ctx context.Context, c *change, was reader) error {
 	if err := s.resolveFrom(ctx, c, isNew, &c.item.Scopes[len(kept)].From); err != nil {
 		return err
 	}
-	c.note(fmt.Sprintf("%s: added, starting from %s",
-		strings.Join(added, ", "), now.StartingPoint()))
+	c.note(fmt.Sprintf("%s: added, starting from %s", strings.Join(added, ", "), now.StartingPoint()))
 	return nil
 }
 

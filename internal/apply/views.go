@@ -134,8 +134,9 @@ func (vc *viewChecker) delete(ctx context.Context, d *deletion) error {
 func (*viewChecker) extraPermissions() []authz.Action { return nil }
 
 func (*viewChecker) errForbidden(r *resource.Resource, v *resource.Version) error {
-	return errs.New(errs.Forbidden, "version %d of view %s reads a topic whose views you are not permitted to manage; use another name, or ask an admin",
-		v.Change, r.Name).With("action", authz.ManageViews.String()).With("view", r.Name)
+	return errs.New(errs.Forbidden, "version %d of view %s reads a topic whose views you are not permitted to manage; "+
+		"use another name, or ask an admin", v.Change, r.Name).
+		With("action", authz.ManageViews.String()).With("view", r.Name)
 }
 
 // authorizeExposed returns an error if the caller changes a view that others may query, without the permission to read
