@@ -94,7 +94,7 @@ func (c *Client) Erase(ctx context.Context, topic string, keys []string, o Erase
 // DeletedTopic describes a topic that was deleted with its events.
 type DeletedTopic struct {
 	Events uint64 `json:"events"`
-	// UsedBy lists the kind and name of what depends on the topic: entity, timers, view, subscription or source.
+	// UsedBy lists the kind and name of what depends on the topic, such as its entities, views, sources and ownerships.
 	UsedBy []string `json:"used_by,omitempty"`
 	// Done is true once no event is readable and the name can be reused.
 	Done bool `json:"done"`

@@ -582,8 +582,8 @@ type ErasuresDeleteTopicResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of events in the topic.
 	Events uint64 `protobuf:"varint,1,opt,name=events,proto3" json:"events,omitempty"`
-	// What depends on the topic, each as KIND NAME: entity, timers, view, subscription or source. Sources that write to
-	// the topic must be deleted first.
+	// What depends on the topic, each as KIND NAME: entity, timers, view, subscription, source, unique or ownership.
+	// Sources that write to the topic must be deleted first.
 	UsedBy []string `protobuf:"bytes,2,rep,name=used_by,json=usedBy,proto3" json:"used_by,omitempty"`
 	// True if no events are readable any more. Otherwise the shards are still deleting them, and the name cannot be
 	// reused yet.
