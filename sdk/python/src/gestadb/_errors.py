@@ -7,10 +7,9 @@ from datetime import timedelta
 from typing import Any, Literal, TypeAlias, TypeVar, cast
 
 import grpc
+from gestadb._wiretext import unsupported_feature
 from google.protobuf.message import DecodeError
 from google.rpc import error_details_pb2, status_pb2
-
-from gestadb._wiretext import unsupported_feature
 
 T = TypeVar("T")
 
