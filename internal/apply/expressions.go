@@ -5,6 +5,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/errs/errfield"
 	"github.com/gesta-db/gesta/internal/constraint"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -20,7 +21,7 @@ func (k checkers) checkExpressions(ctx context.Context, all []*resource.Declarat
 				return
 			}
 			if err := k[d.Kind].checkExpression(&c, d, field, string(x)); err != nil {
-				problems.Add(d.Problem(field, "is not a valid expression: %s%s", strings.TrimPrefix(err.Error(), field+": "), quoteHint(x)))
+				problems.Add(d.Problem(field, "is not a valid expression: %s%s", errfield.Reason(err), quoteHint(x)))
 			}
 		})
 	}

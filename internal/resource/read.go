@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/base/errs/errfield"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
@@ -220,7 +221,7 @@ func (r *reader) accept(d *Declaration) {
 	before := len(r.problems)
 	report := func(field, format string, args ...any) { r.problems.Add(d.Problem(field, format, args...)) }
 	if err := CheckName(d.Kind, d.Name); err != nil {
-		report("name", "%s", strings.TrimPrefix(err.Error(), "topic "))
+		report("name", "%s", errfield.Reason(err))
 	}
 	if limit := maxBytesOf(d.Kind); len(d.Spec) > limit {
 		report("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), limit)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/errs/errfield"
 	"github.com/gesta-db/gesta/internal/base/lazy"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/event"
@@ -82,7 +83,7 @@ var secretName = lazy.Regexp(`^[a-z0-9]([a-z0-9-]{0,62}[a-z0-9])?$`)
 // checkTopic rejects an invalid topic name.
 func checkTopic(report reportFunc, field, name string) {
 	if err := event.CheckTopic(name); err != nil {
-		report(field, "%s", strings.TrimPrefix(err.Error(), "topic "))
+		report(field, "%s", errfield.Reason(err))
 	}
 }
 
@@ -130,7 +131,7 @@ func (s *Subscription) checkScope(report reportFunc) {
 	}
 	switch point, err := event.ParsePoint(s.From, false); {
 	case err != nil:
-		report("from", "%s", strings.TrimPrefix(err.Error(), "from "))
+		report("from", "%s", errfield.Reason(err))
 	case point.Kind == event.Number || point.Kind == event.AtID:
 		report("from", "cannot be a revision or event ID, because a subscription reads many streams; use start, end, pos:TOKEN, a time or -2h")
 	}
