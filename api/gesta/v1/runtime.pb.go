@@ -378,8 +378,8 @@ type EntityKind struct {
 	// Allow a deleted entity to be recreated. It starts with an empty state, and its revisions continue.
 	NewLife bool `protobuf:"varint,7,opt,name=new_life,json=newLife,proto3" json:"new_life,omitempty"`
 	// Verify that replay is deterministic. Whenever an entity is loaded from a snapshot of the handler's current type and
-	// version, the snapshot is recomputed from the previous one and compared byte for byte. An entity that differs is not
-	// served.
+	// version, the snapshot is recomputed from the previous one. JSON and described Protobuf messages are compared by
+	// value, and other formats byte for byte. An entity that differs is not served.
 	CheckReplay bool `protobuf:"varint,8,opt,name=check_replay,json=checkReplay,proto3" json:"check_replay,omitempty"`
 	// The task timeout. The default is 10 s, and the maximum is 5 min.
 	Timeout *durationpb.Duration `protobuf:"bytes,9,opt,name=timeout,proto3" json:"timeout,omitempty"`

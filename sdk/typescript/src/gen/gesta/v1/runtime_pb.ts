@@ -250,8 +250,8 @@ export type EntityKind = Message<"gesta.v1.EntityKind"> & {
 
   /**
    * Verify that replay is deterministic. Whenever an entity is loaded from a snapshot of the handler's current type and
-   * version, the snapshot is recomputed from the previous one and compared byte for byte. An entity that differs is not
-   * served.
+   * version, the snapshot is recomputed from the previous one. JSON and described Protobuf messages are compared by
+   * value, and other formats byte for byte. An entity that differs is not served.
    *
    * @generated from field: bool check_replay = 8;
    */
