@@ -69,7 +69,7 @@ func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 				s.addView(t)
 				return nil
 			}
-			s.events = s.events || strings.EqualFold(a.Table, eventsName)
+			s.addAccess(a)
 			return authorize(a)
 		})
 		if x.ctx.Err() != nil {
@@ -112,7 +112,7 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 	c.attach(x)
 	for {
 		stmt, err := x.prepareOriginal(c, func(a sqlite.Access) error {
-			s.events = s.events || strings.EqualFold(a.Table, eventsName)
+			s.addAccess(a)
 			if a.Table != "" && a.Column == "" && !isRewritten(a.Table) || slices.Contains(s.views, x.catalog.Owner(a.Table)) {
 				return nil
 			}

@@ -1,12 +1,10 @@
 package query
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/connector/sqllex"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -22,72 +20,24 @@ const (
 
 var countColumns = append(slices.Clone(eventColumns), sqlite.Column{Name: countName})
 
-// The patterns apply to a statement's tokens, separated by spaces, in which each string or quoted name is 'period' or 'other'.
-var (
-	countsShape    = regexp.MustCompile(`^select .*count \( \* \) (.* )?from events( (where|group|having|order|limit) .*| ;)?$`)
-	byHourOrLonger = regexp.MustCompile(`strftime \( 'period' , recorded \)|\bdate \( recorded \)|substr \( recorded , 1 , (\d|1[0-3]) \)`)
-	periodFormat   = regexp.MustCompile(`^'([^%]|%[YmdejFwuWUVGgHkIlpP])*'$`)
-	recordedBound  = regexp.MustCompile(` (?:where|and) recorded (between)?`)
-	// recordedPushed applies to the query plan.
-	recordedPushed = regexp.MustCompile(`recorded[<>=]`)
-	// countsFunctions lists functions that neither aggregate nor return something else for each row.
-	countsFunctions = []string{
-		"count", "strftime", "date", "datetime", "substr", "now", "like", "glob", "lower", "upper",
-		"from_zone", sqlite.InternalPrefix + "timestamp", sqlite.InternalPrefix + "modifier", sqlite.InternalPrefix + "numeric",
-	}
-)
-
-// countable reports whether a statement's text allows it to count hours instead of events. If so, it returns the number of
-// its bounds on recorded, which must all be pushed down, because they may divide an hour.
-func countable(tokens sqllex.Tokens) (bounds int, ok bool) {
-	words := make([]string, len(tokens))
-	for i, t := range tokens {
-		switch words[i] = nameOf(t); {
-		case i > 0 && tokens[i-1].Is(".") && t.Kind == sqllex.String: // in events.'recorded', the string is a name
-			return 0, false
-		case periodFormat.MatchString(t.Raw):
-			words[i] = "'period'"
-		case t.Kind == sqllex.String || t.Kind == sqllex.Quoted && words[i] != "recorded" && words[i] != "count":
-			words[i] = "'other'"
-		case i > 0 && t.Is("select", "values", "over", "filter", "or", "union", "intersect", "except"):
-			return 0, false
-		}
-	}
-	text := strings.Join(words, " ")
-	if !countsShape.MatchString(text) || strings.Count(text, " count ( ") != strings.Count(text, " count ( * )") {
-		return 0, false
-	}
-	text = recordedBound.ReplaceAllStringFunc(byHourOrLonger.ReplaceAllString(text, "period"), func(bound string) string {
-		bounds += 1 + strings.Count(bound, "between")
-		return " "
-	})
-	return bounds, !slices.Contains(strings.Fields(text), "recorded")
+// countsFunctions lists functions that neither aggregate nor return something else for each row.
+var countsFunctions = []string{
+	"count", "strftime", "date", "datetime", "substr", "now", "like", "glob", "lower", "upper",
+	"from_zone", sqlite.InternalPrefix + "timestamp", sqlite.InternalPrefix + "modifier", sqlite.InternalPrefix + "numeric",
 }
 
 // countByHour replaces x.stmt with an equivalent statement on the table of counts, if there is one.
 func (x *execution) countByHour() {
 	s := x.statement
-	if !s.events || len(s.views) > 0 || !strings.Contains(strings.ToLower(s.sql), "count") {
+	if !s.events || !s.counts || len(s.views) > 0 {
 		return
 	}
-	tokens := sqllex.SQLite.Scan(s.sql)
-	for tokens.At(0).Is("explain", "query", "plan") { // EXPLAIN must describe the statement that would run
-		tokens = tokens[1:]
-	}
-	bounds, ok := countable(tokens)
+	q, ok := countable(s.sql)
 	if !ok {
 		return
 	}
-	var edits []edit
-	for i, t := range tokens[:len(tokens)-1] {
-		if nameOf(t) == "count" && tokens[i+1].Is("(") {
-			edits = append(edits, edit{t.Start, tokens[i+3].End, "coalesce(sum(" + sqlite.Quote(countName) + "), 0)"})
-		} else if t.Is("from") && tokens[i+1].Is(eventsName) {
-			edits = append(edits, edit{tokens[i+1].Start, tokens[i+1].End, sqlite.Quote(countsName) + " as events"})
-		}
-	}
 	byType := false
-	plan := x.prepareVariant("explain query plan "+s.sql[tokens[0].Start:], func(a sqlite.Access) error {
+	plan := x.prepareVariant("explain query plan "+s.sql[q.start:], func(a sqlite.Access) error {
 		byType = byType || a.Column == "type"
 		if slices.Contains(countsFunctions, a.Function) || a.Table == eventsName && slices.Contains([]string{"", "topic", "type", "recorded"}, a.Column) {
 			return nil
@@ -98,17 +48,29 @@ func (x *execution) countByHour() {
 		return
 	}
 	defer plan.Close()
-	if plan.Query(func(row *sqlite.Stmt) error {
-		bounds -= len(recordedPushed.FindAllString(row.Column(3).Text(), -1))
-		return nil
-	}) != nil || bounds != 0 {
+	pushed, err := pushedBounds(plan)
+	if err != nil || pushed != q.bounds {
 		return
 	}
-	sql := applyEdits(s.sql, edits)
+	sql := applyEdits(s.sql, q.edits)
 	if stmt := x.prepareVariant(sql, x.authorizeCompiled); stmt != nil {
 		x.stmt.Close()
 		x.stmt, s.sql, s.countsByType = stmt, sql, byType
 	}
+}
+
+// pushedBounds runs EXPLAIN QUERY PLAN, and returns the number of bounds on recorded that the scan of events applies.
+func pushedBounds(explain *sqlite.Stmt) (bounds int, err error) {
+	err = explain.Query(func(row *sqlite.Stmt) error {
+		_, description, _ := strings.Cut(row.Column(3).Text(), ":") // after SCAN events VIRTUAL TABLE INDEX 0
+		for _, c := range parsePlan(description).conditions {
+			if c.column == recordedColumn {
+				bounds++
+			}
+		}
+		return nil
+	})
+	return bounds, err
 }
 
 // countsTable is the table of counts on one connection.

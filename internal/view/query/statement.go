@@ -33,6 +33,7 @@ type statement struct {
 	names      []string // of views
 	restricted []string // the names of the restricted views; see restricted.go
 	events     bool
+	counts     bool // the statement calls count
 	// countsByType means that a count depends on the types of events, so that they must be migrated.
 	countsByType bool
 	// computed reports for each column whether it may have computed decimals.
@@ -83,6 +84,12 @@ func appendSignature(b []byte, params []*gestav1.Parameter) []byte {
 
 func (s *statement) warn(code view.WarningCode, message string) {
 	s.warnings = append(s.warnings, view.Warning{Code: code, Message: strings.ToValidUTF8(message, "\uFFFD")})
+}
+
+// addAccess records an access to anything but a view.
+func (s *statement) addAccess(a sqlite.Access) {
+	s.events = s.events || strings.EqualFold(a.Table, eventsName)
+	s.counts = s.counts || a.Function == "count"
 }
 
 func (s *statement) addView(t *view.Table) {
