@@ -137,7 +137,16 @@ func (l *Language) checked(text, field string) (*cel.Ast, error) {
 func inField(err error, field string) error {
 	e := *errs.As(err)
 	e.Message = field + ": " + e.Message
+	e.Err = err
 	return e.With("field", field)
+}
+
+// Cause returns an error of Eval without the name of the field. It returns other errors unchanged.
+func (x *Value) Cause(err error) error {
+	if e, ok := err.(*errs.Error); ok && e.Err != nil && e.Details["field"] == x.field {
+		return e.Err
+	}
+	return err
 }
 
 // String returns the source text.

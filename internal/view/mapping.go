@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -450,7 +449,7 @@ func (x *expression) report(problems map[string]string, err error) map[string]st
 	if err == nil {
 		return problems
 	}
-	return withProblem(problems, x.name, errors.New(strings.TrimPrefix(err.Error(), x.Field()+": ")))
+	return withProblem(problems, x.name, x.Cause(err))
 }
 
 // withProblem adds an error, unless it is nil, to the errors of a row.

@@ -119,3 +119,11 @@ func TestApplyWarnsAboutRules(t *testing.T) {
 		}
 	})
 }
+
+func TestRowErrorDoesNotRepeatItsField(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.apply("{kind: view, name: v, topic: t, columns: {ratio: 1 / int(data.n)}}")
+		c.put("t", "1", "Set", `{"n": 0}`)
+		c.members[0].want("v", "select instr(_error ->> 'ratio', 'ratio') from v", "0")
+	})
+}
