@@ -31,7 +31,7 @@ func (r *runner) followInitialSnapshot(ctx context.Context, m member, records []
 	if !m.history || !m.plan.captured {
 		return known, nil
 	}
-	definitions := m.definitions.versions
+	definitions := m.lanes[r.shard].definitions.versions
 	known.Source = definitions[len(definitions)-1].Source
 	known.End = max(known.End, definitions[0].offset)
 	earlier := known // before the current commit, whose first rows may be new even in a later snapshot

@@ -123,7 +123,7 @@ func (l *layout) namesIn(v *resource.View) []string {
 	return v.CapturedNames(names)
 }
 
-// definitionLog holds the definitions of a topic's table that have been read. Only the table's runner uses it.
+// definitionLog holds the definitions of a topic's table that have been read from one shard.
 type definitionLog struct {
 	versions []tableVersion
 	end      position.Position
@@ -142,7 +142,7 @@ type tableVersion struct {
 // followDefinitions reads the definitions of a captured table up to at least an offset, and requests a reconciliation if its
 // layout has changed. It fails while the view cannot follow the table.
 func (r *runner) followDefinitions(ctx context.Context, t *table, offset uint64) error {
-	log := &t.definitions
+	log := &t.lanes[r.shard].definitions
 	known := t.newestLayout.Load()
 	if known != nil {
 		offset = max(offset, known.Offset)

@@ -3,6 +3,7 @@ package view_test
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 const refusal = `{"table":"public.users","key":{"id":1},"place":"0/1","reason":"too large"}`
@@ -70,5 +71,23 @@ func TestCapturedViewWaitsForDefinition(t *testing.T) {
 		c.put("users", "1", "RowRead", `{"after":{"name":"ann"}}`)
 		c.Await("the view is stalled", func() bool { return c.status("users").State == "stalled" })
 		c.members[0].wantUnavailable("users", "no source has captured a table")
+	})
+}
+
+func TestCapturedViewOfPartitionedTopicStalls(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		_, err := c.db.AddShard(t.Context(), 1)
+		c.must(err)
+		c.awaitLeaders()
+		c.apply("{kind: topic, name: users, shards: [1, 2]}")
+		c.apply("{kind: view, name: users, topic: users, captured: true}")
+		for _, key := range "abcdefghijklmnop" {
+			c.put("users", string(key), "RowRead", `{"after":{"name":"a"}}`)
+			wait(time.Second)
+		}
+		c.Await("the view reports that it has no source", func() bool {
+			all, _, err := c.db.Views(t.Context(), "users")
+			return err == nil && all[0].State == "stalled" && strings.Contains(all[0].Reason, "no source")
+		})
 	})
 }

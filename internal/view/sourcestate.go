@@ -29,7 +29,7 @@ func (s *Store) sourceOf(name, topic string) (resource.Resource, bool) {
 func (r *runner) followSnapshots(ctx context.Context, m member) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	log := &m.definitions
+	log := &m.lanes[r.shard].definitions
 	capturing, exists := r.store.sourceOf(log.versions[len(log.versions)-1].Source, m.plan.topic)
 	if !exists {
 		return nil

@@ -27,8 +27,7 @@ type table struct {
 	lastAttach uint64
 	// onlyText is parallel to plan.columns; see Table.HasOnlyText.
 	onlyText []atomic.Bool
-	// definitions and newestLayout hold what the runner of a captured view has read about the source's table.
-	definitions  definitionLog
+	// newestLayout is what the runner of a captured view has last read about the source's table.
 	newestLayout atomic.Pointer[layout]
 	// isCaptured is set once a query has found that the table has all rows of the initial snapshot.
 	isCaptured atomic.Bool
@@ -58,7 +57,8 @@ type lane struct {
 	wiped  uint64 // the file contains nothing that the removals up to this one have removed
 	stall  *health.Progress
 
-	retries retryPass
+	retries     retryPass
+	definitions definitionLog
 }
 
 // definition is the stored description of a table.
