@@ -175,7 +175,7 @@ func (s *Store) loadTables(f *file) (tables []*table, err error) {
 		if err := t.loadTextColumns(f); err != nil {
 			s.o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
 		}
-		if err := t.indexNumericKeys(f, t.name()); err != nil {
+		if err := f.createIndexes(t.name(), t.indexes(ofRows, nil)); err != nil {
 			s.o.Logger.Warn("cannot index the numeric keys of a view; retrying at the next start", "view", t.def.Name, "error", err)
 		}
 	}

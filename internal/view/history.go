@@ -54,12 +54,11 @@ func (t *table) createHistory(f *file) error {
 		return nil
 	}
 	name := t.internal(resource.HistorySuffix)
-	return f.conn.Exec(strings.Join([]string{
-		"create table " + name + " (" + declareAll(slices.Concat(t.plan.columns, versionColumns)) + ")",
-		"create index " + t.internal(" history key") + " on " + name + " (key, " + validity + ")",
-		"create index " + t.internal(" history errors") + " on " + name + " (key, " + validity + ") where _error is not null",
-		"create index " + t.internal(" history numeric key") + " on " + name + sqlite.NumericKeyIndex,
-	}, ";"))
+	columns := declareAll(slices.Concat(t.plan.columns, versionColumns))
+	if err := f.conn.Exec("create table " + name + " (" + columns + ")"); err != nil {
+		return err
+	}
+	return f.createIndexes(name, t.indexes(ofHistory, nil))
 }
 
 // alterHistory changes the name and the indexes of the history table from one definition to another.
@@ -73,7 +72,8 @@ func (t *table) alterHistory(f *file, from, to *definition) error {
 	if was != name {
 		ddl = append(ddl, "alter table "+was+" rename to "+name)
 	}
-	ddl = append(ddl, t.replaceIndexes(name, " history", ", "+validity, from.Spec.Indexes, to.Spec.Indexes)...)
+	indexes := replaceIndexes(name, t.indexes(ofHistory, from.Spec.Indexes), t.indexes(ofHistory, to.Spec.Indexes))
+	ddl = append(ddl, indexes...)
 	if err := f.conn.Exec(strings.Join(ddl, ";")); err != nil {
 		return err
 	}

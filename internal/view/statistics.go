@@ -130,13 +130,12 @@ func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
 	written := stats.written
 	stats.seen = written
 	alterations := stats.alterations
-	name := t.name()
-	history := t.historyName(&t.def)
+	def := t.def
 	f.mu.Unlock()
 	if !due {
 		return nil
 	}
-	counts, err := s.countTable(ctx, f.path, name, history, t.plan.columns)
+	counts, err := s.countTable(ctx, f.path, t, &def)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if t.dropped || stats.alterations != alterations { // the name or the indexes have changed meanwhile
@@ -147,9 +146,8 @@ func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
 	return err
 }
 
-// countTable counts the table with a quoted name, and its history if that exists. Like a query, it is ended if it delays an
-// erasure.
-func (s *Store) countTable(ctx context.Context, path, table, history string, columns []Column) (tableCounts, error) {
+// countTable counts a table and its history under a definition. Like a query, it is ended if it delays an erasure.
+func (s *Store) countTable(ctx context.Context, path string, t *table, d *definition) (tableCounts, error) {
 	conn, err := sqlite.OpenReadOnly(path)
 	if err != nil {
 		return tableCounts{}, err
@@ -162,16 +160,16 @@ func (s *Store) countTable(ctx context.Context, path, table, history string, col
 	reader.register()
 	defer reader.Release()
 
-	indexes, err := countIndexes(conn, table)
+	name, _ := t.names(d)
+	indexes := indexCounts{}
+	err = indexes.count(conn, name, t.indexes(ofRows, d.Spec.Indexes))
+	if err == nil && t.history {
+		err = indexes.count(conn, t.historyName(d), t.indexes(ofHistory, d.Spec.Indexes))
+	}
 	if err != nil {
 		return tableCounts{}, err
 	}
-	ofHistory, err := countIndexes(conn, history)
-	if err != nil {
-		return tableCounts{}, err
-	}
-	maps.Copy(indexes, ofHistory)
-	nulls, err := countNulls(conn, table, columns)
+	nulls, err := countNulls(conn, name, t.plan.columns)
 	if err != nil {
 		return tableCounts{}, err
 	}
@@ -198,36 +196,21 @@ func countNulls(conn *sqlite.Conn, table string, columns []Column) ([]Nulls, err
 	return nulls, err
 }
 
-func countIndexes(conn *sqlite.Conn, table string) (indexCounts, error) {
-	definitions := map[string]string{}
-	err := conn.Query("select name, sql from sqlite_schema where type = 'index' and tbl_name = ?", func(row *sqlite.Stmt) error {
-		definitions[row.Column(0).Text()] = row.Column(1).Text()
-		return nil
-	}, unquote(table))
-	if err != nil {
-		return nil, err
-	}
-	all := indexCounts{}
-	for index, sql := range definitions {
-		if all[index], err = countIndex(conn, table, sql); err != nil {
-			return nil, err
+// count adds the counts of the indexes of the table with a quoted name.
+func (c indexCounts) count(conn *sqlite.Conn, table string, indexes []index) error {
+	for _, x := range indexes {
+		counts, err := countIndex(conn, table, x)
+		if err != nil {
+			return err
 		}
+		c[unquote(x.name)] = counts
 	}
-	return all, nil
+	return nil
 }
 
-// countIndex returns the counts of the index that a statement in table.go has created.
-func countIndex(conn *sqlite.Conn, table, definition string) ([]int64, error) {
-	_, definition, _ = strings.Cut(definition, table)
-	_, definition, _ = strings.Cut(definition, "(")
-	list, condition, isPartial := strings.Cut(definition, " where ")
-	list = strings.TrimSuffix(list, ")")
-	list, isHistory := strings.CutSuffix(list, ", "+validity)
-	columns := strings.Split(list, ", ")
-	entries := table
-	if isPartial {
-		entries += " where " + condition
-	}
+func countIndex(conn *sqlite.Conn, table string, x index) ([]int64, error) {
+	columns := x.terms
+	entries := table + x.where()
 	sql := "select count(*) from " + entries
 	for i := range columns {
 		sql += "; select count(*) from (select distinct " + strings.Join(columns[:i+1], ", ") + " from " + entries + ")"
@@ -253,7 +236,7 @@ func countIndex(conn *sqlite.Conn, table, definition string) ([]int64, error) {
 		counts[i] = max(min(matches, counts[i-1]), 1)
 	}
 	counts[0] = max(counts[0], minCountedRows)
-	if isHistory { // an offset identifies a version
+	if x.versioned { // an offset identifies a version
 		counts = append(counts, 1, 1, 1)
 	}
 	return counts, nil

@@ -209,19 +209,16 @@ func (t *table) name() string {
 
 // create creates the table under its internal name, without the configured indexes.
 func (t *table) create(f *file) error {
-	unique := quoteAll(t.plan.primaryKey())
-	err := f.conn.Exec(fmt.Sprintf(`create table %[1]s (%[2]s);
-		create unique index %[3]s on %[1]s (%[4]s);
-		create index %[5]s on %[1]s (key) where _error is not null;
-		create table %[6]s (id integer primary key, events blob);
-		create table %[7]s (shard integer, key text, primary key (shard, key)) without rowid;
-		create table %[8]s (id integer)`,
-		t.internal(""), declareAll(t.plan.columns), t.internal(" key"), unique, t.internal(" errors"),
+	err := f.conn.Exec(fmt.Sprintf(`create table %s (%s);
+		create table %s (id integer primary key, events blob);
+		create table %s (shard integer, key text, primary key (shard, key)) without rowid;
+		create table %s (id integer)`,
+		t.internal(""), declareAll(t.plan.columns),
 		t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")))
 	if err != nil {
 		return err
 	}
-	if err := t.indexNumericKeys(f, t.internal("")); err != nil {
+	if err := f.createIndexes(t.internal(""), t.indexes(ofRows, nil)); err != nil {
 		return err
 	}
 	if err := t.createHistory(f); err != nil {
@@ -237,11 +234,6 @@ func declareAll(columns []Column) string {
 		declared = append(declared, sqlite.Quote(c.Name)+" "+sqlite.Declaration(c.Type))
 	}
 	return strings.Join(declared, ", ")
-}
-
-// indexNumericKeys creates the index for joins of the key to integers, unless the table with the quoted name has it.
-func (t *table) indexNumericKeys(f *file, name string) error {
-	return f.conn.Exec("create index if not exists " + t.internal(" numeric key") + " on " + name + sqlite.NumericKeyIndex)
 }
 
 func (t *table) drop(f *file) error {
@@ -269,7 +261,7 @@ func (t *table) alter(f *file, from, to *definition) error {
 			ddl = append(ddl, "alter table "+wasSearch+" rename to "+search)
 		}
 	}
-	ddl = append(ddl, t.replaceIndexes(name, "", "", from.Spec.Indexes, to.Spec.Indexes)...)
+	ddl = append(ddl, replaceIndexes(name, t.indexes(ofRows, from.Spec.Indexes), t.indexes(ofRows, to.Spec.Indexes))...)
 	if !slices.Equal(from.Spec.Search, to.Spec.Search) {
 		ddl = append(ddl, t.replaceSearch(name, search, to.Spec.Search)...)
 	}
@@ -287,21 +279,6 @@ func (t *table) alter(f *file, from, to *definition) error {
 		return err
 	}
 	return f.exec(`update "@tables" set definition = ? where id = ?`, string(encoded), t.id)
-}
-
-// replaceIndexes returns the statements that change the configured indexes of the table with a quoted name. Their names
-// have the given prefix, and their lists of columns the given suffix.
-func (t *table) replaceIndexes(name, prefix, suffix string, from, to [][]string) (ddl []string) {
-	indexName := func(columns []string) string { return t.internal(prefix + " (" + strings.Join(columns, ", ") + ")") }
-	for _, index := range from {
-		if !slices.ContainsFunc(to, func(other []string) bool { return slices.Equal(index, other) }) {
-			ddl = append(ddl, "drop index "+indexName(index))
-		}
-	}
-	for _, index := range to {
-		ddl = append(ddl, "create index if not exists "+indexName(index)+" on "+name+" ("+quoteAll(index)+suffix+")")
-	}
-	return ddl
 }
 
 // replaceSearch returns the statements that replace the full-text table. The triggers only list the changed rows, and
@@ -365,13 +342,15 @@ func (t *table) indexChanges(f *file) error {
 	return nil
 }
 
-func quoteAll(names []string) string {
+func quoteAll(names []string) string { return strings.Join(quoteEach(names), ", ") }
+
+func quoteEach(names []string) []string {
 	quoted := make([]string, len(names))
 	for i, name := range names {
 		quoted[i] = sqlite.Quote(name)
 	}
-	return strings.Join(quoted, ", ")
+	return quoted
 }
 
-// unquote reverses sqlite.Quote for the name of a table, which contains no quotes.
-func unquote(name string) string { return strings.Trim(name, `"`) }
+// unquote reverses sqlite.Quote.
+func unquote(name string) string { return strings.ReplaceAll(name[1:len(name)-1], `""`, `"`) }

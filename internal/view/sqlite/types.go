@@ -23,9 +23,12 @@ func Declaration(columnType string) string {
 	return columnType
 }
 
-// NumericKeyIndex follows the table's name in the definition of the index by which a view's key is joined to an integer.
-// It has no entries for keys that are not numbers.
-const NumericKeyIndex = "(cast(key as numeric)) where key = cast(key as numeric)"
+// NumericKey is the expression of the index by which a view's key is joined to an integer, and IsNumericKey is the
+// condition of that partial index.
+const (
+	NumericKey   = "cast(key as numeric)"
+	IsNumericKey = "key = " + NumericKey
+)
 
 // TypeOf returns the column type for the type name in a Declaration.
 func TypeOf(declared string) string { return strings.TrimSuffix(strings.ToLower(declared), "_text") }

@@ -63,7 +63,7 @@ const (
 	NoKey Key = iota
 	// TextKey is searched by its text only.
 	TextKey
-	// NumericKey also has the index that sqlite.NumericKeyIndex defines.
+	// NumericKey also has an index on sqlite.NumericKey.
 	NumericKey
 )
 
