@@ -5,6 +5,9 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -12,26 +15,43 @@ import (
 // Tables with different runners are rarely at one offset while appends continue. A query that waits for that therefore
 // stops its tables at the offset of the foremost, until the others have arrived.
 
-// setWaiting adds a query to Store.waiting, or removes it.
-func (n *Snapshot) setWaiting(waiting bool) {
-	s := n.store
-	s.readersMu.Lock()
-	defer s.readersMu.Unlock()
-	if i := slices.Index(s.waiting, n); i < 0 && waiting {
-		s.waiting = append(s.waiting, n)
-	} else if i >= 0 && !waiting {
-		s.waiting = slices.Delete(s.waiting, i, i+1)
+// waiters holds the queries that wait for runners.
+type waiters struct {
+	lastWait atomic.Int64 // in Unix nanoseconds
+
+	mu      sync.Mutex
+	queries []*Snapshot // oldest first
+}
+
+func (w *waiters) add(n *Snapshot) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.queries = append(w.queries, n)
+}
+
+func (w *waiters) remove(n *Snapshot) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if i := slices.Index(w.queries, n); i >= 0 {
+		w.queries = slices.Delete(w.queries, i, i+1)
 	}
+}
+
+// recordWait records that a query waits for a table that is already built.
+func (w *waiters) recordWait() { w.lastWait.Store(time.Now().UnixNano()) }
+
+func (w *waiters) waitedRecently() bool {
+	return time.Since(time.Unix(0, w.lastWait.Load())) < time.Second
 }
 
 // ceiling returns the offset beyond which a table must not advance for now. Only the oldest query that lacks nothing but
 // alignment sets one, because two could block each other. It yields to queries that need not wait for another runner. The
 // caller holds the read lock.
-func (s *Store) ceiling(t *table, shard uint32) uint64 {
-	s.readersMu.Lock()
-	defer s.readersMu.Unlock()
+func (w *waiters) ceiling(t *table, shard uint32) uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	var oldest *Snapshot
-	for _, n := range s.waiting {
+	for _, n := range w.queries {
 		if n.hasSeveralRunners() {
 			if oldest == nil && n.needsOnlyAlignment() {
 				oldest = n

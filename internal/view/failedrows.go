@@ -31,12 +31,9 @@ func (r *runner) pendingRetries(m member) (pass retryPass, pending bool) {
 	if !m.plan.withState || !m.Built {
 		return pass, false
 	}
-	r.store.inspect(func() {
-		pass = m.lanes[r.shard].retries
-		mayHaveFailed := m.progress.Errors > 0 || m.history // the errors of past versions are not counted
-		pending = mayHaveFailed && r.store.stateSourceOf(m.table).hasHandler
-	})
-	if d := r.store.o.States.Deployment(m.plan.topic); d.Profiles != pass.profiles || d.LastAttach != pass.lastAttach {
+	pass = m.lanes[r.shard].retries
+	pending = r.scheduler.mayRetry(m)
+	if d := r.o.States.Deployment(m.plan.topic); d.Profiles != pass.profiles || d.LastAttach != pass.lastAttach {
 		pass = retryPass{profiles: d.Profiles, lastAttach: d.LastAttach}
 	}
 	return pass, pending && !pass.done
@@ -45,38 +42,41 @@ func (r *runner) pendingRetries(m member) (pass retryPass, pending bool) {
 // retryFailedRows computes the next failed rows again, and reports whether more may remain.
 func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err error) {
 	pass, pending := r.pendingRetries(m)
-	topic, exists := r.store.o.Topic([]byte(m.plan.topic))
+	topic, exists := r.o.Topic([]byte(m.plan.topic))
 	if !pending || !exists {
 		return false, nil
 	}
-	var failed string
-	r.store.inspect(func() {
-		failed = m.name() + " indexed by " + m.internal(" errors")
-		if m.history {
-			failed = m.historyName(&m.def) + " indexed by " + m.internal(" history errors")
-		}
-	})
 	var keys []string
 	pass.done = true
-	sql := "select distinct key from " + failed + " where _error is not null and key > ? and instr(_error, ?) order by key limit ?"
-	err = r.query(m.table, sql, func(row *sqlite.Stmt) error {
+	addKey := func(row *sqlite.Stmt) error {
 		pass.done = false
 		pass.lastKey = row.Column(0).Text()
 		if topic.ShardOf([]byte(pass.lastKey)) == r.shard {
 			keys = append(keys, pass.lastKey)
 		}
 		return nil
-	}, pass.lastKey, `"`+foldFailure, min(r.limit, retriesPerStep))
+	}
+	err = r.writer.read(m.table, func(f *file) error {
+		return f.query(m.failedKeysQuery(), addKey, pass.lastKey, `"`+foldFailure, min(r.limit, retriesPerStep))
+	})
 	if err == nil && len(keys) > 0 {
 		err = r.recomputeStreams(ctx, m, keys)
 	}
 	if err != nil {
 		return true, err
 	}
-	r.store.mu.Lock()
-	defer r.store.mu.Unlock()
 	m.lanes[r.shard].retries = pass
 	return !pass.done, nil
+}
+
+// failedKeysQuery returns the query for the next keys that have a given error. The caller holds file.mu.
+func (t *table) failedKeysQuery() string {
+	failed := t.name() + " indexed by " + t.internal(" errors")
+	if t.history {
+		failed = t.historyName(&t.def) + " indexed by " + t.internal(" history errors")
+	}
+	return "select distinct key from " + failed +
+		" where _error is not null and key > ? and instr(_error, ?) order by key limit ?"
 }
 
 // readErrorKeys returns the first keys of a table's rows that have an error.

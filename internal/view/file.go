@@ -49,20 +49,16 @@ type file struct {
 	spawn   func(func(context.Context))
 	cancel  context.CancelFunc
 	running sync.WaitGroup
-	// shared has each shard's runner for the tables that are up to date. Store.mu guards it.
-	shared map[uint32]*runner
-	// lastWait is when a query last waited for a runner, in Unix nanoseconds.
-	lastWait atomic.Int64
-	damage   atomic.Pointer[error] // why the file must be replaced
+	damage  atomic.Pointer[error] // why the file must be replaced
 	// residue is set while deleted data may remain in the file, and dropped has the last progress of the dropped
-	// tables whose data may. Store.mu guards both.
+	// tables whose data may. tableSet.mu guards both.
 	residue bool
 	dropped []retention.ViewProgress
-	// upgrading is set until the first attempt to replace the full-text indexes of an earlier release has ended. Store.mu
+	// upgrading is set until the first attempt to replace the full-text indexes of an earlier release has ended. tableSet.mu
 	// guards it.
 	upgrading bool
 
-	mu         sync.Mutex // guards the connection; it is locked before Store.mu
+	mu         sync.Mutex // guards the connection; it is locked before tableSet.mu
 	conn       *sqlite.Conn
 	statements map[string]*sqlite.Stmt
 	lastID     int64 // the highest table ID; only reconciliation uses it
@@ -70,14 +66,21 @@ type file struct {
 	hasStatistics bool
 }
 
-// openFile opens a database, or creates it if create is set.
-func (s *Store) openFile(ctx context.Context, path string, create bool) (f *file, err error) {
+// directory opens, creates and deletes the databases in Options.Dir.
+type directory struct {
+	o *Options
+	// clean is set while the directory is known to contain no files other than the open one.
+	clean atomic.Bool
+}
+
+// open opens a database, or creates it if create is set.
+func (d *directory) open(ctx context.Context, path string, create bool) (f *file, err error) {
 	conn, err := sqlite.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	f = &file{path: path, conn: conn, shared: map[uint32]*runner{}, statements: map[string]*sqlite.Stmt{}}
-	identity := fmt.Sprint(format, " ", s.o.Cluster())
+	f = &file{path: path, conn: conn, statements: map[string]*sqlite.Stmt{}}
+	identity := fmt.Sprint(format, " ", d.o.Cluster())
 	if err = conn.Exec(settings); err == nil && create {
 		err = f.transact(func() error {
 			if err := conn.Exec(`create table "@file" (identity); create table "@tables" (id integer primary key, definition, progress)`); err != nil {
@@ -110,53 +113,50 @@ func (s *Store) openFile(ctx context.Context, path string, create bool) (f *file
 	return f, nil
 }
 
-// createFile creates an empty database. Its name is new, so that the connections of queries to a former file, which may
+// create creates an empty database. Its name is new, so that the connections of queries to a former file, which may
 // still be open, cannot affect it.
-func (s *Store) createFile(ctx context.Context) error {
-	if err := os.MkdirAll(s.o.Dir, 0o700); err != nil {
-		return err
+func (d *directory) create(ctx context.Context) (*file, error) {
+	if err := os.MkdirAll(d.o.Dir, 0o700); err != nil {
+		return nil, err
 	}
-	f, err := s.openFile(ctx, filepath.Join(s.o.Dir, strings.ToLower(rand.Text()[:12])+".db"), true)
+	f, err := d.open(ctx, filepath.Join(d.o.Dir, strings.ToLower(rand.Text()[:12])+".db"), true)
 	if err != nil {
-		s.publish(func() { s.strays = true })
-		return err
+		d.clean.Store(false)
 	}
-	s.install(f, nil)
-	return nil
+	return f, err
 }
 
-// openExisting opens the file of an earlier run, if there is a usable one.
-func (s *Store) openExisting(ctx context.Context) error {
-	entries, _ := os.ReadDir(s.o.Dir) // removeStrays reports the error
+// openExisting returns the file of an earlier run and its tables, or nil if there is no usable one.
+func (d *directory) openExisting(ctx context.Context) (*file, []*table) {
+	entries, _ := os.ReadDir(d.o.Dir) // removeStrays reports the error
 	for _, e := range entries {
 		if filepath.Ext(e.Name()) != ".db" {
 			continue
 		}
-		path := filepath.Join(s.o.Dir, e.Name())
-		f, err := s.openFile(ctx, path, false)
+		path := filepath.Join(d.o.Dir, e.Name())
+		f, err := d.open(ctx, path, false)
 		if err == nil {
 			var tables []*table
-			if tables, err = s.loadTables(f); err == nil {
+			if tables, err = f.loadTables(d.o); err == nil {
 				f.residue = true // the earlier run may have ended before a wipe
 				f.dropped = []retention.ViewProgress{{}}
-				s.install(f, tables)
-				break
+				return f, tables
 			}
 			f.close()
 		}
-		s.o.Logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", path, "error", err)
+		d.o.Logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", path, "error", err)
 	}
-	return s.removeStrays()
+	return nil, nil
 }
 
-func (s *Store) loadTables(f *file) (tables []*table, err error) {
+func (f *file) loadTables(o *Options) (tables []*table, err error) {
 	err = f.conn.Query(`select id, definition, progress from "@tables" order by id`, func(row *sqlite.Stmt) error {
 		var d definition
 		if err := json.Unmarshal(row.Column(1).Bytes(), &d); err != nil {
 			return err
 		}
 		f.lastID = row.Column(0).Int()
-		t, err := s.newTable(f.lastID, d)
+		t, err := newTable(o, f.lastID, d)
 		if err != nil {
 			return err
 		}
@@ -173,40 +173,55 @@ func (s *Store) loadTables(f *file) (tables []*table, err error) {
 	}
 	for _, t := range tables { // earlier releases lacked both, and results do not depend on them
 		if err := t.loadTextColumns(f); err != nil {
-			s.o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
+			o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
 		}
 		if err := f.createIndexes(t.name(), t.indexes(ofRows, nil)); err != nil {
-			s.o.Logger.Warn("cannot index the numeric keys of a view; retrying at the next start", "view", t.def.Name, "error", err)
+			o.Logger.Warn("cannot index the numeric keys of a view; retrying at the next start", "view", t.def.Name, "error", err)
 		}
 	}
 	return tables, nil
 }
 
-// install makes f the store's file, and starts its goroutines.
-func (s *Store) install(f *file, tables []*table) {
-	s.publish(func() {
-		s.file = f
-		f.upgrading = len(tables) > 0
-		s.setTables(tables)
-	})
-	f.spawn(func(ctx context.Context) { s.wipe(ctx, f) })
-	f.spawn(func(ctx context.Context) { s.upgradeSearch(ctx, f, tables) })
-	f.spawn(s.probe)
-	f.spawn(func(ctx context.Context) { s.maintainStatistics(ctx, f) })
+// resume installs the file of an earlier run, if there is a usable one, and deletes all others.
+func (r *reconciler) resume(ctx context.Context) {
+	f, tables := r.dir.openExisting(ctx)
+	if f != nil {
+		r.install(f, tables)
+	}
+	err := r.dir.removeStrays(f)
+	r.tables.update(func() { r.tables.outcome.failure = err })
 }
 
-// closeFile closes the store's file, if it has one, and ends the queries that read it.
-func (s *Store) closeFile(cause error) {
-	f := s.file
+// install makes f the open file, and starts the parts that work on it until it is closed.
+func (r *reconciler) install(f *file, tables []*table) {
+	r.scheduler = &scheduler{
+		o: r.o, tables: r.tables, waiters: r.waiters, reconcile: r.wake, spawn: f.spawn, shared: map[uint32]*runner{},
+		writer: &writer{tables: r.tables, file: f, writing: r.reporter.writing},
+	}
+	r.tables.publish(func() {
+		f.upgrading = len(tables) > 0
+		r.tables.replace(f, tables)
+		r.scheduler.startNewTables()
+	})
+	f.spawn(wiper{logger: r.o.Logger, tables: r.tables, readers: r.readers, file: f}.run)
+	f.spawn(analyzer{logger: r.o.Logger, tables: r.tables, readers: r.readers, file: f}.run)
+	f.spawn(searchUpgrade{o: r.o, tables: r.tables, file: f, loaded: tables}.run)
+	f.spawn(r.prober.run)
+}
+
+// closeFile closes the open file, if there is one, and ends the queries that read it.
+func (r *reconciler) closeFile(cause error) {
+	f := r.tables.file
 	if f == nil {
 		return
 	}
-	s.publish(func() {
-		s.file, s.strays = nil, true
-		s.setTables(nil)
+	r.tables.publish(func() {
+		r.dir.clean.Store(false)
+		r.tables.replace(nil, nil)
 	})
-	s.interruptReaders(cause)
+	r.readers.interrupt(cause)
 	f.close()
+	r.scheduler = nil
 }
 
 func (f *file) close() {
@@ -218,22 +233,22 @@ func (f *file) close() {
 	}
 }
 
-// removeStrays deletes the databases in the directory, except the open one.
-func (s *Store) removeStrays() error {
-	if !s.strays {
+// removeStrays deletes the databases in the directory, except the open one, which may be nil.
+func (d *directory) removeStrays(open *file) error {
+	if d.clean.Load() {
 		return nil
 	}
-	entries, err := os.ReadDir(s.o.Dir)
+	entries, err := os.ReadDir(d.o.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
 	for _, e := range entries {
-		path := filepath.Join(s.o.Dir, e.Name())
-		if !e.IsDir() && (s.file == nil || !strings.HasPrefix(path, s.file.path)) {
+		path := filepath.Join(d.o.Dir, e.Name())
+		if !e.IsDir() && (open == nil || !strings.HasPrefix(path, open.path)) {
 			err = errors.Join(err, os.Remove(path))
 		}
 	}
-	s.publish(func() { s.strays = err != nil })
+	d.clean.Store(err == nil)
 	return err
 }
 
@@ -277,14 +292,11 @@ func (f *file) transact(write, commit func() error) (err error) {
 
 func (f *file) commit() error { return f.exec("commit") }
 
-// commitCatalog commits a change that open connections must not miss. Queries open new ones for a new catalog.
-func (s *Store) commitCatalog(f *file) (err error) {
-	s.publish(func() {
-		err = f.commit()
-		catalog := *s.Catalog()
-		s.catalog.Store(&catalog)
-	})
-	return err
+// renewCatalog makes queries open new connections, after a change that open ones would miss. The caller holds the write
+// lock.
+func (s *tableSet) renewCatalog() {
+	catalog := *s.catalog.Load()
+	s.catalog.Store(&catalog)
 }
 
 // logBytes returns the size of the write-ahead log.

@@ -39,7 +39,7 @@ type tableShard struct {
 func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 	s := n.store
 	tolerant := n.stale || running
-	v.exact = !n.stale && !(running && slices.ContainsFunc(n.tables, s.isFrozen))
+	v.exact = !n.stale && !(running && slices.ContainsFunc(n.tables, s.prober.isFrozen))
 	for _, t := range n.tables {
 		name := t.def.Name
 		difference := definitions.differences[t]
@@ -48,9 +48,9 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
 		case difference == redefined && slices.Contains(n.current, name):
 			v.waitFor, v.obstacle = t, "its new definition is being built"
-		case t.foreign || (n.marks != nil && !s.isValid(t)):
+		case t.foreign || (n.marks != nil && !t.isValid(s.o)):
 			v.waitFor, v.obstacle = t, "its table is being replaced"
-		case v.exact && s.file.upgrading && len(t.def.Spec.Search) > 0:
+		case v.exact && s.tables.file.upgrading && len(t.def.Spec.Search) > 0:
 			v.waitFor, v.obstacle = t, "the full-text indexes are being rebuilt after an upgrade"
 		}
 		for shard, l := range t.lanes {
@@ -63,32 +63,32 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		}
 
 		v.warnings = append(v.warnings, t.warnings()...)
-		v.warnings = append(v.warnings, s.stateWarnings(t)...)
+		v.warnings = append(v.warnings, s.tables.stateWarnings(s.o.States, t)...)
 		layout := t.newestLayout.Load()
-		if difference != unchanged || !t.def.Layout.equal(layout) || t.hasLegacyRows() || s.lacksInt64Text(t) {
+		if difference != unchanged || !t.def.Layout.equal(layout) || t.hasLegacyRows() || t.lacksInt64Text(s.o.States) {
 			v.warn(WarnOutdatedDefinition,
 				"view %[1]s still has its previous definition or schema on this node; see gesta views wait %[1]s", name)
 		}
 		if !t.built() || (!v.exact && t.mayLackRows()) {
 			v.warn(WarnViewIncomplete, "view %s is incomplete: %s", name, t.reason())
 		}
-		if caveat := s.sourceCaveat(t); caveat != "" {
+		if caveat := t.sourceCaveat(s.o.Meta); caveat != "" {
 			v.warn(WarnViewIncomplete, "view %s may differ from its table: %s", name, caveat)
 		}
 		if !tolerant {
 			continue
 		}
-		if t.cause() != nil || s.isFrozen(t) {
+		if t.cause() != nil || s.prober.isFrozen(t) {
 			v.warn(WarnViewStalled, "view %s is stalled, so the result may be outdated: %s", name, t.reason())
 		}
-		if shard, since := s.leaderlessShard(t); !since.IsZero() {
+		if shard, since := s.prober.leaderlessShard(t); !since.IsZero() {
 			v.warn(WarnNoLeader, "view %s may be outdated, because this node cannot reach the leader of shard %d", name, shard)
 			if v.leaderless.IsZero() || since.Before(v.leaderless) {
 				v.leaderless = since
 			}
 		}
 	}
-	if len(n.tables) > 0 && v.leaderless.IsZero() && (n.unconfirmed || s.metadata.failing.Load()) {
+	if len(n.tables) > 0 && v.leaderless.IsZero() && (n.unconfirmed || s.refresher.failing.Load()) {
 		v.warn(WarnNoLeader, "the definitions of the views may be outdated, because this node cannot reach the meta group's leader")
 	}
 	return v
@@ -112,14 +112,14 @@ func (n *Snapshot) isBehind(t *table, shard uint32, exact bool) bool {
 }
 
 // hurry wakes the goroutines that a query waits for. The caller holds the read lock.
-func (s *Store) hurry(v *verdict) {
+func (n *Snapshot) hurry(v *verdict) {
 	if v.obstacle != "" {
-		signal(s.wake)
+		signal(n.store.reconciler.wake)
 	}
 	for _, b := range v.behind {
 		signal(b.t.lanes[b.shard].runner.wake)
 		if b.t.progress.Cursors[b.shard].Built {
-			s.file.lastWait.Store(time.Now().UnixNano())
+			n.store.waiters.recordWait()
 		}
 	}
 }

@@ -88,7 +88,7 @@ func (s *Store) CheckPast(ctx context.Context, view *Table, at position.List) er
 	}
 	shard := t.shards[0] // a source writes to one shard
 	initial := func() (known initialSnapshot) {
-		s.inspect(func() { known = t.progress.Cursors[shard].Initial })
+		s.tables.inspect(func() { known = t.progress.Cursors[shard].Initial })
 		return known
 	}
 	catchUp := func() error {
@@ -102,7 +102,7 @@ func (s *Store) CheckPast(ctx context.Context, view *Table, at position.List) er
 		if err := catchUp(); err != nil {
 			return err
 		}
-		if err := s.checkSnapshotEnded(ctx, name, t, initial()); err != nil {
+		if err := t.checkSnapshotEnded(ctx, s.o, name, initial()); err != nil {
 			return err
 		}
 		if err := catchUp(); err != nil { // with the snapshot's last rows
@@ -124,12 +124,12 @@ func (s *Store) CheckPast(ctx context.Context, view *Table, at position.List) er
 }
 
 // checkSnapshotEnded returns an error while the source is taking a table's initial snapshot.
-func (s *Store) checkSnapshotEnded(ctx context.Context, name string, t *table, known initialSnapshot) error {
-	capturing, exists := s.sourceOf(known.Source, t.plan.topic)
+func (t *table) checkSnapshotEnded(ctx context.Context, o *Options, name string, known initialSnapshot) error {
+	capturing, exists := sourceOf(o.Meta, known.Source, t.plan.topic)
 	if known.Superseded || !exists {
 		return nil
 	}
-	log, err := s.o.Router.Shard(t.shards[0])
+	log, err := o.Router.Shard(t.shards[0])
 	if err != nil {
 		return err
 	}

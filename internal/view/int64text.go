@@ -8,8 +8,8 @@ import (
 
 // lacksInt64Text reports whether a table must be built again, because it may have rows for which the 64-bit integers of
 // Protobuf states were only numbers, as in release 0.5. An expression that needed their text has either failed, or is
-// one that MayUseInt64Text reports. Such a table has also not recorded its Int64Columns. The caller holds s.mu.
-func (s *Store) lacksInt64Text(t *table) bool {
+// one that MayUseInt64Text reports. Such a table has also not recorded its Int64Columns. The caller holds the read lock.
+func (t *table) lacksInt64Text(states States) bool {
 	p := &t.progress
 	if p.Int64Text && !p.Unmarked {
 		return false
@@ -17,7 +17,7 @@ func (s *Store) lacksInt64Text(t *table) bool {
 	if !t.plan.mayUseInt64Text && p.Errors == 0 && !t.mayHaveInt64Columns() {
 		return false
 	}
-	d := s.deploymentOf(&t.def)
+	d := t.def.deployment(states)
 	return d.HasProtobufStates && !d.HasUnmarkedStates
 }
 

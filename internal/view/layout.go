@@ -74,12 +74,12 @@ func (c *sourceColumn) at(offset uint64) columnChange {
 // isPlaceholder reports whether the definition is that of a captured view whose columns are not known yet.
 func (d *definition) isPlaceholder() bool { return d.Spec.Captured && d.Layout == nil }
 
-// expandCaptured adds the columns of the captured table to a definition. The caller must not hold s.mu.
-func (s *Store) expandCaptured(d *definition) {
+// expandCaptured adds the columns of the captured table to a definition. The caller must not hold the lock.
+func (s *tableSet) expandCaptured(o *Options, d *definition) {
 	s.inspect(func() {
-		for _, t := range s.tables {
+		for _, t := range s.all {
 			l := t.newestLayout.Load()
-			if l == nil || t.def.Resource != d.Resource || t.plan.topic != d.Spec.Topic || !s.isValid(t) {
+			if l == nil || t.def.Resource != d.Resource || t.plan.topic != d.Spec.Topic || !t.isValid(o) {
 				continue
 			}
 			if d.Layout == nil || l.Offset >= d.Layout.Offset {
@@ -159,7 +159,7 @@ func (r *runner) followDefinitions(ctx context.Context, t *table, offset uint64)
 		newest, log.problem = layoutOf(log.versions)
 		if log.problem == nil {
 			t.newestLayout.Store(newest)
-			signal(r.store.wake)
+			r.scheduler.wakeReconciler()
 		}
 	}
 	if err == nil && len(log.versions) == 0 {

@@ -40,7 +40,7 @@ type plan struct {
 	where, split, delete *expression
 	deletesItems         bool // delete applies to each item
 	ofCapturedTable      bool // see readsRowEvents
-	mayUseInt64Text      bool // see Store.lacksInt64Text
+	mayUseInt64Text      bool // see table.lacksInt64Text
 
 	// The remaining fields are set only if the plan folds.
 	rules       []*rule

@@ -16,9 +16,11 @@ import (
 // and then for its own.
 const maxRefreshes = 4
 
-// metadata lets queries find out cheaply whether their tables have the current definitions.
-type metadata struct {
-	wake chan struct{} // requests a refresh
+// refresher brings this node's metadata up to date for queries, which share its requests to the meta group.
+type refresher struct {
+	meta    Meta
+	stopped <-chan struct{}
+	wake    chan struct{} // requests a refresh
 	// refreshed is set once a refresh has succeeded. Until then, this node's metadata may be older than the file.
 	refreshed atomic.Bool
 	// failing is set from a failed refresh until one succeeds.
@@ -26,33 +28,29 @@ type metadata struct {
 
 	mu   sync.Mutex
 	next chan struct{} // closed when the refresh that has yet to start ends; nil if no query waits for it
-
-	comparing sync.Mutex
-	compared  atomic.Pointer[comparison]
 }
 
-// requestRefresh returns a channel that is closed after a refresh that starts after the call. Concurrent callers share it.
+// request returns a channel that is closed after a refresh that starts after the call. Concurrent callers share it.
 // It returns nil if there is nothing to wait for: on a standalone node, and while the meta group is known to have no leader.
-func (s *Store) requestRefresh() <-chan struct{} {
-	m := &s.metadata
-	if s.o.Meta.IsSoleVoter() && !m.failing.Load() {
+func (r *refresher) request() <-chan struct{} {
+	if r.meta.IsSoleVoter() && !r.failing.Load() {
 		return nil
 	}
-	if m.failing.Load() && !s.o.Meta.HasLeader() {
+	if r.failing.Load() && !r.meta.HasLeader() {
 		return nil
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.next == nil {
-		m.next = make(chan struct{})
-		signal(m.wake)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.next == nil {
+		r.next = make(chan struct{})
+		signal(r.wake)
 	}
-	return m.next
+	return r.next
 }
 
-// awaitRefresh waits for the result of requestRefresh, and reports whether that timed out. It leaves half of the caller's
+// await waits for the result of request, and reports whether that timed out. It leaves half of the caller's
 // time, because queries do not need the meta group.
-func (s *Store) awaitRefresh(ctx context.Context, done <-chan struct{}) (timedOut bool, err error) {
+func (r *refresher) await(ctx context.Context, done <-chan struct{}) (timedOut bool, err error) {
 	if done == nil {
 		return false, nil
 	}
@@ -63,7 +61,7 @@ func (s *Store) awaitRefresh(ctx context.Context, done <-chan struct{}) (timedOu
 	select {
 	case <-done:
 		return false, nil
-	case <-s.stopped:
+	case <-r.stopped:
 		return false, errClosed
 	case <-timeout:
 	case <-ctx.Done():
@@ -71,30 +69,29 @@ func (s *Store) awaitRefresh(ctx context.Context, done <-chan struct{}) (timedOu
 	return true, nil
 }
 
-// serveRefreshes makes the requested refreshes, and repeats a failed one, until ctx is done.
-func (s *Store) serveRefreshes(ctx context.Context) {
-	m := &s.metadata
+// run makes the requested refreshes, and repeats a failed one, until ctx is done.
+func (r *refresher) run(ctx context.Context) {
 	for {
 		select {
-		case <-m.wake:
+		case <-r.wake:
 		case <-ctx.Done():
 			return
 		}
 		runtime.Gosched() // let the queries that have arrived together share this refresh
-		m.mu.Lock()
-		done := m.next
-		m.next = nil
-		m.mu.Unlock()
-		err := s.refresh(ctx)
-		m.failing.Store(err != nil)
-		if err == nil && !m.refreshed.Load() {
-			m.refreshed.Store(true)
+		r.mu.Lock()
+		done := r.next
+		r.next = nil
+		r.mu.Unlock()
+		err := refreshMeta(ctx, r.meta)
+		r.failing.Store(err != nil)
+		if err == nil && !r.refreshed.Load() {
+			r.refreshed.Store(true)
 		}
 		if done != nil {
 			close(done)
 		}
 		if err != nil && retry.Sleep(ctx, probeRetryInterval) == nil {
-			signal(m.wake)
+			signal(r.wake)
 		}
 	}
 }
@@ -118,46 +115,56 @@ type comparison struct {
 // noDifferences is the comparison while this node's metadata cannot be trusted.
 var noDifferences = &comparison{}
 
-func (s *Store) isCurrent(c *comparison) bool {
-	return c != nil && c.catalog == s.Catalog() && c.version == s.o.Meta.ResourceVersion()
+// comparer lets queries find out cheaply whether their tables have the current definitions.
+type comparer struct {
+	o         *Options
+	tables    *tableSet
+	refresher *refresher
+
+	mu   sync.Mutex // lets one caller compute a comparison for all
+	last atomic.Pointer[comparison]
 }
 
-// compareDefinitions returns the current comparison. It parses resources only after a change. The caller must not hold
-// the lock. With strict, it also compares metadata that may be older than the file, which is the source of the access rules.
-func (s *Store) compareDefinitions(strict bool) *comparison {
-	m := &s.metadata
-	if c := m.compared.Load(); s.isCurrent(c) {
+func (m *comparer) isCurrent(c *comparison) bool {
+	return c != nil && c.catalog == m.tables.catalog.Load() && c.version == m.o.Meta.ResourceVersion()
+}
+
+// compare returns the current comparison. It parses resources only after a change. The caller must not hold
+// tableSet.mu. With strict, it also compares metadata that may be older than the file, which is the source of the
+// access rules.
+func (m *comparer) compare(strict bool) *comparison {
+	if c := m.last.Load(); m.isCurrent(c) {
 		return c
 	}
-	trusted := m.refreshed.Load() || s.o.Meta.IsSoleVoter()
+	trusted := m.refresher.refreshed.Load() || m.o.Meta.IsSoleVoter()
 	if !trusted && !strict {
 		return noDifferences
 	}
-	m.comparing.Lock()
-	defer m.comparing.Unlock()
-	if c := m.compared.Load(); s.isCurrent(c) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if c := m.last.Load(); m.isCurrent(c) {
 		return c
 	}
-	views, version, _ := s.o.Meta.Resources(resource.KindView)
+	views, version, _ := m.o.Meta.Resources(resource.KindView)
 	wanted := map[string]definition{}
 	for i := range views {
-		d, _ := s.definitionOf(&views[i]) // no table equals the result of a failure
+		d, _ := m.tables.definitionOf(m.o, &views[i]) // no table equals the result of a failure
 		d.Resource = views[i].ID
 		wanted[views[i].Name] = d
 	}
 	c := &comparison{version: version, differences: map[*table]difference{}}
-	s.inspect(func() {
-		c.catalog = s.Catalog()
-		for _, t := range s.tables {
+	m.tables.inspect(func() {
+		c.catalog = m.tables.catalog.Load()
+		for _, t := range m.tables.all {
 			if d := differenceOf(t.def, wanted[t.def.Name]); t.def.Serving && d != unchanged {
 				c.differences[t] = d
 			}
 		}
 	})
 	if trusted {
-		m.compared.Store(c)
+		m.last.Store(c)
 	} else {
-		s.requestRefresh()
+		m.refresher.request()
 	}
 	return c
 }
@@ -175,8 +182,8 @@ func differenceOf(have, want definition) difference {
 }
 
 // expireDifferences has tables that differ compared again, because a definition also depends on inputs without a version.
-func (m *metadata) expireDifferences() {
-	if c := m.compared.Load(); c != nil && len(c.differences) > 0 {
-		m.compared.CompareAndSwap(c, nil)
+func (m *comparer) expireDifferences() {
+	if c := m.last.Load(); c != nil && len(c.differences) > 0 {
+		m.last.CompareAndSwap(c, nil)
 	}
 }

@@ -40,14 +40,8 @@ func (r *runner) loadRows(t *table, to *mapper, records []*record, budget int) e
 	if len(keys) == 0 {
 		return nil
 	}
-	f := r.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if t.dropped {
-		return nil
-	}
-	sql := "select * from " + t.name() + " where key = ?"
-	load := func() error {
+	return r.writer.read(t, func(f *file) error {
+		sql := "select * from " + t.name() + " where key = ?"
 		for _, key := range keys {
 			if err := f.query(sql, to.addRow, key); err != nil {
 				return err
@@ -57,8 +51,7 @@ func (r *runner) loadRows(t *table, to *mapper, records []*record, budget int) e
 			}
 		}
 		return nil
-	}
-	return f.transact(load, f.commit)
+	})
 }
 
 // addRow keeps the current row of a statement.

@@ -18,7 +18,16 @@ const (
 	probeRetryInterval = 100 * time.Millisecond
 )
 
-// findings holds the results of the probes. Store.mu guards it.
+// prober checks the leaders and the progress of the tables.
+type prober struct {
+	feed      *feed.Feed
+	tables    *tableSet
+	refresher *refresher
+
+	findings findings // guarded by tableSet.mu, because live queries wait for new ones
+}
+
+// findings holds the results of the probes.
 type findings struct {
 	count uint64 // the probes so far
 	// leaderless has the time since which each shard's leader has been unreachable.
@@ -35,13 +44,13 @@ type pendingWork struct {
 	frozen  bool // the state has lasted for probeInterval
 }
 
-// probe checks the leaders and the progress of the tables until ctx is done.
-func (s *Store) probe(ctx context.Context) {
+// run probes until ctx is done.
+func (p *prober) run(ctx context.Context) {
 	for {
-		s.requestRefresh()
+		p.refresher.request()
 		began := time.Now()
-		ends, failed := s.probeShards(ctx)
-		s.publish(func() { s.recordFindings(began, ends, failed) })
+		ends, failed := p.probeShards(ctx)
+		p.tables.publish(func() { p.recordFindings(began, ends, failed) })
 		pause := probeInterval
 		if len(failed) > 0 {
 			pause = probeRetryInterval
@@ -53,10 +62,10 @@ func (s *Store) probe(ctx context.Context) {
 }
 
 // probeShards returns the end of each shard of the tables, or lists the shard as failed.
-func (s *Store) probeShards(ctx context.Context) (ends map[uint32]feed.Mark, failed []uint32) {
+func (p *prober) probeShards(ctx context.Context) (ends map[uint32]feed.Mark, failed []uint32) {
 	shards := map[uint32]bool{}
-	s.inspect(func() {
-		for _, t := range s.tables {
+	p.tables.inspect(func() {
+		for _, t := range p.tables.all {
 			for shard := range t.lanes {
 				shards[shard] = true
 			}
@@ -69,9 +78,9 @@ func (s *Store) probeShards(ctx context.Context) (ends map[uint32]feed.Mark, fai
 	var probes sync.WaitGroup
 	for shard := range shards {
 		probes.Go(func() {
-			end, err := s.o.Feed.End(ctx, shard, false)
+			end, err := p.feed.End(ctx, shard, false)
 			for err != nil && retry.Sleep(ctx, probeRetryInterval) == nil {
-				end, err = s.o.Feed.End(ctx, shard, false)
+				end, err = p.feed.End(ctx, shard, false)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -86,18 +95,18 @@ func (s *Store) probeShards(ctx context.Context) (ends map[uint32]feed.Mark, fai
 	return ends, failed
 }
 
-// recordFindings replaces the findings with those of a probe. The caller holds s.mu.
-func (s *Store) recordFindings(began time.Time, ends map[uint32]feed.Mark, failed []uint32) {
-	last := s.findings
-	s.findings = findings{count: last.count + 1, leaderless: map[uint32]time.Time{}, pending: map[tableShard]pendingWork{}}
+// recordFindings replaces the findings with those of a probe. The caller holds the write lock.
+func (p *prober) recordFindings(began time.Time, ends map[uint32]feed.Mark, failed []uint32) {
+	last := p.findings
+	p.findings = findings{count: last.count + 1, leaderless: map[uint32]time.Time{}, pending: map[tableShard]pendingWork{}}
 	for _, shard := range failed {
 		since, known := last.leaderless[shard]
 		if !known {
 			since = began
 		}
-		s.findings.leaderless[shard] = since
+		p.findings.leaderless[shard] = since
 	}
-	for _, t := range s.tables {
+	for _, t := range p.tables.all {
 		for shard := range t.lanes {
 			c, end := t.progress.Cursors[shard], ends[shard]
 			hasWork := c.Dirty || c.Offset < end.Offset || c.Removal < end.Removal
@@ -109,7 +118,7 @@ func (s *Store) recordFindings(began time.Time, ends map[uint32]feed.Mark, faile
 				work = pendingWork{cursor: c, changes: t.changes, since: time.Now()}
 			}
 			work.frozen = time.Since(work.since) >= probeInterval
-			s.findings.pending[tableShard{t, shard}] = work
+			p.findings.pending[tableShard{t, shard}] = work
 		}
 	}
 }
@@ -120,9 +129,9 @@ func (w *pendingWork) describes(t *table, shard uint32) bool {
 }
 
 // isFrozen reports whether a table has had work, but made no progress, for probeInterval. The caller holds the read lock.
-func (s *Store) isFrozen(t *table) bool {
+func (p *prober) isFrozen(t *table) bool {
 	for shard := range t.lanes {
-		if work := s.findings.pending[tableShard{t, shard}]; work.frozen && work.describes(t, shard) {
+		if work := p.findings.pending[tableShard{t, shard}]; work.frozen && work.describes(t, shard) {
 			return true
 		}
 	}
@@ -130,9 +139,9 @@ func (s *Store) isFrozen(t *table) bool {
 }
 
 // leaderlessShard returns a shard of the table whose leader is unreachable, or the zero time. The caller holds the read lock.
-func (s *Store) leaderlessShard(t *table) (shard uint32, since time.Time) {
+func (p *prober) leaderlessShard(t *table) (shard uint32, since time.Time) {
 	for _, shard := range t.def.Topic.Shards {
-		if since, found := s.findings.leaderless[shard]; found {
+		if since, found := p.findings.leaderless[shard]; found {
 			return shard, since
 		}
 	}

@@ -1,9 +1,11 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -17,52 +19,85 @@ const (
 	refreshTimeout = 2 * time.Second
 )
 
-// maintain reconciles the tables with the resources until ctx is done. It is the only goroutine that changes Store.file
-// and Store.tables, so it reads them without the lock. Without views, it only waits for a resource to change.
-func (s *Store) maintain(ctx context.Context) {
+// reconciler makes the tables match the resources. It alone opens and closes the file, and creates, alters and drops
+// tables.
+type reconciler struct {
+	o        *Options
+	tables   *tableSet
+	dir      *directory
+	readers  *readers
+	waiters  *waiters
+	comparer *comparer
+	prober   *prober
+	reporter *reporter
+
+	wake      chan struct{}
+	requested atomic.Uint64 // counts the calls of request
+	scheduler *scheduler    // that of the open file
+}
+
+// outcome is the result of the last reconciliation.
+type outcome struct {
+	request uint64 // the last request before it began
+	failure error
+	invalid map[string]error // the views whose definitions it could not compile
+}
+
+// errorOf returns why a view may lack its table, or nil.
+func (o *outcome) errorOf(view string) error { return cmp.Or(o.invalid[view], o.failure) }
+
+// request asks for a reconciliation. One has followed once outcome.request reaches the result.
+func (r *reconciler) request() uint64 {
+	request := r.requested.Add(1)
+	signal(r.wake)
+	return request
+}
+
+// run reconciles until ctx is done, and then closes the file. Without views, it only waits for a resource to change.
+func (r *reconciler) run(ctx context.Context) {
 	// Until the first refresh, the local metadata may be older than the file, and must not cause tables to be dropped.
-	refreshed := s.file == nil
+	refreshed := r.tables.file == nil
 	for ctx.Err() == nil {
 		var err error
 		if !refreshed {
-			err = s.refresh(ctx)
+			err = refreshMeta(ctx, r.o.Meta)
 		}
-		var requested uint64
-		s.inspect(func() { requested = s.requested })
-		views, _, changed := s.o.Meta.Resources(resource.KindView)
+		requested := r.requested.Load()
+		views, _, changed := r.o.Meta.Resources(resource.KindView)
 		var deployed <-chan struct{}
 		if len(views) > 0 {
-			deployed = s.o.States.DeploymentChanged()
+			deployed = r.o.States.DeploymentChanged()
 		}
 		if refreshed = err == nil; refreshed {
-			err = errs.Guard(func() error { return s.reconcile(ctx, views) })
+			err = errs.Guard(func() error { return r.reconcile(ctx, views) })
 		}
 		if err != nil && refreshed && ctx.Err() == nil {
-			s.o.Logger.Error("cannot update the views; retrying", "dir", s.o.Dir, "error", err)
+			r.o.Logger.Error("cannot update the views; retrying", "dir", r.o.Dir, "error", err)
 		}
-		if err != nil || s.failure != nil || requested != s.reconciled {
-			s.publish(func() { s.failure, s.reconciled = err, requested })
+		if last := &r.tables.outcome; err != nil || last.failure != nil || requested != last.request {
+			r.tables.publish(func() { last.failure, last.request = err, requested })
 		}
-		s.updateProblems(views)
-		s.metadata.expireDifferences()
+		r.reporter.updateProblems(views)
+		r.comparer.expireDifferences()
 		var tick <-chan time.Time
-		if len(views) > 0 || s.file != nil || err != nil {
+		if len(views) > 0 || r.tables.file != nil || err != nil {
 			tick = time.After(reconcileInterval)
 		}
 		select {
 		case <-changed:
 		case <-deployed:
-		case <-s.wake:
+		case <-r.wake:
 		case <-tick:
 		case <-ctx.Done():
 		}
 	}
+	r.closeFile(errClosed)
 }
 
-func (s *Store) refresh(ctx context.Context) error {
+func refreshMeta(ctx context.Context, meta Meta) error {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	return s.o.Meta.Refresh(ctx)
+	return meta.Refresh(ctx)
 }
 
 // assignment is the definition that a table is to have.
@@ -72,74 +107,78 @@ type assignment struct {
 }
 
 // reconcile replaces an unusable file, and creates, alters and drops tables.
-func (s *Store) reconcile(ctx context.Context, views []resource.Resource) error {
-	if f := s.file; f != nil && len(views) == 0 {
-		s.closeFile(errReplaced)
+func (r *reconciler) reconcile(ctx context.Context, views []resource.Resource) error {
+	if f := r.tables.file; f != nil && len(views) == 0 {
+		r.closeFile(errReplaced)
 	} else if f != nil {
 		if cause := f.check(); cause != nil {
-			s.o.Logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", f.path, "error", cause)
-			s.closeFile(errReplaced)
+			r.o.Logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", f.path, "error", cause)
+			r.closeFile(errReplaced)
 		}
 	}
-	strays := s.removeStrays()
+	strays := r.dir.removeStrays(r.tables.file)
 	if len(views) == 0 {
 		return strays
 	}
-	if s.file == nil {
-		if err := s.createFile(ctx); err != nil {
+	if r.tables.file == nil {
+		f, err := r.dir.create(ctx)
+		if err != nil {
 			return err
 		}
+		r.install(f, nil)
 	}
 	var all []assignment
 	invalid := map[string]error{}
 	for i := range views {
-		some, err := s.assign(&views[i])
+		some, err := r.assign(&views[i])
 		if all = append(all, some...); err != nil {
 			invalid[views[i].Name] = err
 		}
 	}
 	hideCollidingHistories(all)
-	s.mu.Lock()
-	s.invalid = invalid
-	s.mu.Unlock()
-	if err := s.migrate(all); err != nil {
+	r.tables.update(func() { r.tables.outcome.invalid = invalid })
+	if err := r.migrate(all); err != nil {
 		return err
 	}
 	return strays
 }
 
 // definitionOf returns the definition that a new build of a view would have. It performs no I/O. The caller must not hold
-// s.mu.
-func (s *Store) definitionOf(r *resource.Resource) (definition, error) {
+// the lock.
+func (s *tableSet) definitionOf(o *Options, r *resource.Resource) (definition, error) {
 	spec, err := r.View()
 	if err != nil {
 		return definition{}, err
 	}
-	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: s.placementOf(spec.Topic)}
-	d.Schemas = s.o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
+	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: placementOf(o, spec.Topic)}
+	d.Schemas = o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
 	if spec.Captured {
-		s.expandCaptured(&d)
+		s.expandCaptured(o, &d)
 	}
 	return d, nil
 }
 
 // isValid reports whether a table may be read at all: it was built from the topic that now has its name, and with the
-// newest handler if the node refolds. The caller holds s.mu.
-func (s *Store) isValid(t *table) bool {
-	return !t.foreign && t.def.Topic.equal(s.placementOf(t.plan.topic)) && !s.isFromEarlierHandler(t)
+// newest handler if the node refolds. The caller holds the read lock.
+func (t *table) isValid(o *Options) bool {
+	return !t.foreign && t.def.Topic.equal(placementOf(o, t.plan.topic)) && !t.isFromEarlierHandler(o.States)
 }
 
 // assign returns the tables that a view needs.
-func (s *Store) assign(r *resource.Resource) (all []assignment, err error) {
-	want, err := s.definitionOf(r)
+func (r *reconciler) assign(view *resource.Resource) (all []assignment, err error) {
+	want, err := r.tables.definitionOf(r.o, view)
 	if err != nil {
 		return nil, err
 	}
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	chosen := s.selectTables(&want)
+	r.tables.inspect(func() { all, err = r.assignRoles(want) })
+	return all, err
+}
+
+// assignRoles implements assign under the read lock.
+func (r *reconciler) assignRoles(want definition) (all []assignment, err error) {
+	chosen := r.tables.selectTables(r.o, &want)
 	serving := chosen.serving
-	current, err := s.assignTable(chosen.current, want, chosen.version, serving)
+	current, err := r.assignTable(chosen.current, want, chosen.version, serving)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +194,7 @@ func (s *Store) assign(r *resource.Resource) (all []assignment, err error) {
 	if chosen.successor == nil && chosen.successorVersion == nil {
 		return all, nil
 	}
-	successor, err := s.assignTable(chosen.successor, want, chosen.successorVersion, serving)
+	successor, err := r.assignTable(chosen.successor, want, chosen.successorVersion, serving)
 	if err != nil {
 		return nil, err
 	}
@@ -164,8 +203,8 @@ func (s *Store) assign(r *resource.Resource) (all []assignment, err error) {
 }
 
 // assignTable returns the assignment of a table that computes a view in a state version, which may be nil. It creates the
-// table if t is nil. The caller holds s.mu, and sets the table's role.
-func (s *Store) assignTable(t *table, want definition, version *uint32, serving *table) (assignment, error) {
+// table if t is nil. The caller holds the read lock, and sets the table's role.
+func (r *reconciler) assignTable(t *table, want definition, version *uint32, serving *table) (assignment, error) {
 	next := want
 	if t != nil {
 		next = t.def
@@ -178,64 +217,59 @@ func (s *Store) assignTable(t *table, want definition, version *uint32, serving 
 	if version != nil {
 		next.StateVersion = *version
 	}
-	if s.o.CheckSpace() == nil {
+	if r.o.CheckSpace() == nil {
 		next.Spec = want.Spec // only the indexes can differ
 	}
 	if t != nil {
 		return assignment{t, next}, nil
 	}
-	next.FromEvents = needsFold(&next, serving) && !s.o.States.Refolds() // a node that refolds uses no snapshots anyway
-	t, err := s.newTable(s.file.lastID+1, next)
+	next.FromEvents = needsFold(&next, serving) && !r.o.States.Refolds() // a node that refolds uses no snapshots anyway
+	t, err := newTable(r.o, r.tables.file.lastID+1, next)
 	if err != nil {
 		return assignment{}, err
 	}
-	s.file.lastID++
-	t.lastAttach = s.o.States.Deployment(want.Spec.Topic).LastAttach
+	r.tables.file.lastID++
+	t.lastAttach = r.o.States.Deployment(want.Spec.Topic).LastAttach
 	return assignment{t, next}, nil
 }
 
 // migrate makes the assigned tables the only ones, in one transaction.
-func (s *Store) migrate(all []assignment) error {
+func (r *reconciler) migrate(all []assignment) error {
 	tables := make([]*table, len(all))
 	var changed []assignment
 	for i, a := range all {
-		if tables[i] = a.t; !slices.Contains(s.tables, a.t) || !reflect.DeepEqual(a.def, a.t.def) {
+		if tables[i] = a.t; !slices.Contains(r.tables.all, a.t) || !reflect.DeepEqual(a.def, a.t.def) {
 			changed = append(changed, a)
 		}
 	}
-	dropped := slices.DeleteFunc(slices.Clone(s.tables), func(t *table) bool { return slices.Contains(tables, t) })
+	dropped := slices.DeleteFunc(slices.Clone(r.tables.all), func(t *table) bool { return slices.Contains(tables, t) })
 	if len(changed)+len(dropped) == 0 {
 		return nil
 	}
-	f := s.file
+	f := r.tables.file
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closeStatements()
-	return f.transact(func() error { return s.changeSchema(dropped, changed) }, func() (err error) {
-		s.publish(func() {
-			if err = f.commit(); err != nil {
-				return
-			}
-			for _, a := range changed {
-				a.t.def = a.def
-				a.t.changes++
-				clear(a.t.upserts)
-			}
-			for _, t := range dropped {
-				t.dropped = true
-				f.dropped = append(f.dropped, t.erased("")...)
-			}
-			f.residue = f.residue || len(dropped) > 0
-			s.setTables(tables)
-		})
-		return err
+	return r.tables.transact(f, func() error { return r.changeSchema(dropped, changed) }, func() {
+		for _, a := range changed {
+			a.t.def = a.def
+			a.t.changes++
+			clear(a.t.upserts)
+		}
+		for _, t := range dropped {
+			t.dropped = true
+			f.dropped = append(f.dropped, t.erased("")...)
+		}
+		f.residue = f.residue || len(dropped) > 0
+		r.tables.replace(f, tables)
+		r.scheduler.startNewTables()
 	})
 }
 
 // changeSchema runs the statements of migrate. Each changed table passes through its internal name, because its new name
 // may still belong to another.
-func (s *Store) changeSchema(dropped []*table, changed []assignment) error {
-	f := s.file
+func (r *reconciler) changeSchema(dropped []*table, changed []assignment) error {
+	f := r.tables.file
 	for _, t := range dropped {
 		if err := t.drop(f); err != nil {
 			return err
@@ -244,7 +278,7 @@ func (s *Store) changeSchema(dropped []*table, changed []assignment) error {
 	hidden := make([]definition, len(changed))
 	for i, a := range changed {
 		var err error
-		if slices.Contains(s.tables, a.t) {
+		if slices.Contains(r.tables.all, a.t) {
 			hidden[i].Spec = a.t.def.Spec
 			err = a.t.alter(f, &a.t.def, &hidden[i])
 		} else {
@@ -262,22 +296,18 @@ func (s *Store) changeSchema(dropped []*table, changed []assignment) error {
 	return nil
 }
 
-// setTables replaces the tables and the catalog, and starts the runners of new tables. The caller holds s.mu.
-func (s *Store) setTables(tables []*table) {
-	s.tables = tables
+// replace sets the file and its tables, and derives the catalog from them. The caller holds the write lock.
+func (s *tableSet) replace(f *file, tables []*table) {
+	s.file = f
+	s.all = tables
 	catalog := &Catalog{Tables: map[string]*Table{}}
-	if s.file != nil {
-		catalog.Path = s.file.path
+	if f != nil {
+		catalog.Path = f.path
 	}
 	for _, t := range tables {
 		if d := &t.def; d.Serving {
 			catalog.Tables[d.Name] = &Table{Name: d.Name, Topic: t.plan.topic, Columns: t.plan.columns, Search: d.Spec.Search, Indexes: d.Spec.Indexes, t: t}
 			catalog.addHistory(catalog.Tables[d.Name])
-		}
-		for shard, l := range t.lanes {
-			if l.runner == nil {
-				l.runner = s.startRunner(s.file, shard, false)
-			}
 		}
 	}
 	s.catalog.Store(catalog)

@@ -77,7 +77,7 @@ func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) err
 	if m.Offset > 0 { // otherwise, the table has read nothing that could be removed
 		var removal event.Removal
 		var err error
-		if removal, upTo, err = r.store.o.Feed.Removals(ctx, r.shard, m.Removal); err != nil {
+		if removal, upTo, err = r.o.Feed.Removals(ctx, r.shard, m.Removal); err != nil {
 			return err
 		}
 		if upTo == m.Removal {
@@ -113,7 +113,7 @@ func (r *runner) removeSources(m member, first, last uint64, isRemoved func(offs
 		for _, stored := range chunks {
 			sources, err := decodeChunk(stored.data)
 			if err != nil {
-				r.file.damage.Store(&err)
+				r.writer.reportCorruption(err)
 				return err
 			}
 			var kept chunk
@@ -130,7 +130,7 @@ func (r *runner) removeSources(m member, first, last uint64, isRemoved func(offs
 			}
 		}
 		if len(removed) > 0 {
-			write := func() error { return m.invalidate(r.file, r.shard, rest, removed) }
+			write := func(f *file) error { return m.invalidate(f, r.shard, rest, removed) }
 			if err := r.commit(&update{t: m.table, write: write, advance: func(c *cursor) { c.Dirty = true }, removes: true}); err != nil {
 				return err
 			}
@@ -141,22 +141,16 @@ func (r *runner) removeSources(m member, first, last uint64, isRemoved func(offs
 
 // readChunks returns the next chunks that may have sources at or after an offset.
 func (r *runner) readChunks(t *table, first uint64) (chunks []chunk, err error) {
-	err = r.query(t, "select id, events from "+t.internal(" sources")+" where id between ? and ? order by id limit ?", func(row *sqlite.Stmt) error {
+	err = r.writer.query(t, "select id, events from "+t.internal(" sources")+" where id between ? and ? order by id limit ?", func(row *sqlite.Stmt) error {
 		chunks = append(chunks, chunk{last: uint64(row.Column(0).Int()) - chunkID(r.shard, 0), data: []byte(row.Column(1).Text())})
 		return nil
 	}, chunkID(r.shard, first), chunkID(r.shard+1, 0)-1, chunksPerCommit)
 	return chunks, err
 }
 
-// query reads one of a table's internal tables. It finds no rows if the table has been dropped.
-func (r *runner) query(t *table, sql string, row func(*sqlite.Stmt) error, args ...any) error {
-	f := r.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if t.dropped {
-		return nil
-	}
-	return f.transact(func() error { return f.query(sql, row, args...) }, f.commit)
+// query is like read, for one statement.
+func (w *writer) query(t *table, sql string, row func(*sqlite.Stmt) error, args ...any) error {
+	return w.read(t, func(f *file) error { return f.query(sql, row, args...) })
 }
 
 // invalidate replaces chunks with what is left of them, and marks the streams of the removed sources as dirty. If the table
@@ -196,7 +190,7 @@ func (t *table) markDirty(f *file, shard uint32, key string) error {
 func (r *runner) recompute(ctx context.Context, m member) error {
 	dirty := m.internal(" dirty")
 	var keys []string
-	err := r.query(m.table, "select key from "+dirty+" where shard = ? limit ?", func(row *sqlite.Stmt) error {
+	err := r.writer.query(m.table, "select key from "+dirty+" where shard = ? limit ?", func(row *sqlite.Stmt) error {
 		keys = append(keys, row.Column(0).Text())
 		return nil
 	}, int64(r.shard), min(r.limit, streamsPerCommit))
@@ -204,7 +198,7 @@ func (r *runner) recompute(ctx context.Context, m member) error {
 		return err
 	}
 	if len(keys) == 0 {
-		return r.commit(&update{t: m.table, write: func() error { return nil }, advance: func(c *cursor) { c.Dirty, c.Purged = false, c.Removal }})
+		return r.commit(&update{t: m.table, write: saveProgress, advance: func(c *cursor) { c.Dirty, c.Purged = false, c.Removal }})
 	}
 	if err = r.recomputeStreams(ctx, m, keys); err == nil {
 		r.limit = min(2*r.limit, maxBatchEvents)
@@ -212,8 +206,8 @@ func (r *runner) recompute(ctx context.Context, m member) error {
 	if err == nil || errors.Is(err, errBatchTooLarge) || m.Purged == m.Removal || ctx.Err() != nil {
 		return err
 	}
-	return errors.Join(err, r.commit(&update{t: m.table, removes: true, advance: func(c *cursor) { c.Purged = c.Removal }, write: func() error {
-		return m.deleteRows(r.file, "key in (select key from "+dirty+" where shard = ?)", int64(r.shard))
+	return errors.Join(err, r.commit(&update{t: m.table, removes: true, advance: func(c *cursor) { c.Purged = c.Removal }, write: func(f *file) error {
+		return m.deleteRows(f, "key in (select key from "+dirty+" where shard = ?)", int64(r.shard))
 	}}))
 }
 
@@ -242,7 +236,7 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		mapped.assumeCleared(changes)
 		more, err := r.mapRecords(ctx, m, mapped, records, budget)
 		if err == nil && len(more) > 0 && needsSpace {
-			err = r.store.o.CheckSpace()
+			err = r.o.CheckSpace()
 		}
 		if err != nil {
 			return err
@@ -252,13 +246,13 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		// Retried streams are not dirty yet, and queries must not see a part of their events.
 		interrupts := done == nil && !m.Dirty
 		advance := func(c *cursor) { c.Dirty = c.Dirty || interrupts }
-		return r.commit(&update{t: m.table, mapped: mapped, advance: advance, removes: true, write: func() error {
-			err := m.writeChanges(r.file, r.shard, all)
+		return r.commit(&update{t: m.table, mapped: mapped, advance: advance, removes: true, write: func(f *file) error {
+			err := m.writeChanges(f, r.shard, all)
 			for i := 0; interrupts && i < len(keys) && err == nil; i++ {
-				err = m.markDirty(r.file, r.shard, keys[i])
+				err = m.markDirty(f, r.shard, keys[i])
 			}
 			for i := 0; i < len(done) && err == nil; i++ {
-				err = r.file.exec("delete from "+m.internal(" dirty")+" where shard = ? and key = ?", int64(r.shard), done[i])
+				err = f.exec("delete from "+m.internal(" dirty")+" where shard = ? and key = ?", int64(r.shard), done[i])
 			}
 			return err
 		}})

@@ -40,12 +40,15 @@ var errBatchTooLarge = errors.New("the rows of a batch are too large")
 
 // runner advances tables through one shard. The shard's shared runner advances all tables that are up to date, in one
 // transaction. A table that needs more than that, such as a build, a recomputation or a slow handler, has its own.
+//
+// A runner takes no shared lock. It gets its work from the scheduler, and passes the results to the writer.
 type runner struct {
-	store  *Store
-	file   *file
-	shard  uint32
-	shared bool
-	wake   chan struct{}
+	o         *Options
+	scheduler *scheduler
+	writer    *writer
+	shard     uint32
+	shared    bool
+	wake      chan struct{}
 	// eager makes the runner apply the next append at once. Each query sets it, because the next one would wait for that.
 	eager atomic.Bool
 
@@ -59,17 +62,43 @@ type runner struct {
 	erased map[string]*erasedEvents
 }
 
-// member is a table of a runner, with its cursor.
+// member is a table of a runner, with a copy of its cursor. Only that runner advances the original.
 type member struct {
 	*table
 	cursor
 }
 
-// startRunner starts a runner, which finds its tables once the caller has released s.mu.
-func (s *Store) startRunner(f *file, shard uint32, shared bool) *runner {
-	r := &runner{store: s, file: f, shard: shard, shared: shared, wake: make(chan struct{}, 1), limit: busyBatchEvents}
-	r.erased = map[string]*erasedEvents{}
-	f.spawn(r.run)
+// scheduler assigns each lane of one file to a runner. It is the runners' only access to the table set, apart from
+// their commits.
+type scheduler struct {
+	o         *Options
+	tables    *tableSet
+	waiters   *waiters
+	writer    *writer
+	reconcile chan struct{}               // see reconciler.wake
+	spawn     func(func(context.Context)) // see file.spawn
+
+	shared map[uint32]*runner // by shard; guarded by tableSet.mu
+}
+
+// startNewTables starts a runner for each lane that has none. The caller holds the write lock.
+func (s *scheduler) startNewTables() {
+	for _, t := range s.tables.all {
+		for shard, l := range t.lanes {
+			if l.runner == nil {
+				l.runner = s.start(shard, false)
+			}
+		}
+	}
+}
+
+// start starts a runner, which finds its tables once the caller has released the write lock.
+func (s *scheduler) start(shard uint32, shared bool) *runner {
+	r := &runner{
+		o: s.o, scheduler: s, writer: s.writer, shard: shard, shared: shared,
+		wake: make(chan struct{}, 1), limit: busyBatchEvents, erased: map[string]*erasedEvents{},
+	}
+	s.spawn(r.run)
 	return r
 }
 
@@ -78,11 +107,11 @@ func (r *runner) run(ctx context.Context) {
 	poll := time.NewTicker(pollInterval)
 	defer poll.Stop()
 	for ctx.Err() == nil {
-		members := r.members()
+		members := r.scheduler.members(r)
 		if len(members) == 0 && !r.shared {
 			return
 		}
-		done, grown := true, r.store.o.Feed.Grown(r.shard)
+		done, grown := true, r.o.Feed.Grown(r.shard)
 		err := errs.Guard(func() (err error) {
 			if len(members) > 0 {
 				done, err = r.step(ctx, members)
@@ -93,11 +122,11 @@ func (r *runner) run(ctx context.Context) {
 		case errors.Is(err, errBatchTooLarge):
 			r.limit = max(r.limit/4, 1)
 		case err != nil && r.shared:
-			r.evict(members...) // each table's own runner finds out whether the error concerns it
+			r.scheduler.evict(r, members...) // each table's own runner finds out whether the error concerns it
 		case err != nil:
-			errs.LogPanic(r.store.o.Logger, err)
+			errs.LogPanic(r.o.Logger, err)
 			r.limit = max(r.limit/2, 1)
-			r.report(members[0], err)
+			r.scheduler.reportAttempt(members[0].lanes[r.shard], err)
 			_ = backoff.Wait(ctx)
 		case done:
 			if backoff.Reset(); !r.eager.Load() {
@@ -114,9 +143,10 @@ func (r *runner) run(ctx context.Context) {
 	}
 }
 
-func (r *runner) members() (all []member) {
-	r.store.inspect(func() {
-		for _, t := range r.store.tables {
+// members returns the tables of a runner.
+func (s *scheduler) members(r *runner) (all []member) {
+	s.tables.inspect(func() {
+		for _, t := range s.tables.all {
 			if l := t.lanes[r.shard]; l != nil && l.runner == r && !t.foreign {
 				all = append(all, member{t, t.progress.Cursors[r.shard]})
 			}
@@ -126,46 +156,95 @@ func (r *runner) members() (all []member) {
 }
 
 // evict moves tables from the shared runner to runners of their own.
-func (r *runner) evict(members ...member) {
-	s := r.store
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, m := range members {
-		if l := m.lanes[r.shard]; l.runner == r && s.file == r.file {
-			l.runner = s.startRunner(r.file, r.shard, false)
+func (s *scheduler) evict(from *runner, members ...member) {
+	s.tables.update(func() {
+		for _, m := range members {
+			if l := m.lanes[from.shard]; l.runner == from && slices.Contains(s.tables.all, m.table) {
+				l.runner = s.start(from.shard, false)
+			}
 		}
-	}
+	})
 }
 
 // join moves a table to the shared runner.
-func (r *runner) join(m member) {
-	s := r.store
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if r.file.shared[r.shard] == nil {
-		r.file.shared[r.shard] = s.startRunner(r.file, r.shard, true)
-	}
-	shared := r.file.shared[r.shard]
-	m.lanes[r.shard].runner = shared
-	signal(shared.wake)
+func (s *scheduler) join(m member, shard uint32) {
+	s.tables.update(func() {
+		if s.shared[shard] == nil {
+			s.shared[shard] = s.start(shard, true)
+		}
+		m.lanes[shard].runner = s.shared[shard]
+		signal(s.shared[shard].wake)
+	})
 }
 
-// report records the outcome of an attempt to advance a table.
-func (r *runner) report(m member, err error) {
-	l := m.lanes[r.shard]
+// admit returns the members that may advance now, and the offset at which they must stop; see waiters.ceiling.
+func (s *scheduler) admit(members []member, shard uint32) (admitted []member, ceiling uint64) {
+	admitted = make([]member, 0, len(members))
+	ceiling = math.MaxUint64
+	s.tables.inspect(func() {
+		for _, m := range members {
+			if offset := s.waiters.ceiling(m.table, shard); offset > m.Offset {
+				admitted = append(admitted, m)
+				ceiling = min(ceiling, offset)
+			}
+		}
+	})
+	return admitted, ceiling
+}
+
+// batchLimit returns the number of events that a table's next batch may have, so that it delays no other work.
+func (s *scheduler) batchLimit(m member) int {
+	limit := maxBatchEvents
+	if s.waiters.waitedRecently() {
+		limit = busyBatchEvents
+	}
+	if s.sharesStates(m) {
+		limit = min(limit, sharedBuildEvents)
+	}
+	return limit
+}
+
+// stateSource returns how a table obtains the states of its next batch.
+func (s *scheduler) stateSource(m member) (source stateSource) {
+	s.tables.inspect(func() { source = m.stateSource(s.o.States) })
+	return source
+}
+
+// mayRetry reports whether a table may have failed rows, and has a handler to compute them again.
+func (s *scheduler) mayRetry(m member) (may bool) {
+	s.tables.inspect(func() {
+		mayHaveFailed := m.progress.Errors > 0 || m.history // the errors of past versions are not counted
+		may = mayHaveFailed && m.stateSource(s.o.States).hasHandler
+	})
+	return may
+}
+
+// reportEnd records the offset that a lane has to reach.
+func (s *scheduler) reportEnd(l *lane, end uint64) {
+	s.tables.update(func() { l.end = end })
+}
+
+// reportAttempt records the outcome of an attempt to advance a lane.
+func (s *scheduler) reportAttempt(l *lane, err error) {
 	if err != nil {
 		l.stall.Fail(err)
 	} else {
 		l.stall.Advance()
 	}
-	r.store.mu.Lock()
-	defer r.store.mu.Unlock()
-	l.cause = err
+	s.tables.update(func() { l.cause = err })
 }
+
+// reportForeign stops a table that was built from another history of a shard, and has it replaced.
+func (s *scheduler) reportForeign(t *table) {
+	s.tables.publish(func() { t.foreign = true })
+	s.wakeReconciler()
+}
+
+func (s *scheduler) wakeReconciler() { signal(s.reconcile) }
 
 // step applies the new removals and one batch of events. done is set if that reached the end of the log.
 func (r *runner) step(ctx context.Context, members []member) (done bool, err error) {
-	if r.log, err = r.store.o.Router.Shard(r.shard); err != nil {
+	if r.log, err = r.o.Router.Shard(r.shard); err != nil {
 		return false, err
 	}
 	end, err := r.end(ctx, members)
@@ -175,8 +254,7 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 	var others []member
 	for _, m := range members {
 		if m.Offset > end.Offset || m.Offset > 0 && m.History != end.History || m.Removal > end.Removal {
-			r.store.publish(func() { m.foreign = true })
-			signal(r.store.wake)
+			r.scheduler.reportForeign(m.table)
 			return false, nil
 		}
 		if _, retries := r.pendingRetries(m); retries || m.Dirty || m.Removal < end.Removal {
@@ -187,7 +265,7 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 	case !r.shared:
 		return r.stepAlone(ctx, members[0], end)
 	case len(others) > 0:
-		r.evict(others...)
+		r.scheduler.evict(r, others...)
 		return false, nil
 	}
 	return r.advance(ctx, members, end)
@@ -196,13 +274,13 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 // end returns the end of the log. If the replica seems to be behind a table, it asks the leader, because only then does
 // that mean that the table belongs to another history.
 func (r *runner) end(ctx context.Context, members []member) (feed.Mark, error) {
-	end, err := r.store.o.Feed.End(ctx, r.shard, true)
+	end, err := r.o.Feed.End(ctx, r.shard, true)
 	isAhead := func(m member) bool {
 		return m.Offset > end.Offset || m.Removal > end.Removal || m.Offset > 0 && m.History != end.History
 	}
 	// A build asks too, so that it is not complete while the replica is catching up.
 	if err == nil && slices.ContainsFunc(members, func(m member) bool { return isAhead(m) || !m.Built }) {
-		return r.store.o.Feed.End(ctx, r.shard, false)
+		return r.o.Feed.End(ctx, r.shard, false)
 	}
 	return end, err
 }
@@ -211,9 +289,7 @@ func (r *runner) end(ctx context.Context, members []member) (feed.Mark, error) {
 func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done bool, err error) {
 	l := m.lanes[r.shard]
 	l.stall.Working("catching up with shard " + strconv.Itoa(int(r.shard)))
-	r.store.mu.Lock()
-	l.end = end.Offset
-	r.store.mu.Unlock()
+	r.scheduler.reportEnd(l, end.Offset)
 	if m.Removal < end.Removal {
 		return false, r.applyRemovals(ctx, m, end)
 	}
@@ -230,7 +306,8 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 	if err != nil {
 		return false, err
 	}
-	if r.report(m, nil); !done {
+	r.scheduler.reportAttempt(l, nil)
+	if !done {
 		return false, nil
 	}
 	if !m.Built {
@@ -238,30 +315,21 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 			r.caughtUp = true
 			return false, nil
 		}
-		if err := r.commit(&update{t: m.table, write: func() error { return nil }, advance: func(c *cursor) { c.Built = true }}); err != nil {
+		if err := r.commit(&update{t: m.table, write: saveProgress, advance: func(c *cursor) { c.Built = true }}); err != nil {
 			return false, err
 		}
-		signal(r.store.wake)
+		r.scheduler.wakeReconciler()
 	}
 	if l.stall.Idle(); r.slow {
 		return true, nil
 	}
-	r.join(m)
+	r.scheduler.join(m, r.shard)
 	return false, nil
 }
 
 // advance applies one batch of events. done is set if it reached the end of the log.
 func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (done bool, err error) {
-	ceiling := uint64(math.MaxUint64)
-	r.store.inspect(func() {
-		members = slices.DeleteFunc(slices.Clone(members), func(m member) bool {
-			offset := r.store.ceiling(m.table, r.shard)
-			if offset > m.Offset {
-				ceiling = min(ceiling, offset)
-			}
-			return offset <= m.Offset
-		})
-	})
+	members, ceiling := r.scheduler.admit(members, r.shard)
 	if len(members) == 0 {
 		return true, nil
 	}
@@ -269,12 +337,7 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 	if oldest.Offset >= end.Offset {
 		return true, nil
 	}
-	if time.Since(time.Unix(0, r.file.lastWait.Load())) < time.Second {
-		r.limit = min(r.limit, busyBatchEvents)
-	}
-	if r.sharesStates(oldest) {
-		r.limit = min(r.limit, sharedBuildEvents)
-	}
+	r.limit = min(r.limit, r.scheduler.batchLimit(oldest))
 	b, err := r.read(ctx, members, oldest.cursor, end)
 	if err != nil {
 		return false, err
@@ -292,7 +355,7 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 		if errors.Is(err, errBatchTooLarge) || err != nil && !r.shared {
 			return false, err
 		} else if err != nil {
-			r.evict(m)
+			r.scheduler.evict(r, m)
 			continue
 		}
 		updates = append(updates, u)
@@ -305,6 +368,8 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 	}
 	return b.last, nil
 }
+
+func (r *runner) commit(updates ...*update) error { return r.writer.commit(r.shard, updates...) }
 
 // mapBatch returns the update that advances a table through a batch.
 func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, error) {
@@ -335,7 +400,7 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	if len(records) == 0 {
 		return u, nil
 	}
-	if err := r.store.o.CheckSpace(); err != nil {
+	if err := r.o.CheckSpace(); err != nil {
 		return nil, err
 	}
 	budget := math.MaxInt
@@ -345,11 +410,11 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	u.mapped = newMapper(m.plan)
 	changes, err := r.mapRecords(ctx, m, u.mapped, records, budget)
 	if len(changes) > 0 {
-		u.write = func() error {
-			if err := m.writeChanges(r.file, r.shard, changes); err != nil {
+		u.write = func(f *file) error {
+			if err := m.writeChanges(f, r.shard, changes); err != nil {
 				return err
 			}
-			return m.addSources(r.file, r.shard, changes)
+			return m.addSources(f, r.shard, changes)
 		}
 	}
 	return u, err

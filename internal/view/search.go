@@ -20,25 +20,34 @@ const (
 	markTokenizer   = `update "@file" set identity = replace(identity, '` + tokenizerSuffix + `', '') || '` + tokenizerSuffix + `'`
 )
 
-// upgradeSearch replaces the full-text indexes that an earlier release built with SQLite's own tokenizer. It reads only the
+// searchUpgrade replaces the full-text indexes that an earlier release built with SQLite's own tokenizer. It reads only the
 // rows, so it needs no handler. After a failure, the old indexes serve queries until a retry succeeds.
-func (s *Store) upgradeSearch(ctx context.Context, f *file, tables []*table) {
+type searchUpgrade struct {
+	o      *Options
+	tables *tableSet
+	file   *file
+	loaded []*table // the tables that the file had when it was opened
+}
+
+func (u searchUpgrade) run(ctx context.Context) {
+	f := u.file
 	backoff := retry.Backoff{Min: time.Second, Max: time.Minute}
 	for ctx.Err() == nil {
 		var err error
-		for i := 0; i < len(tables) && err == nil; i++ {
-			err = s.upgradeSearchOf(f, tables[i])
+		for i := 0; i < len(u.loaded) && err == nil; i++ {
+			err = u.upgrade(u.loaded[i])
 		}
-		s.publish(func() { f.upgrading = false })
+		u.tables.publish(func() { f.upgrading = false })
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		s.o.Logger.Warn("cannot rebuild the full-text indexes; retrying", "file", f.path, "error", err)
+		u.o.Logger.Warn("cannot rebuild the full-text indexes; retrying", "file", f.path, "error", err)
 		_ = backoff.Wait(ctx)
 	}
 }
 
-func (s *Store) upgradeSearchOf(f *file, t *table) error {
+func (u searchUpgrade) upgrade(t *table) error {
+	f := u.file
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if t.dropped || len(t.def.Spec.Search) == 0 {
@@ -49,12 +58,12 @@ func (s *Store) upgradeSearchOf(f *file, t *table) error {
 	if err != nil || current > 0 {
 		return err
 	}
-	if err := s.o.CheckSpace(); err != nil {
+	if err := u.o.CheckSpace(); err != nil {
 		return err
 	}
 	f.closeStatements()
 	ddl := strings.Join(t.replaceSearch(name, search, t.def.Spec.Search), ";")
-	return f.transact(func() error { return f.conn.Exec(ddl) }, func() error { return s.commitCatalog(f) })
+	return u.tables.transact(f, func() error { return f.conn.Exec(ddl) }, u.tables.renewCatalog)
 }
 
 // FTS5's secure-delete misses two copies of a term. An unfinished merge keeps the pages of the inputs that it has

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -69,12 +70,12 @@ func (c *Catalog) Owner(physical string) *Table {
 }
 
 // Catalog returns the current catalog.
-func (s *Store) Catalog() *Catalog { return s.catalog.Load() }
+func (s *Store) Catalog() *Catalog { return s.tables.catalog.Load() }
 
 // Stalled reports whether the last attempt to advance a view has failed, as it does without a handler.
 func (s *Store) Stalled(view string) (stalled bool) {
 	if t := s.Catalog().Tables[view]; t != nil {
-		s.inspect(func() { stalled = t.t.cause() != nil })
+		s.tables.inspect(func() { stalled = t.t.cause() != nil })
 	}
 	return stalled
 }
@@ -117,20 +118,20 @@ type Snapshot struct {
 	tables    []*table
 	marks     map[uint32]feed.Mark // what the tables must reach
 	changes   uint64               // the sum of the tables' changes
-	published uint64               // see Store.published
+	published uint64               // see tableSet.published
 	probes    uint64               // see findings.count
 	stale     bool
 	current   []string // see Request.Current
 	// unconfirmed is set if the meta group has not confirmed the definitions in time.
 	unconfirmed bool
-	interrupt   func(error)
+	reader      reader
 }
 
 // Snapshot waits until the views have reached the requested position, and are at one position in each shard. It then calls
 // r.Begin. If ctx is done first, the error names a view and the cause. The caller must release the snapshot.
 func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 	for {
-		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, current: r.Current, interrupt: r.Interrupt}
+		n := &Snapshot{Catalog: s.Catalog(), store: s, stale: r.Stale, current: r.Current, reader: reader{r.Interrupt}}
 		for _, name := range r.Views {
 			if t := n.Catalog.Tables[name]; t != nil && !slices.Contains(n.tables, t.t) {
 				n.tables = append(n.tables, t.t)
@@ -138,20 +139,20 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 		}
 		var refreshed <-chan struct{}
 		if !r.Stale && r.After == nil && len(n.tables) > 0 {
-			refreshed = s.requestRefresh() // it runs while the shards are asked
+			refreshed = s.refresher.request() // it runs while the shards are asked
 		}
 		targets, err := n.targets(ctx, &r)
 		if err != nil {
 			return nil, err
 		}
-		if n.unconfirmed, err = s.awaitRefresh(ctx, refreshed); err != nil {
+		if n.unconfirmed, err = s.refresher.await(ctx, refreshed); err != nil {
 			return nil, err
 		}
 		n.marks = targets
-		definitions := s.compareDefinitions(len(n.current) > 0)
+		definitions := s.comparer.compare(len(n.current) > 0)
 		began, waited := false, false
-		failed := s.await(ctx, func() (cause func() error) {
-			if s.Catalog() != n.Catalog || (definitions != noDifferences && !s.isCurrent(definitions)) {
+		failed := s.tables.await(ctx, func() (cause func() error) {
+			if s.Catalog() != n.Catalog || (definitions != noDifferences && !s.comparer.isCurrent(definitions)) {
 				return nil
 			}
 			v := n.assess(r.Running, definitions)
@@ -160,16 +161,16 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 				err = n.begin(&r, &v)
 				return nil
 			}
-			s.hurry(&v)
+			n.hurry(&v)
 			if !waited && !r.Stale {
 				waited = true
-				n.setWaiting(true)
+				s.waiters.add(n)
 			}
 			t, obstacle := v.waitFor, v.obstacle
 			return func() error { return errUnavailable(t.def.Name, cmp.Or(obstacle, t.reason())) }
 		})
 		if waited {
-			n.setWaiting(false)
+			s.waiters.remove(n)
 		}
 		if err = cmp.Or(failed, err); err != nil {
 			return nil, err
@@ -181,7 +182,7 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 
 // await calls check under the read lock until it returns nil. If ctx is done first, it returns the error that the result
 // of the last call describes.
-func (s *Store) await(ctx context.Context, check func() (cause func() error)) (err error) {
+func (s *tableSet) await(ctx context.Context, check func() (cause func() error)) (err error) {
 	var recheck *time.Ticker // some conditions depend on the metadata, which publishes nothing here
 	for {
 		var cause func() error
@@ -214,7 +215,7 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 	if r.Stale && r.After == nil {
 		return nil, nil
 	}
-	o := &n.store.o
+	o := n.store.o
 	targets := map[uint32]feed.Mark{}
 	for _, t := range n.tables {
 		if len(t.lanes) == 0 { // the topic may just have been created through another node
@@ -228,9 +229,9 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 			}
 			var err error
 			if r.After == nil {
-				targets[shard], err = n.store.markAt(ctx, shard, r.At)
+				targets[shard], err = n.markAt(ctx, shard, r.At)
 			} else if p, ok := r.After.In(shard); ok {
-				targets[shard], err = feed.Mark{Offset: p.Offset}, n.store.checkHistory(ctx, t, p)
+				targets[shard], err = feed.Mark{Offset: p.Offset}, n.checkHistory(ctx, t, p)
 			}
 			if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				return nil, errs.New(errs.NoLeader, "shard %d has no leader to confirm the query: quorum is lost or an election is in progress; retry, or use a stale query", shard)
@@ -243,8 +244,8 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 }
 
 // markAt returns the end of a shard, with the offset of a past position if that covers the shard.
-func (s *Store) markAt(ctx context.Context, shard uint32, past position.List) (feed.Mark, error) {
-	mark, err := s.o.Feed.End(ctx, shard, false)
+func (n *Snapshot) markAt(ctx context.Context, shard uint32, past position.List) (feed.Mark, error) {
+	mark, err := n.store.o.Feed.End(ctx, shard, false)
 	if p, ok := past.In(shard); ok {
 		mark.Offset = p.Offset
 	}
@@ -252,12 +253,13 @@ func (s *Store) markAt(ctx context.Context, shard uint32, past position.List) (f
 }
 
 // checkHistory rejects a position that a recovery or restore has invalidated, as a read does.
-func (s *Store) checkHistory(ctx context.Context, t *table, p position.Position) error {
+func (n *Snapshot) checkHistory(ctx context.Context, t *table, p position.Position) error {
 	var history uint64
-	if s.inspect(func() { history = t.progress.Cursors[p.Shard].History }); history == p.History {
+	n.store.tables.inspect(func() { history = t.progress.Cursors[p.Shard].History })
+	if history == p.History {
 		return nil
 	}
-	reader, err := s.o.Router.Read(ctx, event.ReadSpec{
+	reader, err := n.store.o.Router.Read(ctx, event.ReadSpec{
 		Scope: event.ScopeAll, Shard: p.Shard, From: event.Point{Kind: event.AtPosition, Position: p}, Backwards: true, Stale: true,
 	})
 	if errs.CodeOf(err) == errs.Invalid {
@@ -276,8 +278,8 @@ func (n *Snapshot) begin(r *Request, v *verdict) error {
 	n.Aligned = v.exact || n.isAligned()
 	n.Warnings = v.warnings
 	n.Leaderless = v.leaderless
-	n.published = n.store.published
-	n.probes = n.store.findings.count
+	n.published = n.store.tables.published
+	n.probes = n.store.prober.findings.count
 	for _, t := range n.tables {
 		if len(t.lanes) == 0 {
 			n.MissingTopics = append(n.MissingTopics, t.plan.topic)
@@ -290,15 +292,8 @@ func (n *Snapshot) begin(r *Request, v *verdict) error {
 		n.changes += t.changes
 	}
 	n.Position = positionOf(n.tables...)
-	n.register()
+	n.store.readers.add(&n.reader)
 	return nil
-}
-
-// register lets the store interrupt the reader, until Release.
-func (n *Snapshot) register() {
-	n.store.readersMu.Lock()
-	defer n.store.readersMu.Unlock()
-	n.store.readers[n] = struct{}{}
 }
 
 // positionOf returns the position that all the tables have reached. The caller holds the read lock.
@@ -319,18 +314,35 @@ func positionOf(tables ...*table) (list position.List) {
 }
 
 // Release reports that the read transaction has ended. It may be called more than once.
-func (n *Snapshot) Release() {
-	n.store.readersMu.Lock()
-	defer n.store.readersMu.Unlock()
-	delete(n.store.readers, n)
+func (n *Snapshot) Release() { n.store.readers.remove(&n.reader) }
+
+// readers holds the open read transactions, so that they can be ended when they delay a wipe or the file is closed.
+type readers struct {
+	mu   sync.Mutex
+	open map[*reader]struct{}
 }
 
-func (s *Store) interruptReaders(cause error) {
-	s.readersMu.Lock()
-	defer s.readersMu.Unlock()
-	for n := range s.readers {
-		if n.interrupt != nil {
-			n.interrupt(cause)
+// reader is a read transaction. interrupt may be nil, and must not block.
+type reader struct{ interrupt func(error) }
+
+func (rs *readers) add(r *reader) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.open[r] = struct{}{}
+}
+
+func (rs *readers) remove(r *reader) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	delete(rs.open, r)
+}
+
+func (rs *readers) interrupt(cause error) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for r := range rs.open {
+		if r.interrupt != nil {
+			r.interrupt(cause)
 		}
 	}
 }
@@ -339,11 +351,11 @@ func (s *Store) interruptReaders(cause error) {
 func (n *Snapshot) WaitChange(ctx context.Context) error {
 	s := n.store
 	for probes := n.probes; ; {
-		err := s.await(ctx, func() func() error {
-			if !n.hasOtherRows() && s.findings.count == probes {
+		err := s.tables.await(ctx, func() func() error {
+			if !n.hasOtherRows() && s.prober.findings.count == probes {
 				return ctx.Err
 			}
-			probes = s.findings.count
+			probes = s.prober.findings.count
 			return nil
 		})
 		if err != nil || n.HasChanged() {
@@ -354,8 +366,8 @@ func (n *Snapshot) WaitChange(ctx context.Context) error {
 
 // HasChanged reports whether a running live query may now get other rows or warnings than those of the snapshot.
 func (n *Snapshot) HasChanged() (changed bool) {
-	definitions := n.store.compareDefinitions(len(n.current) > 0)
-	n.store.inspect(func() {
+	definitions := n.store.comparer.compare(len(n.current) > 0)
+	n.store.tables.inspect(func() {
 		changed = n.hasOtherRows() || !slices.Equal(n.assess(true, definitions).warnings, n.Warnings)
 	})
 	return changed
@@ -376,22 +388,20 @@ func (n *Snapshot) Precedes(other *Snapshot) bool { return n.published < other.p
 // Resolve waits until the catalog has a table or column that a statement names, if a view's definition has it. It considers
 // only the views that allowed accepts. If the catalog is unchanged afterward, the name does not exist.
 func (s *Store) Resolve(ctx context.Context, name string, allowed func(view, topic string) bool) error {
-	_ = s.refresh(ctx) // without a quorum, a misspelled name is still reported as such
+	_ = refreshMeta(ctx, s.o.Meta) // without a quorum, a misspelled name is still reported as such
 	views, _, _ := s.o.Meta.Resources(resource.KindView)
 	var wanted []definition
 	for i := range views {
-		if d, err := s.definitionOf(&views[i]); err == nil && d.defines(name) && allowed(d.Name, d.Spec.Topic) {
+		if d, err := s.tables.definitionOf(s.o, &views[i]); err == nil && d.defines(name) && allowed(d.Name, d.Spec.Topic) {
 			wanted = append(wanted, d)
 		}
 	}
-	var request uint64
-	s.publish(func() { s.requested++; request = s.requested })
-	signal(s.wake)
+	request := s.reconciler.request()
 	if len(wanted) == 0 { // the caller lists the tables, or suggests one
 		ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 		defer cancel()
-		_ = s.await(ctx, func() func() error {
-			if s.reconciled < request {
+		_ = s.tables.await(ctx, func() func() error {
+			if s.tables.outcome.request < request {
 				return ctx.Err
 			}
 			return nil
@@ -399,16 +409,16 @@ func (s *Store) Resolve(ctx context.Context, name string, allowed func(view, top
 		return nil
 	}
 	var failed error
-	err := s.await(ctx, func() func() error {
+	err := s.tables.await(ctx, func() func() error {
 		for i := range wanted {
 			want := &wanted[i]
 			if t := s.Catalog().Tables[want.Name]; t != nil && t.t.def.defines(name) {
 				continue
 			}
-			current := s.selectTables(want).current
-			if s.reconciled < request {
+			current := s.tables.selectTables(s.o, want).current
+			if s.tables.outcome.request < request {
 				return func() error { return errUnavailable(want.Name, "its table or an index is being created") }
-			} else if cause := cmp.Or(s.invalid[want.Name], s.failure); cause != nil {
+			} else if cause := s.tables.outcome.errorOf(want.Name); cause != nil {
 				failed = errUnavailable(want.Name, cause.Error())
 			} else if current != nil && !current.def.Serving {
 				return func() error { return errUnavailable(want.Name, current.reason()) }
@@ -440,17 +450,18 @@ func (d *definition) defines(name string) bool {
 // Corrupted reports that a query could not read the file at path. It returns once that file has been replaced, or ctx is
 // done.
 func (s *Store) Corrupted(ctx context.Context, path string, cause error) {
-	_ = s.await(ctx, func() func() error {
-		if s.file == nil || s.file.path != path {
+	_ = s.tables.await(ctx, func() func() error {
+		f := s.tables.file
+		if f == nil || f.path != path {
 			return nil
 		}
 		// A file that exists may also fail to open for lack of file descriptors, which a rebuild does not cure.
 		if isUnusable(cause) {
-			s.file.damage.Store(&cause)
-		} else if s.file.check() == nil {
+			f.damage.Store(&cause)
+		} else if f.check() == nil {
 			return nil
 		}
-		signal(s.wake)
+		signal(s.reconciler.wake)
 		return func() error { return errors.Join(cause, ctx.Err()) }
 	})
 }

@@ -12,11 +12,11 @@ import (
 )
 
 // sourceOf returns the source that captures a table into a topic. name is the one that it had in the table's definition.
-func (s *Store) sourceOf(name, topic string) (resource.Resource, bool) {
-	if r, exists := s.o.Meta.Resource(resource.KindSource, name); exists {
+func sourceOf(meta Meta, name, topic string) (resource.Resource, bool) {
+	if r, exists := meta.Resource(resource.KindSource, name); exists {
 		return r, true
 	}
-	all, _, _ := s.o.Meta.Resources(resource.KindSource)
+	all, _, _ := meta.Resources(resource.KindSource)
 	for _, r := range all {
 		if spec, err := r.Source(); err == nil && spec.Events == nil && spec.MayIngest(topic) {
 			return r, true
@@ -30,7 +30,7 @@ func (r *runner) followSnapshots(ctx context.Context, m member) error {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	log := &m.lanes[r.shard].definitions
-	capturing, exists := r.store.sourceOf(log.versions[len(log.versions)-1].Source, m.plan.topic)
+	capturing, exists := sourceOf(r.o.Meta, log.versions[len(log.versions)-1].Source, m.plan.topic)
 	if !exists {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (r *runner) checkSnapshot(ctx context.Context, m member, sourceID string) e
 	case pending:
 		m.snapshotUntil.Store(math.MaxUint64)
 	case !m.Built || m.snapshotUntil.Load() == math.MaxUint64:
-		end, err := r.store.o.Feed.End(ctx, r.shard, false)
+		end, err := r.o.Feed.End(ctx, r.shard, false)
 		if err != nil {
 			return err
 		}
@@ -84,12 +84,12 @@ func (r *runner) checkSnapshot(ctx context.Context, m member, sourceID string) e
 
 // sourceCaveat describes why a captured view may differ from its table although it has processed the log, or returns "".
 // The caller holds the read lock.
-func (s *Store) sourceCaveat(t *table) string {
+func (t *table) sourceCaveat(meta Meta) string {
 	l := t.newestLayout.Load()
 	if l == nil || len(t.shards) == 0 {
 		return ""
 	}
-	switch r, exists := s.sourceOf(l.Source, t.plan.topic); {
+	switch r, exists := sourceOf(meta, l.Source, t.plan.topic); {
 	case l.Caveat != "":
 		return l.Caveat
 	case !exists:

@@ -37,12 +37,12 @@ func (r *runner) skipsStates(m member) bool {
 }
 
 // sharesStates reports whether a table is being built from the same states as another.
-func (r *runner) sharesStates(m member) (shares bool) {
+func (s *scheduler) sharesStates(m member) (shares bool) {
 	if !m.plan.withState || m.Built {
 		return false
 	}
-	r.store.inspect(func() {
-		shares = slices.ContainsFunc(r.store.tables, func(t *table) bool {
+	s.tables.inspect(func() {
+		shares = slices.ContainsFunc(s.tables.all, func(t *table) bool {
 			return t != m.table && t.plan.withState && t.plan.topic == m.plan.topic && !t.built()
 		})
 	})
@@ -97,8 +97,7 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 	if err != nil {
 		return nil, err
 	}
-	var source stateSource
-	r.store.inspect(func() { source = r.store.stateSourceOf(m.table) })
+	source := r.scheduler.stateSource(m)
 	var mu sync.Mutex // guards to and the runner
 	if m.Built {
 		r.window.extra = 0
@@ -220,9 +219,9 @@ func (r *runner) stateAfter(
 	var stale bool
 	var err error
 	if isLast {
-		state, stale, err = r.store.o.States.Fold(foldCtx, string(e.Topic), string(e.Key), e.Revision, *source.version)
+		state, stale, err = r.o.States.Fold(foldCtx, string(e.Topic), string(e.Key), e.Revision, *source.version)
 	} else { // a fold of all events for each state would take quadratic time, and this read verifies the snapshot it uses
-		state, err = r.store.o.States.After(foldCtx, string(e.Topic), string(e.Key), e.Revision, nil, source.version)
+		state, err = r.o.States.After(foldCtx, string(e.Topic), string(e.Key), e.Revision, nil, source.version)
 	}
 	tooLong := !r.shared && time.Until(deadline) < stateTimeout/4 // each hop gives up a little earlier
 	if err != nil && (isPermanent(err) || tooLong) {
@@ -233,7 +232,7 @@ func (r *runner) stateAfter(
 		checkCtx, cancel := context.WithDeadline(ctx, r.stateDeadline())
 		defer cancel()
 		at := entity.EntityRevision{Key: string(e.Key), Revision: e.Revision}
-		origins.ConvertedSnapshots, err = r.store.o.States.IsDueToConversion(checkCtx, string(e.Topic), at, *source.version)
+		origins.ConvertedSnapshots, err = r.o.States.IsDueToConversion(checkCtx, string(e.Topic), at, *source.version)
 		origins.StaleSnapshots = !origins.ConvertedSnapshots
 		if err != nil && isPermanent(err) { // a conversion that fails explains nothing, and the state is still right
 			return state, nil
@@ -261,7 +260,7 @@ func (r *runner) stateFromSnapshot(ctx context.Context, e *record, source stateS
 	if !hasSnapshot && !source.hasHandler {
 		return nil, errNoHandler
 	}
-	return r.store.o.States.After(ctx, string(e.Topic), string(e.Key), e.Revision, loaded.Snapshot, source.version)
+	return r.o.States.After(ctx, string(e.Topic), string(e.Key), e.Revision, loaded.Snapshot, source.version)
 }
 
 // isPermanent reports whether the failure to compute a state is due to the entity, so that waiting would not help.

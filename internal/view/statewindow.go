@@ -59,7 +59,7 @@ func (w *stateWindow) observe(took time.Duration, now time.Time) {
 // without a replica is not notified of them, so it assumes that they are.
 func (r *runner) adjustWindow(took time.Duration) {
 	now := time.Now()
-	grown := r.store.o.Feed.Grown(r.shard) // each append replaces it
+	grown := r.o.Feed.Grown(r.shard) // each append replaces it
 	if grown == nil || (r.grown != nil && grown != r.grown) {
 		r.window.busyUntil = now.Add(busyPeriod)
 	}

@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -102,28 +103,36 @@ func (s *statistics) isDue() bool {
 	return !s.isCounted() || s.written > max(threshold, minPlannedRows/10)
 }
 
-// maintainStatistics keeps the planner's statistics up to date until ctx is done.
-func (s *Store) maintainStatistics(ctx context.Context, f *file) {
+// analyzer keeps the planner's statistics of one file up to date. Its state is in table.statistics.
+type analyzer struct {
+	logger  *slog.Logger
+	tables  *tableSet
+	readers *readers
+	file    *file
+}
+
+func (a analyzer) run(ctx context.Context) {
 	for retry.Sleep(ctx, statisticsInterval) == nil {
 		var tables []*table
-		s.inspect(func() {
-			tables = slices.DeleteFunc(slices.Clone(s.tables), func(t *table) bool { return !t.built() })
+		a.tables.inspect(func() {
+			tables = slices.DeleteFunc(slices.Clone(a.tables.all), func(t *table) bool { return !t.built() })
 		})
 		var err error
 		for i := 0; i < len(tables) && err == nil; i++ {
-			err = s.countIfDue(ctx, f, tables[i])
+			err = a.countIfDue(ctx, tables[i])
 		}
 		if err == nil {
-			err = s.saveStatistics(f, tables)
+			err = a.save(tables)
 		}
 		if err != nil && ctx.Err() == nil {
-			s.o.Logger.Warn("cannot update the statistics of the views; retrying", "file", f.path, "error", err)
+			a.logger.Warn("cannot update the statistics of the views; retrying", "file", a.file.path, "error", err)
 			_ = retry.Sleep(ctx, statisticsRetryInterval)
 		}
 	}
 }
 
-func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
+func (a analyzer) countIfDue(ctx context.Context, t *table) error {
+	f := a.file
 	f.mu.Lock()
 	stats := t.statistics
 	due := !t.dropped && stats.isDue()
@@ -135,7 +144,7 @@ func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
 	if !due {
 		return nil
 	}
-	counts, err := s.countTable(ctx, f.path, t, &def)
+	counts, err := a.countTable(ctx, t, &def)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if t.dropped || stats.alterations != alterations { // the name or the indexes have changed meanwhile
@@ -147,8 +156,8 @@ func (s *Store) countIfDue(ctx context.Context, f *file, t *table) error {
 }
 
 // countTable counts a table and its history under a definition. Like a query, it is ended if it delays an erasure.
-func (s *Store) countTable(ctx context.Context, path string, t *table, d *definition) (tableCounts, error) {
-	conn, err := sqlite.OpenReadOnly(path)
+func (a analyzer) countTable(ctx context.Context, t *table, d *definition) (tableCounts, error) {
+	conn, err := sqlite.OpenReadOnly(a.file.path)
 	if err != nil {
 		return tableCounts{}, err
 	}
@@ -156,9 +165,9 @@ func (s *Store) countTable(ctx context.Context, path string, t *table, d *defini
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	conn.InterruptOn(ctx.Done())
-	reader := &Snapshot{store: s, interrupt: cancel}
-	reader.register()
-	defer reader.Release()
+	counting := &reader{interrupt: cancel}
+	a.readers.add(counting)
+	defer a.readers.remove(counting)
 
 	name, _ := t.names(d)
 	indexes := indexCounts{}
@@ -253,8 +262,9 @@ func typicalMatches(conn *sqlite.Conn, entries string, columns []string) (matche
 	return matches, err
 }
 
-// saveStatistics saves the counts that have changed.
-func (s *Store) saveStatistics(f *file, tables []*table) error {
+// save writes the counts that have changed.
+func (a analyzer) save(tables []*table) error {
+	f := a.file
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	changed := slices.DeleteFunc(tables, func(t *table) bool { return t.dropped || !t.statistics.hasChanged() })
@@ -266,7 +276,7 @@ func (s *Store) saveStatistics(f *file, tables []*table) error {
 		nulls := t.statistics.counted.nulls
 		t.statistics.published.Store(&nulls)
 	}
-	err := f.transact(func() error { return f.writeStatistics(changed) }, func() error { return s.commitCatalog(f) })
+	err := a.tables.transact(f, func() error { return f.writeStatistics(changed) }, a.tables.renewCatalog)
 	if err != nil {
 		return err
 	}

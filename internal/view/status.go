@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -100,22 +101,38 @@ func (t *table) warnings() (all []Warning) {
 	return all
 }
 
+// reporter describes the views for the health registry and the Views service.
+type reporter struct {
+	o      *Options
+	tables *tableSet
+
+	problems atomic.Pointer[[]health.Problem]
+	writing  *health.Progress // a runner writes to the file, or waits to
+}
+
+func newReporter(o *Options, tables *tableSet) *reporter {
+	r := &reporter{o: o, tables: tables, writing: o.Health.NewProgress()}
+	r.problems.Store(new([]health.Problem))
+	return r
+}
+
 // updateProblems computes the problems for the health registry, whose checks must not wait for the lock.
-func (s *Store) updateProblems(views []resource.Resource) {
+func (r *reporter) updateProblems(views []resource.Resource) {
 	var all []health.Problem
-	s.inspect(func() {
+	r.tables.inspect(func() {
+		last := &r.tables.outcome
 		for i := range views {
-			if err := s.invalid[views[i].Name]; err != nil {
+			if err := last.invalid[views[i].Name]; err != nil {
 				all = append(all, health.Problem{Code: health.ViewStopped, Subject: views[i].Name, Cause: err.Error()})
-			} else if s.failure != nil {
-				all = append(all, health.Problem{Code: health.ViewStalled, Subject: views[i].Name, Cause: s.failure.Error(), Transient: true})
+			} else if last.failure != nil {
+				all = append(all, health.Problem{Code: health.ViewStalled, Subject: views[i].Name, Cause: last.failure.Error(), Transient: true})
 			}
 		}
-		for _, t := range s.tables {
+		for _, t := range r.tables.all {
 			if t.def.Successor { // nothing depends on it yet
 				continue
 			}
-			all = append(all, s.stateProblems(t)...)
+			all = append(all, r.tables.stateProblems(r.o.States, t)...)
 			for _, l := range t.lanes {
 				all = append(all, l.stall.Problems(health.ViewStalled, t.def.Name)...)
 			}
@@ -129,15 +146,15 @@ func (s *Store) updateProblems(views []resource.Resource) {
 			}
 		}
 	})
-	s.problems.Store(&all)
+	r.problems.Store(&all)
 }
 
 // healthCheck returns the problems that updateProblems has computed. A write that hangs also blocks updateProblems, so
 // the check detects that itself.
-func (s *Store) healthCheck() []health.Problem {
-	all := slices.Clone(*s.problems.Load())
-	if since, cause, stalled := s.writing.Stalled(); stalled {
-		views, _, _ := s.o.Meta.Resources(resource.KindView)
+func (r *reporter) healthCheck() []health.Problem {
+	all := slices.Clone(*r.problems.Load())
+	if since, cause, stalled := r.writing.Stalled(); stalled {
+		views, _, _ := r.o.Meta.Resources(resource.KindView)
 		for i := range views {
 			all = append(all, health.Problem{Code: health.ViewStalled, Subject: views[i].Name, Since: since, Cause: cause})
 		}
@@ -162,21 +179,21 @@ var methodList = peer.NewMethod[*gestav1.ListViewsRequest, *gestav1.ListViewsRes
 const listTimeout = 10 * time.Second
 
 // ServePeers registers the handlers for other nodes' requests.
-func (v Server) ServePeers(mux *peer.Mux) { methodList.Handle(mux, v.Store.list) }
+func (v Server) ServePeers(mux *peer.Mux) { methodList.Handle(mux, v.Store.reporter.list) }
 
 // ListViews returns the status of the views on all nodes.
 func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*gestav1.ListViewsResponse, error) {
 	s := v.Store
-	list, err := s.list(ctx, q)
+	list, err := s.reporter.list(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	if q.GetName() != "" && len(list.Views) == 0 {
-		return nil, s.errNotFound(q.GetName())
+		return nil, v.errNotFound(q.GetName())
 	}
 	// Peers get no keys, because an older one would pass them on without checking the caller.
 	if t := s.Catalog().Tables[q.GetName()]; t != nil && v.MayRead(ctx, t.Topic) {
-		s.inspect(func() { list.Views[0].ErrorKeys = t.t.usage.errorKeys })
+		s.tables.inspect(func() { list.Views[0].ErrorKeys = t.t.usage.errorKeys })
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -194,7 +211,7 @@ func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*ge
 
 // RebuildView makes every node build a view again.
 func (v Server) RebuildView(ctx context.Context, q *gestav1.RebuildViewRequest) (*gestav1.RebuildViewResponse, error) {
-	_ = v.Store.refresh(ctx) // without a quorum, the rebuild fails below
+	_ = refreshMeta(ctx, v.Store.o.Meta) // without a quorum, the rebuild fails below
 	views, _, _ := v.Store.o.Meta.Resources(resource.KindView)
 	topic := ""
 	if i := slices.IndexFunc(views, func(r resource.Resource) bool { return r.Name == q.GetName() }); i >= 0 {
@@ -205,13 +222,13 @@ func (v Server) RebuildView(ctx context.Context, q *gestav1.RebuildViewRequest) 
 	}
 	err := v.Store.o.Meta.RebuildView(ctx, q.GetName())
 	if errs.CodeOf(err) == errs.NotFound {
-		err = v.Store.errNotFound(q.GetName())
+		err = v.errNotFound(q.GetName())
 	}
 	return &gestav1.RebuildViewResponse{}, err
 }
 
-func (s *Store) errNotFound(name string) error {
-	views, _, _ := s.o.Meta.Resources(resource.KindView)
+func (v Server) errNotFound(name string) error {
+	views, _, _ := v.Store.o.Meta.Resources(resource.KindView)
 	var names []string
 	for i := range views {
 		names = append(names, views[i].Name)
@@ -220,29 +237,30 @@ func (s *Store) errNotFound(name string) error {
 }
 
 // list returns the status of the views on this node.
-func (s *Store) list(ctx context.Context, q *gestav1.ListViewsRequest) (*gestav1.ListViewsResponse, error) {
-	_ = s.refresh(ctx) // the status is most needed when there is no quorum
-	views, _, _ := s.o.Meta.Resources(resource.KindView)
+func (r *reporter) list(ctx context.Context, q *gestav1.ListViewsRequest) (*gestav1.ListViewsResponse, error) {
+	_ = refreshMeta(ctx, r.o.Meta) // the status is most needed when there is no quorum
+	views, _, _ := r.o.Meta.Resources(resource.KindView)
 	list := &gestav1.ListViewsResponse{}
 	for i := range views {
 		if q.GetName() == "" || q.GetName() == views[i].Name {
-			list.Views = append(list.Views, s.status(ctx, &views[i]))
+			list.Views = append(list.Views, r.status(ctx, &views[i]))
 		}
 	}
 	return list, nil
 }
 
-func (s *Store) status(ctx context.Context, r *resource.Resource) *gestav1.ViewStatus {
-	want, err := s.definitionOf(r)
-	m := &gestav1.ViewStatus{View: r.Name, Node: s.o.Node, Topic: want.Spec.Topic, State: stateBuilding, Reason: "starting"}
+func (r *reporter) status(ctx context.Context, view *resource.Resource) *gestav1.ViewStatus {
+	want, err := r.tables.definitionOf(r.o, view)
+	m := &gestav1.ViewStatus{View: view.Name, Node: r.o.Node, Topic: want.Spec.Topic, State: stateBuilding, Reason: "starting"}
 	var serving *table
-	s.inspect(func() {
-		chosen := s.selectTables(&want)
+	r.tables.inspect(func() {
+		chosen := r.tables.selectTables(r.o, &want)
 		current := chosen.current
 		serving = chosen.serving
-		err = cmp.Or(err, s.invalid[r.Name], s.failure)
+		err = cmp.Or(err, r.tables.outcome.errorOf(view.Name))
 		if serving != nil {
-			m.Warnings = slices.Concat(Messages(serving.warnings()), Messages(s.stateWarnings(serving)), chosen.notes())
+			ofStates := r.tables.stateWarnings(r.o.States, serving)
+			m.Warnings = slices.Concat(Messages(serving.warnings()), Messages(ofStates), chosen.notes())
 		}
 		if serving != nil && len(serving.progress.Versions) > 0 {
 			version := serving.version()
@@ -257,25 +275,25 @@ func (s *Store) status(ctx context.Context, r *resource.Resource) *gestav1.ViewS
 			m.Reason, m.BuildProgress = current.reason(), current.fraction()
 		case !d.Serving || d.Name != want.Name || !slices.Equal(d.Spec.Search, want.Spec.Search) ||
 			!slices.EqualFunc(d.Spec.Indexes, want.Spec.Indexes, slices.Equal):
-			m.Reason, err = "updating its table and indexes", cmp.Or(err, s.o.CheckSpace())
+			m.Reason, err = "updating its table and indexes", cmp.Or(err, r.o.CheckSpace())
 		default:
 			m.State, m.Reason = stateReady, ""
 		}
 	})
 	if err != nil {
 		m.State, m.Reason = stateStalled, err.Error()
-	} else if p, ok := s.o.Health.Reported(health.ViewStalled, r.Name); ok {
+	} else if p, ok := r.o.Health.Reported(health.ViewStalled, view.Name); ok {
 		m.State, m.Reason = stateStalled, p.Cause
 	}
 	if serving == nil {
 		return m
 	}
-	u := s.measure(ctx, serving)
+	u := r.measure(ctx, serving)
 	m.Rows, m.SizeBytes, m.ErrorRows = u.rows, u.bytes, u.errors
 	var reached position.List
-	s.inspect(func() { reached = positionOf(serving) })
+	r.tables.inspect(func() { reached = positionOf(serving) })
 	for _, p := range reached {
-		end, err := s.o.Feed.End(ctx, p.Shard, true)
+		end, err := r.o.Feed.End(ctx, p.Shard, true)
 		if err == nil {
 			m.LagEvents += end.Offset - min(p.Offset, end.Offset)
 		} else if m.State == stateReady {
@@ -296,12 +314,12 @@ type usage struct {
 
 // measure returns the size of a table. That takes a scan, so it reuses an earlier result for ten times the duration of the
 // scan, and also if the table cannot be read.
-func (s *Store) measure(ctx context.Context, t *table) usage {
+func (r *reporter) measure(ctx context.Context, t *table) usage {
 	var last, u usage
 	var name, history, path string
-	s.inspect(func() {
-		if last, u.changes = t.usage, t.changes; s.file != nil && slices.Contains(s.tables, t) {
-			name, path = t.def.Name, s.file.path
+	r.tables.inspect(func() {
+		if last, u.changes = t.usage, t.changes; r.tables.file != nil && slices.Contains(r.tables.all, t) {
+			name, path = t.def.Name, r.tables.file.path
 			history = unquote(t.historyName(&t.def))
 		}
 	})
@@ -332,8 +350,6 @@ func (s *Store) measure(ctx context.Context, t *table) usage {
 		began = began.Add(10 * took)
 	}
 	u.expires = began
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	t.usage = u
+	r.tables.update(func() { t.usage = u })
 	return u
 }

@@ -1,9 +1,9 @@
 // Package view maintains the tables of views in a SQLite file, on every node, and coordinates the queries that read them.
 // The tables are a function of the retained log, so the file can be deleted at any time.
 //
-// Start with DESIGN.md. reconcile.go turns resources into tables, runner.go follows the log, mapping.go turns events into
-// rows, removals.go and wipe.go apply deletions, and snapshot.go has the interface for queries. The package neither runs
-// nor authorizes queries.
+// Start with DESIGN.md, which lists the parts and their locks. reconcile.go turns resources into tables, runner.go
+// follows the log, mapping.go turns events into rows, removals.go and wipe.go apply deletions, and snapshot.go has the
+// interface for queries. The package neither runs nor authorizes queries.
 package view
 
 import (
@@ -72,62 +72,51 @@ type Options struct {
 	Logger     *slog.Logger
 }
 
-// Store maintains this node's views. It is safe for concurrent use.
+// Store maintains this node's views. It is safe for concurrent use. It only connects the parts that do the work and
+// serves queries from them: its fields never change, and only queries refer to it.
 type Store struct {
-	o       Options
+	o       *Options
 	stop    context.CancelFunc
 	stopped chan struct{}
-	wake    chan struct{} // requests a reconciliation
 
-	metadata metadata
-	catalog  atomic.Pointer[Catalog]
-	problems atomic.Pointer[[]health.Problem]
-	writing  *health.Progress // a runner writes to the file, or waits to
-
-	// mu guards the fields below, and the mutable fields of tables and lanes. The writer holds it while it commits, so
-	// the fields describe exactly what a read transaction that begins under the read lock sees.
-	mu      sync.RWMutex
-	changed chan struct{} // closed and replaced by publish
-	file    *file         // nil while there are no views
-	tables  []*table      // replaced, never modified
-	// failure is why the last reconciliation failed, and invalid has the views whose definitions it could not compile.
-	failure error
-	invalid map[string]error
-	// requested and reconciled count the requests for a reconciliation, and those that one has followed.
-	requested, reconciled uint64
-	// strays is set while the directory may contain files other than the open one.
-	strays bool
-	// published counts the calls of publish.
-	published uint64
-	findings  findings
-
-	readersMu sync.Mutex
-	readers   map[*Snapshot]struct{}
-	waiting   []*Snapshot // the queries that wait for runners, oldest first
+	tables     *tableSet
+	dir        *directory
+	readers    *readers
+	waiters    *waiters
+	refresher  *refresher
+	comparer   *comparer
+	prober     *prober
+	reporter   *reporter
+	reconciler *reconciler
 }
 
 // Open starts to maintain the views. It never fails: problems with the file are reported by queries and as health problems.
 func Open(o Options) *Store {
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Store{
-		o: o, stop: stop, stopped: make(chan struct{}), wake: make(chan struct{}, 1), changed: make(chan struct{}),
-		readers: map[*Snapshot]struct{}{}, strays: true, writing: o.Health.NewProgress(),
+	s := &Store{o: &o, stop: stop, stopped: make(chan struct{})}
+	s.tables = newTableSet(s.stopped)
+	s.dir = &directory{o: s.o}
+	s.readers = &readers{open: map[*reader]struct{}{}}
+	s.waiters = &waiters{}
+	s.refresher = &refresher{meta: o.Meta, wake: make(chan struct{}, 1), stopped: s.stopped}
+	s.comparer = &comparer{o: s.o, tables: s.tables, refresher: s.refresher}
+	s.prober = &prober{feed: o.Feed, tables: s.tables, refresher: s.refresher}
+	s.reporter = newReporter(s.o, s.tables)
+	s.reconciler = &reconciler{
+		o: s.o, tables: s.tables, dir: s.dir, readers: s.readers, waiters: s.waiters,
+		comparer: s.comparer, prober: s.prober, reporter: s.reporter, wake: make(chan struct{}, 1),
 	}
-	s.metadata.wake = make(chan struct{}, 1)
-	s.catalog.Store(&Catalog{})
-	s.problems.Store(new([]health.Problem))
-	s.failure = s.openExisting(ctx) // at once, because stale queries must not wait for a quorum
-	unregister := o.Health.Register(s.healthCheck)
+	s.reconciler.resume(ctx) // at once, because stale queries must not wait for a quorum
+	unregister := o.Health.Register(s.reporter.healthCheck)
 	go func() {
 		defer close(s.stopped)
 		defer unregister()
 		var refreshers sync.WaitGroup
 		defer refreshers.Wait()
 		for range maxRefreshes {
-			refreshers.Go(func() { s.serveRefreshes(ctx) })
+			refreshers.Go(func() { s.refresher.run(ctx) })
 		}
-		s.maintain(ctx)
-		s.closeFile(errClosed)
+		s.reconciler.run(ctx)
 	}()
 	return s
 }
@@ -138,8 +127,47 @@ func (s *Store) Close() {
 	<-s.stopped
 }
 
-// publish changes the state under the lock, and wakes everything that waits for a change.
-func (s *Store) publish(change func()) {
+// tableSet is the state that queries see: the open file, its tables and their progress. It is committed together with
+// the file, so it describes exactly what a read transaction that begins under the read lock sees.
+type tableSet struct {
+	catalog atomic.Pointer[Catalog] // replaced under the write lock
+	stopped <-chan struct{}
+
+	// mu guards the fields below, and those of tables, lanes and the file that name it. Comments call it the read lock
+	// or the write lock. Only inspect, update and publish acquire it.
+	mu        sync.RWMutex
+	changed   chan struct{} // closed and replaced by publish
+	published uint64        // counts the calls of publish
+
+	// Only the reconciler changes these fields, so it reads them without the lock.
+	file    *file    // nil while there are no views
+	all     []*table // replaced, never modified
+	outcome outcome
+}
+
+func newTableSet(stopped <-chan struct{}) *tableSet {
+	s := &tableSet{stopped: stopped, changed: make(chan struct{})}
+	s.catalog.Store(&Catalog{})
+	return s
+}
+
+// inspect calls read under the read lock, and returns a channel that is closed by the next publish.
+func (s *tableSet) inspect(read func()) <-chan struct{} {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	read()
+	return s.changed
+}
+
+// update calls change under the write lock. It is for changes that no query waits for.
+func (s *tableSet) update(change func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change()
+}
+
+// publish calls change under the write lock, and wakes the callers of await.
+func (s *tableSet) publish(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change()
@@ -148,12 +176,18 @@ func (s *Store) publish(change func()) {
 	s.changed = make(chan struct{})
 }
 
-// inspect calls read under the read lock, and returns a channel that is closed by the next change.
-func (s *Store) inspect(read func()) <-chan struct{} {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	read()
-	return s.changed
+// transact runs write in a transaction. It then commits and calls apply in one step, so that no query sees one without
+// the other. The caller holds f.mu.
+func (s *tableSet) transact(f *file, write func() error, apply func()) error {
+	return f.transact(write, func() (err error) {
+		s.publish(func() {
+			err = f.commit()
+			if err == nil {
+				apply()
+			}
+		})
+		return err
+	})
 }
 
 // signal wakes the goroutine that waits on a channel with a capacity of one.

@@ -34,11 +34,11 @@ type table struct {
 	// snapshotUntil is an offset by which the source's latest snapshot had ended. It is the maximum while one is pending.
 	snapshotUntil atomic.Uint64
 
-	// Reconciliation changes these fields while it holds both file.mu and Store.mu, so either suffices to read them.
+	// Reconciliation changes these fields while it holds both file.mu and tableSet.mu, so either suffices to read them.
 	def     definition
 	dropped bool
 
-	// Store.mu guards these fields.
+	// tableSet.mu guards these fields.
 	progress progress
 	changes  uint64 // counts the transactions that have written to the table
 	foreign  bool   // the table was built from another history of a shard
@@ -49,14 +49,17 @@ type table struct {
 	statistics *statistics
 }
 
-// lane is the volatile state of a table in one shard. Store.mu guards its fields.
+// lane is the volatile state of a table in one shard.
 type lane struct {
+	stall *health.Progress
+
+	// tableSet.mu guards these fields. The wiper changes wiped, and the scheduler the others.
 	runner *runner
 	end    uint64 // the shard's last offset when the build last advanced
 	cause  error  // why the last attempt to advance failed
 	wiped  uint64 // the file contains nothing that the removals up to this one have removed
-	stall  *health.Progress
 
+	// Only the lane's runner uses these fields.
 	retries     retryPass
 	definitions definitionLog
 }
@@ -96,8 +99,8 @@ func (p placement) equal(other placement) bool {
 	return p.Created == other.Created && slices.Equal(p.Shards, other.Shards)
 }
 
-func (s *Store) placementOf(topic string) placement {
-	t, exists := s.o.Topic([]byte(topic))
+func placementOf(o *Options, topic string) placement {
+	t, exists := o.Topic([]byte(topic))
 	if !exists {
 		return placement{}
 	}
@@ -113,7 +116,7 @@ type progress struct {
 	TextColumns []int `json:"text_columns"`
 	// Corrected is set unless an earlier release has written the table, which drops the field; see table.hasLegacyRows.
 	Corrected bool `json:"corrected,omitempty"`
-	// Int64Text is like Corrected, but release 0.5 drops it too; see Store.lacksInt64Text.
+	// Int64Text is like Corrected, but release 0.5 drops it too; see table.lacksInt64Text.
 	Int64Text bool `json:"int64_text,omitempty"`
 	// Int64Columns names the columns for which Table.HasInt64 is true.
 	Int64Columns []string `json:"int64_columns,omitempty"`
@@ -143,8 +146,8 @@ func (p progress) clone() progress {
 	return p
 }
 
-func (s *Store) newTable(id int64, d definition) (*table, error) {
-	p, err := compile(&d, s.o.Schemas())
+func newTable(o *Options, id int64, d definition) (*table, error) {
+	p, err := compile(&d, o.Schemas())
 	if err != nil {
 		return nil, err
 	}
@@ -160,12 +163,12 @@ func (s *Store) newTable(id int64, d definition) (*table, error) {
 		t.onlyText[i].Store(c.Type == "")
 	}
 	for _, shard := range d.Topic.Shards {
-		t.lanes[shard] = &lane{stall: s.o.Health.NewProgress()}
+		t.lanes[shard] = &lane{stall: o.Health.NewProgress()}
 	}
 	return t, nil
 }
 
-// built reports whether the table has reached the end of every shard. The caller holds Store.mu.
+// built reports whether the table has reached the end of every shard. The caller holds tableSet.mu.
 func (t *table) built() bool {
 	if t.def.isPlaceholder() {
 		return false
@@ -174,7 +177,7 @@ func (t *table) built() bool {
 }
 
 // computes reports whether the table has the rows that a definition asks for, in some state version. The caller holds
-// Store.mu.
+// tableSet.mu.
 func (t *table) computes(want *definition) bool {
 	if !t.def.Layout.equal(want.Layout) || t.hasLegacyRows() {
 		return false
@@ -185,7 +188,7 @@ func (t *table) computes(want *definition) bool {
 }
 
 // hasLegacyRows reports whether an earlier release may have written wrong rows: it treated the row events of a captured table
-// as patches, and did not update a view with the name that upserts use. The caller holds Store.mu.
+// as patches, and did not update a view with the name that upserts use. The caller holds tableSet.mu.
 func (t *table) hasLegacyRows() bool {
 	return !t.progress.Corrected && (t.plan.ofCapturedTable || t.def.Name == "excluded")
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // This file decides which state version each table uses, and which tables a view needs while handlers come and go. See
-// "State versions" in DESIGN.md. Every function that reads a table requires Store.mu.
+// "State versions" in DESIGN.md. Every function that reads a table requires tableSet.mu.
 
 // stateOrigins records where a table's states have come from.
 type stateOrigins struct {
@@ -88,15 +88,13 @@ func (t *table) version() uint32 {
 
 func (t *table) isMixed() bool { return len(t.progress.Versions) > 1 }
 
-// deploymentOf describes the handlers of a view's topic, if the view has states.
-func (s *Store) deploymentOf(d *definition) entity.Deployment {
+// deployment describes the handlers of a view's topic, if the view has states.
+func (d *definition) deployment(states States) entity.Deployment {
 	if !d.Spec.WithState {
 		return entity.Deployment{}
 	}
-	return s.o.States.Deployment(d.Spec.Topic)
+	return states.Deployment(d.Spec.Topic)
 }
-
-func (s *Store) attachedVersions(d *definition) []uint32 { return s.deploymentOf(d).StateVersions }
 
 // preferredVersion returns t's version if it is attached, and otherwise the highest attached one. It returns nil if there
 // is none. t may be nil.
@@ -123,8 +121,8 @@ type stateSource struct {
 	unmarked   bool // see entity.Deployment.HasUnmarkedStates
 }
 
-func (s *Store) stateSourceOf(t *table) stateSource {
-	d := s.deploymentOf(&t.def)
+func (t *table) stateSource(states States) stateSource {
+	d := t.def.deployment(states)
 	attached := d.StateVersions
 	source := stateSource{version: preferredVersion(t, attached), profiles: d.Profiles, pinned: t.def.Spec.StateVersion != nil}
 	source.legacy = d.HasLegacyNodes
@@ -169,16 +167,16 @@ type selection struct {
 }
 
 // selectTables assigns the roles to the valid tables of a view.
-func (s *Store) selectTables(want *definition) (chosen selection) {
+func (s *tableSet) selectTables(o *Options, want *definition) (chosen selection) {
 	var candidates []*table
-	for _, t := range s.tables {
-		if t.def.Resource != want.Resource || !s.isValid(t) {
+	for _, t := range s.all {
+		if t.def.Resource != want.Resource || !t.isValid(o) {
 			continue
 		}
 		if t.def.Serving {
 			chosen.serving = t
 		}
-		if s.lacksInt64Text(t) {
+		if t.lacksInt64Text(o.States) {
 			continue
 		}
 		if t.computes(want) && t.def.Serving {
@@ -187,7 +185,7 @@ func (s *Store) selectTables(want *definition) (chosen selection) {
 			candidates = append(candidates, t)
 		}
 	}
-	deployment := s.deploymentOf(want)
+	deployment := want.deployment(o.States)
 	attached := deployment.StateVersions
 	take := func(version *uint32) *table {
 		i := slices.IndexFunc(candidates, func(t *table) bool { return t.fits(version, deployment) })
@@ -241,36 +239,36 @@ func needsFold(d *definition, serving *table) bool {
 }
 
 // isFromEarlierHandler reports whether a handler has attached since the table was created, on a node that refolds.
-func (s *Store) isFromEarlierHandler(t *table) bool {
-	if !t.plan.withState || !s.o.States.Refolds() {
+func (t *table) isFromEarlierHandler(states States) bool {
+	if !t.plan.withState || !states.Refolds() {
 		return false
 	}
-	d := s.o.States.Deployment(t.plan.topic)
+	d := states.Deployment(t.plan.topic)
 	pin := t.def.Spec.StateVersion
 	canRebuild := len(d.StateVersions) > 0 && (pin == nil || slices.Contains(d.StateVersions, *pin))
 	return canRebuild && d.LastAttach != t.lastAttach
 }
 
 // stateWarnings describes why the rows of a serving table may not match the states of the application.
-func (s *Store) stateWarnings(t *table) (all []Warning) {
+func (s *tableSet) stateWarnings(states States, t *table) (all []Warning) {
 	if !t.plan.withState {
 		return nil
 	}
-	if conflict := s.versionConflict(t); conflict != "" {
+	if conflict := s.versionConflict(states, t); conflict != "" {
 		all = append(all, Warningf(WarnMixedStateVersions, "view %s %s", t.def.Name, conflict))
 	}
 	// What one view has discovered about the snapshots applies to all that read them.
 	isStale := func(other *table) bool {
 		return other.progress.snapshotsDiffer() && other.plan.topic == t.plan.topic && other.version() == t.version()
 	}
-	if slices.ContainsFunc(s.tables, isStale) {
+	if slices.ContainsFunc(s.all, isStale) {
 		all = append(all, Warningf(WarnStaleSnapshots, "view %s: %s; increase the state version", t.def.Name, t.staleness()))
 	}
 	return all
 }
 
 // versionConflict describes a serving table whose state version is ambiguous or about to change, and otherwise returns "".
-func (s *Store) versionConflict(t *table) string {
+func (s *tableSet) versionConflict(states States, t *table) string {
 	if t.isMixed() {
 		return fmt.Sprintf("has rows of state versions %s until it has been built again, which needs a handler",
 			listVersions(t.progress.Versions))
@@ -283,12 +281,12 @@ func (s *Store) versionConflict(t *table) string {
 		return ""
 	}
 	const outdated = "has rows of state version %d until its table for version %d is ready"
-	for _, next := range s.tables {
+	for _, next := range s.all {
 		if pin := next.def.Spec.StateVersion; next.def.Resource == t.def.Resource && pin != nil && *pin != t.version() {
 			return fmt.Sprintf(outdated, t.version(), *pin)
 		}
 	}
-	switch attached := s.attachedVersions(&t.def); {
+	switch attached := t.def.deployment(states).StateVersions; {
 	case t.def.Spec.StateVersion != nil:
 	case len(attached) > 1:
 		return fmt.Sprintf("uses state version %d on this node, but handlers write versions %s; "+
@@ -323,8 +321,8 @@ func (chosen *selection) notes() (all []string) {
 }
 
 // stateProblems returns the problems with a table's states.
-func (s *Store) stateProblems(t *table) (all []health.Problem) {
-	attached := s.attachedVersions(&t.def)
+func (s *tableSet) stateProblems(states States, t *table) (all []health.Problem) {
+	attached := t.def.deployment(states).StateVersions
 	var missing missingVersionError
 	if errors.As(t.cause(), &missing) {
 		all = append(all, health.Problem{
@@ -339,7 +337,7 @@ func (s *Store) stateProblems(t *table) (all []health.Problem) {
 			"and then run gesta subscriptions rebuild for each table that stores its states"
 		all = append(all, health.Problem{Code: health.StaleSnapshots, Subject: t.plan.topic, Cause: cause, Remedy: remedy})
 	}
-	if conflict := s.versionConflict(t); conflict != "" && t.def.Serving {
+	if conflict := s.versionConflict(states, t); conflict != "" && t.def.Serving {
 		all = append(all, health.Problem{
 			Code: health.ViewWarning, Subject: t.def.Name, Cause: "view " + t.def.Name + " " + conflict, Transient: true,
 		})

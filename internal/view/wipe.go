@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"log/slog"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
@@ -29,55 +30,82 @@ const (
 	maxLogBytes = 256 << 20
 )
 
-// wipe clears the file after removals, and advances lane.wiped, until ctx is done.
-func (s *Store) wipe(ctx context.Context, f *file) {
-	for pause := wipeInterval; retry.Sleep(ctx, pause) == nil; {
-		purged := map[*lane]uint64{}
-		s.mu.Lock()
-		residue, drops, tables := f.residue, len(f.dropped), s.tables
-		f.residue = false
-		for _, t := range s.tables {
-			for shard, l := range t.lanes {
-				purged[l] = t.progress.Cursors[shard].Purged
-			}
-		}
-		s.mu.Unlock()
+// wiper clears one file after removals, and advances lane.wiped.
+type wiper struct {
+	logger  *slog.Logger
+	tables  *tableSet
+	readers *readers
+	file    *file
+}
 
+// wipeScope is what a wipe covers: everything that was deleted before it began.
+type wipeScope struct {
+	residue bool
+	drops   int // a prefix of file.dropped
+	tables  []*table
+	purged  map[*lane]uint64
+}
+
+func (w wiper) run(ctx context.Context) {
+	f := w.file
+	for pause := wipeInterval; retry.Sleep(ctx, pause) == nil; {
+		scope := w.begin()
 		var err error
-		if pause = wipeInterval; residue {
+		pause = wipeInterval
+		if scope.residue {
 			began := time.Now()
-			for i := 0; i < len(tables) && err == nil; i++ {
-				err = f.clearSearch(tables[i])
+			for i := 0; i < len(scope.tables) && err == nil; i++ {
+				err = f.clearSearch(scope.tables[i])
 			}
 			if err == nil {
 				err = f.clearUnallocated()
 			}
 			pause = max(pause, wipePauseFactor*time.Since(began))
 		}
-		if err == nil && (residue || f.logBytes() > maxLogBytes) {
-			err = s.truncateLog(ctx, f)
+		if err == nil && (scope.residue || f.logBytes() > maxLogBytes) {
+			err = w.truncateLog(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			s.o.Logger.Error("cannot clear deleted data from the file of the views; retrying", "file", f.path, "error", err)
+			w.logger.Error("cannot clear deleted data from the file of the views; retrying", "file", f.path, "error", err)
 		}
-
-		s.mu.Lock()
-		if err != nil {
-			f.residue = true
-		} else {
-			f.dropped = f.dropped[drops:]
-			for l, removal := range purged {
-				l.wiped = removal
-			}
-		}
-		s.mu.Unlock()
-
-		if err == nil && drops > 0 {
+		w.finish(scope, err)
+		if err == nil && scope.drops > 0 {
 			if err := f.releaseSpace(ctx); err != nil && ctx.Err() == nil {
-				s.o.Logger.Warn("cannot return the disk space of dropped views; other views will reuse it", "file", f.path, "error", err)
+				w.logger.Warn("cannot return the disk space of dropped views; other views will reuse it",
+					"file", f.path, "error", err)
 			}
 		}
 	}
+}
+
+// begin returns the scope of the next wipe. A later deletion sets file.residue again.
+func (w wiper) begin() (scope wipeScope) {
+	f := w.file
+	w.tables.update(func() {
+		scope = wipeScope{residue: f.residue, drops: len(f.dropped), tables: w.tables.all, purged: map[*lane]uint64{}}
+		f.residue = false
+		for _, t := range scope.tables {
+			for shard, l := range t.lanes {
+				scope.purged[l] = t.progress.Cursors[shard].Purged
+			}
+		}
+	})
+	return scope
+}
+
+// finish records that a scope has been wiped, or has the wipe repeated after an error.
+func (w wiper) finish(scope wipeScope, err error) {
+	f := w.file
+	w.tables.update(func() {
+		if err != nil {
+			f.residue = true
+			return
+		}
+		f.dropped = f.dropped[scope.drops:]
+		for l, removal := range scope.purged {
+			l.wiped = removal
+		}
+	})
 }
 
 // clearUnallocated zeroes the unallocated space of all b-tree pages.
@@ -135,7 +163,8 @@ func unallocated(page []byte) []byte {
 }
 
 // truncateLog copies the write-ahead log into the file and empties it, as soon as no query reads from it.
-func (s *Store) truncateLog(ctx context.Context, f *file) error {
+func (w wiper) truncateLog(ctx context.Context) error {
+	f := w.file
 	for began := time.Now(); ; {
 		f.mu.Lock()
 		busy, err := f.integer("pragma wal_checkpoint(truncate)")
@@ -147,7 +176,7 @@ func (s *Store) truncateLog(ctx context.Context, f *file) error {
 			return err
 		}
 		if time.Since(began) > readerTimeout {
-			s.interruptReaders(errOverdue)
+			w.readers.interrupt(errOverdue)
 		}
 		if err := retry.Sleep(ctx, wipeInterval); err != nil {
 			return err
@@ -157,14 +186,14 @@ func (s *Store) truncateLog(ctx context.Context, f *file) error {
 
 // Erased reports which removals this node's files reflect.
 func (s *Store) Erased() (all []retention.ViewProgress) {
-	s.inspect(func() {
-		if s.strays {
+	s.tables.inspect(func() {
+		if !s.dir.clean.Load() {
 			all = append(all, retention.ViewProgress{})
 		}
-		if s.file != nil {
-			all = append(all, s.file.dropped...)
+		if f := s.tables.file; f != nil {
+			all = append(all, f.dropped...)
 		}
-		for _, t := range s.tables {
+		for _, t := range s.tables.all {
 			all = append(all, t.erased(t.def.Name)...)
 		}
 	})
@@ -172,7 +201,7 @@ func (s *Store) Erased() (all []retention.ViewProgress) {
 }
 
 // erased reports which removals the table's pages reflect. view is empty if the table has been dropped. The caller holds
-// Store.mu.
+// tableSet.mu.
 func (t *table) erased(view string) (all []retention.ViewProgress) {
 	for shard, l := range t.lanes {
 		progress := retention.ViewProgress{View: view, Topic: t.plan.topic, Shard: shard}

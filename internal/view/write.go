@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -16,7 +17,7 @@ const maxCountedErrors = 10_000
 type update struct {
 	t *table
 	// write changes the table's rows. It is nil if only the progress changes.
-	write func() error
+	write func(*file) error
 	// advance changes the cursor of the runner's shard.
 	advance func(*cursor)
 	// mapped is the mapper of the written rows, if there are any.
@@ -26,6 +27,9 @@ type update struct {
 
 	errors int64 // the new value of progress.Errors, if write is set
 }
+
+// saveProgress is the write of an update that changes no rows, but must outlast a restart.
+func saveProgress(*file) error { return nil }
 
 func (u *update) applyTo(p *progress, shard uint32) {
 	if u.advance != nil {
@@ -41,54 +45,68 @@ func (u *update) applyTo(p *progress, shard uint32) {
 	}
 }
 
+// writer runs the runners' transactions on one file. It alone changes the rows and the progress of tables.
+type writer struct {
+	tables  *tableSet
+	file    *file
+	writing *health.Progress // see reporter.writing
+}
+
+// read calls visit in a transaction, unless the table has been dropped.
+func (w *writer) read(t *table, visit func(*file) error) error {
+	f := w.file
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t.dropped {
+		return nil
+	}
+	return f.transact(func() error { return visit(f) }, f.commit)
+}
+
+// reportCorruption has the file replaced.
+func (w *writer) reportCorruption(cause error) { w.file.damage.Store(&cause) }
+
 // commit applies updates atomically. If none of them writes rows, it changes only the state in memory: after a restart,
 // the same events and removals are found to have no effect again.
-func (r *runner) commit(updates ...*update) error {
-	s, f := r.store, r.file
+func (w *writer) commit(shard uint32, updates ...*update) error {
+	f := w.file
 	apply := func() {
 		for _, u := range updates {
-			if u.applyTo(&u.t.progress, r.shard); u.write != nil {
+			if u.applyTo(&u.t.progress, shard); u.write != nil {
 				u.t.changes++
 			}
 			f.residue = f.residue || u.removes
 		}
 	}
 	if !slices.ContainsFunc(updates, func(u *update) bool { return u.write != nil }) {
-		s.publish(apply)
+		w.tables.publish(apply)
 		return nil
 	}
 	const activity = "writing to the file of the views"
-	s.writing.Working(activity)
+	w.writing.Working(activity)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	s.writing.Working(activity) // the previous writer has ended the wait
-	defer s.writing.Idle()
+	w.writing.Working(activity) // the previous writer has ended the wait
+	defer w.writing.Idle()
 	write := func() error {
 		for _, u := range updates {
-			if err := r.write(u); err != nil {
+			if err := w.write(shard, u); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	return f.transact(write, func() (err error) {
-		s.publish(func() {
-			if err = f.commit(); err == nil {
-				apply()
-			}
-		})
-		return err
-	})
+	return w.tables.transact(f, write, apply)
 }
 
 // write writes the rows of an update, and the progress that results from it.
-func (r *runner) write(u *update) (err error) {
-	t, f := u.t, r.file
+func (w *writer) write(shard uint32, u *update) (err error) {
+	t, f := u.t, w.file
 	if u.write == nil || t.dropped {
 		return nil
 	}
 	before := f.conn.TotalChanges()
-	if err := u.write(); err != nil {
+	if err := u.write(f); err != nil {
 		return err
 	}
 	t.statistics.written += f.conn.TotalChanges() - before
@@ -96,13 +114,13 @@ func (r *runner) write(u *update) (err error) {
 		return err
 	}
 	var p progress
-	r.store.inspect(func() { p = t.progress.clone() })
+	w.tables.inspect(func() { p = t.progress.clone() })
 	if p.Errors > 0 || u.mapped != nil && u.mapped.hasErrors {
 		if u.errors, err = f.integer("select count(*) from (select 1 from "+t.name()+" where _error is not null limit ?)", maxCountedErrors); err != nil {
 			return err
 		}
 	}
-	u.applyTo(&p, r.shard)
+	u.applyTo(&p, shard)
 	p.TextColumns = t.textColumns()
 	p.Int64Columns, p.StateTextColumns = t.int64Columns()
 	encoded, err := json.Marshal(p)
