@@ -148,11 +148,6 @@ func (r *runner) readChunks(t *table, first uint64) (chunks []chunk, err error) 
 	return chunks, err
 }
 
-// query is like read, for one statement.
-func (w *writer) query(t *table, sql string, row func(*sqlite.Stmt) error, args ...any) error {
-	return w.read(t, func(f *file) error { return f.query(sql, row, args...) })
-}
-
 // invalidate replaces chunks with what is left of them, and marks the streams of the removed sources as dirty. If the table
 // has one row per event, deleting that row suffices, unless the event had deleted others.
 func (t *table) invalidate(f *file, shard uint32, rest map[uint64][]byte, removed []change) (err error) {

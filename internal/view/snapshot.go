@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -180,32 +179,6 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 	}
 }
 
-// await calls check under the read lock until it returns nil. If ctx is done first, it returns the error that the result
-// of the last call describes.
-func (s *tableSet) await(ctx context.Context, check func() (cause func() error)) (err error) {
-	var recheck *time.Ticker // some conditions depend on the metadata, which publishes nothing here
-	for {
-		var cause func() error
-		changed := s.inspect(func() { cause = check() })
-		if cause == nil {
-			return nil
-		}
-		if recheck == nil {
-			recheck = time.NewTicker(reconcileInterval)
-			defer recheck.Stop()
-		}
-		select {
-		case <-changed:
-		case <-recheck.C:
-		case <-s.stopped:
-			return errClosed
-		case <-ctx.Done():
-			s.inspect(func() { err = cause() })
-			return err
-		}
-	}
-}
-
 func errUnavailable(view, reason string) error {
 	return errs.New(errs.Unavailable, "view %s has not caught up: %s", view, reason).With("view", view)
 }
@@ -315,37 +288,6 @@ func positionOf(tables ...*table) (list position.List) {
 
 // Release reports that the read transaction has ended. It may be called more than once.
 func (n *Snapshot) Release() { n.store.readers.remove(&n.reader) }
-
-// readers holds the open read transactions, so that they can be ended when they delay a wipe or the file is closed.
-type readers struct {
-	mu   sync.Mutex
-	open map[*reader]struct{}
-}
-
-// reader is a read transaction. interrupt may be nil, and must not block.
-type reader struct{ interrupt func(error) }
-
-func (rs *readers) add(r *reader) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	rs.open[r] = struct{}{}
-}
-
-func (rs *readers) remove(r *reader) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	delete(rs.open, r)
-}
-
-func (rs *readers) interrupt(cause error) {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	for r := range rs.open {
-		if r.interrupt != nil {
-			r.interrupt(cause)
-		}
-	}
-}
 
 // WaitChange waits until HasChanged would return true. It notices new rows at once, and new warnings after the next probe.
 func (n *Snapshot) WaitChange(ctx context.Context) error {

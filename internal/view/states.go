@@ -36,19 +36,6 @@ func (r *runner) skipsStates(m member) bool {
 	return m.plan.withState && !m.history && !m.Built && !r.caughtUp
 }
 
-// sharesStates reports whether a table is being built from the same states as another.
-func (s *scheduler) sharesStates(m member) (shares bool) {
-	if !m.plan.withState || m.Built {
-		return false
-	}
-	s.tables.inspect(func() {
-		shares = slices.ContainsFunc(s.tables.all, func(t *table) bool {
-			return t != m.table && t.plan.withState && t.plan.topic == m.plan.topic && !t.built()
-		})
-	})
-	return shares
-}
-
 // wantedStates returns the records whose states a table needs, as indexes, in one list for each stream. Without history,
 // that is only the last one.
 func (r *runner) wantedStates(ctx context.Context, m member, records []*record) (streams [][]int, err error) {

@@ -10,7 +10,6 @@ import (
 	"context"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
@@ -125,69 +124,6 @@ func Open(o Options) *Store {
 func (s *Store) Close() {
 	s.stop()
 	<-s.stopped
-}
-
-// tableSet is the state that queries see: the open file, its tables and their progress. It is committed together with
-// the file, so it describes exactly what a read transaction that begins under the read lock sees.
-type tableSet struct {
-	catalog atomic.Pointer[Catalog] // replaced under the write lock
-	stopped <-chan struct{}
-
-	// mu guards the fields below, and those of tables, lanes and the file that name it. Comments call it the read lock
-	// or the write lock. Only inspect, update and publish acquire it.
-	mu        sync.RWMutex
-	changed   chan struct{} // closed and replaced by publish
-	published uint64        // counts the calls of publish
-
-	// Only the reconciler changes these fields, so it reads them without the lock.
-	file    *file    // nil while there are no views
-	all     []*table // replaced, never modified
-	outcome outcome
-}
-
-func newTableSet(stopped <-chan struct{}) *tableSet {
-	s := &tableSet{stopped: stopped, changed: make(chan struct{})}
-	s.catalog.Store(&Catalog{})
-	return s
-}
-
-// inspect calls read under the read lock, and returns a channel that is closed by the next publish.
-func (s *tableSet) inspect(read func()) <-chan struct{} {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	read()
-	return s.changed
-}
-
-// update calls change under the write lock. It is for changes that no query waits for.
-func (s *tableSet) update(change func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	change()
-}
-
-// publish calls change under the write lock, and wakes the callers of await.
-func (s *tableSet) publish(change func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	change()
-	s.published++
-	close(s.changed)
-	s.changed = make(chan struct{})
-}
-
-// transact runs write in a transaction. It then commits and calls apply in one step, so that no query sees one without
-// the other. The caller holds f.mu.
-func (s *tableSet) transact(f *file, write func() error, apply func()) error {
-	return f.transact(write, func() (err error) {
-		s.publish(func() {
-			err = f.commit()
-			if err == nil {
-				apply()
-			}
-		})
-		return err
-	})
 }
 
 // signal wakes the goroutine that waits on a channel with a capacity of one.

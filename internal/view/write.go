@@ -63,6 +63,11 @@ func (w *writer) read(t *table, visit func(*file) error) error {
 	return f.transact(func() error { return visit(f) }, f.commit)
 }
 
+// query is like read, for one statement.
+func (w *writer) query(t *table, sql string, row func(*sqlite.Stmt) error, args ...any) error {
+	return w.read(t, func(f *file) error { return f.query(sql, row, args...) })
+}
+
 // reportCorruption has the file replaced.
 func (w *writer) reportCorruption(cause error) { w.file.damage.Store(&cause) }
 

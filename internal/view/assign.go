@@ -1,0 +1,99 @@
+package view
+
+import "github.com/gesta-db/gesta/internal/resource"
+
+// assignment is the definition that a table is to have.
+type assignment struct {
+	t   *table
+	def definition
+}
+
+// definitionOf returns the definition that a new build of a view would have. It performs no I/O. The caller must not hold
+// the lock.
+func (s *tableSet) definitionOf(o *Options, r *resource.Resource) (definition, error) {
+	spec, err := r.View()
+	if err != nil {
+		return definition{}, err
+	}
+	d := definition{Name: r.Name, Resource: r.ID, Rebuild: r.Timeline, Spec: *spec, Topic: placementOf(o, spec.Topic)}
+	d.Schemas = o.Schemas().Fingerprint(func(topic string) bool { return topic == spec.Topic })
+	if spec.Captured {
+		s.expandCaptured(o, &d)
+	}
+	return d, nil
+}
+
+// isValid reports whether a table may be read at all: it was built from the topic that now has its name, and with the
+// newest handler if the node refolds. The caller holds the read lock.
+func (t *table) isValid(o *Options) bool {
+	return !t.foreign && t.def.Topic.equal(placementOf(o, t.plan.topic)) && !t.isFromEarlierHandler(o.States)
+}
+
+// assign returns the tables that a view needs.
+func (r *reconciler) assign(view *resource.Resource) (all []assignment, err error) {
+	want, err := r.tables.definitionOf(r.o, view)
+	if err != nil {
+		return nil, err
+	}
+	r.tables.inspect(func() { all, err = r.assignRoles(want) })
+	return all, err
+}
+
+// assignRoles implements assign under the read lock.
+func (r *reconciler) assignRoles(want definition) (all []assignment, err error) {
+	chosen := r.tables.selectTables(r.o, &want)
+	serving := chosen.serving
+	current, err := r.assignTable(chosen.current, want, chosen.version, serving)
+	if err != nil {
+		return nil, err
+	}
+	current.def.Serving = serving == nil || serving == current.t || !serving.built() || current.t.built()
+	current.def.Serving = current.def.Serving && !want.isPlaceholder()
+	if !current.def.Serving && serving != nil {
+		old := serving.def
+		old.Name = want.Name
+		old.Superseded = !serving.computes(&want)
+		all = append(all, assignment{serving, old})
+	}
+	all = append(all, current)
+	if chosen.successor == nil && chosen.successorVersion == nil {
+		return all, nil
+	}
+	successor, err := r.assignTable(chosen.successor, want, chosen.successorVersion, serving)
+	if err != nil {
+		return nil, err
+	}
+	successor.def.Successor = true
+	return append(all, successor), nil
+}
+
+// assignTable returns the assignment of a table that computes a view in a state version, which may be nil. It creates the
+// table if t is nil. The caller holds the read lock, and sets the table's role.
+func (r *reconciler) assignTable(t *table, want definition, version *uint32, serving *table) (assignment, error) {
+	next := want
+	if t != nil {
+		next = t.def
+	} else if serving != nil && serving.plan.topic == want.Spec.Topic {
+		next.StateVersion = serving.def.StateVersion // that of the last handlers, if none is attached
+	}
+	next.Name = want.Name
+	next.Serving = false
+	next.Successor = false
+	if version != nil {
+		next.StateVersion = *version
+	}
+	if r.o.CheckSpace() == nil {
+		next.Spec = want.Spec // only the indexes can differ
+	}
+	if t != nil {
+		return assignment{t, next}, nil
+	}
+	next.FromEvents = needsFold(&next, serving) && !r.o.States.Refolds() // a node that refolds uses no snapshots anyway
+	t, err := newTable(r.o, r.tables.file.lastID+1, next)
+	if err != nil {
+		return assignment{}, err
+	}
+	r.tables.file.lastID++
+	t.lastAttach = r.o.States.Deployment(want.Spec.Topic).LastAttach
+	return assignment{t, next}, nil
+}

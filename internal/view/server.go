@@ -1,0 +1,88 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
+	"github.com/gesta-db/gesta/internal/peer"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// Server implements the Views service.
+type Server struct {
+	gestav1.UnimplementedViewsServer
+	Store *Store
+	// AuthorizeRebuild returns an error unless the caller may rebuild a view of the topic, which is empty if the view
+	// does not exist.
+	AuthorizeRebuild func(ctx context.Context, topic string) error
+	// MayRead reports whether the caller may read a topic, and therefore see its keys.
+	MayRead func(ctx context.Context, topic string) bool
+}
+
+var methodList = peer.NewMethod[*gestav1.ListViewsRequest, *gestav1.ListViewsResponse]("views/list")
+
+// listTimeout limits the wait for the other nodes' reports.
+const listTimeout = 10 * time.Second
+
+// ServePeers registers the handlers for other nodes' requests.
+func (v Server) ServePeers(mux *peer.Mux) { methodList.Handle(mux, v.Store.reporter.list) }
+
+// ListViews returns the status of the views on all nodes.
+func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*gestav1.ListViewsResponse, error) {
+	s := v.Store
+	list, err := s.reporter.list(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if q.GetName() != "" && len(list.Views) == 0 {
+		return nil, v.errNotFound(q.GetName())
+	}
+	// Peers get no keys, because an older one would pass them on without checking the caller.
+	if t := s.Catalog().Tables[q.GetName()]; t != nil && v.MayRead(ctx, t.Topic) {
+		s.tables.inspect(func() { list.Views[0].ErrorKeys = t.t.usage.errorKeys })
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	for _, r := range methodList.Broadcast(ctx, s.o.Peers, q) {
+		if list.Views = append(list.Views, r.Response.GetViews()...); r.Err != nil {
+			list.UnreachableNodes = append(list.UnreachableNodes, r.Node)
+		}
+	}
+	slices.Sort(list.UnreachableNodes)
+	slices.SortFunc(list.Views, func(a, b *gestav1.ViewStatus) int {
+		return cmp.Or(cmp.Compare(a.View, b.View), cmp.Compare(a.Node, b.Node))
+	})
+	return list, nil
+}
+
+// RebuildView makes every node build a view again.
+func (v Server) RebuildView(ctx context.Context, q *gestav1.RebuildViewRequest) (*gestav1.RebuildViewResponse, error) {
+	_ = refreshMeta(ctx, v.Store.o.Meta) // without a quorum, the rebuild fails below
+	views, _, _ := v.Store.o.Meta.Resources(resource.KindView)
+	topic := ""
+	if i := slices.IndexFunc(views, func(r resource.Resource) bool { return r.Name == q.GetName() }); i >= 0 {
+		topic = resource.ViewTopic(resource.KindView, views[i].Version().Spec)
+	}
+	if err := v.AuthorizeRebuild(ctx, topic); err != nil {
+		return nil, err
+	}
+	err := v.Store.o.Meta.RebuildView(ctx, q.GetName())
+	if errs.CodeOf(err) == errs.NotFound {
+		err = v.errNotFound(q.GetName())
+	}
+	return &gestav1.RebuildViewResponse{}, err
+}
+
+func (v Server) errNotFound(name string) error {
+	views, _, _ := v.Store.o.Meta.Resources(resource.KindView)
+	var names []string
+	for i := range views {
+		names = append(names, views[i].Name)
+	}
+	return errs.New(errs.NotFound, "view %.128s not found%s", name, suggest.DidYouMean(name, names)).With("view", name)
+}
