@@ -48,7 +48,7 @@ type payload struct {
 }
 
 func TestViewsEqualFoldOfRetainedEvents(t *testing.T) {
-	for seed := range testkit.Scale(2) {
+	for seed := range testkit.Seeds(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			withCluster(t, 3, func(t *testing.T, c *cluster) {
 				o := &oracle{cluster: c, random: rand.New(rand.NewPCG(uint64(seed), 52)), retained: map[string]int{}, erased: map[[2]string][]string{}}
@@ -61,7 +61,7 @@ func TestViewsEqualFoldOfRetainedEvents(t *testing.T) {
 // The live view gets batches of random sizes, and each rebuild gets one. Each erasure can give a later event an effect, which
 // the next erasure must then undo.
 func TestRulesEqualFoldAcrossBatchesAndErasures(t *testing.T) {
-	for seed := range testkit.Scale(2) {
+	for seed := range testkit.Seeds(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			withCluster(t, 1, func(t *testing.T, c *cluster) {
 				o := &oracle{cluster: c, random: rand.New(rand.NewPCG(uint64(seed), 70)), erased: map[[2]string][]string{}}
