@@ -69,17 +69,27 @@ func (s Strictness) decode(state event.Payload, convert Converter) (value any, o
 	if convert != nil && !isJSON(state.ContentType) {
 		state = convert(state)
 	}
-	// Applications with check_replay may depend on nonstandard names, such as application/x-json.
-	isAlias := s == Exact && strings.Contains(state.ContentType, "json")
-	if !isJSON(state.ContentType) && !isAlias {
-		return state.Data, false
-	}
-	d := json.NewDecoder(bytes.NewReader(jsondata.Value(state.Data)))
+	d := json.NewDecoder(bytes.NewReader(s.jsonText(state)))
 	d.UseNumber()
 	if err := d.Decode(&value); err != nil {
 		return state.Data, false
 	}
 	return value, true
+}
+
+// jsonText returns the JSON document of a state, or nil if it has none. The server does not validate states, so
+// applications may depend on two tolerances: Exact accepts nonstandard names such as application/x-json, and all but
+// Numeric accept strings that are not UTF-8, whose invalid bytes are then decoded as U+FFFD.
+func (s Strictness) jsonText(state event.Payload) []byte {
+	isAlias := s == Exact && strings.Contains(state.ContentType, "json")
+	if !isJSON(state.ContentType) && !isAlias {
+		return nil
+	}
+	text := jsondata.Value(state.Data)
+	if text == nil && s != Numeric && json.Valid(state.Data) {
+		return state.Data
+	}
+	return text
 }
 
 func isJSON(contentType string) bool { return contentType == "" || jsondata.IsType(contentType) }

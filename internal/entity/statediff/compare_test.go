@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"pgregory.net/rapid"
 
@@ -49,7 +50,10 @@ var examples = []struct {
 	{`binary`, `{}`, Undecodable, Undecodable, Undecodable, "."},
 	{``, `null`, Undecodable, Undecodable, Undecodable, "."},
 	{`{} 1`, `{} 2`, Undecodable, Undecodable, Undecodable, "."},
-	{"\"\xfe\"", "\"\xff\"", Undecodable, Undecodable, Undecodable, "."},
+
+	{"[\"\xe9\",1]", "[\"\xe9\", 1]", Equal, Undecodable, Equal, ""},
+	{"[\"\xe9\",1]", "[\"\xe9\",2]", Different, Undecodable, Different, ".[]"},
+	{"\"\xfe\"", "\"\xff\"", Equal, Undecodable, Equal, ""},
 }
 
 func compareText(a, b string, s Strictness) Result {
@@ -168,6 +172,7 @@ func FuzzCompare(f *testing.F) {
 	}
 	rank := map[Verdict]int{Equal: 0, Reordered: 1, Different: 2, Undecodable: 3}
 	f.Fuzz(func(t *testing.T, a, b string) {
+		isUTF8 := utf8.ValidString(a) && utf8.ValidString(b)
 		stricter := Undecodable
 		for _, s := range levels {
 			r := compareText(a, b, s)
@@ -177,7 +182,7 @@ func FuzzCompare(f *testing.F) {
 			if n := len(slices.Collect(r.Differences())); (n == 0) != (r.Verdict == Equal) {
 				t.Errorf("strictness %d: %s states have %d differences", s, r.Verdict, n)
 			}
-			if rank[r.Verdict] > rank[stricter] {
+			if isUTF8 && rank[r.Verdict] > rank[stricter] {
 				t.Errorf("strictness %d: got %s, want at worst %s", s, r.Verdict, stricter)
 			}
 			stricter = r.Verdict
