@@ -58,7 +58,7 @@ func fieldUsers(readers []topicReader, field string) (users []string) {
 		}
 		var places []string
 		r.declaration.Expressions(func(path string, x resource.Expression) {
-			if readsField(x, field) {
+			if strings.HasPrefix(path, r.fieldPrefix) && readsField(x, field) {
 				places = append(places, path)
 			}
 		})

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/event"
@@ -17,8 +18,9 @@ type ownershipChecker struct {
 // usage lists no losses, because noteOwnershipGaps reports them, whichever of the two resources is applied last.
 func (*ownershipChecker) usage(d *resource.Declaration, topic string) usage {
 	u := usage{readsAnyVersion: true}
-	for _, t := range d.Body.(*resource.Ownership).Topics {
+	for i, t := range d.Body.(*resource.Ownership).Topics {
 		if t.Topic == topic {
+			u.fieldPrefix = fmt.Sprintf("topics[%d].", i)
 			u.readsData = slices.ContainsFunc(t.Owners, func(x resource.Expression) bool { return readsField(x, "data") })
 		}
 	}

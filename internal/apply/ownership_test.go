@@ -43,3 +43,19 @@ func TestOwnershipIsAReader(t *testing.T) {
 		}
 	}
 }
+
+func TestOwnershipReadsFieldsOnlyInTheirTopic(t *testing.T) {
+	ownership := declaration(t, `{kind: ownership, name: person,
+		topics: [{topic: order, owners: [data.buyer, data.by]}, {topic: post, owners: [data.author, data.by]}]}`)
+	s := New(Options{Store: ownedStore{singleResourceStore{resource: creation(ownership).New}}})
+	readers := s.readersAfter(nil).resourcesOf("post")
+	for field, want := range map[string]string{
+		"data.author": "ownership person (topics[1].owners[0])",
+		"data.by":     "ownership person (topics[1].owners[1])",
+		"data.buyer":  "",
+	} {
+		if got := strings.Join(fieldUsers(readers, field), ", "); got != want {
+			t.Errorf("%s of topic post is read by %q, want %q", field, got, want)
+		}
+	}
+}

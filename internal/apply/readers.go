@@ -25,6 +25,8 @@ type usage struct {
 	// readsData is set if the reader depends on the data of the events that have one of types. No types means all.
 	readsData bool
 	types     []string
+	// fieldPrefix selects the expressions that apply to the topic, by their paths in the resource. Empty means all.
+	fieldPrefix string
 	// readsStored is set if it receives them without migration.
 	readsStored bool
 	// readsAnyVersion is set if it tries both the stored and the latest version of each event.
