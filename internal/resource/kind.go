@@ -2,6 +2,7 @@ package resource
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"strings"
 
@@ -30,12 +31,20 @@ type Kind struct {
 	isExternal  func(d *Declaration) bool
 	environment func(d *Declaration, field string) Environment
 
+	// rejectsEvents implements Resource.MayRejectEvents. It is nil if no resource of the kind rejects events.
+	rejectsEvents func(r *Resource) bool
+	// topicDeletionNote is the format of TopicDeletionNote, with a verb for the resource's name.
+	topicDeletionNote string
+
 	// ConsumesEvents is set if the resources process each event of the topics that they read, as it arrives.
 	ConsumesEvents bool
 	// ManagedByTopic is set if the permissions on the topic in the field topic decide who manages a resource.
 	ManagedByTopic bool
 	// AutoPaused is set if a recovery, a restore or the flag --paused pauses all resources of the kind.
 	AutoPaused bool
+	// ControlsAccess is set if the resources grant access. A restore takes the newest ones, whatever its target time, so
+	// that it does not undo a revocation.
+	ControlsAccess bool
 	// DeletionNotes describes the consequences of deleting a resource, in complete sentences.
 	DeletionNotes []string
 }
@@ -158,4 +167,18 @@ func (d *Declaration) IsExternal() bool {
 // Environment returns the environment of the expression in a field, which Expressions must have visited.
 func (d *Declaration) Environment(field string) Environment {
 	return KindOf(d.Kind).environment(d, field)
+}
+
+// MayRejectEvents reports whether the resource can cause events to be rejected. Shards record its version in their logs.
+func (r *Resource) MayRejectEvents() bool {
+	rejects := KindOf(r.Kind).rejectsEvents
+	return rejects != nil && rejects(r)
+}
+
+// TopicDeletionNote describes what the deletion of a topic does to a resource that uses it.
+func TopicDeletionNote(kind, name string) string {
+	if format := KindOf(kind).topicDeletionNote; format != "" {
+		return fmt.Sprintf(format, name)
+	}
+	return kind + " " + name + " references the topic; that resource and the data it has written are not deleted"
 }

@@ -51,6 +51,7 @@ var topicKind = &Kind{
 	},
 	declares:      func(d *Declaration) []string { return []string{d.Name} },
 	isExternal:    when((*Topic).isKafkaBacked),
+	rejectsEvents: requiresSchemas,
 	DeletionNotes: []string{"The topic itself is deleted, which requires that it has no events."},
 }
 
@@ -123,17 +124,19 @@ var accessKind = &Kind{
 		{feature.Requires(feature.Views, "an access rule with erase or manage_views"), when((*Access).grantsDataManagement)},
 		{feature.Requires(feature.Deployments, "an access rule with query"), when((*Access).grantsQuery)},
 	},
-	DeletionNotes: []string{"The rule's subjects lose the permissions that no other rule grants them."},
+	ControlsAccess: true,
+	DeletionNotes:  []string{"The rule's subjects lose the permissions that no other rule grants them."},
 }
 
 var issuerKind = &Kind{
-	name:          KindIssuer,
-	body:          reflect.TypeFor[Issuer](),
-	requires:      AnyResource,
-	features:      []optionalFeature{{extendedAccess, when((*Issuer).computesAudience)}},
-	isExternal:    always,
-	environment:   allFields(LanguageClaims),
-	DeletionNotes: []string{"Tokens from the issuer are no longer accepted."},
+	name:           KindIssuer,
+	body:           reflect.TypeFor[Issuer](),
+	requires:       AnyResource,
+	features:       []optionalFeature{{extendedAccess, when((*Issuer).computesAudience)}},
+	isExternal:     always[*Declaration],
+	environment:    allFields(LanguageClaims),
+	ControlsAccess: true,
+	DeletionNotes:  []string{"Tokens from the issuer are no longer accepted."},
 }
 
 var schemaKind = &Kind{
@@ -141,6 +144,7 @@ var schemaKind = &Kind{
 	body:          reflect.TypeFor[EventSchema](),
 	requires:      AnyResource,
 	environment:   allFields(LanguagePrivate),
+	rejectsEvents: always[*Resource],
 	DeletionNotes: []string{"New events are no longer validated against the schema. Stored events do not change."},
 }
 
@@ -159,8 +163,11 @@ var uniqueKind = &Kind{
 	body:           reflect.TypeFor[Unique](),
 	requires:       feature.Requires(feature.Deployments, "a unique constraint"),
 	environment:    allFields(LanguageConstraint),
+	rejectsEvents:  always[*Resource],
 	ManagedByTopic: true,
 	DeletionNotes:  []string{"Entities may have the same value from now on. Their events do not change."},
+
+	topicDeletionNote: "unique constraint %s is deleted too",
 }
 
 var auditKind = &Kind{
@@ -179,7 +186,7 @@ var backupKind = &Kind{
 	features: []optionalFeature{
 		{feature.Requires(feature.Views, "a backup with to.s3.ca"), when((*Backup).trustsPrivateCA)},
 	},
-	isExternal:    always,
+	isExternal:    always[*Declaration],
 	AutoPaused:    true,
 	DeletionNotes: []string{"New events are no longer backed up. The repository's contents remain."},
 }
@@ -198,6 +205,8 @@ var viewKind = &Kind{
 	ConsumesEvents: true,
 	ManagedByTopic: true,
 	DeletionNotes:  []string{"Every node deletes the view's table, and queries that read it fail. The events remain."},
+
+	topicDeletionNote: "view %s loses all its rows",
 }
 
 var ownershipKind = &Kind{
@@ -207,6 +216,8 @@ var ownershipKind = &Kind{
 	reads:         method((*Ownership).reads),
 	environment:   allFields(LanguageValue),
 	DeletionNotes: []string{"Its owners can no longer be erased. Erasures in progress continue, and receipts remain."},
+
+	topicDeletionNote: "ownership %s lists the topic, and is not deleted",
 }
 
-func always(*Declaration) bool { return true }
+func always[T any](T) bool { return true }

@@ -51,7 +51,7 @@ func TestRecordedResourcesKeepTheirLevels(t *testing.T) {
 func TestEveryRequirementDecidesARecordedLevel(t *testing.T) {
 	recorded := recordedItems(t)
 	for _, k := range kinds {
-		for _, f := range append([]optionalFeature{{k.requires, always}}, k.features...) {
+		for _, f := range append([]optionalFeature{{k.requires, always[*Declaration]}}, k.features...) {
 			decides := func(r recordedItem) bool {
 				if r.Kind != k.name || r.Requirement() != f.requires {
 					return false
@@ -107,6 +107,34 @@ func TestEveryKindIsDescribed(t *testing.T) {
 		}
 		if got, want := k.environment != nil, hasExpressions(k.body); got != want {
 			t.Errorf("kind %s has an environment for expressions: %t, want %t", k.name, got, want)
+		}
+	}
+}
+
+func TestMayRejectEvents(t *testing.T) {
+	for _, c := range []struct {
+		kind, spec string
+		want       bool
+	}{
+		{KindSchema, `{}`, true},
+		{KindUnique, `{}`, true},
+		{KindTopic, `{"schemas":"required"}`, true},
+		{KindTopic, `{}`, false},
+		{KindView, `{}`, false},
+		{"newer", `{}`, false},
+	} {
+		r := Resource{Kind: c.kind, Versions: []Version{{Spec: []byte(c.spec)}}}
+		if got := r.MayRejectEvents(); got != c.want {
+			t.Errorf("%s %s: got %t, want %t", c.kind, c.spec, got, c.want)
+		}
+	}
+}
+
+func TestTopicDeletionNoteNamesTheResource(t *testing.T) {
+	for _, kind := range append(Kinds(), "newer") {
+		note := TopicDeletionNote(kind, "NAME")
+		if !strings.HasPrefix(note, kind+" ") || !strings.Contains(note, " NAME ") {
+			t.Errorf("got %q, want a note that starts with %s and contains the name", note, kind)
 		}
 	}
 }

@@ -1,5 +1,7 @@
 package resource
 
+import "encoding/json"
+
 // Topic is a named set of streams. Applying the resource creates the topic if it does not exist. Its placement
 // (partitions, shards or colocate) is fixed at creation; the other fields can be changed.
 type Topic struct {
@@ -24,4 +26,11 @@ type Topic struct {
 	// Keep is the retention and compaction policy. `keep: newest` is short for `keep: {newest: true}`. Default: retain
 	// all events.
 	Keep *RetentionPolicy `json:"keep,omitempty"`
+}
+
+// requiresSchemas reports whether a topic rejects the events whose type has no schema.
+func requiresSchemas(r *Resource) bool {
+	var t Topic
+	err := json.Unmarshal(r.Version().Spec, &t) // Parse depends on kinds, which refers to this function
+	return err == nil && t.Schemas == Required
 }

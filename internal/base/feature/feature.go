@@ -27,7 +27,7 @@ const (
 	// Actions adds the actions of entities: commands to other entities, and timers. An older member would delete
 	// them before they are delivered.
 	Actions = 7
-	// Views adds views, transaction records in shard logs, and token rotation and several resource fields.
+	// Views adds views, transaction records in shard logs, token rotation and several resource fields.
 	// An older member would ignore them, or stop at them.
 	Views = 8
 	// Deployments adds views and subscriptions that are pinned to a state version, and views with rules,

@@ -101,12 +101,9 @@ func topicUserText(user string) string {
 		return "all entities of kind " + name + " lose their state"
 	case resource.ReaderTimers:
 		return "any pending timers and undelivered actions of kind " + name + " are discarded"
-	case resource.KindUnique:
-		return "unique constraint " + name + " is deleted too"
-	case resource.KindView:
-		return user + " loses all its rows"
+	default:
+		return resource.TopicDeletionNote(kind, name)
 	}
-	return user + " references the topic; that resource and the data it has written are not deleted"
 }
 
 // withEvents deletes the topic and its events or, without --yes, reports what would be deleted.

@@ -108,3 +108,22 @@ func TestRestoreKeepsRotation(t *testing.T) {
 		t.Errorf("restored tokens: %+v", p.Tokens)
 	}
 }
+
+func TestRestoreTakesOnlyAccessFromTheNewestState(t *testing.T) {
+	var restored, newest state
+	for _, kind := range resource.Kinds() {
+		versions := []resource.Version{{Spec: []byte(`{}`)}}
+		restored.setResource(resource.Resource{Kind: kind, Name: "old", Versions: versions})
+		newest.setResource(resource.Resource{Kind: kind, Name: "new", Versions: versions})
+	}
+	restored.copyAccess(&newest)
+	for _, kind := range resource.Kinds() {
+		want := "old"
+		if kind == resource.KindAccess || kind == resource.KindIssuer {
+			want = "new"
+		}
+		if got := restored.resourcesOf(kind); len(got) != 1 || got[0].Name != want {
+			t.Errorf("kind %s: got %v, want only %s", kind, got, want)
+		}
+	}
+}

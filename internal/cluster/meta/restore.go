@@ -81,7 +81,10 @@ func NewRestoredState(b BackupStates) (*RestoredState, error) {
 
 // copyAccess replaces the tokens, blocks, access rules and issuers with those of another state.
 func (s *state) copyAccess(from *state) {
-	for _, kind := range []string{resource.KindAccess, resource.KindIssuer} {
+	for _, kind := range resource.Kinds() {
+		if !resource.KindOf(kind).ControlsAccess {
+			continue
+		}
 		for _, r := range s.resourcesOf(kind) {
 			s.Resources.Delete(refOf(&r).key())
 		}

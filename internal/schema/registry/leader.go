@@ -55,14 +55,8 @@ func (b *Registry) record(ctx context.Context, log Log, change uint64, in *recor
 // latestChange returns the latest resource version that can cause events to be rejected.
 func latestChange(all []resource.Resource) (change uint64) {
 	for i := range all {
-		switch r := &all[i]; r.Kind {
-		case resource.KindSchema, resource.KindUnique:
+		if r := &all[i]; r.MayRejectEvents() {
 			change = max(change, r.Version().Change)
-		case resource.KindTopic:
-			if body, err := resource.Parse(r.Kind, r.Version().Spec); err == nil &&
-				body.(*resource.Topic).Schemas == resource.Required {
-				change = max(change, r.Version().Change)
-			}
 		}
 	}
 	return change
