@@ -3,12 +3,22 @@ package retention
 import "slices"
 
 // ViewProgress reports that a view's files on one node contain nothing that the removal records of a shard up to UpTo have
-// removed from its topic. The zero value stands for files that are about to be deleted, and may contain any topic.
+// removed from its topic. Without a topic, it describes files that may contain any.
 type ViewProgress struct {
 	View  string `json:"view"`
 	Topic string `json:"topic"`
 	Shard uint32 `json:"shard"`
 	UpTo  uint64 `json:"up_to"`
+	// AnyTopicUpTo replaces Shard and UpTo if Topic is empty. Release 0.5 ignores it.
+	AnyTopicUpTo map[uint32]uint64 `json:"any_topic_up_to,omitempty"`
+}
+
+// mayBeIn reports whether the files of a view may contain the erased events.
+func (f *eraseResult) mayBeIn(v ViewProgress) bool {
+	if v.Topic == "" {
+		return v.AnyTopicUpTo[f.Shard] < max(f.Removal, 1)
+	}
+	return v.Topic == f.Topic && v.Shard == f.Shard && v.UpTo < f.Removal
 }
 
 // viewHolders returns the nodes whose views may still contain the erased events, except those that are listed already. A
@@ -19,9 +29,7 @@ func (o *clusterState) viewHolders(f *eraseResult, listed []Holder) (holders []H
 			continue
 		}
 		there, answers := o.files[node]
-		i := slices.IndexFunc(there.Views, func(v ViewProgress) bool {
-			return v.Topic == "" || v.Topic == f.Topic && v.Shard == f.Shard && v.UpTo < f.Removal
-		})
+		i := slices.IndexFunc(there.Views, f.mayBeIn)
 		switch {
 		case !answers:
 			holders = append(holders, Holder{HolderNode, node, "unreachable; it will erase the events from its views when it returns"})

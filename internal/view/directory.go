@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -89,7 +88,7 @@ func (d *directory) openExisting(ctx context.Context) (*file, []*table) {
 			var tables []*table
 			if tables, err = f.loadTables(d.o); err == nil {
 				f.residue = true // the earlier run may have ended before a wipe
-				f.dropped = []retention.ViewProgress{{}}
+				f.loadWipe(tables)
 				return f, tables
 			}
 			f.close()

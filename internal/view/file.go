@@ -49,6 +49,8 @@ type file struct {
 	// tables whose data may. tableSet.mu guards both.
 	residue bool
 	dropped []retention.ViewProgress
+	// savedWipe is the record of the last wipe. Once the file is installed, only the wiper uses it.
+	savedWipe []wipedLane
 	// upgrading is set until the first attempt to replace the full-text indexes of an earlier release has ended. tableSet.mu
 	// guards it.
 	upgrading bool

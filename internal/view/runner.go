@@ -156,7 +156,7 @@ func (r *runner) end(ctx context.Context, members []member) (feed.Mark, error) {
 func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done bool, err error) {
 	l := m.lanes[r.shard]
 	l.stall.Working("catching up with shard " + strconv.Itoa(int(r.shard)))
-	r.scheduler.reportEnd(l, end.Offset)
+	r.scheduler.reportEnd(l, end)
 	if m.Removal < end.Removal {
 		return false, r.applyRemovals(ctx, m, end)
 	}

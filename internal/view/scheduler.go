@@ -4,6 +4,8 @@ import (
 	"context"
 	"math"
 	"slices"
+
+	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
 // scheduler assigns each lane of one file to a runner. It is the runners' only access to the table set, apart from
@@ -129,9 +131,16 @@ func (s *scheduler) mayRetry(m member) (may bool) {
 	return may
 }
 
-// reportEnd records the offset that a lane has to reach.
-func (s *scheduler) reportEnd(l *lane, end uint64) {
-	s.tables.update(func() { l.end = end })
+// reportEnd records the end of the log that a lane has to reach. A runner calls it before its first read.
+func (s *scheduler) reportEnd(l *lane, end feed.Mark) {
+	s.tables.update(func() {
+		l.end = end.Offset
+		if !l.started { // the table never reads what has been removed already
+			l.started = true
+			l.wiped = end.Removal
+			l.history = end.History
+		}
+	})
 }
 
 // reportAttempt records the outcome of an attempt to advance a lane.

@@ -53,11 +53,15 @@ type table struct {
 type lane struct {
 	stall *health.Progress
 
-	// tableSet.mu guards these fields. The wiper changes wiped, and the scheduler the others.
+	// tableSet.mu guards these fields. The scheduler sets them, and the wiper advances wiped.
 	runner *runner
 	end    uint64 // the shard's last offset when the build last advanced
 	cause  error  // why the last attempt to advance failed
 	wiped  uint64 // the file contains nothing that the removals up to this one have removed
+	// started is set once the table may have data from the shard.
+	started bool
+	// history is that of the log to which wiped refers.
+	history uint64
 
 	// Only the lane's runner uses these fields.
 	retries     retryPass

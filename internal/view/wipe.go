@@ -44,6 +44,7 @@ type wipeScope struct {
 	drops   int // a prefix of file.dropped
 	tables  []*table
 	purged  map[*lane]uint64
+	record  []wipedLane
 }
 
 func (w wiper) run(ctx context.Context) {
@@ -68,6 +69,12 @@ func (w wiper) run(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			w.logger.Error("cannot clear deleted data from the file of the views; retrying", "file", f.path, "error", err)
 		}
+		if err == nil { // a full disk must not keep an erasure from completing
+			if err := f.saveWipe(scope.record); err != nil && ctx.Err() == nil {
+				w.logger.Warn("cannot record which erasures the views have applied; a restart will confirm them again",
+					"file", f.path, "error", err)
+			}
+		}
 		w.finish(scope, err)
 		if err == nil && scope.drops > 0 {
 			if err := f.releaseSpace(ctx); err != nil && ctx.Err() == nil {
@@ -85,8 +92,15 @@ func (w wiper) begin() (scope wipeScope) {
 		scope = wipeScope{residue: f.residue, drops: len(f.dropped), tables: w.tables.all, purged: map[*lane]uint64{}}
 		f.residue = false
 		for _, t := range scope.tables {
-			for shard, l := range t.lanes {
-				scope.purged[l] = t.progress.Cursors[shard].Purged
+			for _, shard := range t.shards {
+				l := t.lanes[shard]
+				if !l.started {
+					continue
+				}
+				if !t.foreign {
+					scope.purged[l] = max(l.wiped, t.progress.Cursors[shard].Purged)
+				}
+				scope.record = append(scope.record, wipedLane{t.plan.topic, shard, l.history, scope.purged[l]})
 			}
 		}
 	})
@@ -204,6 +218,9 @@ func (s *Store) Erased() (all []retention.ViewProgress) {
 // tableSet.mu.
 func (t *table) erased(view string) (all []retention.ViewProgress) {
 	for shard, l := range t.lanes {
+		if !l.started {
+			continue
+		}
 		progress := retention.ViewProgress{View: view, Topic: t.plan.topic, Shard: shard}
 		if !t.foreign { // the removals of another history are unrelated
 			progress.UpTo = l.wiped
