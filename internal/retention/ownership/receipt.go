@@ -154,10 +154,20 @@ func (s *Service) loadResults(ctx context.Context, r *record) (map[string]map[ta
 			erased[b.Topic] = map[target]result{}
 		}
 		for i, t := range b.Targets {
-			erased[b.Topic][t] = b.Results[i]
+			erased[b.Topic][t] = b.Results[i].after(erased[b.Topic][t])
 		}
 	}
 	return erased, nil
+}
+
+// after returns a stream's result with the events of the owner's earlier uses of its key.
+func (r result) after(earlier result) result {
+	if r.End == earlier.End { // a repeated request has found the same tombstone
+		r.Events = max(r.Events, earlier.Events)
+	} else {
+		r.Events += earlier.Events
+	}
+	return r
 }
 
 // addErasures adds the receipts of a topic's targets. It reports whether one of the streams has events but no receipt.
