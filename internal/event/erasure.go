@@ -87,12 +87,28 @@ type Erasure struct {
 	// AnchorOffset is the offset of that event. Recorded times repeat after the clock was ahead, and offsets repeat
 	// after a restore, so only both identify it.
 	AnchorOffset uint64 `json:"anchor_offset,omitempty"`
-	// FollowsDeletion is set for CauseOwner if an earlier use of the key was deleted, and no request has named it since.
+	// FollowsDeletion is set if an earlier use of the key was deleted, and no request has named it since.
 	FollowsDeletion bool `json:"follows_deletion,omitempty"`
 	// Prior is the newest request that this record replaces, with its progress at that time; see NewestRequest.
 	Prior *Erasure `json:"prior,omitempty"`
 	// Rewritten is the newest complete record, of any cause, that this one replaces. It keeps earlier receipts closed.
 	Rewritten Rewrite `json:"rewritten,omitzero"`
+	// Inputs has the topics whose tombstones have reached a derived stream since a request last named it, newest first.
+	// Their records for the same key have the causes.
+	Inputs []ErasureInput `json:"inputs,omitempty"`
+	// Reported is what a derived stream's receipt described before this record, unless this one is a request.
+	Reported *Erasure `json:"reported,omitempty"`
+	// Outputs has the topics that may have been derived from Topic, also indirectly, at the time of the request. It is nil
+	// if they are unknown.
+	Outputs []string `json:"outputs,omitzero"`
+	// Unmatched is set if the request found no stream. It has no tombstone and no receipt, but a restore repeats it.
+	Unmatched bool `json:"unmatched,omitempty"`
+}
+
+// ErasureInput locates the Erasure whose tombstone a source has propagated. It is zero if that is unknown.
+type ErasureInput struct {
+	Topic string `json:"topic"`
+	Shard uint32 `json:"shard"`
 }
 
 // Rewrite has the fields of a complete Erasure that show which events have left the files, and when.
@@ -105,7 +121,7 @@ type Rewrite struct {
 
 // LastRewrite returns the Rewritten of a record that replaces e.
 func (e *Erasure) LastRewrite() Rewrite {
-	if e.Removal == 0 {
+	if e.Removal == 0 || e.Unmatched {
 		return e.Rewritten
 	}
 	return Rewrite{End: e.End, Offset: e.Offset, Due: e.Due, Removal: e.Removal}

@@ -22,7 +22,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		Policies: n.policies.ForShard, Refresh: group.Refresh, Ready: func() bool { return group.FeatureLevel() >= meta.FeatureRemovals },
 		Readers: find.PendingReaders, CarryCursor: holders.RewriteCheckpoint, IsOrphanedCursor: n.policies.IsOrphaned,
 		DroppedTopics: group.DroppedTopics, TopicClosed: group.TopicClosed, CountActions: actions.CountPending,
-		Resources: group.Resource,
+		Resources: group.Resource, OtherShard: n.engine.router.Shard,
 		AllowExpiry: func(ctx context.Context) error {
 			return group.RequireFeatureLevel(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
 		},
@@ -60,6 +60,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: dropTopic, UsersOf: n.resources.UsersOf, Removed: group.RemovedNodes,
 		Replicas: find.Replicas, ErasedUpTo: find.ErasedUpTo, Readers: find.ErasureReaders, Lineage: find.Lineage(), Files: find.SinkFiles, Backups: find.BackupCopies,
 		Views: n.erasedInViews, ViewNodes: n.viewNodes, StalledBackups: find.StalledBackups, Dependents: find.Dependents,
+		MayRestoreUnknownStreams: find.MayRestoreUnknownStreams, StoreCheckpoints: find.StoreCheckpoints,
 		Reimports: n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,
 		RequireFeatureLevel: func(ctx context.Context) error {
 			return group.RequireFeatureLevel(ctx, meta.FeatureRemovals, "deleting events")

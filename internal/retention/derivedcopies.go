@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,6 +25,9 @@ const (
 	// propagationTimeout is how long an immediate erasure waits for sources to propagate it. Files that receive the
 	// tombstone later are rewritten on the usual schedule.
 	propagationTimeout = 5 * time.Second
+	// outputsTimeout and maxRecordedOutputs limit the list of derived topics that is stored with a request.
+	outputsTimeout     = 2 * time.Second
+	maxRecordedOutputs = 16
 )
 
 // derivedCopy identifies the streams of a derived topic that an erasure reaches.
@@ -47,8 +51,11 @@ func (o omissions) add(topic, reason string, keys ...string) {
 }
 
 // findCopies returns the direct and indirect copies of the streams that the requests erase, each after its input. It
-// must be called before they are erased. It adds what it cannot read to omitted.
-func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest, omitted omissions) []derivedCopy {
+// must be called before they are erased. It adds what it cannot read to omitted, and the outputs of each topic that
+// it has searched completely to searched.
+func (l *Lineage) findCopies(
+	ctx context.Context, requests []eraseRequest, omitted omissions, searched map[string][]output,
+) []derivedCopy {
 	if requests[0].Event != "" {
 		return nil
 	}
@@ -66,6 +73,8 @@ func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest, omitt
 		outputs, err := l.outputs(ctx, input.topic, input.keys, deadline)
 		if err != nil {
 			omitted.add("*", "some topics could not be checked for derived events: "+err.Error(), input.keys...)
+		} else {
+			searched[input.topic] = append(searched[input.topic], outputs...)
 		}
 		for _, o := range outputs {
 			var keys []string
@@ -90,6 +99,30 @@ func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest, omitt
 	return all[1:]
 }
 
+// allOutputs returns the value for event.Erasure.Outputs. searched has the direct outputs of some topics.
+func (l *Lineage) allOutputs(ctx context.Context, topic string, keys []string, searched map[string][]output) []string {
+	deadline := time.Now().Add(outputsTimeout)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	topics := []string{topic}
+	for i := 0; i < len(topics); i++ {
+		outputs, known := searched[topics[i]]
+		var err error
+		if !known {
+			outputs, err = l.outputs(ctx, topics[i], keys, deadline)
+		}
+		for _, o := range outputs {
+			if !slices.Contains(topics, o.topic) {
+				topics = append(topics, o.topic)
+			}
+		}
+		if err != nil || len(topics) > maxRecordedOutputs {
+			return nil
+		}
+	}
+	return topics[1:]
+}
+
 // reaches reports whether the erasure of a stream of input includes the stream with the same key in an output.
 // Otherwise, reason describes any copies that remain there.
 func (l *Lineage) reaches(ctx context.Context, input string, o *output, key string) (reached bool, reason string) {
@@ -99,7 +132,7 @@ func (l *Lineage) reaches(ctx context.Context, input string, o *output, key stri
 	switch c, err := l.inspect(ctx, input, o, key); {
 	case err != nil:
 		return false, "it could not be checked for derived events: " + err.Error()
-	case c.isCopy(), c == origins{erased: true}:
+	case c.isCopy(), c == origins{erased: true} && !o.assumed:
 		return true, ""
 	case c.copied > 0:
 		return false, fmt.Sprintf("its stream has both copies and other events, so it is not erased; run \"gesta read %s\" "+
@@ -108,9 +141,22 @@ func (l *Lineage) reaches(ctx context.Context, input string, o *output, key stri
 	return false, ""
 }
 
-// erasableCopies returns the result of findCopies without the Kafka-backed topics, which only the receipt names.
+// erasableCopies returns the result of findCopies without the Kafka-backed topics, which only the receipt names. It
+// also sets the requests' Outputs.
 func (s *Erasures) erasableCopies(ctx context.Context, requests []eraseRequest, omitted omissions) []derivedCopy {
-	return slices.DeleteFunc(s.o.Lineage.findCopies(ctx, requests, omitted), func(c derivedCopy) bool {
+	searched := map[string][]output{}
+	copies := s.o.Lineage.findCopies(ctx, requests, omitted, searched)
+	if !requests[0].Dry {
+		var keys []string
+		for i := range requests {
+			keys = append(keys, requests[i].Key)
+		}
+		outputs := s.o.Lineage.allOutputs(ctx, requests[0].Topic, slices.Compact(keys), searched)
+		for i := range requests {
+			requests[i].Outputs = outputs
+		}
+	}
+	return slices.DeleteFunc(copies, func(c derivedCopy) bool {
 		_, err := s.topic(ctx, c.topic)
 		return errs.CodeOf(err) == errs.Unsupported
 	})
@@ -130,7 +176,7 @@ func (c *derivedCopy) requests(originals []eraseRequest) []eraseRequest {
 		q := byKey[key]
 		all[i] = eraseRequest{
 			Topic: c.topic, Key: key, Erase: true, Now: q.Now, Expedite: c.awaitsSource(q), ID: q.ID,
-			Cause: q.Cause, Repeats: q.Repeats,
+			Cause: q.Cause, Repeats: q.Repeats, Outputs: q.Outputs,
 		}
 		if c.followed {
 			all[i].Cause = event.CauseCopy
@@ -260,14 +306,21 @@ func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseRes
 	for i := range erasures {
 		keys[i] = erasures[i].Key
 	}
-	outputs, err := l.outputs(ctx, input, slices.Compact(keys), time.Now().Add(streamSearchTimeout))
+	outputs, err := l.outputsWithSameKeys(ctx, input, slices.Compact(keys))
 	for i := range erasures {
 		if err != nil {
 			all[i] = append(all[i], Holder{HolderTopic, "*", "some topics could not be checked for derived events: " + err.Error()})
 		}
+		related := known
+		if related == nil {
+			related = erasures[i].Outputs
+		}
 		for _, o := range outputs {
-			o.unrelated = known != nil && !slices.Contains(known, o.topic)
-			if reason := l.copyReason(ctx, &erasures[i].Erasure, &o); reason != "" {
+			o.unrelated = isUnrelated(related, o.topic)
+			if o.input != input && isUnrelated(related, o.input) {
+				continue
+			}
+			if reason := l.copyReason(ctx, o.input, erasures[i].Key, &o.output); reason != "" {
 				all[i] = append(all[i], Holder{HolderTopic, o.topic, reason})
 			}
 			if o.erasesOthers() && erasures[i].Event == "" {
@@ -278,27 +331,52 @@ func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseRes
 	return all
 }
 
+// isUnrelated reports whether a topic was not among the outputs at the time of an erasure, which are nil if unknown.
+func isUnrelated(outputs []string, topic string) bool {
+	return outputs != nil && !slices.Contains(outputs, topic)
+}
+
+// outputsWithSameKeys returns the outputs of a topic, and recursively those of each output that keeps the keys.
+func (l *Lineage) outputsWithSameKeys(ctx context.Context, topic string, keys []string) (all []derivedCopy, failure error) {
+	deadline := time.Now().Add(streamSearchTimeout)
+	inputs := []string{topic}
+	for i := 0; i < len(inputs); i++ {
+		outputs, err := l.outputs(ctx, inputs[i], keys, deadline)
+		failure = cmp.Or(failure, err)
+		for _, o := range outputs {
+			visited := slices.Contains(inputs, o.topic)
+			if !visited || !o.assumed {
+				all = append(all, derivedCopy{output: o, input: inputs[i]})
+			}
+			if !visited && o.sameKeys {
+				inputs = append(inputs, o.topic)
+			}
+		}
+	}
+	return all, failure
+}
+
 // copyReason describes the copies of erased events in an output that no source accounts for. It returns "" if there are
 // none.
-func (l *Lineage) copyReason(ctx context.Context, e *event.Erasure, o *output) string {
+func (l *Lineage) copyReason(ctx context.Context, input, key string, o *output) string {
 	if o.formerKeys {
-		return "it has events that were derived from topic " + e.Topic + " under different keys; erase those derived from this stream"
+		return "it has events that were derived from topic " + input + " under different keys; erase those derived from this stream"
 	}
 	if o.followed || !o.sameKeys {
 		return ""
 	}
-	stream := usertext.ShellWord(o.topic + "/" + e.Key)
-	switch c, err := l.inspect(ctx, e.Topic, o, e.Key); {
+	stream := usertext.ShellWord(o.topic + "/" + key)
+	switch c, err := l.inspect(ctx, input, o, key); {
 	case err != nil:
 		return "it could not be checked for derived events: " + err.Error()
 	case c.copied > 0:
 		return fmt.Sprintf("it has events that may have been derived from the erased ones; run \"gesta read %s\" and erase those that were", stream)
 	case c.unknown > 0 && !o.unrelated:
-		return fmt.Sprintf("it has events whose origin is no longer known; run \"gesta read %s\", and erase them only if they were derived from topic %s", stream, e.Topic)
-	case c.erased:
+		return fmt.Sprintf("it has events whose origin is no longer known; run \"gesta read %s\", and erase them only if they were derived from topic %s", stream, input)
+	case c.erased && !(o.assumed && o.unrelated):
 		return fmt.Sprintf("its copy of the stream is erased too; run \"gesta erasures %s\" to track progress", stream)
 	case o.untraced && !o.unrelated:
-		return "it has events that a deleted source derived from an unknown topic; if that was " + e.Topic + ", erase those derived from this stream"
+		return "it has events that a deleted source derived from an unknown topic; if that was " + input + ", erase those derived from this stream"
 	}
 	return ""
 }

@@ -84,6 +84,7 @@ func (s *Erasures) DeleteTopic(ctx context.Context, q *gestav1.ErasuresDeleteTop
 	if err := s.o.RequireFeatureLevel(ctx); err != nil {
 		return nil, err
 	}
+	s.storeCheckpoints(ctx, name)
 	if err := s.o.DropTopic(ctx, name); err != nil {
 		return nil, err
 	}

@@ -44,6 +44,10 @@ type eraseRequest struct {
 	// Cause is the cause of an erasure. Repeats is the time of the original request if a restore repeats it.
 	Cause   event.ErasureCause `json:",omitempty"`
 	Repeats time.Time          `json:",omitzero"`
+	// Outputs is the value for Erasure.Outputs.
+	Outputs []string `json:",omitzero"`
+	// RecordUnmatched asks for a record even if the stream does not exist.
+	RecordUnmatched bool `json:",omitempty"`
 
 	rescheduled bool     // set if the request changes only the deadline of an earlier erasure
 	settled     bool     // set if the request changes only the cause of an earlier erasure
@@ -108,7 +112,8 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		// actions outlive their sender's events, and are removed with the tombstone.
 		floor := w.Shard.RevisionFloor([]byte(q.Topic))
 		if q.actions == 0 && !q.uncounted && (floor == 0 && len(q.reimport) == 0 || !q.Erase) {
-			return e, 0, nil
+			e.Unmatched, err = w.recordUnmatched(ctx, q)
+			return e, 0, err
 		}
 		e.End = floor + 1
 		commit = event.NewErasureTombstone(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.None}, w.Clock.Now())
@@ -124,14 +129,39 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		if done, before, err := w.findEarlierErasure(ctx, q, &e); done || err != nil {
 			return e, before, err
 		}
-	} else {
-		e.Events, e.Since = extent.Events, extent.First
+	} else if err := w.countEvents(ctx, &e, extent); err != nil {
+		return e, 0, err
 	}
 	last := extent.Last
 	if last.IsZero() {
 		last = e.Requested // an earlier request removed the events at that time
 	}
 	return w.writeErasure(ctx, q, e, last, commit)
+}
+
+// countEvents sets e.Events and e.Since from the extent of its range, without the tombstones of earlier removals.
+func (w *Worker) countEvents(ctx context.Context, e *event.Erasure, extent shard.Extent) error {
+	span := shard.Span{Topic: []byte(e.Topic), Key: []byte(e.Key), First: 1, End: e.End}
+	oldest, err := w.readOne(ctx, event.ReadSpec{Topic: span.Topic, Key: span.Key})
+	if err == nil && removesHistory(oldest) {
+		span.First = oldest.Revision + 1
+		extent, err = w.Shard.Extent(span)
+	}
+	if err != nil {
+		return err
+	}
+	e.Events, e.Since = extent.Events, extent.First
+	// A source may have written several tombstones since the erase job's last round.
+	_, later, err := newestRecords(ctx, w.Log, e.Name())
+	for _, copied := range later {
+		span.ID = []byte(copied.Tombstone)
+		tombstone, err := w.Shard.Extent(span)
+		if err != nil {
+			return err
+		}
+		e.Events -= min(tombstone.Events, e.Events)
+	}
+	return err
 }
 
 // removesHistory reports whether r is a tombstone that removes the earlier events of its stream. r may be nil.
@@ -161,7 +191,7 @@ func (w *Worker) findDuplicate(ctx context.Context, q *eraseRequest, e *event.Er
 // asks for nothing more than that erasure did.
 func (w *Worker) findEarlierErasure(ctx context.Context, q *eraseRequest, e *event.Erasure) (done bool, offset uint64, err error) {
 	before, at, err := w.erasure(ctx, e.Name())
-	if err != nil || before == nil {
+	if err != nil || before == nil || before.Unmatched {
 		return false, 0, err
 	}
 	end, tombstone := e.End, e.Offset

@@ -60,13 +60,15 @@ func (q *eraseRequest) onlyReschedules(before *event.Erasure) bool {
 // setOrigin records in e why and when it was requested. before is the record that e replaces, or nil, and sameEvents
 // is set if both cover the same events.
 func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *event.Erasure, sameEvents bool) (err error) {
+	tracer := w.newTracer()
 	if before != nil && before.End == 0 {
-		if err := w.inheritInCopy(ctx, before); err != nil {
+		if err := tracer.inheritInCopy(ctx, w.Log, before); err != nil {
 			return err
 		}
 	}
-	if before != nil {
-		e.Rewritten = before.LastRewrite()
+	e.Outputs = q.Outputs
+	if sameEvents && before.Outputs != nil {
+		e.Outputs = before.Outputs
 	}
 	q.rescheduled = sameEvents && q.onlyReschedules(before)
 	if q.rescheduled {
@@ -74,6 +76,9 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 		e.Anchor, e.AnchorOffset = before.Anchor, before.AnchorOffset
 		e.FollowsDeletion = before.FollowsDeletion
 		e.Prior = before.Prior
+		e.Rewritten = before.LastRewrite()
+		e.Inputs = before.Inputs
+		e.Reported = before.Reported
 		e.Tombstone = before.Tombstone
 		if !before.Requested.IsZero() {
 			e.Requested = before.Requested
@@ -86,8 +91,7 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 	}
 	var first uint64 // earlier events belong to the replaced record, although they may not be hidden yet
 	if before != nil {
-		e.Prior = before.AsPrior()
-		e.FollowsDeletion = e.Cause == event.CauseOwner && recordsDeletion(before)
+		tracer.inherit(ctx, e, before)
 		first = before.End
 	}
 	switch {
@@ -130,26 +134,6 @@ func (w *Worker) anchorOf(ctx context.Context, e *event.Erasure, first uint64) (
 		return time.Time{}, 0, err
 	}
 	return found.RecordedTime.UTC(), found.Offset, nil
-}
-
-// inheritInCopy sets Prior and Rewritten in a record that a source has written without reading the one that it replaces.
-func (w *Worker) inheritInCopy(ctx context.Context, e *event.Erasure) error {
-	spec := streamSpec(event.Erasures, e.Name())
-	spec.From = event.Point{Kind: event.End}
-	spec.Backwards = true
-	var replaced event.Erasure
-	var invalid error
-	log := Lineage{Read: w.Log.Read}
-	_, err := log.find(ctx, spec, func(r *eventwire.Recorded) bool {
-		replaced, invalid = event.ParseErasure(r.Key, r.Data)
-		return invalid != nil || replaced.End > 0
-	})
-	if err != nil {
-		return err
-	}
-	e.Prior = replaced.AsPrior()
-	e.Rewritten = replaced.LastRewrite()
-	return invalid
 }
 
 func streamSpec(topic, key string) event.ReadSpec {

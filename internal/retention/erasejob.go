@@ -134,11 +134,12 @@ func (e *eraseJob) rollIfOverdue(ctx context.Context) error {
 // locateTombstones finds the tombstone of each pending erasure that was committed together with one and so does not
 // know its revision yet.
 func (e *eraseJob) locateTombstones(ctx context.Context) error {
+	tracer := e.w.newTracer()
 	for name, one := range e.pending {
 		if one.End > 0 {
 			continue
 		}
-		located, err := e.w.locateTombstone(ctx, *one)
+		located, err := e.w.locateTombstone(ctx, tracer, *one)
 		if err != nil {
 			return err
 		}
@@ -149,7 +150,7 @@ func (e *eraseJob) locateTombstones(ctx context.Context) error {
 
 // locateTombstone returns a source's erasure with its range and deadline. The tombstone may have expired or been compacted
 // meanwhile, and the events before it may still be in the files.
-func (w *Worker) locateTombstone(ctx context.Context, e event.Erasure) (event.Erasure, error) {
+func (w *Worker) locateTombstone(ctx context.Context, tracer *tracer, e event.Erasure) (event.Erasure, error) {
 	topic, key := []byte(e.Topic), []byte(e.Key)
 	byID := shard.Span{Topic: topic, Key: key, First: 1, End: math.MaxUint64, ID: []byte(e.Tombstone)}
 	tombstone, err := w.Shard.StoredExtent(byID)
@@ -173,12 +174,13 @@ func (w *Worker) locateTombstone(ctx context.Context, e event.Erasure) (event.Er
 		}
 	}
 	e.Cause = event.CauseCopy // a source of release 0.5 records none
-	if err := w.inheritInCopy(ctx, &e); err != nil {
+	if err := tracer.inheritInCopy(ctx, w.Log, &e); err != nil {
 		return e, err
 	}
 	extent, err := w.Shard.Extent(shard.Span{Topic: topic, Key: key, First: e.First, End: e.End})
-	e.Events = extent.Events
-	e.Since = extent.First
+	if err == nil {
+		err = w.countEvents(ctx, &e, extent)
+	}
 	e.Due = earlierDeadline(e.Due, w.dueAfter(e.Requested, extent.Last))
 	return e, err
 }

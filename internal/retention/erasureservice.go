@@ -95,6 +95,10 @@ type ErasureOptions struct {
 	Backups func(ctx context.Context) []Backup
 	// StalledBackups returns only the backups that are not uploading, without their timelines. It may be nil.
 	StalledBackups func(ctx context.Context) []Backup
+	// MayRestoreUnknownStreams reports whether a backup may have streams of which their shards have no trace. It may be nil.
+	MayRestoreUnknownStreams func() bool
+	// StoreCheckpoints stores the checkpoints of a topic's subscriptions in a shard's log, unless they have reached upTo.
+	StoreCheckpoints func(ctx context.Context, shard uint32, log Log, topic string, upTo uint64) error
 	// Dependents returns a function that lists what depends on a topic.
 	Dependents func(ctx context.Context) func(topic string) []Dependent
 	// Lineage finds the copies in derived topics.
@@ -150,8 +154,6 @@ type eraseResult struct {
 	Recorded uint64 `json:",omitempty"`
 	// Unread is that of the topic's coverage record. It is set only in listings.
 	Unread []coverage.Unread `json:",omitempty"`
-	// Earlier is the result of earlierCopies. It is set only in listings that ask for it.
-	Earlier []event.Erasure `json:",omitempty"`
 	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.
 	Listed []uint32 `json:",omitzero"`
 
@@ -177,6 +179,10 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 		return nil, err
 	}
 	setCauses(ctx, requests)
+	isSearch := ctx.Value(searchKey{}) != nil // a restore repeats the owner's request instead
+	if !isSearch && s.o.MayRestoreUnknownStreams != nil && s.o.MayRestoreUnknownStreams() {
+		return s.eraseAlsoInBackups(ctx, requests)
+	}
 	return s.erase(ctx, requests)
 }
 
@@ -200,9 +206,13 @@ func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1
 		return nil, err
 	}
 	var recorded []*gestav1.Erasure
+	inBackups := s.unmatchedHolders(ctx, all)
 	a, renamed := &gestav1.EraseResponse{}, s.o.Lineage.renamedCopies(ctx, q.Topic, all)
 	for i := range all {
 		holders := slices.Concat(erasedWith(copies, &all[i]), omitted[all[i].Key], renamed[i])
+		if all[i].Unmatched {
+			holders = append(holders, inBackups...)
+		}
 		m := erasureMessage(&all[i], "", holders)
 		m.Warning = snapshotWarning(&all[i].Erasure, info.Reads)
 		a.Erasures = append(a.Erasures, m)
@@ -424,10 +434,11 @@ func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests [
 
 // Methods of the RPCs between nodes.
 var (
-	methodExecute = peer.NewMethod[[]eraseRequest, []eraseResult]("erasures/fulfil")
-	methodList    = peer.NewMethod[listRequest, []eraseResult]("erasures/list")
-	methodFiles   = peer.NewMethod[peer.Empty, fileProgress]("erasures/files")
-	methodExpired = peer.NewMethod[[]uint32, []eraseResult]("erasures/expired")
+	methodExecute     = peer.NewMethod[[]eraseRequest, []eraseResult]("erasures/fulfil")
+	methodList        = peer.NewMethod[listRequest, []eraseResult]("erasures/list")
+	methodFiles       = peer.NewMethod[peer.Empty, fileProgress]("erasures/files")
+	methodExpired     = peer.NewMethod[[]uint32, []eraseResult]("erasures/expired")
+	methodCheckpoints = peer.NewMethod[string, []eraseResult]("erasures/checkpoints")
 )
 
 // ServePeers registers the handlers for other nodes' requests.
@@ -435,6 +446,7 @@ func (s *Erasures) ServePeers(mux *peer.Mux) {
 	methodExecute.Handle(mux, s.handleRequests)
 	methodList.Handle(mux, s.handleList)
 	methodExpired.Handle(mux, s.handleExpired)
+	methodCheckpoints.Handle(mux, s.handleCheckpoints)
 	methodFiles.Handle(mux, func(ctx context.Context, _ peer.Empty) (fileProgress, error) { return s.localProgress(ctx), nil })
 }
 

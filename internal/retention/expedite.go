@@ -32,7 +32,7 @@ func (s *Erasures) ExpediteTopic(ctx context.Context, topic string, now bool) (d
 		if len(page) == 0 {
 			maps.DeleteFunc(newest, func(shard uint32, e event.Erasure) bool { return e.Offset == last[shard].Offset })
 			d.Last = slices.AppendSeq(slices.Collect(maps.Values(last)), maps.Values(newest))
-			return s.inheritDeletions(ctx, topic, d)
+			return s.addInputDeletions(ctx, d, topic)
 		}
 		slices.SortFunc(page, func(a, b eraseResult) int { return cmp.Compare(a.Name(), b.Name()) })
 		page = page[:min(len(page), q.Limit)]

@@ -40,6 +40,8 @@ type output struct {
 	sameKeys, formerKeys bool
 	// untraced is set if it has derived events, but neither a source nor an existing input shows of which topic.
 	untraced bool
+	// assumed is set if it is an output only because the inputs of some of its events no longer exist.
+	assumed bool
 	// unrelated is set if it was not an output at the time of the erasure, so that only proven copies count.
 	unrelated bool
 	// exclusive is set if every known definition derives it from the input alone, with the same keys.

@@ -29,6 +29,7 @@ type topicSample struct {
 	// mayBeDerived is set if the topic has derived events, or a read found nothing but tombstones.
 	mayBeDerived bool
 	traced       bool // the input of an event is known
+	proven       bool // that input is in the topic input
 }
 
 // addEnds examines the topic's oldest and newest events.
@@ -90,6 +91,7 @@ func (s *topicSample) addEvent(ctx context.Context, e *eventwire.Recorded) error
 	if removesHistory(e) && strings.HasPrefix(e.ID, copyTombstonePrefix(s.input)) {
 		s.sameKeys = true
 		s.traced = true
+		s.proven = true
 		return nil
 	}
 	if e.Type == event.Tombstone && s.traced {
@@ -98,9 +100,12 @@ func (s *topicSample) addEvent(ctx context.Context, e *eventwire.Recorded) error
 	in, derived, err := s.lineage.inputOf(ctx, e)
 	s.mayBeDerived = s.mayBeDerived || derived
 	s.traced = s.traced || in != nil
+	s.proven = s.proven || in != nil && in.Topic == s.input
 	switch {
-	case !derived || err != nil || e.Type == event.Tombstone:
+	case !derived || err != nil:
+	case e.Type == event.Tombstone && !removesHistory(e): // the other kind may hide copies that are still in the files
 	case in == nil:
+		s.untraced = s.untraced || e.Type != event.Tombstone
 		s.sameKeys = s.sameKeys || !s.explained
 	case in.Topic != s.input:
 	case in.Key == e.Key:
@@ -116,7 +121,8 @@ func (s *topicSample) result() *output {
 	if !s.sameKeys && !s.formerKeys {
 		return nil
 	}
-	s.untraced = !s.traced
+	s.untraced = s.untraced && !s.traced
+	s.assumed = !s.proven
 	return &s.output
 }
 

@@ -48,8 +48,8 @@ type listRequest struct {
 	Limit int
 	// Coverage asks for a result that names the shards which the node has listed.
 	Coverage bool `json:",omitempty"`
-	// Earlier asks for eraseResult.Earlier.
-	Earlier bool `json:",omitempty"`
+	// Reported asks for the erasures that the receipts describe, instead of the newest records.
+	Reported bool `json:",omitempty"`
 }
 
 const (
@@ -67,7 +67,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 		return nil, errs.New(errs.TooLarge, "cannot list erasures: limit must be at most %d, and at most %d keys can be given", maxPage, maxErasuresPerCall)
 	}
 	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage), Coverage: true}
-	p.Earlier = true
+	p.Reported = true
 	all, next, err := s.listPage(ctx, p)
 	if len(all) == 0 && missing != nil {
 		return nil, missing
@@ -75,10 +75,9 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	if err != nil {
 		return nil, err
 	}
-	s.selectReported(ctx, q.GetTopic(), all, nil)
 	now := s.collectClusterState(ctx, all)
 	list := &gestav1.ListErasuresResponse{Erasures: s.receipts(ctx, now, q.GetTopic(), all, nil), Next: next}
-	s.addIndirectCopies(ctx, q.GetTopic(), list.Erasures)
+	s.addIndirectCopies(ctx, q.GetTopic(), all, list.Erasures)
 	for i, e := range list.Erasures {
 		if request := all[i].NewestRequest(); request != nil {
 			noteUnshipped(e, now.backups, request.Requested)
@@ -168,17 +167,18 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 		if err != nil {
 			return nil, err
 		}
+		tracer := w.newTracer()
 		for i := range some {
-			some[i].Unread = record.Unread
-			some[i].Deleted = w.tombstoneTime(ctx, &some[i].Erasure)
-			if some[i].End == 0 {
-				err = w.inheritInCopy(ctx, &some[i].Erasure)
+			f := &some[i]
+			if f.End == 0 {
+				if err := tracer.inheritInCopy(ctx, w.Log, &f.Erasure); err != nil {
+					return nil, err
+				}
 			}
-			if err == nil && q.Earlier {
-				some[i].Earlier, err = w.earlierCopies(ctx, &some[i].Erasure)
-			}
-			if err != nil {
-				return nil, err
+			f.Unread = record.Unread
+			f.Deleted = w.tombstoneTime(ctx, &f.Erasure)
+			if q.Reported {
+				f.Erasure, _ = tracer.reported(ctx, &f.Erasure)
 			}
 		}
 		all = append(all, some...)
@@ -216,7 +216,7 @@ func (w *Worker) list(ctx context.Context, q *listRequest) (all []eraseResult, e
 		if err != nil {
 			return nil, err
 		}
-		if e != nil && whole.Name() > q.After {
+		if e != nil && !e.Unmatched && whole.Name() > q.After {
 			all = append(all, eraseResult{Erasure: *e, Shard: w.Number, Asked: true, Recorded: at})
 		}
 	}
@@ -248,7 +248,7 @@ func (w *Worker) listFrom(ctx context.Context, q *listRequest, prefix string, al
 			if err != nil {
 				return nil, err
 			}
-			if e != nil {
+			if e != nil && !e.Unmatched {
 				all = append(all, eraseResult{Erasure: *e, Shard: w.Number, Asked: true, Recorded: at})
 			}
 		}

@@ -98,7 +98,7 @@ func (p Part) among(records []eraseResult) (_ eraseResult, exists bool) {
 // reported returns the erasure that a stream's receipt describes. A deletion does not replace a request.
 func (f eraseResult) reported() eraseResult {
 	request := f.NewestRequest()
-	if f.Cause != event.CauseDeletion || request == nil {
+	if f.Cause != event.CauseDeletion || request == nil || request.Unmatched {
 		return f
 	}
 	f.Erasure = *request

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -32,6 +33,8 @@ type Options struct {
 	Policies func(shard uint32) (all map[string]Policy, changed <-chan struct{})
 	// Resources finds the policies under which an earlier release may have removed events. It may be nil.
 	Resources ResourceLookup
+	// OtherShard returns any shard, on whichever node.
+	OtherShard func(number uint32) (*router.Shard, error)
 	// Refresh waits until this node has seen every resource applied before the call. It may be nil if the node is
 	// always up to date.
 	Refresh func(ctx context.Context) error

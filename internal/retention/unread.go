@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -10,6 +11,29 @@ import (
 
 // Deleting a topic removes its undelivered tombstones. A reader then passes their offsets without applying them, so its
 // position no longer shows that it has kept erased data.
+
+// storeCheckpoints brings the stored positions of a topic's subscriptions up to date. The topic's deletion stops their
+// workers, after which a position in a sink can no longer be read. A failure only adds holders to the topic's receipts.
+func (s *Erasures) storeCheckpoints(ctx context.Context, topic string) {
+	ctx, cancel := context.WithTimeout(ctx, removalTimeout/2)
+	defer cancel()
+	if _, err := fanOut(ctx, s, methodCheckpoints, topic, s.handleCheckpoints); err != nil {
+		s.r.o.Logger.Warn("cannot store the positions of a topic's subscriptions before its deletion; its receipts may name them",
+			"topic", topic, "error", err)
+	}
+}
+
+// handleCheckpoints serves storeCheckpoints for the shards that this node leads.
+func (s *Erasures) handleCheckpoints(ctx context.Context, topic string) (_ []eraseResult, failure error) {
+	for _, w := range s.r.workers.all() {
+		last, err := w.Shard.NewestRetained([]byte(topic), math.MaxInt64)
+		if err == nil && last > 0 {
+			err = s.o.StoreCheckpoints(ctx, w.Number, w.Log, topic, last)
+		}
+		failure = cmp.Or(failure, err)
+	}
+	return nil, failure
+}
 
 // recordUnread records the readers that have not received all events of a topic that is about to be removed. No
 // reader may block the removal, so all count as behind if their positions are unknown.
@@ -81,10 +105,14 @@ func (r *LaggingReader) receivedUpTo(topic string) uint64 {
 	return offset
 }
 
-// addUnread adds a range to a list that has one for each reader.
+// maxSeparateUnread is the length from which a list merges a reader's ranges even if it has read the events between them.
+const maxSeparateUnread = 32
+
+// addUnread adds a range to a list. It ends no earlier than those in the list.
 func addUnread(all []coverage.Unread, u coverage.Unread) []coverage.Unread {
 	for i, known := range all {
-		if known.Kind == u.Kind && known.Name == u.Name {
+		merges := u.After <= known.UpTo || len(all) >= maxSeparateUnread
+		if known.Kind == u.Kind && known.Name == u.Name && merges {
 			all[i].After = min(known.After, u.After)
 			all[i].UpTo = max(known.UpTo, u.UpTo)
 			return all

@@ -2,6 +2,8 @@ package retention
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,15 +28,22 @@ type Copies struct {
 	Holders []Holder
 	// Stalled names the subscriptions that have such data until they deliver again.
 	Stalled []string
-	// Outputs names the topics that may be derived directly from it. It is nil if they are unknown.
+	// Outputs names the topics that may be derived from it, also indirectly. It is nil if they are unknown.
 	Outputs []string
+	// Former has the derived topics that no source keeps up to date, and that may have missed earlier tombstones.
+	Former []Holder
 
 	direct int // the number of first Holders that depend on the topic itself
 }
 
 // CopiesOf returns the copies in everything that depends on a topic, directly or through derived topics. If erased is
 // set, the events were erased, and the result omits the places that apply tombstones.
-func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c Copies) {
+func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) Copies {
+	return s.copiesOf(ctx, topic, erased, nil)
+}
+
+// copiesOf implements CopiesOf. related is the value of event.Erasure.Outputs.
+func (s *Erasures) copiesOf(ctx context.Context, topic string, erased bool, related []string) (c Copies) {
 	ctx, cancel := context.WithTimeout(ctx, lineageTimeout)
 	defer cancel()
 	type input struct {
@@ -44,6 +53,7 @@ func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c C
 	reason := "may have data from topic " + topic + " that the erasure does not reach; delete it there"
 	dependents := s.o.Dependents(ctx)
 	inputs := []input{{topic, erased}}
+	c.Outputs = []string{}
 	for i := 0; i < len(inputs); i++ {
 		in := inputs[i]
 		for _, d := range dependents(in.topic) {
@@ -59,17 +69,22 @@ func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c C
 		outputs, err := s.o.Lineage.outputs(ctx, in.topic, nil, time.Time{})
 		if err != nil {
 			c.Holders = append(c.Holders, Holder{HolderTopic, "*", "some topics could not be checked for derived events"})
-		} else if i == 0 {
-			c.Outputs = topicsOf(outputs)
+			c.Outputs = nil
 		}
 		for _, o := range outputs {
 			next := input{o.topic, in.erased && o.sameKeys && !o.formerKeys}
-			if slices.Contains(inputs, next) {
+			if slices.Contains(inputs, next) || o.assumed && isUnrelated(related, o.topic) {
 				continue
 			}
 			inputs = append(inputs, next)
+			if c.Outputs != nil && !slices.Contains(c.Outputs, o.topic) {
+				c.Outputs = append(c.Outputs, o.topic)
+			}
 			if !next.erased {
 				c.Holders = append(c.Holders, Holder{HolderTopic, o.topic, reason})
+			} else if !o.followed {
+				const lost = "has lost its source, and may have copies of streams that were removed earlier; see gesta erasures "
+				c.Former = append(c.Former, Holder{HolderTopic, o.topic, lost + topic})
 			}
 		}
 		if i == 0 {
@@ -79,23 +94,16 @@ func (s *Erasures) CopiesOf(ctx context.Context, topic string, erased bool) (c C
 	return c
 }
 
-func topicsOf(outputs []output) []string {
-	topics := make([]string, len(outputs))
-	for i, o := range outputs {
-		topics[i] = o.topic
-	}
-	return topics
-}
-
 // addIndirectCopies adds the dependents of a topic's derived topics to its receipts.
-func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, receipts []*gestav1.Erasure) {
-	found := map[bool]Copies{}
-	for _, e := range receipts {
+func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, all []eraseResult, receipts []*gestav1.Erasure) {
+	found := map[string]Copies{}
+	for i, e := range receipts {
 		hasTombstone := e.GetEventId() == ""
-		copies, known := found[hasTombstone]
+		query := fmt.Sprintf("%t %#v", hasTombstone, all[i].Outputs)
+		copies, known := found[query]
 		if !known {
-			copies = s.CopiesOf(ctx, topic, hasTombstone)
-			found[hasTombstone] = copies
+			copies = s.copiesOf(ctx, topic, hasTombstone, all[i].Outputs)
+			found[query] = copies
 		}
 		for _, h := range copies.Holders[copies.direct:] {
 			same := func(named *gestav1.ErasureHolder) bool { return named.GetKind() == h.Kind && named.GetName() == h.Name }
@@ -116,9 +124,8 @@ type Deletions struct {
 	Last []event.Erasure
 
 	deleted bool
-	// hasCopies is set if a source has propagated a tombstone, and mayHideCopies if an owner's erasure may have replaced
-	// the record of one.
-	hasCopies, mayHideCopies bool
+	// inputs has the keys whose tombstones came from each input topic. That is empty if release 0.5 propagated them.
+	inputs map[string][]string
 }
 
 // LostStreams reports whether a stream may have been deleted without an erasure request, also by a deletion in the input
@@ -129,8 +136,12 @@ func (d *Deletions) add(f *eraseResult) {
 	d.Recorded = true
 	d.KeyedEvents = d.KeyedEvents || f.Event != "" && f.Key != ""
 	d.KeylessEvents = d.KeylessEvents || f.Event != "" && f.Key == ""
-	d.hasCopies = d.hasCopies || f.Cause == event.CauseCopy || f.Cause == event.CauseUnknown && f.Tombstone != ""
-	d.mayHideCopies = d.mayHideCopies || f.Cause == event.CauseOwner && followsRemoval(&f.Erasure)
+	for _, input := range inputsOf(&f.Erasure) {
+		if d.inputs == nil {
+			d.inputs = map[string][]string{}
+		}
+		d.inputs[input.Topic] = append(d.inputs[input.Topic], f.Key)
+	}
 	if !d.deleted {
 		d.deleted = recordsDeletion(&f.Erasure)
 	}
@@ -145,35 +156,53 @@ func (s *Erasures) Deletions(ctx context.Context, topic string) (d Deletions, _ 
 	if err != nil {
 		return d, err
 	}
-	return s.inheritDeletions(ctx, topic, d)
+	return s.addInputDeletions(ctx, d, topic)
 }
 
-// inheritDeletions completes the summary of a topic's own records with the deletions that its inputs have propagated.
-func (s *Erasures) inheritDeletions(ctx context.Context, topic string, d Deletions) (Deletions, error) {
-	topics := []string{topic}
-	for i := 0; i < len(topics) && !d.deleted; i++ {
-		one := d
-		if i > 0 {
-			one = Deletions{}
-			err := s.eachRecord(ctx, topics[i], nil, func(f *eraseResult) bool {
-				one.add(f)
-				return !one.deleted
+// addInputDeletions completes the summary of a topic's records from the records that they name as their inputs. path has
+// that topic, followed by those through which the call has reached it.
+func (s *Erasures) addInputDeletions(ctx context.Context, d Deletions, path ...string) (Deletions, error) {
+	s.assumeInputs(&d, path[0])
+	for _, topic := range slices.Sorted(maps.Keys(d.inputs)) {
+		for keys := range slices.Chunk(d.inputs[topic], maxErasuresPerCall) {
+			if d.deleted || slices.Contains(path, topic) {
+				break
+			}
+			var input Deletions
+			err := s.eachRecord(ctx, topic, keys, func(f *eraseResult) bool {
+				input.add(f)
+				return !input.deleted
 			})
+			if err == nil {
+				input, err = s.addInputDeletions(ctx, input, append([]string{topic}, path...)...)
+			}
 			if err != nil {
 				return d, err
 			}
-		}
-		inputIsGone := one.hasCopies && len(s.o.Lineage.appendInputs(nil, topics[i])) == 0
-		d.deleted = one.deleted || inputIsGone
-		if one.hasCopies || one.mayHideCopies {
-			topics = s.o.Lineage.appendInputs(topics, topics[i])
+			d.deleted = input.deleted
 		}
 	}
+	d.inputs = nil
 	return d, nil
 }
 
-// appendInputs adds the topics from which the sources derive an output to a set.
-func (l *Lineage) appendInputs(set []string, output string) []string {
+// assumeInputs attributes the tombstones that release 0.5 has propagated to a topic's present inputs. If it has none,
+// they count as deletions.
+func (s *Erasures) assumeInputs(d *Deletions, topic string) {
+	keys := d.inputs[""]
+	if len(keys) == 0 {
+		return
+	}
+	delete(d.inputs, "")
+	inputs := s.o.Lineage.inputTopics(topic)
+	d.deleted = d.deleted || len(inputs) == 0
+	for _, input := range inputs {
+		d.inputs[input] = append(d.inputs[input], keys...)
+	}
+}
+
+// inputTopics returns the topics from which the sources derive an output.
+func (l *Lineage) inputTopics(output string) (set []string) {
 	for _, r := range l.Sources() {
 		source, err := r.Source()
 		if err != nil || source.Events == nil || source.Topic != output {

@@ -78,7 +78,9 @@ func (s *Erasures) Unshipped(ctx context.Context, requested time.Time) ([]Holder
 }
 
 // isNewRequest reports whether the call has recorded a request that no backup has yet.
-func (f *eraseResult) isNewRequest() bool { return f.Asked && !f.Dry && (!f.Before || f.Settled) }
+func (f *eraseResult) isNewRequest() bool {
+	return f.Unmatched || f.Asked && !f.Dry && (!f.Before || f.Settled)
+}
 
 // warnOfStalledBackups adds warnings to the receipts of new requests, without waiting for a repository.
 func (s *Erasures) warnOfStalledBackups(ctx context.Context, receipts []*gestav1.Erasure) {

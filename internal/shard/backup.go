@@ -108,8 +108,10 @@ func (b BackupLog) Erasures(after uint64, limit int) (found []event.Erasure, nex
 		}
 		for e := &record; e != nil; e = e.Prior {
 			if !e.Due.IsZero() {
-				found = append(found, *e)
-				found[len(found)-1].Prior = nil
+				one := *e
+				one.Prior = nil
+				one.Reported, one.Inputs, one.Outputs = nil, nil, nil // only receipts need them
+				found = append(found, one)
 			}
 		}
 		return err

@@ -118,13 +118,16 @@ func (b *commitBuilder) build(w *Write) (*event.Commit, error) {
 func (b *commitBuilder) addErasures(w *Write, events, c *event.Commit) *event.Commit {
 	for i := range w.Events {
 		e := &w.Events[i]
-		if !e.Erases {
+		if e.ErasedInput == "" {
 			continue
 		}
 		for _, s := range events.Streams {
 			last := &s.Events[len(s.Events)-1]
 			if string(s.Topic) == e.Topic && string(s.Key) == e.Key && event.RemovesHistory(last.Bytes) {
 				erasure := event.Erasure{Topic: e.Topic, Key: e.Key, First: 1, Tombstone: string(last.ID), Cause: event.CauseCopy}
+				if input, known := event.InputOf(e.ID); known {
+					erasure.Inputs = []event.ErasureInput{{Topic: e.ErasedInput, Shard: input.Shard}}
+				}
 				c.With(event.NewErasure(b.newID(), &erasure))
 			}
 		}

@@ -198,9 +198,9 @@ type Event struct {
 	Tags          []string
 	// Revision is the stream's expected revision, or 0 for any. It guards deletions that are inferred from a snapshot.
 	Revision uint64
-	// Erases marks a tombstone that also erases the stream's events, because the events they were derived from were
-	// erased.
-	Erases bool
+	// ErasedInput marks a tombstone that also erases the stream's events. It names the topic in which the events that they
+	// were derived from were erased.
+	ErasedInput string
 	// Shrink, if set, returns a smaller payload that describes the same change, or nil. It is called with Data if the
 	// event would otherwise be refused.
 	Shrink func(data []byte) []byte

@@ -2,11 +2,13 @@ package holders
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 )
@@ -29,6 +31,15 @@ func (f *Finder) BackupCopies(ctx context.Context) (all []retention.Backup) {
 		all = append(all, b)
 	}
 	return all
+}
+
+// MayRestoreUnknownStreams reports whether a restore or a recovery has discarded events, or a backup may have an earlier
+// topic on other shards than its successor's.
+func (f *Finder) MayRestoreUnknownStreams() bool {
+	shards := f.meta.Shards()
+	backups, _, _ := f.meta.Resources(resource.KindBackup)
+	forked := slices.ContainsFunc(shards, func(s meta.Shard) bool { return len(s.Forks) > 0 })
+	return forked || len(backups) > 0 && len(shards) > 1
 }
 
 // forkTime returns the value of retention.Backup.Forked. A restore forks all shards, so the first one represents them.

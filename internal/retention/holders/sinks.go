@@ -103,3 +103,9 @@ func destination(to *resource.To) (name string, address any) {
 	}
 	return to.Kind(), nil
 }
+
+// StoreCheckpoints implements the field of retention.ErasureOptions.
+func (f *Finder) StoreCheckpoints(ctx context.Context, shard uint32, log retention.Log, topic string, upTo uint64) error {
+	_, err := f.o.Subscriptions.Backlogs(ctx, shard, log, upTo, topic)
+	return err
+}

@@ -33,6 +33,11 @@ const (
 	lostByRestore       = "a restore or recovery"
 )
 
+// removals returns the losses without lostByRestore, which is only assumed.
+func (c *coverage) removals() []string {
+	return slices.DeleteFunc(slices.Clone(c.Losses), func(loss string) bool { return loss == lostByRestore })
+}
+
 // shardTimeout limits the wait for a shard's removals, so that a shard without any of the topics cannot block a request.
 const shardTimeout = 5 * time.Second
 
@@ -74,6 +79,9 @@ func (s *Service) recordCoverage(ctx context.Context, r *record) error {
 		if erased {
 			copies := s.Erasures.CopiesOf(ctx, q.Topic, true)
 			holders = append(holders, copies.Holders...)
+			if deletions.Recorded {
+				holders = append(holders, copies.Former...)
+			}
 			r.Stalled = append(r.Stalled, copies.Stalled...)
 			if len(copies.Outputs) <= maxOutputs {
 				q.Coverage.Outputs = copies.Outputs
@@ -185,6 +193,10 @@ func (s *Service) coverOldSearch(ctx context.Context, q *search) error {
 func (s *Service) unsearchedCopies(ctx context.Context, q *search) []retention.Holder {
 	if len(q.Coverage.Losses) == 0 {
 		return nil
+	}
+	if len(q.Coverage.removals()) == 0 { // snapshots and views were rewound with the log
+		isView := func(h retention.Holder) bool { return h.Kind == retention.HolderView }
+		return slices.DeleteFunc(s.allCopies(ctx, q.Topic), isView)
 	}
 	topic := retention.Holder{
 		Kind: retention.HolderTopic, Name: q.Topic,

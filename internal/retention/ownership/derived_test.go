@@ -96,3 +96,87 @@ func TestOnlyAnErasureReopensTheReceiptOfACopy(t *testing.T) {
 		want(t, f.articleReceipt("a").State, "removed")
 	})
 }
+
+// removeInput appends an event to the stream "a" of a topic, and then deletes the stream or erases it immediately.
+func (f *fixture) removeInput(topic string, erase bool) {
+	f.put(topic+"/a", `{"by": 18}`)
+	awaitSources()
+	if erase {
+		must(f.db.Erase(f.t.Context(), topic, []string{"a"}, client.EraseOptions{Now: true}))(f.t)
+	} else {
+		must(f.db.DeleteStream(f.t.Context(), topic, "a", false))(f.t)
+	}
+	awaitSources()
+}
+
+const mergedArticles = "{kind: source, name: article, topic: article, events: {topic: 'in-*'}}"
+
+func TestCopyKeepsADirectDeletion(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		f.put("in-1/a", `{"by": 17}`)
+		f.apply(mergedArticles)
+		awaitSources()
+		f.deleteArticle("a")
+		f.removeInput("in-1", true)
+		want(t, codes(f.eraseNow()), "events_not_searched")
+	})
+}
+
+func TestOnlyPropagatedDeletionsAreUnsearched(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		f.apply(mergedArticles)
+		f.removeInput("in-1", true)
+		want(t, f.db.DeleteResource(t.Context(), "source", "article"), nil)
+		want(t, codes(f.eraseNow()), "")
+	})
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		f.apply(mergedArticles)
+		f.removeInput("in-1", false)
+		f.removeInput("in-2", true)
+		must(f.db.DeleteTopicWithEvents(t.Context(), "in-1", false))(t)
+		want(t, codes(f.eraseNow()), "events_not_searched")
+	})
+}
+
+func TestDeletionsInAnyInputLeaveTheReceiptOfACopy(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		f.apply(mergedArticles)
+		f.removeInput("in-1", true)
+		f.removeInput("in-2", true)
+		f.Await("the copy is erased", func() bool { return f.articleReceipt("a").State == "erased" })
+		original := fmt.Sprint(f.articleReceipt("a"))
+		for _, input := range []string{"in-1", "in-2", "in-3"} {
+			f.removeInput(input, false)
+			want(t, fmt.Sprint(f.articleReceipt("a")), original)
+		}
+		f.put("in-1/a", `{}`)
+		awaitSources()
+		f.deleteArticle("a")
+		f.keep("{newest: true, after: 0s}") // also compacts the earlier records
+		want(t, f.db.DeleteResource(t.Context(), "source", "article"), nil)
+		want(t, fmt.Sprint(f.articleReceipt("a")), original)
+	})
+}
+
+func TestReceiptsNameCopiesThatHaveLostTheirSource(t *testing.T) {
+	for name, deleted := range map[string][]string{"direct": {"first"}, "indirect": {"second"}, "both": {"first", "second"}} {
+		t.Run(name, func(t *testing.T) {
+			onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+				f.put("article/a", `{"by": 17}`)
+				f.apply("{kind: source, name: first, topic: first, events: {topic: article}}")
+				f.apply("{kind: source, name: second, topic: second, events: {topic: first}}")
+				awaitSources()
+				want(t, f.db.PauseSource(t.Context(), deleted[0], false), nil)
+				awaitSources()
+				must(f.db.Erase(t.Context(), "article", []string{"a"}, client.EraseOptions{Now: true}))(t)
+				for _, source := range deleted {
+					want(t, f.db.DeleteResource(t.Context(), "source", source), nil)
+				}
+				for _, topic := range deleted {
+					wantText(t, places(client.OwnerErasure{Holders: f.articleReceipt("a").Holders}), "topic:"+topic)
+				}
+				wantText(t, places(f.eraseNow()), "topic:"+deleted[0])
+			})
+		})
+	}
+}

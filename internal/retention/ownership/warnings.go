@@ -44,9 +44,14 @@ func (p *report) addGaps(q *search) {
 	if q.Coverage.Missing {
 		p.warn(warnMissingTopic, "topic %s does not exist", q.Topic)
 	}
-	if len(q.Coverage.Losses) > 0 {
+	if removals := q.Coverage.removals(); len(removals) > 0 {
 		p.warn(warnUnsearched, "events that topic %s has lost through %s were not searched; if they named the owner, "+
-			"data may remain in the places that the receipt lists", q.Topic, strings.Join(q.Coverage.Losses, " and "))
+			"data may remain in the places that the receipt lists", q.Topic, strings.Join(removals, " and "))
+	}
+	if slices.Contains(q.Coverage.Losses, lostByRestore) {
+		p.warn(warnUnsearched, "%s may have discarded events of topic %s, which cannot be searched; if they named the "+
+			"owner, data may remain in old timelines, on the former nodes' disks, and wherever the events had been delivered",
+			lostByRestore, q.Topic)
 	}
 	for _, shard := range q.Coverage.Unavailable {
 		p.warn(warnIncomplete, "shard %d was unavailable, so it is unknown whether an earlier topic %s has been deleted "+

@@ -130,8 +130,10 @@ func (w *derivation) deriveOne(id string, item []byte) {
 		return
 	}
 	e := source.Event{
-		Erases: w.erasesHistory(),
-		Topic:  w.topic, Key: key, ID: id, Time: w.input.Time, Tags: w.input.Tags, Metadata: w.metadata(),
+		Topic: w.topic, Key: key, ID: id, Time: w.input.Time, Tags: w.input.Tags, Metadata: w.metadata(),
+	}
+	if w.erasesHistory() {
+		e.ErasedInput = w.input.Topic
 	}
 	if e.Time.IsZero() {
 		e.Time = w.input.RecordedTime

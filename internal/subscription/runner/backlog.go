@@ -45,7 +45,8 @@ func (t *totals) flushDue(at laneKey) bool {
 
 // Backlogs returns the backlog up to offset upTo of every lane that reads the shard. It uses stored checkpoints,
 // because a lane's next worker would resume from them.
-// It includes the subscriptions to the given deleted topics, whose events are still in the shard.
+// It includes the subscriptions to the given deleted topics, whose events are still in the shard, and
+// stores their checkpoints regardless of minFlushInterval.
 func (m *Subscriptions) Backlogs(
 	ctx context.Context, shard uint32, log Log, upTo uint64, deleted ...string,
 ) (all []Backlog, err error) {
@@ -61,6 +62,9 @@ func (m *Subscriptions) Backlogs(
 	}
 	for at, s := range lanes {
 		lane := subscription.Lane{Subscription: s.id, Shard: shard, Number: at.lane}
+		if slices.ContainsFunc(deleted, s.spec.Reads) {
+			m.totalsOf(s.id).flushed.Delete(at)
+		}
 		c, err := m.laneCheckpoint(ctx, at, &s, log, upTo)
 		if err != nil {
 			return nil, err

@@ -75,8 +75,8 @@ var System = []Mutation{
 	},
 	{
 		Rule:   "restore: a record forgets the request that it replaces",
-		File:   "internal/retention/erasecause.go",
-		Old:    "e.Prior = before.AsPrior()",
+		File:   "internal/retention/copyreceipts.go",
+		Old:    "e.Prior = replaced.AsPrior()",
 		New:    "e.Prior = nil",
 		Test:   regressions,
 		Reason: "it requires the erasure, reuse and deletion of one key",

@@ -1,0 +1,54 @@
+package restore_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/backup/restore"
+)
+
+func TestRequestForAStreamOfAnOldTimeline(t *testing.T) {
+	withOwners(t, func(w *testEnv, s *server) {
+		before := markTime()
+		ids := s.putBy("orders", "a", "ann")
+		s.putBy("later", "a", "ann")
+		s.finish()
+
+		r, p := w.restore(at(before))
+		e := r.eraseLater("orders", "a")
+		if e.State != "" || !e.Due.IsZero() || !slices.Contains(e.WarningCodes, "request_not_backed_up") {
+			w.t.Errorf("got %+v, want nothing to erase, and a warning about the paused backup", e)
+		}
+		for e, err := range r.Erasures(w.t.Context(), "orders") {
+			w.t.Errorf("got the receipt %+v and the error %v, want neither", e, err)
+		}
+		for topic, events := range map[string][]string{"orders": ids, "later": nil} {
+			_, err := r.Erase(w.t.Context(), topic, []string{"a"}, client.EraseOptions{Events: events})
+			if client.CodeOf(err) != client.CodeNotFound || !strings.Contains(err.Error(), "restore") {
+				w.t.Errorf("got %v, want not_found with advice about restores", err)
+			}
+		}
+		r.resumeAll()
+		r.finish()
+
+		r, _ = w.restore(restore.Request{Timeline: p.Timeline})
+		r.wantStream("orders", "a", nil)
+		r.wantCopies("a", 0)
+	})
+}
+
+func TestDiscardedEventsAreNotInTheRestoredTopic(t *testing.T) {
+	withOwners(t, func(w *testEnv, s *server) {
+		s.finish()
+		r, _ := w.restore(restore.Request{})
+		r.eraseOwner("ann")
+		e := r.ownerReceipt("ann")
+		namesTopic := slices.ContainsFunc(e.Holders, func(h client.ErasureHolder) bool { return h.Name == "orders" })
+		if namesTopic || !strings.Contains(fmt.Sprint(e.Warnings), "may have discarded events of topic orders") {
+			w.t.Errorf("got %+v, want a possible loss whose holders omit the topic itself", e)
+		}
+	})
+}
