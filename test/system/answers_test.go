@@ -222,7 +222,7 @@ func (s *system) isUnexpectedWarning(code string) bool {
 
 func (s *system) checkCopies() (err error) {
 	for _, name := range model.DerivedTopics {
-		err = errors.Join(err, compare(name, s.derivedNotes(name), noteTexts(s.model.Copies[name].Notes)))
+		err = errors.Join(err, s.checkDerivedTopic(name))
 	}
 	for _, name := range model.Sinks {
 		got, readErr := s.sinkNotes(name)
@@ -231,14 +231,40 @@ func (s *system) checkCopies() (err error) {
 	return err
 }
 
-// checkErasedCopies checks that the erasures which a restore has repeated have reached the derived topic.
+func (s *system) checkDerivedTopic(name string) error {
+	c := s.model.Copies[name]
+	if c == nil {
+		return nil
+	}
+	got := s.derivedNotes(name)
+	want := slices.DeleteFunc(slices.Clone(c.Notes), func(note int) bool {
+		return c.SameKey && s.model.IsUncertain(note) && !slices.Contains(got, noteText(note))
+	})
+	return compare(name, got, noteTexts(want))
+}
+
+// followingTopics returns the derived topics to which sources propagate the tombstones of the reviews.
+func (s *system) followingTopics() (topics []string) {
+	for _, name := range []string{model.Feed, model.Archive} {
+		if !s.model.HasSource(name) {
+			break
+		}
+		topics = append(topics, name)
+	}
+	return topics
+}
+
+// checkErasedCopies checks that the erasures which a restore has repeated have reached the derived topics.
 func (s *system) checkErasedCopies() error {
-	readable := s.derivedNotes(model.Feed)
+	var readable []string
+	for _, topic := range s.followingTopics() {
+		readable = append(readable, s.derivedNotes(topic)...)
+	}
 	for note, origin := range s.model.Notes {
 		stream := s.model.Streams[origin.Topic][origin.Key]
 		justErased := stream != nil && stream.Deleted == s.model.Step
 		if justErased && slices.Contains(readable, noteText(note)) {
-			return fmt.Errorf("%s of the erased stream %s is readable in %s", noteText(note), origin.Key, model.Feed)
+			return fmt.Errorf("%s of the erased stream %s is readable in a derived topic", noteText(note), origin.Key)
 		}
 	}
 	return nil
@@ -246,7 +272,7 @@ func (s *system) checkErasedCopies() error {
 
 func (s *system) derivedNotes(topic string) (notes []string) {
 	for _, e := range s.read(s.shop, topic, client.ReadOptions{}) {
-		notes = append(notes, strings.TrimPrefix(s.payloadOf(e).Note, topic+":"))
+		notes = append(notes, strings.TrimPrefix(s.payloadOf(e).Note, copyPrefixes[topic]))
 	}
 	return notes
 }

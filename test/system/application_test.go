@@ -20,6 +20,9 @@ const (
 
 func noteText(note int) string { return fmt.Sprintf("%s%0*d", notePrefix, noteDigits, note) }
 
+// reviewID returns the ID of the review event that has a note.
+func reviewID(note int) string { return fmt.Sprint("event-", note) }
+
 // payload is the data of every command and event.
 type payload struct {
 	By     string `json:"by,omitempty"`
@@ -200,6 +203,9 @@ func (s *system) append(topic, key, eventType string, version uint32, data paylo
 	encoded, err := client.PayloadOf(data)
 	s.must(err)
 	e := client.Event{Type: eventType, SchemaVersion: version, Data: encoded.Data}
+	if topic == model.Reviews {
+		e.ID = reviewID(s.model.Step)
+	}
 	_, err = s.shop.Append(s.t.Context(), client.Append{Topic: topic, Key: key, Events: []client.Event{e}})
 	s.must(err)
 }

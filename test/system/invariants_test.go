@@ -134,7 +134,7 @@ func (s *system) checkStatus() error {
 		got = append(got, row(b.Name, b.State))
 	}
 	want := []string{"email valid", row(backupName, runState(s.model.Backup.PausedAt > 0))}
-	for name := range s.model.Copies {
+	for _, name := range slices.Concat(s.model.Sources(), model.Sinks) {
 		want = append(want, row(name, runState(s.model.Lagging)))
 	}
 	return errors.Join(compare("status", slices.Compact(got), want), s.checkProblems())

@@ -110,10 +110,21 @@ var removals = []operation{
 	},
 	{
 		name: "erase", params: [][]string{streams, deadlines}, weight: 6,
-		allowed: func(m *model.Model, a args) bool { return m.Streams[a.topic()][a.key()] != nil },
+		allowed: func(m *model.Model, a args) bool { return m.WasWritten(a.topic(), a.key()) },
 		expect:  func(m *model.Model, a args) { m.EraseStream(a.topic(), a.key(), a[1] == "now") },
 		run: func(s *system, a args) {
 			_, err := s.admin.Erase(s.t.Context(), a.topic(), []string{a.key()}, client.EraseOptions{Now: a[1] == "now"})
+			s.must(err)
+		},
+	},
+	{
+		name: "erase-event", params: [][]string{reviewKeys, deadlines}, weight: 6,
+		allowed: func(m *model.Model, a args) bool { return len(m.Events(model.Reviews, a[0])) > 1 },
+		expect:  func(m *model.Model, a args) { m.EraseFirstEvent(a[0], a[1] == "now") },
+		run: func(s *system, a args) {
+			request := s.model.Requests[len(s.model.Requests)-1]
+			options := client.EraseOptions{Events: []string{reviewID(request.Note)}, Now: a[1] == "now"}
+			_, err := s.admin.Erase(s.t.Context(), model.Reviews, []string{a[0]}, options)
 			s.must(err)
 		},
 	},
@@ -224,6 +235,24 @@ var changes = []operation{
 		allowed: copiesRun,
 		expect:  func(m *model.Model, _ args) { m.RebuildSinks() },
 		run:     func(s *system, _ args) { s.rebuildSinks() },
+	},
+	{
+		name: "add-archive", weight: 5,
+		allowed: func(m *model.Model, a args) bool { return copiesRun(m, a) && m.Copies[model.Archive] == nil },
+		expect:  func(m *model.Model, _ args) { m.AddArchive() },
+		run: func(s *system, _ args) {
+			s.applyChanges()
+			s.awaitRecovery()
+		},
+	},
+	{
+		name: "delete-source", params: [][]string{model.DerivedTopics}, weight: 3,
+		allowed: func(m *model.Model, a args) bool { return m.HasSource(a[0]) },
+		expect:  func(m *model.Model, a args) { m.DeleteSource(a[0]) },
+		run: func(s *system, a args) {
+			s.must(s.admin.DeleteResource(s.t.Context(), "source", a[0]))
+			s.awaitRecovery()
+		},
 	},
 	{
 		name: "pause-copies", weight: 2,

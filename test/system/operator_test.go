@@ -128,7 +128,7 @@ func (s *system) rebuildSinks() {
 }
 
 func (s *system) pauseCopies() {
-	for _, name := range model.DerivedTopics {
+	for _, name := range s.model.Sources() {
 		s.must(s.admin.PauseSource(s.t.Context(), name, false))
 	}
 	for _, name := range model.Sinks {
@@ -138,7 +138,7 @@ func (s *system) pauseCopies() {
 }
 
 func (s *system) resumeCopies() {
-	for _, name := range model.DerivedTopics {
+	for _, name := range s.model.Sources() {
 		s.must(s.admin.ResumeSource(s.t.Context(), name, false))
 	}
 	for _, name := range model.Sinks {

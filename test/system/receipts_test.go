@@ -11,18 +11,17 @@ import (
 	"github.com/gesta-db/gesta/test/system/model"
 )
 
-// receipt is the receipt for an owner or a stream.
+// receipt is the receipt for an owner, a stream or an event.
 type receipt struct {
-	state     string
-	requested time.Time
-	// summary has the numbers of erased events and streams.
-	summary  string
-	holders  []client.ErasureHolder
-	warnings []warning
+	state           string
+	requested       time.Time
+	events, streams uint64
+	holders         []client.ErasureHolder
+	warnings        []warning
 }
 
 // outcome returns the part of a receipt that is final once its state is erased.
-func (r receipt) outcome() string { return row(r.state, r.requested, r.summary) }
+func (r receipt) outcome() string { return row(r.state, r.requested, r.events, r.streams) }
 
 type warning struct{ code, text string }
 
@@ -52,11 +51,12 @@ func (s *system) ownerReceipt(owner string) receipt {
 	if e.MustRepeat {
 		s.report("must repeat", fmt.Errorf("no search can fail, but the receipt is %+v", e))
 	}
-	var summary string
+	r := receipt{state: e.State, requested: e.Requested, holders: e.Holders, warnings: warningsOf(e.WarningCodes, e.Warnings)}
 	for _, topic := range e.Topics {
-		summary += fmt.Sprintf("%s: %d events in %d streams; ", topic.Topic, topic.Events, topic.Streams)
+		r.events += topic.Events
+		r.streams += topic.Streams
 	}
-	return receipt{e.State, e.Requested, summary, e.Holders, warningsOf(e.WarningCodes, e.Warnings)}
+	return r
 }
 
 func (s *system) receiptOf(request model.Request) (r receipt) {
@@ -64,9 +64,13 @@ func (s *system) receiptOf(request model.Request) (r receipt) {
 		return s.ownerReceipt(request.Owner)
 	}
 	for e, err := range s.admin.Erasures(s.t.Context(), request.Topic, request.Key) {
+		if client.CodeOf(err) == client.CodeNotFound { // a derived topic is created by its first event
+			break
+		}
 		s.must(err)
-		summary := fmt.Sprint(e.Events, " events")
-		r = receipt{e.State, e.Requested, summary, e.Holders, warningsOf(e.WarningCodes, e.Warnings)}
+		if e.EventID == reviewID(request.Note) || e.EventID == "" && request.Note == 0 {
+			r = receipt{e.State, e.Requested, e.Events, 1, e.Holders, warningsOf(e.WarningCodes, e.Warnings)}
+		}
 	}
 	return r
 }
@@ -83,10 +87,7 @@ func (s *system) checkReceipts() {
 		}
 		id := receiptID{subject, want.Changed}
 		before, wasComplete := s.completed[id]
-		// A node that has restarted or replaced a view confirms the erasures again.
-		mayBePending := !wasComplete || s.model.RebuildsViews
-		mustComplete := wasComplete || want.Due && !s.model.Lagging
-		if got.state != "erased" && mayBePending && mustComplete {
+		if got.state != "erased" && !wasComplete && want.Due && !s.model.Lagging {
 			got = s.awaitErased(want.Request)
 		}
 		if wasComplete && got.outcome() != before.outcome() {
@@ -96,17 +97,56 @@ func (s *system) checkReceipts() {
 			s.report("receipt time", fmt.Errorf("%s was requested by %v, not at %v", subject, latest, got.requested))
 		}
 		s.report("receipt warning", s.checkWarnings(got, want))
+		s.report("receipt count", checkCounts(got, want))
 		if got.state == "erased" {
 			s.completed[id] = got
 			erased[want] = got
 		}
 	}
 	s.checkPlaces(erased)
-	for _, want := range s.model.Receipts {
-		if want.Request.Topic == model.Reviews {
-			s.checkDerivedReceipt(want)
+	for want, got := range erased {
+		if s.checkHolders(got, want) != nil { // a sink may be catching up
+			s.report("superfluous holder", eventually(func() error { return s.checkHolders(s.receiptOf(want.Request), want) }))
 		}
 	}
+	for _, want := range s.model.Receipts {
+		if want.Request.Topic == model.Reviews && want.Request.Note == 0 {
+			for _, topic := range s.followingTopics() {
+				s.checkDerivedReceipt(topic, want)
+			}
+		}
+	}
+}
+
+// checkCounts checks the numbers of erased events and streams.
+func checkCounts(got receipt, want *model.Receipt) error {
+	var events, streams model.Count
+	for _, count := range want.Events {
+		events = events.Plus(count)
+		streams = streams.Plus(model.Count{Min: min(count.Min, 1), Max: 1})
+	}
+	if !events.Includes(got.events) || !streams.Includes(got.streams) {
+		return fmt.Errorf("the receipt for %s has %d events in %d streams, want %+v in %+v",
+			want.Request.Subject(), got.events, got.streams, events, streams)
+	}
+	return nil
+}
+
+// checkHolders checks that a complete receipt names no topic, view, source or sink without a reason.
+func (s *system) checkHolders(got receipt, want *model.Receipt) error {
+	for _, h := range got.holders {
+		place := h.Name
+		switch h.Kind {
+		case "backup", "removed_node", "file": // they are named whatever the topic
+			continue
+		case "view":
+			place = viewTopics[h.Name]
+		}
+		if !s.model.MayName(want, place) {
+			return fmt.Errorf("the receipt for %s names %+v", want.Request.Subject(), h)
+		}
+	}
+	return nil
 }
 
 // checkReceiptsDuringStep checks those receipts that claim to be complete while the cluster is degraded.
@@ -120,14 +160,14 @@ func (s *system) checkReceiptsDuringStep() {
 	s.checkPlaces(erased)
 }
 
-// checkDerivedReceipt checks that an immediate erasure of a review completes in the derived topic, and stays complete.
-func (s *system) checkDerivedReceipt(want *model.Receipt) {
-	derived := model.Request{Topic: model.Feed, Key: want.Request.Key}
+// checkDerivedReceipt checks that an immediate erasure of a review completes in a derived topic, and stays complete.
+func (s *system) checkDerivedReceipt(topic string, want *model.Receipt) {
+	derived := model.Request{Topic: topic, Key: want.Request.Key}
 	id := receiptID{derived.Subject(), want.Changed}
 	before, wasComplete := s.completed[id]
 	justErased := want.Request.Step == s.model.Step && want.Due && !s.model.Lagging
 	got := s.receiptOf(derived)
-	if got.state != "" && (justErased || wasComplete && s.model.RebuildsViews) {
+	if got.state != "" && justErased {
 		got = s.awaitErased(derived)
 		s.completed[id] = got
 	}
@@ -144,7 +184,8 @@ func (s *system) checkPlaces(erased map[*model.Receipt]receipt) {
 	traces := s.findTraces()
 	for want, got := range erased {
 		for _, found := range traces {
-			if s.model.Covers(want.Request, found.note) && !got.accountsFor(found, want) {
+			mustName := s.model.Covers(want.Request, found.note) && s.model.Predates(found.place, want.Request)
+			if mustName && !got.accountsFor(found, want) {
 				s.report("unnamed "+found.place, fmt.Errorf("%s has %s, but the receipt for %s is %+v",
 					found.location, noteText(found.note), want.Request.Subject(), got))
 			}

@@ -21,18 +21,31 @@ var unusedKinds = map[string]string{
 	"descriptors": "it only converts Protobuf data, and the application's data is JSON",
 }
 
-// A derived topic prefixes each note with its own name, so that its copies can be distinguished in the files.
+// sources has the document of each derived topic's source.
+var sources = map[string]string{
+	model.Feed: `{kind: source, name: feed, topic: feed, events: {topic: review, data: '{"note": "feed:" + data.note}'}}`,
+	model.Archive: `{kind: source, name: archive, topic: archive,
+	  events: {topic: feed, data: '{"note": "archive:" + data.note}'}}`,
+	model.Digest: `{kind: source, name: digest, topic: digest,
+	  events: {topic: review, key: type, data: '{"note": "digest:" + data.note}'}}`,
+}
+
+// copyPrefixes has the text that precedes each note in a derived topic, which distinguishes the copies in the files.
+var copyPrefixes = map[string]string{model.Feed: "feed:", model.Archive: "archive:feed:", model.Digest: "digest:"}
+
+// viewTopics has the topic of each view.
+var viewTopics = map[string]string{
+	"orders": model.Orders, "ratings": model.Reviews, "customers_v1": model.Customers, "customers_v2": model.Customers,
+}
+
 var fixedResources = []string{
 	`{kind: audit, name: main, topic: audit, callers: [customer, order, review]}`,
 	`{kind: backup, name: offsite, every: 2s, to: {s3: {bucket: shop}}}`,
 	`{kind: access, name: shop, subjects: ["token:shop"], actions: [read, append, execute, serve],
-	  topics: [customer, order, review, feed, digest, "filler-*"]}`,
+	  topics: [customer, order, review, feed, archive, digest, "filler-*"]}`,
 	`{kind: topic, name: customer, writers: handler}`,
 	`{kind: view, name: orders, topic: order, with_state: true, state_version: 1, indexes: [[person]],
 	  columns: {person: state.by, notes: state.notes, reminded: {value: state.reminded, type: boolean}}}`,
-	`{kind: source, name: feed, topic: feed, events: {topic: review, data: '{"note": "feed:" + data.note}'}}`,
-	`{kind: source, name: digest, topic: digest,
-	  events: {topic: review, key: type, data: '{"note": "digest:" + data.note}'}}`,
 	`{kind: subscription, name: key-table, topic: review, from: start, to: {sqlite:
 	  {node_id: n1, file: key-table.db, table: notes, upsert: {stream: key, note: data.note}, columns: {event: type}}}}`,
 	`{kind: subscription, name: data-table, topic: review, from: start, to: {sqlite:
@@ -57,6 +70,9 @@ func (s *system) resources() []string {
 	}
 	for shard := 1; shard <= s.shape.shards; shard++ {
 		all = append(all, fmt.Sprintf(`{kind: topic, name: filler-%d, shards: [%[1]d]}`, shard))
+	}
+	for _, name := range s.model.Sources() {
+		all = append(all, sources[name])
 	}
 	return append(all, fixedResources...)
 }

@@ -111,7 +111,7 @@ func (s *system) download(point restorePoint, byTime bool, dir string) {
 	repo, err := repository.Open(s.t.Context(), repository.Options{Store: s.store})
 	s.must(err)
 	plan, err := restore.Prepare(s.t.Context(), repo, restore.Request{
-		Target: target, Timeline: point.timeline, FS: vfs.OS(), Dir: dir,
+		Target: target, Timeline: point.timeline, FS: vfs.OS(), Dir: dir, KeepBlockedEvents: true,
 		Recovery: datadir.Recovery{Tokens: datadir.KeepTokens, Dial: testkit.Dialer(s.t)},
 	})
 	s.must(err)

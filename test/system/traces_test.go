@@ -77,7 +77,7 @@ func (s *system) placeOf(note int, before []byte, location string) string {
 		}
 	}
 	for _, topic := range model.DerivedTopics {
-		if bytes.HasSuffix(before, []byte(topic+":")) {
+		if bytes.HasSuffix(before, []byte(copyPrefixes[topic])) {
 			return topic
 		}
 	}

@@ -1,6 +1,9 @@
 package model
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // Backup is the expected content of the backup.
 type Backup struct {
@@ -60,6 +63,10 @@ func (m *Model) Restore(p Point) {
 			m.execute(r, true)
 		}
 	}
+	maps.DeleteFunc(m.Receipts, func(_ string, receipt *Receipt) bool { // the erasure of a stream includes its events
+		r := receipt.Request
+		return r.Note > 0 && r.Step > p.Step && m.Streams[r.Topic][r.Key].Deleted == m.Step
+	})
 	m.Lagging = false
 	m.RebuildsViews = true
 	m.RebuildSinks()

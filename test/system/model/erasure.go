@@ -1,17 +1,34 @@
 package model
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
-// Request is a request to erase either an owner or a stream.
+// Request is a request to erase an owner, a stream or an event.
 type Request struct {
 	Step       int
 	Owner      string
 	Topic, Key string
+	// Note identifies the only event to erase, or is 0.
+	Note int
 	// OwnerFields is the ownership at the time of the request.
 	OwnerFields []string
 	// Found has the first note of each stream that the request has attributed to the owner.
 	Found []int
+	// FormerCopies has the keys that the request may have erased in a derived topic that had lost its source.
+	FormerCopies []string
 }
+
+// Count is the range of a number in a receipt. It is exact unless a request has found only a tombstone, which may have
+// expired, or a restore has repeated the requests, which it does in any order.
+type Count struct{ Min, Max int }
+
+// Plus returns the range of a sum.
+func (c Count) Plus(other Count) Count { return Count{c.Min + other.Min, c.Max + other.Max} }
+
+// Includes reports whether a number is in the range.
+func (c Count) Includes(n uint64) bool { return c.Min <= int(n) && int(n) <= c.Max }
 
 // Receipt is what is expected of the receipt for an owner or a stream.
 type Receipt struct {
@@ -25,12 +42,16 @@ type Receipt struct {
 	Due bool
 	// Erased lists the notes that the requests have removed. No warning excuses one that remains.
 	Erased []int
+	// Events has the number of erased events, by key.
+	Events map[string]Count
 	// Allowed lists the warnings that the receipt may have, and Required those of them that it must have.
 	Allowed, Required []Warning
 }
 
 // Warning describes a warning by its code and a name in its text.
 type Warning struct{ Code, About string }
+
+func (r *Receipt) count(key string, events Count) { r.Events[key] = r.Events[key].Plus(events) }
 
 func (r *Receipt) allow(w Warning) { r.Allowed = append(r.Allowed, w) }
 
@@ -44,6 +65,9 @@ func (r *Request) Subject() string {
 	if r.Owner != "" {
 		return r.Owner
 	}
+	if r.Note > 0 {
+		return fmt.Sprintf("%s/%s event %d", r.Topic, r.Key, r.Note)
+	}
 	return r.Topic + "/" + r.Key
 }
 
@@ -53,6 +77,9 @@ func (m *Model) Covers(r Request, note int) bool {
 	if r.Owner != "" {
 		return note < r.Step && n.Person == r.Owner
 	}
+	if r.Note > 0 {
+		return note == r.Note
+	}
 	return note < r.Step && n.Topic == r.Topic && n.Key == r.Key
 }
 
@@ -60,6 +87,27 @@ func (m *Model) Covers(r Request, note int) bool {
 func (m *Model) EraseStream(topic, key string, now bool) {
 	m.submit(&Request{Step: m.Step, Topic: topic, Key: key}, now)
 	m.Audit = append(m.Audit, "Erase")
+}
+
+// EraseFirstEvent erases the oldest event of a review, which does not affect its copies.
+func (m *Model) EraseFirstEvent(key string, now bool) {
+	m.submit(&Request{Step: m.Step, Topic: Reviews, Key: key, Note: m.Events(Reviews, key)[0].Step}, now)
+	m.Audit = append(m.Audit, "Erase")
+}
+
+// WasWritten reports whether any timeline has had a stream.
+func (m *Model) WasWritten(topic, key string) bool {
+	for _, n := range m.Notes {
+		if n.Topic == topic && n.Key == key {
+			return true
+		}
+	}
+	return false
+}
+
+// withoutEvent returns a stream's events after the erasure of one. The newest cannot be erased, even by a restore.
+func withoutEvent(events []Event, note int) []Event {
+	return slices.DeleteFunc(slices.Clone(events), func(e Event) bool { return e.Step == note && e != events[len(events)-1] })
 }
 
 // EraseOwner erases every stream of which a readable event names a data subject.
@@ -92,12 +140,19 @@ func (m *Model) submit(r *Request, now bool) {
 
 // execute carries out a request, for the first time or after a restore.
 func (m *Model) execute(r *Request, now bool) {
-	if r.Owner == "" && m.Streams[r.Topic][r.Key] == nil {
+	for _, key := range r.FormerCopies {
+		m.markUncertain(key)
+	}
+	stream := m.Streams[r.Topic][r.Key]
+	if r.Owner == "" && stream == nil {
+		return
+	}
+	if r.Note > 0 && slices.Equal(withoutEvent(stream.Events, r.Note), stream.Events) {
 		return
 	}
 	receipt := m.Receipts[r.Subject()]
 	if receipt == nil {
-		receipt = &Receipt{First: r.Step}
+		receipt = &Receipt{First: r.Step, Events: map[string]Count{}}
 		m.Receipts[r.Subject()] = receipt
 	}
 	receipt.Request = *r
@@ -105,8 +160,15 @@ func (m *Model) execute(r *Request, now bool) {
 	receipt.Changed = m.Step
 	receipt.Due = now
 	receipt.Required = nil
+	if r.Note > 0 {
+		stream.Events = withoutEvent(stream.Events, r.Note)
+		receipt.Erased = []int{r.Note}
+		receipt.Events[r.Key] = Count{1, 1}
+		m.recordLoss(r.Topic, CertainLoss)
+		return
+	}
 	if r.Owner == "" {
-		m.erase(r.Topic, r.Key, receipt)
+		m.erase(r, r.Topic, r.Key, receipt)
 		return
 	}
 	if !slices.Equal(r.OwnerFields, m.Config.OwnerFields) {
@@ -114,8 +176,9 @@ func (m *Model) execute(r *Request, now bool) {
 	}
 	if m.Losses[Customers] != NoLoss && len(m.Events(Customers, r.Owner)) == 0 {
 		receipt.allow(Warning{Code: "events_not_searched", About: "topic " + Customers})
+		receipt.count(r.Owner, Count{}) // a stream that may have been lost gets a tombstone
 	}
-	m.erase(Customers, r.Owner, receipt)
+	m.erase(r, Customers, r.Owner, receipt)
 	m.search(r, Orders, []string{"by"}, receipt)
 	m.search(r, Reviews, r.OwnerFields, receipt)
 }
@@ -127,10 +190,16 @@ func (m *Model) search(r *Request, topic string, fields []string, receipt *Recei
 		namesOwner := e.Person == r.Owner && m.isNamedBy(e, fields...)
 		return namesOwner || slices.Contains(r.Found, e.Step)
 	}
+	for key, stream := range m.Backup.Restored.State.Streams[topic] {
+		erasedByOther := r.Step < m.Step && !slices.ContainsFunc(m.Events(topic, key), matches)
+		if erasedByOther && slices.ContainsFunc(stream.Events, matches) {
+			receipt.count(key, m.countEvents(r, topic, key))
+		}
+	}
 	for key, stream := range m.Streams[topic] {
 		if slices.ContainsFunc(stream.Events, matches) {
 			r.Found = append(r.Found, stream.Events[0].Step)
-			m.erase(topic, key, receipt)
+			m.erase(r, topic, key, receipt)
 		}
 	}
 }
@@ -162,10 +231,14 @@ func (m *Model) expectGaps(topic string, fields []string, receipt *Receipt) {
 	// A restore repeats the requests in any order, so each search may see any subset of the restored streams.
 	if receipt.Request.Step < m.Step {
 		for _, stream := range m.Backup.Restored.State.Streams[topic] {
-			if lackOwner(stream.Events, fields...) {
+			events := stream.Events
+			for _, r := range m.Requests {
+				events = withoutEvent(events, r.Note)
+			}
+			if lackOwner(events, fields...) {
 				receipt.allow(unowned)
 			}
-			if hasIneffectiveField(stream.Events) {
+			if hasIneffectiveField(events) {
 				receipt.allow(ineffective)
 			}
 		}
@@ -183,20 +256,53 @@ func (m *Model) expectGaps(topic string, fields []string, receipt *Receipt) {
 	}
 }
 
-func (m *Model) erase(topic, key string, receipt *Receipt) {
+// countStored returns the number of events in the log, where another one follows Closed to delete the entity.
+func countStored(events []Event) int {
+	n := len(events)
+	for _, e := range events {
+		if e.Type == "Closed" {
+			n++
+		}
+	}
+	return n
+}
+
+// countEvents returns the number of events that a request reports for an existing stream.
+func (m *Model) countEvents(r *Request, topic, key string) Count {
+	stream := m.Streams[topic][key]
+	if r.Step < m.Step {
+		stream = m.Backup.Restored.State.Streams[topic][key]
+	}
+	switch n := countStored(stream.Events); {
+	case n == 0:
+		return Count{0, stream.Removed}
+	case r.Step < m.Step:
+		return Count{0, n}
+	default:
+		return Count{n, n}
+	}
+}
+
+func (m *Model) erase(r *Request, topic, key string, receipt *Receipt) {
 	stream := m.Streams[topic][key]
 	if stream == nil {
 		return
 	}
 	receipt.Erased = slices.Concat(receipt.Erased, notesOf(stream.Folded), notesOf(stream.Events))
+	events := m.countEvents(r, topic, key)
+	receipt.count(key, events)
+	if topic == Reviews {
+		m.eraseFormerCopies(r, key)
+	}
 	stream.OnlyDeleted = false
 	if len(stream.Events) > 0 || stream.Deleted == 0 {
-		m.Streams[topic][key] = &Stream{Deleted: m.Step}
+		m.Streams[topic][key] = &Stream{Deleted: m.Step, Removed: events.Max}
 	}
 	// A stream's receipt describes its newest erasure.
 	if own := m.Receipts[topic+"/"+key]; own != nil {
 		own.Latest = receipt.Latest
 		own.Changed = m.Step
 		own.Due = receipt.Due
+		own.Events[key] = events
 	}
 }

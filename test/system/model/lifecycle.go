@@ -1,57 +1,5 @@
 package model
 
-import "slices"
-
-// The copies of the reviews.
-const (
-	Feed      = "feed"       // a derived topic with the same keys
-	Digest    = "digest"     // a derived topic with other keys
-	KeyTable  = "key-table"  // a SQLite table that is keyed by stream
-	DataTable = "data-table" // a SQLite table that is keyed by event data
-)
-
-// DerivedTopics and Sinks list the copies of each kind.
-var (
-	DerivedTopics = []string{Feed, Digest}
-	Sinks         = []string{KeyTable, DataTable}
-)
-
-// Copy is a derived topic or a sink. Retention and the deletion of its input topic do not affect it.
-type Copy struct {
-	// SameKey is set if tombstones reach the copy.
-	SameKey bool
-	Notes   []int
-	// Position is the last step that the copy has processed.
-	Position int
-}
-
-// updateCopies delivers the new tombstones and events, unless the copies are paused.
-func (m *Model) updateCopies() {
-	if m.Lagging {
-		return
-	}
-	for _, c := range m.Copies {
-		for key, stream := range m.Streams[Reviews] {
-			if c.SameKey && stream.Deleted > c.Position {
-				c.Notes = slices.DeleteFunc(c.Notes, func(note int) bool { return m.Notes[note].Key == key })
-			}
-			for _, e := range stream.Events {
-				if e.Step > c.Position {
-					c.Notes = append(c.Notes, e.Step)
-				}
-			}
-		}
-		c.Position = m.Step
-	}
-}
-
-// RebuildSinks fills the tables again from the readable events.
-func (m *Model) RebuildSinks() {
-	for _, name := range Sinks {
-		m.Copies[name] = &Copy{SameKey: m.Copies[name].SameKey}
-	}
-}
-
 // Loss describes whether a topic has lost events other than by an erasure request.
 type Loss int
 
@@ -86,7 +34,7 @@ func (m *Model) removeOldest(topic string, stream *Stream, count int) {
 
 // Delete replaces a stream's events with a tombstone.
 func (m *Model) Delete(topic, key string) {
-	m.Streams[topic][key] = &Stream{Deleted: m.Step, OnlyDeleted: true}
+	m.Streams[topic][key] = &Stream{Deleted: m.Step, Removed: countStored(m.Events(topic, key)), OnlyDeleted: true}
 	m.recordLoss(topic, PossibleLoss)
 	m.Audit = append(m.Audit, "DeleteStream")
 }
@@ -98,6 +46,7 @@ func (m *Model) DeleteTopic(topic string) {
 		m.Streams[topic][key] = &Stream{}
 	}
 	m.recordLoss(topic, PossibleLoss)
+	m.MissedTombstones = m.MissedTombstones || m.Lagging && topic == Reviews
 	m.RebuildsViews = true
 	m.Audit = append(m.Audit, "DeleteTopic")
 }

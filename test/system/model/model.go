@@ -4,8 +4,8 @@
 // Time is the number of the current step. A step writes at most one note, which is a piece of personal data, so a step's
 // number also identifies its note.
 //
-// shop.go has the application's calls and answers, lifecycle.go deletion, retention and copies, erasure.go the erasure
-// requests, and backup.go the restores.
+// shop.go has the application's calls and answers, lifecycle.go deletion and retention, copies.go the derived topics
+// and sinks, erasure.go the erasure requests, and backup.go the restores.
 package model
 
 import "encoding/json"
@@ -46,6 +46,10 @@ type State struct {
 	Copies map[string]*Copy
 	// Lagging is set while the copies are paused.
 	Lagging bool
+	// MissedTombstones is set once the topic of the reviews has been deleted during such a pause.
+	MissedTombstones bool
+	// Uncertain has the notes for which IsUncertain is true.
+	Uncertain []int
 	// Receipts has the expected receipts, by Request.Subject.
 	Receipts map[string]*Receipt
 	// Audit lists the deletions and erasures that an operator has requested.
@@ -95,6 +99,8 @@ type Stream struct {
 	Events, Folded []Event
 	// Deleted is the step that wrote the stream's tombstone, or 0.
 	Deleted int
+	// Removed is the number of events that the tombstone has removed.
+	Removed int
 	// OnlyDeleted is set if the tombstone is that of a deletion, and no erasure has followed.
 	OnlyDeleted bool
 }
