@@ -3,6 +3,7 @@ package background
 import (
 	"context"
 	"log/slog"
+	"runtime/debug"
 	"sync"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -33,10 +34,7 @@ func Go(ctx context.Context, f func()) {
 // Contain calls f. A panic restarts the worker that ctx belongs to, unless ctx is already done. Use it instead of Go
 // in a goroutine that may outlive the worker.
 func Contain(ctx context.Context, f func()) {
-	err := errs.Guard(func() error {
-		f()
-		return nil
-	})
+	err := catchPanic(f)
 	if err == nil {
 		return
 	}
@@ -47,4 +45,16 @@ func Contain(ctx context.Context, f func()) {
 	}
 	a.recordPanic(err)
 	a.cancel(err)
+}
+
+// catchPanic calls f, and returns its panic as an error. Unlike errs.Guard, it includes those of the storage core; see
+// the package comment.
+func catchPanic(f func()) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = errs.New(errs.Internal, "%w", &errs.Panic{Value: value, Stack: string(debug.Stack())})
+		}
+	}()
+	f()
+	return nil
 }

@@ -17,8 +17,11 @@
 //   - Start goroutines with [Go], so that their panics restart the worker.
 //   - Release locks and unpublish state with defer, because the worker's successor runs in the same process.
 //
-// A step that shares no state with others may recover its own panic with errs.Guard. That counts as a failure. A panic
-// in the storage core is never recovered; see errs.Recover.
+// A step that shares no state with others may recover its own panic with errs.Guard. That counts as a failure.
+//
+// The runner also recovers a panic that the storage core raises in a worker's goroutine. Every later leader would repeat
+// the same read, so a crash would stop the whole cluster. The log is not at risk, because only the shard's own
+// goroutines write it, and their panics crash the node.
 //
 // The worker's context links jobs and goroutines to their runner. With any other context, they run unsupervised.
 package background

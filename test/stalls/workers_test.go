@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -27,8 +28,11 @@ type stepGate struct {
 	passed atomic.Int64
 }
 
-// errPanic makes a stepGate panic.
-var errPanic = errors.New("injected bug")
+// These errors make a stepGate panic.
+var (
+	errPanic        = errors.New("injected bug")
+	errStoragePanic = errors.New("nil pointer dereference") // in a read of the storage core
+)
 
 // stepGates has a gate for each job that has run. The zero value is ready to use.
 type stepGates struct {
@@ -66,6 +70,9 @@ func (s *stepGates) pass(worker, activity string) error {
 	err := g.pass()
 	if errors.Is(err, errPanic) {
 		panic(err)
+	}
+	if errors.Is(err, errStoragePanic) {
+		_, _ = new(shard.Shard).SegmentStats()
 	}
 	if err == nil {
 		g.passed.Add(1)
@@ -107,6 +114,17 @@ func TestEveryWorker(t *testing.T) {
 	})
 }
 
+// Every leader would repeat the read, so a crash would stop the whole cluster.
+func TestPanicInWorkersReadDoesNotCrashNode(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := newSite(t, 1, 2*time.Second)
+		s.enableRetention()
+		for _, j := range []job{{"retention", "compacting topics"}, {"schemas", "recording a schema change"}} {
+			s.checkFault(j, s.steps.of(j).refuse(errStoragePanic), errStoragePanic.Error())
+		}
+	})
+}
+
 // startOptionalJobs provides work for the jobs that do not run on an idle node.
 func (s *site) startOptionalJobs() {
 	s.apply("{kind: topic, name: sender, writers: handler}")
@@ -133,3 +151,6 @@ func (s *site) checkFault(j job, remove func(), cause string) {
 	s.Await("the job resumes after: "+cause, func() bool { return passed.Load() > before })
 	s.awaitHealthy("after: " + cause)
 }
+
+// enableRetention makes the cluster adopt the feature level at which the retention jobs run.
+func (s *site) enableRetention() { s.apply("{kind: topic, name: large, keep: {bytes: 1MiB}}") }
