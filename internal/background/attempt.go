@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"sync"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
@@ -43,7 +44,7 @@ func Contain(ctx context.Context, f func()) {
 		a.logFailure(a.Logger, err, nil)
 		return
 	}
-	a.recordPanic(err)
+	a.recordPanic(err, time.Time{})
 	a.cancel(err)
 }
 

@@ -17,7 +17,8 @@
 //   - Start goroutines with [Go], so that their panics restart the worker.
 //   - Release locks and unpublish state with defer, because the worker's successor runs in the same process.
 //
-// A step that shares no state with others may recover its own panic with errs.Guard. That counts as a failure.
+// A step that shares no state with others may recover its own panic with errs.Guard. That counts as a failure. A job that
+// can discard its own state uses [Job.DoOrReset], so that the others continue.
 //
 // The runner also recovers a panic that the storage core raises in a worker's goroutine. Every later leader would repeat
 // the same read, so a crash would stop the whole cluster. The log is not at risk, because only the shard's own

@@ -65,11 +65,28 @@ func (j *Job) Do(ctx context.Context, step func() error) (err error) {
 		return err
 	}
 	s.logFailure(s.Logger.With("job", j.activity), err, j.Err())
+	j.fail(err)
+	return err
+}
+
+// DoOrReset is like Do, for a job whose panic must not stop the worker's other jobs. After a panic, it calls reset to
+// discard the job's state, and the worker continues.
+func (j *Job) DoOrReset(ctx context.Context, step func() error, reset func()) (err error) {
+	panicErr := catchPanic(func() { err = j.Do(ctx, step) })
+	if panicErr == nil {
+		return err
+	}
+	j.owner.recordPanic(panicErr, j.owner.Health.Now())
+	j.fail(panicErr)
+	reset()
+	return panicErr
+}
+
+func (j *Job) fail(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.err = err
 	j.progress.Fail(err)
-	return err
 }
 
 // Retry runs a step until it succeeds, and reports whether it did before ctx was done.

@@ -75,7 +75,7 @@ type supervision struct {
 	mu        sync.Mutex
 	jobs      []*Job    // of the current attempt
 	lastPanic error     // nil if there has been none
-	startedAt time.Time // of the current attempt; zero from its panic until the restart
+	resumedAt time.Time // when work continued after lastPanic; zero while a restart is pending
 }
 
 func (r Runner) supervise(w Worker) *supervision {
@@ -89,7 +89,7 @@ func (r Runner) supervise(w Worker) *supervision {
 // runOnce calls work, and waits for its goroutines. It reports whether any of them has panicked.
 func (s *supervision) runOnce(ctx context.Context, work func(context.Context)) (panicked bool) {
 	s.mu.Lock()
-	s.startedAt = s.Health.Now()
+	s.resumedAt = s.Health.Now()
 	s.mu.Unlock()
 
 	a := &attempt{supervision: s}
@@ -135,19 +135,19 @@ func isRoutine(err error) bool {
 	return false
 }
 
-// recordPanic reports a panic that ends the current attempt.
-func (s *supervision) recordPanic(err error) {
+// recordPanic reports a panic. resumedAt is zero if the panic ends the current attempt.
+func (s *supervision) recordPanic(err error, resumedAt time.Time) {
 	s.mu.Lock()
 	previous := s.recentPanic()
 	s.lastPanic = err
-	s.startedAt = time.Time{}
+	s.resumedAt = resumedAt
 	s.mu.Unlock()
 	s.logFailure(s.Logger, err, previous)
 }
 
 // recentPanic returns the last panic, or nil if the worker has since run for the stall threshold. s.mu must be held.
 func (s *supervision) recentPanic() error {
-	if !s.startedAt.IsZero() && s.Health.Now().Sub(s.startedAt) >= s.Health.Threshold() {
+	if !s.resumedAt.IsZero() && s.Health.Now().Sub(s.resumedAt) >= s.Health.Threshold() {
 		return nil
 	}
 	return s.lastPanic

@@ -160,6 +160,25 @@ func TestPanicThatStepRecoversIsFailure(t *testing.T) {
 	})
 }
 
+func TestPanicResetsOnlyItsJob(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		var resets atomic.Int64
+		f := start(t, func(ctx context.Context) {
+			job := NewJob(ctx, "scanning")
+			reset := func() { resets.Add(1) }
+			_ = job.DoOrReset(ctx, func() error { panic("bug") }, reset)
+			_ = job.DoOrReset(ctx, func() error { return errors.New("refused") }, reset)
+			_ = job.DoOrReset(ctx, func() error { return nil }, reset)
+			<-ctx.Done()
+		})
+		f.wantAfter(0, "the test worker crashed: panic: bug")
+		f.wantAfter(threshold, "")
+		f.wantCount("resets", &resets, 1, 1)
+		f.wantCount("starts", &f.starts, 1, 1)
+		f.wantCount("panics", &f.panics, 1, 1)
+	})
+}
+
 func TestWorkerThatDoesNotStopIsReported(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		f := start(t, func(context.Context) { _ = retry.Sleep(t.Context(), 4*threshold) })

@@ -4,15 +4,16 @@ import (
 	"context"
 
 	"github.com/gesta-db/gesta/internal/background"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 )
 
-// jobs lists the jobs of every shard in execution order. Each is created once per Worker and then called in every round.
-// It does the work that is due, and returns quickly if there is none. A long round calls Worker.advance.
+// jobs lists the jobs of every shard in execution order. Each is created once per Worker, and again after it panics. In
+// every round, it does the work that is due, and returns quickly if there is none. A long round calls Worker.advance.
 var jobs = []jobType{
 	{"causes", "recording the causes of earlier removals", health.RetentionStalled, newCausesJob},
 	{"topics", "removing the events of deleted topics", health.ErasureStalled, newDropTopicsJob},
-	{"erasure", "erasing events", health.ErasureStalled, newEraseJob},
+	{"erasure", "erasing events", health.ErasureStalled, beginEraseJob},
 	{"front", "deleting expired events", health.RetentionStalled, newTrimJob},
 	{"replaced", "compacting topics", health.RetentionStalled, newCompactJob},
 }
@@ -40,6 +41,22 @@ func newJobs(w *Worker) (all []*job) {
 	return all
 }
 
+// beginEraseJob creates the erasure job, or makes it read its requests from the log again. It does not replace
+// w.eraseJob, which requests use concurrently.
+func beginEraseJob(w *Worker) func(context.Context) error {
+	e := w.eraseJob
+	if e == nil {
+		return newEraseJob(w)
+	}
+	e.started = false
+	e.readPos = event.Point{}
+	e.newest, e.checkpoint = 0, 0
+	clear(e.pending)
+	clear(e.revisions)
+	e.count.Store(0)
+	return e.run
+}
+
 // supervise adds the job to the background worker that ctx belongs to.
 func (j *job) supervise(ctx context.Context) {
 	j.steps = background.NewJobWithReport(ctx, j.activity, func(stall health.Problem) []health.Problem {
@@ -48,10 +65,11 @@ func (j *job) supervise(ctx context.Context) {
 	})
 }
 
-// round runs the job once. A failure does not delay the other jobs, and is retried in the next round.
+// round runs the job once. A failure or a panic does not delay the other jobs, and is retried in the next round.
 func (j *job) round(ctx context.Context, w *Worker) {
 	w.running = j
-	_ = j.steps.Do(ctx, func() error { return j.run(ctx) })
+	reset := func() { j.run = j.begin(w) }
+	_ = j.steps.DoOrReset(ctx, func() error { return j.run(ctx) }, reset)
 }
 
 // advance records progress within the running job's round.
