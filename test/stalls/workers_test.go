@@ -80,7 +80,7 @@ func (s *stepGates) pass(worker, activity string) error {
 	return err
 }
 
-// timerCheckpoints is the only job that is not retried. A missing checkpoint delays nothing, and a later one replaces it.
+// timerCheckpoints is the last of the optional jobs to start.
 var timerCheckpoints = job{"timers", "writing the timer checkpoint"}
 
 // TestEveryWorker makes each job of each worker that a node registers fail, hang and panic.
@@ -102,9 +102,7 @@ func TestEveryWorker(t *testing.T) {
 		}
 		for _, j := range s.steps.jobs() {
 			g := s.steps.of(j)
-			if j != timerCheckpoints {
-				s.checkFault(j, g.refuse(errRefused), j.activity+": "+errRefused.Error())
-			}
+			s.checkFault(j, g.refuse(errRefused), j.activity+": "+errRefused.Error())
 			s.checkFault(j, g.hang(), "no progress while "+j.activity)
 			s.checkFault(j, g.refuse(errPanic), fmt.Sprintf("the %s worker crashed: panic: %v", j.worker, errPanic))
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/action"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -200,6 +201,7 @@ func (r *memoryReader) fill() (b event.Batch, grown <-chan struct{}, err error) 
 type fixture struct {
 	*testing.T
 	log    *memoryLog
+	health *health.Registry // optional
 	limits limits
 	skew   atomic.Int64 // of the wall clock
 	ids    int
@@ -267,7 +269,7 @@ func (f *fixture) lead() (ws *Workers, stop func()) {
 	ws.limits = f.limits
 	ctx, cancel := context.WithCancel(f.Context())
 	var running sync.WaitGroup
-	runner := background.Runner{Logger: ws.o.Logger, Panicked: func() { f.Error("the worker panicked") }}
+	runner := background.Runner{Health: f.health, Logger: ws.o.Logger, Panicked: func() { f.Error("the worker panicked") }}
 	work := func(ctx context.Context) { ws.RunOnLeader(ctx, 1, Log{f.log, f.log.Submit}) }
 	running.Go(func() { runner.Run(ctx, background.Worker{Name: "timers", Shard: 1}, work) })
 	stop = func() {

@@ -42,9 +42,6 @@ func (w *worker) markIdleJobs() {
 	if len(w.core.firing) == 0 {
 		w.jobs.fire.Idle()
 	}
-	if !w.checkpointing {
-		w.jobs.checkpoint.Idle()
-	}
 	if !w.pausing {
 		w.jobs.pause.Idle()
 	}

@@ -270,7 +270,8 @@ func (w *worker) entries(b event.Batch) (all []entry, recorded int64) {
 func (w *worker) follow(ctx context.Context, at position.Position, offset uint64) {
 	spec := setEvents()
 	spec.Follow, spec.Quiet = true, true
-	w.jobs.follow.Retry(ctx, func() error {
+	read := func() error {
+		start := offset
 		for b, err := range readAfter(ctx, w.log, spec, at, offset) {
 			if err != nil {
 				return err
@@ -286,9 +287,15 @@ func (w *worker) follow(ctx context.Context, at position.Position, offset uint64
 				now, wall := w.now()
 				w.core.follow(f, now, wall)
 			})
+			if offset > start && w.jobs.follow.Err() != nil {
+				return nil // the read has passed the point of failure, and only the end of a step records that
+			}
 		}
 		return io.ErrUnexpectedEOF // the read has no end
-	})
+	}
+	for ctx.Err() == nil {
+		w.jobs.follow.Retry(ctx, read)
+	}
 }
 
 // load performs a load.
@@ -331,9 +338,9 @@ func (w *worker) fireBatch(ctx context.Context, batch []entry) {
 	w.report(ctx, func() { w.core.finishFiring(failed) })
 }
 
-// writeCheckpoint appends a checkpoint. After a failure, a later one replaces it.
+// writeCheckpoint appends a checkpoint. It retries the same one, because a checkpoint stays true.
 func (w *worker) writeCheckpoint(ctx context.Context, cp checkpoint) {
-	saved := try(ctx, w.jobs.checkpoint, func() error {
+	saved := w.jobs.checkpoint.Retry(ctx, func() error {
 		data, err := json.Marshal(cp)
 		if err != nil {
 			return err
