@@ -159,7 +159,9 @@ func (b *backfill) reportStall(stall health.Problem) (problems []health.Problem)
 			problems = append(problems, p)
 		}
 	}
-	if len(problems) == 0 {
+	// A pass that only releases the values of a deleted constraint can wait for a handler indefinitely.
+	awaitsHandler := set != nil && b.States.Basis(b.topic) == "" && errs.CodeOf(b.recording.Err()) == errs.Unavailable
+	if len(problems) == 0 && !awaitsHandler {
 		return []health.Problem{stall}
 	}
 	return problems
