@@ -31,6 +31,7 @@ func (k *maintainer) merge() {
 			k.s.o.Logger.Warn("failed to merge index tables; retrying", "error", err)
 		}
 		k.removals.progress.Working("removing deleted events from the files")
+		k.removals.seen.Store(k.s.removed.load().at)
 		err = k.applyRemovals()
 		k.removals.finish(err, k.s.removalBacklog().Oldest)
 		k.packRound()

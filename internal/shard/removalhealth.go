@@ -16,8 +16,9 @@ const maxRemovalAge = 24 * time.Hour
 // removalHealth tracks whether the maintainer gets deleted events out of this replica's files.
 type removalHealth struct {
 	progress *health.Progress
-	failing  atomic.Bool  // the previous pass failed
-	oldest   atomic.Int64 // RemovalStatus.Oldest after the previous pass, in Unix nanoseconds, or 0
+	failing  atomic.Bool   // the previous pass failed
+	oldest   atomic.Int64  // RemovalStatus.Oldest after the previous pass, in Unix nanoseconds, or 0
+	seen     atomic.Uint64 // entry index of the newest removal when the last pass began
 }
 
 // advance records progress within a pass. It does not count after a failure, because each retry repeats the same work.
@@ -44,11 +45,16 @@ func (h *removalHealth) finish(err error, oldest time.Time) {
 // removalProblems is the maintainer's health check.
 func (k *maintainer) removalProblems() []health.Problem {
 	code, subject := health.RetentionStalled, strconv.Itoa(int(k.s.o.Number))
-	if len(k.s.removed.load().erasing) > 0 {
+	removed := k.s.removed.load()
+	if len(removed.erasing) > 0 {
 		code = health.ErasureStalled
 	}
 	if problems := k.removals.progress.Problems(code, subject); problems != nil {
 		return problems
+	}
+	awaitsPass := len(removed.erasing) > 0 || removed.at != k.removals.seen.Load()
+	if problems := k.packs.progress.Problems(code, subject); problems != nil && awaitsPass {
+		return problems // packing blocks the next pass, and its own problem is only advice
 	}
 	if oldest := k.removals.oldest.Load(); oldest != 0 && k.s.o.Clock.Now().Sub(time.Unix(0, oldest)) > maxRemovalAge {
 		cause := fmt.Sprintf("events that were deleted at %s are still in the files", time.Unix(0, oldest).UTC().Format(time.RFC3339))
