@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // Tables with different runners are rarely at one offset while appends continue. A query that waits for that therefore
@@ -124,20 +125,21 @@ func (r *runner) endAtCommit(ctx context.Context, b *batch, removal uint64) erro
 	last := b.records[len(b.records)-1].Offset
 	from := r.point(cursor{History: b.end.History, Offset: last - 1})
 	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: r.shard, From: from, Commits: true}
-	found := false
-	err := r.scan(ctx, spec, removal, func(next event.Batch) (more bool, err error) {
-		if len(next.Commits) == 0 {
-			return true, nil
+	for next, err := range logscan.Batches(ctx, r.readerSince(removal), spec) {
+		if err != nil {
+			return err
 		}
-		found = next.Commits[0] == last
+		if len(next.Commits) == 0 {
+			continue
+		}
+		if next.Commits[0] != last {
+			break
+		}
 		b.end.Offset = next.Position.Offset
 		if len(next.Commits) > 1 {
 			b.end.Offset = next.Commits[1] - 1
 		}
-		return false, nil
-	})
-	if err == nil && !found {
-		return errors.New("an event was removed while the view was reading it")
+		return nil
 	}
-	return err
+	return errors.New("an event was removed while the view was reading it")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 )
 
 // The erasure of a single event leaves the snapshots that were derived from it. A history of states would make them
@@ -72,18 +73,15 @@ func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, e
 	}
 	newest := map[string]event.Erasure{}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), KeyPrefix: []byte(m.plan.topic + ":")}
-	err := r.scan(ctx, spec, m.Removal, func(next event.Batch) (more bool, err error) {
-		for _, encoded := range next.Events {
-			erasure, err := parseErasure(encoded)
-			if err != nil {
-				return false, err
-			}
-			newest[erasure.Name()] = erasure
+	for e, err := range logscan.Events(ctx, r.readerSince(m.Removal), spec) {
+		var erasure event.Erasure
+		if err == nil {
+			erasure, err = parseErasure(&e.View)
 		}
-		return true, nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the erasures of %s: %w", m.plan.topic, err)
+		if err != nil {
+			return nil, fmt.Errorf("cannot read the erasures of %s: %w", m.plan.topic, err)
+		}
+		newest[erasure.Name()] = erasure
 	}
 	erased := &erasedEvents{removal: m.Removal, byKey: map[string][]event.Erasure{}}
 	for _, erasure := range newest {
@@ -93,11 +91,7 @@ func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, e
 	return erased, nil
 }
 
-func parseErasure(encoded []byte) (event.Erasure, error) {
-	var v eventwire.View
-	if err := eventwire.ViewRecorded(encoded, &v); err != nil {
-		return event.Erasure{}, err
-	}
+func parseErasure(v *eventwire.View) (event.Erasure, error) {
 	var e eventwire.Event
 	if err := eventwire.AliasEvent(v.Event, &e); err != nil {
 		return event.Erasure{}, err
@@ -109,16 +103,11 @@ func parseErasure(encoded []byte) (event.Erasure, error) {
 func (r *runner) newestAtRequest(ctx context.Context, m member, e *event.Erasure) (offset uint64, err error) {
 	spec := event.ReadSpec{
 		Scope: event.ScopeStream, Topic: []byte(e.Topic), Key: []byte(e.Key),
-		From: event.Point{Kind: event.AtTime, Time: e.Requested}, Backwards: true, Limit: 1,
+		From: event.Point{Kind: event.AtTime, Time: e.Requested}, Backwards: true,
 	}
-	err = r.scan(ctx, spec, m.Removal, func(next event.Batch) (more bool, err error) {
-		if len(next.Events) == 0 {
-			return true, nil
-		}
-		var v eventwire.View
-		err = eventwire.ViewRecorded(next.Events[0], &v)
-		offset = v.Offset
-		return false, err
-	})
-	return offset, err
+	newest, err := logscan.First(ctx, r.readerSince(m.Removal), spec)
+	if err != nil || newest == nil {
+		return 0, err
+	}
+	return newest.Offset, nil
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -66,17 +66,9 @@ func (r *runner) followInitialSnapshot(ctx context.Context, m member, records []
 func (r *runner) wasReadBefore(ctx context.Context, m member, e *record) (wasRead bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: e.Topic, Key: e.Key, Types: [][]byte{e.Type}, Limit: 1}
-	err = r.scan(ctx, spec, m.Removal, func(next event.Batch) (more bool, err error) {
-		if len(next.Events) == 0 {
-			return true, nil
-		}
-		var first eventwire.View
-		err = eventwire.ViewRecorded(next.Events[0], &first)
-		wasRead = first.Offset < e.Offset
-		return false, err
-	})
-	return wasRead, err
+	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: e.Topic, Key: e.Key, Types: [][]byte{e.Type}}
+	first, err := logscan.First(ctx, r.readerSince(m.Removal), spec)
+	return first != nil && first.Offset < e.Offset, err
 }
 
 // CheckPast returns an error if a view is that of a captured table whose initial snapshot was incomplete at a position.

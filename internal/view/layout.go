@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -182,20 +183,25 @@ func (r *runner) readDefinitions(ctx context.Context, topic string, log *definit
 			Scope: event.ScopeTopic, Topic: []byte(event.Tables), KeyPrefix: []byte(topic + "/"), ReportEnd: true,
 			From: r.point(cursor{History: log.end.History, Offset: log.end.Offset}),
 		}
-		if err := r.scan(ctx, spec, removal, log.add); err != nil {
-			return err
+		for next, err := range logscan.Batches(ctx, r.readerSince(removal), spec) {
+			if err != nil {
+				return err
+			}
+			if err := log.add(next); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
 // add adds the definitions in a batch.
-func (l *definitionLog) add(next event.Batch) (more bool, err error) {
+func (l *definitionLog) add(next event.Batch) error {
 	versions := l.versions
 	for _, encoded := range next.Events {
 		var e eventwire.Recorded
 		if err := eventwire.DecodeRecorded(encoded, &e); err != nil {
-			return false, err
+			return err
 		}
 		if e.Type != tabledef.EventType {
 			continue
@@ -207,14 +213,14 @@ func (l *definitionLog) add(next event.Batch) (more bool, err error) {
 		for _, document := range documents {
 			t := &tabledef.Table{}
 			if err := json.Unmarshal(document, t); err != nil {
-				return false, fmt.Errorf("the table definition at offset %d is malformed: %w", e.Offset, err)
+				return fmt.Errorf("the table definition at offset %d is malformed: %w", e.Offset, err)
 			}
 			versions = append(versions, tableVersion{t, e.Offset})
 		}
 	}
 	l.versions = versions
 	l.end = next.Position
-	return true, nil
+	return nil
 }
 
 // layoutOf returns the layout that results from the definitions of a table, oldest first.

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/view/feed"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -257,14 +258,21 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		if onlyNewest {
 			spec.From, spec.Backwards, spec.Limit = r.point(m.cursor), true, 1
 		}
-		err := r.scan(ctx, spec, m.Removal, func(next event.Batch) (more bool, err error) {
-			if err = b.add(next.Events); err == nil && (len(b.records) >= busyBatchEvents || b.bytes >= maxBatchBytes) {
-				err = flush(nil)
+		for next, err := range logscan.Batches(ctx, r.readerSince(m.Removal), spec) {
+			if err != nil {
+				return err
 			}
-			return onlyNewest || next.Position.Offset < m.Offset, err
-		})
-		if err != nil {
-			return err
+			if err := b.add(next.Events); err != nil {
+				return err
+			}
+			if len(b.records) >= busyBatchEvents || b.bytes >= maxBatchBytes {
+				if err := flush(nil); err != nil {
+					return err
+				}
+			}
+			if !onlyNewest && next.Position.Offset >= m.Offset {
+				break
+			}
 		}
 	}
 	return flush(keys)

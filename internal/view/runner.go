@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"math"
 	"slices"
 	"strconv"
@@ -17,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
@@ -370,10 +370,13 @@ func (r *runner) readBatch(ctx context.Context, spec event.ReadSpec, removal uin
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	b := &batch{last: true}
-	err := r.scan(ctx, spec, removal, func(next event.Batch) (more bool, err error) {
+	for next, err := range logscan.Batches(ctx, r.readerSince(removal), spec) {
+		if err != nil {
+			return b, err
+		}
 		first := len(b.records)
 		if err := b.add(next.Events); err != nil {
-			return false, err
+			return b, err
 		}
 		b.end = next.Position
 		i := first
@@ -383,36 +386,26 @@ func (r *runner) readBatch(ctx context.Context, spec event.ReadSpec, removal uin
 			}
 			if i >= r.limit {
 				b.records, b.end.Offset, b.last = b.records[:i], start-1, false
-				return false, nil
+				return b, nil
 			}
 			b.commits++
 		}
 		b.last = b.bytes < maxBatchBytes
-		return b.last, nil
-	})
-	return b, err
-}
-
-// scan passes the batches of a read to visit, until that returns false. The replica must have applied the given removal, or
-// a removed event could enter a table after its removal was processed.
-func (r *runner) scan(ctx context.Context, spec event.ReadSpec, removal uint64, visit func(event.Batch) (more bool, err error)) error {
-	applied, _ := r.log.LastRemoval()
-	spec.Stale = applied >= removal
-	reader, err := r.log.Read(ctx, spec)
-	if err != nil {
-		return err
-	}
-	defer reader.Close()
-	for more := true; more && err == nil; {
-		var next event.Batch
-		if next, err = reader.Next(ctx); err == nil {
-			more, err = visit(next)
+		if !b.last {
+			break
 		}
 	}
-	if errors.Is(err, io.EOF) {
-		return nil
+	return b, nil
+}
+
+// readerSince starts reads on a replica that has applied the given removal. Otherwise, a removed event could enter a table
+// after its removal was processed.
+func (r *runner) readerSince(removal uint64) logscan.ReadFunc {
+	return func(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+		applied, _ := r.log.LastRemoval()
+		spec.Stale = applied >= removal
+		return r.log.Read(ctx, spec)
 	}
-	return err
 }
 
 // topicSet is the predicate that selects the events of some topics.

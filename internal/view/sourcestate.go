@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -42,17 +43,16 @@ func (r *runner) followSnapshots(ctx context.Context, m member) error {
 		spec.From = event.Point{Kind: event.End}
 	}
 	end := log.checkpoint
-	err := r.scan(ctx, spec, 0, func(next event.Batch) (more bool, err error) {
+	for next, err := range logscan.Batches(ctx, r.readerSince(0), spec) {
+		if errs.CodeOf(err) == errs.Trimmed {
+			log.sourceID = ""
+			return r.followSnapshots(ctx, m)
+		}
+		if err != nil {
+			return err
+		}
 		changed = changed || source.MayChangeSnapshots(next.Events)
 		end = next.Position
-		return true, nil
-	})
-	if errs.CodeOf(err) == errs.Trimmed {
-		log.sourceID = ""
-		return r.followSnapshots(ctx, m)
-	}
-	if err != nil {
-		return err
 	}
 	if changed {
 		if err := r.checkSnapshot(ctx, m, capturing.ID); err != nil {
