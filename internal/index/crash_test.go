@@ -61,7 +61,7 @@ func file(i int) string { return fmt.Sprintf("%d.idx", i) }
 // mergeAll merges until nothing is left to merge.
 func mergeAll(ix *Index) error {
 	for {
-		if merged, err := ix.Merge(nil); !merged || err != nil {
+		if merged, err := ix.Merge(nil, nil); !merged || err != nil {
 			return err
 		}
 	}

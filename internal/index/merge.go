@@ -119,10 +119,10 @@ func similarSizedPrefix(kind mergedKind, tables []*mergedTable) []*mergedTable {
 
 // Merge performs one merge and reports whether it found work, in which case there may be more. It may run concurrently
 // with other methods, but not with itself, and returns early when stop is closed. Merging does not affect results, but
-// without it lookups get slower as the log grows.
+// without it lookups get slower as the log grows. It calls advance, which may be nil, as it makes progress.
 //
 // It returns errs.NoSpace if the disk is too full and errs.Corrupt if an input is corrupt.
-func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
+func (ix *Index) Merge(stop <-chan struct{}, advance func()) (bool, error) {
 	ix.saveSummaries(summarySaveChanges)
 	ix.dropOutdated(tagTables)
 	ix.dropOutdated(postingTables)
@@ -139,7 +139,7 @@ func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 	if err := ix.checkSpace(job); err != nil {
 		return false, err
 	}
-	if err := ix.writeMerged(stop, path, job); errors.Is(err, errStopped) {
+	if err := ix.writeMerged(stop, advance, path, job); errors.Is(err, errStopped) {
 		return false, nil
 	} else if err != nil {
 		return false, wrapNoSpace(fmt.Errorf("merge index tables into %s: %w", path, err))

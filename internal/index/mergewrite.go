@@ -25,8 +25,11 @@ const (
 // errStopped is returned when the stop channel of a merge is closed.
 var errStopped = errors.New("merge canceled")
 
-// stopped returns errStopped if the merge has been canceled.
-func (w *mergeWriter) stopped() error {
+// step reports progress, and returns errStopped if the merge has been canceled.
+func (w *mergeWriter) step() error {
+	if w.advance != nil {
+		w.advance()
+	}
 	select {
 	case <-w.stop:
 		return errStopped
@@ -36,14 +39,14 @@ func (w *mergeWriter) stopped() error {
 }
 
 // writeMerged writes a temporary file, syncs it and renames it, so a crash leaves either the old or the new state.
-func (st *store) writeMerged(stop <-chan struct{}, path string, job mergeJob) error {
+func (st *store) writeMerged(stop <-chan struct{}, advance func(), path string, job mergeJob) error {
 	tmp := path + ".tmp"
 	f, err := st.fs.Create(tmp, writeCategory)
 	if err != nil {
 		return err
 	}
 	out := vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: syncIntervalBytes})
-	w := &mergeWriter{store: st, stop: stop, path: tmp, buf: bufio.NewWriterSize(out, mergeBuffer)}
+	w := &mergeWriter{store: st, stop: stop, advance: advance, path: tmp, buf: bufio.NewWriterSize(out, mergeBuffer)}
 	err = w.write(job)
 	if err == nil {
 		err = f.Sync()
@@ -61,11 +64,12 @@ func (st *store) writeMerged(stop <-chan struct{}, path string, job mergeJob) er
 // mergeWriter writes a merged table: the streams in ID order, then the lines, whose number depends on the stream count,
 // then the footer. It does not hold the streams or lines in memory.
 type mergeWriter struct {
-	store  *store
-	stop   <-chan struct{}
-	path   string
-	buf    *bufio.Writer
-	footer mergedFooter
+	store   *store
+	stop    <-chan struct{}
+	advance func()
+	path    string
+	buf     *bufio.Writer
+	footer  mergedFooter
 }
 
 // write writes and flushes the whole merged table for a job.
@@ -122,7 +126,7 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 			inputs = append(inputs, w.store.termSource(s, uint32(i)))
 			continue
 		}
-		if err := w.stopped(); err != nil {
+		if err := w.step(); err != nil {
 			return nil, err
 		}
 		var b []byte
@@ -149,6 +153,9 @@ func (w *mergeWriter) addTopics(c *cursor, m *mergedTable, left []*segment, reco
 		return nil
 	}
 	for _, s := range left {
+		if err := w.step(); err != nil {
+			return err
+		}
 		if err := c.eachTopic(s, func(name []byte, events uint64) { w.footer.topics[string(name)] += events }); err != nil {
 			return err
 		}
@@ -167,7 +174,7 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 	var raw []byte
 	for n := 0; ; n++ {
 		if n%stopCheckInterval == 0 {
-			if err := w.stopped(); err != nil {
+			if err := w.step(); err != nil {
 				return err
 			}
 		}
@@ -210,7 +217,7 @@ func (w *mergeWriter) lines(kind mergedKind) error {
 	at := int64(0)
 	for i := range w.footer.lines {
 		if i%stopCheckInterval == 0 {
-			if err := w.stopped(); err != nil {
+			if err := w.step(); err != nil {
 				return err
 			}
 		}

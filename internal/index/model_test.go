@@ -54,7 +54,7 @@ func (m *model) open() {
 func (m *model) merge(t *rapid.T) {
 	for more, all := true, rapid.Bool().Draw(t, "all"); more; more = more && all {
 		var err error
-		more, err = m.ix.Merge(nil)
+		more, err = m.ix.Merge(nil, nil)
 		m.must(err)
 	}
 }

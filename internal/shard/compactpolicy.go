@@ -190,6 +190,7 @@ func (k *maintainer) throttle(bytes int) error {
 		return nil
 	}
 	k.bytesSincePause = 0
+	k.mergeProgress.Advance() // a round of merges may rebuild a table
 	if !k.s.packing.Load() {
 		k.removals.advance()
 	}

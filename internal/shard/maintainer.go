@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/seglog"
 )
@@ -46,6 +47,7 @@ type maintainer struct {
 	removals      removalHealth
 	erasureCheck  erasureCheck
 	packs         packState
+	mergeProgress *health.Progress // of the current round of merges
 	// firstConsidered holds, by segment, when its compaction was first delayed for a follower.
 	firstConsidered map[uint64]time.Time
 	hiddenFractions map[uint64]hiddenFraction // by segment
@@ -60,6 +62,7 @@ func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
 	return &maintainer{
 		s: s, admission: a, halted: halted, hiddenFractions: map[uint64]hiddenFraction{}, removals: removalHealth{progress: s.o.Health.NewProgress()},
 		wakeCh: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1),
+		mergeProgress: s.o.Health.NewProgress(),
 		packs: packState{
 			incompressible: map[uint64]uint64{}, unreadable: map[uint64]time.Time{}, progress: s.o.Health.NewProgress(),
 		},

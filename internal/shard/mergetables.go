@@ -24,9 +24,11 @@ func (k *maintainer) merge() {
 	defer k.s.o.Health.Register(k.removalProblems)()
 	defer k.s.o.Health.Register(k.packProblems)()
 	for {
+		k.mergeProgress.Working("merging index tables")
 		k.compactMu.Lock() // tables must not be swapped while they are merged
 		err := errors.Join(k.rebuildOverflowed(), k.mergeRound())
 		k.compactMu.Unlock()
+		k.mergeProgress.Idle()
 		if err != nil && !k.stopped() {
 			k.s.o.Logger.Warn("failed to merge index tables; retrying", "error", err)
 		}
@@ -67,7 +69,7 @@ func (k *maintainer) rebuildOverflowed() error {
 // mergeRound performs up to mergesPerRound merges, and schedules another round if there may be more.
 func (k *maintainer) mergeRound() error {
 	for range mergesPerRound {
-		if merged, err := k.s.ix.Merge(k.stop); !merged || err != nil {
+		if merged, err := k.s.ix.Merge(k.stop, k.mergeProgress.Advance); !merged || err != nil {
 			return err
 		}
 	}

@@ -53,8 +53,10 @@ func (k *maintainer) removalProblems() []health.Problem {
 		return problems
 	}
 	awaitsPass := len(removed.erasing) > 0 || removed.at != k.removals.seen.Load()
-	if problems := k.packs.progress.Problems(code, subject); problems != nil && awaitsPass {
-		return problems // packing blocks the next pass, and its own problem is only advice
+	for _, blocking := range []*health.Progress{k.packs.progress, k.mergeProgress} { // these run between two passes
+		if problems := blocking.Problems(code, subject); problems != nil && awaitsPass {
+			return problems
+		}
 	}
 	if oldest := k.removals.oldest.Load(); oldest != 0 && k.s.o.Clock.Now().Sub(time.Unix(0, oldest)) > maxRemovalAge {
 		cause := fmt.Sprintf("events that were deleted at %s are still in the files", time.Unix(0, oldest).UTC().Format(time.RFC3339))

@@ -119,7 +119,7 @@ func (s *Stepped) Seal() error {
 		return err
 	}
 	for {
-		if merged, err := s.ix.Merge(nil); !merged || err != nil {
+		if merged, err := s.ix.Merge(nil, nil); !merged || err != nil {
 			return err
 		}
 	}
