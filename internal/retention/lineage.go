@@ -9,7 +9,6 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
@@ -162,10 +161,7 @@ func (l *Lineage) inspect(ctx context.Context, input string, o *output, key stri
 
 // each calls f for each event of a read. A topic that does not exist has no events.
 func (l *Lineage) each(ctx context.Context, spec event.ReadSpec, f func(*eventwire.Recorded) error) error {
-	for e, err := range logscan.Events(ctx, l.Read, spec) {
-		if errs.CodeOf(err) == errs.NotFound {
-			return nil
-		}
+	for e, err := range logscan.Events(ctx, logscan.IfExists(l.Read), spec) {
 		if err != nil {
 			return err
 		}

@@ -20,3 +20,20 @@ func TestUnreadableOutputIsReported(t *testing.T) {
 		}
 	}
 }
+
+// unindexedReader fails like a replica whose index lacks an event.
+type unindexedReader struct{}
+
+func (unindexedReader) Next(context.Context) (event.Batch, error) {
+	return event.Batch{}, errs.New(errs.NotFound, "no event at offset 7")
+}
+
+func (unindexedReader) Close() {}
+
+func TestPartlyReadOutputIsReported(t *testing.T) {
+	l := Lineage{Read: func(context.Context, event.ReadSpec) (event.Reader, error) { return unindexedReader{}, nil }}
+	reached, reason := l.reaches(t.Context(), "orders", &output{topic: "copies", sameKeys: true}, "ann")
+	if reached || reason == "" {
+		t.Errorf("got %t with reason %q; want false, with a reason", reached, reason)
+	}
+}

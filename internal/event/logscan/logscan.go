@@ -9,8 +9,8 @@
 //	}
 //
 // Each loop opens its own reader, and closes it however the loop ends. An error is yielded once, unchanged, as the last
-// element. A loop that runs to its end without one has therefore seen the whole read. The caller decides whether
-// errs.NotFound or errs.Trimmed is acceptable.
+// element. A loop that runs to its end without one has therefore seen the whole read. [IfExists] accepts a missing
+// topic, and [Resume] a trimmed position.
 //
 // Cancellation ends a scan after the current batch. A deadline is left to the reader, where it limits waiting and the
 // evaluation of expressions, so a timeout against unavailable shards does not fail a long scan of a local replica. A
@@ -30,6 +30,24 @@ import (
 
 // ReadFunc starts a read. It is usually the Read method of a shard or the router.
 type ReadFunc func(context.Context, event.ReadSpec) (event.Reader, error)
+
+// IfExists returns a ReadFunc for which a missing topic has no events. Once a read has started, errs.NotFound remains an
+// error, because the rest of the events have not been seen.
+func IfExists(read ReadFunc) ReadFunc {
+	return func(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+		r, err := read(ctx, spec)
+		if errs.CodeOf(err) == errs.NotFound {
+			return emptyReader{}, nil
+		}
+		return r, err
+	}
+}
+
+type emptyReader struct{}
+
+func (emptyReader) Next(context.Context) (event.Batch, error) { return event.Batch{}, io.EOF }
+
+func (emptyReader) Close() {}
 
 // Event is a recorded event.
 type Event struct {

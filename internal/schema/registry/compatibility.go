@@ -258,10 +258,7 @@ func search(
 	if last {
 		spec.From, spec.Backwards = event.Point{Kind: event.End}, true
 	}
-	for e, err := range logscan.Events(ctx, log.Read, spec) {
-		if errs.CodeOf(err) == errs.NotFound {
-			return nil
-		}
+	for e, err := range logscan.Events(ctx, logscan.IfExists(log.Read), spec) {
 		if err != nil {
 			return err
 		}

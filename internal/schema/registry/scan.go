@@ -30,10 +30,8 @@ func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest)
 		}
 	}
 	var f Findings
-	next, err := f.scanUntil(time.Now().Add(checkTimeSlice), logscan.Batches(ctx, s.log.Read, spec), c)
-	if errs.CodeOf(err) == errs.NotFound {
-		return &gestav1.CheckSchemaResponse{}, nil
-	}
+	batches := logscan.Batches(ctx, logscan.IfExists(s.log.Read), spec)
+	next, err := f.scanUntil(time.Now().Add(checkTimeSlice), batches, c)
 	resp := &gestav1.CheckSchemaResponse{Events: f.Events, Next: next}
 	for _, one := range f.Sorted() {
 		resp.Misfits = append(resp.Misfits, &gestav1.SchemaMisfit{

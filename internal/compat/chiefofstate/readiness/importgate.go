@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/event"
@@ -143,10 +142,7 @@ func topicSpec(name string) event.ReadSpec {
 // latestType returns the type of the latest event in the scope of spec, or "" if there is none.
 func latestType(ctx context.Context, g *gateway.Gateway, spec event.ReadSpec) (string, error) {
 	caller := gateway.Caller{Name: "chief-of-state", Local: true}
-	e, err := logscan.Newest(ctx, g.ReadAs(caller, gateway.FirstShard), spec)
-	if errs.CodeOf(err) == errs.NotFound {
-		return "", nil
-	}
+	e, err := logscan.Newest(ctx, logscan.IfExists(g.ReadAs(caller, gateway.FirstShard)), spec)
 	if err != nil || e == nil {
 		return "", err
 	}
