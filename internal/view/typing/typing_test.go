@@ -34,6 +34,25 @@ func TestLookupsAreNotEdited(t *testing.T) {
 	}
 }
 
+// A key is compared with both spellings of a number, unless that would call a random function twice.
+func TestOnlyRandomCallsAreNotRepeated(t *testing.T) {
+	for operand, want := range map[string]bool{
+		"random.i":              true,
+		"length('random()')":    true,
+		"random()":              false,
+		`"RANDOM" /* */ ()`:     false,
+		"length(randomblob(4))": false,
+	} {
+		got, err := Rewrite("select 1 from v, w as random where v.key = 1.0 * "+operand, testOptions)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if repeated := strings.Count(got.SQL, operand) > 1; repeated != want {
+			t.Errorf("%s is repeated: got %v, want %v, in %s", operand, repeated, want, got.SQL)
+		}
+	}
+}
+
 func TestWorkIsBounded(t *testing.T) {
 	sql := "select d from v"
 	for range 40 { // each level infers the one inside it twice

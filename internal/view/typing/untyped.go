@@ -119,7 +119,20 @@ func (r *rewriter) makeRepeatable(values []value) bool {
 	return true
 }
 
-func isRandom(sql string) bool { return strings.Contains(fold(sql), "random") }
+// isRandom reports whether sql calls random or randomblob.
+func isRandom(sql string) bool {
+	if !strings.Contains(fold(sql), "random") {
+		return false
+	}
+	previous := ""
+	for _, t := range lexer.Lex(sql) {
+		if t.Kind == token.LP && (previous == "random" || previous == "randomblob") {
+			return true
+		}
+		previous = fold(strings.Trim(t.Text(sql), "\"`[]"))
+	}
+	return false
+}
 
 // withNumberedParameters adds its number to each ? in v.
 func (r *rewriter) withNumberedParameters(v value) value {
