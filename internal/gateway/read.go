@@ -68,7 +68,7 @@ func (s *readService) read(ctx context.Context, caller Caller, spec event.ReadSp
 
 // reportReadError notifies the listener of a read error, except for io.EOF and cancellation by the client.
 func (s *readService) reportReadError(err error) {
-	if err == nil || errors.Is(err, io.EOF) || errors.Is(err, context.Canceled) || s.listener.ReadFailed == nil {
+	if err == nil || err == io.EOF || errors.Is(err, context.Canceled) || s.listener.ReadFailed == nil {
 		return
 	}
 	s.listener.ReadFailed(err)

@@ -121,7 +121,7 @@ func (p *shardReader) run(ctx context.Context, got chan<- *shardReader) {
 // it reached.
 func (p *shardReader) findStart(ctx context.Context) {
 	switch {
-	case errors.Is(p.err, io.EOF): // a backward read without events
+	case p.err == io.EOF: // a backward read without events
 		_, at, err := p.log.Head(ctx, nil, nil)
 		if p.at = at; err != nil {
 			p.err = err
@@ -226,7 +226,7 @@ func (r *multiReader) wait(ctx context.Context) error {
 // receive records a shard's result.
 func (r *multiReader) receive(p *shardReader) error {
 	switch {
-	case errors.Is(p.err, io.EOF):
+	case p.err == io.EOF:
 		p.done = true
 		return nil
 	case p.err != nil:

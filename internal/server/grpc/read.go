@@ -88,7 +88,7 @@ func (srv *Server) drainError(spec event.ReadSpec, err error) error {
 func sendAll(ctx context.Context, frames *framer, r event.Reader, follow bool) error {
 	for {
 		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF {
 			return nil
 		}
 		if err != nil {

@@ -2,7 +2,6 @@ package http
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"strconv"
@@ -120,7 +119,7 @@ func (p *pageBuilder) collect(ctx context.Context, c *call, reader event.Reader)
 	}
 	for p.start = time.Now(); !p.full; p.full = p.full || time.Since(p.start) > timeout {
 		b, err := reader.Next(ctx)
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF {
 			return nil
 		}
 		if err != nil {

@@ -52,7 +52,7 @@ func (srv *Server) streamEvents(w http.ResponseWriter, c *call, r *readParams) e
 	if reader != nil {
 		defer reader.Close()
 	}
-	if err != nil && !errors.Is(err, io.EOF) && f.cancelBegin() {
+	if err != nil && err != io.EOF && f.cancelBegin() {
 		return srv.drainError(r, err)
 	}
 	f.begin(b)
@@ -75,7 +75,7 @@ func startRead(ctx context.Context, c *call, r *readParams) (reader event.Reader
 	if reader, err = c.gw.Read(ctx, c.caller, r.shard, r.spec); err != nil {
 		return nil, b, err
 	}
-	if b, err = reader.Next(ctx); err != nil && !errors.Is(err, io.EOF) {
+	if b, err = reader.Next(ctx); err != nil && err != io.EOF {
 		reader.Close()
 		return nil, b, err
 	}
@@ -289,7 +289,7 @@ func appendLive(dst, token []byte) []byte {
 func (s *streamWriter) end(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	whole := errors.Is(err, io.EOF)
+	whole := err == io.EOF
 	if s.format == formatSSE && whole {
 		s.send([]byte("event: end\ndata: {}\n\n"))
 	}

@@ -141,7 +141,7 @@ func (s server) Read(q *peerv1.ReadRequest, stream grpc.ServerStreamingServer[pe
 func sendAll(ctx context.Context, stream grpc.ServerStream, r event.Reader) error {
 	for {
 		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF {
 			return nil
 		}
 		if err != nil {

@@ -2,7 +2,6 @@ package query
 
 import (
 	"cmp"
-	"errors"
 	"io"
 	"time"
 
@@ -201,9 +200,9 @@ func (s *scan) fetch() error {
 		if s.backwards {
 			s.passed++
 		}
-	case errors.Is(err, io.EOF) && s.spec.Limit > 0 && s.unread == 0:
+	case err == io.EOF && s.spec.Limit > 0 && s.unread == 0:
 		s.close()
-	case errors.Is(err, io.EOF):
+	case err == io.EOF:
 		s.finish()
 	case errs.CodeOf(err) == errs.Trimmed: // the table has no deleted events, so continue with the first retained one
 		s.close()
