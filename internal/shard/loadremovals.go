@@ -192,9 +192,66 @@ func (l *loadedShard) loadRemovals() error {
 			}
 		}
 	}
-	l.removed.restore(at, &all, newestLists(at, r))
+	l.removed.restore(at, &all, newestLists(at, r), l.oldestOutstanding(at, all.Lists, generations))
 	if r.Entry > 0 {
 		l.index.Drop(r.Entry, r.Offset)
 	}
 	return nil
+}
+
+// maxOutstandingScan limits the bytes that oldestOutstanding reads, because they delay the start.
+const maxOutstandingScan = 256 << 20
+
+// oldestOutstanding returns, for each list with events to erase, an entry such that its segment's file reflects all
+// earlier erasures. A list repeats the earlier ones, so this needs the removal records up to the newest one, at last.
+// If they cannot all be read, the entry is earlier than necessary.
+func (l *loadedShard) oldestOutstanding(last uint64, lists []event.RemovalList, generations map[uint64]uint64) map[uint64]uint64 {
+	oldest := map[uint64]uint64{}
+	open := map[uint64]bool{}
+	first := last + 1
+	for i := range lists {
+		if segment := lists[i].Segment; lists[i].Erase {
+			open[segment] = true
+			first = min(first, max(segment, generations[segment]+1))
+		}
+	}
+	end := l.scanRemovals(first, last, func(entry uint64, r *event.Removal) bool {
+		for i := range r.Lists {
+			list := &r.Lists[i]
+			if open[list.Segment] && list.Erase && !list.Relisted && entry > generations[list.Segment] {
+				oldest[list.Segment] = entry
+				delete(open, list.Segment)
+			}
+		}
+		return len(open) > 0
+	})
+	for segment := range open {
+		oldest[segment] = max(end, generations[segment]+1)
+	}
+	return oldest
+}
+
+// scanRemovals visits the removal records from first to last until visit returns false, a read fails, or it has read
+// maxOutstandingScan bytes. It has visited all those before the entry that it returns.
+func (l *loadedShard) scanRemovals(first, last uint64, visit func(entry uint64, r *event.Removal) bool) uint64 {
+	reader := l.disk.Log.NewReader(readAhead)
+	bytes := 0
+	for _, s := range l.disk.Log.Segments() {
+		end := min(s.Last, last)
+		if summary, known := l.index.Summary(s.First); known {
+			end = min(end, summary.Removal)
+		}
+		for i := max(s.First, first); i <= end; i++ {
+			e, err := reader.Entry(i)
+			bytes += len(e.Data)
+			if err != nil || bytes > maxOutstandingScan {
+				return i
+			}
+			r, err := removalOf(e)
+			if err != nil || r != nil && !visit(i, r) {
+				return i
+			}
+		}
+	}
+	return last + 1
 }

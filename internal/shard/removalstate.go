@@ -60,8 +60,9 @@ func (l *removalState) apply(entry uint64, r *event.Removal) {
 }
 
 // restore applies the newest removal record when a log is opened. r.Lists must hold the lists of all segments that
-// still contain their removed events, and listed is the result of newestLists for the original record.
-func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.RemovalListRef) {
+// still contain their removed events, and listed is the result of newestLists for the original record. outstanding
+// is the result of oldestOutstanding.
+func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.RemovalListRef, outstanding map[uint64]uint64) {
 	for i := range r.Lists {
 		r.Lists[i].Relisted = false // the removals already applied to the file are no longer known
 	}
@@ -69,7 +70,7 @@ func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Re
 	now := *l.load()
 	now.ListRefs = listed
 	for i := range now.erasing {
-		now.erasing[i].Removal = 1 // The oldest removal that the file is missing is unknown, so assume the earliest possible entry, 1.
+		now.erasing[i].Removal = outstanding[now.erasing[i].Segment]
 	}
 	l.now.Store(&now)
 }

@@ -157,3 +157,34 @@ func TestDeletionAfterErasureIsDeduplicated(t *testing.T) {
 	r.open().mustServe()
 	until(t, "the file has followed all removals", func() bool { return erased() && r.s.Segments()[0].Generation > generation })
 }
+
+// A restart confirms the erasures that a file reflects, and no others, although its newest list does not show which.
+func TestErasedUpToSurvivesRestart(t *testing.T) {
+	for _, pending := range [][]bool{{false}, {true}, {false, true, false}} {
+		r := newFixture(t).open().mustServe()
+		r.mustAppend(one("a", "1", event.Expect{}, "v", "w", "x", "y", "newest"))
+		erasedUpTo := func() uint64 {
+			upTo, _, _ := r.s.ErasedUpTo()
+			return upTo
+		}
+		for i, erase := range append([]bool{true}, pending...) {
+			x := Selection{Hold: !erase, Deferred: i > 0} // an unsealed removal is not applied to the file
+			span := Span{Topic: []byte("a"), Key: []byte("1"), First: uint64(i + 1), End: uint64(i + 2)}
+			if _, err := r.s.SelectSpan(&x, span, 9); err != nil {
+				t.Fatal(err)
+			}
+			if err := r.s.RemoveSelected(t.Context(), &x, erase); err != nil {
+				t.Fatal(err)
+			}
+			until(t, "the first erasure is complete", func() bool { return i > 0 || erasedUpTo() == r.s.LastRemoval() })
+		}
+		r.mustAppend(one("a", "2", event.Expect{}, "later")) // the newest entry is applied only after the start
+		want := erasedUpTo()
+		r.close()
+		r.open().mustServe()
+		if got := erasedUpTo(); got != want {
+			t.Errorf("with the pending removals %v, got %d after a restart, want %d", pending, got, want)
+		}
+		r.close()
+	}
+}
