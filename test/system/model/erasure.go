@@ -153,6 +153,9 @@ func (m *Model) execute(r *Request, now bool) {
 	receipt := m.Receipts[r.Subject()]
 	if receipt == nil {
 		receipt = &Receipt{First: r.Step, Events: map[string]Count{}}
+		if r.Topic == Customers && len(stream.Events) == 0 && stream.Deleted > 0 && !stream.OnlyDeleted {
+			receipt.First = min(r.Step, stream.Deleted) // an owner's request has already named the key
+		}
 		m.Receipts[r.Subject()] = receipt
 	}
 	receipt.Request = *r
