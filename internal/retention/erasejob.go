@@ -33,7 +33,18 @@ const (
 
 // eraseJob processes the erasures of one shard during one term.
 type eraseJob struct {
-	w           *Worker
+	w *Worker
+	eraseState
+
+	// Requests use these fields concurrently.
+	count      atomic.Int64 // len(pending)
+	mu         sync.Mutex
+	hiddenUpTo uint64        // erasures up to this offset are hidden from readers
+	changed    chan struct{} // closed when hiddenUpTo advances
+}
+
+// eraseState is the part of an eraseJob that only its rounds use. A panic discards it.
+type eraseState struct {
 	started     bool
 	pending     map[string]*event.Erasure // pending erasures, by name
 	revisions   map[string]uint64         // log revision of each pending erasure
@@ -43,17 +54,18 @@ type eraseJob struct {
 	lastRewrite time.Time                 // when a file rewrite was last requested
 	sealing     uint64                    // this job's newest removal that sealed its segment
 	rollPause   time.Duration             // the minimum time between lastRewrite and a roll for a blocked erasure
-
-	count      atomic.Int64 // len(pending)
-	mu         sync.Mutex
-	hiddenUpTo uint64        // erasures up to this offset are hidden from readers
-	changed    chan struct{} // closed when hiddenUpTo advances
 }
 
-// newEraseJob returns the job that carries out deletions and erasures, and registers it with w.
-func newEraseJob(w *Worker) func(context.Context) error {
-	w.eraseJob = &eraseJob{w: w, pending: map[string]*event.Erasure{}, revisions: map[string]uint64{}, changed: make(chan struct{})}
-	return w.eraseJob.run
+// beginEraseJob returns the job that carries out deletions and erasures, with the state of a new leader. Only the first
+// call sets w.eraseJob, because requests use it concurrently.
+func beginEraseJob(w *Worker) func(context.Context) error {
+	if w.eraseJob == nil {
+		w.eraseJob = &eraseJob{w: w, changed: make(chan struct{})}
+	}
+	e := w.eraseJob
+	e.eraseState = eraseState{pending: map[string]*event.Erasure{}, revisions: map[string]uint64{}}
+	e.count.Store(0)
+	return e.run
 }
 
 // run reads new requests, hides or erases the events of those that are due, and saves the checkpoint.

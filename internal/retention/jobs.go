@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/gesta-db/gesta/internal/background"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 )
 
@@ -39,22 +38,6 @@ func newJobs(w *Worker) (all []*job) {
 		all = append(all, &job{jobType: j, run: j.begin(w)})
 	}
 	return all
-}
-
-// beginEraseJob creates the erasure job, or makes it read its requests from the log again. It does not replace
-// w.eraseJob, which requests use concurrently.
-func beginEraseJob(w *Worker) func(context.Context) error {
-	e := w.eraseJob
-	if e == nil {
-		return newEraseJob(w)
-	}
-	e.started = false
-	e.readPos = event.Point{}
-	e.newest, e.checkpoint = 0, 0
-	clear(e.pending)
-	clear(e.revisions)
-	e.count.Store(0)
-	return e.run
 }
 
 // supervise adds the job to the background worker that ctx belongs to.
