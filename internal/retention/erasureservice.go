@@ -152,6 +152,8 @@ type eraseResult struct {
 	Deleted time.Time `json:",omitzero"`
 	// Recorded is the offset of the erasure's newest event in event.Erasures. It is set only in listings.
 	Recorded uint64 `json:",omitempty"`
+	// History is that of the shard's log. It is set only in listings, and not by release 0.5.
+	History uint64 `json:",omitempty"`
 	// Unread is that of the topic's coverage record. It is set only in listings.
 	Unread []coverage.Unread `json:",omitempty"`
 	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.

@@ -167,6 +167,10 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 		if err != nil {
 			return nil, err
 		}
+		end, _, err := w.Shard.End(ctx, true)
+		if err != nil {
+			return nil, err
+		}
 		tracer := w.newTracer()
 		for i := range some {
 			f := &some[i]
@@ -175,6 +179,7 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 					return nil, err
 				}
 			}
+			f.History = end.History
 			f.Unread = record.Unread
 			f.Deleted = w.tombstoneTime(ctx, &f.Erasure)
 			if q.Reported {

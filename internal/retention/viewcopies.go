@@ -9,6 +9,8 @@ type ViewProgress struct {
 	Topic string `json:"topic"`
 	Shard uint32 `json:"shard"`
 	UpTo  uint64 `json:"up_to"`
+	// History is that of the log to which UpTo refers, or 0 if it is unknown. A recovery reuses entry indexes.
+	History uint64 `json:"history,omitempty"`
 	// AnyTopicUpTo replaces Shard and UpTo if Topic is empty. Release 0.5 ignores it.
 	AnyTopicUpTo map[uint32]uint64 `json:"any_topic_up_to,omitempty"`
 }
@@ -18,7 +20,13 @@ func (f *eraseResult) mayBeIn(v ViewProgress) bool {
 	if v.Topic == "" {
 		return v.AnyTopicUpTo[f.Shard] < max(f.Removal, 1)
 	}
-	return v.Topic == f.Topic && v.Shard == f.Shard && v.UpTo < f.Removal
+	if v.Shard != f.Shard {
+		return false
+	}
+	if v.History != 0 && f.History != 0 && v.History != f.History {
+		return v.Topic == f.Topic || v.View == "" // the dropped tables also determine AnyTopicUpTo
+	}
+	return v.Topic == f.Topic && v.UpTo < f.Removal
 }
 
 // viewHolders returns the nodes whose views may still contain the erased events, except those that are listed already. A

@@ -222,6 +222,7 @@ func (t *table) erased(view string) (all []retention.ViewProgress) {
 			continue
 		}
 		progress := retention.ViewProgress{View: view, Topic: t.plan.topic, Shard: shard}
+		progress.History = t.progress.Cursors[shard].History
 		if !t.foreign { // the removals of another history are unrelated
 			progress.UpTo = l.wiped
 		}

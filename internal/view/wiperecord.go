@@ -54,7 +54,8 @@ func (f *file) loadWipe(tables []*table) {
 	newest := map[uint32]wipedLane{}
 	unknown := retention.ViewProgress{AnyTopicUpTo: map[uint32]uint64{}}
 	for _, l := range f.savedWipe { // any of these tables may have been dropped since
-		f.dropped = append(f.dropped, retention.ViewProgress{Topic: l.Topic, Shard: l.Shard, UpTo: l.UpTo})
+		progress := retention.ViewProgress{Topic: l.Topic, Shard: l.Shard, UpTo: l.UpTo, History: l.History}
+		f.dropped = append(f.dropped, progress)
 		if l.UpTo > newest[l.Shard].UpTo {
 			newest[l.Shard] = l
 			unknown.AnyTopicUpTo[l.Shard] = l.UpTo
