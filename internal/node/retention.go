@@ -60,8 +60,9 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		Topic: topics.Place, TopicEvents: topics.Events, DropTopic: dropTopic, UsersOf: n.resources.UsersOf, Removed: group.RemovedNodes,
 		Replicas: find.Replicas, ErasedUpTo: find.ErasedUpTo, Readers: find.ErasureReaders, Lineage: find.Lineage(), Files: find.SinkFiles, Backups: find.BackupCopies,
 		Views: n.erasedInViews, ViewNodes: n.viewNodes, StalledBackups: find.StalledBackups, Dependents: find.Dependents,
-		MayRestoreUnknownStreams: find.MayRestoreUnknownStreams, StoreCheckpoints: find.StoreCheckpoints,
-		Reimports: n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,
+		MayRestoreUnknownStreams: find.MayRestoreUnknownStreams, BackupsWithOldTimelines: find.BackupsWithOldTimelines,
+		StoreCheckpoints: find.StoreCheckpoints,
+		Reimports:        n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,
 		RequireFeatureLevel: func(ctx context.Context) error {
 			return group.RequireFeatureLevel(ctx, meta.FeatureRemovals, "deleting events")
 		},

@@ -97,6 +97,8 @@ type ErasureOptions struct {
 	StalledBackups func(ctx context.Context) []Backup
 	// MayRestoreUnknownStreams reports whether a backup may have streams of which their shards have no trace. It may be nil.
 	MayRestoreUnknownStreams func() bool
+	// BackupsWithOldTimelines names the backups that may have events that a restore has discarded. It may be nil.
+	BackupsWithOldTimelines func(ctx context.Context) []string
 	// StoreCheckpoints stores the checkpoints of a topic's subscriptions in a shard's log, unless they have reached upTo.
 	StoreCheckpoints func(ctx context.Context, shard uint32, log Log, topic string, upTo uint64) error
 	// Dependents returns a function that lists what depends on a topic.

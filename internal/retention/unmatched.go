@@ -60,14 +60,12 @@ func (s *Erasures) eraseAlsoInBackups(ctx context.Context, requests []eraseReque
 
 // unmatchedHolders returns the holders for those results that have found no stream.
 func (s *Erasures) unmatchedHolders(ctx context.Context, all []eraseResult) (holders []Holder) {
-	if s.o.Backups == nil || !slices.ContainsFunc(all, func(f eraseResult) bool { return f.Unmatched }) {
+	if s.o.BackupsWithOldTimelines == nil || !slices.ContainsFunc(all, func(f eraseResult) bool { return f.Unmatched }) {
 		return nil
 	}
-	for _, b := range s.o.Backups(ctx) {
-		if b.Err != nil || slices.ContainsFunc(b.Timelines, func(t Timeline) bool { return !t.Current }) {
-			const reason = "an old timeline may have a stream that was not found; the request is recorded for a restore to repeat"
-			holders = append(holders, Holder{HolderBackup, b.Name, reason})
-		}
+	const reason = "an old timeline may have a stream that was not found; the request is recorded for a restore to repeat"
+	for _, name := range s.o.BackupsWithOldTimelines(ctx) {
+		holders = append(holders, Holder{HolderBackup, name, reason})
 	}
 	return holders
 }

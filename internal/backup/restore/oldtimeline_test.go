@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
 	"github.com/gesta-db/gesta/internal/backup/restore"
 )
 
@@ -37,6 +39,27 @@ func TestRequestForAStreamOfAnOldTimeline(t *testing.T) {
 		r, _ = w.restore(restore.Request{Timeline: p.Timeline})
 		r.wantStream("orders", "a", nil)
 		r.wantCopies("a", 0)
+	})
+}
+
+func TestRequestForAnUnknownStreamWhileTheRepositoryHangs(t *testing.T) {
+	withOwners(t, func(w *testEnv, s *server) {
+		check := func(s *server, limit time.Duration, backups int) {
+			w.failStore(memstore.Fault{Delay: 10 * time.Second})
+			defer w.store.Inject(nil)
+			began := time.Now() // virtual
+			all, err := s.Erase(w.t.Context(), "users", []string{"unknown"}, client.EraseOptions{})
+			w.must(err)
+			if took := time.Since(began); took > limit || len(all[0].Holders) != backups {
+				w.t.Errorf("got %+v after %v, want %d backups within %v", all[0].Holders, took, backups, limit)
+			}
+		}
+		check(s, 500*time.Millisecond, 0)
+		advanceTime(time.Minute)
+		s.finish()
+		r, _ := w.restore(restore.Request{})
+		r.resumeAll()
+		check(r, 2*time.Second, 1)
 	})
 }
 

@@ -16,6 +16,9 @@ import (
 // repositoryTimeout limits how long an erasure receipt waits for the repositories of the backups.
 const repositoryTimeout = 5 * time.Second
 
+// timelinesTimeout limits that wait for a request to erase, which must succeed without the repositories.
+const timelinesTimeout = time.Second
+
 // BackupCopies returns what each backup can restore, for erasure receipts.
 func (f *Finder) BackupCopies(ctx context.Context) (all []retention.Backup) {
 	stalled := map[string]string{}
@@ -36,10 +39,30 @@ func (f *Finder) BackupCopies(ctx context.Context) (all []retention.Backup) {
 // MayRestoreUnknownStreams reports whether a restore or a recovery has discarded events, or a backup may have an earlier
 // topic on other shards than its successor's.
 func (f *Finder) MayRestoreUnknownStreams() bool {
-	shards := f.meta.Shards()
 	backups, _, _ := f.meta.Resources(resource.KindBackup)
-	forked := slices.ContainsFunc(shards, func(s meta.Shard) bool { return len(s.Forks) > 0 })
-	return forked || len(backups) > 0 && len(shards) > 1
+	return f.hasForked() || len(backups) > 0 && len(f.meta.Shards()) > 1
+}
+
+// BackupsWithOldTimelines names the backups that may have events that a restore or a recovery has discarded.
+func (f *Finder) BackupsWithOldTimelines(ctx context.Context) (names []string) {
+	if !f.hasForked() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timelinesTimeout)
+	defer cancel()
+	declared, _, _ := f.meta.Resources(resource.KindBackup)
+	for i := range declared {
+		_, timelines, err := f.timelinesOf(ctx, &declared[i])
+		if err != nil || slices.ContainsFunc(timelines, func(t retention.Timeline) bool { return !t.Current }) {
+			names = append(names, declared[i].Name)
+		}
+	}
+	return names
+}
+
+// hasForked reports whether any shard has been restored or recovered.
+func (f *Finder) hasForked() bool {
+	return slices.ContainsFunc(f.meta.Shards(), func(s meta.Shard) bool { return len(s.Forks) > 0 })
 }
 
 // forkTime returns the value of retention.Backup.Forked. A restore forks all shards, so the first one represents them.
