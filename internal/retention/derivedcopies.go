@@ -317,6 +317,7 @@ func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseRes
 		}
 		for _, o := range outputs {
 			o.unrelated = isUnrelated(related, o.topic)
+			o.indirect = len(related) > 0
 			if o.input != input && isUnrelated(related, o.input) {
 				continue
 			}
@@ -371,7 +372,7 @@ func (l *Lineage) copyReason(ctx context.Context, input, key string, o *output) 
 		return "it could not be checked for derived events: " + err.Error()
 	case c.copied > 0:
 		return fmt.Sprintf("it has events that may have been derived from the erased ones; run \"gesta read %s\" and erase those that were", stream)
-	case c.unknown > 0 && !o.unrelated:
+	case c.unknown > 0 && (!o.unrelated || o.indirect):
 		return fmt.Sprintf("it has events whose origin is no longer known; run \"gesta read %s\", and erase them only if they were derived from topic %s", stream, input)
 	case c.erased && !(o.assumed && o.unrelated):
 		return fmt.Sprintf("its copy of the stream is erased too; run \"gesta erasures %s\" to track progress", stream)

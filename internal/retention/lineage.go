@@ -43,6 +43,8 @@ type output struct {
 	assumed bool
 	// unrelated is set if it was not an output at the time of the erasure, so that only proven copies count.
 	unrelated bool
+	// indirect is set if there were outputs at that time, from which it may have received copies since.
+	indirect bool
 	// exclusive is set if every known definition derives it from the input alone, with the same keys.
 	exclusive bool
 }

@@ -180,3 +180,22 @@ func TestReceiptsNameCopiesThatHaveLostTheirSource(t *testing.T) {
 		})
 	}
 }
+
+func TestReceiptNamesALaterCopyOfALaggingCopy(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		f.put("article/a", `{"by": 17}`)
+		f.apply("{kind: source, name: first, topic: first, events: {topic: article}}")
+		awaitSources()
+		want(t, f.db.PauseSource(t.Context(), "first", false), nil)
+		awaitSources()
+		f.eraseNow()
+		f.apply("{kind: source, name: second, topic: second, events: {topic: first}}")
+		awaitSources()
+		want(t, f.db.DeleteResource(t.Context(), "source", "second"), nil)
+		awaitSources()
+		want(t, f.db.ResumeSource(t.Context(), "first", false), nil)
+		awaitSources()
+		wantText(t, places(client.OwnerErasure{Holders: f.articleReceipt("a").Holders}), "topic:second")
+		wantText(t, places(f.awaitErased()), "topic:second")
+	})
+}
