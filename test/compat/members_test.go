@@ -27,6 +27,9 @@ func TestSerializedNames(t *testing.T) {
 		r.decode(t, "members.json", &recorded)
 		// These members are parsed without a struct. The transaction tests of package http send each of them.
 		delete(recorded, "server/http.transactionCommand")
+		// These decoded one member of resource.Subscription or resource.View, which are checked themselves.
+		delete(recorded, "resource.{expected_delay}")
+		delete(recorded, "resource.{state_version}")
 		// These decoded only the result of a catalog query in the same file, which connector/sqltable replaces.
 		for name := range recorded {
 			if strings.Contains(name, "/postgres.{Array,Arrays,") || strings.Contains(name, "/postgres.{Columns,Indexes,OID,") {
