@@ -324,7 +324,7 @@ func (chosen *selection) notes() (all []string) {
 func (s *tableSet) stateProblems(states States, t *table) (all []health.Problem) {
 	attached := t.def.deployment(states).StateVersions
 	var missing missingVersionError
-	if errors.As(t.cause(), &missing) {
+	if errors.As(t.cause(), &missing) && !slices.Contains(attached, missing.version) {
 		all = append(all, health.Problem{
 			Code: health.NoFittingBuild, Subject: t.plan.topic, Remedy: missingVersionRemedy,
 			Cause:     fmt.Sprintf("view %s waits for state version %d, which no attached build writes", t.def.Name, missing.version),

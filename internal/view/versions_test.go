@@ -119,11 +119,16 @@ func TestPinnedViewWaitsForItsVersion(t *testing.T) {
 		c.must(c.eraseNow("account", "bob"))
 		c.Await("the erasure is complete", func() bool { return c.erasureState("account", "bob") == "erased" })
 
+		n.stateDelay.Store(int64(time.Second))
 		c.serve(accounts(1, 0, 1))
+		wait(100 * time.Millisecond)
+		if n.hasProblem(health.NoFittingBuild, "account") {
+			t.Error("the build is attached, but reported as missing while the view catches up")
+		}
+		c.awaitReady()
 		n.wantSums("v0", "", "3")
 		n.awaitProblem(health.NoFittingBuild, "account", false)
 
-		n.stateDelay.Store(int64(time.Second))
 		c.apply(strings.Replace(pinnedView(1), "v1", "v0", 1))
 		n.wantSums("v0", "table for version 1", "3")
 		c.awaitReady()
