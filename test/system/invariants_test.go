@@ -137,7 +137,27 @@ func (s *system) checkStatus() error {
 	for _, name := range slices.Concat(s.model.Sources(), model.Sinks) {
 		want = append(want, row(name, runState(s.model.Lagging)))
 	}
-	return errors.Join(compare("status", slices.Compact(got), want), s.checkProblems())
+	return errors.Join(compare("status", slices.Compact(got), want), s.checkBuilds(), s.checkProblems())
+}
+
+// checkBuilds checks that every running build is attached. After a crash, they reconnect one by one.
+func (s *system) checkBuilds() error {
+	kinds, _, err := s.admin.Kinds(s.t.Context(), model.Customers)
+	if err != nil {
+		return err
+	}
+	var attached []string
+	for _, kind := range kinds {
+		for _, handler := range kind.Handlers {
+			attached = append(attached, handler.Build)
+		}
+	}
+	for build := range s.builds {
+		if !slices.Contains(attached, fmt.Sprint(build)) {
+			return fmt.Errorf("build %d is not among the attached builds %v", build, attached)
+		}
+	}
+	return nil
 }
 
 func runState(paused bool) string {
