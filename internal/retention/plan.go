@@ -53,6 +53,7 @@ const (
 	ReasonClockUntrusted    = "clock is not steady"
 	ReasonDedupWindow       = "ids are remembered"
 	ReasonNewerEvents       = "segment has newer events"
+	ReasonRecentSegment     = "segment was written in the last minute"
 	ReasonUpgradeIncomplete = "cluster upgrade is incomplete"
 	reasonBlockedBy         = "held back by " // followed by the name of the blocker
 )
@@ -92,13 +93,8 @@ func (p *logState) deletable(topic string) (n int, reason string) {
 // the topic's usage in all later segments.
 func (p *logState) keepReason(r *Policy, s *segmentInfo, has, rest usage) string {
 	ended := p.now.Sub(time.Unix(0, s.LastTime))
-	if ended < minAge {
-		return ReasonLimitNotReached
-	}
-	if r.Events > 0 && rest.events >= r.Events || r.Bytes > 0 && rest.bytes >= r.Bytes {
-		return ""
-	}
 	switch {
+	case r.Events > 0 && rest.events >= r.Events || r.Bytes > 0 && rest.bytes >= r.Bytes: // the age limit does not matter
 	case r.Age == 0 || ended < r.Age:
 		if p.limitExceededWithin(r, s, usage{has.events + rest.events, has.bytes + rest.bytes}) {
 			return ReasonNewerEvents
@@ -108,6 +104,9 @@ func (p *logState) keepReason(r *Policy, s *segmentInfo, has, rest usage) string
 		return ReasonClockUntrusted
 	case p.inDedupWindow(s, ended):
 		return ReasonDedupWindow
+	}
+	if ended < minAge {
+		return ReasonRecentSegment
 	}
 	return ""
 }

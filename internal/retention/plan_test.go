@@ -58,6 +58,7 @@ func TestLimitsAreEnforced(t *testing.T) {
 
 func TestPlan(t *testing.T) {
 	sizes := []int{10, 10, 10, 10, 10, 10} // six hours ago, five hours ago, …
+	justWritten := func(p *logState) { p.segments[0].LastTime = noon.UnixNano() }
 	for _, c := range []struct {
 		name     string
 		change   func(*logState)
@@ -83,7 +84,9 @@ func TestPlan(t *testing.T) {
 			for i := range p.segments {
 				p.segments[i].LastTime = noon.Add(-time.Second).UnixNano()
 			}
-		}, Policy{Events: 1}, 0, ReasonLimitNotReached},
+		}, Policy{Events: 1}, 0, ReasonRecentSegment},
+		{"limit inside a recent segment", justWritten, Policy{Events: 55}, 0, ReasonNewerEvents},
+		{"recent and within the limit", justWritten, Policy{Events: 60}, 0, ReasonLimitNotReached},
 	} {
 		p := logOf(sizes, c.rule)
 		if c.change != nil {
