@@ -159,7 +159,7 @@ var catalog = map[Code]Definition{
 	ReplicaStalled:      failure("replica", "check the node's disk, its network and its log"),
 	ReplicaStopped:      failure("replica", "correct the cause, then restart the node"),
 	CompressionStalled:  advice(0, "shard", "correct the cause; compression resumes automatically"),
-	ReplicaCorrupt:      failure("replica", "check the disk, and see docs/operations/corruption.md"),
+	ReplicaCorrupt:      failure("replica", "check the disk, and see docs/operations/corruption.md; a sealed segment is checked again every minute, and other files after a restart"),
 	WorkerStalled:       failure("worker", "correct the cause; the worker resumes automatically"),
 
 	SubscriptionStopped:      failure("subscription", "correct the cause, then run gesta subscriptions resume SUBJECT"),

@@ -118,6 +118,7 @@ func (b *Scrubber) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	defer group.Wait()
 	group.Go(func() { b.checkSuspects(ctx) })
+	group.Go(func() { b.recheckCorrupt(ctx) })
 	for {
 		b.Round(ctx)
 		if retry.Sleep(ctx, b.o.Interval) != nil {
@@ -163,6 +164,27 @@ func (b *Scrubber) checkSuspects(ctx context.Context) {
 				default: // it can be repaired only once it is sealed
 					b.record(s.First, found.err)
 				}
+			}
+		}
+	}
+}
+
+// recheckInterval is the pause between two checks of the segments that are known to be corrupt.
+const recheckInterval = time.Minute
+
+// recheckCorrupt verifies the corrupt segments until ctx is done. A file may have been repaired or rewritten, or a peer
+// with an intact copy may have returned.
+func (b *Scrubber) recheckCorrupt(ctx context.Context) {
+	for retry.Sleep(ctx, recheckInterval) == nil {
+		b.mu.Lock()
+		corrupt := maps.Clone(b.corrupt)
+		b.mu.Unlock()
+		if len(corrupt) == 0 {
+			continue
+		}
+		for _, s := range b.s.Segments() {
+			if s.Sealed && corrupt[s.First] != nil {
+				b.verify(ctx, s, b.o.Limiter)
 			}
 		}
 	}

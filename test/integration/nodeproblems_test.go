@@ -245,11 +245,12 @@ func TestProblemOfCorruptSegment(t *testing.T) {
 		}
 		c.Start()
 		c.awaitProblemLines("n", `replica_corrupt \S+/1: .*`+regexp.QuoteMeta(segment))
-		c.Stop("n")
+		<-time.After(90 * time.Second) // a failed check does not end it
+		c.awaitProblemLines("n", `replica_corrupt .*`)
 		if err := os.WriteFile(segment, intact, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		c.Start()
+		<-time.After(time.Minute)
 		c.awaitProblemLines("n")
 	})
 }
