@@ -294,11 +294,14 @@ func erasedWith(copies []derivedCopy, e *eraseResult) (holders []Holder) {
 
 // holders returns, for each erasure of a topic, the former derived topics that have or had a copy of its events, and
 // the derived topics in which it may remove other events too. It includes the result of renamedCopies. known is
-// the value of Copies.Outputs at the time of the erasures, or nil.
-func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseResult, known []string) [][]Holder {
-	all := l.renamedCopies(ctx, input, erasures)
+// the value of Copies.Outputs at the time of the erasures, or nil. remaining names the topics that may still have a copy.
+func (l *Lineage) holders(
+	ctx context.Context, input string, erasures []eraseResult, known []string,
+) (all [][]Holder, remaining [][]string) {
+	all = l.renamedCopies(ctx, input, erasures)
+	remaining = make([][]string, len(erasures))
 	if len(erasures) == 0 {
-		return all
+		return all, remaining
 	}
 	ctx, cancel := context.WithTimeout(ctx, lineageTimeout)
 	defer cancel()
@@ -321,7 +324,11 @@ func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseRes
 			if o.input != input && isUnrelated(related, o.input) {
 				continue
 			}
-			if reason := l.copyReason(ctx, o.input, erasures[i].Key, &o.output); reason != "" {
+			reason, remains := l.copyReason(ctx, o.input, erasures[i].Key, &o.output)
+			if remains {
+				remaining[i] = append(remaining[i], o.topic)
+			}
+			if reason != "" {
 				all[i] = append(all[i], Holder{HolderTopic, o.topic, reason})
 			}
 			if o.erasesOthers() && erasures[i].Event == "" {
@@ -329,7 +336,7 @@ func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseRes
 			}
 		}
 	}
-	return all
+	return all, remaining
 }
 
 // isUnrelated reports whether a topic was not among the outputs at the time of an erasure, which are nil if unknown.
@@ -358,26 +365,26 @@ func (l *Lineage) outputsWithSameKeys(ctx context.Context, topic string, keys []
 }
 
 // copyReason describes the copies of erased events in an output that no source accounts for. It returns "" if there are
-// none.
-func (l *Lineage) copyReason(ctx context.Context, input, key string, o *output) string {
+// none. remains is set if the erasure does not remove them.
+func (l *Lineage) copyReason(ctx context.Context, input, key string, o *output) (reason string, remains bool) {
 	if o.formerKeys {
-		return "it has events that were derived from topic " + input + " under different keys; erase those derived from this stream"
+		return "it has events that were derived from topic " + input + " under different keys; erase those derived from this stream", true
 	}
 	if o.followed || !o.sameKeys {
-		return ""
+		return "", false
 	}
 	stream := usertext.ShellWord(o.topic + "/" + key)
 	switch c, err := l.inspect(ctx, input, o, key); {
 	case err != nil:
-		return "it could not be checked for derived events: " + err.Error()
+		return "it could not be checked for derived events: " + err.Error(), true
 	case c.copied > 0:
-		return fmt.Sprintf("it has events that may have been derived from the erased ones; run \"gesta read %s\" and erase those that were", stream)
+		return fmt.Sprintf("it has events that may have been derived from the erased ones; run \"gesta read %s\" and erase those that were", stream), true
 	case c.unknown > 0 && (!o.unrelated || o.indirect):
-		return fmt.Sprintf("it has events whose origin is no longer known; run \"gesta read %s\", and erase them only if they were derived from topic %s", stream, input)
+		return fmt.Sprintf("it has events whose origin is no longer known; run \"gesta read %s\", and erase them only if they were derived from topic %s", stream, input), true
 	case c.erased && !(o.assumed && o.unrelated):
-		return fmt.Sprintf("its copy of the stream is erased too; run \"gesta erasures %s\" to track progress", stream)
+		return fmt.Sprintf("its copy of the stream is erased too; run \"gesta erasures %s\" to track progress", stream), false
 	case o.untraced && !o.unrelated:
-		return "it has events that a deleted source derived from an unknown topic; if that was " + input + ", erase those derived from this stream"
+		return "it has events that a deleted source derived from an unknown topic; if that was " + input + ", erase those derived from this stream", true
 	}
-	return ""
+	return "", false
 }

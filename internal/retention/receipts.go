@@ -91,11 +91,12 @@ func (s *Erasures) receipts(
 	ctx context.Context, now *clusterState, topic string, all []eraseResult, outputs []string,
 ) []*gestav1.Erasure {
 	var receipts []*gestav1.Erasure
-	topics := s.o.Lineage.holders(ctx, topic, all, outputs)
+	topics, remaining := s.o.Lineage.holders(ctx, topic, all, outputs)
 	for i := range all {
 		state, holders := now.receipt(&all[i])
 		receipts = append(receipts, erasureMessage(&all[i], state, append(holders, topics[i]...)))
 	}
+	s.addRemainingCopies(ctx, remaining, receipts)
 	return receipts
 }
 

@@ -106,11 +106,34 @@ func (s *Erasures) addIndirectCopies(ctx context.Context, topic string, all []er
 			found[query] = copies
 		}
 		for _, h := range copies.Holders[copies.direct:] {
-			same := func(named *gestav1.ErasureHolder) bool { return named.GetKind() == h.Kind && named.GetName() == h.Name }
-			if !slices.ContainsFunc(e.Holders, same) {
-				e.Holders = append(e.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
+			addUnlessNamed(e, h)
+		}
+	}
+}
+
+// addRemainingCopies adds to each receipt the dependents of the former derived topics that may still have its events.
+func (s *Erasures) addRemainingCopies(ctx context.Context, topics [][]string, receipts []*gestav1.Erasure) {
+	found := map[string][]Holder{}
+	for i, e := range receipts {
+		for _, topic := range topics[i] {
+			if _, known := found[topic]; !known {
+				// The receipt has already checked the outputs that are only assumed.
+				found[topic] = s.copiesOf(ctx, topic, false, []string{}).Holders
+			}
+			for _, h := range found[topic] {
+				if h.Kind != HolderSource { // its topic is named
+					addUnlessNamed(e, h)
+				}
 			}
 		}
+	}
+}
+
+// addUnlessNamed adds a holder to a receipt that does not name it yet.
+func addUnlessNamed(e *gestav1.Erasure, h Holder) {
+	same := func(named *gestav1.ErasureHolder) bool { return named.GetKind() == h.Kind && named.GetName() == h.Name }
+	if !slices.ContainsFunc(e.Holders, same) {
+		e.Holders = append(e.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
 	}
 }
 
