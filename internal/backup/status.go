@@ -128,5 +128,8 @@ func ListTimelines(ctx context.Context, repo *repository.Repository, current str
 		}
 		all = append(all, m)
 	}
+	if err := repo.CheckPresent(ctx); err != nil { // the listing of a missing directory is empty
+		return nil, err
+	}
 	return all, nil
 }

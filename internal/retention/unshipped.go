@@ -43,7 +43,9 @@ func unshipped(backups []Backup, requested time.Time) (holders []Holder, warning
 		case !b.lacks(requested):
 		case b.Stalled != "":
 			warnings = append(warnings, b.stalledWarning())
-		case b.Err == nil:
+		case b.Err != nil:
+			holders = append(holders, Holder{HolderBackup, b.Name, "may lack this request; its repository could not be read"})
+		default:
 			const reason = "lacks this request until its next upload, so a restore would not repeat it yet"
 			holders = append(holders, Holder{HolderBackup, b.Name, reason})
 		}

@@ -118,7 +118,7 @@ func (r *Repository) checkNewest(ctx context.Context, c *Catalog) (intact bool, 
 			return true, err
 		}
 	}
-	if err := r.checkPresent(ctx); err != nil {
+	if err := r.CheckPresent(ctx); err != nil {
 		return false, err
 	}
 	if _, err := r.timeline(ctx, c.Timeline.ID); err != nil {

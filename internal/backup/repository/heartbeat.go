@@ -54,7 +54,7 @@ type Heartbeat struct {
 // It usually costs two small reads.
 func (h *Heartbeat) Poll(ctx context.Context, checkpoint time.Time) error {
 	r := h.Repository
-	if err := r.checkPresent(ctx); err != nil {
+	if err := r.CheckPresent(ctx); err != nil {
 		return err
 	}
 	rollCall, err := r.store.Get(ctx, rollCallKey)

@@ -185,7 +185,7 @@ func (r *Repository) AddKey(ctx context.Context, timeline, userKey string) error
 	if !r.Encrypted() {
 		return errKey("the backup repository is not encrypted; to start encrypting, use a new location")
 	}
-	if err := r.checkPresent(ctx); err != nil {
+	if err := r.CheckPresent(ctx); err != nil {
 		return err
 	}
 	all, err := r.readKeys(ctx)

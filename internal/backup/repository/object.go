@@ -129,7 +129,7 @@ func (r *Repository) upload(ctx context.Context, key string, content io.Reader, 
 		}
 		stored, err := r.seal(compressed)
 		if err == nil {
-			err = r.checkPresent(ctx)
+			err = r.CheckPresent(ctx)
 		}
 		if err == nil {
 			err = r.store.Put(ctx, partKey(key, len(o.Parts)), stored)
@@ -217,7 +217,7 @@ func (r *Repository) encodeDocument(document any) ([]byte, Hash, error) {
 func (r *Repository) putDocument(ctx context.Context, key string, document any) error {
 	stored, _, err := r.encodeDocument(document)
 	if err == nil {
-		err = r.checkPresent(ctx)
+		err = r.CheckPresent(ctx)
 	}
 	if err != nil {
 		return err

@@ -165,9 +165,9 @@ func parseDescriptor(raw []byte) (d descriptor, err error) {
 	return d, nil
 }
 
-// checkPresent fails if the repository has disappeared or was replaced. Uploads call it first, because they would
+// CheckPresent fails if the repository has disappeared or was replaced. Uploads call it first, because they would
 // otherwise fill the disk below a missing mount.
-func (r *Repository) checkPresent(ctx context.Context) error {
+func (r *Repository) CheckPresent(ctx context.Context) error {
 	raw, err := r.readDescriptor(ctx)
 	if err != nil || bytes.Equal(raw, r.rawDescriptor) {
 		return err
@@ -181,7 +181,7 @@ func (r *Repository) checkPresent(ctx context.Context) error {
 // Repair writes repository.json and the timeline's wrapped key again if they are missing or corrupt. Neither can be
 // derived from other objects, so only a process that has the repository open can do that.
 func (r *Repository) Repair(ctx context.Context, c *Catalog) error {
-	err := r.checkPresent(ctx)
+	err := r.CheckPresent(ctx)
 	if code := errs.CodeOf(err); (code == errs.NotFound || code == errs.Corrupt) && !r.Replaced() && r.hasCheckpoint(ctx, c) {
 		// A file of another size has not decayed; another program has written it.
 		if raw, readErr := r.store.Get(ctx, descriptorKey); errs.CodeOf(readErr) == errs.NotFound {

@@ -47,7 +47,7 @@ func (r *Repository) CreateTimeline(ctx context.Context, t Timeline) error {
 
 // putTimeline stores a timeline's object with the given function, unless the timeline was deleted.
 func (r *Repository) putTimeline(ctx context.Context, t Timeline, put func(context.Context, string, []byte) error) error {
-	if err := r.checkPresent(ctx); err != nil {
+	if err := r.CheckPresent(ctx); err != nil {
 		return err
 	}
 	if _, err := r.store.Get(ctx, erasurePrefix+t.ID); err == nil {

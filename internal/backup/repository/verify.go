@@ -118,7 +118,7 @@ func (r *Repository) Verify(ctx context.Context, c *Catalog, o VerifyOptions) (*
 
 // verifyStructure checks what a restore needs before it has a catalog.
 func (r *Repository) verifyStructure(ctx context.Context, c *Catalog, v *Verification) error {
-	err := r.checkPresent(ctx)
+	err := r.CheckPresent(ctx)
 	if errs.CodeOf(err) == errs.NotFound && r.hasCheckpoint(ctx, c) {
 		err = errDamaged(descriptorKey, "is missing")
 	}

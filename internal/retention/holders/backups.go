@@ -2,6 +2,7 @@ package holders
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -90,12 +91,23 @@ func (f *Finder) StalledBackups(ctx context.Context) (all []retention.Backup) {
 	return all
 }
 
+// writtenTimeline returns the ID of a backup's current timeline if it is known to have data, and otherwise "".
+func (f *Finder) writtenTimeline(name string) string {
+	for _, status := range f.o.Backups.CachedStatuses() {
+		if status.GetName() == name && status.GetRecoveryPoint() != nil {
+			return status.GetTimeline()
+		}
+	}
+	return ""
+}
+
 // timelinesOf reads the timelines of a backup, and returns how long the current one keeps erased data.
 func (f *Finder) timelinesOf(ctx context.Context, r *resource.Resource) (lifetime time.Duration, all []retention.Timeline, err error) {
 	spec, err := r.Backup()
 	if err != nil {
 		return 0, nil, err
 	}
+	written := f.writtenTimeline(r.Name)
 	list, err := f.o.Backups.ListTimelines(ctx, &gestav1.ListTimelinesRequest{Name: r.Name})
 	for _, m := range list.GetTimelines() {
 		t := retention.Timeline{ID: m.GetId(), Current: m.GetCurrent(), Points: map[string]time.Time{}}
@@ -106,6 +118,9 @@ func (f *Finder) timelinesOf(ctx context.Context, r *resource.Resource) (lifetim
 			t.Points[p.GetName()] = p.GetTime().AsTime()
 		}
 		all = append(all, t)
+	}
+	if err == nil && written != "" && !slices.ContainsFunc(all, func(t retention.Timeline) bool { return t.ID == written }) {
+		return 0, nil, fmt.Errorf("timeline %s is missing", written)
 	}
 	return repository.Policy{Window: time.Duration(spec.Keep.Window)}.Lifetime(), all, err
 }

@@ -1,0 +1,43 @@
+package ownership_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+// backUpTo applies the backup, and creates a restore point.
+func (f *fixture) backUpTo(dir string) {
+	f.apply(fmt.Sprintf("{kind: backup, name: offsite, to: {directory: %q}}", dir))
+	must(f.db.CreateRestorePoint(f.t.Context(), "offsite", "before"))(f.t)
+}
+
+// bothReceipts returns the text of the receipts of the owner and of article/a.
+func (f *fixture) bothReceipts() []string {
+	return []string{fmt.Sprint(f.receipt()), fmt.Sprint(f.articleReceipt("a"))}
+}
+
+func TestReceiptsNameABackupThatHasDisappeared(t *testing.T) {
+	for name, lost := range map[string]string{"repository": "", "timelines": "timelines"} {
+		t.Run(name, func(t *testing.T) {
+			onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+				dir := t.TempDir()
+				f.put("article/a", `{"by": 17}`)
+				f.backUpTo(dir)
+				f.eraseNow()
+				<-time.After(time.Minute)
+				want(t, os.RemoveAll(filepath.Join(dir, lost)), nil)
+				for range 2 { // before and after the next upload
+					for _, receipt := range f.bothReceipts() {
+						wantText(t, receipt, "may contain the events; its repository could not be read")
+						wantText(t, receipt, "may lack this request")
+					}
+					f.put("article/b", `{"by": 18}`)
+					<-time.After(20 * time.Second)
+				}
+			})
+		})
+	}
+}
