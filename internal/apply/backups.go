@@ -15,6 +15,10 @@ type backupChecker struct {
 	prepareBackup     func(ctx context.Context, r *resource.Resource, dryRun bool) ([]string, error)
 }
 
+func (*backupChecker) planDeletion(_ context.Context, _ *resource.Resource, p *deletionPlan) {
+	p.warn("the repository keeps its data, but the receipts of later erasures will not name it")
+}
+
 // prepareBackups checks the store of each backup and creates its repository. It is the last check, because it has an
 // effect. An unchanged backup is prepared too, so that applying it again creates a repository that is missing, but a
 // failure is then only a note.

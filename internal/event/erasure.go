@@ -101,8 +101,18 @@ type Erasure struct {
 	// Outputs has the topics that may have been derived from Topic, also indirectly, at the time of the request. It is nil
 	// if they are unknown.
 	Outputs []string `json:"outputs,omitzero"`
+	// Repositories has the backup repositories that were known when this record, or one that it replaces, was requested.
+	Repositories []ErasureRepository `json:"repositories,omitempty"`
 	// Unmatched is set if the request found no stream. It has no tombstone and no receipt, but a restore repeats it.
 	Unmatched bool `json:"unmatched,omitempty"`
+}
+
+// ErasureRepository is a location to which a backup has written.
+type ErasureRepository struct {
+	Backup   string `json:"backup"`
+	Location string `json:"location"`
+	// Until is when the backup got another location, or zero if it still had this one.
+	Until time.Time `json:"until,omitzero"`
 }
 
 // ErasureInput locates the Erasure whose tombstone a source has propagated. It is zero if that is unknown.

@@ -61,6 +61,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		Replicas: find.Replicas, ErasedUpTo: find.ErasedUpTo, Readers: find.ErasureReaders, Lineage: find.Lineage(), Files: find.SinkFiles, Backups: find.BackupCopies,
 		Views: n.erasedInViews, ViewNodes: n.viewNodes, StalledBackups: find.StalledBackups, Dependents: find.Dependents,
 		MayRestoreUnknownStreams: find.MayRestoreUnknownStreams, BackupsWithOldTimelines: find.BackupsWithOldTimelines,
+		Repositories:     find.Repositories,
 		StoreCheckpoints: find.StoreCheckpoints,
 		Reimports:        n.sourceServer.PendingReimports, Self: n.ID(), CallPeers: n.engine.callOthers, Limits: &n.config.Limits,
 		RequireFeatureLevel: func(ctx context.Context) error {

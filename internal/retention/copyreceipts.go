@@ -69,6 +69,7 @@ func (w *Worker) newTracer() *tracer { return &tracer{w: w, unavailable: map[uin
 func (t *tracer) inherit(ctx context.Context, e, replaced *event.Erasure) {
 	e.Prior = replaced.AsPrior()
 	e.Rewritten = replaced.LastRewrite()
+	e.Repositories = mergeRepositories(e.Repositories, replaced.Repositories)
 	e.Reported = nil
 	if e.Cause == event.CauseNamed { // it covers all earlier uses of the key
 		e.FollowsDeletion = false
@@ -129,6 +130,7 @@ func (t *tracer) reported(ctx context.Context, e *event.Erasure) (_ event.Erasur
 		shareProgress(&shown, e)
 	}
 	for _, request := range requests {
+		shown.Repositories = mergeRepositories(shown.Repositories, request.Repositories)
 		if shown.Outputs == nil && request.isInputOf(&shown) {
 			shown.Outputs = request.Outputs
 		}

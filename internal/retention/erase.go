@@ -55,6 +55,8 @@ type eraseRequest struct {
 	reimport    []string // the value for Erasure.Reimport
 	actions     uint64   // the value for Erasure.Actions
 	uncounted   bool     // set if there may be more actions than that
+
+	repositories []event.ErasureRepository // the value for Erasure.Repositories
 }
 
 // erasesStream reports whether the request erases all events of a stream.

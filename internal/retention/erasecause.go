@@ -66,6 +66,7 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 			return err
 		}
 	}
+	e.Repositories = q.repositories
 	e.Outputs = q.Outputs
 	if sameEvents && before.Outputs != nil {
 		e.Outputs = before.Outputs
@@ -78,6 +79,7 @@ func (w *Worker) setOrigin(ctx context.Context, q *eraseRequest, e, before *even
 		e.Prior = before.Prior
 		e.Rewritten = before.LastRewrite()
 		e.Inputs = before.Inputs
+		e.Repositories = mergeRepositories(e.Repositories, before.Repositories)
 		e.Reported = before.Reported
 		e.Tombstone = before.Tombstone
 		if !before.Requested.IsZero() {

@@ -93,6 +93,8 @@ type ErasureOptions struct {
 	Reimports func(ctx context.Context, topic string, earlier []string) []string
 	// Backups returns the cluster's backups. It may be nil.
 	Backups func(ctx context.Context) []Backup
+	// Repositories returns the location of each retained version of a backup, most recently used first. It may be nil.
+	Repositories func() []event.ErasureRepository
 	// StalledBackups returns only the backups that are not uploading, without their timelines. It may be nil.
 	StalledBackups func(ctx context.Context) []Backup
 	// MayRestoreUnknownStreams reports whether a backup may have streams of which their shards have no trace. It may be nil.
@@ -373,6 +375,10 @@ func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) 
 	}
 	if err := s.findReimports(ctx, &info, requests); err != nil {
 		return nil, err
+	}
+	repositories := s.repositories()
+	for i := range requests {
+		requests[i].repositories = repositories
 	}
 	if len(requests) > 1 && requests[0].Event != "" && !requests[0].Dry && !requests[0].Reschedule {
 		all, err = s.eraseTogether(ctx, &info, requests)

@@ -280,6 +280,8 @@ type clusterState struct {
 	readers   []Reader
 	backups   []Backup
 	now       time.Time
+
+	repositories []event.ErasureRepository
 }
 
 // collectClusterState collects the inputs to the receipts of the given erasures.
@@ -291,6 +293,7 @@ func (s *Erasures) collectClusterState(ctx context.Context, all []eraseResult) *
 	// Readers come first, so that the report on a file is at least as new as the progress of its subscription.
 	readers := s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))
 	o := &clusterState{files: s.collectFileProgress(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: readers, now: s.r.o.Clock.Now()}
+	o.repositories = s.repositories()
 	o.viewNodes = map[string][]string{}
 	for i := range all {
 		if topic := all[i].Topic; s.o.ViewNodes != nil && o.viewNodes[topic] == nil {
@@ -323,6 +326,7 @@ func (o *clusterState) receipt(f *eraseResult) (state string, holders []Holder) 
 	for i := range o.backups {
 		holders = append(holders, o.backups[i].holders(&f.Erasure, o.now)...)
 	}
+	holders = append(holders, o.formerRepositories(&f.Erasure)...)
 	for _, node := range o.removed {
 		holders = append(holders, Holder{HolderRemovedNode, node, "removed from the cluster; its disk may contain the events until its data directory is deleted"})
 	}

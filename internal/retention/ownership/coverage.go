@@ -218,7 +218,8 @@ func (s *Service) unattributedCopies(ctx context.Context, q *search) []retention
 func (s *Service) allCopies(ctx context.Context, topic string) (all []retention.Holder) {
 	backups, _, _ := s.Meta.Resources(resource.KindBackup)
 	for _, b := range backups {
-		reason := "may have events of topic " + topic + " that the search missed, also in restore points and old timelines"
+		reason := "may have events of topic " + topic + " that the search missed, " +
+			"also in restore points, old timelines and former repositories"
 		all = append(all, retention.Holder{Kind: retention.HolderBackup, Name: b.Name, Reason: reason})
 	}
 	return append(all, s.Erasures.CopiesOf(ctx, topic, false).Holders...)

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/client"
 )
 
 // backUpTo applies the backup, and creates a restore point.
@@ -40,4 +43,43 @@ func TestReceiptsNameABackupThatHasDisappeared(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReceiptsNameFormerRepositories(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		unrelated, first, second := t.TempDir(), t.TempDir(), t.TempDir()
+		check := func(deleted bool) {
+			t.Helper()
+			receipts := f.bothReceipts()
+			for e, err := range f.db.Erasures(t.Context(), "same", "a") {
+				receipts = append(receipts, fmt.Sprint(must(e, err)(t)))
+			}
+			want(t, len(receipts), 3)
+			for _, receipt := range receipts {
+				wantText(t, receipt, first)
+				want(t, strings.Contains(receipt, second), deleted)
+				want(t, strings.Contains(receipt, unrelated), false)
+			}
+		}
+		f.backUpTo(unrelated)
+		f.backUpTo(first)
+		<-time.After(2 * time.Minute)
+		f.put("article/a", `{"by": 17}`)
+		f.apply(articleCopies)
+		awaitSources()
+		f.backUpTo(second)
+		f.erase(client.EraseOwnerOptions{})
+		awaitSources()
+		check(false)
+
+		wantText(t, must(f.db.PlanResourceDeletion(t.Context(), "backup", "offsite"))(t).Notes, "receipts")
+		want(t, f.db.DeleteResource(t.Context(), "backup", "offsite"), nil)
+		check(true)
+		f.eraseNow()
+		check(true)
+		f.put("article/a", `{"by": 18}`)
+		f.deleteArticle("a")
+		awaitSources()
+		check(true)
+	})
 }

@@ -1,0 +1,45 @@
+package retention
+
+import (
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// A repository keeps its data when its backup is deleted or gets another location. The cluster forgets deleted resources
+// and old versions, so each erasure records the repositories that are known at its time.
+
+// moveMargin is how long a backup may still write to a repository after a change of its location.
+const moveMargin = time.Minute
+
+// mergeRepositories returns the union of two lists. For a location that is in both, it takes the newer entry.
+func mergeRepositories(newer, older []event.ErasureRepository) (all []event.ErasureRepository) {
+	for _, r := range slices.Concat(newer, older) {
+		if !slices.ContainsFunc(all, func(known event.ErasureRepository) bool { return known.Location == r.Location }) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// repositories returns the known repositories, each with its last use.
+func (s *Erasures) repositories() []event.ErasureRepository {
+	if s.o.Repositories == nil {
+		return nil
+	}
+	return mergeRepositories(s.o.Repositories(), nil)
+}
+
+// formerRepositories returns the repositories that may contain an erasure's events, but that no backup uses.
+func (o *clusterState) formerRepositories(e *event.Erasure) (all []Holder) {
+	for _, r := range mergeRepositories(o.repositories, e.Repositories) {
+		inUse := r.Until.IsZero() && slices.Contains(o.repositories, r)
+		predates := !r.Until.IsZero() && r.Until.Add(moveMargin).Before(e.Since) && !followsRemoval(e)
+		if !inUse && !predates {
+			reason := "its former repository " + r.Location + " may contain the events; nothing expires there, so delete it manually"
+			all = append(all, Holder{HolderBackup, r.Backup, reason})
+		}
+	}
+	return all
+}
