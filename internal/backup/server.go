@@ -231,6 +231,23 @@ func (s *Server) ListTimelines(ctx context.Context, q *gestav1.ListTimelinesRequ
 	return &gestav1.ListTimelinesResponse{Timelines: all}, err
 }
 
+// StoredTimelines is like ListTimelines, but treats a timeline with a corrupt or missing checkpoint as unreadable. What
+// was uploaded after that checkpoint cannot be listed, but is still stored.
+func (s *Server) StoredTimelines(ctx context.Context, name string) ([]*gestav1.BackupTimeline, error) {
+	one, repo, err := s.findRepository(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	loadIntact := func(ctx context.Context, timeline string) (*repository.Catalog, error) {
+		catalog, err := repo.Load(ctx, timeline)
+		if err != nil {
+			return nil, err
+		}
+		return catalog, catalog.Broken
+	}
+	return describeTimelines(ctx, repo, one.timeline, loadIntact)
+}
+
 // DeleteTimeline deletes a timeline that no cluster writes.
 func (s *Server) DeleteTimeline(ctx context.Context, q *gestav1.DeleteTimelineRequest) (*gestav1.DeleteTimelineResponse, error) {
 	one, repo, err := s.findRepository(ctx, q.GetName())

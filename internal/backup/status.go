@@ -104,13 +104,23 @@ func (c *Coordinator) condition(failure error) (state, reason string) {
 }
 
 // ListTimelines describes the timelines of a repository, oldest first. current is the ID of the one to mark as current.
-func ListTimelines(ctx context.Context, repo *repository.Repository, current string) (all []*gestav1.BackupTimeline, err error) {
+func ListTimelines(ctx context.Context, repo *repository.Repository, current string) ([]*gestav1.BackupTimeline, error) {
+	return describeTimelines(ctx, repo, current, repo.Load)
+}
+
+// catalogLoader returns the catalog of a timeline.
+type catalogLoader func(ctx context.Context, timeline string) (*repository.Catalog, error)
+
+// describeTimelines implements ListTimelines. A corrupt timeline has only its ID, and is an error if it is current.
+func describeTimelines(
+	ctx context.Context, repo *repository.Repository, current string, load catalogLoader,
+) (all []*gestav1.BackupTimeline, err error) {
 	timelines, err := repo.Timelines(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, t := range timelines {
-		catalog, err := repo.Load(ctx, t.ID)
+		catalog, err := load(ctx, t.ID)
 		if errs.CodeOf(err) == errs.NotFound { // deleted since the listing
 			continue
 		} else if errs.CodeOf(err) == errs.Corrupt && t.ID != current {
@@ -128,8 +138,8 @@ func ListTimelines(ctx context.Context, repo *repository.Repository, current str
 		}
 		all = append(all, m)
 	}
-	if err := repo.CheckPresent(ctx); err != nil { // the listing of a missing directory is empty
-		return nil, err
+	if len(all) == 0 { // the listing of a missing directory is empty too
+		return nil, repo.CheckPresent(ctx)
 	}
 	return all, nil
 }

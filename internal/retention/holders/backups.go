@@ -108,8 +108,8 @@ func (f *Finder) timelinesOf(ctx context.Context, r *resource.Resource) (lifetim
 		return 0, nil, err
 	}
 	written := f.writtenTimeline(r.Name)
-	list, err := f.o.Backups.ListTimelines(ctx, &gestav1.ListTimelinesRequest{Name: r.Name})
-	for _, m := range list.GetTimelines() {
+	list, err := f.o.Backups.StoredTimelines(ctx, r.Name)
+	for _, m := range list {
 		t := retention.Timeline{ID: m.GetId(), Current: m.GetCurrent(), Points: map[string]time.Time{}}
 		for _, p := range m.GetRanges() {
 			t.Ranges = append(t.Ranges, retention.Period{From: p.GetFrom().AsTime(), To: p.GetTo().AsTime()})

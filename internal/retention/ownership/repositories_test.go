@@ -83,3 +83,21 @@ func TestReceiptsNameFormerRepositories(t *testing.T) {
 		check(true)
 	})
 }
+
+// The restore points after a corrupt checkpoint cannot be listed, but their data is still in the repository.
+func TestReceiptsNameABackupWithACorruptCheckpoint(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		dir := t.TempDir()
+		f.put("article/a", `{"by": 17}`)
+		f.backUpTo(dir)
+		f.eraseNow()
+		<-time.After(time.Minute)
+		checkpoints := must(filepath.Glob(filepath.Join(dir, "*", "checkpoints", "*")))(t)
+		for _, file := range checkpoints[1:] {
+			want(t, os.WriteFile(file, []byte("corrupt"), 0o600), nil)
+		}
+		for _, receipt := range f.bothReceipts() {
+			wantText(t, receipt, "may contain the events; its repository could not be read")
+		}
+	})
+}
