@@ -37,9 +37,18 @@ func (o *clusterState) formerRepositories(e *event.Erasure) (all []Holder) {
 		inUse := r.Until.IsZero() && slices.Contains(o.repositories, r)
 		predates := !r.Until.IsZero() && r.Until.Add(moveMargin).Before(e.Since) && !followsRemoval(e)
 		if !inUse && !predates {
-			reason := "its former repository " + r.Location + " may contain the events; nothing expires there, so delete it manually"
-			all = append(all, Holder{HolderBackup, r.Backup, reason})
+			all = append(all, Holder{HolderBackup, r.Backup, formerReason(r)})
 		}
 	}
 	return all
+}
+
+// formerReason describes a former repository. It omits the location, which the permission to erase does not reveal.
+func formerReason(r event.ErasureRepository) string {
+	when := "at the time of the request"
+	if !r.Until.IsZero() {
+		when = "until " + r.Until.UTC().Format(time.RFC3339)
+	}
+	return "the repository that it used " + when + " may contain the events; " +
+		"unless a current backup uses the same storage, nothing expires there, so delete it manually"
 }

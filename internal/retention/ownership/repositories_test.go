@@ -56,9 +56,10 @@ func TestReceiptsNameFormerRepositories(t *testing.T) {
 			}
 			want(t, len(receipts), 3)
 			for _, receipt := range receipts {
-				wantText(t, receipt, first)
-				want(t, strings.Contains(receipt, second), deleted)
-				want(t, strings.Contains(receipt, unrelated), false)
+				wantText(t, receipt, "used until 2000-01-01T00:02") // the first
+				want(t, strings.Contains(receipt, "used at the time of the request"), deleted)
+				want(t, strings.Contains(receipt, "used until 2000-01-01T00:00"), false) // the unrelated one
+				want(t, strings.Contains(receipt, filepath.Dir(first)), false)
 			}
 		}
 		f.backUpTo(unrelated)
