@@ -56,7 +56,7 @@ func (c *compactor) replace(first uint64, from string) error {
 		return c.log.Replace(first, from)
 	}
 	if first > c.ix.Newest() { // sealSegment still owns the table file
-		return errs.New(errs.Unavailable, "cannot replace segment %s until it has been indexed; the next scrub retries", other.Name)
+		return errs.New(errs.Unavailable, "cannot replace segment %s until it has been indexed; the repair is retried automatically", other.Name)
 	}
 	w := c.newTableBuilder(first)
 	var own *event.Removal // the newest removal record in the segment itself
