@@ -77,7 +77,8 @@ func (w *writer) commit(shard uint32, updates ...*update) error {
 	f := w.file
 	apply := func() {
 		for _, u := range updates {
-			if u.applyTo(&u.t.progress, shard); u.write != nil {
+			u.applyTo(&u.t.progress, shard)
+			if u.write != nil {
 				u.t.changes++
 			}
 			f.residue = f.residue || u.removes
