@@ -46,6 +46,8 @@ type UndoneOwner struct {
 // Undone is the work that a restore leaves for the node's first start. Its JSON encoding is stored in restoredName.
 type Undone struct {
 	Erasures []Repetition `json:"erasures"`
+	// Repositories has the backup repositories that the undone erasures knew, newest first.
+	Repositories []event.ErasureRepository `json:"repositories,omitempty"`
 	// Owners is sorted by the time of the request.
 	Owners []UndoneOwner `json:"-"`
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/retention"
 )
 
 // repeatErasures repeats the requests that a restore has undone. It must return before clients are admitted, and
@@ -21,6 +22,7 @@ func (n *Node) repeatErasures(ctx context.Context) error {
 			"file", n.dataDir.Path(datadir.RestoredOwnersName))
 		return nil
 	}
+	ctx = retention.WithUndoneRepositories(ctx, work.Repositories)
 	reapply := func(records []datadir.Repetition) error {
 		return n.erasures.Reapply(ctx, n.dataDir.RestoreID(), records)
 	}

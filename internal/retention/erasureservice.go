@@ -376,7 +376,7 @@ func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) 
 	if err := s.findReimports(ctx, &info, requests); err != nil {
 		return nil, err
 	}
-	repositories := s.repositories()
+	repositories := s.repositoriesToRecord(ctx)
 	for i := range requests {
 		requests[i].repositories = repositories
 	}

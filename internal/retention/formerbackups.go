@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -29,6 +30,20 @@ func (s *Erasures) repositories() []event.ErasureRepository {
 		return nil
 	}
 	return mergeRepositories(s.o.Repositories(), nil)
+}
+
+type undoneRepositoriesKey struct{}
+
+// WithUndoneRepositories returns a context in which erasures also record repositories that a restored cluster may not
+// know. It applies only to the shards that this node leads.
+func WithUndoneRepositories(ctx context.Context, all []event.ErasureRepository) context.Context {
+	return context.WithValue(ctx, undoneRepositoriesKey{}, all)
+}
+
+// repositoriesToRecord returns the value of Erasure.Repositories for a new request.
+func (s *Erasures) repositoriesToRecord(ctx context.Context) []event.ErasureRepository {
+	undone, _ := ctx.Value(undoneRepositoriesKey{}).([]event.ErasureRepository)
+	return mergeRepositories(s.repositories(), undone)
 }
 
 // formerRepositories returns the repositories that may contain an erasure's events, but that no backup uses.

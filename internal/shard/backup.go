@@ -110,7 +110,7 @@ func (b BackupLog) Erasures(after uint64, limit int) (found []event.Erasure, nex
 			if !e.Due.IsZero() {
 				one := *e
 				one.Prior = nil
-				one.Reported, one.Inputs, one.Outputs, one.Repositories = nil, nil, nil, nil // only receipts need them
+				one.Reported, one.Inputs, one.Outputs = nil, nil, nil // only receipts need them
 				found = append(found, one)
 			}
 		}

@@ -75,3 +75,29 @@ func TestDiscardedEventsAreNotInTheRestoredTopic(t *testing.T) {
 		}
 	})
 }
+
+func TestRepeatedReceiptsNameALaterBackup(t *testing.T) {
+	withOwners(t, func(w *testEnv, s *server) {
+		s.putBy("orders", "a", "ann")
+		s.putBy("orders", "b", "bob")
+		before := markTime()
+		advanceTime(settleTime)
+		s.apply(fmt.Sprintf("{kind: backup, name: second, to: {directory: %q}}", w.t.TempDir()))
+		s.eraseOwner("ann")
+		s.erase("orders", "b")
+		w.must(s.DeleteResource(w.t.Context(), "backup", "second"))
+		s.finish()
+
+		r, _ := w.restore(at(before))
+		holders := map[string][]client.ErasureHolder{"ann": r.ownerReceipt("ann").Holders, "b": nil}
+		for e, err := range r.Erasures(w.t.Context(), "orders", "b") {
+			w.must(err)
+			holders["b"] = e.Holders
+		}
+		for subject, got := range holders {
+			if !slices.ContainsFunc(got, func(h client.ErasureHolder) bool { return h.Name == "second" }) {
+				w.t.Errorf("the receipt for %s names %v, want the backup that the restore has undone", subject, got)
+			}
+		}
+	})
+}

@@ -182,5 +182,20 @@ func (p *Plan) undone(logs map[uint32]meta.RestoredLog) (work datadir.Undone) {
 		}
 		work.Owners = append(work.Owners, o.UndoneOwner)
 	}
+	work.Repositories = p.knownRepositories()
 	return work
+}
+
+// knownRepositories returns the repositories in the candidates' records, newest first.
+func (p *Plan) knownRepositories() (all []event.ErasureRepository) {
+	seen := map[string]bool{}
+	for _, c := range slices.Backward(p.candidates) {
+		for _, r := range c.Repositories {
+			if !seen[r.Location] {
+				seen[r.Location] = true
+				all = append(all, r)
+			}
+		}
+	}
+	return all
 }
