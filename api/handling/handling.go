@@ -34,11 +34,20 @@ type Frame struct {
 	Drain string
 	// Warnings describe problems with the handler's build, for its log.
 	Warnings []string
+	// Invitations ask the handler's process to attach to further nodes.
+	Invitations []Invitation
+}
+
+// Invitation is a gesta.v1.Invitation.
+type Invitation struct {
+	NodeID, Address string
+	Ticket          []byte
 }
 
 // Empty reports whether the frame has no content.
 func (f *Frame) Empty() bool {
-	return len(f.Evicts) == 0 && len(f.Tasks) == 0 && len(f.Faults) == 0 && f.Drain == "" && len(f.Warnings) == 0
+	return len(f.Evicts) == 0 && len(f.Tasks) == 0 && len(f.Faults) == 0 && f.Drain == "" && len(f.Warnings) == 0 &&
+		len(f.Invitations) == 0
 }
 
 // Evict instructs a handler to discard a session.
@@ -99,6 +108,8 @@ type Command struct {
 	Deadline int64
 	// Aside is opaque request context that the receiving server passes to an in-process handler.
 	Aside []byte
+	// Direct is true if a caller has just sent the command, and false if it comes from stored data.
+	Direct bool
 }
 
 // Pair is a metadata entry.

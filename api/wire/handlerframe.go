@@ -13,6 +13,8 @@ type HandlerFrame struct {
 	Credit  uint64
 	// Drain and Goodbye hold the reasons of those messages, or nil if they are absent.
 	Drain, Goodbye *string
+	// Ticket is that of an invitation, or nil. It points into the input.
+	Ticket []byte
 }
 
 // Limits on a handler's frame, and their errors.
@@ -65,6 +67,7 @@ func (f *HandlerFrame) fields(c *Codec) {
 		Number(c, 3, &f.Credit)
 		reason(c, 4, &f.Drain)
 		reason(c, 5, &f.Goodbye)
+		c.Part(6, &f.Ticket)
 	}
 }
 

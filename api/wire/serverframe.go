@@ -91,6 +91,18 @@ func (f *ServerFrame) fields(c *Codec) {
 			message(c, Item(c, &f.Warnings, i))
 			c.Close()
 		}
+		for i := 0; c.Open(7, i < len(f.Invitations)); i++ {
+			invitation(c, Item(c, &f.Invitations, i))
+			c.Close()
+		}
+	}
+}
+
+func invitation(c *Codec, v *handling.Invitation) {
+	for c.Fields("invitation") {
+		c.Text(1, &v.NodeID)
+		c.Text(2, &v.Address)
+		c.Part(3, &v.Ticket)
 	}
 }
 
@@ -178,6 +190,7 @@ func (f *ServerFrame) command(c *Codec, m *handling.Command) {
 		received := uint64(m.Received)
 		c.Fixed(6, &received)
 		m.Received = int64(received)
+		c.Flag(7, &m.Direct)
 	}
 	if c.Reading() {
 		for i, p := range m.Metadata {

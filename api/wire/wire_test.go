@@ -44,15 +44,16 @@ func handlerFrame() *gestav1.HandlerFrame {
 			{TaskId: 2, Missing: true},
 			{TaskId: 3, Failure: &gestav1.Failure{}, State: &gestav1.EntityState{}},
 		},
-		Credit: 5, Drain: &gestav1.Drain{Reason: "go"}, Goodbye: &gestav1.Goodbye{},
+		Credit: 5, Drain: &gestav1.Drain{Reason: "go"}, Goodbye: &gestav1.Goodbye{}, Ticket: []byte("t"),
 	}
 }
 
 func serverFrame() *gestav1.ServerFrame {
 	return &gestav1.ServerFrame{
-		Welcome:  &gestav1.Welcome{Protocol: 1},
-		Warnings: []*gestav1.Warning{{Message: "a"}, {Message: "b"}},
-		Evicts:   []*gestav1.Evict{{Kind: "k", Key: "a", Session: 7}, {Key: "b"}},
+		Welcome:     &gestav1.Welcome{Protocol: 1},
+		Warnings:    []*gestav1.Warning{{Message: "a"}, {Message: "b"}},
+		Invitations: []*gestav1.Invitation{{NodeId: "n2", Address: "b:1", Ticket: []byte("t")}, {NodeId: "n3"}},
+		Evicts:      []*gestav1.Evict{{Kind: "k", Key: "a", Session: 7}, {Key: "b"}},
 		Tasks: []*gestav1.Task{
 			{
 				Id: 1, Kind: "k", Key: "a", Session: 7, Revision: 3, Base: gestav1.TaskBase_TASK_BASE_COLD, StateAt: 9, WantState: true,
@@ -63,7 +64,7 @@ func serverFrame() *gestav1.ServerFrame {
 					{
 						Id: "i", Name: "Do", Metadata: map[string]string{"actor": "me", "b": ""},
 						Payload:     &gestav1.Payload{Type: "D", Data: make([]byte, 20_000)},
-						ReturnState: true, ReceivedUnixNanos: 5,
+						ReturnState: true, ReceivedUnixNanos: 5, Direct: true,
 					},
 					{Id: "j", Payload: &gestav1.Payload{}},
 				},

@@ -166,5 +166,5 @@ func (x *executor) handlerCommand(cmd *command, b *binding, payload *event.Paylo
 	}
 	wantsState := call.ReturnState || b.stateless || cmd.constraints != nil
 	return &Command{ID: cmd.id, Name: call.Command, Payload: payload, Metadata: call.Metadata, ReturnState: wantsState, Received: call.presentedTime().UnixNano(),
-		Deadline: call.deadlineNanos(), Aside: call.RequestContext}
+		Deadline: call.deadlineNanos(), Aside: call.RequestContext, Direct: call.Hops == 0 && call.Receipt == nil}
 }

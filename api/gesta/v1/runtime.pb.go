@@ -93,7 +93,10 @@ type HandlerFrame struct {
 	// The server sends ServerFrame.drain after the last task.
 	Drain *Drain `protobuf:"bytes,4,opt,name=drain,proto3" json:"drain,omitempty"`
 	// The handler's final message. Unfinished tasks are abandoned.
-	Goodbye       *Goodbye `protobuf:"bytes,5,opt,name=goodbye,proto3" json:"goodbye,omitempty"`
+	Goodbye *Goodbye `protobuf:"bytes,5,opt,name=goodbye,proto3" json:"goodbye,omitempty"`
+	// Invitation.ticket, in the first frame of a secondary attachment. Every node but the invited one refuses it, as does a
+	// server that has no invitations.
+	Ticket        []byte `protobuf:"bytes,6,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -163,6 +166,13 @@ func (x *HandlerFrame) GetGoodbye() *Goodbye {
 	return nil
 }
 
+func (x *HandlerFrame) GetTicket() []byte {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
+}
+
 // ServerFrame is a message from the server. Its fields must be processed in field order. A frame is at most 1 MiB
 // larger than its largest event, state or command.
 type ServerFrame struct {
@@ -179,7 +189,9 @@ type ServerFrame struct {
 	// send Goodbye, then attach again.
 	Drain *Drain `protobuf:"bytes,5,opt,name=drain,proto3" json:"drain,omitempty"`
 	// Problems with this build that do not end the attachment, for the handler to log.
-	Warnings      []*Warning `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []*Warning `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// Requests for secondary attachments. They are sent only on a primary attachment that set Hello.accepts_invitations.
+	Invitations   []*Invitation `protobuf:"bytes,7,rep,name=invitations,proto3" json:"invitations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -256,6 +268,81 @@ func (x *ServerFrame) GetWarnings() []*Warning {
 	return nil
 }
 
+func (x *ServerFrame) GetInvitations() []*Invitation {
+	if x != nil {
+		return x.Invitations
+	}
+	return nil
+}
+
+// Invitation asks a handler process to open a secondary attachment, with the same Hello and a ticket. The process makes
+// one attempt, unless this primary already has a secondary for the node. It ignores any failure, because the server
+// repeats the invitation. When the primary ends, the process drains its secondaries.
+//
+// Task IDs, sessions and credit belong to one attachment. A session must never be used for a task of another.
+type Invitation struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the node to attach to.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// The node's advertised gRPC address, as host:port.
+	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	// An opaque value for HandlerFrame.ticket, which identifies the process and the node. It grants no permission.
+	Ticket        []byte `protobuf:"bytes,3,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Invitation) Reset() {
+	*x = Invitation{}
+	mi := &file_gesta_v1_runtime_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Invitation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Invitation) ProtoMessage() {}
+
+func (x *Invitation) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_runtime_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
+func (*Invitation) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Invitation) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+func (x *Invitation) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Invitation) GetTicket() []byte {
+	if x != nil {
+		return x.Ticket
+	}
+	return nil
+}
+
 // Hello identifies the handler and the entity kinds that it serves.
 type Hello struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -275,14 +362,16 @@ type Hello struct {
 	Descriptors []byte `protobuf:"bytes,6,opt,name=descriptors,proto3" json:"descriptors,omitempty"`
 	// The process's name within its service, used for display and load balancing: up to 256 bytes. If empty, the server
 	// assigns one.
-	Process       string `protobuf:"bytes,7,opt,name=process,proto3" json:"process,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Process string `protobuf:"bytes,7,opt,name=process,proto3" json:"process,omitempty"`
+	// True if the process can open secondary attachments; see Invitation.
+	AcceptsInvitations bool `protobuf:"varint,8,opt,name=accepts_invitations,json=acceptsInvitations,proto3" json:"accepts_invitations,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[2]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -294,7 +383,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[2]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -307,7 +396,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{2}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Hello) GetService() string {
@@ -357,6 +446,13 @@ func (x *Hello) GetProcess() string {
 		return x.Process
 	}
 	return ""
+}
+
+func (x *Hello) GetAcceptsInvitations() bool {
+	if x != nil {
+		return x.AcceptsInvitations
+	}
+	return false
 }
 
 // EntityKind describes an entity kind and how it is served.
@@ -409,7 +505,7 @@ type EntityKind struct {
 
 func (x *EntityKind) Reset() {
 	*x = EntityKind{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[3]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -421,7 +517,7 @@ func (x *EntityKind) String() string {
 func (*EntityKind) ProtoMessage() {}
 
 func (x *EntityKind) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[3]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -434,7 +530,7 @@ func (x *EntityKind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntityKind.ProtoReflect.Descriptor instead.
 func (*EntityKind) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{3}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *EntityKind) GetName() string {
@@ -566,7 +662,7 @@ type CommandType struct {
 
 func (x *CommandType) Reset() {
 	*x = CommandType{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[4]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -578,7 +674,7 @@ func (x *CommandType) String() string {
 func (*CommandType) ProtoMessage() {}
 
 func (x *CommandType) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[4]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -591,7 +687,7 @@ func (x *CommandType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommandType.ProtoReflect.Descriptor instead.
 func (*CommandType) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{4}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CommandType) GetName() string {
@@ -640,7 +736,7 @@ type CommandFields struct {
 
 func (x *CommandFields) Reset() {
 	*x = CommandFields{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[5]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -652,7 +748,7 @@ func (x *CommandFields) String() string {
 func (*CommandFields) ProtoMessage() {}
 
 func (x *CommandFields) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[5]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -665,7 +761,7 @@ func (x *CommandFields) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommandFields.ProtoReflect.Descriptor instead.
 func (*CommandFields) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CommandFields) GetPaths() []string {
@@ -707,7 +803,7 @@ type EventType struct {
 
 func (x *EventType) Reset() {
 	*x = EventType{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[6]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -719,7 +815,7 @@ func (x *EventType) String() string {
 func (*EventType) ProtoMessage() {}
 
 func (x *EventType) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[6]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -732,7 +828,7 @@ func (x *EventType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventType.ProtoReflect.Descriptor instead.
 func (*EventType) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *EventType) GetName() string {
@@ -782,7 +878,7 @@ type StateType struct {
 
 func (x *StateType) Reset() {
 	*x = StateType{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[7]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +890,7 @@ func (x *StateType) String() string {
 func (*StateType) ProtoMessage() {}
 
 func (x *StateType) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[7]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +903,7 @@ func (x *StateType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateType.ProtoReflect.Descriptor instead.
 func (*StateType) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *StateType) GetName() string {
@@ -852,7 +948,7 @@ type SnapshotPolicy struct {
 
 func (x *SnapshotPolicy) Reset() {
 	*x = SnapshotPolicy{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[8]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -864,7 +960,7 @@ func (x *SnapshotPolicy) String() string {
 func (*SnapshotPolicy) ProtoMessage() {}
 
 func (x *SnapshotPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[8]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -877,7 +973,7 @@ func (x *SnapshotPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotPolicy.ProtoReflect.Descriptor instead.
 func (*SnapshotPolicy) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SnapshotPolicy) GetPolicy() isSnapshotPolicy_Policy {
@@ -945,7 +1041,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[9]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -957,7 +1053,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[9]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -970,7 +1066,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Welcome) GetProtocol() uint32 {
@@ -1034,7 +1130,7 @@ type HandlerLimits struct {
 
 func (x *HandlerLimits) Reset() {
 	*x = HandlerLimits{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[10]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1046,7 +1142,7 @@ func (x *HandlerLimits) String() string {
 func (*HandlerLimits) ProtoMessage() {}
 
 func (x *HandlerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[10]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1059,7 +1155,7 @@ func (x *HandlerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandlerLimits.ProtoReflect.Descriptor instead.
 func (*HandlerLimits) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *HandlerLimits) GetEventBytes() uint64 {
@@ -1136,7 +1232,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[11]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1148,7 +1244,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[11]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1161,7 +1257,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Task) GetId() uint64 {
@@ -1270,13 +1366,16 @@ type Command struct {
 	ReturnState bool `protobuf:"varint,5,opt,name=return_state,json=returnState,proto3" json:"return_state,omitempty"`
 	// The time at which the server received the command, in Unix nanoseconds. Decide should use it as the current time.
 	ReceivedUnixNanos uint64 `protobuf:"fixed64,6,opt,name=received_unix_nanos,json=receivedUnixNanos,proto3" json:"received_unix_nanos,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// True if a caller has just sent the command, and can correct it. False for a command that comes from stored data (a
+	// timer, an action or a subscription), and from a server before release 0.6.
+	Direct        bool `protobuf:"varint,7,opt,name=direct,proto3" json:"direct,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[12]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1288,7 +1387,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[12]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1301,7 +1400,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Command) GetId() string {
@@ -1346,6 +1445,13 @@ func (x *Command) GetReceivedUnixNanos() uint64 {
 	return 0
 }
 
+func (x *Command) GetDirect() bool {
+	if x != nil {
+		return x.Direct
+	}
+	return false
+}
+
 // Result is the handler's response to a task.
 type Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1370,7 +1476,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[13]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1382,7 +1488,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[13]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1395,7 +1501,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Result) GetTaskId() uint64 {
@@ -1463,7 +1569,7 @@ type Decision struct {
 
 func (x *Decision) Reset() {
 	*x = Decision{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[14]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1581,7 @@ func (x *Decision) String() string {
 func (*Decision) ProtoMessage() {}
 
 func (x *Decision) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[14]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1594,7 @@ func (x *Decision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Decision.ProtoReflect.Descriptor instead.
 func (*Decision) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Decision) GetOutcome() isDecision_Outcome {
@@ -1591,7 +1697,7 @@ type Acceptance struct {
 
 func (x *Acceptance) Reset() {
 	*x = Acceptance{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[15]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1603,7 +1709,7 @@ func (x *Acceptance) String() string {
 func (*Acceptance) ProtoMessage() {}
 
 func (x *Acceptance) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[15]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1616,7 +1722,7 @@ func (x *Acceptance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acceptance.ProtoReflect.Descriptor instead.
 func (*Acceptance) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Acceptance) GetEvents() []*Event {
@@ -1679,7 +1785,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[16]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1691,7 +1797,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[16]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1704,7 +1810,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{16}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Action) GetName() string {
@@ -1784,7 +1890,7 @@ type SendCommand struct {
 
 func (x *SendCommand) Reset() {
 	*x = SendCommand{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1796,7 +1902,7 @@ func (x *SendCommand) String() string {
 func (*SendCommand) ProtoMessage() {}
 
 func (x *SendCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1809,7 +1915,7 @@ func (x *SendCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendCommand.ProtoReflect.Descriptor instead.
 func (*SendCommand) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{17}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SendCommand) GetKind() string {
@@ -1888,7 +1994,7 @@ type ActionFailure struct {
 
 func (x *ActionFailure) Reset() {
 	*x = ActionFailure{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1900,7 +2006,7 @@ func (x *ActionFailure) String() string {
 func (*ActionFailure) ProtoMessage() {}
 
 func (x *ActionFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1913,7 +2019,7 @@ func (x *ActionFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionFailure.ProtoReflect.Descriptor instead.
 func (*ActionFailure) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{18}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ActionFailure) GetActionId() string {
@@ -1995,7 +2101,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2007,7 +2113,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2020,7 +2126,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{19}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Rejection) GetCode() string {
@@ -2057,7 +2163,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +2175,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +2188,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{20}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Retry) GetAfter() *durationpb.Duration {
@@ -2110,7 +2216,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2122,7 +2228,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2135,7 +2241,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{21}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Failure) GetMessage() string {
@@ -2164,7 +2270,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2176,7 +2282,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2189,7 +2295,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{22}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Fault) GetTaskId() uint64 {
@@ -2238,7 +2344,7 @@ type Warning struct {
 
 func (x *Warning) Reset() {
 	*x = Warning{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2250,7 +2356,7 @@ func (x *Warning) String() string {
 func (*Warning) ProtoMessage() {}
 
 func (x *Warning) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2263,7 +2369,7 @@ func (x *Warning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Warning.ProtoReflect.Descriptor instead.
 func (*Warning) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{23}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Warning) GetMessage() string {
@@ -2289,7 +2395,7 @@ type Evict struct {
 
 func (x *Evict) Reset() {
 	*x = Evict{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2407,7 @@ func (x *Evict) String() string {
 func (*Evict) ProtoMessage() {}
 
 func (x *Evict) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2314,7 +2420,7 @@ func (x *Evict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evict.ProtoReflect.Descriptor instead.
 func (*Evict) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{24}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Evict) GetKind() string {
@@ -2349,7 +2455,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2361,7 +2467,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[25]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2374,7 +2480,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{25}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Drain) GetReason() string {
@@ -2395,7 +2501,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[26]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2407,7 +2513,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[26]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2420,7 +2526,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{26}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -2434,20 +2540,27 @@ var File_gesta_v1_runtime_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\n" +
-	"\x16gesta/v1/runtime.proto\x12\bgesta.v1\x1a\x17gesta/v1/entities.proto\x1a\x14gesta/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\"\xcd\x01\n" +
+	"\x16gesta/v1/runtime.proto\x12\bgesta.v1\x1a\x17gesta/v1/entities.proto\x1a\x14gesta/v1/event.proto\x1a\x1egoogle/protobuf/duration.proto\"\xe5\x01\n" +
 	"\fHandlerFrame\x12%\n" +
 	"\x05hello\x18\x01 \x01(\v2\x0f.gesta.v1.HelloR\x05hello\x12*\n" +
 	"\aresults\x18\x02 \x03(\v2\x10.gesta.v1.ResultR\aresults\x12\x16\n" +
 	"\x06credit\x18\x03 \x01(\rR\x06credit\x12%\n" +
 	"\x05drain\x18\x04 \x01(\v2\x0f.gesta.v1.DrainR\x05drain\x12+\n" +
-	"\agoodbye\x18\x05 \x01(\v2\x11.gesta.v1.GoodbyeR\agoodbye\"\x88\x02\n" +
+	"\agoodbye\x18\x05 \x01(\v2\x11.gesta.v1.GoodbyeR\agoodbye\x12\x16\n" +
+	"\x06ticket\x18\x06 \x01(\fR\x06ticket\"\xc0\x02\n" +
 	"\vServerFrame\x12+\n" +
 	"\awelcome\x18\x01 \x01(\v2\x11.gesta.v1.WelcomeR\awelcome\x12'\n" +
 	"\x06evicts\x18\x02 \x03(\v2\x0f.gesta.v1.EvictR\x06evicts\x12$\n" +
 	"\x05tasks\x18\x03 \x03(\v2\x0e.gesta.v1.TaskR\x05tasks\x12'\n" +
 	"\x06faults\x18\x04 \x03(\v2\x0f.gesta.v1.FaultR\x06faults\x12%\n" +
 	"\x05drain\x18\x05 \x01(\v2\x0f.gesta.v1.DrainR\x05drain\x12-\n" +
-	"\bwarnings\x18\x06 \x03(\v2\x11.gesta.v1.WarningR\bwarnings\"\xd3\x01\n" +
+	"\bwarnings\x18\x06 \x03(\v2\x11.gesta.v1.WarningR\bwarnings\x126\n" +
+	"\vinvitations\x18\a \x03(\v2\x14.gesta.v1.InvitationR\vinvitations\"W\n" +
+	"\n" +
+	"Invitation\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
+	"\x06ticket\x18\x03 \x01(\fR\x06ticket\"\x84\x02\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x14\n" +
 	"\x05build\x18\x02 \x01(\tR\x05build\x12\x1a\n" +
@@ -2455,7 +2568,8 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\x05kinds\x18\x04 \x03(\v2\x14.gesta.v1.EntityKindR\x05kinds\x12\x16\n" +
 	"\x06credit\x18\x05 \x01(\rR\x06credit\x12 \n" +
 	"\vdescriptors\x18\x06 \x01(\fR\vdescriptors\x12\x18\n" +
-	"\aprocess\x18\a \x01(\tR\aprocess\"\xe8\x04\n" +
+	"\aprocess\x18\a \x01(\tR\aprocess\x12/\n" +
+	"\x13accepts_invitations\x18\b \x01(\bR\x12acceptsInvitations\"\xe8\x04\n" +
 	"\n" +
 	"EntityKind\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
@@ -2538,14 +2652,15 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\n" +
 	"want_state\x18\f \x01(\bR\twantState\x12\x1f\n" +
 	"\vevery_state\x18\r \x01(\bR\n" +
-	"everyState\"\xa7\x02\n" +
+	"everyState\"\xbf\x02\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12+\n" +
 	"\apayload\x18\x03 \x01(\v2\x11.gesta.v1.PayloadR\apayload\x12;\n" +
 	"\bmetadata\x18\x04 \x03(\v2\x1f.gesta.v1.Command.MetadataEntryR\bmetadata\x12!\n" +
 	"\freturn_state\x18\x05 \x01(\bR\vreturnState\x12.\n" +
-	"\x13received_unix_nanos\x18\x06 \x01(\x06R\x11receivedUnixNanos\x1a;\n" +
+	"\x13received_unix_nanos\x18\x06 \x01(\x06R\x11receivedUnixNanos\x12\x16\n" +
+	"\x06direct\x18\a \x01(\bR\x06direct\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf7\x01\n" +
@@ -2653,101 +2768,103 @@ func file_gesta_v1_runtime_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_v1_runtime_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_gesta_v1_runtime_proto_goTypes = []any{
 	(TaskBase)(0),               // 0: gesta.v1.TaskBase
 	(*HandlerFrame)(nil),        // 1: gesta.v1.HandlerFrame
 	(*ServerFrame)(nil),         // 2: gesta.v1.ServerFrame
-	(*Hello)(nil),               // 3: gesta.v1.Hello
-	(*EntityKind)(nil),          // 4: gesta.v1.EntityKind
-	(*CommandType)(nil),         // 5: gesta.v1.CommandType
-	(*CommandFields)(nil),       // 6: gesta.v1.CommandFields
-	(*EventType)(nil),           // 7: gesta.v1.EventType
-	(*StateType)(nil),           // 8: gesta.v1.StateType
-	(*SnapshotPolicy)(nil),      // 9: gesta.v1.SnapshotPolicy
-	(*Welcome)(nil),             // 10: gesta.v1.Welcome
-	(*HandlerLimits)(nil),       // 11: gesta.v1.HandlerLimits
-	(*Task)(nil),                // 12: gesta.v1.Task
-	(*Command)(nil),             // 13: gesta.v1.Command
-	(*Result)(nil),              // 14: gesta.v1.Result
-	(*Decision)(nil),            // 15: gesta.v1.Decision
-	(*Acceptance)(nil),          // 16: gesta.v1.Acceptance
-	(*Action)(nil),              // 17: gesta.v1.Action
-	(*SendCommand)(nil),         // 18: gesta.v1.SendCommand
-	(*ActionFailure)(nil),       // 19: gesta.v1.ActionFailure
-	(*Rejection)(nil),           // 20: gesta.v1.Rejection
-	(*Retry)(nil),               // 21: gesta.v1.Retry
-	(*Failure)(nil),             // 22: gesta.v1.Failure
-	(*Fault)(nil),               // 23: gesta.v1.Fault
-	(*Warning)(nil),             // 24: gesta.v1.Warning
-	(*Evict)(nil),               // 25: gesta.v1.Evict
-	(*Drain)(nil),               // 26: gesta.v1.Drain
-	(*Goodbye)(nil),             // 27: gesta.v1.Goodbye
-	nil,                         // 28: gesta.v1.EventType.FieldsEntry
-	nil,                         // 29: gesta.v1.Command.MetadataEntry
-	nil,                         // 30: gesta.v1.SendCommand.MetadataEntry
-	nil,                         // 31: gesta.v1.ActionFailure.DetailsEntry
-	nil,                         // 32: gesta.v1.Rejection.DetailsEntry
-	(*durationpb.Duration)(nil), // 33: google.protobuf.Duration
-	(*EntityState)(nil),         // 34: gesta.v1.EntityState
-	(*RecordedEvent)(nil),       // 35: gesta.v1.RecordedEvent
-	(*Payload)(nil),             // 36: gesta.v1.Payload
-	(*Event)(nil),               // 37: gesta.v1.Event
+	(*Invitation)(nil),          // 3: gesta.v1.Invitation
+	(*Hello)(nil),               // 4: gesta.v1.Hello
+	(*EntityKind)(nil),          // 5: gesta.v1.EntityKind
+	(*CommandType)(nil),         // 6: gesta.v1.CommandType
+	(*CommandFields)(nil),       // 7: gesta.v1.CommandFields
+	(*EventType)(nil),           // 8: gesta.v1.EventType
+	(*StateType)(nil),           // 9: gesta.v1.StateType
+	(*SnapshotPolicy)(nil),      // 10: gesta.v1.SnapshotPolicy
+	(*Welcome)(nil),             // 11: gesta.v1.Welcome
+	(*HandlerLimits)(nil),       // 12: gesta.v1.HandlerLimits
+	(*Task)(nil),                // 13: gesta.v1.Task
+	(*Command)(nil),             // 14: gesta.v1.Command
+	(*Result)(nil),              // 15: gesta.v1.Result
+	(*Decision)(nil),            // 16: gesta.v1.Decision
+	(*Acceptance)(nil),          // 17: gesta.v1.Acceptance
+	(*Action)(nil),              // 18: gesta.v1.Action
+	(*SendCommand)(nil),         // 19: gesta.v1.SendCommand
+	(*ActionFailure)(nil),       // 20: gesta.v1.ActionFailure
+	(*Rejection)(nil),           // 21: gesta.v1.Rejection
+	(*Retry)(nil),               // 22: gesta.v1.Retry
+	(*Failure)(nil),             // 23: gesta.v1.Failure
+	(*Fault)(nil),               // 24: gesta.v1.Fault
+	(*Warning)(nil),             // 25: gesta.v1.Warning
+	(*Evict)(nil),               // 26: gesta.v1.Evict
+	(*Drain)(nil),               // 27: gesta.v1.Drain
+	(*Goodbye)(nil),             // 28: gesta.v1.Goodbye
+	nil,                         // 29: gesta.v1.EventType.FieldsEntry
+	nil,                         // 30: gesta.v1.Command.MetadataEntry
+	nil,                         // 31: gesta.v1.SendCommand.MetadataEntry
+	nil,                         // 32: gesta.v1.ActionFailure.DetailsEntry
+	nil,                         // 33: gesta.v1.Rejection.DetailsEntry
+	(*durationpb.Duration)(nil), // 34: google.protobuf.Duration
+	(*EntityState)(nil),         // 35: gesta.v1.EntityState
+	(*RecordedEvent)(nil),       // 36: gesta.v1.RecordedEvent
+	(*Payload)(nil),             // 37: gesta.v1.Payload
+	(*Event)(nil),               // 38: gesta.v1.Event
 }
 var file_gesta_v1_runtime_proto_depIdxs = []int32{
-	3,  // 0: gesta.v1.HandlerFrame.hello:type_name -> gesta.v1.Hello
-	14, // 1: gesta.v1.HandlerFrame.results:type_name -> gesta.v1.Result
-	26, // 2: gesta.v1.HandlerFrame.drain:type_name -> gesta.v1.Drain
-	27, // 3: gesta.v1.HandlerFrame.goodbye:type_name -> gesta.v1.Goodbye
-	10, // 4: gesta.v1.ServerFrame.welcome:type_name -> gesta.v1.Welcome
-	25, // 5: gesta.v1.ServerFrame.evicts:type_name -> gesta.v1.Evict
-	12, // 6: gesta.v1.ServerFrame.tasks:type_name -> gesta.v1.Task
-	23, // 7: gesta.v1.ServerFrame.faults:type_name -> gesta.v1.Fault
-	26, // 8: gesta.v1.ServerFrame.drain:type_name -> gesta.v1.Drain
-	24, // 9: gesta.v1.ServerFrame.warnings:type_name -> gesta.v1.Warning
-	4,  // 10: gesta.v1.Hello.kinds:type_name -> gesta.v1.EntityKind
-	5,  // 11: gesta.v1.EntityKind.commands:type_name -> gesta.v1.CommandType
-	7,  // 12: gesta.v1.EntityKind.events:type_name -> gesta.v1.EventType
-	8,  // 13: gesta.v1.EntityKind.state:type_name -> gesta.v1.StateType
-	9,  // 14: gesta.v1.EntityKind.snapshots:type_name -> gesta.v1.SnapshotPolicy
-	33, // 15: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
-	33, // 16: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
-	7,  // 17: gesta.v1.EntityKind.ignored:type_name -> gesta.v1.EventType
-	6,  // 18: gesta.v1.CommandType.fields:type_name -> gesta.v1.CommandFields
-	28, // 19: gesta.v1.EventType.fields:type_name -> gesta.v1.EventType.FieldsEntry
-	11, // 20: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
-	0,  // 21: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
-	34, // 22: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
-	35, // 23: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
-	13, // 24: gesta.v1.Task.commands:type_name -> gesta.v1.Command
-	36, // 25: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
-	29, // 26: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
-	15, // 27: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
-	34, // 28: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
-	22, // 29: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
-	16, // 30: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
-	20, // 31: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
-	21, // 32: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
-	22, // 33: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
-	37, // 34: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
-	36, // 35: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
-	34, // 36: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
-	17, // 37: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
-	34, // 38: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
-	18, // 39: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
-	36, // 40: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
-	30, // 41: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
-	31, // 42: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
-	32, // 43: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
-	33, // 44: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
-	6,  // 45: gesta.v1.EventType.FieldsEntry.value:type_name -> gesta.v1.CommandFields
-	1,  // 46: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
-	2,  // 47: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
-	47, // [47:48] is the sub-list for method output_type
-	46, // [46:47] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	4,  // 0: gesta.v1.HandlerFrame.hello:type_name -> gesta.v1.Hello
+	15, // 1: gesta.v1.HandlerFrame.results:type_name -> gesta.v1.Result
+	27, // 2: gesta.v1.HandlerFrame.drain:type_name -> gesta.v1.Drain
+	28, // 3: gesta.v1.HandlerFrame.goodbye:type_name -> gesta.v1.Goodbye
+	11, // 4: gesta.v1.ServerFrame.welcome:type_name -> gesta.v1.Welcome
+	26, // 5: gesta.v1.ServerFrame.evicts:type_name -> gesta.v1.Evict
+	13, // 6: gesta.v1.ServerFrame.tasks:type_name -> gesta.v1.Task
+	24, // 7: gesta.v1.ServerFrame.faults:type_name -> gesta.v1.Fault
+	27, // 8: gesta.v1.ServerFrame.drain:type_name -> gesta.v1.Drain
+	25, // 9: gesta.v1.ServerFrame.warnings:type_name -> gesta.v1.Warning
+	3,  // 10: gesta.v1.ServerFrame.invitations:type_name -> gesta.v1.Invitation
+	5,  // 11: gesta.v1.Hello.kinds:type_name -> gesta.v1.EntityKind
+	6,  // 12: gesta.v1.EntityKind.commands:type_name -> gesta.v1.CommandType
+	8,  // 13: gesta.v1.EntityKind.events:type_name -> gesta.v1.EventType
+	9,  // 14: gesta.v1.EntityKind.state:type_name -> gesta.v1.StateType
+	10, // 15: gesta.v1.EntityKind.snapshots:type_name -> gesta.v1.SnapshotPolicy
+	34, // 16: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
+	34, // 17: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
+	8,  // 18: gesta.v1.EntityKind.ignored:type_name -> gesta.v1.EventType
+	7,  // 19: gesta.v1.CommandType.fields:type_name -> gesta.v1.CommandFields
+	29, // 20: gesta.v1.EventType.fields:type_name -> gesta.v1.EventType.FieldsEntry
+	12, // 21: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
+	0,  // 22: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
+	35, // 23: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
+	36, // 24: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
+	14, // 25: gesta.v1.Task.commands:type_name -> gesta.v1.Command
+	37, // 26: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
+	30, // 27: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
+	16, // 28: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
+	35, // 29: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
+	23, // 30: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
+	17, // 31: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
+	21, // 32: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
+	22, // 33: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
+	23, // 34: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
+	38, // 35: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
+	37, // 36: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
+	35, // 37: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
+	18, // 38: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
+	35, // 39: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
+	19, // 40: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
+	37, // 41: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
+	31, // 42: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
+	32, // 43: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
+	33, // 44: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
+	34, // 45: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
+	7,  // 46: gesta.v1.EventType.FieldsEntry.value:type_name -> gesta.v1.CommandFields
+	1,  // 47: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
+	2,  // 48: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
+	48, // [48:49] is the sub-list for method output_type
+	47, // [47:48] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_runtime_proto_init() }
@@ -2757,17 +2874,17 @@ func file_gesta_v1_runtime_proto_init() {
 	}
 	file_gesta_v1_entities_proto_init()
 	file_gesta_v1_event_proto_init()
-	file_gesta_v1_runtime_proto_msgTypes[8].OneofWrappers = []any{
+	file_gesta_v1_runtime_proto_msgTypes[9].OneofWrappers = []any{
 		(*SnapshotPolicy_Every)(nil),
 		(*SnapshotPolicy_Never)(nil),
 	}
-	file_gesta_v1_runtime_proto_msgTypes[14].OneofWrappers = []any{
+	file_gesta_v1_runtime_proto_msgTypes[15].OneofWrappers = []any{
 		(*Decision_Acceptance)(nil),
 		(*Decision_Rejection)(nil),
 		(*Decision_Retry)(nil),
 		(*Decision_Failure)(nil),
 	}
-	file_gesta_v1_runtime_proto_msgTypes[16].OneofWrappers = []any{
+	file_gesta_v1_runtime_proto_msgTypes[17].OneofWrappers = []any{
 		(*Action_Send)(nil),
 		(*Action_Cancel)(nil),
 	}
@@ -2777,7 +2894,7 @@ func file_gesta_v1_runtime_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_runtime_proto_rawDesc), len(file_gesta_v1_runtime_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   32,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -44,6 +44,9 @@ type RuntimeClient interface {
 	//
 	// A stateless handler leaves Result.kept false, so all of its tasks are cold.
 	//
+	// The attachment that a process opens by itself is its primary. The server may invite it to open secondary attachments
+	// to other nodes, so that entities run on their shard's leader; see Invitation.
+	//
 	// buf:lint:ignore RPC_REQUEST_STANDARD_NAME
 	// buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
 	Attach(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[HandlerFrame, ServerFrame], error)
@@ -91,6 +94,9 @@ type RuntimeServer interface {
 	// session 0 run concurrently with others.
 	//
 	// A stateless handler leaves Result.kept false, so all of its tasks are cold.
+	//
+	// The attachment that a process opens by itself is its primary. The server may invite it to open secondary attachments
+	// to other nodes, so that entities run on their shard's leader; see Invitation.
 	//
 	// buf:lint:ignore RPC_REQUEST_STANDARD_NAME
 	// buf:lint:ignore RPC_RESPONSE_STANDARD_NAME

@@ -21,37 +21,51 @@ TASK_BASE_WARM: TaskBase
 TASK_BASE_COLD: TaskBase
 
 class HandlerFrame(_message.Message):
-    __slots__ = ("hello", "results", "credit", "drain", "goodbye")
+    __slots__ = ("hello", "results", "credit", "drain", "goodbye", "ticket")
     HELLO_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
     CREDIT_FIELD_NUMBER: _ClassVar[int]
     DRAIN_FIELD_NUMBER: _ClassVar[int]
     GOODBYE_FIELD_NUMBER: _ClassVar[int]
+    TICKET_FIELD_NUMBER: _ClassVar[int]
     hello: Hello
     results: _containers.RepeatedCompositeFieldContainer[Result]
     credit: int
     drain: Drain
     goodbye: Goodbye
-    def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., results: _Optional[_Iterable[_Union[Result, _Mapping]]] = ..., credit: _Optional[int] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., goodbye: _Optional[_Union[Goodbye, _Mapping]] = ...) -> None: ...
+    ticket: bytes
+    def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., results: _Optional[_Iterable[_Union[Result, _Mapping]]] = ..., credit: _Optional[int] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., goodbye: _Optional[_Union[Goodbye, _Mapping]] = ..., ticket: _Optional[bytes] = ...) -> None: ...
 
 class ServerFrame(_message.Message):
-    __slots__ = ("welcome", "evicts", "tasks", "faults", "drain", "warnings")
+    __slots__ = ("welcome", "evicts", "tasks", "faults", "drain", "warnings", "invitations")
     WELCOME_FIELD_NUMBER: _ClassVar[int]
     EVICTS_FIELD_NUMBER: _ClassVar[int]
     TASKS_FIELD_NUMBER: _ClassVar[int]
     FAULTS_FIELD_NUMBER: _ClassVar[int]
     DRAIN_FIELD_NUMBER: _ClassVar[int]
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
+    INVITATIONS_FIELD_NUMBER: _ClassVar[int]
     welcome: Welcome
     evicts: _containers.RepeatedCompositeFieldContainer[Evict]
     tasks: _containers.RepeatedCompositeFieldContainer[Task]
     faults: _containers.RepeatedCompositeFieldContainer[Fault]
     drain: Drain
     warnings: _containers.RepeatedCompositeFieldContainer[Warning]
-    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., evicts: _Optional[_Iterable[_Union[Evict, _Mapping]]] = ..., tasks: _Optional[_Iterable[_Union[Task, _Mapping]]] = ..., faults: _Optional[_Iterable[_Union[Fault, _Mapping]]] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., warnings: _Optional[_Iterable[_Union[Warning, _Mapping]]] = ...) -> None: ...
+    invitations: _containers.RepeatedCompositeFieldContainer[Invitation]
+    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., evicts: _Optional[_Iterable[_Union[Evict, _Mapping]]] = ..., tasks: _Optional[_Iterable[_Union[Task, _Mapping]]] = ..., faults: _Optional[_Iterable[_Union[Fault, _Mapping]]] = ..., drain: _Optional[_Union[Drain, _Mapping]] = ..., warnings: _Optional[_Iterable[_Union[Warning, _Mapping]]] = ..., invitations: _Optional[_Iterable[_Union[Invitation, _Mapping]]] = ...) -> None: ...
+
+class Invitation(_message.Message):
+    __slots__ = ("node_id", "address", "ticket")
+    NODE_ID_FIELD_NUMBER: _ClassVar[int]
+    ADDRESS_FIELD_NUMBER: _ClassVar[int]
+    TICKET_FIELD_NUMBER: _ClassVar[int]
+    node_id: str
+    address: str
+    ticket: bytes
+    def __init__(self, node_id: _Optional[str] = ..., address: _Optional[str] = ..., ticket: _Optional[bytes] = ...) -> None: ...
 
 class Hello(_message.Message):
-    __slots__ = ("service", "build", "protocol", "kinds", "credit", "descriptors", "process")
+    __slots__ = ("service", "build", "protocol", "kinds", "credit", "descriptors", "process", "accepts_invitations")
     SERVICE_FIELD_NUMBER: _ClassVar[int]
     BUILD_FIELD_NUMBER: _ClassVar[int]
     PROTOCOL_FIELD_NUMBER: _ClassVar[int]
@@ -59,6 +73,7 @@ class Hello(_message.Message):
     CREDIT_FIELD_NUMBER: _ClassVar[int]
     DESCRIPTORS_FIELD_NUMBER: _ClassVar[int]
     PROCESS_FIELD_NUMBER: _ClassVar[int]
+    ACCEPTS_INVITATIONS_FIELD_NUMBER: _ClassVar[int]
     service: str
     build: str
     protocol: int
@@ -66,7 +81,8 @@ class Hello(_message.Message):
     credit: int
     descriptors: bytes
     process: str
-    def __init__(self, service: _Optional[str] = ..., build: _Optional[str] = ..., protocol: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[EntityKind, _Mapping]]] = ..., credit: _Optional[int] = ..., descriptors: _Optional[bytes] = ..., process: _Optional[str] = ...) -> None: ...
+    accepts_invitations: bool
+    def __init__(self, service: _Optional[str] = ..., build: _Optional[str] = ..., protocol: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[EntityKind, _Mapping]]] = ..., credit: _Optional[int] = ..., descriptors: _Optional[bytes] = ..., process: _Optional[str] = ..., accepts_invitations: bool = ...) -> None: ...
 
 class EntityKind(_message.Message):
     __slots__ = ("name", "commands", "events", "state", "snapshots", "idle", "new_life", "check_replay", "timeout", "concurrency", "queue", "entity_queue", "ignored", "sends", "strict", "allow_unreadable")
@@ -226,7 +242,7 @@ class Task(_message.Message):
     def __init__(self, id: _Optional[int] = ..., kind: _Optional[str] = ..., key: _Optional[str] = ..., session: _Optional[int] = ..., revision: _Optional[int] = ..., base: _Optional[_Union[TaskBase, str]] = ..., carried: _Optional[_Union[_entities_pb2.EntityState, _Mapping]] = ..., events: _Optional[_Iterable[_Union[_event_pb2.RecordedEvent, _Mapping]]] = ..., more: bool = ..., commands: _Optional[_Iterable[_Union[Command, _Mapping]]] = ..., state_at: _Optional[int] = ..., want_state: bool = ..., every_state: bool = ...) -> None: ...
 
 class Command(_message.Message):
-    __slots__ = ("id", "name", "payload", "metadata", "return_state", "received_unix_nanos")
+    __slots__ = ("id", "name", "payload", "metadata", "return_state", "received_unix_nanos", "direct")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -240,13 +256,15 @@ class Command(_message.Message):
     METADATA_FIELD_NUMBER: _ClassVar[int]
     RETURN_STATE_FIELD_NUMBER: _ClassVar[int]
     RECEIVED_UNIX_NANOS_FIELD_NUMBER: _ClassVar[int]
+    DIRECT_FIELD_NUMBER: _ClassVar[int]
     id: str
     name: str
     payload: _entities_pb2.Payload
     metadata: _containers.ScalarMap[str, str]
     return_state: bool
     received_unix_nanos: int
-    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., payload: _Optional[_Union[_entities_pb2.Payload, _Mapping]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., return_state: bool = ..., received_unix_nanos: _Optional[int] = ...) -> None: ...
+    direct: bool
+    def __init__(self, id: _Optional[str] = ..., name: _Optional[str] = ..., payload: _Optional[_Union[_entities_pb2.Payload, _Mapping]] = ..., metadata: _Optional[_Mapping[str, str]] = ..., return_state: bool = ..., received_unix_nanos: _Optional[int] = ..., direct: bool = ...) -> None: ...
 
 class Result(_message.Message):
     __slots__ = ("task_id", "decisions", "kept", "revision", "state", "missing", "failure")

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/runtime.proto.
  */
 export const file_gesta_v1_runtime: GenFile = /*@__PURE__*/
-  fileDesc("ChZnZXN0YS92MS9ydW50aW1lLnByb3RvEghnZXN0YS52MSKlAQoMSGFuZGxlckZyYW1lEh4KBWhlbGxvGAEgASgLMg8uZ2VzdGEudjEuSGVsbG8SIQoHcmVzdWx0cxgCIAMoCzIQLmdlc3RhLnYxLlJlc3VsdBIOCgZjcmVkaXQYAyABKA0SHgoFZHJhaW4YBCABKAsyDy5nZXN0YS52MS5EcmFpbhIiCgdnb29kYnllGAUgASgLMhEuZ2VzdGEudjEuR29vZGJ5ZSLXAQoLU2VydmVyRnJhbWUSIgoHd2VsY29tZRgBIAEoCzIRLmdlc3RhLnYxLldlbGNvbWUSHwoGZXZpY3RzGAIgAygLMg8uZ2VzdGEudjEuRXZpY3QSHQoFdGFza3MYAyADKAsyDi5nZXN0YS52MS5UYXNrEh8KBmZhdWx0cxgEIAMoCzIPLmdlc3RhLnYxLkZhdWx0Eh4KBWRyYWluGAUgASgLMg8uZ2VzdGEudjEuRHJhaW4SIwoId2FybmluZ3MYBiADKAsyES5nZXN0YS52MS5XYXJuaW5nIpQBCgVIZWxsbxIPCgdzZXJ2aWNlGAEgASgJEg0KBWJ1aWxkGAIgASgJEhAKCHByb3RvY29sGAMgASgNEiMKBWtpbmRzGAQgAygLMhQuZ2VzdGEudjEuRW50aXR5S2luZBIOCgZjcmVkaXQYBSABKA0SEwoLZGVzY3JpcHRvcnMYBiABKAwSDwoHcHJvY2VzcxgHIAEoCSLPAwoKRW50aXR5S2luZBIMCgRuYW1lGAEgASgJEicKCGNvbW1hbmRzGAIgAygLMhUuZ2VzdGEudjEuQ29tbWFuZFR5cGUSIwoGZXZlbnRzGAMgAygLMhMuZ2VzdGEudjEuRXZlbnRUeXBlEiIKBXN0YXRlGAQgASgLMhMuZ2VzdGEudjEuU3RhdGVUeXBlEisKCXNuYXBzaG90cxgFIAEoCzIYLmdlc3RhLnYxLlNuYXBzaG90UG9saWN5EicKBGlkbGUYBiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEAoIbmV3X2xpZmUYByABKAgSFAoMY2hlY2tfcmVwbGF5GAggASgIEioKB3RpbWVvdXQYCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SEwoLY29uY3VycmVuY3kYCiABKA0SDQoFcXVldWUYCyABKA0SFAoMZW50aXR5X3F1ZXVlGAwgASgNEiQKB2lnbm9yZWQYDSADKAsyEy5nZXN0YS52MS5FdmVudFR5cGUSDQoFc2VuZHMYDiADKAkSDgoGc3RyaWN0GA8gASgIEhgKEGFsbG93X3VucmVhZGFibGUYECABKAgiZgoLQ29tbWFuZFR5cGUSDAoEbmFtZRgBIAEoCRIMCgR0eXBlGAIgASgJEhIKCnJlcGx5X3R5cGUYAyABKAkSJwoGZmllbGRzGAQgASgLMhcuZ2VzdGEudjEuQ29tbWFuZEZpZWxkcyJBCg1Db21tYW5kRmllbGRzEg0KBXBhdGhzGAEgAygJEhMKC2lnbm9yZV9jYXNlGAIgASgIEgwKBHR5cGUYAyABKAkisgEKCUV2ZW50VHlwZRIMCgRuYW1lGAEgASgJEhAKCHZlcnNpb25zGAIgAygNEgwKBHR5cGUYAyABKAkSLwoGZmllbGRzGAQgAygLMh8uZ2VzdGEudjEuRXZlbnRUeXBlLkZpZWxkc0VudHJ5GkYKC0ZpZWxkc0VudHJ5EgsKA2tleRgBIAEoDRImCgV2YWx1ZRgCIAEoCzIXLmdlc3RhLnYxLkNvbW1hbmRGaWVsZHM6AjgBIk0KCVN0YXRlVHlwZRIMCgRuYW1lGAEgASgJEg8KB3ZlcnNpb24YAiABKA0SDQoFcmVhZHMYAyADKA0SEgoKaW5jb21wbGV0ZRgEIAEoCCI8Cg5TbmFwc2hvdFBvbGljeRIPCgVldmVyeRgBIAEoDUgAEg8KBW5ldmVyGAIgASgISABCCAoGcG9saWN5IpIBCgdXZWxjb21lEhAKCHByb3RvY29sGAEgASgNEg8KB25vZGVfaWQYAiABKAkSEgoKY2x1c3Rlcl9pZBgDIAEoCRIWCg5zZXJ2ZXJfdmVyc2lvbhgEIAEoCRIPCgdwcm9jZXNzGAUgASgJEicKBmxpbWl0cxgGIAEoCzIXLmdlc3RhLnYxLkhhbmRsZXJMaW1pdHMiewoNSGFuZGxlckxpbWl0cxITCgtldmVudF9ieXRlcxgBIAEoBBIUCgxjb21taXRfYnl0ZXMYAiABKAQSFQoNY29tbWl0X2V2ZW50cxgDIAEoDRITCgtzdGF0ZV9ieXRlcxgEIAEoBBITCgtyZXBseV9ieXRlcxgFIAEoBCKxAgoEVGFzaxIKCgJpZBgBIAEoBBIMCgRraW5kGAIgASgJEgsKA2tleRgDIAEoCRIPCgdzZXNzaW9uGAQgASgEEhAKCHJldmlzaW9uGAUgASgEEiAKBGJhc2UYBiABKA4yEi5nZXN0YS52MS5UYXNrQmFzZRImCgdjYXJyaWVkGAcgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSJwoGZXZlbnRzGAggAygLMhcuZ2VzdGEudjEuUmVjb3JkZWRFdmVudBIMCgRtb3JlGAkgASgIEiMKCGNvbW1hbmRzGAogAygLMhEuZ2VzdGEudjEuQ29tbWFuZBIQCghzdGF0ZV9hdBgLIAEoBBISCgp3YW50X3N0YXRlGAwgASgIEhMKC2V2ZXJ5X3N0YXRlGA0gASgIIt4BCgdDb21tYW5kEgoKAmlkGAEgASgJEgwKBG5hbWUYAiABKAkSIgoHcGF5bG9hZBgDIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSMQoIbWV0YWRhdGEYBCADKAsyHy5nZXN0YS52MS5Db21tYW5kLk1ldGFkYXRhRW50cnkSFAoMcmV0dXJuX3N0YXRlGAUgASgIEhsKE3JlY2VpdmVkX3VuaXhfbmFub3MYBiABKAYaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIrsBCgZSZXN1bHQSDwoHdGFza19pZBgBIAEoBBIlCglkZWNpc2lvbnMYAiADKAsyEi5nZXN0YS52MS5EZWNpc2lvbhIMCgRrZXB0GAMgASgIEhAKCHJldmlzaW9uGAQgASgEEiQKBXN0YXRlGAUgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSDwoHbWlzc2luZxgGIAEoCBIiCgdmYWlsdXJlGAcgASgLMhEuZ2VzdGEudjEuRmFpbHVyZSKzAQoIRGVjaXNpb24SKgoKYWNjZXB0YW5jZRgBIAEoCzIULmdlc3RhLnYxLkFjY2VwdGFuY2VIABIoCglyZWplY3Rpb24YAiABKAsyEy5nZXN0YS52MS5SZWplY3Rpb25IABIgCgVyZXRyeRgDIAEoCzIPLmdlc3RhLnYxLlJldHJ5SAASJAoHZmFpbHVyZRgEIAEoCzIRLmdlc3RhLnYxLkZhaWx1cmVIAEIJCgdvdXRjb21lItcBCgpBY2NlcHRhbmNlEh8KBmV2ZW50cxgBIAMoCzIPLmdlc3RhLnYxLkV2ZW50EiAKBXJlcGx5GAIgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIkCgVzdGF0ZRgDIAEoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlEg4KBmRlbGV0ZRgEIAEoCBIhCgdhY3Rpb25zGAUgAygLMhAuZ2VzdGEudjEuQWN0aW9uEi0KDmVhcmxpZXJfc3RhdGVzGAYgAygLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUiVwoGQWN0aW9uEgwKBG5hbWUYASABKAkSJQoEc2VuZBgCIAEoCzIVLmdlc3RhLnYxLlNlbmRDb21tYW5kSAASEAoGY2FuY2VsGAMgASgISABCBgoEd2hhdCLwAQoLU2VuZENvbW1hbmQSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSDwoHY29tbWFuZBgDIAEoCRIiCgdwYXlsb2FkGAQgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIVCg1hdF91bml4X25hbm9zGAUgASgGEjUKCG1ldGFkYXRhGAYgAygLMiMuZ2VzdGEudjEuU2VuZENvbW1hbmQuTWV0YWRhdGFFbnRyeRISCgpvbl9mYWlsdXJlGAcgASgJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKNAQoJUmVqZWN0aW9uEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIxCgdkZXRhaWxzGAMgAygLMiAuZ2VzdGEudjEuUmVqZWN0aW9uLkRldGFpbHNFbnRyeRouCgxEZXRhaWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJCCgVSZXRyeRIoCgVhZnRlchgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIPCgdtZXNzYWdlGAIgASgJIhoKB0ZhaWx1cmUSDwoHbWVzc2FnZRgBIAEoCSJSCgVGYXVsdBIPCgd0YXNrX2lkGAEgASgEEgwKBGtpbmQYAiABKAkSCwoDa2V5GAMgASgJEgwKBGNvZGUYBCABKAkSDwoHbWVzc2FnZRgFIAEoCSIaCgdXYXJuaW5nEg8KB21lc3NhZ2UYASABKAkiMwoFRXZpY3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSDwoHc2Vzc2lvbhgDIAEoBCIXCgVEcmFpbhIOCgZyZWFzb24YASABKAkiGQoHR29vZGJ5ZRIOCgZyZWFzb24YASABKAkqYAoIVGFza0Jhc2USGQoVVEFTS19CQVNFX1VOU1BFQ0lGSUVEEAASEQoNVEFTS19CQVNFX0hPVBABEhIKDlRBU0tfQkFTRV9XQVJNEAISEgoOVEFTS19CQVNFX0NPTEQQAzJGCgdSdW50aW1lEjsKBkF0dGFjaBIWLmdlc3RhLnYxLkhhbmRsZXJGcmFtZRoVLmdlc3RhLnYxLlNlcnZlckZyYW1lKAEwAUJWChRpby5naXRodWIuZ2VzdGFkYi52MUIMUnVudGltZVByb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw", [file_gesta_v1_entities, file_gesta_v1_event, file_google_protobuf_duration]);
+  fileDesc("ChZnZXN0YS92MS9ydW50aW1lLnByb3RvEghnZXN0YS52MSK1AQoMSGFuZGxlckZyYW1lEh4KBWhlbGxvGAEgASgLMg8uZ2VzdGEudjEuSGVsbG8SIQoHcmVzdWx0cxgCIAMoCzIQLmdlc3RhLnYxLlJlc3VsdBIOCgZjcmVkaXQYAyABKA0SHgoFZHJhaW4YBCABKAsyDy5nZXN0YS52MS5EcmFpbhIiCgdnb29kYnllGAUgASgLMhEuZ2VzdGEudjEuR29vZGJ5ZRIOCgZ0aWNrZXQYBiABKAwiggIKC1NlcnZlckZyYW1lEiIKB3dlbGNvbWUYASABKAsyES5nZXN0YS52MS5XZWxjb21lEh8KBmV2aWN0cxgCIAMoCzIPLmdlc3RhLnYxLkV2aWN0Eh0KBXRhc2tzGAMgAygLMg4uZ2VzdGEudjEuVGFzaxIfCgZmYXVsdHMYBCADKAsyDy5nZXN0YS52MS5GYXVsdBIeCgVkcmFpbhgFIAEoCzIPLmdlc3RhLnYxLkRyYWluEiMKCHdhcm5pbmdzGAYgAygLMhEuZ2VzdGEudjEuV2FybmluZxIpCgtpbnZpdGF0aW9ucxgHIAMoCzIULmdlc3RhLnYxLkludml0YXRpb24iPgoKSW52aXRhdGlvbhIPCgdub2RlX2lkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDgoGdGlja2V0GAMgASgMIrEBCgVIZWxsbxIPCgdzZXJ2aWNlGAEgASgJEg0KBWJ1aWxkGAIgASgJEhAKCHByb3RvY29sGAMgASgNEiMKBWtpbmRzGAQgAygLMhQuZ2VzdGEudjEuRW50aXR5S2luZBIOCgZjcmVkaXQYBSABKA0SEwoLZGVzY3JpcHRvcnMYBiABKAwSDwoHcHJvY2VzcxgHIAEoCRIbChNhY2NlcHRzX2ludml0YXRpb25zGAggASgIIs8DCgpFbnRpdHlLaW5kEgwKBG5hbWUYASABKAkSJwoIY29tbWFuZHMYAiADKAsyFS5nZXN0YS52MS5Db21tYW5kVHlwZRIjCgZldmVudHMYAyADKAsyEy5nZXN0YS52MS5FdmVudFR5cGUSIgoFc3RhdGUYBCABKAsyEy5nZXN0YS52MS5TdGF0ZVR5cGUSKwoJc25hcHNob3RzGAUgASgLMhguZ2VzdGEudjEuU25hcHNob3RQb2xpY3kSJwoEaWRsZRgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghuZXdfbGlmZRgHIAEoCBIUCgxjaGVja19yZXBsYXkYCCABKAgSKgoHdGltZW91dBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhITCgtjb25jdXJyZW5jeRgKIAEoDRINCgVxdWV1ZRgLIAEoDRIUCgxlbnRpdHlfcXVldWUYDCABKA0SJAoHaWdub3JlZBgNIAMoCzITLmdlc3RhLnYxLkV2ZW50VHlwZRINCgVzZW5kcxgOIAMoCRIOCgZzdHJpY3QYDyABKAgSGAoQYWxsb3dfdW5yZWFkYWJsZRgQIAEoCCJmCgtDb21tYW5kVHlwZRIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAkSEgoKcmVwbHlfdHlwZRgDIAEoCRInCgZmaWVsZHMYBCABKAsyFy5nZXN0YS52MS5Db21tYW5kRmllbGRzIkEKDUNvbW1hbmRGaWVsZHMSDQoFcGF0aHMYASADKAkSEwoLaWdub3JlX2Nhc2UYAiABKAgSDAoEdHlwZRgDIAEoCSKyAQoJRXZlbnRUeXBlEgwKBG5hbWUYASABKAkSEAoIdmVyc2lvbnMYAiADKA0SDAoEdHlwZRgDIAEoCRIvCgZmaWVsZHMYBCADKAsyHy5nZXN0YS52MS5FdmVudFR5cGUuRmllbGRzRW50cnkaRgoLRmllbGRzRW50cnkSCwoDa2V5GAEgASgNEiYKBXZhbHVlGAIgASgLMhcuZ2VzdGEudjEuQ29tbWFuZEZpZWxkczoCOAEiTQoJU3RhdGVUeXBlEgwKBG5hbWUYASABKAkSDwoHdmVyc2lvbhgCIAEoDRINCgVyZWFkcxgDIAMoDRISCgppbmNvbXBsZXRlGAQgASgIIjwKDlNuYXBzaG90UG9saWN5Eg8KBWV2ZXJ5GAEgASgNSAASDwoFbmV2ZXIYAiABKAhIAEIICgZwb2xpY3kikgEKB1dlbGNvbWUSEAoIcHJvdG9jb2wYASABKA0SDwoHbm9kZV9pZBgCIAEoCRISCgpjbHVzdGVyX2lkGAMgASgJEhYKDnNlcnZlcl92ZXJzaW9uGAQgASgJEg8KB3Byb2Nlc3MYBSABKAkSJwoGbGltaXRzGAYgASgLMhcuZ2VzdGEudjEuSGFuZGxlckxpbWl0cyJ7Cg1IYW5kbGVyTGltaXRzEhMKC2V2ZW50X2J5dGVzGAEgASgEEhQKDGNvbW1pdF9ieXRlcxgCIAEoBBIVCg1jb21taXRfZXZlbnRzGAMgASgNEhMKC3N0YXRlX2J5dGVzGAQgASgEEhMKC3JlcGx5X2J5dGVzGAUgASgEIrECCgRUYXNrEgoKAmlkGAEgASgEEgwKBGtpbmQYAiABKAkSCwoDa2V5GAMgASgJEg8KB3Nlc3Npb24YBCABKAQSEAoIcmV2aXNpb24YBSABKAQSIAoEYmFzZRgGIAEoDjISLmdlc3RhLnYxLlRhc2tCYXNlEiYKB2NhcnJpZWQYByABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZRInCgZldmVudHMYCCADKAsyFy5nZXN0YS52MS5SZWNvcmRlZEV2ZW50EgwKBG1vcmUYCSABKAgSIwoIY29tbWFuZHMYCiADKAsyES5nZXN0YS52MS5Db21tYW5kEhAKCHN0YXRlX2F0GAsgASgEEhIKCndhbnRfc3RhdGUYDCABKAgSEwoLZXZlcnlfc3RhdGUYDSABKAgi7gEKB0NvbW1hbmQSCgoCaWQYASABKAkSDAoEbmFtZRgCIAEoCRIiCgdwYXlsb2FkGAMgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIxCghtZXRhZGF0YRgEIAMoCzIfLmdlc3RhLnYxLkNvbW1hbmQuTWV0YWRhdGFFbnRyeRIUCgxyZXR1cm5fc3RhdGUYBSABKAgSGwoTcmVjZWl2ZWRfdW5peF9uYW5vcxgGIAEoBhIOCgZkaXJlY3QYByABKAgaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIrsBCgZSZXN1bHQSDwoHdGFza19pZBgBIAEoBBIlCglkZWNpc2lvbnMYAiADKAsyEi5nZXN0YS52MS5EZWNpc2lvbhIMCgRrZXB0GAMgASgIEhAKCHJldmlzaW9uGAQgASgEEiQKBXN0YXRlGAUgASgLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUSDwoHbWlzc2luZxgGIAEoCBIiCgdmYWlsdXJlGAcgASgLMhEuZ2VzdGEudjEuRmFpbHVyZSKzAQoIRGVjaXNpb24SKgoKYWNjZXB0YW5jZRgBIAEoCzIULmdlc3RhLnYxLkFjY2VwdGFuY2VIABIoCglyZWplY3Rpb24YAiABKAsyEy5nZXN0YS52MS5SZWplY3Rpb25IABIgCgVyZXRyeRgDIAEoCzIPLmdlc3RhLnYxLlJldHJ5SAASJAoHZmFpbHVyZRgEIAEoCzIRLmdlc3RhLnYxLkZhaWx1cmVIAEIJCgdvdXRjb21lItcBCgpBY2NlcHRhbmNlEh8KBmV2ZW50cxgBIAMoCzIPLmdlc3RhLnYxLkV2ZW50EiAKBXJlcGx5GAIgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIkCgVzdGF0ZRgDIAEoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlEg4KBmRlbGV0ZRgEIAEoCBIhCgdhY3Rpb25zGAUgAygLMhAuZ2VzdGEudjEuQWN0aW9uEi0KDmVhcmxpZXJfc3RhdGVzGAYgAygLMhUuZ2VzdGEudjEuRW50aXR5U3RhdGUiVwoGQWN0aW9uEgwKBG5hbWUYASABKAkSJQoEc2VuZBgCIAEoCzIVLmdlc3RhLnYxLlNlbmRDb21tYW5kSAASEAoGY2FuY2VsGAMgASgISABCBgoEd2hhdCLwAQoLU2VuZENvbW1hbmQSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSDwoHY29tbWFuZBgDIAEoCRIiCgdwYXlsb2FkGAQgASgLMhEuZ2VzdGEudjEuUGF5bG9hZBIVCg1hdF91bml4X25hbm9zGAUgASgGEjUKCG1ldGFkYXRhGAYgAygLMiMuZ2VzdGEudjEuU2VuZENvbW1hbmQuTWV0YWRhdGFFbnRyeRISCgpvbl9mYWlsdXJlGAcgASgJGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKNAQoJUmVqZWN0aW9uEgwKBGNvZGUYASABKAkSDwoHbWVzc2FnZRgCIAEoCRIxCgdkZXRhaWxzGAMgAygLMiAuZ2VzdGEudjEuUmVqZWN0aW9uLkRldGFpbHNFbnRyeRouCgxEZXRhaWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJCCgVSZXRyeRIoCgVhZnRlchgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIPCgdtZXNzYWdlGAIgASgJIhoKB0ZhaWx1cmUSDwoHbWVzc2FnZRgBIAEoCSJSCgVGYXVsdBIPCgd0YXNrX2lkGAEgASgEEgwKBGtpbmQYAiABKAkSCwoDa2V5GAMgASgJEgwKBGNvZGUYBCABKAkSDwoHbWVzc2FnZRgFIAEoCSIaCgdXYXJuaW5nEg8KB21lc3NhZ2UYASABKAkiMwoFRXZpY3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSDwoHc2Vzc2lvbhgDIAEoBCIXCgVEcmFpbhIOCgZyZWFzb24YASABKAkiGQoHR29vZGJ5ZRIOCgZyZWFzb24YASABKAkqYAoIVGFza0Jhc2USGQoVVEFTS19CQVNFX1VOU1BFQ0lGSUVEEAASEQoNVEFTS19CQVNFX0hPVBABEhIKDlRBU0tfQkFTRV9XQVJNEAISEgoOVEFTS19CQVNFX0NPTEQQAzJGCgdSdW50aW1lEjsKBkF0dGFjaBIWLmdlc3RhLnYxLkhhbmRsZXJGcmFtZRoVLmdlc3RhLnYxLlNlcnZlckZyYW1lKAEwAUJWChRpby5naXRodWIuZ2VzdGFkYi52MUIMUnVudGltZVByb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw", [file_gesta_v1_entities, file_gesta_v1_event, file_google_protobuf_duration]);
 
 /**
  * HandlerFrame is a message from the handler. Its fields are processed in field order.
@@ -59,6 +59,14 @@ export type HandlerFrame = Message<"gesta.v1.HandlerFrame"> & {
    * @generated from field: gesta.v1.Goodbye goodbye = 5;
    */
   goodbye?: Goodbye;
+
+  /**
+   * Invitation.ticket, in the first frame of a secondary attachment. Every node but the invited one refuses it, as does a
+   * server that has no invitations.
+   *
+   * @generated from field: bytes ticket = 6;
+   */
+  ticket: Uint8Array;
 };
 
 /**
@@ -117,6 +125,13 @@ export type ServerFrame = Message<"gesta.v1.ServerFrame"> & {
    * @generated from field: repeated gesta.v1.Warning warnings = 6;
    */
   warnings: Warning[];
+
+  /**
+   * Requests for secondary attachments. They are sent only on a primary attachment that set Hello.accepts_invitations.
+   *
+   * @generated from field: repeated gesta.v1.Invitation invitations = 7;
+   */
+  invitations: Invitation[];
 };
 
 /**
@@ -125,6 +140,45 @@ export type ServerFrame = Message<"gesta.v1.ServerFrame"> & {
  */
 export const ServerFrameSchema: GenMessage<ServerFrame> = /*@__PURE__*/
   messageDesc(file_gesta_v1_runtime, 1);
+
+/**
+ * Invitation asks a handler process to open a secondary attachment, with the same Hello and a ticket. The process makes
+ * one attempt, unless this primary already has a secondary for the node. It ignores any failure, because the server
+ * repeats the invitation. When the primary ends, the process drains its secondaries.
+ *
+ * Task IDs, sessions and credit belong to one attachment. A session must never be used for a task of another.
+ *
+ * @generated from message gesta.v1.Invitation
+ */
+export type Invitation = Message<"gesta.v1.Invitation"> & {
+  /**
+   * The ID of the node to attach to.
+   *
+   * @generated from field: string node_id = 1;
+   */
+  nodeId: string;
+
+  /**
+   * The node's advertised gRPC address, as host:port.
+   *
+   * @generated from field: string address = 2;
+   */
+  address: string;
+
+  /**
+   * An opaque value for HandlerFrame.ticket, which identifies the process and the node. It grants no permission.
+   *
+   * @generated from field: bytes ticket = 3;
+   */
+  ticket: Uint8Array;
+};
+
+/**
+ * Describes the message gesta.v1.Invitation.
+ * Use `create(InvitationSchema)` to create a new message.
+ */
+export const InvitationSchema: GenMessage<Invitation> = /*@__PURE__*/
+  messageDesc(file_gesta_v1_runtime, 2);
 
 /**
  * Hello identifies the handler and the entity kinds that it serves.
@@ -183,6 +237,13 @@ export type Hello = Message<"gesta.v1.Hello"> & {
    * @generated from field: string process = 7;
    */
   process: string;
+
+  /**
+   * True if the process can open secondary attachments; see Invitation.
+   *
+   * @generated from field: bool accepts_invitations = 8;
+   */
+  acceptsInvitations: boolean;
 };
 
 /**
@@ -190,7 +251,7 @@ export type Hello = Message<"gesta.v1.Hello"> & {
  * Use `create(HelloSchema)` to create a new message.
  */
 export const HelloSchema: GenMessage<Hello> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 2);
+  messageDesc(file_gesta_v1_runtime, 3);
 
 /**
  * EntityKind describes an entity kind and how it is served.
@@ -325,7 +386,7 @@ export type EntityKind = Message<"gesta.v1.EntityKind"> & {
  * Use `create(EntityKindSchema)` to create a new message.
  */
 export const EntityKindSchema: GenMessage<EntityKind> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 3);
+  messageDesc(file_gesta_v1_runtime, 4);
 
 /**
  * CommandType describes a command that a kind accepts.
@@ -367,7 +428,7 @@ export type CommandType = Message<"gesta.v1.CommandType"> & {
  * Use `create(CommandTypeSchema)` to create a new message.
  */
 export const CommandTypeSchema: GenMessage<CommandType> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 4);
+  messageDesc(file_gesta_v1_runtime, 5);
 
 /**
  * CommandFields lists the fields of a command's data, so that a command is not decided by a build that would drop one.
@@ -405,7 +466,7 @@ export type CommandFields = Message<"gesta.v1.CommandFields"> & {
  * Use `create(CommandFieldsSchema)` to create a new message.
  */
 export const CommandFieldsSchema: GenMessage<CommandFields> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 5);
+  messageDesc(file_gesta_v1_runtime, 6);
 
 /**
  * EventType describes an event type that a kind emits and reads.
@@ -448,7 +509,7 @@ export type EventType = Message<"gesta.v1.EventType"> & {
  * Use `create(EventTypeSchema)` to create a new message.
  */
 export const EventTypeSchema: GenMessage<EventType> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 6);
+  messageDesc(file_gesta_v1_runtime, 7);
 
 /**
  * StateType describes a kind's snapshots. An entity is loaded from its latest snapshot that has this type and a
@@ -492,7 +553,7 @@ export type StateType = Message<"gesta.v1.StateType"> & {
  * Use `create(StateTypeSchema)` to create a new message.
  */
 export const StateTypeSchema: GenMessage<StateType> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 7);
+  messageDesc(file_gesta_v1_runtime, 8);
 
 /**
  * SnapshotPolicy determines which commits store a snapshot.
@@ -528,7 +589,7 @@ export type SnapshotPolicy = Message<"gesta.v1.SnapshotPolicy"> & {
  * Use `create(SnapshotPolicySchema)` to create a new message.
  */
 export const SnapshotPolicySchema: GenMessage<SnapshotPolicy> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 8);
+  messageDesc(file_gesta_v1_runtime, 9);
 
 /**
  * Welcome is the server's response to Hello.
@@ -584,7 +645,7 @@ export type Welcome = Message<"gesta.v1.Welcome"> & {
  * Use `create(WelcomeSchema)` to create a new message.
  */
 export const WelcomeSchema: GenMessage<Welcome> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 9);
+  messageDesc(file_gesta_v1_runtime, 10);
 
 /**
  * HandlerLimits are the size and count limits of a decision. A command that exceeds one fails with `too_large`.
@@ -633,7 +694,7 @@ export type HandlerLimits = Message<"gesta.v1.HandlerLimits"> & {
  * Use `create(HandlerLimitsSchema)` to create a new message.
  */
 export const HandlerLimitsSchema: GenMessage<HandlerLimits> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 10);
+  messageDesc(file_gesta_v1_runtime, 11);
 
 /**
  * Task contains commands for one entity and the data to decide them. One without commands requests a state or checks liveness.
@@ -742,7 +803,7 @@ export type Task = Message<"gesta.v1.Task"> & {
  * Use `create(TaskSchema)` to create a new message.
  */
 export const TaskSchema: GenMessage<Task> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 11);
+  messageDesc(file_gesta_v1_runtime, 12);
 
 /**
  * Command is a request to an entity.
@@ -791,6 +852,14 @@ export type Command = Message<"gesta.v1.Command"> & {
    * @generated from field: fixed64 received_unix_nanos = 6;
    */
   receivedUnixNanos: bigint;
+
+  /**
+   * True if a caller has just sent the command, and can correct it. False for a command that comes from stored data (a
+   * timer, an action or a subscription), and from a server before release 0.6.
+   *
+   * @generated from field: bool direct = 7;
+   */
+  direct: boolean;
 };
 
 /**
@@ -798,7 +867,7 @@ export type Command = Message<"gesta.v1.Command"> & {
  * Use `create(CommandSchema)` to create a new message.
  */
 export const CommandSchema: GenMessage<Command> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 12);
+  messageDesc(file_gesta_v1_runtime, 13);
 
 /**
  * Result is the handler's response to a task.
@@ -862,7 +931,7 @@ export type Result = Message<"gesta.v1.Result"> & {
  * Use `create(ResultSchema)` to create a new message.
  */
 export const ResultSchema: GenMessage<Result> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 13);
+  messageDesc(file_gesta_v1_runtime, 14);
 
 /**
  * Decision is the result of one command.
@@ -913,7 +982,7 @@ export type Decision = Message<"gesta.v1.Decision"> & {
  * Use `create(DecisionSchema)` to create a new message.
  */
 export const DecisionSchema: GenMessage<Decision> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 14);
+  messageDesc(file_gesta_v1_runtime, 15);
 
 /**
  * Acceptance contains the effects of an accepted command. They are committed atomically.
@@ -973,7 +1042,7 @@ export type Acceptance = Message<"gesta.v1.Acceptance"> & {
  * Use `create(AcceptanceSchema)` to create a new message.
  */
 export const AcceptanceSchema: GenMessage<Acceptance> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 15);
+  messageDesc(file_gesta_v1_runtime, 16);
 
 /**
  * Action is stored with a decision's events, and performed after they are committed. An action with a name or a time is
@@ -1017,7 +1086,7 @@ export type Action = Message<"gesta.v1.Action"> & {
  * Use `create(ActionSchema)` to create a new message.
  */
 export const ActionSchema: GenMessage<Action> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 16);
+  messageDesc(file_gesta_v1_runtime, 17);
 
 /**
  * SendCommand sends a command to an entity, immediately or at a given time. The command has exactly one outcome.
@@ -1084,7 +1153,7 @@ export type SendCommand = Message<"gesta.v1.SendCommand"> & {
  * Use `create(SendCommandSchema)` to create a new message.
  */
 export const SendCommandSchema: GenMessage<SendCommand> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 17);
+  messageDesc(file_gesta_v1_runtime, 18);
 
 /**
  * Rejection refuses a command. Nothing is written, and the caller receives the error `rejected`.
@@ -1120,7 +1189,7 @@ export type Rejection = Message<"gesta.v1.Rejection"> & {
  * Use `create(RejectionSchema)` to create a new message.
  */
 export const RejectionSchema: GenMessage<Rejection> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 18);
+  messageDesc(file_gesta_v1_runtime, 19);
 
 /**
  * Retry asks the server to resend the command after a delay, within the caller's timeout.
@@ -1148,7 +1217,7 @@ export type Retry = Message<"gesta.v1.Retry"> & {
  * Use `create(RetrySchema)` to create a new message.
  */
 export const RetrySchema: GenMessage<Retry> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 19);
+  messageDesc(file_gesta_v1_runtime, 20);
 
 /**
  * Failure reports a handler error. Nothing is written, and the caller receives the error `internal`.
@@ -1169,7 +1238,7 @@ export type Failure = Message<"gesta.v1.Failure"> & {
  * Use `create(FailureSchema)` to create a new message.
  */
 export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 20);
+  messageDesc(file_gesta_v1_runtime, 21);
 
 /**
  * Fault explains why the server rejected a result.
@@ -1218,7 +1287,7 @@ export type Fault = Message<"gesta.v1.Fault"> & {
  * Use `create(FaultSchema)` to create a new message.
  */
 export const FaultSchema: GenMessage<Fault> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 21);
+  messageDesc(file_gesta_v1_runtime, 22);
 
 /**
  * Warning reports a problem with a handler's build, such as a command that it lacks and that pending timers use.
@@ -1239,7 +1308,7 @@ export type Warning = Message<"gesta.v1.Warning"> & {
  * Use `create(WarningSchema)` to create a new message.
  */
 export const WarningSchema: GenMessage<Warning> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 22);
+  messageDesc(file_gesta_v1_runtime, 23);
 
 /**
  * Evict makes a handler discard a session and any partially received task for it. The task's remaining parts are not
@@ -1275,7 +1344,7 @@ export type Evict = Message<"gesta.v1.Evict"> & {
  * Use `create(EvictSchema)` to create a new message.
  */
 export const EvictSchema: GenMessage<Evict> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 23);
+  messageDesc(file_gesta_v1_runtime, 24);
 
 /**
  * Drain announces a graceful shutdown of the attachment.
@@ -1296,7 +1365,7 @@ export type Drain = Message<"gesta.v1.Drain"> & {
  * Use `create(DrainSchema)` to create a new message.
  */
 export const DrainSchema: GenMessage<Drain> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 24);
+  messageDesc(file_gesta_v1_runtime, 25);
 
 /**
  * Goodbye ends an attachment.
@@ -1317,7 +1386,7 @@ export type Goodbye = Message<"gesta.v1.Goodbye"> & {
  * Use `create(GoodbyeSchema)` to create a new message.
  */
 export const GoodbyeSchema: GenMessage<Goodbye> = /*@__PURE__*/
-  messageDesc(file_gesta_v1_runtime, 25);
+  messageDesc(file_gesta_v1_runtime, 26);
 
 /**
  * TaskBase identifies the starting state of a task.
@@ -1383,6 +1452,9 @@ export const Runtime: GenService<{
    * session 0 run concurrently with others.
    *
    * A stateless handler leaves Result.kept false, so all of its tasks are cold.
+   *
+   * The attachment that a process opens by itself is its primary. The server may invite it to open secondary attachments
+   * to other nodes, so that entities run on their shard's leader; see Invitation.
    *
    * buf:lint:ignore RPC_REQUEST_STANDARD_NAME
    * buf:lint:ignore RPC_RESPONSE_STANDARD_NAME
