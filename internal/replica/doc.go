@@ -49,6 +49,11 @@
 // replica elected that way crashed before storing its term, it would start the same term again, receive the same votes,
 // and lead the term twice, with different entries at the same index and term.
 //
+// # Reads
+//
+// Confirm obtains an index that covers every entry committed before the call. The leader proves that it still leads
+// with a round of heartbeats, unless it and the requesting follower are a majority (readindex.go). No clock is involved.
+//
 // # The voting restriction
 //
 // If the last, unmarked batch is corrupt when the log is opened, that batch is truncated (see seglog). It may never

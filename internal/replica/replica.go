@@ -263,11 +263,8 @@ func (r *Replica) Step(m *pb.Message) {
 		}
 		return
 	case pb.MsgReadIndex:
-		if r.appliedTerm != r.term {
-			// Raft delays a ReadIndex request until the leader has committed an entry of its term, except when it is
-			// the sole voter.
-			return
-		}
+		r.handleReadRequest(m)
+		return
 	case pb.MsgAppResp:
 		if !r.comparer.acceptAck(m) {
 			return

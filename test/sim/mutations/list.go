@@ -187,8 +187,8 @@ var List = []Mutation{
 	},
 	{
 		Rule: "confirm: a sole voter responds before it knows the commit index",
-		File: "internal/replica/replica.go",
-		Old:  "		if r.appliedTerm != r.term {",
+		File: "internal/replica/readindex.go",
+		Old:  "	if r.appliedTerm != r.term {",
 		New:  "	if false {",
 	},
 	{
