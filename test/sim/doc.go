@@ -22,7 +22,8 @@
 // remove.go lists the invariants. With Config.Schemas, the schemas change during the run; see schemas.go. With
 // Config.Conditions, appends have conditions on types and tags; see conditions.go. With Config.Backup, the leader ships
 // its log to a faulty store, and restore plans are compared with the committed log; see backup.go. With
-// Config.Claims, entities compete for unique values; see claims.go.
+// Config.Claims, entities compete for unique values; see claims.go. With Config.Reads, all nodes read frequently; see
+// reads.go.
 //
 // [RunMeta] simulates the meta group. Updates are sent to any node and forwarded to the leader by calls that can lose
 // responses, and lagging replicas install snapshots. [RunCopies] restores stale copies of a node's disk that the other
@@ -36,6 +37,7 @@
 //   - The logs of all members are equal entry by entry, and a committed entry never changes.
 //   - Offsets and the revisions of each stream have no gaps.
 //   - Conditional appends and head reads are linearizable per stream (checked with porcupine).
+//   - The index that confirms a follower's read covers every entry that any node had applied when the read began.
 //   - A duplicate ID returns the original outcome. An append reported as not written is not in the log.
 //   - Corruption is detected exactly where it exists, is never served, and is repaired by the end.
 //   - No term has two leaders, and all meta group replicas have the same state at the same entry.

@@ -119,6 +119,7 @@ func (h *forkRun) fork() error {
 	w.net, w.delayed = nil, nil
 	clear(w.leaders)
 	clear(w.seen)
+	w.reads = readChecker{}
 	for _, c := range w.clients {
 		c.current, c.last, c.waiting = nil, nil, false
 	}

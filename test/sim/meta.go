@@ -17,6 +17,7 @@ type MetaStats struct {
 	Acked, Rejected, Unknown, Forwarded, ResponsesLost, Crashes, Killed, Elections, Installed int
 	// FullyObserved counts the runs in which every log entry was observed. Only these have all outcomes checked.
 	FullyObserved int
+	Reads         ReadStats
 }
 
 // metaSim is the state of one meta group run.
@@ -34,6 +35,7 @@ type metaSim struct {
 	leaders       map[uint64]uint64
 	moment        int64
 	faultsStopped bool
+	reads         readChecker
 	stats         MetaStats
 }
 
@@ -72,6 +74,9 @@ func (c *metaSim) act() error {
 	s := c.nodes[c.rng.IntN(len(c.nodes))]
 	if s.powerCutPending && s.meta != nil && c.rng.IntN(100) == 0 {
 		return c.end(s, true)
+	}
+	if c.cfg.Reads && c.rng.IntN(40) == 0 {
+		return c.read(s)
 	}
 	switch x := c.rng.IntN(1000); {
 	case x < 450:

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -20,6 +21,7 @@ type metaNode struct {
 	faults          *faultfs.FS
 	meta            *meta.Stepped // nil while the node is down
 	applied         uint64
+	reads           []metaRead
 	powerCutPending bool // its process was killed, and it will lose power soon
 }
 
@@ -34,7 +36,7 @@ func (c *metaSim) start(s *metaNode) error {
 	if err != nil {
 		return fmt.Errorf("cannot open node %d: %w", s.id, err)
 	}
-	s.meta, s.applied = m, 0
+	s.meta, s.applied, s.reads = m, 0, nil
 	return c.advance(s)
 }
 
@@ -68,7 +70,7 @@ func (c *metaSim) advance(s *metaNode) error {
 		return fmt.Errorf("node %d stopped: %w", s.id, err)
 	}
 	c.net = append(c.net, ms...)
-	return c.watch(s)
+	return errors.Join(c.reads.observe(ms), s.checkReads(), c.watch(s))
 }
 
 // watch compares newly applied commands, and the resulting state, with those that any node applied at the same index.
@@ -98,6 +100,7 @@ func (c *metaSim) watch(s *metaNode) error {
 		c.seen[e.Index] = e
 	}
 	s.applied = st.Applied
+	c.reads.applied = max(c.reads.applied, st.Applied)
 	at, b, err := s.meta.State()
 	if err != nil {
 		return err
@@ -204,8 +207,11 @@ func (c *metaSim) deliver() error {
 	if roll >= 4 && roll < 8 || c.cut[[2]uint64{m.GetFrom(), m.GetTo()}] || to.meta == nil {
 		return nil
 	}
+	queued := len(c.net)
 	to.meta.Receive(m)
-	return c.advance(to)
+	err := c.advance(to)
+	c.stats.Reads.count(m, c.net[queued:])
+	return err
 }
 
 func (c *metaSim) partition(s *metaNode) {

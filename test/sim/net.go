@@ -50,12 +50,22 @@ func (w *simulation) deliver() error {
 	if roll < 8 && roll >= 4 || w.cut[[2]uint64{m.GetFrom(), m.GetTo()}] {
 		return nil
 	}
+	return w.receive(m)
+}
+
+// receive passes a message to its recipient, unless that node is down.
+func (w *simulation) receive(m *pb.Message) error {
 	to := w.nodes[m.GetTo()-1]
 	if to.shard == nil {
 		return nil
 	}
+	queued, voters := len(w.net), len(to.shard.Conf().Voters)
 	to.shard.Receive(m)
-	return w.advance(to)
+	err := w.advance(to)
+	if voters > 1 {
+		w.stats.Reads.count(m, w.net[queued:])
+	}
+	return err
 }
 
 // partition isolates a node in one or both directions.

@@ -130,7 +130,7 @@ func (w *simulation) advance(n *node) error {
 	}
 	n.pending = append(n.pending, writes...)
 	w.net = append(w.net, messages...)
-	return errors.Join(w.checkSingleLeader(n), w.watch(n))
+	return errors.Join(w.checkSingleLeader(n), w.reads.observe(messages), w.watch(n))
 }
 
 // watch compares each newly applied entry with the one previously applied at that index, because committed entries must
@@ -140,6 +140,7 @@ func (w *simulation) watch(n *node) error {
 	if s.Applied <= n.applied {
 		return nil
 	}
+	w.reads.applied = max(w.reads.applied, s.Applied)
 	from := n.applied + 1
 	if w.cfg.Removals {
 		if from = max(from, n.firstIntactEntry()); from > s.Applied {

@@ -43,7 +43,9 @@ func claimsConfig(seed uint64) Config {
 	cfg.Claims = true
 	return cfg
 }
-func metaConfig(seed uint64) Config { return Config{Seed: seed, Nodes: 3, Steps: *steps} }
+func metaConfig(seed uint64) Config {
+	return Config{Seed: seed, Nodes: 3, Steps: *steps, Reads: seed%2 == 1}
+}
 
 // singleNodeConfig is shorter, because every crash rebuilds the index from a growing number of segments.
 func singleNodeConfig(seed uint64) Config { return Config{Seed: seed, Nodes: 1, Steps: *steps / 4} }
@@ -85,7 +87,7 @@ func TestRemovals(t *testing.T) {
 // TestSchemas simulates groups that validate events against changing schemas.
 func TestSchemas(t *testing.T) {
 	var total Stats
-	count := max(1, seeds()/10)
+	count := max(1, seeds()*3/10) // only one run in seven installs a snapshot
 	runAll(t, count, schemasConfig, Run, total.add)
 	t.Logf("%d seeds: %+v", count, total)
 	if seeds() >= 250 && (total.Acked == 0 || total.SchemaChanges < count/2 || total.Violations < count || total.Duplicates == 0 || total.Installed == 0 || total.Crashes == 0) {
@@ -120,7 +122,7 @@ func TestMeta(t *testing.T) {
 	var total MetaStats
 	runAll(t, seeds(), metaConfig, RunMeta, total.add)
 	t.Logf("%d seeds: %+v", seeds(), total)
-	if seeds() >= 250 && (total.Acked == 0 || total.Rejected == 0 || total.Unknown == 0 || total.Forwarded == 0 || total.ResponsesLost == 0 || total.Crashes == 0 || total.Killed == 0 || total.Installed == 0 || total.FullyObserved < seeds()/2) {
+	if seeds() >= 250 && (total.Acked == 0 || total.Rejected == 0 || total.Unknown == 0 || total.Forwarded == 0 || total.Reads.Direct < seeds()/2 || total.ResponsesLost == 0 || total.Crashes == 0 || total.Killed == 0 || total.Installed == 0 || total.FullyObserved < seeds()/2) {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -184,7 +186,7 @@ func TestSoak(t *testing.T) {
 	}
 	seed := from
 	for ; time.Since(began) < *soak; seed++ {
-		for _, cfg := range []Config{threeNodeConfig(seed), membershipConfig(seed), removalsConfig(seed), schemasConfig(seed), conditionsConfig(seed), claimsConfig(seed), singleNodeConfig(seed)} {
+		for _, cfg := range []Config{threeNodeConfig(seed), membershipConfig(seed), removalsConfig(seed), schemasConfig(seed), conditionsConfig(seed), claimsConfig(seed), readsConfig(seed), singleNodeConfig(seed)} {
 			if err := run(cfg); err != nil {
 				replay(t, cfg, err, run)
 			}
@@ -193,7 +195,7 @@ func TestSoak(t *testing.T) {
 			replay(t, metaConfig(seed), err, runMetaSeed)
 		}
 	}
-	t.Logf("seeds %d to %d, each in seven scenarios: nothing found", from, seed-1)
+	t.Logf("seeds %d to %d, each in every scenario: nothing found", from, seed-1)
 }
 
 func run(cfg Config) error {
@@ -265,6 +267,8 @@ func (s *Stats) add(o Stats) {
 	s.UnmetConditions += o.UnmetConditions
 	s.Claims += o.Claims
 	s.RejectedClaims += o.RejectedClaims
+	s.ServedReads += o.ServedReads
+	s.Reads.add(o.Reads)
 }
 
 func (s *MetaStats) add(o MetaStats) {
@@ -278,6 +282,7 @@ func (s *MetaStats) add(o MetaStats) {
 	s.Elections += o.Elections
 	s.Installed += o.Installed
 	s.FullyObserved += o.FullyObserved
+	s.Reads.add(o.Reads)
 }
 
 // TestFailedSeeds runs the seeds that have found bugs, as regression tests.

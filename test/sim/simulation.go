@@ -32,6 +32,8 @@ type Config struct {
 	Conditions bool
 	// Claims enables unique values.
 	Claims bool
+	// Reads enables frequent reads on all nodes.
+	Reads bool
 	// Backup enables a continuous backup to a faulty store.
 	Backup bool
 	// Trace, if not nil, receives a log of every action.
@@ -63,6 +65,7 @@ type simulation struct {
 	failed            error  // a client received a response that must never occur
 	schemaVersion     uint64 // the current schema version
 	backup            *backupSim
+	reads             readChecker
 	stats             Stats
 }
 
@@ -156,6 +159,9 @@ func (w *simulation) act() error {
 	}
 	if w.cfg.Claims && w.rng.IntN(12) == 0 {
 		return w.changeClaims(n)
+	}
+	if w.cfg.Reads && w.rng.IntN(25) == 0 {
+		return w.read(n, func() { w.stats.ServedReads++ })
 	}
 	if w.backup != nil && !w.backup.busy && w.rng.IntN(12) == 0 {
 		return w.backup.act(n)

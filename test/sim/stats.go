@@ -21,6 +21,9 @@ type Stats struct {
 	MetConditions, UnmetConditions int
 	// Written commits with unique values, and commits rejected for a duplicate.
 	Claims, RejectedClaims int
+	// ServedReads counts the successful reads of Config.Reads.
+	ServedReads int
+	Reads       ReadStats
 	// Backup holds the counts of a run with Config.Backup.
 	Backup BackupStats
 }

@@ -51,6 +51,13 @@ func (s *Stepped) Propose(payload []byte) *Pending {
 	return &Pending{ch}
 }
 
+// RequestCommitIndex sends one of the requests of Meta.Refresh. The channel receives the confirmed index, if any.
+func (s *Stepped) RequestCommitIndex() <-chan uint64 {
+	index := make(chan uint64, 1)
+	s.m.requestCommitIndex(s.m.rep, index)
+	return index
+}
+
 // Receive queues a Raft message from a peer.
 func (s *Stepped) Receive(m *pb.Message) { s.m.Deliver([]*pb.Message{m}) }
 

@@ -34,7 +34,7 @@ const (
 
 // TestListMatchesSource checks that each mutation's excerpt occurs exactly once.
 func TestListMatchesSource(t *testing.T) {
-	for _, m := range slices.Concat(List, Kafka, System) {
+	for _, m := range slices.Concat(List, Reads, Kafka, System) {
 		b, err := os.ReadFile(filepath.Join(root, m.File))
 		if err != nil {
 			t.Fatal(err)
@@ -54,7 +54,7 @@ func TestMutations(t *testing.T) {
 		t.Skip("it is run by make mutate")
 	}
 	wanted := regexp.MustCompile(*only)
-	for _, m := range slices.Concat(List, Kafka, System) {
+	for _, m := range slices.Concat(List, Reads, Kafka, System) {
 		if !wanted.MatchString(m.Rule) {
 			continue
 		}
@@ -154,7 +154,7 @@ func (m *Mutation) runSimulations(dir, overlay string) (string, error) {
 	}
 	began := time.Now()
 	for first := 1; time.Since(began) < *budget; first += 100 {
-		out, err := runIn(dir, *budget, binary, "-test.failfast", "-test.run=^Test(Seeds|Members|Removals|Schemas|Conditions|Claims|Meta|OneNode|Copies|Histories)$", "-seeds=100", fmt.Sprint("-seed=", first))
+		out, err := runIn(dir, *budget, binary, "-test.failfast", "-test.run=^Test(Reads|Seeds|Members|Removals|Schemas|Conditions|Claims|Meta|OneNode|Copies|Histories)$", "-seeds=100", fmt.Sprint("-seed=", first))
 		if errors.Is(err, context.DeadlineExceeded) {
 			break
 		}
