@@ -158,7 +158,7 @@ export class Cluster {
   /** Returns the connection to a member if its advertised address leads to that member from here. */
   async #verify(address: string, nodeId: string): Promise<Connection | undefined> {
     const seed = this.#seeds.find((s) => s.address === address);
-    if (!seed && !this.#discovered.has(address) && this.#mayDial(address)) {
+    if (!seed && !this.#discovered.has(address) && this.#discovered.size < MAX_NODES && this.mayDial(address)) {
       this.#discovered.set(address, { connection: this.#connection(address), verified: false });
     }
     const discovered = this.#discovered.get(address);
@@ -172,9 +172,10 @@ export class Cluster {
     return verified ? connection : undefined;
   }
 
-  #mayDial(address: string): boolean {
+  /** Reports whether the client may connect to an address that a node advertises. */
+  mayDial(address: string): boolean {
     const host = hostOf(address);
-    if (host === undefined || host === "0.0.0.0" || host === "::" || this.#discovered.size >= MAX_NODES) return false;
+    if (host === undefined || host === "0.0.0.0" || host === "::") return false;
     return !this.tokens.configured || this.settings.tls !== undefined || isLoopback(address);
   }
 

@@ -14,10 +14,11 @@ import { checkTimeout, type Logger, type Settings } from "./options.js";
 import { descriptorSet } from "./proto-codec.js";
 import { FieldWriter } from "./protobuf.js";
 import { asFailure, Reconnector } from "./retry.js";
+import { type Accept, Secondaries } from "./secondaries.js";
 import { type Failure, unavailable } from "./status.js";
 import type { Stream } from "./stream.js";
 import { linked, onAbort, sleep, within } from "./time.js";
-import { Worker } from "./worker.js";
+import { SessionCache, Worker } from "./worker.js";
 
 export interface ServeOptions {
   /** The name that all processes of the service share: 1 to 128 characters of [a-z0-9._-]. */
@@ -26,7 +27,7 @@ export interface ServeOptions {
   build?: string | undefined;
   /** The name of this process within the service. By default, the server assigns one. */
   process?: string | undefined;
-  /** The maximum number of commands in flight to this process. The default is 1,024. */
+  /** The maximum number of commands in flight to this process from one node. The default is 1,024. */
   credit?: number | undefined;
   /** The limit on the encoded size of the cached states. The default is 64 MiB. */
   cacheBytes?: number | undefined;
@@ -74,6 +75,7 @@ export async function serve(cluster: Cluster, entities: readonly AnyEntity[], op
     models.set(model.kind, model);
   }
   const build: LocalBuild = { fields: new Map(), onOlderNode: false };
+  const acceptsInvitations = !cluster.settings.rehearsal;
   const hello = encodeFrame({
     hello: {
       protocol: PROTOCOL_VERSION,
@@ -83,32 +85,41 @@ export async function serve(cluster: Cluster, entities: readonly AnyEntity[], op
       credit: checkInteger(options.credit ?? 1024, "credit", 1, MAX_UINT32),
       kinds: [...models.values()].map((model) => describe(model, cluster.settings, build)),
       descriptors: descriptorSet([...models.values()].flatMap((model) => model.messages)),
+      acceptsInvitations,
     },
   });
-  const cacheBytes = checkInteger(options.cacheBytes ?? 64 << 20, "cacheBytes");
+  const cache = new SessionCache(checkInteger(options.cacheBytes ?? 64 << 20, "cacheBytes"));
   const { logger, strict } = cluster.settings;
   const reconnector = new Reconnector(cluster, `the handler of ${options.service}`, stop);
-  await cluster.implicit.serving(build, async () => {
+  const attach = (stream: Stream) => new Attachment(stream, new Worker(models, cache, logger, strict), logger);
+  const secondaries = new Secondaries(cluster, hello, (stream, signal) => attach(stream).run(signal));
+  const servePrimary = async () => {
     while (!stop.aborted) {
       let attachment: Attachment | undefined;
       let failure: Failure | undefined;
+      const [primary, detach] = linked(stop);
       try {
         const stream = await reconnector.open(Runtime.method.attach, hello, cluster.closed);
-        attachment = new Attachment(stream, new Worker(models, cacheBytes, logger, strict), logger);
-        await attachment.run(stop, (nodeId) => {
+        const attached = (nodeId: string) => {
           reconnector.responded();
           build.onOlderNode = !stream.headers?.get(ROUTING_HEADER).length;
           options.onAttach?.(nodeId);
-        });
+        };
+        attachment = attach(stream);
+        await attachment.run(stop, attached, acceptsInvitations ? secondaries.acceptUntil(primary.signal) : undefined);
       } catch (error) {
         failure = asFailure(error);
         if (attachment?.welcomed && failure.error.code === "internal") failure = unavailable(failure.message, "lost");
+      } finally {
+        primary.abort();
+        detach();
       }
       if (stop.aborted as boolean) return;
       if (!failure) cluster.tokens.expire(); // the server drains a handler whose token is about to expire
       await reconnector.recover(failure, { anyCluster: true });
     }
-  });
+  };
+  await cluster.implicit.serving(build, () => servePrimary().finally(() => secondaries.ended()));
 }
 
 /** Returns the declaration of a kind, and adds its commands to `build`. A lazy schema may be incomplete until now. */
@@ -190,21 +201,23 @@ class Attachment {
     private readonly logger: Logger,
   ) {}
 
-  async run(stop: AbortSignal, attached: (nodeId: string) => void): Promise<void> {
+  async run(stop: AbortSignal, attached?: (nodeId: string) => void, accept?: Accept): Promise<void> {
     const detach = onAbort(stop, () => this.#drain());
     try {
       for (let data; (data = await this.stream.receive()); ) {
         const frame = decodeMessage(ServerFrameSchema, data);
         if (frame.welcome) {
           this.welcomed = true;
-          attached(frame.welcome.nodeId);
+          attached?.(frame.welcome.nodeId);
         }
         this.#process(frame);
+        for (const invitation of frame.invitations) accept?.(invitation);
       }
     } finally {
       detach();
       clearTimeout(this.#timer);
       this.stream.cancel();
+      this.worker.close();
     }
   }
 

@@ -23,6 +23,8 @@ const SESSION_OVERHEAD = 256;
 
 /** The handler's copy of an entity. */
 interface Session {
+  /** The number of its attachment. Two nodes can use the same session ID for different states. */
+  attachment: number;
   model: Model;
   key: string;
   id: bigint;
@@ -56,33 +58,50 @@ interface WantedStates {
   budget: number;
 }
 
-/** The idle sessions, with least-recently-used eviction. The server resends an evicted entity when it is needed. */
-class SessionCache {
+/**
+ * The idle sessions of all attachments of a handler, with least-recently-used eviction. The server resends an evicted
+ * entity when it is needed.
+ */
+export class SessionCache {
   readonly #entries = new Map<string, { session: Session; bytes: number }>();
   #bytes = 0;
+  #lastAttachment = 0;
 
   constructor(private readonly maxBytes: number) {}
 
+  /** Returns the number of a new attachment. */
+  attach(): number {
+    return ++this.#lastAttachment;
+  }
+
+  /** Removes the sessions of an attachment. */
+  detach(attachment: number): void {
+    for (const { session } of this.#entries.values()) {
+      if (session.attachment === attachment) this.take(attachment, session.model.kind, session.key);
+    }
+  }
+
   /** Removes and returns an entity's session. With `id`, it does so only if the session has that ID. */
-  take(kind: string, key: string, id?: bigint): Session | undefined {
-    const entry = this.#entries.get(`${kind}/${key}`);
+  take(attachment: number, kind: string, key: string, id?: bigint): Session | undefined {
+    const name = `${attachment}/${kind}/${key}`;
+    const entry = this.#entries.get(name);
     if (!entry || (id !== undefined && entry.session.id !== id)) return undefined;
-    this.#entries.delete(`${kind}/${key}`);
+    this.#entries.delete(name);
     this.#bytes -= entry.bytes;
     return entry.session;
   }
 
   put(session: Session): void {
-    const { model, key } = session;
-    this.take(model.kind, key);
+    const { attachment, model, key } = session;
+    this.take(attachment, model.kind, key);
     const stateBytes = session.stateBytes + session.foldedBytes;
     const bytes = SESSION_OVERHEAD + key.length + stateBytes + (session.shadow?.size(stateBytes) ?? 0);
-    this.#entries.set(`${model.kind}/${key}`, { session, bytes });
+    this.#entries.set(`${attachment}/${model.kind}/${key}`, { session, bytes });
     this.#bytes += bytes;
     if (this.#bytes <= this.maxBytes) return;
     for (const { session: oldest } of this.#entries.values()) {
       if (this.#bytes <= this.maxBytes || oldest === session) break;
-      this.take(oldest.model.kind, oldest.key);
+      this.take(oldest.attachment, oldest.model.kind, oldest.key);
     }
   }
 }
@@ -90,21 +109,29 @@ class SessionCache {
 /** Executes the tasks of one attachment. A session leaves the cache while a task uses it, and returns only on success. */
 export class Worker {
   readonly #cache: SessionCache;
+  readonly #attachment: number;
   readonly #open = new Map<bigint, OpenTask>();
   readonly #policy: Policy;
 
+  /** `cache` is shared with other attachments, or is the size in bytes of a private one. */
   constructor(
     private readonly models: ReadonlyMap<string, Model>,
-    cacheBytes: number,
+    cache: SessionCache | number,
     private readonly logger: Logger,
     strict = false,
   ) {
     this.#policy = { strict, logger };
-    this.#cache = new SessionCache(cacheBytes);
+    this.#cache = typeof cache === "number" ? new SessionCache(cache) : cache;
+    this.#attachment = this.#cache.attach();
+  }
+
+  /** Drops the cached sessions. */
+  close(): void {
+    this.#cache.detach(this.#attachment);
   }
 
   evict({ kind, key, session }: Evict): void {
-    this.#cache.take(kind, key, session);
+    this.#cache.take(this.#attachment, kind, key, session);
     for (const [id, { first }] of this.#open) {
       if (first.session === session && first.kind === kind && first.key === key) this.#open.delete(id);
     }
@@ -134,12 +161,13 @@ export class Worker {
     const model = this.models.get(kind);
     if (!model) throw new Error(`this handler does not serve the entity kind ${kind}`);
     if (base !== TaskBase.COLD) {
-      const cached = this.#cache.take(kind, key, id);
+      const cached = this.#cache.take(this.#attachment, kind, key, id);
       return cached && cached.revision <= revision ? cached : undefined;
     }
-    if (id !== 0n) this.#cache.take(kind, key);
+    if (id !== 0n) this.#cache.take(this.#attachment, kind, key);
     const state = carried ? model.readState(carried) : model.initial();
     return {
+      attachment: this.#attachment,
       model,
       key,
       id,
