@@ -25,6 +25,7 @@ inputs:
       - gesta.v1.Owners
       - gesta.v1.Queries.Query
       - gesta.v1.Queries.ListTables
+      - gesta.v1.Lookups
       - gesta.v1.Cluster.Status
       - gesta.v1.Node.Status
 plugins:

@@ -1,4 +1,4 @@
-// Sends concurrent appends or commands in batches, over AppendStream or ExecuteStream.
+// Sends concurrent appends, commands or queries in batches, over AppendStream, ExecuteStream or LookupStream.
 
 import { clearTimeout, setTimeout } from "node:timers";
 
@@ -40,6 +40,9 @@ function mayBeLimited({ headers }: Stream): boolean {
   return server ? !server.endsWith("envoy") : headers.get("date").length > 0;
 }
 
+/** The calls that a stream carries. */
+export type CallKind = "append" | "command" | "query";
+
 interface Call {
   request: Uint8Array;
   deadline: number;
@@ -58,7 +61,8 @@ interface Call {
 export class Batcher {
   readonly #address: string;
   readonly #stream: Stream;
-  readonly #carriesCommands: boolean;
+  readonly #kind: CallKind;
+  readonly #payloadField: number; // of the request in a call, and of the response in a reply
   readonly #calls = new Map<number, Call>();
   readonly #batch = new FieldWriter();
   readonly #idleTimer = setTimeout(() => this.#closeIfIdle(), IDLE_TIMEOUT_MS).unref();
@@ -72,11 +76,14 @@ export class Batcher {
   #sending = false;
   #retired = false;
   #closing = false;
+  #replied = false;
+  #broken = false; // the stream has ended with calls in flight
 
-  constructor(address: string, stream: Stream, carriesCommands: boolean) {
+  constructor(address: string, stream: Stream, kind: CallKind) {
     this.#address = address;
     this.#stream = stream;
-    this.#carriesCommands = carriesCommands;
+    this.#kind = kind;
+    this.#payloadField = kind === "query" ? 4 : 2;
     void this.#receive();
     void stream.answered.then(() => {
       if (!mayBeLimited(stream)) this.#maxBytes = Infinity;
@@ -90,28 +97,51 @@ export class Batcher {
     return this.#calls.size > 0 || performance.now() - this.#idleSince < IDLE_TIMEOUT_MS;
   }
 
+  /** Reports whether the stream has not been accepted, or has failed before its first reply. */
+  get refused(): boolean {
+    return !this.#stream.accepted || (this.#broken && !this.#replied);
+  }
+
+  /** Reports whether calls are in flight. */
+  get busy(): boolean {
+    return this.#calls.size > 0;
+  }
+
   /**
    * Returns the encoded response to a request, or undefined if it was not sent, because it needs another stream or has
-   * waited beyond the time `sendBy`. Rejects with a Failure.
+   * waited beyond the time `sendBy`. A query that the server has abandoned also returns undefined. Rejects with a Failure,
+   * at the latest after `waitMs`.
    */
-  call(request: Uint8Array, timeoutMs: number, signal: AbortSignal | undefined, sendBy: number): Promise<Uint8Array | undefined> {
+  call(
+    request: Uint8Array,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+    sendBy: number,
+    waitMs = timeoutMs,
+  ): Promise<Uint8Array | undefined> {
     return new Promise((resolve, reject) => {
       const id = ++this.#lastId;
       const call: Call = { request, deadline: performance.now() + timeoutMs, sendBy, sent: false, resolve, reject, timer: undefined, detach: undefined };
       this.#calls.set(id, call);
       const origin = () => (call.sent ? "lost" : "refused");
-      if (timeoutMs !== Infinity) {
-        call.timer = setTimeout(() => this.#take(id)?.reject(unavailable(`${this.#address} did not respond in time`, origin())), Math.max(Math.ceil(timeoutMs), 1));
+      if (waitMs !== Infinity) {
+        call.timer = setTimeout(() => this.#abandon(id)?.reject(unavailable(`${this.#address} did not respond in time`, origin())), Math.max(Math.ceil(waitMs), 1));
       }
       if (signal) call.detach = onAbort(signal, () => this.#cancel(id, canceled(signal, origin())));
       this.#scheduleSend();
     });
   }
 
+  /** Removes a call before its reply. A query stops only with its stream, which is canceled after the other calls. */
+  #abandon(id: number): Call | undefined {
+    if (this.#kind === "query" && this.#calls.get(id)?.sent) this.#retire();
+    return this.#take(id);
+  }
+
   #cancel(id: number, failure: Failure): void {
-    const call = this.#take(id);
+    const call = this.#abandon(id);
     call?.reject(failure);
-    if (!call?.sent || !this.#carriesCommands) return;
+    if (!call?.sent || this.#kind !== "command") return;
     this.#canceledIds.push(id);
     this.#scheduleSend();
   }
@@ -138,6 +168,7 @@ export class Batcher {
     if (this.#calls.size === 0) {
       this.#idleSince = performance.now();
       this.#idleTimer.refresh();
+      if (this.#retired && this.#kind === "query") this.#stream.cancel();
     }
     return call;
   }
@@ -163,7 +194,7 @@ export class Batcher {
       call.sent = true;
       this.#sentCount++;
       this.#sentBytes += bytes;
-      writeCall(w, this.#lastSentId, call.request, call.deadline - now);
+      writeCall(w, this.#lastSentId, this.#payloadField, call.request, call.deadline - now);
     }
     this.#sending = w.length > 0;
     if (this.#sending) this.#stream.send(w.copy(), this.#send);
@@ -194,6 +225,7 @@ export class Batcher {
       failure = rejected ? error : unavailable(messageOf(error), "lost");
     }
     this.#stream.cancel();
+    this.#broken = this.busy;
     const { code, message, details, cause } = failure.error;
     for (const [id, { sent }] of this.#calls) {
       if (!sent && code === "too_large") this.#take(id)?.resolve(undefined); // another call was too large
@@ -203,19 +235,23 @@ export class Batcher {
     clearTimeout(this.#idleTimer);
   }
 
-  /** Completes the call of an AppendReply or an ExecuteReply. */
+  /** Completes the call of an AppendReply, an ExecuteReply or a LookupReply. */
   #complete(reply: FieldReader): void {
     let id = 0;
+    let incomplete = false;
     let outcome: Uint8Array | Failure | undefined;
     while (reply.next()) {
       if (reply.field === 1) id = reply.number;
-      else if (reply.field === 2) outcome = reply.bytes();
+      else if (reply.field === this.#payloadField) outcome = reply.bytes();
+      else if (reply.field === 5 && this.#kind === "query") incomplete = reply.number !== 0;
       else if (reply.field === 3) {
         const { code, message, details } = decodeMessage(ErrorSchema, reply.bytes());
         outcome = serverFailure(this.#address, new GestaError(code as ErrorCode, message, { details }));
       }
     }
+    this.#replied = true;
     const call = this.#take(id);
+    if (incomplete) return call?.resolve(undefined);
     if (outcome === undefined || outcome instanceof Failure) call?.reject(outcome ?? unavailable(`${this.#address} sent a reply without an outcome`, "lost"));
     else call?.resolve(outcome);
   }
@@ -230,11 +266,11 @@ export class Batcher {
   }
 }
 
-/** Writes an AppendCall or an ExecuteCall. The server's timeout is shorter, so that it can report the cause of a delay. */
-function writeCall(w: FieldWriter, id: number, request: Uint8Array, timeoutMs: number): void {
+/** Writes one call of a batch. The server's timeout is shorter, so that it can report the cause of a delay. */
+function writeCall(w: FieldWriter, id: number, field: number, request: Uint8Array, timeoutMs: number): void {
   const call = w.begin(1);
   w.varint(1, id);
-  w.bytes(2, request);
+  w.bytes(field, request);
   if (timeoutMs !== Infinity) {
     const ms = Math.min(Math.max(Math.floor(timeoutMs - deadlineMargin(timeoutMs)), 1), MAX_SERVER_TIMEOUT_MS);
     const duration = w.begin(3);

@@ -22,13 +22,14 @@ import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type Erasure as ErasureMessage, Erasures } from "./gen/gesta/v1/erasures_pb.js";
 import { type ExpectationSchema, Log, StreamState } from "./gen/gesta/v1/log_pb.js";
 import { Owners } from "./gen/gesta/v1/owners_pb.js";
-import { Queries } from "./gen/gesta/v1/queries_pb.js";
+import { Queries, type QueryRequest, QueryRequestSchema, type QueryResponse } from "./gen/gesta/v1/queries_pb.js";
 import { Resources } from "./gen/gesta/v1/resources_pb.js";
 import { Subscriptions } from "./gen/gesta/v1/subscriptions_pb.js";
+import { QuerySender } from "./lookups.js";
 import { decodeMessage, encodeMessage } from "./messages.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
 import { type EraseOwnerOptions, type OwnerErasure, ownerErasureOf } from "./owners.js";
-import { type Params, Query, type QueryChannel, type QueryOptions, type QueryResult, requireComplete, type Row, watch, type WatchOptions } from "./query.js";
+import { type Params, Query, type QueryChannel, type QueryOptions, type QueryResult, type Row, watch, type WatchOptions } from "./query.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
 import { type ApplyOptions, type Effect, retryApply } from "./resources.js";
 import { interruption, unary, type Write } from "./retry.js";
@@ -177,12 +178,14 @@ const executeOptions = [...deleteOptions, "returnState"];
  */
 export class Client {
   readonly #cluster: Cluster;
+  readonly #queries: QuerySender;
   readonly #stopping = new AbortController();
   readonly #background = new Set<Promise<void>>(); // running handlers and consumers
   #closed: Promise<void> | undefined;
 
   constructor(options: ClientOptions = {}) {
     this.#cluster = new Cluster(resolveOptions(options));
+    this.#queries = new QuerySender(this.#cluster);
   }
 
   /** Appends events to a stream, and resolves when they are durable. */
@@ -276,9 +279,13 @@ export class Client {
   async query<R = Row>(sql: string, params: Params = [], options: QueryOptions<R> = {}): Promise<QueryResult<R>> {
     checkMembers(options, [...watchOptions, "at", "timeoutMs"], "options");
     const query = new Query(sql, params, options);
-    const response = await this.#call(Queries.method.query, query.request, options, undefined, requireComplete);
+    const response = await this.#query(query.request, options);
     this.#cluster.warnings.report(response);
     return query.result(response);
+  }
+
+  #query(request: QueryRequest, options: CallOptions): Promise<QueryResponse> {
+    return this.#queries.send(request.sql, checkSize(toBinary(QueryRequestSchema, request)), options);
   }
 
   /**
@@ -298,7 +305,7 @@ export class Client {
     return {
       settings: this.#cluster.settings,
       warnings: this.#cluster.warnings,
-      send: (request, options) => this.#call(Queries.method.query, request, options, undefined, requireComplete),
+      send: (request, options) => this.#query(request, options),
     };
   }
 
@@ -564,14 +571,9 @@ export class Client {
     request: NoInfer<MessageInitShape<I>>,
     options: CallOptions,
     write?: Write,
-    check?: (response: MessageShape<O>) => void,
   ): Promise<MessageShape<O>> {
     const encoded = checkSize(toBinary<I>(method.input, create<I>(method.input, request)));
-    const decode = (bytes: Uint8Array) => {
-      const response = fromBinary<O>(method.output, bytes);
-      check?.(response);
-      return response;
-    };
+    const decode = (bytes: Uint8Array) => fromBinary<O>(method.output, bytes);
     return await unary(this.#cluster, method, encoded, decode, options, write);
   }
 

@@ -5,9 +5,10 @@ import { createConnection } from "node:net";
 
 import type { DescMethod } from "@bufbuild/protobuf";
 
-import { Batcher, canCancelCalls, commandStreamHeaders } from "./batch.js";
+import { Batcher, type CallKind, canCancelCalls, commandStreamHeaders } from "./batch.js";
 import { messageOf } from "./errors.js";
 import { Entities } from "./gen/gesta/v1/entities_pb.js";
+import { Lookups } from "./gen/gesta/v1/lookups_pb.js";
 import { Node } from "./gen/gesta/v1/node_pb.js";
 import { grpc } from "./grpc.js";
 import { hostOf, isLoopback, type TlsOptions } from "./options.js";
@@ -70,6 +71,8 @@ export class Connection {
   everReady = false;
   /** Whether the node can cancel a batched command, according to its latest stream of commands. */
   cancelsCalls: boolean | undefined;
+  /** The time until which queries are not batched, because the node or a proxy has not answered a stream of them. */
+  lookupsPausedUntil = 0;
 
   readonly #tls: TlsOptions | undefined;
   readonly #canFailOver: () => boolean;
@@ -137,6 +140,7 @@ export class Connection {
     this.#client?.close(); // calls in progress continue
     this.#client = undefined;
     this.cancelsCalls ||= undefined; // the node may have been upgraded
+    this.lookupsPausedUntil = 0;
     this.#negotiating = undefined;
     const client = this.#newClient();
     this.#client = client;
@@ -198,17 +202,20 @@ export class Connection {
 
   /**
    * Returns the batcher for calls with these headers on a ready connection. The one that it replaces still completes its
-   * calls. Returns undefined if calls are traced, because a stream has only one trace context. Throws a Failure.
+   * calls. Returns undefined if calls are traced, because a stream has only one trace context, and for queries until
+   * their previous stream has drained. Throws a Failure.
    */
   batcher(method: DescMethod, headers: Headers): Batcher | undefined {
     if (this.#traced) return undefined;
     const client = this.#readyClient();
     const current = this.#batchers.get(method);
     if (current?.client === client && current.headers === headers && current.batcher.open) return current.batcher;
+    const kind = callKindOf(method);
+    // A node limits the streams of a connection, and canceled queries must not use up those that writes need.
+    if (kind === "query" && current?.batcher.busy) return undefined;
     this.#headers = headers;
-    const carriesCommands = method === Entities.method.executeStream;
-    const metadata = metadataOf(carriesCommands ? { ...headers, ...commandStreamHeaders } : headers);
-    const batcher = new Batcher(this.address, this.#open(method, metadata), carriesCommands);
+    const metadata = metadataOf(kind === "command" ? { ...headers, ...commandStreamHeaders } : headers);
+    const batcher = new Batcher(this.address, this.#open(method, metadata), kind);
     this.#batchers.set(method, { batcher, client, headers });
     this.#traced = metadata.get("traceparent").length > 0;
     return this.#traced ? undefined : batcher;
@@ -347,6 +354,11 @@ export async function reachable(address: string, timeoutMs: number, signal: Abor
   } finally {
     for (const socket of sockets) socket.on("error", () => undefined).destroy();
   }
+}
+
+function callKindOf(method: DescMethod): CallKind {
+  if (method === Lookups.method.lookupStream) return "query";
+  return method === Entities.method.executeStream ? "command" : "append";
 }
 
 function metadataOf(headers: Headers): grpc.Metadata {

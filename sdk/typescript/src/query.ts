@@ -12,7 +12,6 @@ import { isLargeInteger, parseQuoting } from "./numbers.js";
 import type { CallOptions, Settings } from "./options.js";
 import { startingPoint } from "./read.js";
 import { asFailure, interruption, Reconnector } from "./retry.js";
-import { unavailable } from "./status.js";
 import type { Stream } from "./stream.js";
 import { dateOf, linked } from "./time.js";
 import type { WarningLog } from "./warning-log.js";
@@ -126,14 +125,6 @@ export function pastPoint(at: Date | string | undefined): string | undefined {
   // For an empty string, the node would answer for the present.
   if (!at || typeof at === "number") throw invalid("at", 'must be a Date, or a string such as "-2h" or "pos:POSITION"');
   return startingPoint(at, "at");
-}
-
-/**
- * Fails the attempt, so that it is retried, if the call ended before the last response.
- * @internal
- */
-export function requireComplete(response: QueryResponse): void {
-  if (!response.complete) throw unavailable("the server ended the query before its result was complete", "lost");
 }
 
 /** @internal */
