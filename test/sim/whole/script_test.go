@@ -19,13 +19,15 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// script runs a fixed scenario instead of random faults, followed by all checks.
+// script runs a fixed scenario instead of random faults, followed by all checks. The network loses no packets, because
+// a retransmission can outlast the election timeout and depose the leader that the scenario has chosen.
 func script(t *testing.T, do func(*simulation)) {
 	t.Helper()
 	var trace bytes.Buffer
 	var err error
 	testkit.Bubble(t, func(*testing.T) {
 		w := newSimulation(Config{Seed: 1, Trace: &trace})
+		w.net.NoPacketLoss = true
 		w.bootstrap()
 		do(w)
 		err = w.end()
