@@ -6,13 +6,15 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 )
 
 const (
-	accountCount = 5000
-	maxCallers   = 64
+	maxCallers = 64
+	// catchUpTimeout limits the wait for a view that has fallen behind.
+	catchUpTimeout = 2 * time.Minute
 )
 
 // note pads an event to about 220 bytes.
@@ -52,8 +54,19 @@ type store interface {
 type bank struct {
 	store
 	suffix       string // of its results' names
-	acknowledged atomic.Int64
-	balances     [accountCount]atomic.Int64
+	acknowledged *atomic.Int64
+	balances     []atomic.Int64
+}
+
+// openBank fills an empty store.
+func openBank(ctx context.Context, s store, suffix string, accounts int) (*bank, error) {
+	b := &bank{s, suffix, new(atomic.Int64), make([]atomic.Int64, accounts)}
+	return b, b.prime(ctx)
+}
+
+// through returns a bank that accesses the same accounts in another way.
+func (b *bank) through(s store, suffix string) *bank {
+	return &bank{s, suffix, b.acknowledged, b.balances}
 }
 
 func (b *bank) write(ctx context.Context, caller int, changes ...change) error {
@@ -72,7 +85,7 @@ func (b *bank) prime(ctx context.Context) error {
 	var g errgroup.Group
 	for caller := range maxCallers {
 		g.Go(func() error {
-			for id := caller; id < accountCount; id += maxCallers {
+			for id := caller; id < len(b.balances); id += maxCallers {
 				if err := b.write(ctx, caller, change{id, int64(id)}); err != nil {
 					return err
 				}
@@ -87,17 +100,18 @@ func (b *bank) prime(ctx context.Context) error {
 }
 
 func (b *bank) command(ctx context.Context, caller int) error {
-	return b.write(ctx, caller, change{rand.IntN(accountCount), 1})
+	return b.write(ctx, caller, change{rand.IntN(len(b.balances)), 1})
 }
 
 func (b *bank) transfer(ctx context.Context, caller int) error {
-	one := rand.IntN(accountCount)
-	other := (one + 1 + rand.IntN(accountCount-1)) % accountCount
+	n := len(b.balances)
+	one := rand.IntN(n)
+	other := (one + 1 + rand.IntN(n-1)) % n
 	return b.write(ctx, caller, change{min(one, other), 1}, change{max(one, other), -1})
 }
 
 func (b *bank) query(ctx context.Context, caller int) error {
-	id := rand.IntN(accountCount)
+	id := rand.IntN(len(b.balances))
 	got, err := b.balance(ctx, caller, id)
 	if want := b.balances[id].Load(); err == nil && got != want {
 		return fmt.Errorf("the balance of account %d is %d, want %d", id, got, want)
@@ -105,9 +119,37 @@ func (b *bank) query(ctx context.Context, caller int) error {
 	return err
 }
 
+// queryDuringCommands runs one caller's queries while all other callers send commands.
+func (b *bank) queryDuringCommands(ctx context.Context, warmup, duration time.Duration) (queries, commands result, err error) {
+	const writers = maxCallers - 1
+	query := func(ctx context.Context, _ int) error {
+		id := rand.IntN(len(b.balances))
+		least := b.balances[id].Load()
+		got, err := b.balance(ctx, writers, id)
+		most := b.balances[id].Load() + writers // each may have an unacknowledged deposit
+		if err == nil && (got < least || got > most) {
+			return fmt.Errorf("the balance of account %d is %d, want %d to %d", id, got, least, most)
+		}
+		return err
+	}
+	var g errgroup.Group
+	g.Go(func() (err error) {
+		commands, err = repeat(ctx, writers, warmup, duration, b.command)
+		return err
+	})
+	g.Go(func() (err error) {
+		queries, err = repeat(ctx, 1, warmup, duration, query)
+		return err
+	})
+	err = g.Wait()
+	return queries, commands, err
+}
+
 // verify checks that every acknowledged change was stored once. It also waits for Gesta's view, which would otherwise
 // catch up during the next measurement.
 func (b *bank) verify(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
 	stored, err := b.changes(ctx)
 	if want := b.acknowledged.Load(); err == nil && stored != want {
 		return fmt.Errorf("%d changes were acknowledged, but %d were stored", want, stored)

@@ -6,7 +6,6 @@ import (
 	"log"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/gesta-db/gesta/client"
 )
@@ -14,9 +13,8 @@ import (
 const accountsView = `{kind: view, name: accounts, topic: account, with_state: true,
 	columns: {version: state.version, balance: state.balance}}`
 
-// accounts stores its state with every event, as the PostgreSQL application does.
 var accounts = &client.Entity[account, deposit, deposit]{
-	Kind: "account", SnapshotEvery: 1,
+	Kind: "account",
 	Decide: func(_ account, command deposit, _ *client.About) (client.Decision[deposit], error) {
 		return client.Decision[deposit]{Events: []deposit{command}}, nil
 	},
@@ -26,11 +24,14 @@ var accounts = &client.Entity[account, deposit, deposit]{
 }
 
 // gestaStore implements store with entities and a view of their states.
-type gestaStore struct{ db *client.Client }
+type gestaStore struct {
+	db       *client.Client
+	position string // includes the changes that were last counted
+}
 
 // openGesta connects to the nodes, attaches the handler and creates the view.
-func openGesta(ctx context.Context, addrs string) (store, error) {
-	db, err := client.New(client.Options{Addrs: strings.Split(addrs, ","), Timeout: time.Minute})
+func openGesta(ctx context.Context, addrs string) (*gestaStore, error) {
+	db, err := client.New(client.Options{Addrs: strings.Split(addrs, ",")})
 	if err != nil {
 		return nil, err
 	}
@@ -42,10 +43,20 @@ func openGesta(ctx context.Context, addrs string) (store, error) {
 		}
 	}()
 	_, _, err = db.Apply(ctx, []client.Declarations{{Text: []byte(accountsView)}})
-	return gestaStore{db}, err
+	return &gestaStore{db: db}, err
 }
 
-func (s gestaStore) apply(ctx context.Context, _ int, changes []change) (err error) {
+// openGestaBank opens and fills an empty cluster.
+func openGestaBank(ctx context.Context, addrs, suffix string, accounts int) (*gestaStore, *bank, error) {
+	s, err := openGesta(ctx, addrs)
+	if err != nil {
+		return nil, nil, err
+	}
+	b, err := openBank(ctx, s, suffix, accounts)
+	return s, b, err
+}
+
+func (s *gestaStore) apply(ctx context.Context, _ int, changes []change) (err error) {
 	commands := make([]client.Command, len(changes))
 	for i, c := range changes {
 		commands[i], err = accounts.Command(strconv.Itoa(c.id), deposit{c.amount, note})
@@ -61,16 +72,30 @@ func (s gestaStore) apply(ctx context.Context, _ int, changes []change) (err err
 	return err
 }
 
-func (s gestaStore) balance(ctx context.Context, _, id int) (int64, error) {
-	return s.queryInt(ctx, "select balance from accounts where key = ?", strconv.Itoa(id))
+func (s *gestaStore) balance(ctx context.Context, _, id int) (int64, error) {
+	return onlyInt(s.db.Query(ctx, balanceQuery(id, "")))
 }
 
-func (s gestaStore) changes(ctx context.Context) (int64, error) {
-	return s.queryInt(ctx, "select sum(version) from accounts")
+func (s *gestaStore) changes(ctx context.Context) (int64, error) {
+	r, err := s.db.Query(ctx, client.Query{SQL: "select sum(version) from accounts"})
+	if err == nil {
+		s.position = r.Position
+	}
+	return onlyInt(r, err)
 }
 
-func (s gestaStore) queryInt(ctx context.Context, sql string, params ...any) (int64, error) {
-	r, err := s.db.Query(ctx, client.Query{SQL: sql, Params: params})
+// positionedStore passes a position with its queries, so they need not contact the leader.
+type positionedStore struct{ *gestaStore }
+
+func (s positionedStore) balance(ctx context.Context, _, id int) (int64, error) {
+	return onlyInt(s.db.Query(ctx, balanceQuery(id, s.position)))
+}
+
+func balanceQuery(id int, after string) client.Query {
+	return client.Query{SQL: "select balance from accounts where key = ?", Params: []any{strconv.Itoa(id)}, After: after}
+}
+
+func onlyInt(r *client.QueryResult, err error) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
@@ -79,5 +104,5 @@ func (s gestaStore) queryInt(ctx context.Context, sql string, params ...any) (in
 			return n, nil
 		}
 	}
-	return 0, fmt.Errorf("%s with %v returned %v, want one integer", sql, params, r.Rows)
+	return 0, fmt.Errorf("a query returned %v, want one integer", r.Rows)
 }

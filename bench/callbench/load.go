@@ -17,6 +17,7 @@ type result struct {
 	Rate         float64 `json:"rate"`
 	P50          float64 `json:"p50_ms"`
 	P99          float64 `json:"p99_ms"`
+	Slowest      float64 `json:"slowest_ms"`
 	Acknowledged int64   `json:"acknowledged"` // includes the warm-up
 }
 
@@ -54,6 +55,7 @@ func repeat(ctx context.Context, callers int, warmup, duration time.Duration, op
 		Rate:         float64(len(all)) / elapsed.Seconds(),
 		P50:          all[len(all)/2].Seconds() * 1000,
 		P99:          all[len(all)*99/100].Seconds() * 1000,
+		Slowest:      all[len(all)-1].Seconds() * 1000,
 		Acknowledged: acknowledged.Load(),
 	}, nil
 }

@@ -3,9 +3,9 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"slices"
@@ -16,22 +16,19 @@ import (
 // roundTripProbe is how long the relay's round trip is measured in each round.
 const roundTripProbe = 100 * time.Millisecond
 
-// workload is a kind of call, made by a number of concurrent callers.
+// workload is a measurement, and the systems that it compares.
 type workload struct {
 	name    string
-	callers int
-	call    func(b *bank, ctx context.Context, caller int) error
+	banks   []*bank
+	measure measurement
 }
 
-var workloads = []workload{
-	{"commands", 1, (*bank).command}, {"commands", maxCallers, (*bank).command},
-	{"transactions", 1, (*bank).transfer}, {"transactions", maxCallers, (*bank).transfer},
-	{"queries", 1, (*bank).query}, {"queries", maxCallers, (*bank).query},
-}
+// measurement runs calls against a bank, and returns the results by the prefixes of their names.
+type measurement func(ctx context.Context, c config, b *bank) (map[string]float64, error)
 
-// measureProduction runs each workload against the systems in turn, in reverse order in even rounds.
+// measureProduction runs each workload against its systems in turn, in reverse order in even rounds.
 func measureProduction(ctx context.Context, c config) error {
-	banks, err := openBanks(ctx, c)
+	workloads, err := openWorkloads(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -40,50 +37,78 @@ func measureProduction(ctx context.Context, c config) error {
 			return err
 		}
 		for _, w := range workloads {
-			for _, b := range banks {
-				if err := w.measure(ctx, c, round, b); err != nil {
-					return fmt.Errorf("%s: %w", w.label(b), err)
+			for _, b := range w.banks {
+				if err := w.run(ctx, c, round, b); err != nil {
+					return fmt.Errorf("%s%s: %w", w.name, b.suffix, err)
 				}
 			}
+			slices.Reverse(w.banks)
 		}
-		slices.Reverse(banks)
 	}
 	return nil
 }
 
-func openBanks(ctx context.Context, c config) ([]*bank, error) {
-	gesta, err := openGesta(ctx, c.addr)
+func openWorkloads(ctx context.Context, c config) ([]workload, error) {
+	_, leader, err := openGestaBank(ctx, c.leaderAddr, " leader", c.accounts)
 	if err != nil {
 		return nil, err
 	}
-	banks := []*bank{{store: gesta}}
+	gesta, follower, err := openGestaBank(ctx, c.addr, "", c.accounts)
+	if err != nil {
+		return nil, err
+	}
+	all := []*bank{leader, follower}
+	positioned := []*bank{follower.through(positionedStore{gesta}, " after")}
+	var statement []*bank
 	if c.postgres != "" {
-		postgres, err := openPostgres(ctx, c.postgres)
+		postgres, err := openPostgres(ctx, c.postgres, c.accounts)
 		if err != nil {
 			return nil, err
 		}
-		banks = append(banks, &bank{store: postgres, suffix: " postgres"})
-	}
-	for _, b := range banks {
-		if err := b.prime(ctx); err != nil {
+		b, err := openBank(ctx, postgres, " postgres", c.accounts)
+		if err != nil {
 			return nil, err
 		}
+		all = append(all, b)
+		statement = []*bank{b.through(statementStore{postgres}, " statement")}
 	}
-	return banks, nil
+	var workloads []workload
+	add := func(name string, call func(*bank, context.Context, int) error, variants []*bank) {
+		for _, callers := range []int{1, maxCallers} {
+			w := workload{fmt.Sprint(name, " ", callers), slices.Concat(all, variants), concurrent(callers, call)}
+			workloads = append(workloads, w)
+		}
+	}
+	add("commands", (*bank).command, statement)
+	add("transactions", (*bank).transfer, nil)
+	add("queries", (*bank).query, positioned)
+	return append(workloads, workload{"mixed", all, mixed}), nil
 }
 
-func (w workload) label(b *bank) string { return fmt.Sprintf("%s %d%s", w.name, w.callers, b.suffix) }
+// concurrent measures the rate and latency of one kind of call.
+func concurrent(callers int, call func(*bank, context.Context, int) error) measurement {
+	return func(ctx context.Context, c config, b *bank) (map[string]float64, error) {
+		r, err := repeat(ctx, callers, c.warmup, c.duration, func(ctx context.Context, caller int) error {
+			return call(b, ctx, caller)
+		})
+		return map[string]float64{"": r.Rate, "p99 ": r.P99}, err
+	}
+}
 
-// measure records the workload's rate and latency, and the share of a core that the relay used meanwhile.
-func (w workload) measure(ctx context.Context, c config, round int, b *bank) error {
+// mixed measures the rate of commands, and the latency of the queries that run beside them.
+func mixed(ctx context.Context, c config, b *bank) (map[string]float64, error) {
+	queries, commands, err := b.queryDuringCommands(ctx, c.warmup, c.duration)
+	return map[string]float64{"": commands.Rate, "p50 ": queries.P50, "p99 ": queries.P99}, err
+}
+
+// run records the workload's results, and the share of a core that the relay used meanwhile.
+func (w workload) run(ctx context.Context, c config, round int, b *bank) error {
 	start := time.Now()
 	before, err := cpuTime(c.relayPid)
 	if err != nil {
 		return err
 	}
-	r, err := repeat(ctx, w.callers, c.warmup, c.duration, func(ctx context.Context, caller int) error {
-		return w.call(b, ctx, caller)
-	})
+	results, err := w.measure(ctx, c, b)
 	if err != nil {
 		return err
 	}
@@ -91,13 +116,11 @@ func (w workload) measure(ctx context.Context, c config, round int, b *bank) err
 	if err != nil {
 		return err
 	}
-	relayPercent := 100 * (after - before).Seconds() / time.Since(start).Seconds()
+	results["relay "] = 100 * (after - before).Seconds() / time.Since(start).Seconds()
 	if err := b.verify(ctx); err != nil {
 		return err
 	}
-	label := w.label(b)
-	return errors.Join(
-		record(round, label, r.Rate), record(round, "p99 "+label, r.P99), record(round, "relay "+label, relayPercent))
+	return recordAll(round, w.name+b.suffix, results)
 }
 
 // measureRoundTrip records the median time that a byte takes to an echo server and back.
@@ -137,4 +160,14 @@ func cpuTime(pid int) (time.Duration, error) {
 
 func record(round int, name string, v float64) error {
 	return json.NewEncoder(os.Stdout).Encode(map[string]any{"round": round, "what": name, "value": v})
+}
+
+// recordAll records each result under its key followed by name.
+func recordAll(round int, name string, results map[string]float64) error {
+	for _, prefix := range slices.Sorted(maps.Keys(results)) {
+		if err := record(round, prefix+name, results[prefix]); err != nil {
+			return err
+		}
+	}
+	return nil
 }

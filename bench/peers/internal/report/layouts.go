@@ -230,6 +230,8 @@ var layouts = []sectionLayout{
 	applicationsLayout,
 	javaLayout,
 	productionLayout,
+	sustainedLayout,
+	leaderChangesLayout,
 	floorLayout,
 	{Keep, "Erasure and compaction",
 		"Erasing a stream that has events in every segment forces a rewrite of all segments. This is measured " +
