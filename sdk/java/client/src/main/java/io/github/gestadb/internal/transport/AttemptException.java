@@ -8,7 +8,6 @@ import io.github.gestadb.ErrorCode;
 import io.github.gestadb.GestaException;
 import io.grpc.Metadata;
 import io.grpc.Status;
-import io.grpc.protobuf.StatusProto;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -55,14 +54,15 @@ public final class AttemptException extends Exception {
     static AttemptException of(String address, Status status, Metadata trailers, boolean started) {
         String text =
                 requireNonNullElse(status.getDescription(), status.getCode().name());
-        ErrorInfo info = errorInfo(status, trailers);
+        ErrorInfo info = errorInfo(trailers);
         if (info != null) {
             return answered(info.getReason(), text, info.getMetadataMap());
         }
-        String cause = status.getCause() == null ? "" : ": " + status.getCause().getMessage();
-        String reason = text.lines().findFirst().orElse("") + cause;
+        String reason = text.lines().findFirst().orElse("") + causes(status.getCause());
         if (!started) {
-            String remedy = "check that this is the gRPC port of a running node, and the TLS settings";
+            String remedy = status.getCause() instanceof LinkageError
+                    ? Libraries.REMEDY
+                    : "check that this is the gRPC port of a running node, and the TLS settings";
             return unavailable(Fate.NOT_SENT, "cannot connect to " + address + "; " + remedy + ": " + reason);
         }
         String message = "call to " + address + " failed: " + reason;
@@ -86,6 +86,16 @@ public final class AttemptException extends Exception {
         };
     }
 
+    /** Describes an error and its cause. Netty reports why it rejected a certificate only in the latter. */
+    private static String causes(@Nullable Throwable error) {
+        if (error == null) {
+            return "";
+        }
+        String text = ": " + error.getMessage();
+        String cause = error.getCause() == null ? null : error.getCause().getMessage();
+        return cause == null || text.contains(cause) ? text : text + ": " + cause;
+    }
+
     private static AttemptException ofHttp(int status, String message) {
         String refusal = message + "; a proxy has refused the request, so check its configuration";
         return switch (status) {
@@ -106,17 +116,20 @@ public final class AttemptException extends Exception {
         return new AttemptException(Fate.REFUSED, new GestaException(code, message));
     }
 
-    private static @Nullable ErrorInfo errorInfo(Status status, Metadata trailers) {
+    private static @Nullable ErrorInfo errorInfo(Metadata trailers) {
+        byte[] details = trailers.get(Headers.STATUS_DETAILS);
+        if (details == null) {
+            return null;
+        }
         try {
-            for (var detail :
-                    StatusProto.fromStatusAndTrailers(status, trailers).getDetailsList()) {
+            for (var detail : com.google.rpc.Status.parseFrom(details).getDetailsList()) {
                 if (detail.is(ErrorInfo.class)
                         && detail.unpack(ErrorInfo.class).getDomain().equals("gesta")) {
                     return detail.unpack(ErrorInfo.class);
                 }
             }
             return null;
-        } catch (InvalidProtocolBufferException | IllegalArgumentException e) {
+        } catch (InvalidProtocolBufferException e) {
             return null; // The details are not a Gesta server's.
         }
     }

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.ServiceConfigurationError;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -24,15 +25,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** The nodes that a client knows, and its connections to them. Connections are used only on the loop. */
 public final class Cluster {
-    private static final Pattern ADDRESS = Pattern.compile("([\\w.-]+|\\[[\\p{XDigit}:.]+]):([1-9]\\d{0,4})");
-    private static final Pattern LOOPBACK = Pattern.compile("(?i)localhost|127(\\.\\d{1,3}){3}|\\[::1]");
-
     /** How long a client looks for its own cluster; longer than an election or a restart. */
     private static final long SWITCH_TIMEOUT = SECONDS.toNanos(3);
 
@@ -81,16 +77,21 @@ public final class Cluster {
         this.discovery = new Discovery(this);
     }
 
-    @Nullable
-    String problemWith(String address) {
-        Matcher parts = ADDRESS.matcher(address);
-        if (!parts.matches() || Integer.parseInt(parts.group(2)) > 65535) {
+    /** Reports whether the client may connect to an address that a node has advertised. */
+    boolean mayDial(String address) {
+        return problemWith(address) == null
+                && !Address.parse(address).orElseThrow().isWildcard();
+    }
+
+    private @Nullable String problemWith(String address) {
+        Address parsed = Address.parse(address).orElse(null);
+        if (parsed == null) {
             return "invalid address \"" + address + "\": expected HOST:PORT";
         }
         if (rehearsalAddress != null && !rehearsalAddress.equals(address)) {
             return "refusing to connect to " + address + " during a rehearsal; use the address in GESTA_ADDR";
         }
-        if (tls == null && tokens.isSet() && !LOOPBACK.matcher(parts.group(1)).matches()) {
+        if (tls == null && tokens.isSet() && !parsed.isLoopback()) {
             return "refusing to send a token to " + address + " without TLS; configure TLS or set GESTA_TLS_CA";
         }
         return null;
@@ -218,6 +219,8 @@ public final class Cluster {
             channels.removeIf(ManagedChannel::isTerminated);
             channels.add(connection.channel);
             return connection;
+        } catch (LinkageError | ServiceConfigurationError e) {
+            throw AttemptException.unavailable(Fate.NOT_SENT, "cannot load gRPC; " + Libraries.REMEDY + ": " + e);
         } catch (Exception e) {
             throw AttemptException.unavailable(
                     Fate.NOT_SENT, "cannot connect to " + node + "; check the address and the TLS files: " + e);

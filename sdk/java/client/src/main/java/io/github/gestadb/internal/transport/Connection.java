@@ -1,14 +1,12 @@
 package io.github.gestadb.internal.transport;
 
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
-import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.protobuf.Message;
 import io.github.gestadb.internal.transport.AttemptException.Fate;
 import io.github.gestadb.v1.QueryResponse;
 import io.grpc.CallOptions;
 import io.grpc.ChannelCredentials;
-import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import java.util.HashMap;
 import java.util.Map;
@@ -16,33 +14,21 @@ import org.jspecify.annotations.Nullable;
 
 /** A gRPC channel. It is replaced when it fails, which resolves the name and reads the certificates again. */
 final class Connection {
-    private static final int MAX_RESPONSE_BYTES = 64 << 20;
-    private static final int MAX_HEADER_BYTES = 128 << 10;
-
-    /** How much of a stream is buffered while the application does not read it. */
-    private static final int FLOW_CONTROL_BYTES = 4 << 20;
-
     final Cluster cluster;
     final String address;
     final ManagedChannel channel;
     volatile long lastReceived = System.nanoTime();
 
+    /** Whether the latest RPC is waiting for a handshake. */
+    volatile boolean connecting;
+
     private final Map<Framing<?>, CallStream<?>> streams = new HashMap<>();
+    private volatile boolean broken;
 
     Connection(Cluster cluster, String address, ChannelCredentials credentials) {
-        Providers.registerMissing();
         this.cluster = cluster;
         this.address = address;
-        this.channel = cluster.loop
-                .channel(address, credentials)
-                .disableServiceConfigLookUp() // gRPC then retries only calls that no server has seen.
-                .maxInboundMessageSize(MAX_RESPONSE_BYTES)
-                .maxInboundMetadataSize(MAX_HEADER_BYTES)
-                .flowControlWindow(FLOW_CONTROL_BYTES)
-                .keepAliveTime(10, SECONDS)
-                .keepAliveTimeout(5, SECONDS)
-                .userAgent("gestadb-java")
-                .build();
+        this.channel = Channels.open(cluster.loop, Address.parse(address).orElseThrow(), credentials);
     }
 
     /** Sends an attempt, in a batch if its request allows that. */
@@ -85,8 +71,15 @@ final class Connection {
     }
 
     boolean isBroken() {
-        ConnectivityState state = channel.getState(false);
-        return state != ConnectivityState.READY && state != ConnectivityState.CONNECTING;
+        return broken || channel.isShutdown();
+    }
+
+    /** Records that the connection has been lost, or could not be established. */
+    void markBroken() {
+        if (!broken) {
+            broken = true;
+            cluster.loop.execute(this::retire); // after its other calls have received the same cause
+        }
     }
 
     /** Closes the connection when its calls have ended. */

@@ -12,7 +12,6 @@ import io.github.gestadb.v1.ClusterReplica;
 import io.github.gestadb.v1.ClusterStatusResponse;
 import io.github.gestadb.v1.StatusRequest;
 import io.github.gestadb.v1.StatusResponse;
-import io.grpc.ConnectivityState;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
@@ -87,7 +86,7 @@ final class Discovery {
     /** Reports whether a handshake is in progress, which keepalive pings do not cover. */
     private boolean isConnecting() {
         Connection connection = cluster.existingConnection(cluster.current());
-        return connection != null && connection.channel.getState(false) == ConnectivityState.CONNECTING;
+        return connection != null && connection.connecting && !connection.isBroken();
     }
 
     private void refresh() {
@@ -127,9 +126,7 @@ final class Discovery {
     }
 
     private boolean isReachable(ClusterNode member) {
-        String address = member.getGrpcAddress();
-        boolean wildcard = address.startsWith("0.0.0.0:") || address.startsWith("[::]:");
-        return !wildcard && !member.getState().equals("silent") && cluster.problemWith(address) == null;
+        return !member.getState().equals("silent") && cluster.mayDial(member.getGrpcAddress());
     }
 
     /** Uses a member once it has answered. From the client's network, its address may lead to another server. */

@@ -11,6 +11,8 @@ final class Headers {
     static final Metadata.Key<String> SERVER = key("server");
     static final Metadata.Key<String> STREAM = key("gesta-stream");
     static final Metadata.Key<String> TRACEPARENT = key("traceparent");
+    static final Metadata.Key<byte[]> STATUS_DETAILS =
+            Metadata.Key.of("grpc-status-details-bin", Metadata.BINARY_BYTE_MARSHALLER);
 
     private Headers() {}
 

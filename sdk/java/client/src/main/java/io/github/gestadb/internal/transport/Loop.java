@@ -1,23 +1,25 @@
 package io.github.gestadb.internal.transport;
 
-import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.grpc.ChannelCredentials;
-import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
-import io.grpc.netty.shaded.io.netty.channel.EventLoop;
-import io.grpc.netty.shaded.io.netty.channel.nio.NioEventLoopGroup;
-import io.grpc.netty.shaded.io.netty.channel.socket.nio.NioSocketChannel;
-import io.grpc.netty.shaded.io.netty.util.concurrent.DefaultThreadFactory;
+import io.grpc.ManagedChannelBuilder;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import org.jspecify.annotations.Nullable;
 
 /** The thread that performs a client's I/O and runs its timers. */
 final class Loop implements Executor {
-    @SuppressWarnings("deprecation") // Its replacement is missing from older versions of gRPC.
-    private final EventLoop thread = new NioEventLoopGroup(1, new DefaultThreadFactory("gesta-io", true)).next();
+    private final Engine engine = Libraries.newEngine();
+    private final ScheduledExecutorService thread = engine.thread();
+    private volatile @Nullable Thread owner;
+
+    Loop() {
+        thread.execute(() -> owner = Thread.currentThread());
+    }
 
     /** Queues a task, or discards it if the loop has stopped. */
     @Override
@@ -37,7 +39,7 @@ final class Loop implements Executor {
 
     /** Refuses to block the loop, which would stop all calls and their timeouts. */
     void requireOtherThread() {
-        if (thread.inEventLoop()) {
+        if (Thread.currentThread().equals(owner)) {
             throw new IllegalStateException("cannot block the client's I/O thread; "
                     + "give the client an executor that never runs a task on the calling thread");
         }
@@ -49,22 +51,27 @@ final class Loop implements Executor {
         return () -> timer.cancel(false);
     }
 
-    NettyChannelBuilder channel(String address, ChannelCredentials credentials) {
-        String target = "dns:///" + address.replace("[", "%5B").replace("]", "%5D");
-        return NettyChannelBuilder.forTarget(target, credentials)
-                .eventLoopGroup(thread)
-                .channelType(NioSocketChannel.class)
-                .executor(this);
+    ManagedChannelBuilder<?> channel(String target, ChannelCredentials credentials) {
+        return engine.channel(target, credentials).executor(this);
     }
 
     /** Stops the thread as soon as gRPC has finished closing its channels. */
     void stop() {
-        thread.shutdownGracefully(100, 5000, MILLISECONDS).awaitUninterruptibly(5, SECONDS);
+        engine.shutdown();
+        try {
+            var unused = thread.awaitTermination(5, SECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     static void startDaemon(String name, Runnable task) {
+        newDaemon(name, task).start();
+    }
+
+    static Thread newDaemon(String name, Runnable task) {
         var daemon = new Thread(task, name);
         daemon.setDaemon(true);
-        daemon.start();
+        return daemon;
     }
 }

@@ -1,12 +1,13 @@
 package io.github.gestadb.internal.transport;
 
 import com.google.protobuf.Message;
-import io.grpc.Attributes;
+import io.github.gestadb.internal.transport.AttemptException.Fate;
+import io.grpc.CallCredentials;
 import io.grpc.CallOptions;
 import io.grpc.ClientCall;
-import io.grpc.ClientStreamTracer;
 import io.grpc.Metadata;
 import io.grpc.Status;
+import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /** One gRPC call. Its observer is never invoked from within its methods. */
@@ -32,10 +33,11 @@ final class Rpc<R extends Message> extends ClientCall.Listener<R> {
     Rpc(Connection connection, Method<R> method, CallOptions options, Observer<R> observer) {
         this.connection = connection;
         this.observer = observer;
-        this.call = connection.channel.newCall(method.descriptor(), options.withStreamTracerFactory(new StartTracer()));
+        this.call = connection.channel.newCall(method.descriptor(), options.withCallCredentials(new StartDetector()));
     }
 
     void start(Metadata headers, int messages) {
+        connection.connecting = true;
         call.start(this, headers);
         call.request(messages);
     }
@@ -99,21 +101,29 @@ final class Rpc<R extends Message> extends ClientCall.Listener<R> {
             return;
         }
         var failure = status.isOk() ? null : AttemptException.of(connection.address, status, trailers, started);
-        observer.closed(failure);
-        if (failure != null && connection.isBroken()) {
-            connection.cluster.loop.execute(connection::retire); // after its other calls have received the same cause
+        if (failure != null && isConnectionFailure(status, trailers, failure)) {
+            connection.markBroken();
         }
+        observer.closed(failure);
     }
 
-    private final class StartTracer extends ClientStreamTracer.Factory {
+    /** Reports whether a failure is that of the whole connection. A response from a server or a proxy has trailers. */
+    private boolean isConnectionFailure(Status status, Metadata trailers, AttemptException failure) {
+        if (status.getCode() == Status.Code.DEADLINE_EXCEEDED
+                || !trailers.keys().isEmpty()) {
+            return false;
+        }
+        boolean disconnected = status.getCode() == Status.Code.UNAVAILABLE || status.getCause() != null;
+        return !started || (disconnected && failure.fate == Fate.LOST);
+    }
+
+    /** gRPC requests a call's credentials when it has an established connection, and before it sends anything. */
+    private final class StartDetector extends CallCredentials {
         @Override
-        public ClientStreamTracer newClientStreamTracer(ClientStreamTracer.StreamInfo info, Metadata headers) {
-            return new ClientStreamTracer() {
-                @Override
-                public void streamCreated(Attributes transport, Metadata sent) {
-                    started = true;
-                }
-            };
+        public void applyRequestMetadata(RequestInfo request, Executor executor, MetadataApplier applier) {
+            started = true;
+            connection.connecting = false;
+            applier.apply(new Metadata());
         }
     }
 }
