@@ -51,7 +51,7 @@ public final class Data {
     /** Decodes JSON as a generic type, such as a list of records. */
     @SuppressWarnings("unchecked") // The reader is for T.
     public <T> T as(TypeReference<T> type) {
-        return (T) Json.read(Json.MAPPER.readerFor(type), contentType(), payload.getData());
+        return (T) Json.read(Json.mapper().readerFor(type), contentType(), payload.getData());
     }
 
     /** Returns the media type. */

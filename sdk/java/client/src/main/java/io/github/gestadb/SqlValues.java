@@ -89,14 +89,14 @@ final class SqlValues {
             case BOOLEAN -> value.getBoolean();
             case TIMESTAMP -> Wire.instant(value.getTimestamp());
             case DECIMAL -> new BigDecimal(value.getDecimal());
-            case JSON -> Json.MAPPER.readValue(value.getJson(), Object.class);
+            case JSON -> Json.mapper().readValue(value.getJson(), Object.class);
             case BLOB -> value.getBlob().toByteArray();
             case KIND_NOT_SET -> null;
         };
     }
 
     static <T> Function<Row, T> toInstances(List<Table.Column> columns, Class<T> type) {
-        JavaType target = Json.MAPPER.constructType(type);
+        JavaType target = Json.mapper().constructType(type);
         var properties = Json.properties(target);
         if (properties.isEmpty()) {
             if (columns.size() != 1) {
@@ -141,7 +141,7 @@ final class SqlValues {
             case TIMESTAMP ->
                 NODES.stringNode(Wire.instant(value.getTimestamp()).toString());
             case DECIMAL -> NODES.numberNode(new BigDecimal(value.getDecimal()));
-            case JSON -> Json.MAPPER.readTree(value.getJson());
+            case JSON -> Json.mapper().readTree(value.getJson());
             case BLOB -> NODES.binaryNode(value.getBlob().toByteArray());
             case KIND_NOT_SET -> NODES.nullNode();
         };
@@ -152,7 +152,7 @@ final class SqlValues {
             throw Wire.invalid("row", "the value is NULL; use coalesce(), or a record with an Optional");
         }
         try {
-            return Json.MAPPER.treeToValue(row, type);
+            return Json.mapper().treeToValue(row, type);
         } catch (JacksonException e) {
             throw Json.invalid("row", e);
         }

@@ -84,7 +84,7 @@ public final class GestaNode implements AutoCloseable {
                     .filter(text -> text.contains("\"msg\":\"ready\"") && text.endsWith("}"))
                     .findFirst();
             if (line.isPresent()) {
-                return Json.MAPPER.readTree(line.get());
+                return Json.mapper().readTree(line.get());
             }
             if (exited || System.nanoTime() - began > TIMEOUT.toNanos()) {
                 throw new IllegalStateException("gesta did not become ready; its output:\n" + output);
@@ -124,7 +124,7 @@ public final class GestaNode implements AutoCloseable {
         var response = HttpClient.newHttpClient()
                 .sendAsync(request, HttpResponse.BodyHandlers.ofString())
                 .join();
-        JsonNode result = Json.MAPPER.readTree(response.body());
+        JsonNode result = Json.mapper().readTree(response.body());
         if (response.statusCode() != 200) {
             throw new GestaException(
                     ErrorCode.parse(result.path("code").asString()),

@@ -37,6 +37,7 @@ record History<S, C, E>(Definition<S, C, E> kind, String key, List<Event> stored
                 .setPayload(Wire.payload(command.data()))
                 .putAllMetadata(command.metadata())
                 .setReceivedUnixNanos(Wire.unixNanos(now))
+                .setDirect(true)
                 .build();
     }
 
@@ -82,6 +83,7 @@ record History<S, C, E>(Definition<S, C, E> kind, String key, List<Event> stored
         Session<S, C, E> first = replay();
         EntityState snapshot = first.encode(true);
         var decision = execute(first, command);
+        require(!first.hasDiscardedData() || decision.getAcceptance().getDelete(), "decide modified the state");
         Session<S, C, E> second = replay();
         require(decision.equals(execute(second, command)), "decide is not deterministic");
         require(stateOf(first).equals(stateOf(second)), "fold is not deterministic");

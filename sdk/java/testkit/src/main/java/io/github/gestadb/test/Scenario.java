@@ -134,7 +134,7 @@ public final class Scenario<S, C, E> {
 
         private static Object comparable(Payload data) {
             return data.getContentType().equals(Json.CONTENT_TYPE)
-                    ? Json.MAPPER.readTree(data.getData().toByteArray())
+                    ? Json.mapper().readTree(data.getData().toByteArray())
                     : data;
         }
 

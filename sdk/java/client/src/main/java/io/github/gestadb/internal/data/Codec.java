@@ -8,6 +8,8 @@ import io.github.gestadb.v1.Payload;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Supplier;
 
 /** Encodes the values of one class. It decodes each result again, and refuses a value that would change. */
 public abstract class Codec<T> {
@@ -19,13 +21,13 @@ public abstract class Codec<T> {
      */
     public record Encoded<T>(Payload payload, T copy, boolean complete) {}
 
-    private static final ClassValue<Codec<?>> CODECS = Types.cache(Codec::create);
+    private static final Function<Class<?>, Codec<?>> CODECS = Json.cache(Codec::create);
 
     Codec() {}
 
     @SuppressWarnings("unchecked") // The cache is keyed by the class.
     public static <T> Codec<T> of(Class<? extends T> type) {
-        return (Codec<T>) CODECS.get(type);
+        return (Codec<T>) CODECS.apply(type);
     }
 
     private static Codec<?> create(Class<?> type) {
@@ -63,6 +65,20 @@ public abstract class Codec<T> {
     public abstract Encoded<T> encode(String root, T value);
 
     public abstract T decode(String contentType, ByteString data);
+
+    /** Encodes an entity's state, whose collections are read into those of the initial state. */
+    public Encoded<T> encodeState(T state, Supplier<T> initial) {
+        return encode("state", state);
+    }
+
+    public T decodeState(String contentType, ByteString data, Supplier<T> initial) {
+        return decode(contentType, data);
+    }
+
+    /** Decodes a command that a caller has just sent, which must have all primitive constructor parameters. */
+    public T decodeNewCommand(String contentType, ByteString data) {
+        return decode(contentType, data);
+    }
 
     /** Returns the fields that the class reads. */
     public abstract CommandFields fields();

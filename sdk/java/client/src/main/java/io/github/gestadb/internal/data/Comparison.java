@@ -5,14 +5,16 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.PriorityQueue;
 import java.util.Set;
-import java.util.SortedSet;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -20,17 +22,24 @@ import tools.jackson.databind.JsonNode;
 /** Compares a value with its decoded copy, field by field, because a class's own {@code equals} may ignore some. */
 final class Comparison {
     private final List<Object> path = new ArrayList<>();
+    private final boolean state;
+    private @Nullable IdentityHashMap<Object, Object> compared;
+    private Types.@Nullable Member member; // the innermost field of the path
+    private final Class<?> rootType;
     private boolean complete = true;
 
-    private Comparison() {}
+    private Comparison(Class<?> rootType, boolean state) {
+        this.rootType = rootType;
+        this.state = state;
+    }
 
     /**
      * Reports whether the copy also has the values of the fields that Jackson is configured to ignore.
      *
      * @throws GestaException if any other value differs
      */
-    static boolean verify(String root, Object original, Object copy) {
-        var comparison = new Comparison();
+    static boolean verify(String root, Object original, @Nullable Object copy, boolean state) {
+        var comparison = new Comparison(original.getClass(), state);
         comparison.compareAt(root, original, copy);
         return comparison.complete;
     }
@@ -47,23 +56,68 @@ final class Comparison {
         } else if (original instanceof String text) {
             require(Wire.isUnicode(text), "the string has a lone surrogate");
             require(text.equals(copy), "the string would change");
-        } else if (original instanceof Optional<?> a && copy instanceof Optional<?> b) {
-            compare(a.orElse(null), b.orElse(null));
-        } else if (original instanceof Map<?, ?> a && copy instanceof Map<?, ?> b) {
-            compareMaps(a, b);
-        } else if (original instanceof Collection<?> a && copy instanceof Collection<?> b) {
-            compareCollections(a, b);
         } else if (original instanceof JsonNode a && copy instanceof JsonNode b) {
             require(a.equals(Comparison::compareScalars, b), "the tree has a value that JSON cannot represent");
-        } else if (original.getClass() != copy.getClass()) {
+        } else if (Types.isCommonScalar(original)) {
+            requireSameClass(original, copy);
+            require(original.equals(copy), "the value would change");
+        } else if (original != copy) {
+            compareObjects(original, copy);
+        }
+    }
+
+    private void compareObjects(Object original, Object copy) {
+        Layout layout = Layout.of(original);
+        if (layout.kind() == Layout.Kind.CONTAINER) {
+            compareContainers(original, copy);
+            return;
+        }
+        requireSameClass(original, copy);
+        if (original instanceof Record && layout.kind() != Layout.Kind.CLOSED) {
+            compareFields(layout, original, copy);
+        } else if (layout.kind() == Layout.Kind.SCALAR) {
+            require(
+                    Objects.deepEquals(MutableScalars.content(original), MutableScalars.content(copy)),
+                    "the value would change");
+        } else if (!layout.slots().isEmpty()) {
+            compareInstances(layout, original, copy);
+        } else {
+            require(original.equals(copy) || areEquivalent(original, copy), "the value would change");
+        }
+    }
+
+    /** Compares values of one class that has neither accessible fields nor a useful {@code equals}. */
+    private static boolean areEquivalent(Object original, Object copy) {
+        if (original instanceof Pattern a && copy instanceof Pattern b) {
+            return a.pattern().equals(b.pattern()) && a.flags() == b.flags();
+        }
+        Class<?> type = original.getClass();
+        boolean lock = type == Object.class || original instanceof Lock || original instanceof ReadWriteLock;
+        boolean empty = !Types.isPlatform(type)
+                && !(original instanceof Enum)
+                && Types.members(type).isEmpty();
+        return lock || empty || type.isHidden();
+    }
+
+    private void requireSameClass(Object original, Object copy) {
+        if (original.getClass() != copy.getClass()) {
             throw refusal("%s would be read as %s; declare the exact type, or a sealed interface"
                     .formatted(original.getClass().getName(), copy.getClass().getName()));
-        } else if (original instanceof Object[] elements) {
-            compareCollections(Arrays.asList(elements), Arrays.asList((Object[]) copy));
-        } else if (Types.isBuiltIn(original.getClass()) || original instanceof Enum) {
-            require(Objects.deepEquals(original, copy), "the value would change");
+        }
+    }
+
+    private void compareContainers(Object original, Object copy) {
+        if (original instanceof Optional<?> a && copy instanceof Optional<?> b) {
+            compare(a.orElse(null), b.orElse(null));
+        } else if (original instanceof Collection<?> a && copy instanceof Collection<?> b) {
+            compareCollections(a, b);
+        } else if (original instanceof Map<?, ?> a && copy instanceof Map<?, ?> b) {
+            compareMaps(a, b);
         } else {
-            compareFields(original, copy);
+            if (!(original instanceof Map.Entry && copy instanceof Map.Entry)) {
+                requireSameClass(original, copy);
+            }
+            compareCollections(Arrays.asList(Containers.content(original)), Arrays.asList(Containers.content(copy)));
         }
     }
 
@@ -76,7 +130,7 @@ final class Comparison {
 
     private void compareMaps(Map<?, ?> original, Map<?, ?> copy) {
         require(original.keySet().equals(copy.keySet()), "the map's keys would change");
-        requireSameOrder(original.keySet(), copy.keySet());
+        compareBehavior(original, copy);
         original.forEach((key, value) -> {
             require(Wire.isUnicode(key.toString()), "a key has a lone surrogate");
             compareAt(key, value, copy.get(key));
@@ -85,45 +139,97 @@ final class Comparison {
 
     private void compareCollections(Collection<?> original, Collection<?> copy) {
         require(original.size() == copy.size(), "the number of elements would change");
-        require((original instanceof Set) == (copy instanceof Set), "it would become a list; declare a Set");
-        requireSameOrder(original, copy);
-        // A set may have reordered its elements, so equal ones are paired first.
-        Map<Object, Object> equal = new HashMap<>();
-        if (copy instanceof Set) {
-            copy.forEach(element -> equal.put(element, element));
+        boolean lists = original instanceof List && copy instanceof List;
+        require(lists || !(original instanceof Set) || copy instanceof Set, "it would become a list; declare a Set");
+        compareBehavior(original, copy);
+        if (lists || !(copy instanceof Set || Containers.isHeap(copy))) {
+            compareInOrder(original, copy);
+            return;
         }
-        Iterator<?> copies = StableOrder.elements(copy).iterator();
+        // The copy may have reordered its elements, so they are paired first.
+        Map<Object, Object> equal = new HashMap<>();
+        copy.forEach(element -> equal.put(element, element));
+        if (equal.size() == copy.size() && equal.keySet().containsAll(original)) {
+            Collection<?> elements = StableOrder.elements(original);
+            compareInOrder(elements, elements.stream().map(equal::get).toList());
+        } else {
+            compareInOrder(StableOrder.sortByContent(StableOrder.elements(original)), StableOrder.sortByContent(copy));
+        }
+    }
+
+    private void compareInOrder(Collection<?> original, Collection<?> copy) {
+        Iterator<?> copies = copy.iterator();
         int index = 0;
-        for (Object element : StableOrder.elements(original)) {
-            Object next = copies.next();
-            compareAt(index, element, equal.isEmpty() ? next : equal.getOrDefault(element, next));
+        for (Object element : original) {
+            compareAt(index, element, copies.next());
             index++;
         }
     }
 
-    private void requireSameOrder(Collection<?> original, Collection<?> copy) {
-        require(!hasComparator(original) || hasComparator(copy), "the comparator would be lost");
-    }
-
-    private static boolean hasComparator(Collection<?> values) {
-        return (values instanceof SortedSet<?> set && set.comparator() != null)
-                || (values instanceof PriorityQueue<?> queue && queue.comparator() != null);
-    }
-
-    private void compareFields(Object original, Object copy) {
-        try {
-            for (Types.Member member : Types.members(original.getClass())) {
-                Object a = member.field().get(original);
-                Object b = member.field().get(copy);
-                if (member.ignored()) {
-                    complete &= Objects.deepEquals(a, b);
-                } else {
-                    compareField(original.getClass(), member.name(), a, b);
-                }
-            }
-        } catch (IllegalAccessException e) { // Its module is not open.
-            require(original.equals(copy), "the value would change");
+    /** Refuses the loss of a comparator, and warns if a collection would behave differently in another way. */
+    private void compareBehavior(Object original, Object copy) {
+        boolean unspecified = Containers.isConstant(original) || Containers.isHashed(original);
+        if (unspecified || (!state && Containers.hasDefaultClass(original) && Containers.hasDefaultClass(copy))) {
+            return;
         }
+        require(
+                Containers.comparator(original) == null || Containers.comparator(copy) != null,
+                "the comparator would be lost; initialize the field with a collection that has it");
+        if (isSubstitute(original, copy)) {
+            return;
+        }
+        String name = member == null ? "content" : member.name();
+        Warnings.once(
+                member == null ? rootType : member.field().getDeclaringClass(),
+                name,
+                "the " + original.getClass().getName() + " in " + name + " is read back as a "
+                        + copy.getClass().getName()
+                        + " with another order or behavior; declare its class, or make it the initial value of a field");
+    }
+
+    private boolean isSubstitute(Object original, Object copy) {
+        if (Containers.isSorted(original) && Containers.isSorted(copy)) {
+            return Containers.sortAlike(original, copy);
+        }
+        boolean plain =
+                original instanceof List ? Types.isBuiltIn(original.getClass()) : Containers.isOrdinary(original);
+        // Outside a state, a hash table is restored only if that keeps the order.
+        boolean keepsOrder =
+                copy instanceof List || Containers.isOrdinary(copy) || (!state && Containers.isHashed(copy));
+        return (plain && keepsOrder) || Containers.behaveAlike(original, copy);
+    }
+
+    /** Compares instances of a class, which may refer to each other and cache computed values. */
+    private void compareInstances(Layout layout, Object original, Object copy) {
+        if (compared == null) {
+            compared = new IdentityHashMap<>();
+        }
+        Object previous = compared.put(original, copy);
+        if (previous == copy) {
+            return;
+        }
+        for (Layout.Slot slot : layout.slots()) {
+            if (!slot.stored() && !slot.lazy() && !slot.member().ignored()) {
+                CachedFields.compute(slot, original, copy);
+            }
+        }
+        compareFields(layout, original, copy);
+    }
+
+    private void compareFields(Layout layout, Object original, Object copy) {
+        Types.Member outer = member;
+        for (Layout.Slot slot : layout.slots()) {
+            member = slot.member();
+            if (slot.lazy()) {
+                continue;
+            }
+            if (member.ignored()) {
+                complete &= Objects.deepEquals(slot.get(original), slot.get(copy));
+            } else {
+                compareField(original.getClass(), member.name(), slot.get(original), slot.get(copy));
+            }
+        }
+        member = outer;
     }
 
     private void compareField(Class<?> owner, String name, @Nullable Object original, @Nullable Object copy) {
@@ -139,7 +245,7 @@ final class Comparison {
     }
 
     private static boolean isProperty(Class<?> owner, String name) {
-        return Json.properties(Json.MAPPER.constructType(owner))
+        return Json.properties(Json.mapper().constructType(owner))
                 .map(properties -> properties.stream()
                         .anyMatch(property -> property.getName().equals(name)))
                 .orElse(true);

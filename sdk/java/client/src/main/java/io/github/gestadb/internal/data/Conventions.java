@@ -8,6 +8,7 @@ import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Field;
 import java.lang.reflect.RecordComponent;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.OptionalInt;
@@ -15,6 +16,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.annotation.JsonDeserialize;
+import tools.jackson.databind.annotation.JsonPOJOBuilder;
 import tools.jackson.databind.cfg.MapperConfig;
 import tools.jackson.databind.introspect.Annotated;
 import tools.jackson.databind.introspect.AnnotatedClass;
@@ -22,7 +24,10 @@ import tools.jackson.databind.introspect.AnnotatedConstructor;
 import tools.jackson.databind.introspect.AnnotatedParameter;
 import tools.jackson.databind.introspect.JacksonAnnotationIntrospector;
 
-/** Makes record components required, and stores the variant of a sealed type. Annotations override both. */
+/**
+ * Makes record components required, and stores the variant of a sealed type. Annotations override both.
+ * It also handles the annotations that Jackson 3 does not know.
+ */
 final class Conventions extends JacksonAnnotationIntrospector {
     private static final long serialVersionUID = 1;
     private static final Set<Class<?>> OPTIONAL =
@@ -40,6 +45,63 @@ final class Conventions extends JacksonAnnotationIntrospector {
             return JsonTypeInfo.Value.from(Tagged.class.getAnnotation(JsonTypeInfo.class));
         }
         return explicit;
+    }
+
+    @Override
+    public @Nullable Object findSerializer(MapperConfig<?> config, Annotated element) {
+        reportIgnored(element);
+        // The keyUsing of a class that is not a map applies where the class is a key.
+        boolean hasParts = !(element instanceof AnnotatedClass) || Containers.includes(element.getRawType());
+        for (var part : hasParts ? List.of(Jackson2.VALUE, Jackson2.CONTENT, Jackson2.KEYS) : List.of(Jackson2.VALUE)) {
+            Object refusal = Jackson2.refusal(element, part);
+            if (refusal != null) {
+                return refusal;
+            }
+        }
+        return super.findSerializer(config, element);
+    }
+
+    @Override
+    public @Nullable Object findKeySerializer(MapperConfig<?> config, Annotated element) {
+        reportIgnored(element);
+        Object own = super.findKeySerializer(config, element);
+        return own == null ? Jackson2.refusal(element, Jackson2.KEYS) : own;
+    }
+
+    @Override
+    public @Nullable Object findNullSerializer(MapperConfig<?> config, Annotated element) {
+        Object own = super.findNullSerializer(config, element);
+        return own == null ? Jackson2.refusal(element, Jackson2.NULLS) : own;
+    }
+
+    @Override
+    public @Nullable Object findDeserializer(MapperConfig<?> config, Annotated element) {
+        reportIgnored(element);
+        return super.findDeserializer(config, element);
+    }
+
+    private static void reportIgnored(Annotated element) {
+        if (element instanceof AnnotatedClass type) {
+            IgnoredAnnotations.report(type);
+        }
+    }
+
+    @Override
+    public @Nullable Class<?> findPOJOBuilder(MapperConfig<?> config, AnnotatedClass type) {
+        Class<?> own = super.findPOJOBuilder(config, type);
+        return own == null ? Jackson2.builder(type) : own;
+    }
+
+    @Override
+    public JsonPOJOBuilder.@Nullable Value findPOJOBuilderConfig(MapperConfig<?> config, AnnotatedClass builder) {
+        JsonPOJOBuilder.Value own = super.findPOJOBuilderConfig(config, builder);
+        return own == null ? Jackson2.builderConfig(builder) : own;
+    }
+
+    @Override
+    public @Nullable Object findValueInstantiator(MapperConfig<?> config, AnnotatedClass type) {
+        Object own = super.findValueInstantiator(config, type);
+        return own == null ? SortedCollections.instantiator(type.getRawType()) : own;
     }
 
     @Override

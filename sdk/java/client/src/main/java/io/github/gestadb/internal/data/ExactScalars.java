@@ -138,7 +138,9 @@ final class ExactScalars {
         @Override
         public ValueDeserializer<?> modifyDeserializer(
                 DeserializationConfig config, BeanDescription.Supplier bean, ValueDeserializer<?> standard) {
-            return TYPES.contains(bean.getBeanClass()) ? new TimeDeserializer(standard) : standard;
+            return TYPES.contains(bean.getBeanClass()) && Json.isStandard(standard)
+                    ? new TimeDeserializer(standard)
+                    : standard;
         }
     }
 

@@ -1,5 +1,6 @@
 package io.github.gestadb.internal.data;
 
+import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.annotation.JsonAnySetter;
@@ -12,14 +13,21 @@ import java.lang.reflect.AnnotatedElement;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.ServiceLoader;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.StreamReadFeature;
 import tools.jackson.core.StreamWriteFeature;
@@ -38,6 +46,7 @@ import tools.jackson.databind.cfg.EnumFeature;
 import tools.jackson.databind.cfg.JsonNodeFeature;
 import tools.jackson.databind.deser.SettableBeanProperty;
 import tools.jackson.databind.deser.bean.BeanDeserializer;
+import tools.jackson.databind.deser.bean.BeanDeserializerBase;
 import tools.jackson.databind.exc.InvalidDefinitionException;
 import tools.jackson.databind.exc.InvalidNullException;
 import tools.jackson.databind.exc.InvalidTypeIdException;
@@ -50,31 +59,76 @@ import tools.jackson.databind.type.LogicalType;
 /** The SDK's Jackson configuration. It is not the application's, because the stored format must never change. */
 public final class Json {
     public static final String CONTENT_TYPE = "application/json";
-    public static final JsonMapper MAPPER = mapper();
+
+    private static final List<JacksonModule> KOTLIN = kotlinModule();
+    private static final Map<Object, JacksonModule> MODULES = new LinkedHashMap<>();
+    private static final List<Runnable> CACHE_RESETS = new CopyOnWriteArrayList<>();
+    private static volatile JsonMapper mapper = createStrict(List.of());
+    private static volatile JsonMapper lenientMapper = createLenient(List.of());
 
     private Json() {}
 
-    private static JsonMapper mapper() {
-        var collections = new SimpleModule("gesta-collections")
-                .setSerializerModifier(new StableOrder())
-                .addAbstractTypeMapping(Set.class, LinkedHashSet.class);
-        var asString = JsonFormat.Value.forShape(JsonFormat.Shape.STRING);
+    /** Returns the current mapper. Registering a module replaces it. */
+    public static JsonMapper mapper() {
+        return mapper;
+    }
+
+    /** Returns a mapper that writes scalars in the same way, but has none of the SDK's checks. */
+    static JsonMapper lenientMapper() {
+        return lenientMapper;
+    }
+
+    public static synchronized void register(List<JacksonModule> added) {
+        Map<Object, JacksonModule> modules = new LinkedHashMap<>(MODULES);
+        added.forEach(module -> modules.put(module.getRegistrationId(), module));
+        lenientMapper = createLenient(modules.values());
+        mapper = createStrict(modules.values());
+        MODULES.putAll(modules);
+        CACHE_RESETS.forEach(Runnable::run);
+    }
+
+    /** Returns a cache for values that depend on the mapper. Registering a module empties it. */
+    static <V> Function<Class<?>, V> cache(Function<Class<?>, V> compute) {
+        var cache = new AtomicReference<>(Types.cache(compute));
+        CACHE_RESETS.add(() -> cache.set(Types.cache(compute)));
+        return type -> requireNonNull(cache.get()).get(type);
+    }
+
+    private static JsonMapper.Builder storedFormat() {
         return JsonMapper.builder()
-                .annotationIntrospector(new Conventions())
-                .addModules(ExactScalars.module(), collections)
-                .addModules(kotlinModule())
-                .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
                 .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER) // The JDK's digits depend on its version.
-                .enable(MapperFeature.REQUIRE_SETTERS_FOR_GETTERS, MapperFeature.PROPAGATE_TRANSIENT_MARKER)
-                .disable(MapperFeature.ALLOW_COERCION_OF_SCALARS)
-                .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT, DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-                .enable(EnumFeature.FAIL_ON_NUMBERS_FOR_ENUMS)
                 .disable(EnumFeature.READ_ENUMS_USING_TO_STRING, EnumFeature.WRITE_ENUMS_USING_TO_STRING)
                 .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
                 .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
                 .enable(JsonNodeFeature.USE_BIG_DECIMAL_FOR_FLOATS)
+                .defaultLocale(Locale.ROOT);
+    }
+
+    private static JsonMapper createLenient(Collection<JacksonModule> modules) {
+        return storedFormat().addModules(KOTLIN).addModules(modules).build();
+    }
+
+    private static JsonMapper createStrict(Collection<JacksonModule> modules) {
+        var properties = new SimpleModule("gesta-properties")
+                .setSerializerModifier(new ReadableProperties())
+                .setDeserializerModifier(new RequiredPrimitives());
+        var formats = new SimpleModule("gesta-formats").setDeserializerModifier(new DeclaredFormats());
+        var collections = new SimpleModule("gesta-collections")
+                .setSerializerModifier(new StableOrder())
+                .addAbstractTypeMapping(Set.class, LinkedHashSet.class);
+        var asString = JsonFormat.Value.forShape(JsonFormat.Shape.STRING);
+        return storedFormat()
+                .annotationIntrospector(new Conventions())
+                // The deserializers of an earlier module wrap those of a later one.
+                .addModules(properties, formats, ExactScalars.module(), collections)
+                .addModules(KOTLIN)
+                .addModules(modules)
+                .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
+                .enable(MapperFeature.PROPAGATE_TRANSIENT_MARKER)
+                .disable(MapperFeature.ALLOW_COERCION_OF_SCALARS)
+                .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT, DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
+                .enable(EnumFeature.FAIL_ON_NUMBERS_FOR_ENUMS)
                 .defaultLeniency(false)
-                .defaultLocale(Locale.ROOT)
                 .withConfigOverride(BigDecimal.class, decimals -> decimals.setFormat(asString))
                 .withCoercionConfig(LogicalType.Textual, text -> {
                     text.setCoercion(CoercionInputShape.Integer, CoercionAction.Fail);
@@ -91,18 +145,36 @@ public final class Json {
                 .toList();
     }
 
+    static boolean usesKotlinModule(Class<?> type) {
+        return !KOTLIN.isEmpty() && Types.isKotlin(type);
+    }
+
+    /** Reports whether a serializer or deserializer is Jackson's or the SDK's, and not the application's. */
+    static boolean isStandard(Object handler) {
+        String origin = handler.getClass().getPackageName();
+        return origin.startsWith(JavaType.class.getPackageName()) || origin.equals(Json.class.getPackageName());
+    }
+
     static boolean isJson(String contentType) {
+        if (contentType.equals(CONTENT_TYPE)) {
+            return true;
+        }
         String type = contentType.split(";", 2)[0].strip().toLowerCase(Locale.ROOT);
         return type.isEmpty() || type.equals(CONTENT_TYPE) || type.endsWith("+json");
     }
 
     /** Decodes data. Empty data is an object without members. */
     public static Object read(ObjectReader reader, String contentType, ByteString data) {
+        return read(reader, contentType, data, null);
+    }
+
+    static Object read(ObjectReader reader, String contentType, ByteString data, @Nullable Supplier<?> initialState) {
         if (!isJson(contentType)) {
             throw Wire.invalid("data", "expected JSON, but the data is " + contentType);
         }
         try {
-            Object value = data.isEmpty() ? reader.readValue("{}") : reader.readValue(data.toByteArray());
+            byte[] json = data.isEmpty() ? new byte[] {'{', '}'} : data.toByteArray();
+            Object value = InitialCollections.read(reader, json, initialState);
             if (value == null) {
                 throw Wire.invalid("data", "data is null");
             }
@@ -127,7 +199,16 @@ public final class Json {
     }
 
     private static String describe(JacksonException error) {
-        if (error instanceof InvalidNullException) {
+        if (error instanceof Refusal) {
+            return error.getOriginalMessage();
+        }
+        if (error.getCause() instanceof ClassCastException && !(error instanceof ValueInstantiationException)) {
+            return "a value has the wrong class; if the collection is sorted, initialize its field with a comparator";
+        }
+        if (error instanceof InvalidNullException missing) {
+            if (missing.getTargetType() != null && missing.getTargetType().isPrimitive()) {
+                return RequiredPrimitives.PROBLEM;
+            }
             return "a value is required, because the component is neither Optional nor @Nullable";
         }
         if (error instanceof InvalidTypeIdException unknown) {
@@ -153,7 +234,7 @@ public final class Json {
     /** Returns the properties that a type reads, unless it is not an object with a fixed set of them. */
     public static Optional<List<SettableBeanProperty>> properties(JavaType type) {
         ValueDeserializer<?> deserializer =
-                MAPPER._deserializationContext().findContextualValueDeserializer(type, null);
+                mapper._deserializationContext().findContextualValueDeserializer(type, null);
         if (!(deserializer instanceof BeanDeserializer bean)
                 || bean.getValueInstantiator().canCreateUsingDelegate()
                 || hasDynamicNames(type.getRawClass())) {
@@ -163,6 +244,17 @@ public final class Json {
         bean.properties().forEachRemaining(properties::add);
         properties.removeIf(SettableBeanProperty::isIgnorable);
         return Optional.of(properties);
+    }
+
+    /** Returns the deserializer of a class, if Jackson creates it from properties or with a builder. */
+    static Optional<BeanDeserializerBase> beanDeserializer(JsonMapper source, Class<?> type) {
+        try {
+            Object found =
+                    source._deserializationContext().findContextualValueDeserializer(source.constructType(type), null);
+            return found instanceof BeanDeserializerBase bean ? Optional.of(bean) : Optional.empty();
+        } catch (JacksonException e) { // Decoding the class reports this with a path.
+            return Optional.empty();
+        }
     }
 
     private static boolean hasDynamicNames(Class<?> type) {

@@ -1,5 +1,7 @@
 package io.github.gestadb.internal.data;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.github.gestadb.v1.CommandFields;
@@ -7,6 +9,8 @@ import io.github.gestadb.v1.Payload;
 import java.util.Collection;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.ObjectReader;
@@ -14,24 +18,31 @@ import tools.jackson.databind.ObjectWriter;
 
 /** Encodes records and other classes with Jackson. */
 final class JsonCodec extends Codec<Object> {
-    private static final ClassValue<Shape> SHAPES = Types.cache(Shape::of);
+    private static final Function<Class<?>, Shape> SHAPES = Json.cache(Shape::of);
 
     private final Class<?> type;
     private final ObjectReader reader;
+    private final ObjectReader commandReader;
     private final ObjectWriter writer;
 
     JsonCodec(Class<?> type) {
         this.type = type;
-        this.reader = Json.MAPPER.readerFor(type);
-        this.writer = Json.MAPPER.writerFor(type);
+        this.reader = Json.mapper().readerFor(type);
+        this.commandReader = reader.withAttribute(RequiredPrimitives.ENFORCED, true);
+        this.writer = Json.mapper().writerFor(type);
     }
 
     @Override
     public Encoded<Object> encode(String root, Object value) {
+        return encode(root, value, null);
+    }
+
+    private Encoded<Object> encode(String root, Object value, @Nullable Supplier<?> initialState) {
         try {
             byte[] json = writer.writeValueAsBytes(value);
-            Object copy = reader.readValue(json);
-            return new Encoded<>(payload(json), copy, Comparison.verify(root, value, copy));
+            Object copy = InitialCollections.read(reader, json, initialState);
+            boolean complete = Comparison.verify(root, value, copy, initialState != null);
+            return new Encoded<>(payload(json), requireNonNull(copy), complete);
         } catch (JacksonException e) {
             throw Json.invalid(root, e);
         }
@@ -40,9 +51,9 @@ final class JsonCodec extends Codec<Object> {
     /** Encodes a container whose type arguments are unknown. Each element must survive as its own class. */
     static Payload encodeContainer(Object container) {
         try {
-            byte[] json = Json.MAPPER.writeValueAsBytes(container); // refuses a cycle
+            byte[] json = Json.mapper().writeValueAsBytes(container); // refuses a cycle
             verifyElements("data", container);
-            Json.MAPPER.readTree(json); // refuses keys that collide
+            Json.mapper().readTree(json); // refuses keys that collide
             return payload(json);
         } catch (JacksonException e) {
             throw Json.invalid("data", e);
@@ -82,15 +93,33 @@ final class JsonCodec extends Codec<Object> {
     }
 
     @Override
+    public Encoded<Object> encodeState(Object state, Supplier<Object> initial) {
+        return encode("state", state, initial);
+    }
+
+    @Override
+    public Object decodeState(String contentType, ByteString data, Supplier<Object> initial) {
+        return Json.read(reader, contentType, data, initial);
+    }
+
+    @Override
+    public Object decodeNewCommand(String contentType, ByteString data) {
+        return Json.read(commandReader, contentType, data);
+    }
+
+    @Override
     public CommandFields fields() {
-        return CommandFields.newBuilder().addAllPaths(SHAPES.get(type).paths()).build();
+        return CommandFields.newBuilder()
+                .addAllPaths(SHAPES.apply(type).paths())
+                .build();
     }
 
     @Override
     public boolean readsAllOf(Payload payload) {
         byte[] data = payload.getData().toByteArray();
         try {
-            return Json.isJson(payload.getContentType()) && SHAPES.get(type).covers(Json.MAPPER.readTree(data));
+            return Json.isJson(payload.getContentType())
+                    && SHAPES.apply(type).covers(Json.mapper().readTree(data));
         } catch (JacksonException e) {
             return false;
         }

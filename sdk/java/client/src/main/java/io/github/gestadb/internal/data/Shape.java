@@ -46,7 +46,7 @@ final class Shape {
 
     private static Shape toDepth(Class<?> type, int depth) {
         var shape = new Shape();
-        shape.add(Json.MAPPER.constructType(type), depth);
+        shape.add(Json.mapper().constructType(type), depth);
         return shape;
     }
 
@@ -68,7 +68,7 @@ final class Shape {
     }
 
     private void addVariants(JavaType type, int depth) {
-        TypeDeserializer tag = Json.MAPPER._deserializationContext().findTypeDeserializer(type);
+        TypeDeserializer tag = Json.mapper()._deserializationContext().findTypeDeserializer(type);
         if (tag == null) {
             addProperties(type, depth);
             return;
@@ -81,7 +81,7 @@ final class Shape {
         }
         member(tag.getPropertyName()).opaque = true;
         for (Class<?> variant : Types.variants(type.getRawClass())) {
-            addProperties(Json.MAPPER.constructType(variant), depth);
+            addProperties(Json.mapper().constructType(variant), depth);
         }
     }
 
@@ -93,7 +93,7 @@ final class Shape {
                     || property.getAnnotation(JsonTypeInfo.class) != null;
             int below = custom ? 0 : depth - 1;
             member(property.getName()).add(property.getType(), below);
-            for (var alias : property.findAliases(Json.MAPPER.deserializationConfig())) {
+            for (var alias : property.findAliases(Json.mapper().deserializationConfig())) {
                 member(alias.getSimpleName()).add(property.getType(), below);
             }
         }

@@ -1,5 +1,8 @@
 package io.github.gestadb.internal.data;
 
+import com.fasterxml.jackson.annotation.JsonBackReference;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -7,8 +10,8 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.databind.BeanDescription;
@@ -29,6 +32,7 @@ import tools.jackson.databind.type.MapType;
  */
 final class StableOrder extends ValueSerializerModifier {
     private static final long serialVersionUID = 1;
+    private static final int MAX_DEPTH = 6;
     private static final List<Class<?>> RANDOMIZED = List.of(
             HashMap.class,
             HashSet.class,
@@ -73,8 +77,55 @@ final class StableOrder extends ValueSerializerModifier {
         return RANDOMIZED.contains(values.getClass()) ? sort(values) : values;
     }
 
-    private static List<?> sort(Collection<?> values) {
-        return values.stream().sorted(Comparator.comparing(Objects::toString)).toList();
+    static List<?> sort(Collection<?> values) {
+        return sortBy(values, value -> printsIdentity(value) ? describe(value, 0) : String.valueOf(value));
+    }
+
+    /** Sorts values so that equal content has the same position, whatever their toString and equals do. */
+    static List<?> sortByContent(Collection<?> values) {
+        return sortBy(values, value -> describe(value, 0));
+    }
+
+    private static List<?> sortBy(Collection<?> values, Function<Object, String> text) {
+        record Keyed(String key, Object value) {}
+        List<Keyed> keyed = new ArrayList<>(values.size());
+        values.forEach(value -> keyed.add(new Keyed(text.apply(value), value)));
+        keyed.sort(Comparator.comparing(Keyed::key));
+        List<Object> sorted = new ArrayList<>(keyed.size());
+        keyed.forEach(element -> sorted.add(element.value()));
+        return sorted;
+    }
+
+    private static boolean printsIdentity(@Nullable Object value) {
+        return value != null
+                && !Types.isCommonScalar(value)
+                && !Types.overrides(value.getClass(), "toString")
+                && !Types.overrides(value.getClass(), "hashCode");
+    }
+
+    private static String describe(@Nullable Object value, int depth) {
+        if (value == null || depth == MAX_DEPTH) {
+            return "null";
+        }
+        Layout layout = Layout.of(value);
+        if (value instanceof Map<?, ?> map) {
+            return describe(map.entrySet(), depth);
+        }
+        if (layout.kind() == Layout.Kind.CONTAINER) {
+            var parts = Arrays.stream(Containers.content(value)).map(part -> describe(part, depth + 1));
+            return (value instanceof Set ? parts.sorted() : parts).toList().toString();
+        }
+        if (Types.isPlatform(value.getClass()) || value instanceof Enum) {
+            return Arrays.deepToString(new Object[] {value});
+        }
+        boolean hasProperties = layout.slots().stream().anyMatch(Layout.Slot::stored);
+        return value.getClass().getName()
+                + layout.slots().stream()
+                        .filter(slot ->
+                                hasProperties ? slot.stored() : !slot.member().ignored())
+                        .filter(slot -> !slot.member().field().isAnnotationPresent(JsonBackReference.class))
+                        .map(slot -> describe(slot.get(value), depth + 1))
+                        .toList();
     }
 
     private static final class Sorting extends StdContainerSerializer<Object> {

@@ -9,6 +9,7 @@ import io.github.gestadb.Data;
 import io.github.gestadb.StoredAs;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.Field;
+import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -25,6 +26,10 @@ public final class Types {
     record Member(Field field, String name, boolean ignored) {}
 
     private static final ClassValue<List<Member>> MEMBERS = cache(Types::findMembers);
+    private static final ClassValue<List<String>> INHERITED = cache(type -> Stream.of(type.getMethods())
+            .filter(method -> method.getDeclaringClass() == Object.class)
+            .map(Method::getName)
+            .toList());
 
     private Types() {}
 
@@ -81,6 +86,26 @@ public final class Types {
         return type.getPackageName().startsWith("java.");
     }
 
+    /** Reports whether a class belongs to the JDK, including its internal packages. */
+    static boolean isPlatform(Class<?> type) {
+        return type.getClassLoader() == null || isBuiltIn(type);
+    }
+
+    /** Recognizes the most frequent immutable values without a lookup. */
+    static boolean isCommonScalar(Object value) {
+        return value instanceof String || value instanceof Long || value instanceof Integer || value instanceof Boolean;
+    }
+
+    static boolean isKotlin(Class<?> type) {
+        return Stream.of(type.getAnnotations())
+                .anyMatch(annotation -> annotation.annotationType().getName().equals("kotlin.Metadata"));
+    }
+
+    /** Reports whether a class overrides a method of Object. */
+    static boolean overrides(Class<?> type, String method) {
+        return !INHERITED.get(type).contains(method);
+    }
+
     static List<Member> members(Class<?> type) {
         return MEMBERS.get(type);
     }
@@ -113,12 +138,17 @@ public final class Types {
                 || (included != null && !List.of(included.value()).contains(name));
     }
 
+    static List<Method> accessors(Field field) {
+        return Stream.of(field.getDeclaringClass().getDeclaredMethods())
+                .filter(method -> Stream.of("", "get", "is", "set")
+                        .anyMatch(prefix -> method.getName().equalsIgnoreCase(prefix + field.getName())))
+                .toList();
+    }
+
     /** Returns an annotation of a field or its accessors. */
-    private static <A extends Annotation> @Nullable A annotation(Field field, Class<A> type) {
-        for (var method : field.getDeclaringClass().getDeclaredMethods()) {
-            boolean accessor = Stream.of("", "get", "is", "set")
-                    .anyMatch(prefix -> method.getName().equalsIgnoreCase(prefix + field.getName()));
-            if (accessor && method.isAnnotationPresent(type)) {
+    static <A extends Annotation> @Nullable A annotation(Field field, Class<A> type) {
+        for (Method method : accessors(field)) {
+            if (method.isAnnotationPresent(type)) {
                 return method.getAnnotation(type);
             }
         }

@@ -15,6 +15,7 @@ import io.github.gestadb.RejectedException;
 import io.github.gestadb.internal.data.Codec;
 import io.github.gestadb.internal.data.Types;
 import io.github.gestadb.internal.data.Wire;
+import io.github.gestadb.v1.Command;
 import io.github.gestadb.v1.CommandFields;
 import io.github.gestadb.v1.EntityKind;
 import io.github.gestadb.v1.EntityState;
@@ -173,14 +174,18 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
     }
 
     @SuppressWarnings("unchecked") // Only subtypes of C are registered.
-    Decision<? extends E> decide(S state, Payload payload, CommandContext context) {
+    Decision<? extends E> decide(S state, Command sent, CommandContext context) {
         Class<?> type = commands.get(context.command());
         if (type == null) {
             return Decision.reject("unknown_command", kind() + " has no command " + context.command());
         }
         C command;
         try {
-            command = (C) Codec.of(type).decode(payload.getContentType(), payload.getData());
+            Payload payload = sent.getPayload();
+            command = (C)
+                    (sent.getDirect()
+                            ? Codec.of(type).decodeNewCommand(payload.getContentType(), payload.getData())
+                            : Codec.of(type).decode(payload.getContentType(), payload.getData()));
         } catch (RejectedException e) {
             return rejection(e);
         } catch (GestaException e) {
@@ -257,7 +262,7 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
 
     /** Encodes a state. Its type is marked if it has lost the value of an ignored field. */
     public EntityState encodeState(S state, long revision) {
-        var encoded = Codec.<S>of(parts.stateClass()).encode("state", state);
+        var encoded = Codec.<S>of(parts.stateClass()).encodeState(state, this::initial);
         StateType own = declaration.getState();
         return EntityState.newBuilder()
                 .setType(encoded.complete() ? own.getName() : own.getName() + INCOMPLETE)
@@ -278,7 +283,7 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
             throw Wire.invalid("state", "cannot decode a state of type " + state.getType() + " as " + own.getName());
         }
         if (state.getVersion() == own.getVersion()) {
-            return Codec.<S>of(parts.stateClass()).decode(state.getContentType(), state.getData());
+            return Codec.<S>of(parts.stateClass()).decodeState(state.getContentType(), state.getData(), this::initial);
         }
         Function<Data, S> upgrade = parts.oldStates().get(state.getVersion());
         if (upgrade == null) {

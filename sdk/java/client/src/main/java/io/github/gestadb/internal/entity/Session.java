@@ -4,7 +4,9 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import io.github.gestadb.CommandContext;
 import io.github.gestadb.Decision;
+import io.github.gestadb.internal.data.Checkpoint;
 import io.github.gestadb.internal.data.Codec;
+import io.github.gestadb.internal.data.Warnings;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.v1.Acceptance;
 import io.github.gestadb.v1.Command;
@@ -49,6 +51,8 @@ public final class Session<S, C, E> {
     private S state;
     private long revision;
     private boolean verified;
+    private boolean discardedData;
+    private boolean stale;
 
     public Session(Definition<S, C, E> kind, String key, long id, @Nullable EntityState snapshot) {
         this.kind = kind;
@@ -90,15 +94,15 @@ public final class Session<S, C, E> {
     public io.github.gestadb.v1.Decision execute(Command command, Snapshots snapshots, Consumer<Throwable> failures) {
         var result = io.github.gestadb.v1.Decision.newBuilder();
         List<E> events = List.of();
-        int hash = state.hashCode();
+        Checkpoint checkpoint = Checkpoint.of(state);
         try {
             events = decide(command, result);
         } catch (Throwable e) { // includes a StackOverflowError, and checked exceptions in Kotlin
             failures.accept(e);
             result.setFailure(failure(e));
         }
-        if (state.hashCode() != hash) {
-            throw new IllegalStateException(command.getName() + " modified the state; only fold may change it");
+        if (checkpoint != null && checkpoint.changed()) {
+            handleChange(checkpoint, command.getName(), result.hasAcceptance(), !events.isEmpty());
         }
         if (result.hasAcceptance()) {
             fold(events, result.getAcceptanceBuilder(), command.getReturnState(), snapshots);
@@ -106,11 +110,37 @@ public final class Session<S, C, E> {
         return result.build();
     }
 
+    /** Handles a decider's change to the state. If the command has events, the change stays, since fold may rely on it. */
+    private void handleChange(Checkpoint checkpoint, String command, boolean accepted, boolean hasEvents) {
+        String problem = command + " modified the state; only fold may change it";
+        boolean changedData = checkpoint.changedData();
+        if (accepted && checkpoint.changedHashCode()) {
+            throw new IllegalStateException(problem);
+        }
+        if (changedData) {
+            Warnings.once(state.getClass(), problem, problem);
+        }
+        if (!accepted || (changedData && !hasEvents)) {
+            discardedData |= changedData;
+            stale |= !checkpoint.undo();
+        }
+    }
+
+    /** Reports whether a decider's change to a stored value has been discarded. */
+    public boolean hasDiscardedData() {
+        return discardedData;
+    }
+
+    /** Reports whether a decider's change could not be undone, so that the entity must be loaded again. */
+    boolean isStale() {
+        return stale;
+    }
+
     private List<E> decide(Command command, io.github.gestadb.v1.Decision.Builder result) {
         Instant now = Wire.instant(command.getReceivedUnixNanos());
         var context = new CommandContext(
                 kind.kind(), key, command.getName(), command.getId(), revision, command.getMetadataMap(), now);
-        Decision<? extends E> decision = kind.decide(state, command.getPayload(), context);
+        Decision<? extends E> decision = kind.decide(state, command, context);
         if (decision instanceof Decision.Accepted<? extends E> accepted) {
             return accept(accepted, context, result.getAcceptanceBuilder());
         }
@@ -158,7 +188,7 @@ public final class Session<S, C, E> {
         boolean due = snapshots.dueAt > 0 && snapshots.dueAt <= revision;
         if (returnState) {
             acceptance.setState(encode(due && changed));
-        } else if ((due && !snapshots.taken) || (changed && snapshots.wantsEach())) {
+        } else if ((due && !snapshots.taken && !stale) || (changed && snapshots.wantsEach())) {
             snapshot(snapshots).ifPresent(acceptance::setState);
         } else if (changed && !verified) {
             encode(true); // reveals a state that cannot be stored at its first command, not at its first snapshot

@@ -155,6 +155,10 @@ public final class Tasks {
                 result.addDecisionsBuilder().setRetry(Session.retry(Duration.ZERO, "the entity has been deleted"));
                 continue;
             }
+            if (session.isStale()) {
+                result.addDecisionsBuilder().setRetry(Session.retry(Duration.ZERO, "the entity is being reloaded"));
+                continue;
+            }
             var decision = session.execute(
                     command,
                     snapshots,
@@ -164,7 +168,9 @@ public final class Tasks {
         }
         if (task.getSession() != 0 && !deleted) {
             result.setKept(true).setRevision(session.revision());
-            sessions.put(load.entity(), session);
+            if (!session.isStale()) { // Otherwise the next task finds it missing, as after an eviction.
+                sessions.put(load.entity(), session);
+            }
             if (sessions.size() > cacheSize) {
                 sessions.remove(sessions.keySet().iterator().next());
             }
