@@ -1,0 +1,193 @@
+package io.github.gestadb.tests.values;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.annotation.JacksonAnnotationsInside;
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import com.fasterxml.jackson.annotation.JsonValue;
+import com.fasterxml.jackson.databind.PropertyNamingStrategies;
+import com.fasterxml.jackson.databind.annotation.JsonDeserialize;
+import com.fasterxml.jackson.databind.annotation.JsonNaming;
+import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import com.fasterxml.jackson.databind.ser.std.NullSerializer;
+import com.fasterxml.jackson.databind.util.StdConverter;
+import com.google.gson.annotations.SerializedName;
+import io.github.gestadb.Data;
+import io.github.gestadb.GestaException;
+import io.github.gestadb.JacksonModules;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.time.LocalDate;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.core.JsonGenerator;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.DeserializationContext;
+import tools.jackson.databind.SerializationContext;
+import tools.jackson.databind.ValueDeserializer;
+import tools.jackson.databind.ValueSerializer;
+import tools.jackson.databind.module.SimpleModule;
+import tools.jackson.databind.ser.std.ToStringSerializer;
+
+/** The imported annotations are those of Jackson 2. */
+class AnnotationsTest {
+    @RegisterExtension
+    final CapturedLog log = new CapturedLog();
+
+    static final class Scramble extends StdConverter<String, String> {
+        @Override
+        public String convert(String text) {
+            return new StringBuilder(text).reverse().toString();
+        }
+    }
+
+    static final class Scramble3 extends tools.jackson.databind.util.StdConverter<String, String> {
+        @Override
+        public String convert(String text) {
+            return new Scramble().convert(text);
+        }
+    }
+
+    @Retention(RetentionPolicy.RUNTIME)
+    @JacksonAnnotationsInside
+    @JsonSerialize(converter = Scramble.class)
+    @interface Scrambled {}
+
+    interface HasSecret {
+        @Scrambled
+        String value();
+    }
+
+    @JsonSerialize(using = NullSerializer.class)
+    interface Hidden {}
+
+    @JsonSerialize(keyUsing = NullSerializer.class)
+    enum Key {
+        SECRET
+    }
+
+    static final class OnField {
+        @Scrambled
+        private String value = "secret";
+
+        public String getValue() {
+            return value;
+        }
+    }
+
+    static final class OnParameter {
+        public final String value;
+
+        @JsonCreator
+        OnParameter(@Scrambled @JsonProperty("value") String value) {
+            this.value = value;
+        }
+    }
+
+    @Test
+    void refusesConvertersWhereverTheyAre() {
+        record Component(@JsonSerialize(converter = Scramble.class) String value) {}
+        record Contents(@JsonSerialize(contentConverter = Scramble.class) List<String> value) {}
+        record Keys(@JsonSerialize(keyUsing = NullSerializer.class) Map<String, String> value) {}
+        record KeyClass(Map<Key, String> value) {}
+        record Inherited(String value) implements HasSecret {}
+        record Card(String number) implements Hidden {}
+        record Nested(Optional<Card> value) {}
+        record Unwrapped(@JsonUnwrapped Component value) {}
+        record Text(@JsonValue @JsonSerialize(using = NullSerializer.class) String text) {}
+        record Wrapped(Text value) {}
+        record Unrelated(@Scrambled @tools.jackson.databind.annotation.JsonSerialize(as = String.class) String value) {}
+        for (Object value : List.of(
+                new Component("secret"),
+                new Contents(List.of("secret")),
+                new Keys(Map.of("secret", "")),
+                new KeyClass(Map.of(Key.SECRET, "")),
+                new Inherited("secret"),
+                new Nested(Optional.of(new Card("secret"))),
+                new Unwrapped(new Component("secret")),
+                new Wrapped(new Text("secret")),
+                new Unrelated("secret"),
+                new OnField(),
+                new OnParameter("secret"),
+                Map.of("value", new Card("secret")))) {
+            var error = assertThrows(GestaException.class, () -> Data.of(value), value::toString);
+            assertTrue(error.details().get("field").startsWith("data.value"), error.getMessage());
+            assertTrue(error.getMessage().contains("tools.jackson.databind.annotation"), error.getMessage());
+            assertFalse(error.getMessage().contains("secret"), error.getMessage());
+        }
+    }
+
+    @Test
+    void appliesACounterpart() {
+        record Both(
+                @Scrambled
+                        @JsonDeserialize(converter = Scramble.class)
+                        @tools.jackson.databind.annotation.JsonSerialize(converter = Scramble3.class)
+                        @tools.jackson.databind.annotation.JsonDeserialize(converter = Scramble3.class)
+                        @SerializedName("v")
+                        @JsonProperty("v")
+                        String value) {}
+        assertEquals("{\"v\":\"cba\"}", Data.of(new Both("abc")).text());
+        log.assertWarnings();
+    }
+
+    @Test
+    void warnsOnceAboutOtherAnnotations() {
+        @JsonNaming(PropertyNamingStrategies.SnakeCaseStrategy.class)
+        interface Named {}
+        record Person(@SerializedName("first") String firstName, @JsonDeserialize(as = TreeSet.class) Set<String> tags)
+                implements Named {}
+        for (String name : List.of("ann", "bob")) {
+            assertEquals(
+                    "{\"firstName\":\"" + name + "\",\"tags\":[]}",
+                    Data.of(new Person(name, Set.of())).text());
+        }
+        log.assertWarnings("JsonNaming on the class", "SerializedName on firstName", "JsonDeserialize on tags");
+    }
+
+    @Test
+    void aFormatAcceptsOnlyWhatItWrites() {
+        record Day(@JsonFormat(pattern = "yyyy-MM-dd") LocalDate value) {}
+        record Count(@JsonFormat(shape = JsonFormat.Shape.STRING) int value) {}
+        record Id(@tools.jackson.databind.annotation.JsonSerialize(using = ToStringSerializer.class) Integer value) {}
+        assertThrows(GestaException.class, () -> Data.json("{\"value\":\"2021-02-30\"}")
+                .as(Day.class));
+        assertThrows(GestaException.class, () -> Data.json("{\"value\":1.5}").as(Count.class));
+        assertEquals(new Count(1), Data.json("{\"value\":1}").as(Count.class));
+        assertEquals(new Id(1), Data.of(new Id(1)).as(Id.class));
+    }
+
+    @Test
+    void appliesAModuleToClassesThatWereUsedBefore() {
+        record Code(String text) implements Hidden {}
+        record Voucher(Code code) {}
+        var voucher = new Voucher(new Code("abc"));
+        assertThrows(GestaException.class, () -> Data.of(voucher));
+        JacksonModules.register(new SimpleModule("codes")
+                .addSerializer(Code.class, new ValueSerializer<>() {
+                    @Override
+                    public void serialize(Code code, JsonGenerator output, SerializationContext context) {
+                        output.writeString(code.text());
+                    }
+                })
+                .addDeserializer(Code.class, new ValueDeserializer<>() {
+                    @Override
+                    public Code deserialize(JsonParser input, DeserializationContext context) {
+                        return new Code(input.getString());
+                    }
+                }));
+        assertEquals("{\"code\":\"abc\"}", Data.of(voucher).text());
+        assertEquals(voucher, Data.of(voucher).as(Voucher.class));
+    }
+}
