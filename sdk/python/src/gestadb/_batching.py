@@ -1,4 +1,4 @@
-"""The batching of concurrent calls over a shared AppendStream or ExecuteStream. The drivers perform the I/O.
+"""The batching of concurrent calls over a shared stream. The drivers perform the I/O.
 
 A stream carries calls only after the server has accepted it. Concurrent calls wait briefly for that. Whenever a stream
 cannot take a call, the attempt is a unary call. So a server or proxy that refuses streams changes only the speed.
@@ -17,13 +17,14 @@ from typing import Any, Generic, TypeAlias, TypeVar
 from gestadb._cluster import Attempt
 from gestadb._errors import AttemptFailed, GestaError, error_of
 from gestadb._pb import POOL, log_pb2
-from gestadb._retry import Call
+from gestadb._retry import RETRYABLE, Call
 from google.protobuf import descriptor_pb2, duration_pb2, message_factory
 
 W = TypeVar("W")
 
 APPENDS = "/gesta.v1.Log/AppendStream"
 COMMANDS = "/gesta.v1.Entities/ExecuteStream"
+LOOKUPS = "/gesta.v1.Lookups/LookupStream"
 TRANSACT = "/gesta.v1.Entities/Transact"
 ACCEPTED_HEADER = ("gesta-stream", "accepted")
 DROP_HEADER = ("gesta-stream", "drop-on-cancel")  # queued commands end with their stream, as with a unary call
@@ -36,25 +37,28 @@ MAX_FRAME_CALLS = 256
 STREAM_LIFETIME = 10.0  # so that an idle client keeps no stream, and a refused one is tried again
 MAX_SERVER_TIMEOUT = 3600.0
 ACCEPT_TIMEOUT = 1.0  # older servers send no headers before their first reply
+MAX_LOOKUP_TIMEOUT = 1.5  # a server answers every lookup within a second
 MAX_PROXIED_BYTES = 960 << 10  # by default, nginx cuts a request at 1 MiB
 ENTRY_OVERHEAD = 48  # covers the framing of a call, and its cancellation
 
 # A server answers every call that it has accepted before it ends a stream with one of these errors.
 _ORDERLY_ENDS = frozenset({"unavailable", "unauthenticated", "forbidden"})
+# Another attempt, token or node may succeed after a lookup has failed with one of these errors.
+_INCONCLUSIVE = RETRYABLE | {"unauthenticated", "unsupported"}
 
 Reply: TypeAlias = bytes | AttemptFailed | None
-"""The response to a call or its failure. None means that the server has not accepted it, so it can be sent again."""
+"""The response to a call or its failure. None means that the call has had no effect, so it can be sent again."""
 
 
 def _frame_class() -> Any:
-    """Return a message that matches the requests and responses of both streams, and leaves their contents encoded."""
+    """Return a message that matches the requests and responses of all streams, and leaves their contents encoded."""
     field = descriptor_pb2.FieldDescriptorProto
     file = descriptor_pb2.FileDescriptorProto(name="gestadb/frame.proto", package="gestadb", syntax="proto3")
     entry = file.message_type.add(name="Entry")
     entry.field.add(name="call_id", number=1, type=field.TYPE_UINT64)
     entry.field.add(name="body", number=2, type=field.TYPE_BYTES)
     entry.field.add(name="timeout_or_error", number=3, type=field.TYPE_BYTES)
-    entry.field.add(name="transaction", number=4, type=field.TYPE_BYTES)
+    entry.field.add(name="transaction_or_query", number=4, type=field.TYPE_BYTES)
     entry.field.add(name="cancel", number=5, type=field.TYPE_BOOL)
     frame = file.message_type.add(name="Frame")
     frame.field.add(name="entries", number=1, type=field.TYPE_MESSAGE, type_name="Entry", label=field.LABEL_REPEATED)
@@ -172,8 +176,12 @@ class CallStream(Generic[W]):
         else:
             self.retire()  # the server drops its calls only when the whole stream is canceled
 
-    def time_out(self, call_id: int) -> AttemptFailed:
-        """Remove a call whose deadline has passed, and return its failure."""
+    def deadline_of(self, call: Call[Any]) -> float:
+        """Return the time at which the driver must stop waiting for a reply, and call `time_out`."""
+        return call.deadline
+
+    def time_out(self, call_id: int) -> Reply:
+        """Remove a call whose deadline has passed, and return its reply."""
         pending = self._calls.pop(call_id, None)
         error = GestaError("unavailable", f"call to {self._addr} failed: Deadline Exceeded")
         return AttemptFailed(error, sent=pending.sent if pending else self._accepted)
@@ -209,8 +217,8 @@ class CallStream(Generic[W]):
             if call_id not in self._calls:  # another thread has just removed it, and may have seen it as unsent
                 continue
             timeout = _server_timeout(int(min(call.deadline - now, MAX_SERVER_TIMEOUT) * 1000))
-            if call.method == TRANSACT:
-                entries.add(call_id=call_id, transaction=call.request, timeout_or_error=timeout)
+            if call.method == TRANSACT or self.method == LOOKUPS:
+                entries.add(call_id=call_id, transaction_or_query=call.request, timeout_or_error=timeout)
             else:
                 entries.add(call_id=call_id, body=call.request, timeout_or_error=timeout)
         self._budget -= size
@@ -230,11 +238,12 @@ class CallStream(Generic[W]):
                 error = log_pb2.Error.FromString(encoded)
                 yield pending.waiter, AttemptFailed(error_of(error.code, error.message, error.details), answered=True)
             else:
-                yield pending.waiter, entry.body or entry.transaction
+                yield pending.waiter, entry.body or entry.transaction_or_query
 
     def due(self, before: float) -> list[tuple[int, W, float]]:
         """Return the IDs, waiters and deadlines of the calls that expire before a time."""
-        return [(i, p.waiter, p.call.deadline) for i, p in self._calls.copy().items() if p.call.deadline < before]
+        calls = ((i, pending.waiter, self.deadline_of(pending.call)) for i, pending in self._calls.copy().items())
+        return [(i, waiter, deadline) for i, waiter, deadline in calls if deadline < before]
 
     def end(self, cause: AttemptFailed | None) -> Iterator[tuple[W, Reply]]:
         """Yield the replies for the calls that were in flight when the stream ended."""
@@ -247,12 +256,55 @@ class CallStream(Generic[W]):
             if pending := self._calls.pop(call_id, None):
                 yield pending.waiter, self._lost(cause) if pending.sent and not orderly else None
 
-    def _lost(self, cause: AttemptFailed | None) -> AttemptFailed:
+    def _lost(self, cause: AttemptFailed | None) -> Reply:
         """Return the failure of a call without a reply. The stream's own error may be about another call."""
         message = cause.error.message if cause else f"call to {self._addr} ended without a response"
         failure = AttemptFailed(GestaError("unavailable", message))
         failure.disconnected = bool(cause and cause.disconnected)
         return failure
+
+
+def lookup_timeout(call: Call[Any]) -> float:
+    """Return how long an attempt waits for a lookup. Most of its time must remain for an RPC.
+
+    The server gets the call's own timeout, because a shorter one would make it skip the wait for new view definitions.
+    """
+    return min((call.deadline - call.began) / 8, MAX_LOOKUP_TIMEOUT)
+
+
+class LookupStream(CallStream[W]):
+    """A stream of queries. The reply is None unless it is conclusive, so only RPCs time out, retry and fail over."""
+
+    _canceling = False
+
+    def is_current(self, attempt: Attempt) -> bool:
+        # Cancellations must not use up the connection's 16 streams, so queries are unary until this one has ended.
+        return (self._canceling and not self.ended) or super().is_current(attempt)
+
+    def _is_worth_waiting(self, call: Call[Any]) -> bool:
+        return False  # an older server or a proxy would delay the query
+
+    def forget(self, call_id: int) -> None:
+        pending = self._calls.pop(call_id, None)
+        if pending and pending.sent:
+            self.retire()  # the server stops a lookup when its stream is canceled, or else after a second
+            self._canceling = True
+
+    def deadline_of(self, call: Call[Any]) -> float:
+        return call.began + lookup_timeout(call)
+
+    def time_out(self, call_id: int) -> Reply:
+        self.forget(call_id)
+        return None
+
+    def receive(self, data: bytes) -> Iterator[tuple[W, Reply]]:
+        for waiter, reply in super().receive(data):
+            incomplete = not reply
+            inconclusive = isinstance(reply, AttemptFailed) and reply.error.code in _INCONCLUSIVE
+            yield waiter, None if incomplete or inconclusive else reply
+
+    def _lost(self, cause: AttemptFailed | None) -> Reply:
+        return None
 
 
 def stream_for(attempt: Attempt, method: str, start: Callable[[CallStream[W]], None]) -> CallStream[W]:
@@ -261,6 +313,7 @@ def stream_for(attempt: Attempt, method: str, start: Callable[[CallStream[W]], N
     stream: CallStream[W] | None = streams.get(method)
     if stream and stream.is_current(attempt):
         return stream
-    stream = streams[method] = CallStream(attempt, method, stream)
+    new_stream = LookupStream if method == LOOKUPS else CallStream
+    stream = streams[method] = new_stream(attempt, method, stream)
     start(stream)
     return stream

@@ -15,8 +15,8 @@ from gestadb._errors import check_seconds, invalid, unsigned, utf8
 from gestadb._findings import Rules
 from gestadb._handler import AnyEntity
 from gestadb._implicit import ImplicitFields
+from gestadb._lookups import QueryCall
 from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
-from gestadb._query import METHOD as QUERY_METHOD
 from gestadb._query import TABLES_METHOD, Query, QueryResult, Table, parse_tables
 from gestadb._read import Read
 from gestadb._resources import STARTUP_TIMEOUT, Apply
@@ -94,6 +94,7 @@ class BaseClient(ABC, Generic[R]):
         """
         self._rules = Rules(strict, reveal_hidden)
         self._warnings = WarningLog()
+        self._short_statements: set[int] = set()
         self._transports: Transports[Any] = Transports(self._driver_class, addrs, token, tls)
         self._implicit = ImplicitFields(self._transports.newest.seeds)
         self._timeout = self._limit(timeout)
@@ -245,7 +246,7 @@ class BaseClient(ABC, Generic[R]):
         return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Log/Head", data, _head)
 
     def _query(self, query: Query, timeout: float | None) -> Call[QueryResult[Any]]:
-        return Call(self._cluster, self._limit(timeout), "read", QUERY_METHOD, query.request(), query.parse)
+        return QueryCall(self._cluster, self._limit(timeout), query, self._short_statements)
 
     def _tables(self, timeout: float | None) -> Call[list[Table]]:
         return Call(self._cluster, self._limit(timeout), "read", TABLES_METHOD, b"", parse_tables)

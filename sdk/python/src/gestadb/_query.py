@@ -107,6 +107,7 @@ class Query:
         for name, value in params.items() if isinstance(params, Mapping) else enumerate(params):
             parameter = self._request.params.add(name=string("params", name) if isinstance(params, Mapping) else "")
             _encode(parameter.value, value, f"params.{name}", rules)
+        self.sql = sql
         self._warnings = warnings
         self._codec = _codec_for(into) if into else None
         self._partial = queries_pb2.QueryResponse()

@@ -152,8 +152,8 @@ class Call(Policy, Generic[T]):
         if self._previous and self.is_late_retry():
             raise self._final(self._last or self._previous)
 
-    def check_time_for_resend(self) -> None:
-        """Raise the final error if a stream has returned the call unexecuted too close to the deadline."""
+    def prepare_resend(self) -> None:
+        """Record that a stream has returned the call unexecuted. Raise the final error if the deadline is too close."""
         message = f"{self.node.addr} did not accept the call in time; nothing was written"
         self._previous = self._previous or GestaError("unavailable", message)
         self.check_time_for_retry()

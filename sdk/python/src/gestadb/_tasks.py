@@ -193,8 +193,9 @@ class Tasks:
             call_id = stream.add(future, call)
             if not call_id:
                 break
-            if call.deadline - time.monotonic() < POLL_INTERVAL:
-                _expire(stream, call_id, future, call.deadline)
+            deadline = stream.deadline_of(call)
+            if deadline - time.monotonic() < POLL_INTERVAL:
+                _expire(stream, call_id, future, deadline)
             try:
                 reply = await future
             finally:
@@ -202,7 +203,7 @@ class Tasks:
             if isinstance(reply, AttemptFailed):
                 raise reply
             if reply is None:
-                call.check_time_for_resend()
+                call.prepare_resend()
             if reply is not None or not stream.full:
                 return reply
         return None

@@ -128,7 +128,8 @@ class Threads:
             if not call_id:
                 break
             try:
-                reply = replies.get(timeout=min(call.remaining(), threading.TIMEOUT_MAX))
+                timeout = max(stream.deadline_of(call) - time.monotonic(), 0)
+                reply = replies.get(timeout=min(timeout, threading.TIMEOUT_MAX))
             except queue.Empty:
                 reply = stream.time_out(call_id)
             finally:
@@ -136,7 +137,7 @@ class Threads:
             if isinstance(reply, AttemptFailed):
                 raise reply
             if reply is None:
-                call.check_time_for_resend()
+                call.prepare_resend()
             if reply is not None or not stream.full:
                 return reply
         return None
