@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any, Literal, Self, TypeVar, cast, overload
 
 from gestadb import _consumer, _handler, _query, _read
+from gestadb._attachments import TaskAttachments
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import Attempt, Cluster, closed_error
 from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
@@ -643,7 +644,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         The call reconnects without limit. When `stop` is set or the call is canceled, it first finishes the commands
         in progress.
         """
-        await self._serve(_handler.Service(entities, service, build, process, cache_size, self._rules), stop)
+        await self._serve(self._service(entities, service, build, process, cache_size), stop)
 
     @contextlib.asynccontextmanager
     async def serving(
@@ -661,7 +662,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         `unavailable` after `timeout` seconds, so that a faulty build fails its startup. Later failures are logged and
         retried. Leaving the block finishes the commands in progress.
         """
-        served = _handler.Service(entities, service, build, process, cache_size, self._rules)
+        served = self._service(entities, service, build, process, cache_size)
         limit = self._limit(timeout)
         stop = asyncio.Event()
 
@@ -688,16 +689,12 @@ class AsyncClient(BaseClient[AsyncReader]):
             await task
 
     async def _serve(self, served: _handler.Service, stop: asyncio.Event | None) -> None:
-        async def attach(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
-            outbox: asyncio.Queue[bytes | None] = asyncio.Queue()
-            handler = _handler.Handler(served, outbox.put_nowait)
-            frames = _stream(attempt, _handler.METHOD, outbox.get, lambda: handler.poll(stopping()), handler.opened)
-            async for frame in frames:
-                policy.responded()
-                handler.receive(frame)
-
+        attachments = TaskAttachments(self._cluster, served)
         with self._implicit.serving(served):
-            await self._reconnect(f"handler {served.name}", attach, stop, handler=True)
+            try:
+                await self._reconnect(f"handler {served.name}", attachments.primary, stop, handler=True)
+            finally:
+                await attachments.join()
 
     def _call(self, call: Call[T], send: Send = _unary) -> Awaitable[T]:
         return cast(Tasks, call.cluster.driver).call(call, send)

@@ -13,7 +13,7 @@ from gestadb._conditions import Conditions, EventQuery, add_conditions, encode_q
 from gestadb._credentials import TLS, Token
 from gestadb._errors import check_seconds, invalid, unsigned, utf8
 from gestadb._findings import Rules
-from gestadb._handler import AnyEntity
+from gestadb._handler import AnyEntity, Service
 from gestadb._implicit import ImplicitFields
 from gestadb._lookups import QueryCall
 from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
@@ -183,6 +183,9 @@ class BaseClient(ABC, Generic[R]):
         if not timeout > 0:
             raise invalid("timeout", f"timeout must be a positive number of seconds, got {timeout}")
         return timeout
+
+    def _service(self, entities: Sequence[AnyEntity], name: str, build: str, process: str, cache_size: int) -> Service:
+        return Service(entities, name, build, process, cache_size, self._rules, self._transports.newest.discovers)
 
     def _append(
         self,

@@ -1,11 +1,12 @@
 """The nodes that a client knows, their connections, and leader discovery. The drivers perform the I/O."""
 
+import contextlib
 import copy
 import os
 import threading
 import time
 from collections import Counter
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Protocol, TypeAlias
@@ -132,6 +133,7 @@ class Cluster:
         seeds = [addr.strip() for addr in (addrs.split(",") if isinstance(addrs, str) else addrs)]
         self.seeds = frozenset(seeds)
         self._rehearsal_addr = env("GESTA_ADDR", "") if env("GESTA_REHEARSAL") else None
+        self.discovers = self._rehearsal_addr is None
         for addr in seeds or [""]:
             if problem := self._check_addr(addr):
                 raise invalid("addrs", problem)
@@ -177,6 +179,9 @@ class Cluster:
             return f"refusing to send a token to {addr} without TLS; pass tls or set GESTA_TLS_CA"
         return None
 
+    def _may_dial(self, advertised: str) -> bool:
+        return self.discovers and not advertised.startswith(("0.0.0.0:", "[::]:")) and not self._check_addr(advertised)
+
     def is_connected(self) -> bool:
         return bool(self._connections)
 
@@ -197,7 +202,7 @@ class Cluster:
     def choose(self) -> Node:
         """Return the node for a caller's next attempt, and keep discovery running."""
         self._discover_until = time.monotonic() + DISCOVERY_LINGER
-        if not self._discovering and self._rehearsal_addr is None:
+        if not self._discovering and self.discovers:
             with self._lock:
                 start, self._discovering = not self._discovering, True
             if start:
@@ -219,6 +224,16 @@ class Cluster:
         except GestaError as e:
             raise AttemptFailed(e, sent=False) from e
         return Attempt(self, node, connection, metadata, probe)
+
+    @contextlib.contextmanager
+    def dial(self, advertised: str) -> Iterator[Attempt]:
+        """Make an attempt on a connection of its own, whose failure has no effect on the choice of nodes."""
+        if not self._may_dial(advertised):
+            raise AttemptFailed(GestaError("unavailable", f"cannot use the address {advertised!r}"), sent=False)
+        node = Node(advertised, seed=False)
+        with self.connect(node) as attempt:
+            node.connection = None  # so that it is closed after the attempt
+            yield attempt
 
     def _open(self, addr: str) -> Connection:
         options = [*CHANNEL_OPTIONS.items(), ("grpc.enable_http_proxy", int(not is_loopback(addr)))]
@@ -370,7 +385,7 @@ class Cluster:
             nodes = [node for node in self._nodes if node not in removed]
             known = {node.addr for node in nodes}
             for addr in addrs:
-                if addr not in known and not addr.startswith(("0.0.0.0:", "[::]:")) and not self._check_addr(addr):
+                if addr not in known and self._may_dial(addr):
                     nodes.append(Node(addr, seed=False))
             self._nodes = nodes[: max(MAX_NODES, len(known))]
             if self._current in removed:

@@ -1,11 +1,12 @@
 """The handler's side of Runtime.Attach. It performs no I/O."""
 
+import itertools
 import logging
 import time
 from collections import OrderedDict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias, cast
+from typing import Any, NamedTuple, TypeAlias, cast
 
 from gestadb import _protobuf
 from gestadb._backup import Backup, clone
@@ -36,7 +37,7 @@ RESULT_TARGET_BYTES = 256 << 10  # results are sent at this size, even if their 
 
 
 class Service:
-    """The entity kinds that a process serves."""
+    """The entity kinds that a process serves, and the cache that its attachments share."""
 
     def __init__(
         self,
@@ -46,11 +47,15 @@ class Service:
         process: str,
         cache_size: int,
         rules: Rules = DEFAULT,
+        accepts_invitations: bool = False,
     ) -> None:
         self.entities = {entity.kind: entity._served_with(rules) for entity in entities}
         if not entities or len(self.entities) < len(entities):
             raise invalid("entities", "serve needs at least one entity, and their kinds must be distinct")
         self.name, self.cache_size = name, cache_size
+        self.sessions: OrderedDict[tuple[int, str, str], _Session] = OrderedDict()  # by attachment, kind and key
+        self.attachment_ids = itertools.count()
+        self.idle_since: float | None = 0.0  # None while a frame is being processed, for which others may be waiting
         self.accepted = False  # by any server, at any time
         self._refusal: BaseException | None = None
         self.fields: dict[tuple[str, str], Fields] = {}  # by kind and command
@@ -60,6 +65,7 @@ class Service:
         hello = pb.Hello(
             service=name, build=build, process=process, protocol=PROTOCOL_VERSION, credit=CREDIT, kinds=kinds
         )
+        hello.accepts_invitations = accepts_invitations
         hello.descriptors = _protobuf.descriptor_set(cls for entity in entities for cls in entity._messages)
         self.hello = pb.HandlerFrame(hello=hello).SerializeToString()
 
@@ -168,35 +174,72 @@ class _Task:
     error: BaseException | None = None
 
 
+class Invited(NamedTuple):
+    """A secondary attachment for the driver to open."""
+
+    primary: "Handler"
+    node_id: str
+    address: str
+    ticket: bytes
+
+
 class Handler:
-    """One attachment and its cache. `send` queues an encoded frame, or None to close the stream.
+    """One attachment. `send` queues an encoded frame, or None to close the stream.
 
     `poll` may be called concurrently with `receive`. A result that loses the race with Goodbye is not sent, and the
     server reassigns its task.
     """
 
-    def __init__(self, service: Service, send: Callable[[bytes | None], None]) -> None:
+    def __init__(self, service: Service, send: Callable[[bytes | None], None], invited: Invited | None = None) -> None:
         self._service = service
         self._send = send
-        self._sessions: OrderedDict[tuple[str, str], _Session] = OrderedDict()
+        self._primary = invited.primary if invited else None
+        self.secondaries: set[str] = set()  # the nodes to which a secondary of this attachment is connecting or open
+        self._id = next(service.attachment_ids)  # nodes number their sessions independently
+        self._sessions = service.sessions
         self._tasks: dict[int, _Task] = {}
-        self._idle_since: float | None = None  # None while a frame is being processed
         self._deadline: float | None = None  # set while draining
         self._finished = False
         self.attached = False
         self._routed = False
-        send(service.hello)
+        self._closed = False
+        send(service.hello + pb.HandlerFrame(ticket=invited.ticket if invited else None).SerializeToString())
+
+    def close(self) -> None:
+        """Drop the sessions of an attachment that has ended, and let its secondaries drain."""
+        self._closed = True
+        if self.attached:
+            for name in [name for name in self._sessions if name[0] == self._id]:
+                del self._sessions[name]
 
     def opened(self, headers: Iterable[tuple[str, str | bytes]] | None) -> None:
         self._routed = any(name == ROUTING_HEADER for name, _ in headers or ())
 
-    def receive(self, data: bytes) -> None:
-        self._idle_since = None
+    def receive(self, data: bytes) -> Sequence[Invited]:
+        """Process a frame, and return the secondaries to open."""
         frame = pb.ServerFrame.FromString(data)
-        if frame.HasField("welcome"):
+        self._service.idle_since = None
+        try:
+            self._process_frame(frame)
+        finally:
+            self._service.idle_since = time.monotonic()
+        return self._accept(frame.invitations) if frame.invitations and not self._primary else ()
+
+    def _accept(self, invitations: Iterable[pb.Invitation]) -> list[Invited]:
+        new = {offer.node_id: offer for offer in invitations if offer.node_id not in self.secondaries}
+        self.secondaries.update(new)
+        return [Invited(self, offer.node_id, offer.address, offer.ticket) for offer in new.values()]
+
+    def _welcomed(self, welcome: pb.Welcome) -> None:
+        self.attached = True
+        if not self._primary:
             self._service.on_older_node = not self._routed
-            self.attached = self._service.accepted = True
-            log.info("handler attached to node %s as %s", frame.welcome.node_id, frame.welcome.process)
+            self._service.accepted = True
+            log.info("handler attached to node %s as %s", welcome.node_id, welcome.process)
+
+    def _process_frame(self, frame: pb.ServerFrame) -> None:
+        if frame.HasField("welcome"):
+            self._welcomed(frame.welcome)
         for evict in frame.evicts:
             self._evict(evict)
         reply, size = pb.HandlerFrame(), 0
@@ -219,16 +262,16 @@ class Handler:
             log.warning("%s", warning.message)
         if frame.HasField("drain"):
             self._goodbye()
-        self._idle_since = time.monotonic()
 
     def poll(self, stopping: bool) -> bool:
         """Advance a graceful shutdown, and report whether the driver must cancel the call."""
-        now, idle_since = time.monotonic(), self._idle_since
+        now, idle_since = time.monotonic(), self._service.idle_since
+        stopping = stopping or bool(self._primary and self._primary._closed)
         if self._deadline is None:
             if stopping and self.attached:
                 self._deadline = now + DRAIN_TIMEOUT
                 self._send(pb.HandlerFrame(drain={"reason": "process is shutting down"}).SerializeToString())
-            return stopping and not self.attached
+            return stopping and not self.attached and idle_since is not None
         started = self._deadline - DRAIN_TIMEOUT
         if idle_since is not None and not self._tasks and now - max(idle_since, started) >= DRAIN_QUIET_PERIOD:
             self._goodbye()
@@ -242,12 +285,12 @@ class Handler:
             self._send(None)
 
     def _evict(self, evict: pb.Evict) -> None:
-        name = evict.kind, evict.key
+        name = self._id, evict.kind, evict.key
         session = self._sessions.get(name)
         if session and session.id == evict.session:
             del self._sessions[name]
         for task_id, task in list(self._tasks.items()):
-            if (task.first.kind, task.first.key, task.first.session) == (*name, evict.session):
+            if (task.first.kind, task.first.key, task.first.session) == (evict.kind, evict.key, evict.session):
                 del self._tasks[task_id]
 
     def _process(self, part: pb.Task) -> pb.Result | None:
@@ -277,7 +320,7 @@ class Handler:
         entity = self._service.entities.get(task.kind)
         if entity is None:
             raise invalid("kind", f"this process does not serve the kind {task.kind!r}")
-        cached = self._sessions.pop((task.kind, task.key), None) if task.session else None
+        cached = self._sessions.pop((self._id, task.kind, task.key), None) if task.session else None
         if task.base != pb.TASK_BASE_COLD:
             return cached if cached and cached.id == task.session and cached.revision <= task.revision else None
         if task.HasField("carried"):
@@ -315,7 +358,7 @@ class Handler:
                 decision.CopyFrom(decided)
         if task.session and not deleted:
             result.kept, result.revision = True, session.revision
-            self._sessions[task.kind, task.key] = session
+            self._sessions[self._id, task.kind, task.key] = session
             if len(self._sessions) > self._service.cache_size:
                 self._sessions.popitem(last=False)
         return result

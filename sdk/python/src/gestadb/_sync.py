@@ -13,7 +13,8 @@ from datetime import datetime
 from typing import Any, Literal, Self, TypeVar, cast, overload
 
 from gestadb import _consumer, _handler, _query, _read
-from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
+from gestadb._attachments import ThreadAttachments
+from gestadb._client import BaseClient, check_concurrency
 from gestadb._cluster import Attempt, Cluster, closed_error
 from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
 from gestadb._constraints import ConstraintStatus
@@ -35,7 +36,7 @@ from gestadb._results import (
     StateResult,
 )
 from gestadb._retry import Call, Reconnect
-from gestadb._threads import Send, Threads, _joined, _unary
+from gestadb._threads import Send, Threads, _joined, _sleep, _unary
 from gestadb._transactions import Command, TransactionResult
 from gestadb._transports import Transports
 from gestadb._waits import Write
@@ -44,12 +45,6 @@ from gestadb._writes import Append, Event, Expect, Guard
 S = TypeVar("S")
 C = TypeVar("C")
 T = TypeVar("T")
-
-
-def _sleep(seconds: float, interrupted: Callable[[], bool]) -> None:
-    until = time.monotonic() + seconds
-    while not interrupted() and (rest := until - time.monotonic()) > 0:
-        time.sleep(min(rest, POLL_INTERVAL))
 
 
 @contextlib.contextmanager
@@ -671,7 +666,7 @@ class Client(BaseClient[Reader]):
         The call reconnects without limit. When `stop` is set or, without one, when the main thread receives SIGINT or
         SIGTERM, it finishes the commands in progress and returns.
         """
-        served = _handler.Service(entities, service, build, process, cache_size, self._rules)
+        served = self._service(entities, service, build, process, cache_size)
         with _stop_condition(stop) as stopping:
             self._serve(served, stopping)
 
@@ -691,7 +686,7 @@ class Client(BaseClient[Reader]):
         `unavailable` after `timeout` seconds, so that a faulty build fails its startup. Later failures are logged and
         retried. Leaving the block finishes the commands in progress.
         """
-        served = _handler.Service(entities, service, build, process, cache_size, self._rules)
+        served = self._service(entities, service, build, process, cache_size)
         limit = self._limit(timeout)
         stop = threading.Event()
 
@@ -716,22 +711,8 @@ class Client(BaseClient[Reader]):
             thread.join()
 
     def _serve(self, served: _handler.Service, stopping: Callable[[], bool]) -> None:
-        def attach(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
-            outbox: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
-            handler = _handler.Handler(served, outbox.put)
-            frames = self._threads.frames(
-                attempt, _handler.METHOD, iter(outbox.get, None), lambda: handler.poll(stopping()), handler.opened
-            )
-            try:
-                with contextlib.closing(frames):
-                    for frame in frames:
-                        policy.responded()
-                        handler.receive(frame)
-            finally:
-                outbox.put(None)
-
         with self._implicit.serving(served):
-            self._reconnect(f"handler {served.name}", attach, stopping, handler=True)
+            ThreadAttachments(self._threads, served, stopping).run()
 
     def _call(self, call: Call[T], send: Send = _unary) -> T:
         return cast(Threads, call.cluster.driver).call(call, send)
@@ -764,9 +745,8 @@ class Client(BaseClient[Reader]):
         name: str,
         run: Callable[[Attempt, Reconnect, Callable[[], bool]], None],
         stopping: Callable[[], bool],
-        handler: bool = False,
     ) -> None:
-        policy = Reconnect(self._cluster, name, handler)
+        policy = Reconnect(self._cluster, name)
 
         def ending() -> bool:
             return stopping() or policy.cluster.closed

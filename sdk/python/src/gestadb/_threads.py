@@ -222,6 +222,12 @@ class Threads:
                     call.cancel()
 
 
+def _sleep(seconds: float, interrupted: Callable[[], bool]) -> None:
+    until = time.monotonic() + seconds
+    while not interrupted() and (rest := until - time.monotonic()) > 0:
+        time.sleep(min(rest, POLL_INTERVAL))
+
+
 def _unary(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
     try:
         stub = attempt.connection.unary(method)
