@@ -80,6 +80,7 @@ class Rich(BaseModel, extra="allow"):
         lambda state: state.root.root.append(1),
         lambda state: state.members.add(1),
         lambda state: state.queue.append(1),
+        lambda state: setattr(state, "queue", deque(maxlen=1)),
         lambda state: state._index["a"].append(1),
     ],
 )

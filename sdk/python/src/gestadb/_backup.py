@@ -8,7 +8,7 @@ import copy
 import functools
 import itertools
 import operator
-from collections import OrderedDict, defaultdict, deque
+from collections import OrderedDict, deque
 from collections.abc import Callable, Collection
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
@@ -24,16 +24,18 @@ T = TypeVar("T")
 MAX_EVENTS = 100  # a backup that is further behind is replaced, which limits its memory and the time to restore it
 
 _FIELDS_SET = "__pydantic_fields_set__"  # mutable even in a frozen model, and not a part of its value
+_COPY_METHODS = ("__new__", "__deepcopy__", "__reduce__", "__reduce_ex__", "__getstate__")
 _IMMUTABLE = frozenset(
     {str, int, float, bool, bytes, type(None), Decimal, UUID, date, datetime, time, timedelta, object}
 )
 
 
 class _Layout(NamedTuple):
-    """Describes a dataclass or a model that consists only of its attributes."""
+    """Describes a dataclass or a model that consists only of its attributes, or a collection that also has items."""
 
     slots: dict[str, MemberDescriptorType]
     frozen: bool
+    base: Any = None  # the standard class that holds the items of a collection
 
 
 class Backup:
@@ -79,7 +81,9 @@ def _clone(value: Any, memo: dict[int, Any]) -> Any:
         return memo[id(value)]
     cloned: Any
     layout = _layout(cls)
-    if layout:
+    if layout and layout.base:
+        cloned = _clone_collection(value, layout, memo)
+    elif layout:
         cloned = _clone_record(value, layout, memo)
     elif cls is list:
         cloned = memo[id(value)] = []
@@ -112,22 +116,58 @@ def _clone_record(value: Any, layout: _Layout, memo: dict[int, Any]) -> Any:
     copies = attributes if flat else {name: _clone(item, memo) for name, item in attributes.items()}
     if layout.frozen and all(map(operator.is_, copies.values(), attributes.values())):
         return value
-    for name, item in copies.items():
-        if name in layout.slots:
-            layout.slots[name].__set__(cloned, item)
-        else:
-            cloned.__dict__[name] = item
+    _assign(cloned, layout, copies)
     if layout.slots and isinstance(value, pydantic.BaseModel):
         object.__setattr__(cloned, _FIELDS_SET, set(value.model_fields_set))
     return cloned
 
 
+def _clone_collection(value: Any, layout: _Layout, memo: dict[int, Any]) -> Any:
+    """Copy a collection without its class's constructor, for which `deepcopy` would guess the arguments."""
+    base = layout.base
+    cloned = memo[id(value)] = base.__new__(type(value))
+    _assign(cloned, layout, {name: _clone(item, memo) for name, item in _attributes(value, layout).items()})
+    items = _clone_all(list(base.__iter__(value)), memo)
+    if issubclass(base, dict):
+        for key, item in zip(items, _clone_all(_values(value, base), memo), strict=True):
+            base.__setitem__(cloned, key, item)
+    elif base is deque:
+        base.__init__(cloned, items, value.maxlen)
+    else:
+        base.__init__(cloned, items)
+    return cloned
+
+
+def _values(mapping: Any, base: Any) -> list[Any]:
+    """Return the values in order, without a subclass's __getitem__, which may reorder them."""
+    return list(map(functools.partial(dict.__getitem__, mapping), base.__iter__(mapping)))
+
+
+def _assign(value: Any, layout: _Layout, attributes: dict[str, Any]) -> None:
+    for name, item in attributes.items():
+        if name in layout.slots:
+            layout.slots[name].__set__(value, item)
+        else:
+            value.__dict__[name] = item
+
+
+def _collection_base(cls: type) -> type | None:
+    """Return the standard class of a collection, unless it is a plain one or defines how it is copied."""
+    own = [base for base in cls.__mro__ if base.__module__ not in ("builtins", "collections")]
+    if cls in (dict, list, set) or any(name in vars(base) for base in own for name in _COPY_METHODS):
+        return None
+    return next((base for base in (OrderedDict, dict, deque, list, set) if issubclass(cls, base)), None)
+
+
 @functools.lru_cache(maxsize=4096)
 def _layout(cls: type) -> _Layout | None:
-    if fields_of(cls) is None or cast(object, cls.__new__) is not object.__new__:
+    collection = _collection_base(cls)
+    if not collection and (fields_of(cls) is None or cast(object, cls.__new__) is not object.__new__):
         return None
     members = (member for base in cls.__mro__ for member in vars(base).items())
     slots = {name: slot for name, slot in members if isinstance(slot, MemberDescriptorType) and name != _FIELDS_SET}
+    if collection:
+        return _Layout(slots, False, collection)
     if issubclass(cls, pydantic.BaseModel):
         return _Layout(slots, cls.model_config.get("frozen", False))
     return _Layout(slots, cast(Any, cls).__dataclass_params__.frozen)
@@ -149,18 +189,28 @@ def _identical(a: Any, b: Any) -> bool:
         return False
     layout = _layout(cls)
     if layout:
+        if layout.base and not _identical_items(a, b, layout.base):
+            return False
         a = _attributes(a, layout)
         b = _attributes(b, layout)
         return list(a) == list(b) and _all_identical(a.values(), b.values())
     if cls in _IMMUTABLE:
         return bool(a == b) and (cls in (str, int) or repr(a) == repr(b))
-    if cls in (list, tuple, deque):
+    if cls in (list, tuple):
         return _all_identical(a, b)
-    if cls in (dict, defaultdict, OrderedDict):
+    if cls is dict:
         return _all_identical(a, b) and _all_identical(a.values(), b.values())
     if cls in (set, frozenset):
         return bool(a == b) and (_IMMUTABLE.issuperset(map(type, a)) or _all_identical(a, b))
     return bool(a == b) and _identical(a.__reduce_ex__(4)[1:], b.__reduce_ex__(4)[1:])
+
+
+def _identical_items(a: Any, b: Any, base: Any) -> bool:
+    if base is deque and a.maxlen != b.maxlen:
+        return False
+    if not _all_identical(list(base.__iter__(a)), list(base.__iter__(b))):
+        return False
+    return not issubclass(base, dict) or _all_identical(_values(a, base), _values(b, base))
 
 
 def _all_identical(a: Collection[Any], b: Collection[Any]) -> bool:
