@@ -143,11 +143,13 @@ def differences(written: Any, read: Any) -> list[Difference]:
 
 def _same_scalars(written: Any, read: Any) -> bool:
     """Report quickly whether two objects have only scalar fields, which are equal. Most events do."""
-    cls: type = type(written)
-    if not _has_only_dict(cls) or cls is not type(read):
-        return False
-    attributes = written.__dict__
-    return SCALARS.issuperset(map(type, attributes.values())) and attributes == read.__dict__
+    return type(written) is type(read) and has_only_scalars(written) and written.__dict__ == read.__dict__
+
+
+def has_only_scalars(value: Any) -> bool:
+    """Report whether a value is a dataclass or a model that consists of the scalars in its __dict__."""
+    cls: type = type(value)
+    return _has_only_dict(cls) and SCALARS.issuperset(map(type, value.__dict__.values()))
 
 
 @functools.lru_cache(maxsize=4096)

@@ -10,10 +10,12 @@ from typing import Any, Generic, TypeVar
 
 from gestadb import _protobuf
 from gestadb._actions import Action, write_action
+from gestadb._backup import clone
 from gestadb._codec import Codec, codec_for, encode_reply, mode_of, redact
 from gestadb._compare import difference
+from gestadb._containers import changed_classes, has_moved_keys, restore_classes
 from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, invalid
-from gestadb._findings import REVEAL, Changed, Effect, Finding, Rules, dotted
+from gestadb._findings import DEFAULT, REVEAL, Changed, Effect, Finding, Rules, dotted
 from gestadb._omissions import Emitted, OmissionCheck
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
 from gestadb._results import RecordedEvent, Snapshot
@@ -195,10 +197,14 @@ class Entity(Generic[S, C, E]):
             raise invalid("state", f"cannot decode a state of type {snapshot.type!r} as {own.name!r}")
         if snapshot.version == own.version:
             state: S = self._state.decode(snapshot.content_type, snapshot.raw)
-            return state
-        if snapshot.version not in self._old_states:
+        elif snapshot.version in self._old_states:
+            state = self._old_states[snapshot.version](snapshot)
+        else:
             raise invalid("state", f"state version {snapshot.version} of {self.kind} is not in old_states")
-        return self._old_states[snapshot.version](snapshot)
+        state, failures = restore_classes(state, self.initial)
+        if failures:
+            DEFAULT.report(failures, type(state), f"the state of {self.kind}")
+        return state
 
     def _served_with(self, rules: Rules) -> "Entity[S, C, E]":
         """Return this kind as a client with these rules serves it."""
@@ -304,10 +310,16 @@ class Entity(Generic[S, C, E]):
 
     def _encode_state(self, state: S) -> tuple[Encoded, list[Finding]]:
         """Encode a state, and return what it loses. Only a state that loses nothing may become a snapshot."""
-        encoded = self._state.round_trip(state, mode_of(self._rules))
+        encoded = self._state.round_trip(clone(state) if has_moved_keys(state) else state, mode_of(self._rules))
         exposed = [finding for finding in encoded.findings if finding.effect is Effect.EXPOSED]
         lost = [finding for finding in encoded.findings if finding.effect is not Effect.EXPOSED]
-        if not lost and (encoded.unreadable or not same(state, encoded.read)):
+        equal = False
+        if not lost and not encoded.unreadable:
+            equal = same(state, encoded.read)
+            loaded, _ = restore_classes(encoded.read, self.initial)
+            encoded = encoded._replace(read=loaded)
+            equal = equal or same(state, encoded.read)
+        if not lost and not equal:
             found = difference(state, encoded.read)
             problem = "it would be converted; give each field a value of exactly its annotated type"
             lost = [Finding(Effect.CHANGED, found.path if found else (), problem)]
@@ -317,6 +329,8 @@ class Entity(Generic[S, C, E]):
         if lost:
             subject = f"the state of {self.kind}" + ("" if self._kind.snapshots.never else " (no snapshot is taken)")
             self._rules.report(lost, type(state), subject)
+        elif not self._kind.snapshots.never:  # never an error, because earlier releases accepted such states
+            DEFAULT.report(changed_classes(state, encoded.read), type(state), f"the state of {self.kind}")
         if exposed:
             self._rules.report(exposed, type(state), f"the state of {self.kind}")
         return encoded, lost
