@@ -36,30 +36,30 @@ class _Layout(NamedTuple):
     slots: dict[str, MemberDescriptorType]
     frozen: bool
     base: Any = None  # the standard class that holds the items of a collection
+    only_dict: bool = False  # all attributes are in __dict__, which is assigned as usual unless the class is frozen
 
 
 class Backup:
     """A copy of an earlier state, which `decide` has never seen, and the events since then."""
 
-    __slots__ = ("_events", "_state")
+    __slots__ = ("_events", "_state", "outdated")
 
     def __init__(self, state: Any) -> None:
         self._state = clone(state)
         self._events: list[Any] = []
-
-    @property
-    def outdated(self) -> bool:
-        return len(self._events) >= MAX_EVENTS
+        self.outdated = False
 
     def add(self, event: Any) -> None:
         """Record an event before it is folded, which may make it a part of the state."""
         self._events.append(clone(event))
+        self.outdated = len(self._events) >= MAX_EVENTS
 
     def restore(self, state: Any, fold: Callable[[Any, Any], Any]) -> Any:
         """Return the state that the events produce. This is `state` itself, unless it has been modified."""
         for event in self._events:
             self._state = fold(self._state, event)
         self._events.clear()
+        self.outdated = False
         try:
             intact = _identical(state, self._state)
         except Exception:  # a cycle, or a value whose == fails
@@ -69,8 +69,18 @@ class Backup:
 
 def clone(value: T) -> T:
     """Return a deep copy that shares the immutable parts, and those that cannot be copied, such as locks."""
-    cloned: T = _clone(value, {})
-    return cloned
+    cls: type = type(value)
+    layout = _layout(cls)
+    cloned: Any
+    if not (layout and layout.only_dict and _IMMUTABLE.issuperset(map(type, value.__dict__.values()))):
+        cloned = _clone(value, {})
+    elif layout.frozen:
+        cloned = value
+    else:  # most events, which need no memo
+        cloned = object.__new__(cls)
+        cloned.__dict__ = value.__dict__.copy()
+    result: T = cloned
+    return result
 
 
 def _clone(value: Any, memo: dict[int, Any]) -> Any:
@@ -170,7 +180,9 @@ def _layout(cls: type) -> _Layout | None:
         return _Layout(slots, False, collection)
     if issubclass(cls, pydantic.BaseModel):
         return _Layout(slots, cls.model_config.get("frozen", False))
-    return _Layout(slots, cast(Any, cls).__dataclass_params__.frozen)
+    frozen = cast(Any, cls).__dataclass_params__.frozen
+    assignable = frozen or cast(object, cls.__setattr__) is object.__setattr__
+    return _Layout(slots, frozen, only_dict=not slots and cls.__dictoffset__ != 0 and assignable)
 
 
 def _attributes(value: Any, layout: _Layout) -> dict[str, Any]:

@@ -35,7 +35,7 @@ MAX_CALL_BYTES = 32 << 10
 FRAME_TARGET_BYTES = 64 << 10
 MAX_FRAME_CALLS = 256
 STREAM_LIFETIME = 10.0  # so that an idle client keeps no stream, and a refused one is tried again
-MAX_SERVER_TIMEOUT = 3600.0
+MAX_SERVER_TIMEOUT_MS = 3_600_000
 ACCEPT_TIMEOUT = 1.0  # older servers send no headers before their first reply
 MAX_LOOKUP_TIMEOUT = 1.5  # a server answers every lookup within a second
 MAX_PROXIED_BYTES = 960 << 10  # by default, nginx cuts a request at 1 MiB
@@ -73,6 +73,7 @@ _Frame = _frame_class()
 @functools.lru_cache(maxsize=256)
 def _server_timeout(remaining_ms: int) -> bytes:
     """Encode a timeout that ends a little before the caller's, so that the server can still report the cause."""
+    remaining_ms = min(remaining_ms, MAX_SERVER_TIMEOUT_MS)
     timeout = duration_pb2.Duration()
     timeout.FromMilliseconds(max(remaining_ms - min(remaining_ms // 8, 250), 1))
     return timeout.SerializeToString()
@@ -216,11 +217,13 @@ class CallStream(Generic[W]):
             pending.sent = True
             if call_id not in self._calls:  # another thread has just removed it, and may have seen it as unsent
                 continue
-            timeout = _server_timeout(int(min(call.deadline - now, MAX_SERVER_TIMEOUT) * 1000))
+            entry = entries.add()  # assignments are faster than arguments
+            entry.call_id = call_id
+            entry.timeout_or_error = _server_timeout(int((call.deadline - now) * 1000))
             if call.method == TRANSACT or self.method == LOOKUPS:
-                entries.add(call_id=call_id, transaction_or_query=call.request, timeout_or_error=timeout)
+                entry.transaction_or_query = call.request
             else:
-                entries.add(call_id=call_id, body=call.request, timeout_or_error=timeout)
+                entry.body = call.request
         self._budget -= size
 
     def unsent(self) -> Iterator[W]:
@@ -231,7 +234,7 @@ class CallStream(Generic[W]):
                 yield pending.waiter
 
     def receive(self, data: bytes) -> Iterator[tuple[W, Reply]]:
-        for entry in _Frame.FromString(data).entries:
+        for entry in _Frame.FromString(data).entries[:]:
             if not (pending := self._calls.pop(entry.call_id, None)):
                 continue
             if encoded := entry.timeout_or_error:

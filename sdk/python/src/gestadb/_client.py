@@ -1,5 +1,6 @@
 """What the sync and async clients share: their options, and the encoding of each call and its result."""
 
+import functools
 import os
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -284,24 +285,23 @@ class BaseClient(ABC, Generic[R]):
         return_state: bool,
         timeout: float | None,
     ) -> Call[Outcome[Any]]:
-        id = utf8("id", id) or new_id()
-        request = entities_pb2.ExecuteRequest(id=id, return_state=return_state, as_json=wants_json(entity))
+        request = entities_pb2.ExecuteRequest()  # assignments are faster than arguments
+        id = request.id = utf8("id", id) if id else new_id()
+        request.as_json = wants_json(entity)
         rules = rules_for(entity, self._rules)
         set_command(request, entity, key, command, name, expect, metadata, rules)
-        self._implicit.set_strict(request)
+        strict = self._implicit.set_strict(request)
         if return_state:
+            request.return_state = True
             self._implicit.set_state_version(request, entity)
-
-        def parse(response: bytes) -> "Outcome[Any]":  # quoted, because it would be evaluated for each command
-            outcome = Outcome(entities_pb2.ExecuteResponse.FromString(response), _state_decoder(entity), rules.strict)
-            return written_to(outcome, [(_kind(entity), key)])
-
+        kind = request.kind
+        streams = ((kind, key),)
+        parse = functools.partial(_outcome, entity, rules.strict, streams)  # allocates less than a closure
         data, limit = request.SerializeToString(), self._limit(timeout)
         stream = None if return_state else COMMANDS  # a stream pauses while the server reserves memory for states
         call = Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [id], stream)
-        kind = request.kind
-        _windows.assign(call, kind, [(kind, key)], return_state)
-        return self._implicit.with_fallback(call, request)
+        _windows.assign(call, kind, streams, return_state)
+        return self._implicit.with_fallback(call, request) if return_state or strict else call
 
     def _transact(
         self, commands: Iterable[Command[Any]], id: str | None, timeout: float | None
@@ -422,6 +422,12 @@ def _kind(entity: AnyEntity | str) -> str:
 
 def _state_decoder(entity: AnyEntity | str) -> Callable[[Snapshot], Any]:
     return (lambda snapshot: snapshot.data) if isinstance(entity, str) else entity.decode_state
+
+
+def _outcome(entity: AnyEntity | str, strict: bool, streams: tuple[tuple[str, str]], data: bytes) -> Outcome[Any]:
+    outcome = Outcome(entities_pb2.ExecuteResponse.FromString(data), _state_decoder(entity), strict)
+    outcome._streams = streams
+    return outcome
 
 
 def _appended(data: bytes) -> AppendResult:

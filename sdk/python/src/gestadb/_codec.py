@@ -25,6 +25,7 @@ from gestadb._compare import (
     differences,
     distinct_parts,
     fields_of,
+    has_only_scalars,
     parts_of,
     walk,
     with_names,
@@ -67,7 +68,8 @@ class Codec(Generic[T]):
         self._cls, self._name = cls, getattr(cls, "__name__", str(cls))
         self._binary = cls in (bytes, bytearray)
         self.content_type = BYTES if self._binary else JSON
-        self._annotated = _is_class(cls) or (hasattr(cls, "_fields") and bool(getattr(cls, "__annotations__", None)))
+        self._is_class = _is_class(cls)
+        self._annotated = self._is_class or (hasattr(cls, "_fields") and bool(getattr(cls, "__annotations__", None)))
         try:
             self._adapter: pydantic.TypeAdapter[Any] = pydantic.TypeAdapter(bytes if self._binary else cls)
         except pydantic.PydanticUserError as e:
@@ -109,7 +111,7 @@ class Codec(Generic[T]):
 
     def encode_undeclared(self, value: T, mode: Mode) -> Encoded:
         """Encode a value whose reader chooses the type, and with it the parameter of a generic class."""
-        encoded = self.encode(value, mode)
+        encoded = self.round_trip(value, mode) if self._is_class else self.encode(value, mode)
         generic: Any = self._cls
         if encoded.findings and encoded.findings[0].cls and len(getattr(generic, "__parameters__", ())) == 1:
             with contextlib.suppress(GestaError):
@@ -124,7 +126,7 @@ class Codec(Generic[T]):
             try:
                 return self.round_trip(value, mode)
             except GestaError as e:
-                if _is_class(self._cls):
+                if self._is_class:
                     raise
                 return self._encode_invalid_tuple(value, mode, e)
         value = _WRITER.read_ahead(value, mode)
@@ -217,7 +219,9 @@ class Codec(Generic[T]):
         if self._binary:
             data = bytes(cast(bytes, value))
             return Encoded(data, data)
-        value = _WRITER.read_ahead(value, mode)
+        flat = has_only_scalars(value)  # as most commands and events are
+        if not flat or self._schema.has_iterables:
+            value = _WRITER.read_ahead(value, mode)
         try:
             data = self._dump(self._adapter.serializer, value)
             read = self.decode(JSON, data)
@@ -225,6 +229,8 @@ class Codec(Generic[T]):
             self._check_circular(e)
             plain = Attempt(error=e)
         else:
+            if flat and type(read) is type(value) and read.__dict__ == value.__dict__:
+                return Encoded(data, read)
             if not differences(value, read) and not _WRITER.is_required(self._schema, value, mode):
                 return Encoded(data, read)
             plain = Attempt(data=data, read=read)
@@ -307,6 +313,7 @@ class _MessageCodec(Codec[T]):
 
     def __init__(self, cls: type[T]) -> None:
         self._cls = cls
+        self._is_class = False
         self.content_type = _protobuf.CONTENT_TYPE
 
     @property

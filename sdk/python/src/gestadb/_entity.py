@@ -143,6 +143,9 @@ class Entity(Generic[S, C, E]):
         self._ignored = {name: sorted(versions) for name, versions in (ignored or {}).items()}
         self._command_classes = dict(commands)
         self._commands = {name: codec_for(cls) for name, cls in commands.items()}
+        self._command_names: dict[type[Any], list[str]] = {}
+        for name, cls in commands.items():
+            self._command_names.setdefault(cls, []).append(name)
         self._events: dict[tuple[str, int], type[Any]] = {}
         self._emitted: dict[type[Any], tuple[str, int]] = {}
         replies = replies or {}
@@ -232,7 +235,7 @@ class Entity(Generic[S, C, E]):
         self._kind.events.add(name=name, versions=sorted(versions), type=_protobuf.name_of(newest))
 
     def _command_name(self, command: object) -> str:
-        names = [name for name, cls in self._command_classes.items() if cls is type(command)]
+        names = self._command_names.get(type(command), ())
         if len(names) != 1:
             cls = type(command).__name__
             raise invalid("command", f"{cls} is not registered as exactly one command of {self.kind}; pass its name")
@@ -257,17 +260,26 @@ class Entity(Generic[S, C, E]):
 
     def _emit_all(self, into: runtime_pb2.Acceptance, state: S, events: Sequence[E], context: Context) -> list[E]:
         """Encode the events that were decided on a state, and return them as they will be read back."""
-        pairs = [(event, self._emit(into.events.add(), event, context)) for event in events]
-        if not into.delete and any(encoded.findings for _, encoded in pairs):  # a deleted entity has no state
+        pairs = []
+        read = []
+        findings: list[Finding] = []
+        for event in events:
+            encoded = self._emit(into.events.add(), event, context)
+            pairs.append((event, encoded))
+            read.append(encoded.read)
+            findings += encoded.findings
+        if findings and not into.delete:  # a deleted entity has no state
             emitted = [Emitted(self._emitted[type(event)][0], event, encoded) for event, encoded in pairs]
             encode_state = functools.partial(self._state.round_trip, mode=mode_of(self._rules))
             OmissionCheck(self.kind, state, emitted, self._fold, encode_state).run()
-        return [encoded.read for _, encoded in pairs]
+        return read
 
     def _emit(self, into: event_pb2.Event, event: E, context: Context | None) -> Encoded:
         if type(event) not in self._emitted:
             raise invalid("type", f"{type(event).__name__} is not a registered event of {self.kind}")
-        into.type, into.schema_version = self._emitted[type(event)]
+        into.type, version = self._emitted[type(event)]
+        if version:
+            into.schema_version = version
         codec: Codec[E] = codec_for(type(event))
         into.content_type = codec.content_type
         encoded = codec.encode_and_read(event, mode_of(self._rules))

@@ -4,6 +4,9 @@ A command leads if its entity is idle or stays within its allowance, and then ne
 is backlog. It needs no window, but waits in its entity's queue while the active commands of the kind would exceed the
 size of one. So it cannot overtake a command that waits for a window. A transaction counts for all of its entities, and
 queues at the busiest.
+
+While all commands together fit into one window, none can have to wait. They are then only listed, which is cheaper, and
+are counted by kind and entity when the first one does not fit.
 """
 
 import threading
@@ -24,6 +27,8 @@ class EntityQueues:
         self._lock = threading.RLock()  # reentrant, because a signal handler may send a command
         self._small = windows
         self._large = Windows()  # apart, because a few large commands can fill a window
+        self._listed: dict[Call[Any], None] = {}  # in order, and empty while any call is active
+        self._listed_bytes = 0
         self._active: dict[Call[Any], Windows | None] = {}  # the calls that have passed their queues
         self._used: dict[Hashable, int] = {}  # their bytes, by kind and by entity
         self._waiting: dict[Hashable, OrderedDict[Call[Any], Callable[[], None]]] = {}
@@ -31,18 +36,37 @@ class EntityQueues:
     def try_enter(self, call: Call[Any]) -> bool:
         """Admit a call if it need not wait."""
         with self._lock:
-            entity = self._busiest(call)
-            if entity in self._waiting:
-                return False
-            windows = self._windows_if_leading(call, entity)
-            call.admitted = windows.try_enter(call) if windows else self._fits_backlog(call)
-            if call.admitted:
-                self._active[call] = windows
-                self._count(call, call.weight)
-            return call.admitted
+            if self._listed_bytes + call.weight <= WINDOW_BYTES and (self._listed or self._is_idle()):
+                self._listed[call] = None
+                self._listed_bytes += call.weight
+                call.admitted = True
+                return True
+            self._count_listed()
+            return self._try_activate(call)
+
+    def _is_idle(self) -> bool:
+        return not self._active and not self._waiting and self._small.is_empty()
+
+    def _count_listed(self) -> None:
+        listed, self._listed = self._listed, {}
+        self._listed_bytes = 0
+        for call in listed:
+            self._try_activate(call)
+
+    def _try_activate(self, call: Call[Any]) -> bool:
+        entity = self._busiest(call)
+        if entity in self._waiting:
+            return False
+        windows = self._windows_if_leading(call, entity)
+        call.admitted = windows.try_enter(call) if windows else self._fits_backlog(call)
+        if call.admitted:
+            self._active[call] = windows
+            self._count(call, call.weight)
+        return call.admitted
 
     def enqueue(self, call: Call[Any], on_admission: Callable[[], None]) -> None:
         with self._lock:
+            self._count_listed()
             entity = self._busiest(call)
             self._waiting.setdefault(entity, OrderedDict())[call] = on_admission
             self._advance(entity)
@@ -50,6 +74,10 @@ class EntityQueues:
     def leave(self, call: Call[Any]) -> None:
         """Remove a call, whether or not it has been admitted."""
         with self._lock:
+            if call in self._listed:
+                del self._listed[call]
+                self._listed_bytes -= call.weight
+                return
             if call in self._active:
                 windows = self._active.pop(call)
                 self._count(call, -call.weight)

@@ -3,7 +3,7 @@
 import itertools
 import logging
 import time
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple, TypeAlias, cast
@@ -153,7 +153,7 @@ class _Session:
 
     def replay(self, events: Iterable[event_pb2.RecordedEvent]) -> None:
         entity = self.entity
-        for recorded in events or ():  # iterating over an empty repeated field is slow
+        for recorded in events:
             if recorded.revision <= self.revision:
                 continue
             self.backup = None
@@ -240,28 +240,38 @@ class Handler:
     def _process_frame(self, frame: pb.ServerFrame) -> None:
         if frame.HasField("welcome"):
             self._welcomed(frame.welcome)
-        for evict in frame.evicts:
+        for evict in frame.evicts[:]:  # a slice of a repeated field is faster to iterate over
             self._evict(evict)
-        reply, size = pb.HandlerFrame(), 0
-        for part in frame.tasks:
-            result = self._process(part)
-            if result is not None:
-                reply.results.append(result)
-                reply.credit += max(1, len(part.commands))
-                size += result.ByteSize()
-            if size >= RESULT_TARGET_BYTES:
-                self._send(reply.SerializeToString())
-                reply, size = pb.HandlerFrame(), 0
-        if reply.results:
-            self._send(reply.SerializeToString())
-        for fault in frame.faults:
+        parts = deque(frame.tasks[:])
+        while parts:
+            self._answer(parts)
+        for fault in frame.faults[:]:
             if f'{INCOMPLETE}"' in fault.message:
                 continue  # an older server confirms that it has not stored the state
             log.error("server rejected a result for %s/%s: %s: %s", fault.kind, fault.key, fault.code, fault.message)
-        for warning in cast("Iterable[pb.Warning]", frame.warnings):  # the stub means the built-in class
+        for warning in cast("Iterable[pb.Warning]", frame.warnings[:]):  # the stub means the built-in class
             log.warning("%s", warning.message)
         if frame.HasField("drain"):
             self._goodbye()
+
+    def _answer(self, parts: deque[pb.Task]) -> None:
+        """Take tasks until their results fill a frame, and send it."""
+        reply = pb.HandlerFrame()
+        results = reply.results
+        size = 0
+        credit = 0
+        while parts and size < RESULT_TARGET_BYTES:
+            part = parts.popleft()
+            commands = part.commands[:]
+            result = results.add()
+            if self._process(part, commands, result):
+                credit += len(commands) or 1
+                size += result.ByteSize()
+            else:
+                del results[-1]
+        if credit:
+            reply.credit = credit
+            self._send(reply.SerializeToString())
 
     def poll(self, stopping: bool) -> bool:
         """Advance a graceful shutdown, and report whether the driver must cancel the call."""
@@ -293,44 +303,54 @@ class Handler:
             if (task.first.kind, task.first.key, task.first.session) == (evict.kind, evict.key, evict.session):
                 del self._tasks[task_id]
 
-    def _process(self, part: pb.Task) -> pb.Result | None:
-        """Process a task or one of its parts, and return the result after the last part."""
-        task = self._tasks.pop(part.id, None)
+    def _process(self, part: pb.Task, commands: list[pb.Command], result: pb.Result) -> bool:
+        """Process a task or one of its parts. After the last part, fill in the result and return True."""
+        task_id = result.task_id = part.id
+        task = self._tasks.pop(task_id, None)
         try:
             if task is None:
                 task = _Task(part)
                 task.session = self._take_session(part)
             if task.session:
-                task.session.replay(part.events)
+                events = part.events
+                if events:
+                    task.session.replay(events)
                 if not part.more:
-                    return self._finish(task.first, part, task.session)
+                    self._finish(task.first, part, commands, task.session, result)
+                    return True
         except USER_ERRORS as e:
             assert task
             log.exception("task for %s/%s failed", task.first.kind, task.first.key)
             task.session, task.error = None, e
         if part.more:
-            self._tasks[part.id] = task
-            return None
+            self._tasks[task_id] = task
+            return False
         if task.error is not None:
-            return pb.Result(task_id=part.id, failure={"message": truncate(describe(task.error), MAX_TEXT_BYTES)})
-        return pb.Result(task_id=part.id, missing=True)
+            message = truncate(describe(task.error), MAX_TEXT_BYTES)
+            result.CopyFrom(pb.Result(task_id=task_id, failure={"message": message}))  # without earlier decisions
+        else:
+            result.missing = True
+        return True
 
     def _take_session(self, task: pb.Task) -> _Session | None:
         """Return the state that a task starts from. It is out of the cache until the task has succeeded."""
         entity = self._service.entities.get(task.kind)
         if entity is None:
             raise invalid("kind", f"this process does not serve the kind {task.kind!r}")
-        cached = self._sessions.pop((self._id, task.kind, task.key), None) if task.session else None
+        number = task.session
+        cached = self._sessions.pop((self._id, entity.kind, task.key), None) if number else None
         if task.base != pb.TASK_BASE_COLD:
-            return cached if cached and cached.id == task.session and cached.revision <= task.revision else None
+            return cached if cached and cached.id == number and cached.revision <= task.revision else None
         if task.HasField("carried"):
             return _Session(entity, task.session, task.carried.revision, entity.decode_state(snapshot_of(task.carried)))
         return _Session(entity, task.session, 0, clone(entity.initial()))  # it may return a shared object
 
-    def _finish(self, task: pb.Task, last: pb.Task, session: _Session) -> pb.Result:
+    def _finish(
+        self, task: pb.Task, last: pb.Task, commands: list[pb.Command], session: _Session, result: pb.Result
+    ) -> None:
         if session.revision != task.revision:
             raise ValueError(f"the task is for revision {task.revision}, but its events end at {session.revision}")
-        result = pb.Result(task_id=task.id)
+        key = task.key
         if task.want_state or last.want_state:
             kind = session.entity._kind
             # The server compares a past state with a snapshot, or continues from it in reads of later revisions.
@@ -338,14 +358,14 @@ class Handler:
             result.state.CopyFrom(session.for_caller(reused))
         states = _WantedStates(task.state_at or last.state_at, task.every_state or last.every_state)
         deleted = False
-        for command in last.commands:
+        for command in commands:
             if deleted:  # only the server knows whether the entity can be recreated
                 result.decisions.append(_retry(0, "the previous command deleted the entity"))
                 continue
             decision = result.decisions.add()
             acceptance = decision.acceptance
             backup = session.back_up()
-            decided = _decide(session, task.key, command, acceptance)
+            decided = _decide(session, key, command, acceptance)
             # If it discards events, the server also discards the session. Otherwise it assumes an unchanged state.
             if not isinstance(decided, list) or not decided:
                 session.state = backup.restore(session.state, session.entity._fold)
@@ -356,12 +376,11 @@ class Handler:
                 deleted = acceptance.delete
             else:
                 decision.CopyFrom(decided)
-        if task.session and not deleted:
+        if session.id and not deleted:
             result.kept, result.revision = True, session.revision
-            self._sessions[self._id, task.kind, task.key] = session
+            self._sessions[self._id, session.entity.kind, key] = session
             if len(self._sessions) > self._service.cache_size:
                 self._sessions.popitem(last=False)
-        return result
 
 
 @dataclass(slots=True)
@@ -393,10 +412,11 @@ def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptanc
         metadata, now = dict(command.metadata or ()), time_of(command.received_unix_nanos)
         context = Context(entity.kind, key, name, command.id, session.revision, metadata, now)
         decided = entity._decide(session.state, data, context)
-        into.SetInParent()
         if decided.delete:
             into.delete = True
         events = entity._emit_all(into, session.state, decided.events, context)
+        if not events:
+            into.SetInParent()
         if decided.actions:
             into.actions.extend(entity._write_actions(decided.actions, key))
         if decided.reply is not None:

@@ -38,14 +38,16 @@ class ImplicitFields:
         finally:
             _served.remove((self._seeds, service))
 
-    def set_strict(self, request: ExecuteRequest | TransactionCommand) -> None:
+    def set_strict(self, request: ExecuteRequest | TransactionCommand) -> bool:
+        """Set the field if it applies, and return its value."""
         for seeds, service in _served.copy():
             fields = service.fields.get((request.kind, request.command))
             if fields and seeds == self._seeds and not service.on_older_node:
                 payload = request.payload
                 if fields.covers(payload.content_type, payload.data):
                     request.strict = time.monotonic() >= self._paused_until
-                    return
+                    return request.strict
+        return False
 
     def set_state_version(self, request: ExecuteRequest | StateRequest, entity: AnyEntity | str) -> None:
         if not isinstance(entity, str) and time.monotonic() >= self._paused_until:

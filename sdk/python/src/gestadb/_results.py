@@ -248,6 +248,8 @@ class Outcome(Written, Generic[S]):
 
     __slots__ = ("_decode_state", "_pb", "_strict", "events", "overtaken", "position", "repeated", "revision")
 
+    _streams: tuple[tuple[str, str], ...]
+
     def __init__(
         self, response: entities_pb2.ExecuteResponse, decode_state: Callable[[Snapshot], S], strict: bool = False
     ) -> None:

@@ -37,11 +37,11 @@ def _definitive(error: GestaError) -> bool:
 class Policy:
     """What all calls have in common: the choice of a node, token renewal, and the cluster header."""
 
-    __slots__ = ("began", "cluster", "failures", "node", "rejections", "token")
+    __slots__ = ("began", "cluster", "failures", "metadata", "node", "rejections")
 
     began: float
     node: Node
-    token: object
+    metadata: tuple[tuple[str, str], ...]
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -49,9 +49,9 @@ class Policy:
         self.rejections = 0  # consecutive unauthenticated errors
 
     def begin(self) -> Attempt:
-        self.began, self.node, self.token = time.monotonic(), self.cluster.choose(), None
+        self.began, self.node, self.metadata = time.monotonic(), self.cluster.choose(), ()
         attempt = self.cluster.connect(self.node)
-        self.token = attempt.metadata[-1:]
+        self.metadata = attempt.metadata
         return attempt
 
     def renew_token(self, failure: AttemptFailed) -> bool:
@@ -61,7 +61,7 @@ class Policy:
             return False
         tokens.expire()
         self.rejections += 1
-        return self.rejections == 1 and self.token != (("authorization", "Bearer " + tokens.current()),)
+        return self.rejections == 1 and self.metadata[-1:] != (("authorization", "Bearer " + tokens.current()),)
 
     def switched_cluster(self, error: GestaError) -> bool:
         """Report whether the client has given up on its cluster, and explain that in the error."""
@@ -125,11 +125,15 @@ class Call(Policy, Generic[T]):
         if len(request) > MAX_REQUEST:
             message = f"request of {len(request)} bytes exceeds the client's limit of {MAX_REQUEST}; split it"
             raise GestaError("too_large", message, {"limit": str(MAX_REQUEST)})
-        super().__init__(cluster)
-        self.method, self.request, self._kind, self._parse, self._ids = method, request, kind, parse, ids
+        Policy.__init__(self, cluster)  # faster than super()
+        self.method = method
+        self.request = request
+        self._kind = kind
+        self._parse = parse
+        self._ids = ids
         self.stream = stream
         self.fallback: Callable[[], bytes | None] | None = None  # returns the request for an older node
-        self._timeout = min(timeout, MAX_TIMEOUT)
+        self._timeout = timeout if timeout < MAX_TIMEOUT else MAX_TIMEOUT
         self.deadline = time.monotonic() + self._timeout
         self._last: GestaError | None = None  # the last attempt that is known to have failed
         self._unknown: GestaError | None = None  # an attempt that may have been stored

@@ -88,7 +88,7 @@ def expected_revision(expect: int | str) -> int | None:
 
 
 def rules_for(entity: Entity[Any, Any, Any] | str, client: Rules) -> Rules:
-    return client | entity._rules if isinstance(entity, Entity) else client
+    return client | entity._rules if isinstance(entity, Entity) and entity._rules != client else client
 
 
 def wants_json(entity: Entity[Any, Any, Any] | str) -> bool:
@@ -108,13 +108,16 @@ def set_command(
 ) -> None:
     declared = entity._command_classes.get(name) if name and isinstance(entity, Entity) else None
     _codec.set_payload(into.payload, command, _codec.encode(command, declared, rules, name))
-    if isinstance(entity, Entity):
-        name = name or entity._command_name(command)
-    elif not name:
+    if name:
+        into.command = utf8("name", name)
+    elif isinstance(entity, Entity):
+        into.command = entity._command_name(command)
+    else:
         raise invalid("name", "a command for a kind that is given as a string needs a name")
     into.kind = utf8("entity", entity) if isinstance(entity, str) else entity.kind
-    into.key, into.command = string("key", key), utf8("name", name)
-    if (revision := expected_revision(expect)) is not None:
+    into.key = string("key", key)
+    revision = None if expect == "any" else expected_revision(expect)
+    if revision is not None:
         into.expected_revision = revision
     if metadata:
         into.metadata.update(string_map("metadata", metadata))

@@ -47,7 +47,8 @@ class Transports(Generic[D]):
 
     def get(self, loop: Hashable = None) -> D:
         """Return this process's transport for an event loop, or for threads."""
-        self.detect_fork()
+        if os.getpid() != self._pid:
+            self.detect_fork()
         return self._drivers.get(loop) or self._create(loop)
 
     def _create(self, loop: Hashable) -> D:

@@ -17,7 +17,8 @@ def assign(call: Call[Any], kinds: str, entities: Sequence[Hashable] = (), retur
     """Make a call count toward the window of its kinds, and toward the queues of its entities."""
     call.window = kinds
     call.entities = entities
-    call.weight = max(len(call.request) + CALL_OVERHEAD, STATE_WEIGHT if return_state else 0)
+    weight = len(call.request) + CALL_OVERHEAD
+    call.weight = max(weight, STATE_WEIGHT) if return_state else weight
 
 
 @dataclass(slots=True)
@@ -32,6 +33,9 @@ class Windows:
     def __init__(self) -> None:
         self._lock = threading.RLock()  # reentrant, because a signal handler may send a command
         self._windows: defaultdict[str, _Window] = defaultdict(_Window)
+
+    def is_empty(self) -> bool:
+        return not self._windows
 
     def try_enter(self, call: Call[Any]) -> bool:
         """Admit a call if it need not wait."""
