@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import pydantic
 import pytest
-from gestadb import Decision, Rejected, Snapshot, _findings
+from gestadb import Decision, Rejected, Snapshot, _entity, _findings
 from gestadb._handler import Handler, Service
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._results import snapshot_of
@@ -151,9 +151,12 @@ def new_warnings(monkeypatch):
 
 
 @pytest.mark.parametrize("seed", range(6 * len(LEAVES)))
-def test_handler_agrees_with_a_plain_fold(seed, caplog):
+def test_handler_agrees_with_a_plain_fold(seed, caplog, monkeypatch):
+    monkeypatch.setattr(_entity, "FULLY_CHECKED_STATES", 10)
     rng = random.Random(seed)
     shape = LEAVES[seed % len(LEAVES)]
+    if shape.new is Recent and pydantic.VERSION.startswith("2.9."):
+        pytest.skip("this version of pydantic refuses to encode a subclass of deque")
     for _ in range(seed % 3):
         shape = nest(rng, shape)
     cls = record(rng.choice(STYLES), shape.annotation, default_factory=shape.new)
@@ -224,6 +227,16 @@ def test_bounded_collection_drops_no_items_of_a_snapshot(caplog):
     entity = counter(state=record("model", deque[int], default=deque(maxlen=1)))
     assert entity.decode_state(stored(b'{"x":[1,2]}')).x == deque([1, 2])
     assert "data.x: the snapshot's items do not fit" in caplog.text
+
+
+def test_subclass_keeps_the_collections_of_its_own_fields():
+    base = record("dataclass", int, default=0)
+    fields = [("counts", dict[str, int], dataclasses.field(default_factory=Counter))]
+    derived = dataclasses.make_dataclass("Derived", fields, bases=(base,))
+    cls = record("dataclass", base, default_factory=base)
+    entity = counter(state=cls)
+    written, _ = entity._write_state(cls(derived()), 1)
+    assert entity.decode_state(snapshot_of(written)).x.counts["new"] == 0
 
 
 def test_conversions_of_the_application_and_placeholders_are_respected():

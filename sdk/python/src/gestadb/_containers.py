@@ -14,13 +14,23 @@ from typing import Any, TypeVar
 
 import pydantic
 from gestadb._backup import clone
-from gestadb._compare import SCALARS, SEQUENCES, Attribute, Path, fields_of, has_only_scalars, parts_of
+from gestadb._compare import SCALARS, SEQUENCES, Attribute, Path, distinct_parts, fields_of, has_only_scalars, parts_of
 from gestadb._findings import Effect, Finding
+from gestadb._schema import Schema
 
 T = TypeVar("T")
 
 _DECODED = frozenset({dict, defaultdict, OrderedDict, Counter, list, deque, tuple, set, frozenset})
 _REMEDY = "make the field's default or annotation match it, or convert it in __post_init__ or a validator"
+
+
+def has_templates(schema: Schema, initial: object) -> bool:
+    """Report whether `restore_classes` can change a state that has only the classes of its schema."""
+    records: set[type] = schema._classes
+    defaults = [_default_of(cls, name) for cls in records for name in fields_of(cls) or ()]
+    plain = {dict, list, tuple, frozenset} | (set() if schema.has_frozensets else {set})
+    classes = set(map(type, distinct_parts([initial, *defaults])))
+    return any(issubclass(cls, tuple(_DECODED)) for cls in classes - plain)
 
 
 def restore_classes(state: T, initial: Callable[[], T]) -> tuple[T, list[Finding]]:
@@ -65,7 +75,7 @@ class _Restorer:
         cls: type = type(record)
         for name in fields_of(cls) or ():
             value = getattr(record, name, None)
-            if parts_of(value) is None:
+            if type(value) in SCALARS:
                 continue
             initial = getattr(template, name, None) if type(template) is cls else self._default(cls, name)
             restored = self.visit(value, initial, (*path, Attribute(name)))
@@ -96,12 +106,16 @@ class _Restorer:
 
     def _default(self, cls: Any, name: str) -> Any:
         if (cls, name) not in self._defaults:
-            field = (cls.model_fields if issubclass(cls, pydantic.BaseModel) else cls.__dataclass_fields__).get(name)
-            if isinstance(field, dataclasses.Field) and isinstance(field.default, pydantic.fields.FieldInfo):
-                field = field.default
-            factory = getattr(field, "default_factory", None)
-            self._defaults[cls, name] = _result_of(factory) if callable(factory) else getattr(field, "default", None)
+            self._defaults[cls, name] = _default_of(cls, name)
         return self._defaults[cls, name]
+
+
+def _default_of(cls: Any, name: str) -> Any:
+    field = (cls.model_fields if issubclass(cls, pydantic.BaseModel) else cls.__dataclass_fields__).get(name)
+    if isinstance(field, dataclasses.Field) and isinstance(field.default, pydantic.fields.FieldInfo):
+        field = field.default
+    factory = getattr(field, "default_factory", None)
+    return _result_of(factory) if callable(factory) else getattr(field, "default", None)
 
 
 def _result_of(factory: Callable[[], Any] | None) -> Any:
@@ -126,7 +140,8 @@ def _needs_conversion(value: Any, template: Any) -> bool:
 def _convert(value: Any, template: Any) -> Any:
     """Return a collection like the template, with the items of `value`."""
     if isinstance(template, Hashable):  # and so immutable
-        return getattr(template, "_make", type(template))(value)
+        cls: Any = type(template)
+        return getattr(cls, "_make", cls)(value)
     converted = clone(template)
     if converted is template:
         raise TypeError("the collection cannot be copied")
@@ -162,20 +177,6 @@ def _comparable(setting: Any) -> Any:
         captured = [*(setting.__defaults__ or ()), *(cell.cell_contents for cell in cells)]
         return code.co_code, code.co_consts, code.co_names, [item for item in captured if type(item) in SCALARS]
     return setting.__func__ if isinstance(setting, MethodType) else setting
-
-
-def has_moved_keys(state: Any) -> bool:
-    """Report whether a state must be cloned before it is encoded. In a dict field, pydantic ignores `move_to_end`."""
-    pending = [state]
-    seen = set()
-    for part in pending:
-        if id(part) in seen:
-            continue
-        seen.add(id(part))
-        if isinstance(part, OrderedDict) and list(part) != list(dict.keys(part)):
-            return True
-        pending += [item for _, item in _nested(part)]
-    return False
 
 
 def _nested(part: Any) -> list[tuple[Any, Any]]:

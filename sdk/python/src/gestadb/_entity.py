@@ -3,6 +3,7 @@
 import copy
 import functools
 import inspect
+import itertools
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
@@ -10,22 +11,26 @@ from typing import Any, Generic, TypeVar
 
 from gestadb import _protobuf
 from gestadb._actions import Action, write_action
-from gestadb._backup import clone
-from gestadb._codec import Codec, codec_for, encode_reply, mode_of, redact
+from gestadb._codec import JSON, Codec, codec_for, encode_reply, mode_of, redact
 from gestadb._compare import difference
-from gestadb._containers import changed_classes, has_moved_keys, restore_classes
+from gestadb._containers import changed_classes, has_templates, restore_classes
 from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, invalid
 from gestadb._findings import DEFAULT, REVEAL, Changed, Effect, Finding, Rules, dotted
 from gestadb._omissions import Emitted, OmissionCheck
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
 from gestadb._results import RecordedEvent, Snapshot
 from gestadb._round_trip import Encoded
+from gestadb._schema import TYPE
 from gestadb._writes import set_attributes
 
 S = TypeVar("S")
 C = TypeVar("C")
 E = TypeVar("E")
 E_co = TypeVar("E_co", covariant=True)
+
+# Comparing classes takes longer than encoding a state and only yields a warning, so later states are sampled.
+FULLY_CHECKED_STATES = 500
+CLASS_CHECK_INTERVAL = 61
 
 TOMBSTONE = "gesta.deleted"
 INCOMPLETE = ":incomplete"
@@ -139,6 +144,7 @@ class Entity(Generic[S, C, E]):
         self.initial: Callable[[], S] = initial or state
         self._envelope = envelope
         self._state = codec_for(state)
+        self._encoded_states = itertools.count()
         self._old_states = dict(old_states or {})
         self._ignored = {name: sorted(versions) for name, versions in (ignored or {}).items()}
         self._command_classes = dict(commands)
@@ -200,6 +206,8 @@ class Entity(Generic[S, C, E]):
             raise invalid("state", f"cannot decode a state of type {snapshot.type!r} as {own.name!r}")
         if snapshot.version == own.version:
             state: S = self._state.decode(snapshot.content_type, snapshot.raw)
+            if not self._has_templates and TYPE.encode() not in snapshot.raw:  # which names a subclass
+                return state
         elif snapshot.version in self._old_states:
             state = self._old_states[snapshot.version](snapshot)
         else:
@@ -208,6 +216,10 @@ class Entity(Generic[S, C, E]):
         if failures:
             DEFAULT.report(failures, type(state), f"the state of {self.kind}")
         return state
+
+    @functools.cached_property
+    def _has_templates(self) -> bool:
+        return self._state.content_type == JSON and has_templates(self._state._schema, self.initial())
 
     def _served_with(self, rules: Rules) -> "Entity[S, C, E]":
         """Return this kind as a client with these rules serves it."""
@@ -320,17 +332,18 @@ class Entity(Generic[S, C, E]):
                 raise invalid("actions", f"{self.kind} has no failure command {send.on_failure!r}; add it to commands")
         return written
 
-    def _encode_state(self, state: S) -> tuple[Encoded, list[Finding]]:
+    def _encode_state(self, state: S, check_classes: bool = True) -> tuple[Encoded, list[Finding]]:
         """Encode a state, and return what it loses. Only a state that loses nothing may become a snapshot."""
-        encoded = self._state.round_trip(clone(state) if has_moved_keys(state) else state, mode_of(self._rules))
+        encoded = self._state.round_trip(state, mode_of(self._rules))
         exposed = [finding for finding in encoded.findings if finding.effect is Effect.EXPOSED]
         lost = [finding for finding in encoded.findings if finding.effect is not Effect.EXPOSED]
         equal = False
         if not lost and not encoded.unreadable:
             equal = same(state, encoded.read)
-            loaded, _ = restore_classes(encoded.read, self.initial)
-            encoded = encoded._replace(read=loaded)
-            equal = equal or same(state, encoded.read)
+            if check_classes or not equal:
+                loaded, _ = restore_classes(encoded.read, self.initial)
+                encoded = encoded._replace(read=loaded)
+                equal = equal or same(state, loaded)
         if not lost and not equal:
             found = difference(state, encoded.read)
             problem = "it would be converted; give each field a value of exactly its annotated type"
@@ -341,7 +354,7 @@ class Entity(Generic[S, C, E]):
         if lost:
             subject = f"the state of {self.kind}" + ("" if self._kind.snapshots.never else " (no snapshot is taken)")
             self._rules.report(lost, type(state), subject)
-        elif not self._kind.snapshots.never:  # never an error, because earlier releases accepted such states
+        elif check_classes and not self._kind.snapshots.never:  # not an error, since releases have accepted it
             DEFAULT.report(changed_classes(state, encoded.read), type(state), f"the state of {self.kind}")
         if exposed:
             self._rules.report(exposed, type(state), f"the state of {self.kind}")
@@ -349,7 +362,8 @@ class Entity(Generic[S, C, E]):
 
     def _write_state(self, state: S, revision: int) -> tuple[entities_pb2.EntityState, bool]:
         """Encode a state, and report whether the entity can be loaded from the result."""
-        encoded, lost = self._encode_state(state)
+        number = next(self._encoded_states)
+        encoded, lost = self._encode_state(state, number < FULLY_CHECKED_STATES or number % CLASS_CHECK_INTERVAL == 0)
         own = self._kind.state
         written = entities_pb2.EntityState(
             type=own.name,

@@ -1,6 +1,7 @@
 """Finds and replaces the iterators in a value, whose items cannot be examined after pydantic has read them."""
 
 import copy
+from collections import OrderedDict
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
@@ -8,7 +9,16 @@ from gestadb._compare import SCALARS, Attribute, fields_of, parts_of
 
 
 def has_iterator(value: Any) -> bool:
-    """Report whether any part of a value is an iterator. It runs for every value, so it skips scalars in bulk."""
+    """Report whether any part of a value is an iterator."""
+    return any(isinstance(part, Iterator) for part in unprepared_parts(value))
+
+
+def unprepared_parts(value: Any) -> list[Any]:
+    """Return the iterators in a value, and the OrderedDicts whose order pydantic would lose in a dict field.
+
+    It runs for every value, so it skips scalars in bulk.
+    """
+    found: list[Any] = []
     pending = [value]
     seen = set()
     for part in pending:
@@ -23,12 +33,15 @@ def has_iterator(value: Any) -> bool:
         elif (fields := fields_of(part.__class__)) is not None:
             items = [getattr(part, name, None) for name in fields]
         elif isinstance(part, Iterator):
-            return True
+            found.append(part)
+            continue
         else:
+            if isinstance(part, OrderedDict) and list(part) != list(dict.keys(part)):  # after move_to_end
+                found.append(part)
             items = [item for _, item in parts_of(part) or ()]
         if not SCALARS.issuperset(map(type, items)):
             pending.extend(items)
-    return False
+    return found
 
 
 def replace_parts(value: Any, replace: Callable[[Any], Any], skipped: Callable[[Any], set[str]]) -> Any:

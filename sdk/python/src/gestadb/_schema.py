@@ -54,6 +54,7 @@ class Schema:
         self.has_decimals = self.has_secrets = self.has_unions = False
         self.has_exclusions = self.has_serializers = self.has_private = self.has_typed_dicts = self._has_as_any = False
         self.has_iterables = False
+        self.has_frozensets = False
         self.typed_dict_keys: set[str] = set()
         self.has_unread_keys = False
         """Whether pydantic writes a field or a dict's item under a key that it does not read."""
@@ -114,6 +115,7 @@ class Schema:
         if node["type"] == "typed-dict":
             self.typed_dict_keys.update(node["fields"])
         self.has_iterables |= node["type"] == "generator"
+        self.has_frozensets |= node["type"] == "frozenset"
         self.has_unions |= node["type"] == "union"
         self.has_secrets |= is_secret(node) or may_exclude(node)
         self.has_decimals |= node["type"] == "decimal"

@@ -11,9 +11,10 @@ from datetime import datetime
 from enum import Enum, auto
 from typing import Any, cast, get_args, get_type_hints
 
+from gestadb._backup import clone
 from gestadb._compare import SECRETS, classes_in, distinct_parts, fields_of, origin_of, parts_of, zone_of
 from gestadb._errors import GestaError
-from gestadb._iterators import has_iterator, replace_parts
+from gestadb._iterators import replace_parts, unprepared_parts
 from gestadb._schema import (
     BASE64,
     CLASSES,
@@ -101,8 +102,16 @@ class Writer:
         return may_infer and self.needs_schema([item for _, item in parts_of(value) or ()])
 
     def read_ahead(self, value: Any, mode: Mode) -> Any:
-        """Return a value with lists for its iterators if it needs a schema, and otherwise with equivalent iterators."""
-        if mode is Mode.REVEAL or not has_iterator(value):
+        """Return a value with lists for its iterators if it needs a schema, and otherwise with equivalent iterators.
+
+        It also rebuilds reordered OrderedDicts.
+        """
+        unprepared = unprepared_parts(value)
+        if not unprepared:
+            return value
+        if not any(isinstance(part, Iterator) for part in unprepared):
+            return clone(value)
+        if mode is Mode.REVEAL:
             return value
         read: dict[int, list[Any]] = {}
 
