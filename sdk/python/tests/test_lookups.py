@@ -78,6 +78,7 @@ class Scripted:
 def no_timers(monkeypatch):
     for limit in ("STREAM_LIFETIME", "MAX_LOOKUP_TIMEOUT", "ACCEPT_TIMEOUT"):
         monkeypatch.setattr(_batching, limit, 2 * TIMEOUT)
+    monkeypatch.setattr(_lookups, "MAX_QUERY_INTERVAL", TIMEOUT)
     monkeypatch.setattr(_cluster.Cluster, "_refresh", lambda _: iter(()))
 
 
@@ -186,6 +187,13 @@ async def test_queries_do_not_wait_for_an_older_server(db, scripted, support):
     for count in (1, 1, 10, 10):
         assert await asyncio.gather(*(db.query(SQL) for _ in range(count))) == [SINGLE] * count
     assert len(scripted.streams) <= 1
+
+
+@in_loop
+async def test_rare_queries_open_no_stream(db, monkeypatch):
+    monkeypatch.setattr(_lookups, "MAX_QUERY_INTERVAL", 0)
+    assert [await db.query(SQL) for _ in range(3)] == [SINGLE] * 3
+    assert not getattr(db, "client", db)._cluster.choose().connection.streams
 
 
 def test_dbapi_is_batched(scripted):

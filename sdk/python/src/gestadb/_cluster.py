@@ -153,6 +153,7 @@ class Cluster:
         self._discover_until = 0.0
         self._responsive = False  # a call has succeeded since the current refresh began
         self.callers = 0  # the attempts in flight, without probes
+        self.batch_queries_until = 0.0  # see _lookups
         self.inherited = False  # the connections belong to a parent process
         self.closed = False
 

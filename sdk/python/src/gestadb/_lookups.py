@@ -13,6 +13,7 @@ from gestadb._errors import AttemptFailed
 from gestadb._query import METHOD, Query, QueryResult
 from gestadb._retry import Call
 
+MAX_QUERY_INTERVAL = 1.0  # opening a stream would slow down rarer queries, or the only one of an event loop
 MAX_STATEMENTS = 4096
 MAX_RESULT_BYTES = 32 << 10  # a larger result would delay the others on its stream
 
@@ -26,8 +27,10 @@ class QueryCall(Call[QueryResult[Any]]):
         super().__init__(cluster, timeout, "read", METHOD, query.request(), query.parse)
         self._short = short
         self._statement = hash(query.sql)
-        if self._statement in short:
+        now = time.monotonic()
+        if self._statement in short and now < cluster.batch_queries_until:
             self.stream = LOOKUPS
+        cluster.batch_queries_until = now + MAX_QUERY_INTERVAL
 
     def prepare_resend(self) -> None:
         if self.cluster.closed:

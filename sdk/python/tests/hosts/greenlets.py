@@ -18,11 +18,13 @@ commands = [gevent.spawn(db.execute, entity, "k", Add(1), return_state=bool(n % 
 for return_state in (False, True):
     with gevent.Timeout(0.1, False):
         db.execute(entity, "interrupted", Add(1), return_state=return_state)
+queries = [gevent.spawn(lambda n=n: [db.query("select ? as n", [n]) for _ in range(10)]) for n in range(10)]
+assert [query.get() for query in queries] == [[[{"n": n}]] * 10 for n in range(10)]
 assert work() == asyncio.run(async_work()) == 3
 
 pid = os.fork()
 if not pid:
-    os._exit(work())
+    os._exit(db.query("select ? as n", [work()])[0]["n"])
 assert os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) == 3
 
 db.append(TOPIC, "awaited", Event("Arrived"))
