@@ -46,6 +46,7 @@
             <include>gesta/v1/erasures.proto</include>
             <include>gesta/v1/event.proto</include>
             <include>gesta/v1/log.proto</include>
+            <include>gesta/v1/lookups.proto</include>
             <include>gesta/v1/node.proto</include>
             <include>gesta/v1/owners.proto</include>
             <include>gesta/v1/queries.proto</include>

@@ -25,11 +25,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** A gRPC server whose calls a test answers step by step. Other methods are unimplemented. */
-final class FakeNode implements AutoCloseable {
+public final class FakeNode implements AutoCloseable {
     private final Map<String, Consumer<Rpc>> methods = new ConcurrentHashMap<>();
     private final Server server;
 
-    FakeNode() throws IOException {
+    public FakeNode() throws IOException {
         server = NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0))
                 .directExecutor()
                 .permitKeepAliveTime(1, TimeUnit.SECONDS)
@@ -38,24 +38,24 @@ final class FakeNode implements AutoCloseable {
                 .start();
     }
 
-    String address() {
+    public String address() {
         return "127.0.0.1:" + server.getPort();
     }
 
-    GestaClient.Builder client() {
+    public GestaClient.Builder client() {
         return GestaClient.builder().addresses(address()).token("").plaintext().timeout(Duration.ofMinutes(5));
     }
 
-    void handle(String method, Consumer<Rpc> handler) {
+    public void handle(String method, Consumer<Rpc> handler) {
         methods.put("gesta.v1." + method, handler);
     }
 
-    void answer(String method, Message response) {
+    public void answer(String method, Message response) {
         handle(method, rpc -> rpc.finish(response));
     }
 
     /** Returns the queue that receives the calls of a method. */
-    BlockingQueue<Rpc> collect(String method) {
+    public BlockingQueue<Rpc> collect(String method) {
         BlockingQueue<Rpc> calls = new LinkedBlockingQueue<>();
         handle(method, calls::add);
         return calls;
@@ -66,15 +66,15 @@ final class FakeNode implements AutoCloseable {
         server.shutdownNow();
     }
 
-    static Metadata.Key<String> header(String name) {
+    public static Metadata.Key<String> header(String name) {
         return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
     }
 
     /** The server's end of a call. */
-    static final class Rpc extends ServerCall.Listener<Message> {
-        final Metadata headers;
-        final CountDownLatch canceled = new CountDownLatch(1);
-        final BlockingQueue<Message> requests = new LinkedBlockingQueue<>();
+    public static final class Rpc extends ServerCall.Listener<Message> {
+        public final Metadata headers;
+        public final CountDownLatch canceled = new CountDownLatch(1);
+        public final BlockingQueue<Message> requests = new LinkedBlockingQueue<>();
         private final ServerCall<Message, Message> call;
         private boolean accepted;
 
@@ -83,11 +83,11 @@ final class FakeNode implements AutoCloseable {
             this.headers = headers;
         }
 
-        <M> M next(Parser<M> parser) throws IOException, InterruptedException {
+        public <M> M next(Parser<M> parser) throws IOException, InterruptedException {
             return parser.parseFrom(requests.take().toByteString());
         }
 
-        void accept() {
+        public void accept() {
             if (!accepted) {
                 accepted = true;
                 var response = new Metadata();
@@ -96,17 +96,17 @@ final class FakeNode implements AutoCloseable {
             }
         }
 
-        void send(Message response) {
+        public void send(Message response) {
             accept();
             call.sendMessage(response);
         }
 
-        void finish(Message response) {
+        public void finish(Message response) {
             send(response);
             end(Status.OK);
         }
 
-        void end(Status status) {
+        public void end(Status status) {
             call.close(status, new Metadata());
         }
 

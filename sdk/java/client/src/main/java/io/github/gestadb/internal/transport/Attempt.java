@@ -26,6 +26,10 @@ abstract class Attempt {
         this.deadline = deadline;
     }
 
+    Attempt(Attempt original) {
+        this(original.method, original.request, original.token, original.traceparent, original.deadline);
+    }
+
     final long remaining() {
         return deadline - System.nanoTime();
     }
@@ -33,6 +37,11 @@ abstract class Attempt {
     /** Reports whether sending it now could only end in a timeout. Its invocation then withdraws it. */
     boolean isTooLate() {
         return false;
+    }
+
+    /** Finds another carrier after a call stream has retired without sending the attempt. */
+    void resend(Connection connection) {
+        connection.send(this);
     }
 
     abstract void succeeded(Message response);

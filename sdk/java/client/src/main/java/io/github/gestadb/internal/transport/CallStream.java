@@ -47,6 +47,7 @@ final class CallStream<R extends Message> implements Rpc.Observer<R> {
     private Phase phase = Phase.OPENING;
     private boolean proxied;
     private boolean independent;
+    private boolean replied;
     private boolean flushScheduled;
     private long lastId;
     private long writtenBytes;
@@ -87,6 +88,22 @@ final class CallStream<R extends Message> implements Rpc.Observer<R> {
         return usable && token.equals(callToken);
     }
 
+    boolean isOpen() {
+        return phase == Phase.OPEN;
+    }
+
+    boolean isRefused(String callToken) {
+        return phase == Phase.REFUSED && token.equals(callToken);
+    }
+
+    boolean isIdle() {
+        return sent.isEmpty();
+    }
+
+    boolean hasReplied() {
+        return replied;
+    }
+
     void add(Attempt attempt) {
         if (phase != Phase.OPENING && phase != Phase.OPEN) {
             connection.sendUnary(attempt);
@@ -105,14 +122,16 @@ final class CallStream<R extends Message> implements Rpc.Observer<R> {
     /** Takes no further calls, and ends the stream after its last reply. Unsent calls return to the connection. */
     void retire() {
         phase = Phase.RETIRED;
-        takeAll(queued).forEach(connection::send);
+        takeAll(queued).forEach(attempt -> attempt.resend(connection));
         endIfUnused();
     }
 
     private boolean withdraw(long id, boolean canceled) {
         queued.remove(id);
         boolean wasSent = sent.remove(id) != null;
-        if (wasSent && canceled && framing instanceof Framing.Commands) {
+        if (wasSent && framing instanceof Framing.Queries) {
+            retire(); // A server stops a lookup only together with its stream, or after a second.
+        } else if (wasSent && canceled && framing instanceof Framing.Commands) {
             if (independent) {
                 var cancel = ExecuteCall.newBuilder().setCallId(id).setCancel(true);
                 rpc.send(ExecuteStreamRequest.newBuilder().addCalls(cancel).build());
@@ -181,6 +200,7 @@ final class CallStream<R extends Message> implements Rpc.Observer<R> {
 
     @Override
     public void received(R frame) {
+        replied = true;
         rpc.requestNext();
         framing.decode(frame, this::settle);
         endIfUnused();

@@ -4,6 +4,7 @@ import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
 import com.google.protobuf.Message;
 import io.github.gestadb.internal.transport.AttemptException.Fate;
+import io.github.gestadb.v1.QueryRequest;
 import io.github.gestadb.v1.QueryResponse;
 import io.grpc.CallOptions;
 import io.grpc.ChannelCredentials;
@@ -14,6 +15,11 @@ import org.jspecify.annotations.Nullable;
 
 /** A gRPC channel. It is replaced when it fails, which resolves the name and reads the certificates again. */
 final class Connection {
+    /** Supplies a connection, on the loop. */
+    interface Dialer {
+        Connection dial() throws AttemptException;
+    }
+
     final Cluster cluster;
     final String address;
     final ManagedChannel channel;
@@ -23,6 +29,7 @@ final class Connection {
     volatile boolean connecting;
 
     private final Map<Framing<?>, CallStream<?>> streams = new HashMap<>();
+    private final QuerySender queries = new QuerySender(this, QuerySender.MAX_WAIT);
     private volatile boolean broken;
 
     Connection(Cluster cluster, String address, ChannelCredentials credentials) {
@@ -33,6 +40,10 @@ final class Connection {
 
     /** Sends an attempt, in a batch if its request allows that. */
     void send(Attempt attempt) {
+        if (attempt.request instanceof QueryRequest) {
+            queries.send(attempt);
+            return;
+        }
         Framing<?> framing = Framing.of(attempt.request);
         if (framing == null || channel.isShutdown()) {
             sendUnary(attempt);
@@ -86,6 +97,7 @@ final class Connection {
     void retire() {
         channel.shutdown();
         streams.values().forEach(CallStream::retire);
+        queries.retire();
     }
 
     /** Merges the messages of a response. Only a query has more than one. */

@@ -12,6 +12,11 @@ import io.github.gestadb.v1.ExecuteReply;
 import io.github.gestadb.v1.ExecuteRequest;
 import io.github.gestadb.v1.ExecuteStreamRequest;
 import io.github.gestadb.v1.ExecuteStreamResponse;
+import io.github.gestadb.v1.LookupCall;
+import io.github.gestadb.v1.LookupReply;
+import io.github.gestadb.v1.LookupStreamRequest;
+import io.github.gestadb.v1.LookupStreamResponse;
+import io.github.gestadb.v1.QueryRequest;
 import io.github.gestadb.v1.TransactRequest;
 import java.time.Duration;
 import java.util.Map;
@@ -30,7 +35,7 @@ interface Framing<R extends Message> {
     /** Passes each call's ID and its response or error to {@code replies}. */
     void decode(R frame, BiConsumer<Long, Message> replies);
 
-    /** Returns the framing of a request, or null if it needs its own RPC. */
+    /** Returns the framing of a write, or null if it needs its own RPC. */
     static @Nullable Framing<?> of(Message request) {
         if (request.getSerializedSize() > MAX_REQUEST_BYTES) {
             return null;
@@ -107,6 +112,39 @@ interface Framing<R extends Message> {
                             default -> reply.getError();
                         };
                 replies.accept(reply.getCallId(), outcome);
+            }
+        }
+    }
+
+    enum Queries implements Framing<LookupStreamResponse> {
+        INSTANCE;
+
+        private static final Message INCOMPLETE = io.github.gestadb.v1.Error.newBuilder()
+                .setCode("unavailable")
+                .setMessage("the query is too large or too slow for a lookup")
+                .build();
+
+        @Override
+        public Method<LookupStreamResponse> method() {
+            return Method.LOOKUP_STREAM;
+        }
+
+        @Override
+        public Message encode(Map<Long, Attempt> calls) {
+            var frame = LookupStreamRequest.newBuilder();
+            calls.forEach((id, attempt) -> {
+                var call = LookupCall.newBuilder().setCallId(id).setTimeout(timeout(attempt));
+                frame.addCalls(call.setQuery((QueryRequest) attempt.request));
+            });
+            return frame.build();
+        }
+
+        @Override
+        public void decode(LookupStreamResponse frame, BiConsumer<Long, Message> replies) {
+            for (LookupReply reply : frame.getRepliesList()) {
+                boolean complete = !reply.getIncomplete() && reply.getQuery().getComplete();
+                Message result = complete ? reply.getQuery() : INCOMPLETE;
+                replies.accept(reply.getCallId(), reply.hasError() ? reply.getError() : result);
             }
         }
     }

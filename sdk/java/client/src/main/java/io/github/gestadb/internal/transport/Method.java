@@ -6,6 +6,7 @@ import io.github.gestadb.v1.AppendStreamResponse;
 import io.github.gestadb.v1.ClusterStatusResponse;
 import io.github.gestadb.v1.ExecuteResponse;
 import io.github.gestadb.v1.ExecuteStreamResponse;
+import io.github.gestadb.v1.LookupStreamResponse;
 import io.github.gestadb.v1.QueryResponse;
 import io.github.gestadb.v1.StatusResponse;
 import io.github.gestadb.v1.TransactResponse;
@@ -21,6 +22,8 @@ public record Method<R extends Message>(MethodDescriptor<Message, R> descriptor)
             bidirectional("Log/AppendStream", AppendStreamResponse.getDefaultInstance());
     static final Method<ExecuteStreamResponse> EXECUTE_STREAM =
             bidirectional("Entities/ExecuteStream", ExecuteStreamResponse.getDefaultInstance());
+    static final Method<LookupStreamResponse> LOOKUP_STREAM =
+            bidirectional("Lookups/LookupStream", LookupStreamResponse.getDefaultInstance());
 
     public static final Method<StatusResponse> NODE_STATUS = of("Node/Status", StatusResponse.getDefaultInstance());
     public static final Method<AppendResponse> APPEND = of("Log/Append", AppendResponse.getDefaultInstance());
