@@ -7,30 +7,39 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 import io.github.gestadb.internal.data.ProtobufCodec;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.internal.entity.Definition;
+import io.github.gestadb.internal.entity.SessionCache;
 import io.github.gestadb.internal.entity.Tasks;
 import io.github.gestadb.internal.transport.AttemptException;
 import io.github.gestadb.internal.transport.Cluster;
 import io.github.gestadb.internal.transport.Exchange;
 import io.github.gestadb.internal.transport.Method;
-import io.github.gestadb.v1.Drain;
 import io.github.gestadb.v1.ExecuteRequest;
-import io.github.gestadb.v1.Goodbye;
 import io.github.gestadb.v1.HandlerFrame;
 import io.github.gestadb.v1.Hello;
+import io.github.gestadb.v1.Invitation;
 import io.github.gestadb.v1.ServerFrame;
 import io.github.gestadb.v1.Welcome;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeoutException;
-import org.jspecify.annotations.Nullable;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Attaches a service to a node, and decides its commands on one thread. */
+/**
+ * Attaches a service to a node, and decides its commands on one thread.
+ *
+ * <p>The node of this primary attachment may invite the handler to attach to others, so that entities can run on their
+ * shard's leader. A secondary attachment ends with its primary, and is not retried: the node repeats its invitation.
+ */
 final class HandlerWorker extends Worker {
     private static final Logger LOG = LoggerFactory.getLogger(HandlerWorker.class);
     private static final Method<ServerFrame> ATTACH =
@@ -39,23 +48,39 @@ final class HandlerWorker extends Worker {
     private static final int CREDIT = 1024;
     private static final long RESTART_DELAY = SECONDS.toNanos(5);
 
-    /** How long a draining handler waits for further tasks if the server does not confirm the end. */
-    private static final long QUIET_PERIOD = MILLISECONDS.toNanos(500);
+    /** How often an idle handler checks its deadlines, and whether it has been closed. */
+    private static final long POLL_INTERVAL = MILLISECONDS.toNanos(100);
 
+    /** Limits the handshake of a secondary, which neither discovery nor keepalive pings cover. */
+    private static final long WELCOME_TIMEOUT = SECONDS.toNanos(30);
+
+    private final Cluster cluster;
     private final EntityService service;
     private final Map<String, Definition<?, ?, ?>> kinds = new LinkedHashMap<>();
     private final HandlerFrame hello;
     private final CompletableFuture<Void> accepted = new CompletableFuture<>();
     private volatile boolean onOlderNode;
 
+    private final SessionCache sessions;
+    private final Semaphore arrivals = new Semaphore(0);
+
+    /** All attachments that have not ended, including the secondaries of earlier primaries. */
+    private final List<Attachment> attachments = new CopyOnWriteArrayList<>();
+
+    /** The secondaries of the current primary, by node ID. */
+    private final Map<String, Attachment> secondaries = new HashMap<>();
+
     HandlerWorker(Cluster cluster, EntityService service) {
         super(cluster, "handler " + service.name());
+        this.cluster = cluster;
         this.service = service;
+        this.sessions = new SessionCache(service.cacheSize());
         var greeting = Hello.newBuilder()
                 .setService(service.name())
                 .setBuild(service.build())
                 .setProcess(service.process())
                 .setProtocol(PROTOCOL)
+                .setAcceptsInvitations(cluster.discovers())
                 .setCredit(CREDIT);
         List<Class<?>> messages = new ArrayList<>();
         for (Entity<?, ?, ?> entity : service.entities()) {
@@ -99,73 +124,39 @@ final class HandlerWorker extends Worker {
     @Override
     void connect() throws InterruptedException {
         try {
-            attach();
+            while (!reconnector.isStopped()) {
+                long delay = servePrimary();
+                long due = System.nanoTime() + delay;
+                serveUntil(() -> reconnector.isStopped() || System.nanoTime() - due >= 0, delay);
+            }
+            serveUntil(attachments::isEmpty, POLL_INTERVAL);
+        } finally {
+            connected = false;
+            attachments.forEach(Attachment::close);
+        }
+    }
+
+    /** Runs one primary attachment, and returns the delay before the next one. */
+    private long servePrimary() throws InterruptedException {
+        Exchange<ServerFrame> exchange = reconnector.open(ATTACH, hello, "");
+        Attachment primary = add(exchange, Long.MAX_VALUE, frame -> observePrimary(exchange, frame));
+        serveUntil(primary::hasEnded, POLL_INTERVAL);
+        connected = false;
+        secondaries.values().forEach(secondary -> secondary.stop("the primary attachment has ended"));
+        secondaries.clear();
+        AttemptException failure = primary.failure();
+        try {
+            return failure == null ? reconnector.recordEnd(exchange) : reconnector.recordFailure(exchange, failure);
         } catch (GestaException e) {
             if (!accepted.isDone()) {
                 throw e;
             }
             LOG.error("{} failed, and will attach again", this, e);
-            reconnector.pause(RESTART_DELAY);
+            return RESTART_DELAY;
         }
     }
 
-    private void attach() throws InterruptedException {
-        Exchange<ServerFrame> exchange = reconnector.open(ATTACH, hello, "");
-        try (exchange) {
-            serve(exchange);
-        } catch (AttemptException e) {
-            reconnector.failed(exchange, e);
-            return;
-        }
-        reconnector.ended(exchange);
-    }
-
-    private void serve(Exchange<ServerFrame> exchange) throws AttemptException, InterruptedException {
-        var tasks = new Tasks(kinds, service.cacheSize());
-        try {
-            boolean drained = false;
-            while (!drained && !exchange.hasEnded() && !reconnector.isStopped()) {
-                ServerFrame frame = process(exchange, tasks);
-                drained = frame != null && frame.hasDrain();
-            }
-            if (connected && !exchange.hasEnded()) {
-                if (!drained) {
-                    drain(exchange, tasks);
-                }
-                exchange.send(HandlerFrame.newBuilder()
-                        .setGoodbye(Goodbye.newBuilder().setReason("drained"))
-                        .build());
-                exchange.finish(GOODBYE_TIMEOUT);
-            }
-        } finally {
-            connected = false;
-        }
-    }
-
-    private void drain(Exchange<ServerFrame> exchange, Tasks tasks) throws AttemptException, InterruptedException {
-        exchange.send(HandlerFrame.newBuilder()
-                .setDrain(Drain.newBuilder().setReason("process is shutting down"))
-                .build());
-        long began = System.nanoTime();
-        long lastFrame = began;
-        while (!exchange.hasEnded() && System.nanoTime() - began < DRAIN_TIMEOUT) {
-            ServerFrame frame = process(exchange, tasks);
-            if (frame != null) {
-                lastFrame = System.nanoTime();
-            }
-            boolean quiet = tasks.isIdle() && System.nanoTime() - lastFrame > QUIET_PERIOD;
-            if (quiet || (frame != null && frame.hasDrain())) {
-                return;
-            }
-        }
-    }
-
-    private @Nullable ServerFrame process(Exchange<ServerFrame> exchange, Tasks tasks)
-            throws AttemptException, InterruptedException {
-        ServerFrame frame = exchange.poll();
-        if (frame == null) {
-            return null;
-        }
+    private void observePrimary(Exchange<ServerFrame> exchange, ServerFrame frame) {
         if (frame.hasWelcome()) {
             Welcome welcome = frame.getWelcome();
             LOG.info("{} attached to node {} as {}", this, welcome.getNodeId(), welcome.getProcess());
@@ -174,8 +165,50 @@ final class HandlerWorker extends Worker {
             reconnector.responded();
             accepted.complete(null);
         }
-        tasks.process(frame, exchange::send);
-        Thread.interrupted(); // A decider that interrupts its own thread must not stop the handler.
-        return frame;
+        if (cluster.discovers() && !reconnector.isStopped()) {
+            frame.getInvitationsList().forEach(this::attachSecondary);
+        }
+    }
+
+    private void attachSecondary(Invitation invitation) {
+        secondaries.values().removeIf(Attachment::hasEnded);
+        if (secondaries.containsKey(invitation.getNodeId()) || !cluster.mayDial(invitation.getAddress())) {
+            return;
+        }
+        HandlerFrame first = hello.toBuilder().setTicket(invitation.getTicket()).build();
+        Exchange<ServerFrame> exchange = Exchange.openAt(cluster, invitation.getAddress(), ATTACH, first);
+        secondaries.put(invitation.getNodeId(), add(exchange, WELCOME_TIMEOUT, frame -> {}));
+    }
+
+    private Attachment add(Exchange<ServerFrame> exchange, long welcomeTimeout, Consumer<ServerFrame> observer) {
+        exchange.onArrival(arrivals::release);
+        var attachment = new Attachment(exchange, new Tasks(kinds, sessions), welcomeTimeout, observer);
+        attachments.add(attachment);
+        return attachment;
+    }
+
+    /** Serves all attachments until a condition is true, which it checks at least once in each interval. */
+    private void serveUntil(BooleanSupplier done, long interval) throws InterruptedException {
+        boolean progressed = true;
+        while (!done.getAsBoolean()) {
+            if (!progressed) {
+                var unused = arrivals.tryAcquire(Math.min(interval, POLL_INTERVAL), NANOSECONDS);
+            }
+            arrivals.drainPermits();
+            progressed = stepAll();
+        }
+    }
+
+    /** Processes at most one frame of each attachment, and reports whether there was any. */
+    private boolean stepAll() {
+        boolean progressed = false;
+        for (Attachment attachment : attachments) {
+            if (reconnector.isStopped()) {
+                attachment.stop("process is shutting down");
+            }
+            progressed |= attachment.step();
+        }
+        attachments.removeIf(Attachment::hasEnded);
+        return progressed;
     }
 }

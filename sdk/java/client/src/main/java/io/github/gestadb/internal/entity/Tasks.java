@@ -13,7 +13,6 @@ import io.github.gestadb.v1.Task;
 import io.github.gestadb.v1.TaskBase;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -47,17 +46,20 @@ public final class Tasks {
     }
 
     private final Map<String, Definition<?, ?, ?>> kinds;
-    private final int cacheSize;
-    private final Map<StreamId, Session<?, ?, ?>> sessions = new LinkedHashMap<>(); // least recently used first
+    private final SessionCache sessions;
     private final Map<Long, Load> loads = new HashMap<>();
 
-    public Tasks(Map<String, Definition<?, ?, ?>> kinds, int cacheSize) {
+    public Tasks(Map<String, Definition<?, ?, ?>> kinds, SessionCache sessions) {
         this.kinds = kinds;
-        this.cacheSize = cacheSize;
+        this.sessions = sessions;
     }
 
     public boolean isIdle() {
         return loads.isEmpty();
+    }
+
+    public void dropSessions() {
+        sessions.evictAll(this);
     }
 
     public void process(ServerFrame frame, Consumer<HandlerFrame> output) {
@@ -89,7 +91,7 @@ public final class Tasks {
     private void evict(Evict evict) {
         var entity = new StreamId(evict.getKind(), evict.getKey());
         long id = evict.getSession();
-        sessions.computeIfPresent(entity, (unused, session) -> session.id == id ? null : session);
+        sessions.evict(this, entity, id);
         loads.values().removeIf(load -> load.first.getSession() == id && entity.equals(load.entity()));
     }
 
@@ -128,7 +130,7 @@ public final class Tasks {
         if (kind == null) {
             throw Wire.invalid("kind", "this process does not serve the kind " + task.getKind());
         }
-        Session<?, ?, ?> cached = task.getSession() == 0 ? null : sessions.remove(load.entity());
+        Session<?, ?, ?> cached = task.getSession() == 0 ? null : sessions.take(this, load.entity());
         if (task.getBase() == TaskBase.TASK_BASE_COLD) {
             return new Session<>(kind, task.getKey(), task.getSession(), task.hasCarried() ? task.getCarried() : null);
         }
@@ -169,10 +171,7 @@ public final class Tasks {
         if (task.getSession() != 0 && !deleted) {
             result.setKept(true).setRevision(session.revision());
             if (!session.isStale()) { // Otherwise the next task finds it missing, as after an eviction.
-                sessions.put(load.entity(), session);
-            }
-            if (sessions.size() > cacheSize) {
-                sessions.remove(sessions.keySet().iterator().next());
+                sessions.put(this, load.entity(), session);
             }
         }
         return result.build();

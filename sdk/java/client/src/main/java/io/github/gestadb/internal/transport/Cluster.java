@@ -78,7 +78,7 @@ public final class Cluster {
     }
 
     /** Reports whether the client may connect to an address that a node has advertised. */
-    boolean mayDial(String address) {
+    public boolean mayDial(String address) {
         return problemWith(address) == null
                 && !Address.parse(address).orElseThrow().isWildcard();
     }
@@ -99,10 +99,15 @@ public final class Cluster {
 
     /** Returns the node for a caller's next attempt, and keeps discovery running. */
     String choose() {
-        if (rehearsalAddress == null) {
+        if (discovers()) {
             discovery.keepRunning();
         }
         return current;
+    }
+
+    /** Reports whether the client uses other nodes than those that it was given. */
+    public boolean discovers() {
+        return rehearsalAddress == null;
     }
 
     String current() {

@@ -7,6 +7,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.protobuf.Message;
 import io.github.gestadb.internal.transport.AttemptException.Fate;
+import io.github.gestadb.internal.transport.Connection.Dialer;
 import io.github.gestadb.v1.ClusterNode;
 import io.github.gestadb.v1.ClusterReplica;
 import io.github.gestadb.v1.ClusterStatusResponse;
@@ -40,10 +41,6 @@ final class Discovery {
     /** The result of a status call. Even an error shows that the connection is alive. */
     private record Probe(@Nullable Message response, boolean alive) {
         static final Probe SILENT = new Probe(null, false);
-    }
-
-    private interface Dialer {
-        Connection dial() throws AttemptException;
     }
 
     private final Cluster cluster;

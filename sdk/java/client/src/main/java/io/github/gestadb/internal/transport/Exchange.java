@@ -25,20 +25,42 @@ public final class Exchange<R extends Message> implements AutoCloseable {
     private volatile boolean closed;
     private boolean ended;
     private @Nullable Rpc<R> rpc; // confined to the loop
+    private @Nullable Connection ownConnection; // confined to the loop
+    private volatile Runnable onArrival = () -> {};
 
-    Exchange(Cluster cluster) {
+    private Exchange(Cluster cluster, String node) {
         this.cluster = cluster;
-        this.node = cluster.choose();
+        this.node = node;
     }
 
-    void open(Method<R> method, Message first, String traceparent) {
+    /** Calls the client's current node. */
+    static <R extends Message> Exchange<R> open(Cluster cluster, Method<R> method, Message first, String traceparent) {
+        var exchange = new Exchange<R>(cluster, cluster.choose());
+        exchange.start(() -> cluster.connection(exchange.node), method, first, traceparent);
+        return exchange;
+    }
+
+    /** Calls a node on a connection of its own, so that a failure affects nothing else. */
+    public static <R extends Message> Exchange<R> openAt(
+            Cluster cluster, String node, Method<R> method, Message first) {
+        var exchange = new Exchange<R>(cluster, node);
+        exchange.start(exchange::dial, method, first, "");
+        return exchange;
+    }
+
+    private Connection dial() throws AttemptException {
+        ownConnection = cluster.newConnection(node);
+        return ownConnection;
+    }
+
+    private void start(Connection.Dialer dialer, Method<R> method, Message first, String traceparent) {
         var observer = new Inbound();
         Cluster.Starter starter = currentToken -> {
             if (closed) {
                 return;
             }
             token = currentToken;
-            rpc = new Rpc<>(cluster.connection(node), method, CallOptions.DEFAULT, observer);
+            rpc = new Rpc<>(dialer.dial(), method, CallOptions.DEFAULT, observer);
             rpc.start(cluster.headers(token, traceparent), 1);
             rpc.send(first);
             if (method.descriptor().getType().clientSendsOneMessage()) {
@@ -54,7 +76,23 @@ public final class Exchange<R extends Message> implements AutoCloseable {
         if (cluster.isClosed()) {
             throw Cluster.closedError();
         }
-        Item<R> item = inbox.poll(100, MILLISECONDS);
+        return unwrap(inbox.poll(100, MILLISECONDS));
+    }
+
+    /** Returns the next message, or null at the end or if none has arrived. */
+    public @Nullable R pollNow() throws AttemptException {
+        if (cluster.isClosed()) {
+            throw new AttemptException(AttemptException.Fate.LOST, Cluster.closedError());
+        }
+        return unwrap(inbox.poll());
+    }
+
+    /** Sets an action that runs on the loop whenever a further message or the end has arrived. */
+    public void onArrival(Runnable action) {
+        onArrival = action;
+    }
+
+    private @Nullable R unwrap(@Nullable Item<R> item) throws AttemptException {
         if (item == null) {
             return null;
         }
@@ -79,9 +117,14 @@ public final class Exchange<R extends Message> implements AutoCloseable {
         onLoop(started -> started.send(message));
     }
 
+    /** Ends the requests. */
+    public void halfClose() {
+        onLoop(Rpc::halfClose);
+    }
+
     /** Ends the requests, and waits until the server has processed them. */
     public void finish(long timeout) throws AttemptException, InterruptedException {
-        onLoop(Rpc::halfClose);
+        halfClose();
         long since = System.nanoTime();
         while (!ended && System.nanoTime() - since < timeout) {
             poll();
@@ -91,7 +134,12 @@ public final class Exchange<R extends Message> implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        onLoop(Rpc::cancel);
+        onLoop(started -> {
+            started.cancel();
+            if (ownConnection != null) {
+                ownConnection.channel.shutdownNow();
+            }
+        });
     }
 
     private void onLoop(Consumer<Rpc<R>> action) {
@@ -111,11 +159,13 @@ public final class Exchange<R extends Message> implements AutoCloseable {
         @Override
         public void received(R message) {
             inbox.add(new Item<>(message, null));
+            onArrival.run();
         }
 
         @Override
         public void closed(@Nullable AttemptException failure) {
             inbox.add(new Item<>(null, failure));
+            onArrival.run();
         }
     }
 }

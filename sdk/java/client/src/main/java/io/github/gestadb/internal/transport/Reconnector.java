@@ -40,9 +40,7 @@ public final class Reconnector {
     }
 
     public <R extends Message> Exchange<R> open(Method<R> method, Message first, String traceparent) {
-        var exchange = new Exchange<R>(cluster);
-        exchange.open(method, first, traceparent);
-        return exchange;
+        return Exchange.open(cluster, method, first, traceparent);
     }
 
     public void responded() {
@@ -62,6 +60,11 @@ public final class Reconnector {
 
     /** Waits until the next attempt is due, or throws the error that ends the call. */
     public void failed(Exchange<?> exchange, AttemptException failure) throws InterruptedException {
+        pause(recordFailure(exchange, failure));
+    }
+
+    /** Like {@link #failed}, but returns the delay instead of waiting. */
+    public long recordFailure(Exchange<?> exchange, AttemptException failure) {
         if (cluster.isClosed()) {
             throw Cluster.closedError();
         }
@@ -70,7 +73,7 @@ public final class Reconnector {
         }
         boolean renewed = retries.renewToken(failure, exchange.token);
         if (renewed) {
-            return;
+            return 0;
         }
         GestaException error = failure.error;
         boolean switched = retries.switchCluster(failure);
@@ -81,7 +84,7 @@ public final class Reconnector {
             LOG.warn("{} is waiting for a server: {}", name, error.getMessage());
         }
         outage = error;
-        backOff(exchange);
+        return backOff(exchange);
     }
 
     /** Reports whether an established call waits for a new token, or for a proxy to work again. */
@@ -97,14 +100,20 @@ public final class Reconnector {
 
     /** Waits until the next attempt is due after a server has ended the call, as it does when it drains. */
     public void ended(Exchange<?> exchange) throws InterruptedException {
-        cluster.tokens.expire(exchange.token); // It may be about to expire.
-        backOff(exchange);
+        pause(recordEnd(exchange));
     }
 
-    private void backOff(Exchange<?> exchange) throws InterruptedException {
-        if (!isStopped()) {
-            pause(Math.max(retries.nextNode(exchange.node, endless ? MAX_DELAY : Retries.MAX_BACKOFF), MIN_DELAY));
+    /** Like {@link #ended}, but returns the delay instead of waiting. */
+    public long recordEnd(Exchange<?> exchange) {
+        cluster.tokens.expire(exchange.token); // It may be about to expire.
+        return backOff(exchange);
+    }
+
+    private long backOff(Exchange<?> exchange) {
+        if (isStopped()) {
+            return 0;
         }
+        return Math.max(retries.nextNode(exchange.node, endless ? MAX_DELAY : Retries.MAX_BACKOFF), MIN_DELAY);
     }
 
     /** Waits for a delay, or until the call is stopped. */

@@ -10,6 +10,7 @@ import io.github.gestadb.Entity;
 import io.github.gestadb.EntityBuilder;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.internal.entity.Definition;
+import io.github.gestadb.internal.entity.SessionCache;
 import io.github.gestadb.internal.entity.Tasks;
 import io.github.gestadb.v1.Command;
 import io.github.gestadb.v1.EntityState;
@@ -70,7 +71,7 @@ final class Handler {
                 })
                 .decide(Inspect.class, (state, command, context) -> Decision.reject("state", print.apply(state)))
                 .build());
-        var tasks = new Tasks(Map.of("kind", kind), 1);
+        var tasks = new Tasks(Map.of("kind", kind), new SessionCache(1));
         Command inspect = command("Inspect", "{}");
         Result result = run(tasks, TaskBase.TASK_BASE_COLD, command("Change", "{\"fail\":" + fail + "}"), inspect);
         assertEquals("", result.getFailure().getMessage());
@@ -94,7 +95,7 @@ final class Handler {
         Command command = command(type.getSimpleName(), json).toBuilder()
                 .setDirect(direct)
                 .build();
-        return run(new Tasks(Map.of("kind", kind), 1), TaskBase.TASK_BASE_COLD, command)
+        return run(new Tasks(Map.of("kind", kind), new SessionCache(1)), TaskBase.TASK_BASE_COLD, command)
                 .getDecisions(0)
                 .getRejection();
     }
