@@ -86,7 +86,7 @@ class HostNamesTest {
                 refuse(client(node, "event_store").tls(Tls.systemDefault()), "certification path");
                 refuse(client(node, "no_such_host").plaintext(), "cannot resolve");
             }
-            NetworkInterface loopback = NetworkInterface.getByInetAddress(InetAddress.getByName("::1"));
+            NetworkInterface loopback = NetworkInterface.getByInetAddress(InetAddress.getAllByName("::1")[0]);
             if (loopback != null) { // A container may lack IPv6.
                 try (GestaNode node = start("[::1]")) {
                     connect(node, "[::1]", "[0:0:0:0:0:0:0:1]", "[::1%" + loopback.getIndex() + "]");
@@ -146,7 +146,7 @@ class HostNamesTest {
                 seed.answer("Node/Status", identity.setNodeId("n1").build());
                 leader.answer("Node/Status", identity.setNodeId("n2").build());
                 while (!gesta.status().nodeId().equals("n2")) {
-                    Thread.yield();
+                    Thread.onSpinWait();
                 }
             }
         }
