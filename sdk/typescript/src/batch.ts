@@ -16,7 +16,7 @@ import { deadlineMargin, onAbort } from "./time.js";
  */
 export const MAX_BATCH_BYTES = 32 << 10;
 /** How long a stream without calls stays open. gRPC keeps the process alive until then. */
-const IDLE_TIMEOUT_MS = 50;
+export const IDLE_TIMEOUT_MS = 50;
 /** The longest timeout that a server accepts. */
 const MAX_SERVER_TIMEOUT_MS = 3_600_000;
 /** How much a stream carries through a proxy. By default, nginx cuts a request after 1 MiB. */

@@ -3,7 +3,7 @@
 
 import { fromBinary } from "@bufbuild/protobuf";
 
-import type { Batcher } from "./batch.js";
+import { type Batcher, IDLE_TIMEOUT_MS } from "./batch.js";
 import type { Cluster } from "./cluster.js";
 import { Lookups } from "./gen/gesta/v1/lookups_pb.js";
 import { Queries, type QueryResponse, QueryResponseSchema } from "./gen/gesta/v1/queries_pb.js";
@@ -29,6 +29,8 @@ export class QuerySender {
   readonly #cluster: Cluster;
   /** The last duration of each such statement, in milliseconds. */
   readonly #durations = new Map<string, number>();
+  /** When a query last began or returned a result. */
+  #activeAt = -Infinity;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -39,16 +41,19 @@ export class QuerySender {
     const { signal } = options;
     let timeoutMs = checkTimeout(options.timeoutMs ?? this.#cluster.settings.timeoutMs);
     const began = performance.now();
+    const sporadic = began - this.#activeAt > IDLE_TIMEOUT_MS; // a stream for one query costs more than a call
+    this.#activeAt = began;
     const fits = request.length <= MAX_REQUEST_BYTES;
     const decode = (encoded: Uint8Array) => {
       const response = fromBinary(QueryResponseSchema, encoded);
       if (!response.complete) throw unavailable("the server ended the query before its result was complete", "lost");
-      if (fits) this.#record(sql, performance.now() - began, encoded.length);
+      this.#activeAt = performance.now();
+      if (fits) this.#record(sql, this.#activeAt - began, encoded.length);
       return response;
     };
     const waitMs = Math.min(timeoutMs * TIMEOUT_SHARE, MAX_WAIT_MS);
     const expectedMs = this.#durations.get(sql) ?? Infinity;
-    if (fits && 2 * expectedMs < waitMs) {
+    if (fits && !sporadic && 2 * expectedMs < waitMs) {
       const response = await this.#lookup(request, decode, timeoutMs, waitMs, signal);
       if (response) return response;
       if (!signal?.aborted) this.#durations.delete(sql);

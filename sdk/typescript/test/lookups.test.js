@@ -151,6 +151,12 @@ test("the queries of a stream that breaks are repeated, and a new token gets a n
   assert.deepEqual(node.streams.at(-1).metadata.get("authorization"), ["Bearer second"]);
 });
 
+test("a sporadic query does not open a stream", async (t) => {
+  const { query, time } = await prepared(t, await fakeNode(t));
+  time.elapsedMs = 100;
+  assert.deepEqual([await query("a"), await query("b")], ["single a", "batch b"]);
+});
+
 test("traced queries are not batched", async (t) => {
   const original = grpc.Client.prototype.makeBidiStreamRequest;
   t.mock.method(grpc.Client.prototype, "makeBidiStreamRequest", function (...args) {
