@@ -43,6 +43,11 @@ export class Warnings {
     };
   }
 
+  /** Warns once of a change that `strict` does not refuse. */
+  advise({ logger }: Policy, subject: string, { field, pattern = field, problem }: Change): void {
+    if (this.#add(logger, subject, pattern)) logger.warn(`${subject}: ${pattern}: ${problem}`);
+  }
+
   /** Records a warning, and reports whether to log it. */
   #add(logger: object, subject: string, pattern: string): boolean {
     const subjects = this.#logged.get(logger) ?? new Map<string, Set<string>>();

@@ -24,6 +24,32 @@ export function hasToJson(value: object): value is { toJSON(): unknown } {
   return "toJSON" in value && typeof value.toJSON === "function";
 }
 
+/** Matches the use of a private field, also after TypeScript, Babel or esbuild has compiled it for an older target. */
+const PRIVATE_FIELD = /\.#[\w$]+(?![\w$(])|_(classPrivateField|private)[GS]et/g;
+const privateClasses = new WeakMap<object, boolean>();
+
+/** Reports whether an instance has private fields that neither `toJSON` nor a getter shows. */
+export function hasPrivateData(instance: object): boolean {
+  const prototype = Reflect.getPrototypeOf(instance);
+  if (!prototype || hasToJson(instance)) return false;
+  let found = privateClasses.get(prototype);
+  if (found === undefined) {
+    const members: { get?: unknown }[] = Object.values(Object.getOwnPropertyDescriptors(prototype));
+    const getters = members.map(({ get }) => String(get)).join();
+    const shown: string[] = getters.match(/\.#[\w$]+(?![\w$.[])/g) ?? [];
+    found = privateFieldsOf(prototype).some((name) => !shown.includes(name));
+    privateClasses.set(prototype, found);
+  }
+  return found;
+}
+
+/** Searches the source of a class and its base classes, because no API lists private fields. */
+export function privateFieldsOf(prototype: object | null): string[] {
+  if (!prototype) return [];
+  const own = String(prototype.constructor).match(PRIVATE_FIELD) ?? [];
+  return [...own, ...privateFieldsOf(Reflect.getPrototypeOf(prototype))];
+}
+
 export function ownValue(value: object, name: string): unknown {
   return Object.hasOwn(value, name) ? (value as Members)[name] : undefined;
 }
@@ -49,13 +75,13 @@ export function differences(left: unknown, right: unknown, source: unknown, limi
       if (Buffer.compare(a, b) !== 0) found.push([...path]);
     } else if (!isObject(a) || !isObject(b) || className(a) !== className(b)) {
       found.push([...path]);
-    } else if (types.isMap(a) || types.isSet(a)) {
+    } else if (isMapOrSet(a)) {
       visit(listed(a), listed(b), isObject(input) ? listed(input) : undefined);
     } else if (hasToJson(a) && hasToJson(b) && (types.isDate(a) || a.toJSON() !== a)) {
       visit(a.toJSON(), b.toJSON());
     } else {
       parents.push(a);
-      for (const name of new Set([...Object.keys(a), ...Object.keys(b)])) {
+      for (const name of keysOfBoth(a, b)) {
         if (isObject(input) && input[name] === undefined) continue;
         path.push(name);
         visit(ownValue(a, name), ownValue(b, name), isObject(input) ? input[name] : undefined);
@@ -68,25 +94,32 @@ export function differences(left: unknown, right: unknown, source: unknown, limi
   return found;
 }
 
+function keysOfBoth(a: object, b: object): string[] {
+  const added = Object.keys(b).filter((name) => !Object.prototype.propertyIsEnumerable.call(a, name));
+  return Object.keys(a).concat(added);
+}
+
 /** The depth at which `identical` gives up, since the values may be circular. */
 const MAX_DEPTH = 1000;
 
 /**
  * Reports whether two values certainly have the same content. It is faster and stricter than `difference`. With
- * `ordered`, their properties must also be in the same order.
+ * `ordered`, their properties must also be in the same order, and no instance may have private data.
  */
 export function identical(a: unknown, b: unknown, ordered: boolean, depth = 0): boolean {
   if (Object.is(a, b)) return true;
   if (!isObject(a) || !isObject(b) || depth > MAX_DEPTH) return false;
-  if (Array.isArray(a) && Array.isArray(b)) {
+  if (Array.isArray(a) && Array.isArray(b) && (a.constructor === Array || className(a) === "Array")) {
     return a.length === b.length && b.every((element, i) => identical(a[i], element, ordered, depth + 1));
   }
   if (Object.getPrototypeOf(a) !== Object.prototype || Object.getPrototypeOf(b) !== Object.prototype) {
     if (types.isUint8Array(a) && types.isUint8Array(b)) return Buffer.compare(a, b) === 0;
     if (className(a) !== className(b)) return false;
     if (types.isDate(a) && types.isDate(b)) return a.getTime() === b.getTime();
-    if (types.isMap(a) || types.isSet(a)) return identical(listed(a), listed(b), ordered, depth + 1);
-    if (!isPlain(a) && !identical(exposed(a), exposed(b), ordered, depth + 1)) return false;
+    if (ordered && hasPrivateData(a)) return false;
+    if (isMapOrSet(a) && !identical(listed(a), listed(b), ordered, depth + 1)) return false;
+    const hasClass = !["Object", "Map", "Set"].includes(className(a));
+    if (hasClass && !identical(exposed(a), exposed(b), ordered, depth + 1)) return false;
   }
   const names = Object.keys(a);
   const others = Object.keys(b);
@@ -98,7 +131,7 @@ export function identical(a: unknown, b: unknown, ordered: boolean, depth = 0): 
 }
 
 /** Returns what an instance shows of its private fields: its JSON, and the results of its class's getters. */
-function exposed(instance: Members): unknown {
+export function exposed(instance: Members): unknown {
   const members = Object.entries(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(instance)));
   try {
     const getters = members.filter(([, member]) => "get" in member).map(([name]) => instance[name]);
@@ -110,7 +143,11 @@ function exposed(instance: Members): unknown {
 
 /** Returns the entries of a Map or the elements of a Set as an array, and any other object as it is. */
 export function listed(value: object): Members {
-  return (types.isMap(value) || types.isSet(value) ? [...value] : value) as Members;
+  return (isMapOrSet(value) ? [...value] : value) as Members;
+}
+
+export function isMapOrSet(value: object): value is Map<unknown, unknown> | Set<unknown> {
+  return !isPlain(value) && (types.isMap(value) || types.isSet(value)); // the native checks are slower
 }
 
 /** Returns the path of the first key of parsed JSON that is in `names`, and that a schema's output lacks. */

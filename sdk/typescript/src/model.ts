@@ -5,8 +5,9 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
 import type { Action } from "./actions.js";
 import { type Change, ignore, type Policy, type Report, Warnings } from "./changes.js";
-import { checkArray, checkFlag, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, decodeReceived, encode, encodeAgain, encodeAs, encodeTyped, type Payload, type Schema, synchronous, type TypedPayload } from "./codec.js";
-import { difference } from "./compare.js";
+import { changeAt, checkArray, checkFlag, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, decodeReceived, encode, encodeAgain, encodeAs, encodeTyped, type Payload, type Schema, synchronous, type TypedPayload } from "./codec.js";
+import { difference, identical, isObject, type Members, ownValue, type Path } from "./compare.js";
+import { planRestore, type Restore } from "./containers.js";
 import type { CommandSchemas, Context, EntityDefinition, EventSchemas } from "./definition.js";
 import { encodeAction, type StoredAction } from "./encode-action.js";
 import { GestaError, invalid, messageOf, reject, Rejection, Retry } from "./errors.js";
@@ -14,15 +15,19 @@ import { encodeEvent, MAX_UINT32, type NewEvent, type RecordedEvent } from "./ev
 import { type EntityState, EntityStateSchema } from "./gen/gesta/v1/entities_pb.js";
 import type { Event } from "./gen/gesta/v1/event_pb.js";
 import { type EntityKind, EntityKindSchema } from "./gen/gesta/v1/runtime_pb.js";
+import { lossesOf } from "./losses.js";
 import { normalizeEvent, reportStripped } from "./normalize.js";
 import { defaults } from "./options.js";
 import { filesOf, PROTOBUF_TYPE, ProtoCodec, protoOf } from "./proto-codec.js";
+import { hideKeys } from "./shapes.js";
 import { checkpoint, sharedObjects } from "./shared.js";
 
 /** The type of the event that deletes an entity. */
 export const TOMBSTONE = "gesta.deleted";
 /** Follows the type of a state that the server must not use as a snapshot. Older servers pass it on to the caller. */
 export const INCOMPLETE_STATE = ":incomplete";
+
+const LOSS_SAMPLE_INTERVAL = 257;
 
 const definitionMembers = [
   ...["kind", "state", "initial", "commands", "events", "replies", "sends", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],
@@ -68,7 +73,11 @@ export class Model {
   readonly #stateVersion: number;
   readonly #strict: boolean;
   readonly #warnings = new Warnings();
+  readonly #sample: unknown; // an initial state
+  readonly #restore: Restore | undefined;
   #shared: object[] | undefined;
+  #hadLosses = false;
+  #snapshots = 0;
 
   constructor(readonly definition: EntityDefinition<Schema, CommandSchemas, EventSchemas, unknown>) {
     const d = definition;
@@ -91,7 +100,10 @@ export class Model {
     this.#stateVersion = uint32(d.stateVersion, "stateVersion");
     this.#strict = checkFlag(d.strict, "strict");
     this.description = this.#describe();
-    this.writeState(this.initial(), 0);
+    this.#sample = this.initial();
+    const copy = this.#readBack(this.encodeState(this.#sample, this.reporter(defaults, "state")));
+    this.#restore = protoOf(d.state) ? undefined : planRestore(this.#sample, copy, () => this.#sharedObjects());
+    this.writeState(this.#sample, 0, ignore, ignore);
   }
 
   #addEvent(type: string, schemas: EventSchemas[string]): void {
@@ -149,8 +161,23 @@ export class Model {
 
   /** Returns a function that undoes later changes to the objects that all initial states share, if there are any. */
   checkpointShared(): (() => void) | undefined {
-    this.#shared ??= sharedObjects(this.initial(), this.initial());
-    return this.#shared.length > 0 ? checkpoint(this.#shared) : undefined;
+    const shared = this.#sharedObjects();
+    return shared.length > 0 ? checkpoint(shared) : undefined;
+  }
+
+  #sharedObjects(): object[] {
+    return (this.#shared ??= sharedObjects(this.initial(), this.initial()));
+  }
+
+  /** Reports whether any state has had a part that its snapshot lacks. */
+  get hadLosses(): boolean {
+    return this.#hadLosses;
+  }
+
+  /** Reports whether two states are certainly interchangeable. */
+  sameState(a: unknown, b: unknown): boolean {
+    // Searching for hidden properties is slow, so it is limited to the kinds that have had any.
+    return identical(a, b, true) && !(this.#hadLosses && lossesOf(a, b, () => true).length > 0);
   }
 
   #commandSchema(type: string): Schema {
@@ -337,23 +364,77 @@ export class Model {
     return protoOf(this.definition.state)?.encode(state, "state") ?? encodeTyped(state, "state", report);
   }
 
-  /** Encodes a state as a snapshot. Throws if the snapshot would be loaded as a different state, and reports hidden data. */
-  writeState(state: unknown, revision: number, report: Report = this.reporter(defaults, "state")): EntityState {
-    const payload = this.encodeState(state, report);
-    const advice = protoOf(this.definition.state)
-      ? "build the state and its nested messages with create(), and round the value of a float field with Math.fround()"
-      : "the state must survive JSON and its schema unchanged, so the schema must declare each property and its exact type";
-    let loaded: unknown;
+  /**
+   * Encodes a state as a snapshot. Throws if the snapshot would be loaded with different data, and reports hidden data.
+   * `reportLoss` receives the parts that would be loaded with the same data, but may behave differently.
+   */
+  writeState(
+    state: unknown,
+    revision: number,
+    report: Report = this.reporter(defaults, "state"),
+    reportLoss?: Report,
+  ): EntityState {
+    let payload = this.encodeState(state, report);
+    const loaded = this.#withContainers(this.#readBack(payload));
+    const field = difference(state, loaded, "state");
+    if (field) throw invalid(field, `changes when it is stored and loaded; ${this.#stateAdvice()}`);
+    if (reportLoss && !protoOf(this.definition.state)) this.#reportLosses(state, loaded, reportLoss);
+    // A schema may reorder members. Encoding its output gives the same bytes after a replay, which checkReplay requires.
+    if (!identical(state, loaded, true)) payload = this.encodeState(loaded, ignore);
+    return create(EntityStateSchema, { type: this.#stateType, version: this.#stateVersion, ...payload, revision: BigInt(revision) });
+  }
+
+  #reportLosses(state: unknown, loaded: unknown, report: Report): void {
+    for (const { path, problem } of lossesOf(state, loaded, (at, object) => this.#isDictionary(state, at, object))) {
+      this.#hadLosses = true;
+      report(changeAt(this.definition.state, state, "state", path, problem));
+    }
+  }
+
+  /** Counts a snapshot, and reports whether to search it for losses, which is too slow for every command. */
+  sampleSnapshot(): boolean {
+    this.#snapshots++;
+    return this.#snapshots < LOSS_SAMPLE_INTERVAL || this.#snapshots % LOSS_SAMPLE_INTERVAL === 0;
+  }
+
+  #readBack(payload: Payload): unknown {
     try {
-      loaded = decodeAs(this.definition.state, payload, "state");
+      return decodeAs(this.definition.state, payload, "state");
     } catch (cause) {
       if (!(cause instanceof GestaError)) throw cause;
-      throw new GestaError("invalid", `${messageOf(cause)}; ${advice}`, { details: cause.details, cause });
+      throw new GestaError("invalid", `${messageOf(cause)}; ${this.#stateAdvice()}`, { details: cause.details, cause });
     }
-    const field = difference(state, loaded, "state");
-    if (field) throw invalid(field, `changes when it is stored and loaded; ${advice}`);
-    // A schema may reorder members. Encoding its output gives the same bytes after a replay, which checkReplay requires.
-    return create(EntityStateSchema, { type: this.#stateType, version: this.#stateVersion, ...this.encodeState(loaded, ignore), revision: BigInt(revision) });
+  }
+
+  #stateAdvice(): string {
+    return protoOf(this.definition.state)
+      ? "build the state and its nested messages with create(), and round the value of a float field with Math.fround()"
+      : "the state must survive JSON and its schema unchanged, so the schema must declare each property and its exact type";
+  }
+
+  /**
+   * Reports whether a program is likely to iterate over an object in a state: its values have one type, and it is a
+   * record or part of the initial state. Most other objects differ from their schema's order without any effect.
+   */
+  #isDictionary(state: unknown, path: Path, object: Members): boolean {
+    const values = Object.values(object).filter((value) => value !== undefined);
+    if (values.some((value) => typeof value !== typeof values[0])) return false;
+    const initial = path.reduce((part, name) => (isObject(part) ? ownValue(part, name) : undefined), this.#sample);
+    return isObject(initial) || hideKeys(this.definition.state, state, [...path, ""]).at(-1) === "*";
+  }
+
+  /** Logs a loss that `writeState` has reported, once for each field. */
+  warnOfLoss(policy: Policy, loss: Change): void {
+    this.#warnings.advise(policy, `state of ${this.kind}`, loss);
+  }
+
+  /** Is like `readState`, for a state that `decide` and `fold` will receive. It has the initial state's containers. */
+  loadState(snapshot: Snapshot): unknown {
+    return this.#withContainers(this.readState(snapshot));
+  }
+
+  #withContainers(state: unknown): unknown {
+    return this.#restore ? this.#restore(state, this.initial()) : state;
   }
 
   /** Decodes a snapshot of the current version, or of one in `oldStates`. */

@@ -2,7 +2,6 @@
 // command would be slow, so a session only records its latest snapshot and the events after it. A second state, which
 // `decide` never receives, is folded from them when it is needed.
 
-import { identical } from "./compare.js";
 import type { Model, Snapshot, StoredEvent } from "./model.js";
 
 /** The size at which the recorded events are folded and discarded. */
@@ -40,6 +39,11 @@ export class Shadow {
     return this.#truncated && !this.#second;
   }
 
+  /** The number of events that building a second state would fold, or Infinity if it cannot be built again. */
+  get length(): number {
+    return this.#truncated ? Infinity : this.#events.length;
+  }
+
   /** Returns the approximate memory usage, given that of a state. */
   size(stateBytes: number): number {
     return (this.#snapshot?.data.length ?? 0) + this.#eventBytes + (this.#second ? stateBytes : 0);
@@ -59,7 +63,7 @@ export class Shadow {
   /** Returns the session's state if it is what the events produce, and otherwise a state that is. */
   restore(state: unknown): unknown {
     const second = this.#fold();
-    if (identical(state, second, true)) return state;
+    if (this.model.sameState(state, second)) return state;
     this.#second = undefined;
     return second;
   }
@@ -76,6 +80,6 @@ export class Shadow {
 
   #start(): unknown {
     const snapshot = this.#snapshot;
-    return snapshot ? this.model.readState({ ...snapshot, data: unpack(snapshot.data) }) : this.model.initial();
+    return snapshot ? this.model.loadState({ ...snapshot, data: unpack(snapshot.data) }) : this.model.initial();
   }
 }

@@ -13,7 +13,7 @@ export function sharedObjects(a: unknown, b: unknown): object[] {
 
 /** Records the content of objects at any depth, and returns the function that restores it. */
 export function checkpoint(objects: readonly object[]): () => void {
-  const steps = [...reachable(objects)].map(record);
+  const steps = [...reachable(objects)].flatMap(record);
   return () => {
     for (const step of steps) step();
   };
@@ -32,12 +32,12 @@ function partsOf(object: object): unknown[] {
   return types.isUint8Array(object) ? [] : Object.values(object);
 }
 
-function record(object: object): () => void {
-  if (types.isDate(object)) return object.setTime.bind(object, object.getTime());
-  if (types.isUint8Array(object)) return object.set.bind(object, Uint8Array.from(object));
+function record(object: object): (() => void)[] {
+  if (types.isDate(object)) return [object.setTime.bind(object, object.getTime())];
+  if (types.isUint8Array(object)) return [object.set.bind(object, Uint8Array.from(object))];
   if (types.isMap(object) || types.isSet(object)) {
     const entries = [...object.entries()];
-    return () => {
+    const restoreEntries = () => {
       const current = [...object.entries()].flat();
       const same = object.size === entries.length && entries.flat().every((part, i) => Object.is(part, current[i]));
       if (same) return; // the methods of a read-only collection throw
@@ -47,7 +47,12 @@ function record(object: object): () => void {
         else object.add(value);
       }
     };
+    return [restoreEntries, recordProperties(object)];
   }
+  return [recordProperties(object)];
+}
+
+function recordProperties(object: object): () => void {
   const members = Object.entries(Object.getOwnPropertyDescriptors(object));
   return () => {
     // Deleting all properties restores their order. Reflect does not throw for a frozen object.

@@ -20,6 +20,10 @@ const MAX_TEXT_BYTES = 4 << 10;
 const MAX_OPTIONAL_STATE_BYTES = 4 << 20;
 /** The approximate size of a session without its state. */
 const SESSION_OVERHEAD = 256;
+/** A snapshot that follows this many events is always searched for losses. */
+const MANY_EVENTS = 50;
+/** How many events a shadow records instead of starting from a snapshot that may have losses. */
+const MAX_LOSSLESS_EVENTS = 1000;
 
 /** The handler's copy of an entity. */
 interface Session {
@@ -165,7 +169,7 @@ export class Worker {
       return cached && cached.revision <= revision ? cached : undefined;
     }
     if (id !== 0n) this.#cache.take(this.#attachment, kind, key);
-    const state = carried ? model.readState(carried) : model.initial();
+    const state = carried ? model.loadState(carried) : model.initial();
     return {
       attachment: this.#attachment,
       model,
@@ -296,11 +300,19 @@ function apply(session: Session, accepted: Accepted, returnState: boolean, wante
 function snapshot(session: Session): EntityState {
   const { model } = session;
   const changes: Change[] = [];
-  const state = model.writeState(session.state, session.revision, (change) => changes.push(change));
+  const losses: Change[] = [];
+  const infrequent = !model.hadLosses && (session.shadow?.length ?? 0) >= MANY_EVENTS;
+  const sampled = model.sampleSnapshot();
+  const reportLoss = infrequent || sampled ? (loss: Change) => losses.push(loss) : undefined;
+  const state = model.writeState(session.state, session.revision, (change) => changes.push(change), reportLoss);
   for (const change of changes) model.reporter(session.policy, "state")(change);
   session.incomplete = changes.length > 0;
   if (session.incomplete) state.type += INCOMPLETE_STATE;
-  if (!session.incomplete && model.definition.snapshotEvery !== "never") session.shadow &&= new Shadow(model, state);
+  const stored = !session.incomplete && model.definition.snapshotEvery !== "never";
+  if (stored) for (const loss of losses) model.warnOfLoss(session.policy, loss);
+  // A rejection brings back the shadow's snapshot with its losses, so a lossy one is used only to limit the folding.
+  const replacesShadow = !model.hadLosses || (session.shadow?.length ?? 0) >= MAX_LOSSLESS_EVENTS;
+  if (stored && replacesShadow) session.shadow &&= new Shadow(model, state);
   session.checked = true;
   session.stateBytes = state.data.length;
   session.foldedBytes = 0;

@@ -104,9 +104,9 @@ export class Step {
     const state = this.replay();
     const snapshot = model.writeState(state, revision);
     const decided = decide(state);
-    assertSame(state, model.readState(snapshot), "decide modified the state");
+    assertSame(state, model.loadState(snapshot), "decide modified the state");
     assertSame(describe(model, decide(state)), describe(model, decided), "decide is not deterministic");
-    const restored = model.readState(snapshot);
+    const restored = model.loadState(snapshot);
     assertSame(describe(model, decide(restored)), describe(model, decided), "the decision differs on a state that is restored from a snapshot");
     if (decided instanceof Rejection || decided instanceof Retry) return new Step(model, this.events, this.deletedAt, decided, context);
     const refused = refusal(decided, model.description.sends);
@@ -126,7 +126,7 @@ export class Step {
     const { model } = this;
     const replay = () => this.events.reduce((state, event) => model.replay(state, event), model.initial());
     // Comparing with a snapshot also detects an initial state that is shared between entities and modified by fold.
-    const first = model.readState(model.writeState(replay(), 0));
+    const first = model.loadState(model.writeState(replay(), 0));
     const second = replay();
     assertSame(second, first, "initial or fold is not deterministic");
     return second;

@@ -1,0 +1,103 @@
+// Finds what a snapshot loses of a state although their data is equal: prototypes, hidden properties and order.
+
+import { types } from "node:util";
+
+import {
+  className,
+  difference,
+  exposed,
+  hasPrivateData,
+  hasToJson,
+  isMapOrSet,
+  isObject,
+  isPlain,
+  listed,
+  type Members,
+  ownValue,
+  type Path,
+  privateFieldsOf,
+} from "./compare.js";
+
+/** An object that can behave differently after a snapshot. */
+export interface Loss {
+  path: Path;
+  /** The cause and the remedy. */
+  problem: string;
+}
+
+const MAX_LOSSES = 32;
+const REMEDY = "use plain data, or restore it with a transformation in the schema";
+const REORDERED = "has its properties in the schema's order after a snapshot; create them in that order, or use a Map";
+
+/** Compares an encodable state with its loaded copy. `isOrdered` selects the objects whose order of keys counts. */
+export function lossesOf(state: unknown, loaded: unknown, isOrdered: (path: Path, object: Members) => boolean): Loss[] {
+  const losses: Loss[] = [];
+  const path: string[] = [];
+  const visit = (a: Members, b: unknown): void => {
+    if (a === b || !isObject(b) || hasToJson(a) || ArrayBuffer.isView(a) || losses.length >= MAX_LOSSES) return;
+    const lost = lostPart(a, b);
+    if (lost) losses.push({ path: [...path], problem: `loses ${lost} in a snapshot; ${REMEDY}` });
+    else if (isReordered(a, b) && isOrdered(path, a)) losses.push({ path: [...path], problem: REORDERED });
+    const members = listed(a);
+    const others = listed(b);
+    for (const name of Array.isArray(members) ? members.keys() : Object.keys(members)) {
+      const member = members[name];
+      if (!isObject(member)) continue;
+      path.push(String(name));
+      visit(member, others[name]);
+      path.pop();
+    }
+  };
+  if (isObject(state)) visit(state, loaded);
+  return losses;
+}
+
+/** Describes what an object has and its loaded copy lacks, apart from its members. */
+export function lostPart(object: Members, loaded: Members): string | undefined {
+  if (types.isProxy(object) !== types.isProxy(loaded)) return "whether it is a proxy";
+  if (!haveLikePrototypes(object, loaded)) return "its prototype";
+  if (!isPlain(object) && losesPrivateFields(object, loaded)) return "its private fields";
+  const lost = hiddenProperties(object).some(([name, property]) => {
+    const other = Object.getOwnPropertyDescriptor(loaded, name);
+    if ("get" in property) return !other || !("get" in other);
+    if (typeof property.value === "function") return String(property.value) !== String(other?.value);
+    return difference(property.value, other?.value, "") !== undefined;
+  });
+  return lost ? "a getter or a property that JSON omits" : undefined;
+}
+
+function losesPrivateFields(instance: Members, loaded: Members): boolean {
+  // Those of a collection are normally settings, such as a comparator, which the initial state or the schema supplies.
+  if (hasPrivateData(instance) && !isMapOrSet(instance)) return true;
+  const gettersDiffer = () => difference(exposed(instance), exposed(loaded), "") !== undefined;
+  return privateFieldsOf(Reflect.getPrototypeOf(instance)).length > 0 && gettersDiffer();
+}
+
+/** Returns the own properties that JSON omits, or stores only the current result of. */
+export function hiddenProperties(object: object): [string | symbol, PropertyDescriptor][] {
+  const hidden: [string | symbol, PropertyDescriptor][] = [];
+  if (Array.isArray(object)) return hidden;
+  const storesProperties = !isMapOrSet(object);
+  for (const name of Reflect.ownKeys(object)) {
+    const property = Object.getOwnPropertyDescriptor(object, name) ?? {};
+    const stored = storesProperties && typeof name === "string" && property.enumerable && "value" in property;
+    if (!stored) hidden.push([name, property]);
+  }
+  return hidden;
+}
+
+/** Compares prototypes by name and depth, because they may come from two realms or from two calls of `initial`. */
+function haveLikePrototypes(a: object, b: object): boolean {
+  const left = Reflect.getPrototypeOf(a);
+  const right = Reflect.getPrototypeOf(b);
+  if (left === right) return true;
+  return left !== null && right !== null && className(a) === className(b) && haveLikePrototypes(left, right);
+}
+
+function isReordered(a: object, b: object): boolean {
+  if (Array.isArray(a)) return false;
+  const others = Object.keys(b).filter((name) => ownValue(b, name) !== undefined);
+  return Object.keys(a)
+    .filter((name) => ownValue(a, name) !== undefined)
+    .some((name, i) => name !== others[i]);
+}
