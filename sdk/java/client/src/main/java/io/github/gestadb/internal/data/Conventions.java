@@ -94,6 +94,7 @@ final class Conventions extends JacksonAnnotationIntrospector {
 
     @Override
     public JsonPOJOBuilder.@Nullable Value findPOJOBuilderConfig(MapperConfig<?> config, AnnotatedClass builder) {
+        IgnoredAnnotations.reportBuilder(builder.getRawType());
         JsonPOJOBuilder.Value own = super.findPOJOBuilderConfig(config, builder);
         return own == null ? Jackson2.builderConfig(builder) : own;
     }

@@ -123,7 +123,8 @@ final class DeclaredFormats extends ValueDeserializerModifier {
             if (input.isNumber() && written.isNumber()) {
                 return input.decimalValue().compareTo(written.decimalValue()) == 0;
             }
-            return input.isValueNode() && written.isValueNode()
+            boolean scalars = input.isValueNode() && written.isValueNode();
+            return scalars
                     ? input.asString().equals(written.asString())
                     : input.toString().equals(written.toString());
         }

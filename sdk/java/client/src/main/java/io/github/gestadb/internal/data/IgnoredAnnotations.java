@@ -11,6 +11,7 @@ import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -46,10 +47,21 @@ final class IgnoredAnnotations {
         report(type.getRawType(), Jackson2.builder(type) != null);
     }
 
+    /** Reports a builder's annotations under its enclosing class, from which Lombok copies them. */
+    static void reportBuilder(Class<?> builder) {
+        reportDeclared(builder, Objects.requireNonNullElse(builder.getEnclosingClass(), builder), true);
+    }
+
     private static void report(@Nullable Class<?> type, boolean usesBuilder) {
         if (type == null || Types.isPlatform(type)) {
             return;
         }
+        reportDeclared(type, type, usesBuilder);
+        report(type.getSuperclass(), usesBuilder);
+        Arrays.stream(type.getInterfaces()).forEach(parent -> report(parent, usesBuilder));
+    }
+
+    private static void reportDeclared(Class<?> type, Class<?> subject, boolean usesBuilder) {
         Map<String, Set<String>> places = new TreeMap<>();
         annotationsByProperty(type).forEach((property, annotations) -> {
             for (Annotation annotation : annotations) {
@@ -59,17 +71,15 @@ final class IgnoredAnnotations {
                 }
             }
         });
-        places.forEach((name, properties) -> Warnings.once(
-                type,
-                name,
-                "@" + name + " on " + String.join(", ", properties)
-                        + " is ignored, because the SDK uses Jackson 3; add "
-                        + (name.startsWith(Jackson2.PACKAGE)
-                                ? "@" + name.replace(Jackson2.PACKAGE, JACKSON_3)
-                                : "the equivalent Jackson annotation")
-                        + ", and keep stored data readable, for example with @JsonAlias"));
-        report(type.getSuperclass(), usesBuilder);
-        Arrays.stream(type.getInterfaces()).forEach(parent -> report(parent, usesBuilder));
+        places.forEach((name, properties) -> Warnings.once(subject, name, message(name, properties)));
+    }
+
+    private static String message(String annotation, Set<String> properties) {
+        String replacement = annotation.startsWith(Jackson2.PACKAGE)
+                ? "@" + annotation.replace(Jackson2.PACKAGE, JACKSON_3)
+                : "the equivalent Jackson annotation";
+        return "@%s on %s is ignored, because the SDK uses Jackson 3; add %s, and @JsonAlias if a stored name changes"
+                .formatted(annotation, String.join(", ", properties), replacement);
     }
 
     private static Map<String, Set<Annotation>> annotationsByProperty(Class<?> type) {
@@ -111,7 +121,7 @@ final class IgnoredAnnotations {
             return neighbors.stream().noneMatch(other -> replaces(other, name));
         }
         Set<String> attributes = Jackson2.attributes(annotation).keySet();
-        if (usesBuilder && attributes.equals(Set.of("builder"))) {
+        if (usesBuilder && (name.equals("JsonPOJOBuilder") || attributes.equals(Set.of("builder")))) {
             return false;
         }
         return neighbors.stream()

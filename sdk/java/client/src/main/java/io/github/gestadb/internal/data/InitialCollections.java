@@ -128,7 +128,7 @@ final class InitialCollections {
 
     private void visitFields(Object value, @Nullable Prototype prototype) {
         List<Layout.Slot> slots = Layout.of(value).slots();
-        Map<Layout.Slot, Prototype> initial = new IdentityHashMap<>(slots.size());
+        var initial = new IdentityHashMap<Layout.Slot, Prototype>(slots.size());
         List<Object> targets = new ArrayList<>(List.of(value));
         if (prototype != null && !hasView(value)) {
             slots.forEach(slot -> initial.put(slot, prototype.field(slot)));
@@ -171,7 +171,7 @@ final class InitialCollections {
     private Object visitField(Object owner, Layout.Slot slot, Object decoded, @Nullable Prototype prototype) {
         Object restored =
                 visit(decoded, prototype, owner.getClass(), slot.member().name());
-        return restored == decoded || slot.member().field().getType().isInstance(restored) ? restored : decoded;
+        return restored == decoded || slot.type().isInstance(restored) ? restored : decoded;
     }
 
     private Object visitContainer(Object value, @Nullable Prototype prototype, Class<?> owner, String field) {

@@ -11,6 +11,7 @@ import io.github.gestadb.GestaException;
 import io.github.gestadb.RejectedException;
 import java.lang.reflect.AnnotatedElement;
 import java.math.BigDecimal;
+import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -60,6 +61,7 @@ import tools.jackson.databind.type.LogicalType;
 public final class Json {
     public static final String CONTENT_TYPE = "application/json";
 
+    private static final JsonFormat.Value AS_STRING = JsonFormat.Value.forShape(JsonFormat.Shape.STRING);
     private static final List<JacksonModule> KOTLIN = kotlinModule();
     private static final Map<Object, JacksonModule> MODULES = new LinkedHashMap<>();
     private static final List<Runnable> CACHE_RESETS = new CopyOnWriteArrayList<>();
@@ -99,6 +101,8 @@ public final class Json {
                 .enable(StreamWriteFeature.USE_FAST_DOUBLE_WRITER) // The JDK's digits depend on its version.
                 .disable(EnumFeature.READ_ENUMS_USING_TO_STRING, EnumFeature.WRITE_ENUMS_USING_TO_STRING)
                 .enable(DateTimeFeature.WRITE_DATES_WITH_ZONE_ID)
+                // Without a shape, that feature would override a property's pattern.
+                .withConfigOverride(ZonedDateTime.class, times -> times.setFormat(AS_STRING))
                 .disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
                 .enable(JsonNodeFeature.USE_BIG_DECIMAL_FOR_FLOATS)
                 .defaultLocale(Locale.ROOT);
@@ -116,7 +120,6 @@ public final class Json {
         var collections = new SimpleModule("gesta-collections")
                 .setSerializerModifier(new StableOrder())
                 .addAbstractTypeMapping(Set.class, LinkedHashSet.class);
-        var asString = JsonFormat.Value.forShape(JsonFormat.Shape.STRING);
         return storedFormat()
                 .annotationIntrospector(new Conventions())
                 // The deserializers of an earlier module wrap those of a later one.
@@ -129,7 +132,7 @@ public final class Json {
                 .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT, DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                 .enable(EnumFeature.FAIL_ON_NUMBERS_FOR_ENUMS)
                 .defaultLeniency(false)
-                .withConfigOverride(BigDecimal.class, decimals -> decimals.setFormat(asString))
+                .withConfigOverride(BigDecimal.class, decimals -> decimals.setFormat(AS_STRING))
                 .withCoercionConfig(LogicalType.Textual, text -> {
                     text.setCoercion(CoercionInputShape.Integer, CoercionAction.Fail);
                     text.setCoercion(CoercionInputShape.Float, CoercionAction.Fail);
@@ -143,10 +146,6 @@ public final class Json {
                 .filter(module -> module.type().getSimpleName().equals("KotlinModule"))
                 .map(Supplier::get)
                 .toList();
-    }
-
-    static boolean usesKotlinModule(Class<?> type) {
-        return !KOTLIN.isEmpty() && Types.isKotlin(type);
     }
 
     /** Reports whether a serializer or deserializer is Jackson's or the SDK's, and not the application's. */
@@ -205,10 +204,10 @@ public final class Json {
         if (error.getCause() instanceof ClassCastException && !(error instanceof ValueInstantiationException)) {
             return "a value has the wrong class; if the collection is sorted, initialize its field with a comparator";
         }
-        if (error instanceof InvalidNullException missing) {
-            if (missing.getTargetType() != null && missing.getTargetType().isPrimitive()) {
-                return RequiredPrimitives.PROBLEM;
-            }
+        if (isMissingPrimitive(error)) {
+            return RequiredPrimitives.PROBLEM;
+        }
+        if (error instanceof InvalidNullException) {
             return "a value is required, because the component is neither Optional nor @Nullable";
         }
         if (error instanceof InvalidTypeIdException unknown) {
@@ -229,6 +228,16 @@ public final class Json {
         return error instanceof StreamReadException
                 ? "malformed JSON"
                 : "cannot convert the value (" + error.getClass().getSimpleName() + ")";
+    }
+
+    private static boolean isMissingPrimitive(JacksonException error) {
+        if (!(error instanceof MismatchedInputException mismatch) || mismatch.getTargetType() == null) {
+            return false;
+        }
+        // Jackson has no exception class for a parameter that Kotlin requires.
+        boolean missing = error instanceof InvalidNullException
+                || error.getOriginalMessage().startsWith("Missing required");
+        return missing && mismatch.getTargetType().isPrimitive();
     }
 
     /** Returns the properties that a type reads, unless it is not an object with a fixed set of them. */

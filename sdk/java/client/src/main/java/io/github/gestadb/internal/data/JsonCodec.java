@@ -13,6 +13,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.exc.StreamReadException;
 import tools.jackson.databind.ObjectReader;
 import tools.jackson.databind.ObjectWriter;
 
@@ -40,12 +41,23 @@ final class JsonCodec extends Codec<Object> {
     private Encoded<Object> encode(String root, Object value, @Nullable Supplier<?> initialState) {
         try {
             byte[] json = writer.writeValueAsBytes(value);
-            Object copy = InitialCollections.read(reader, json, initialState);
+            Object copy;
+            try {
+                copy = InitialCollections.read(reader, json, initialState);
+            } catch (StreamReadException e) {
+                json = withoutDuplicateNames(json);
+                copy = InitialCollections.read(reader, json, initialState);
+            }
             boolean complete = Comparison.verify(root, value, copy, initialState != null);
             return new Encoded<>(payload(json), requireNonNull(copy), complete);
         } catch (JacksonException e) {
             throw Json.invalid(root, e);
         }
+    }
+
+    /** Jackson writes a name twice if both a type ID and a property have it. */
+    private static byte[] withoutDuplicateNames(byte[] json) {
+        return Json.lenientMapper().writeValueAsBytes(Json.lenientMapper().readTree(json));
     }
 
     /** Encodes a container whose type arguments are unknown. Each element must survive as its own class. */

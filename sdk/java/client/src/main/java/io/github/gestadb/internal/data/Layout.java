@@ -16,6 +16,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
+import tools.jackson.databind.annotation.JsonDeserialize;
 import tools.jackson.databind.introspect.BeanPropertyDefinition;
 
 /** Describes where the instances of a class keep their content, for the code that traverses values. */
@@ -35,11 +36,12 @@ record Layout(Kind kind, List<Slot> slots) {
     /**
      * An instance field.
      *
+     * @param type the declared class, or the one that an annotation selects
      * @param stored whether Jackson writes it as a property
      * @param lazy whether it caches a lazy property of Kotlin or Lombok
      * @param flat whether its type has only immutable values
      */
-    record Slot(Types.Member member, boolean stored, boolean lazy, boolean flat) {
+    record Slot(Types.Member member, Class<?> type, boolean stored, boolean lazy, boolean flat) {
         @Nullable
         Object get(Object owner) {
             try {
@@ -91,12 +93,22 @@ record Layout(Kind kind, List<Slot> slots) {
             boolean property = type.isRecord()
                     || properties.contains(field.getName())
                     || properties.contains(field.getName().replaceFirst(FIELD_PREFIX, ""));
-            slots.add(new Slot(member, property && !lazy && !member.ignored(), lazy, isFlat(field.getType(), 0)));
+            slots.add(new Slot(
+                    member,
+                    decodedType(field),
+                    property && !lazy && !member.ignored(),
+                    lazy,
+                    isFlat(field.getType(), 0)));
         }
         if (container) {
             return new Layout(Kind.CONTAINER, slots);
         }
         return new Layout(hasConstantFields(type, 0) ? Kind.IMMUTABLE : Kind.OBJECT, slots);
+    }
+
+    private static Class<?> decodedType(Field field) {
+        JsonDeserialize explicit = Types.annotation(field, JsonDeserialize.class);
+        return explicit == null || explicit.as() == Void.class ? field.getType() : explicit.as();
     }
 
     private static Kind kindWithoutFields(Class<?> type) {

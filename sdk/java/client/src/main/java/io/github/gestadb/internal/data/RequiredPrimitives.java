@@ -30,7 +30,7 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
     public ValueDeserializer<?> modifyDeserializer(
             DeserializationConfig config, BeanDescription.Supplier bean, ValueDeserializer<?> standard) {
         boolean applies = bean.getBeanClass().isPrimitive() && standard.handledType() != null;
-        return applies ? new Required(standard, null) : standard;
+        return applies ? new Required(standard, false) : standard;
     }
 
     private static boolean mayBeAbsent(DeserializationContext context, CreatorProperty parameter) {
@@ -50,9 +50,9 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
     }
 
     private static final class Required extends DelegatingDeserializer {
-        private final @Nullable CreatorProperty parameter;
+        private final boolean parameter;
 
-        Required(ValueDeserializer<?> standard, @Nullable CreatorProperty parameter) {
+        Required(ValueDeserializer<?> standard, boolean parameter) {
             super(standard);
             this.parameter = parameter;
         }
@@ -70,18 +70,15 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
                 return standard;
             }
             boolean hasOwnRule = creator.getMetadata().getValueNulls() != null;
-            return hasOwnRule || mayBeAbsent(context, creator) ? standard : new Required(standard, creator);
+            return hasOwnRule || mayBeAbsent(context, creator) ? standard : new Required(standard, true);
         }
 
         @Override
         public Object getAbsentValue(DeserializationContext context) {
-            if (parameter == null || context.getAttribute(ENFORCED) == null) {
+            if (!parameter || context.getAttribute(ENFORCED) == null) {
                 return super.getAbsentValue(context);
             }
-            var refusal = new Refusal(PROBLEM);
-            Class<?> owner = parameter.getMember().getDeclaringClass();
-            // Jackson adds the parameter to the path, but its Kotlin module does not.
-            throw Json.usesKotlinModule(owner) ? refusal.prependPath(owner, parameter.getName()) : refusal;
+            throw new Refusal(PROBLEM);
         }
     }
 }

@@ -9,6 +9,7 @@ import com.fasterxml.jackson.annotation.JacksonAnnotationsInside;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.databind.PropertyNamingStrategies;
@@ -86,6 +87,20 @@ class AnnotationsTest {
         }
     }
 
+    static final class OnFinalField {
+        @Scrambled
+        private final String value;
+
+        @JsonCreator
+        OnFinalField(@JsonProperty("value") String value) {
+            this.value = value;
+        }
+
+        public String getValue() {
+            return value;
+        }
+    }
+
     static final class OnParameter {
         public final String value;
 
@@ -119,6 +134,7 @@ class AnnotationsTest {
                 new Wrapped(new Text("secret")),
                 new Unrelated("secret"),
                 new OnField(),
+                new OnFinalField("secret"),
                 new OnParameter("secret"),
                 Map.of("value", new Card("secret")))) {
             var error = assertThrows(GestaException.class, () -> Data.of(value), value::toString);
@@ -166,6 +182,14 @@ class AnnotationsTest {
         assertThrows(GestaException.class, () -> Data.json("{\"value\":1.5}").as(Count.class));
         assertEquals(new Count(1), Data.json("{\"value\":1}").as(Count.class));
         assertEquals(new Id(1), Data.of(new Id(1)).as(Id.class));
+    }
+
+    @Test
+    void storesATypeIdThatIsAlsoAPropertyOnce() {
+        @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME, property = "type", visible = true)
+        record Cat(String type) {}
+        assertEquals("{\"type\":\"Cat\"}", Data.of(new Cat("Cat")).text());
+        assertThrows(GestaException.class, () -> Data.of(new Cat("Dog")));
     }
 
     @Test

@@ -17,6 +17,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
@@ -27,6 +28,7 @@ import java.util.TreeSet;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import tools.jackson.databind.annotation.JsonDeserialize;
 
 class CollectionsTest {
     @RegisterExtension
@@ -147,6 +149,14 @@ class CollectionsTest {
         assertEquals("[c, a, b]", Data.of(desk).as(Desk.class).scores.keySet().toString());
         assertEquals(
                 "[c, a, b]", Handler.reload(Desk::new, desk).scores.keySet().toString());
+    }
+
+    @Test
+    void anAnnotationOverridesTheInitialClass() {
+        record Tags(@JsonDeserialize(as = LinkedHashSet.class) Set<String> all) {}
+        assertInstanceOf(
+                LinkedHashSet.class,
+                Handler.load(() -> new Tags(new HashSet<>()), "{\"all\":[]}").all());
     }
 
     static final class Tree {
