@@ -14,6 +14,8 @@ import (
 // hashing over the handler processes that serve the kind on live nodes, so when a process or node joins or leaves, only
 // the entities that it gains or loses move. If there are no handlers, it returns true and 0, since one may still attach
 // here. Nodes may disagree briefly; correctness relies on the conditions of each commit, not on ownership.
+//
+// It counts only primary attachments. Package entity chooses the owner itself for a kind that has secondary ones.
 func (t *healthTracker) EntityOwner(kind, key string) (local bool, node uint64) {
 	best, maxWeight := uint64(0), uint64(0)
 	for _, s := range (*t.serving.Load())[kind].nodes {

@@ -25,6 +25,9 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 		if err := d.checkCompaction(&h.Kinds[i], h); err != nil {
 			return nil, err
 		}
+		if h.Ticket != nil { // the node of its primary attachment has admitted the build
+			continue
+		}
 		if err := d.log.Prepare(ctx, h.Kinds[i].Name); err != nil {
 			return nil, err
 		}
@@ -41,14 +44,11 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 		a, err := c.Attach(h)
 		if err == nil {
 			a.handler = handler
-			var attached context.Context
-			attached, a.cancel = context.WithCancel(d.ctx)
 			for _, b := range a.bindings {
 				b.detectCapabilities(handler)
-				d.group.Go(func() { d.watchUnreadable(attached, b) })
 			}
-			if d.cfg.PendingCommands != nil {
-				d.group.Go(func() { d.watchMissingCommands(attached, a) })
+			if !a.isSecondary() {
+				d.watchBuild(a)
 			}
 		}
 		got <- answer{a, err}
@@ -64,6 +64,18 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 		return &Attached{d: d, a: r.a, Name: r.a.name}, nil
 	case <-d.ctx.Done():
 		return nil, errs.New(errs.Unavailable, "the node is shutting down; attach again, or use another node").With("reason", "draining")
+	}
+}
+
+// watchBuild starts the background checks of a process, which last until it detaches. It must be called on the loop.
+func (d *Dispatcher) watchBuild(a *Attachment) {
+	var attached context.Context
+	attached, a.cancel = context.WithCancel(d.ctx)
+	for _, b := range a.bindings {
+		d.group.Go(func() { d.watchUnreadable(attached, b) })
+	}
+	if d.cfg.PendingCommands != nil {
+		d.group.Go(func() { d.watchMissingCommands(attached, a) })
 	}
 }
 

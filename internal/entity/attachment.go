@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"log/slog"
 	"slices"
 	"time"
 )
@@ -9,8 +10,8 @@ import (
 type Attachment struct {
 	hello         *Hello
 	id            uint64
-	name          string                 // unique among the processes of its kinds
-	hash          uint64                 // of name, for choosing a handler by key
+	name          string                 // unique among the primary attachments of its kinds on one node
+	hash          uint64                 // for choosing a handler by key
 	bindings      []*binding             // one for each kind in hello
 	credit        int                    // number of further commands that may be sent
 	tasks         map[uint64]*activeTask // tasks in flight, by ID
@@ -28,12 +29,28 @@ type Attachment struct {
 	trials  []*trial                  // includes all its running trials
 	probeID uint64                    // the ID of the last probe task
 
+	processID uint64 // the ID of the process's primary attachment in the cluster
+	shared    bool   // the process is or was attached to other nodes too
+	// invitations is keyed by the Report.Origin of the other nodes. It is nil if the attachment receives none.
+	invitations map[string]invitationSchedule
+
 	handler Handler // used only by the dispatcher
 	cancel  func()  // ends the dispatcher's background work for the process; may be nil
 }
 
 // Name returns the name of the process, as used in logs.
 func (a *Attachment) Name() string { return a.name }
+
+// isSecondary reports whether the process opened the attachment because another node invited it.
+func (a *Attachment) isSecondary() bool { return a.hello.Ticket != nil }
+
+// logLevel returns the level for messages about the attachment's lifecycle, which the primary's node logs for a process.
+func (a *Attachment) logLevel() slog.Level {
+	if a.isSecondary() {
+		return slog.LevelDebug
+	}
+	return slog.LevelInfo
+}
 
 // take returns the frame that has accumulated for the handler, and starts a new one.
 func (a *Attachment) take() Frame {

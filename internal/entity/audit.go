@@ -48,12 +48,15 @@ type auditInputs struct {
 	binding    *binding // the newest local handler of the version
 	fleet      *fleet
 	migrations Migrations
+	// hasPrimary is set if the version has a primary attachment here. Other nodes leave the snapshots to such a node, and
+	// audit only the states that they have delivered.
+	hasPrimary bool
 }
 
 // auditTarget is a state version that a local handler writes.
 type auditTarget struct {
 	auditInputs
-	inUse bool // the kind has entities in memory
+	inUse bool // the kind has entities in memory, or may have some on another node
 }
 
 // auditRecord holds the schedule of one state version.
@@ -155,8 +158,10 @@ func (c *Core) auditTargets() map[stateVersion]auditTarget {
 	for name, k := range c.entities.kinds {
 		for _, b := range k.bindings {
 			if b.isAuditable() {
-				inputs := auditInputs{b, k.fleet, b.conf.currentMigrations()}
-				targets[stateVersion{name, b.conf.Version}] = auditTarget{inputs, len(k.entities) > 0}
+				version := stateVersion{name, b.conf.Version}
+				hasPrimary := targets[version].hasPrimary || b.process.Primary == 0
+				inputs := auditInputs{b, k.fleet, b.conf.currentMigrations(), hasPrimary}
+				targets[version] = auditTarget{inputs, len(k.entities) > 0 || k.fleet.hasSecondaries}
 			}
 		}
 	}

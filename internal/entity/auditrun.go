@@ -49,7 +49,7 @@ func (a *auditRun) findStaleState(previous *StaleState) (*StaleState, error) {
 	ctx, cancel := context.WithTimeout(a.d.ctx, auditTimeout)
 	defer cancel()
 	conf := a.binding.conf
-	sample, err := a.d.cfg.SampleEvents(ctx, conf.Name)
+	sample, err := a.sampleEvents(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +74,14 @@ func (a *auditRun) findStaleState(previous *StaleState) (*StaleState, error) {
 		}
 	}
 	return a.converted, nil
+}
+
+// sampleEvents returns the events whose snapshots this node checks.
+func (a *auditRun) sampleEvents(ctx context.Context) ([]EntityRevision, error) {
+	if !a.hasPrimary {
+		return nil, nil
+	}
+	return a.d.cfg.SampleEvents(ctx, a.binding.conf.Name)
 }
 
 // endsAudit reports whether an error concerns the log or the handler, rather than one entity's history.

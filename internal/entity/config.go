@@ -44,8 +44,10 @@ type Config struct {
 	// whether it did. If it is nil or returns false, the caller gets the error.
 	Redispatch func(*Call) bool
 	// Owner reports whether this node runs an entity and, if not, which node does, provided that all builds fit
-	// equally. It is nil on a single node.
+	// equally and no process has a secondary attachment. It is nil on a single node.
 	Owner func(kind, key string) (local bool, node uint64)
+	// Shards lets entities run on their shard's leader. If it is nil, no handler is invited to other nodes.
+	Shards Shards
 	// SendToPeer sends a request without blocking. For a Call, it calls decided once the result is set, at the latest
 	// soon after the deadline. It is required with Owner.
 	SendToPeer func(q PeerRequest, decided func(*Call))

@@ -129,6 +129,8 @@ func (c *Core) Tick() {
 	c.coordinator.resumeDelayed()
 	c.folds.expire()
 	c.checkTimeouts()
+	c.crashes.reconcileCrashes()
+	c.reconcileSecondaries()
 	c.entities.evictIdle()
 	for _, k := range c.entities.sortedKinds() {
 		k.folds = slices.DeleteFunc(k.folds, func(f *fold) bool { return f.finished })

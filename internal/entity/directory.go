@@ -34,7 +34,7 @@ var noFleet = &fleet{}
 func newDirectory(origin string) *directory {
 	d := &directory{}
 	d.current.Store(&fleets{byKind: map[string]*fleet{}, departed: map[uint64]time.Time{}, changed: make(chan struct{})})
-	d.report.Store(&Report{Origin: origin})
+	d.report.Store(&Report{Origin: origin, AcceptsTickets: true})
 	return d
 }
 
@@ -71,7 +71,7 @@ func (d *directory) update(k *kind, migrations func() Migrations, now time.Time)
 	}
 	lastAttach := old.LastAttach
 	for _, p := range f.processes {
-		isSame := func(other process) bool { return other.ID == p.ID && other.Profile == p.Profile }
+		isSame := func(other process) bool { return other.processID() == p.processID() && other.Profile == p.Profile }
 		if !slices.ContainsFunc(old.processes, isSame) {
 			d.attaches++
 			lastAttach = d.attaches
@@ -133,10 +133,25 @@ func (e *env) defaultOwner(kind, key string) uint64 {
 	if e.cfg.Owner == nil {
 		return localNode
 	}
+	if f := e.directory.fleet(kind); f.hasSecondaries {
+		return f.owner(key, e.leaderOf(kind, key))
+	}
 	if local, node := e.cfg.Owner(kind, key); !local {
 		return node
 	}
 	return localNode
+}
+
+// leaderOf returns the node that leads an entity's shard, which may be localNode or unknownNode.
+func (e *env) leaderOf(kind, key string) uint64 {
+	switch leader := e.cfg.Shards.Leader(kind, key); leader {
+	case 0:
+		return unknownNode
+	case e.cfg.Shards.Self():
+		return localNode
+	default:
+		return leader
+	}
 }
 
 // Owner returns the node with the build that fits a call best, and whether that is this node. A call that no build fits

@@ -3,17 +3,23 @@ package entity
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 )
 
 // localNode stands for this node where a replica ID is expected.
 const localNode = 0
 
-// fleet is an immutable list of the processes that serve a kind in the whole cluster, excluding draining ones.
+// unknownNode differs from every replica ID.
+const unknownNode = math.MaxUint64
+
+// fleet is an immutable list of the processes that serve a kind in the whole cluster, excluding draining ones. A
+// process has an entry for each of its attachments.
 type fleet struct {
-	processes  []process
-	profiles   []*profile // distinct
-	migrations func() Migrations
+	processes      []process
+	profiles       []*profile // distinct
+	migrations     func() Migrations
+	hasSecondaries bool
 	Deployment
 }
 
@@ -29,11 +35,18 @@ type process struct {
 	States string `json:"states,omitempty"`
 	// Converts is set if it reads the snapshots of other state versions.
 	Converts bool `json:"converts,omitempty"`
+	// Primary is the ID of the process's primary attachment, or 0 if this is that attachment.
+	Primary uint64 `json:"primary,omitempty"`
+	// Seed is its input to rendezvous hashing, which all attachments of a process share.
+	Seed uint64 `json:"seed,omitempty"`
 
 	node uint64
 	// assumed is set if it stands for the handlers of a node without a Report. Only its state version is known.
 	assumed bool
 }
+
+// processID returns the ID that all attachments of the process have in common.
+func (p *process) processID() uint64 { return cmp.Or(p.Primary, p.ID) }
 
 // Deployment summarizes the builds that are attached for a kind in the whole cluster. It is zero if there are none.
 type Deployment struct {
@@ -55,6 +68,7 @@ type Deployment struct {
 // add adds a process with its profile to a fleet that is being built.
 func (f *fleet) add(proc process, p *profile) {
 	f.processes = append(f.processes, proc)
+	f.hasSecondaries = f.hasSecondaries || proc.Primary != 0
 	f.HasProtobufStates = f.HasProtobufStates || proc.States == describedStates
 	f.HasUnmarkedStates = f.HasUnmarkedStates || proc.States == ""
 	if f.hasProfile(p.ID) {
@@ -75,6 +89,36 @@ func (f *fleet) hasProfile(id uint64) bool {
 // hasNode reports whether any process is attached to a node.
 func (f *fleet) hasNode(node uint64) bool {
 	return slices.ContainsFunc(f.processes, func(p process) bool { return p.node == node })
+}
+
+// isAttached reports whether a process has an attachment to a node.
+func (f *fleet) isAttached(processID, node uint64) bool {
+	return slices.ContainsFunc(f.processes, func(p process) bool { return p.node == node && p.processID() == processID })
+}
+
+// owner returns the default owner of an entity. It first chooses a process, by the same hash as kind.choose, so that
+// each gets its share wherever it is attached. The owner is the leader if that process is attached there, and otherwise
+// the node of its primary attachment.
+func (f *fleet) owner(key string, leader uint64) uint64 {
+	hash := hashOf(key)
+	var best *process
+	var bestScore uint64
+	for i := range f.processes {
+		p := &f.processes[i]
+		score := mix(hash ^ p.Seed)
+		if best == nil || score > bestScore || (score == bestScore && p.isPreferredTo(best, leader)) {
+			best, bestScore = p, score
+		}
+	}
+	return best.node
+}
+
+// isPreferredTo orders the attachments of one process, in the same way on all nodes.
+func (p *process) isPreferredTo(other *process, leader uint64) bool {
+	if p.node == leader || other.node == leader {
+		return p.node == leader
+	}
+	return cmp.Or(cmp.Compare(p.Primary, other.Primary), cmp.Compare(p.ID, other.ID)) < 0
 }
 
 // supports reports whether any build accepts a command.

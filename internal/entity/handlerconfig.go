@@ -47,6 +47,9 @@ type Hello struct {
 	Service, Build, Process string
 	Credit                  int // initial number of commands that may be sent to the handler
 	Kinds                   []KindConfig
+	// AcceptsInvitations is set if the process can open secondary attachments. Ticket is nil unless this is one.
+	AcceptsInvitations bool
+	Ticket             []byte
 }
 
 // KindConfig is the configuration that a handler declares for one entity kind.
@@ -133,7 +136,7 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 	if m.Protocol == 0 {
 		return nil, invalidField("hello.protocol", "is 0; set it to the handler's protocol version, for example 1")
 	}
-	h := &Hello{Service: m.Service, Build: m.Build, Process: m.Process}
+	h := &Hello{Service: m.Service, Build: m.Build, Process: m.Process, AcceptsInvitations: m.AcceptsInvitations}
 	if err := event.CheckTopic(m.Service); err != nil {
 		return nil, invalidField("hello.service", "%v", err)
 	}

@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -28,7 +29,7 @@ type handlerPool struct {
 }
 
 // Attach registers a handler process for the kinds in its Hello, and resumes the work that was waiting for one. It
-// returns errs.Exists if another service serves one of the kinds.
+// returns errs.Exists if another service serves one of the kinds, and errs.Invalid for a ticket that is not valid here.
 func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 	for i := range h.Kinds {
 		if k := p.entities.kinds[h.Kinds[i].Name]; k != nil && k.attached > 0 && k.service != h.Service {
@@ -36,8 +37,17 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		}
 	}
 	a := &Attachment{hello: h, id: p.newID(), credit: h.Credit, tasks: map[uint64]*activeTask{}, loads: map[*LoadRequest]struct{}{}}
-	a.name = p.uniqueName(a)
-	a.hash = hashOf(a.name)
+	identity, err := p.identify(a)
+	if err != nil {
+		return nil, err
+	}
+	a.name = identity.Name
+	a.hash = identity.Seed
+	a.processID = identity.processID()
+	a.shared = a.isSecondary()
+	if h.AcceptsInvitations && !a.isSecondary() && p.cfg.Shards != nil {
+		a.invitations = map[string]invitationSchedule{}
+	}
 	for i := range h.Kinds {
 		k := p.entities.kind(h.Kinds[i].Name)
 		if k.attached == 0 {
@@ -47,7 +57,7 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		k.attached++
 		b := &binding{attachment: a, kind: k, conf: &h.Kinds[i], profile: newProfile(&h.Kinds[i])}
 		b.process = process{
-			ID: mix(hashOf(p.cfg.IDPrefix) + a.id), Name: a.name, Build: h.Build,
+			ID: identity.ID, Primary: identity.Primary, Seed: a.hash, Name: a.name, Build: h.Build,
 			Profile: b.profile.ID, Unreadable: b.conf.unreadable, States: b.conf.stateEncoding(),
 			Converts: len(b.conf.oldStates().Versions) > 0,
 		}
@@ -58,13 +68,32 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		k.bindings = append(k.bindings, b)
 		k.crashedAt, k.failedTrials = time.Time{}, 0
 		p.rebalance(k)
-		p.warnRollbackLimits(b)
-		p.warnEventFieldConflicts(b)
+		if !a.isSecondary() {
+			p.warnRollbackLimits(b)
+			p.warnEventFieldConflicts(b)
+		}
 	}
 	p.attachments = append(p.attachments, a)
-	p.cfg.Logger.Info("handler attached", "service", h.Service, "build", h.Build, "process", a.name, "kinds", len(h.Kinds))
+	p.cfg.Logger.Log(context.Background(), a.logLevel(), "handler attached",
+		"service", h.Service, "build", h.Build, "process", a.name, "kinds", len(h.Kinds))
 	p.notifyAttached()
+	p.reconcileSecondaries()
 	return a, nil
+}
+
+// identify returns the IDs, the name and the seed of a new attachment. A secondary inherits them from its primary.
+func (p *handlerPool) identify(a *Attachment) (process, error) {
+	id := mix(hashOf(p.cfg.IDPrefix) + a.id)
+	if a.isSecondary() {
+		primary, err := p.primaryOf(a.hello)
+		return process{ID: id, Primary: primary.ID, Name: primary.Name, Seed: primary.Seed}, err
+	}
+	name := p.uniqueName(a)
+	seed := hashOf(name)
+	if p.cfg.Shards != nil { // processes on different nodes can have the same name
+		seed = hashOf(p.cfg.Shards.NodeName() + "/" + name)
+	}
+	return process{ID: id, Name: name, Seed: seed}, nil
 }
 
 // uniqueName returns a name for a process that no other process of its kinds has. Entities are placed by that name, so
@@ -76,7 +105,7 @@ func (p *handlerPool) uniqueName(a *Attachment) string {
 	}
 	for i := range a.hello.Kinds {
 		for _, b := range p.entities.kind(a.hello.Kinds[i].Name).bindings {
-			if b.attachment.name == name {
+			if b.attachment.name == name && !b.attachment.isSecondary() {
 				return fmt.Sprintf("%s#%d", name, a.id)
 			}
 		}
@@ -150,7 +179,7 @@ func (p *handlerPool) Drain(a *Attachment, reason string) {
 	}
 	a.draining = true
 	defer p.notifyAttached()
-	p.cfg.Logger.Info("draining handler", "process", a.name, "reason", reason)
+	p.cfg.Logger.Log(context.Background(), a.logLevel(), "draining handler", "process", a.name, "reason", reason)
 	p.unbind(a)
 	a.frame.Drain = reason // delivered after the frame's tasks
 	p.out.markDirty(a)
@@ -225,7 +254,8 @@ func (p *handlerPool) detach(a *Attachment, reason string, crashed bool) {
 		b.kind.attached--
 		p.entities.removeKindIfUnused(b.kind)
 	}
-	p.cfg.Logger.Info("handler detached", "process", a.name, "reason", reason, "tasks", len(tasks))
+	p.cfg.Logger.Log(context.Background(), a.logLevel(), "handler detached",
+		"process", a.name, "reason", reason, "tasks", len(tasks))
 	p.notifyAttached()
 }
 
@@ -363,6 +393,6 @@ func (p *handlerPool) scheduleBinding(b *binding) {
 func (p *handlerPool) notifyAttached() {
 	p.publishReport()
 	if notify := p.cfg.Listener.Attached; notify != nil {
-		notify(len(p.attachments))
+		notify(p.countPrimaries())
 	}
 }

@@ -9,7 +9,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Kinds returns one entry for each kind of each attached handler. The caller merges them and fills in the node. It
+// Kinds returns one entry for each kind of each primary attachment. The caller merges them and fills in the node. It
 // returns nil after Close.
 func (d *Dispatcher) Kinds() []*gestav1.ServedKind {
 	got := make(chan []*gestav1.ServedKind, 1)
@@ -28,9 +28,11 @@ func (p *handlerPool) servedKinds() (kinds []*gestav1.ServedKind) {
 	for _, a := range p.attachments {
 		state := "ready"
 		switch {
+		case a.isSecondary():
+			continue
 		case a.draining:
 			state = "draining"
-		case a.unresponsive:
+		case a.unresponsive || p.isUnresponsiveElsewhere(a):
 			state = "unresponsive"
 		}
 		for _, b := range a.bindings {
@@ -42,6 +44,13 @@ func (p *handlerPool) servedKinds() (kinds []*gestav1.ServedKind) {
 		}
 	}
 	return kinds
+}
+
+// isUnresponsiveElsewhere reports whether another node finds the process of a primary attachment unresponsive.
+func (p *handlerPool) isUnresponsiveElsewhere(a *Attachment) bool {
+	return slices.ContainsFunc(p.directory.peers, func(peer Peer) bool {
+		return peer.Report != nil && slices.Contains(peer.Report.Unresponsive, a.processID)
+	})
 }
 
 // otherStateVersions returns the state versions that the handler reads but does not write, in ascending order.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
@@ -26,6 +27,7 @@ type harness struct {
 	att           *Attachment
 	tasks         []*Task // unanswered tasks
 	evicts        []Evict
+	invitations   []handling.Invitation
 	events        [][]byte               // the events of every entity
 	snapshot      *event.State           // the snapshot after them
 	handlerByTask map[uint64]*Attachment // handlers by task ID
@@ -96,6 +98,7 @@ func (s *harness) settle() {
 			f := a.take()
 			s.tasks = append(s.tasks, f.Tasks...)
 			s.evicts = append(s.evicts, f.Evicts...)
+			s.invitations = append(s.invitations, f.Invitations...)
 			for _, t := range f.Tasks {
 				s.handlerByTask[t.ID] = a
 			}

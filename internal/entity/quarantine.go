@@ -48,6 +48,8 @@ type crashMonitor struct {
 	*env
 	faults *faultReporter
 
+	partial []partialCrash // the recent crashes that other nodes may have seen too
+
 	crashTracker
 }
 
@@ -121,6 +123,12 @@ func (m *crashMonitor) recordCrash(a *Attachment, tasks []*activeTask, loads map
 	}
 	for _, b := range a.bindings {
 		c.kinds = append(c.kinds, b.kind.name)
+	}
+	if a.shared {
+		m.partial = append(m.partial, partialCrash{sharedCrash{a.processID, len(tried) > 0}, c})
+		if len(all) == 0 { // it may have been busy for another node
+			return
+		}
 	}
 	sole := m.add(&c)
 	for _, b := range a.bindings {

@@ -17,6 +17,11 @@ type Report struct {
 	Profiles    map[uint64]*profile  `json:"profiles,omitempty"`  // by ID
 	Departed    map[uint64]time.Time `json:"departed,omitempty"`  // as in fleets
 	Quarantines []sharedQuarantine   `json:"quarantines,omitempty"`
+	Crashes     []sharedCrash        `json:"crashes,omitempty"`
+	// Unresponsive lists the processes that do not answer this node, by the ID of their primary attachment.
+	Unresponsive []uint64 `json:"unresponsive,omitempty"`
+	// AcceptsTickets is set by every release that has secondary attachments.
+	AcceptsTickets bool `json:"accepts_tickets,omitempty"`
 }
 
 // Localize converts the times of a report that has just been decoded to this node's clock.
@@ -35,9 +40,16 @@ func (r *Report) Localize(now time.Time) {
 type Peer struct {
 	Node   uint64 // its replica ID
 	Legacy bool   // it runs a release that has no reports
+	// Name is its node ID, and Address its advertised gRPC address.
+	Name, Address string
 	// Report is its latest report. While that is nil, StateVersions has the state version of each kind that it serves.
 	Report        *Report
 	StateVersions map[string]uint32
+}
+
+// predatesInvitations reports whether the peer is known to run a release without secondary attachments.
+func (p Peer) predatesInvitations() bool {
+	return p.Legacy || (p.Report != nil && !p.Report.AcceptsTickets)
 }
 
 // addProcesses adds the peer's handlers of a kind to a fleet that is being built.
@@ -49,7 +61,7 @@ func (p *Peer) addProcesses(f *fleet, kind string) {
 		}
 	} else if version, serves := p.StateVersions[kind]; serves {
 		assumed := newProfile(&KindConfig{Name: kind, Version: version})
-		f.add(process{ID: mix(p.Node), Profile: assumed.ID, node: p.Node, assumed: true}, assumed)
+		f.add(process{ID: mix(p.Node), Seed: mix(p.Node), Profile: assumed.ID, node: p.Node, assumed: true}, assumed)
 	}
 }
 
@@ -78,6 +90,8 @@ func (p *handlerPool) SetPeers(peers []Peer) {
 		}
 		p.entities.removeKindIfUnused(k)
 	}
+	p.crashes.reconcileCrashes()
+	p.reconcileSecondaries()
 }
 
 // updateFleet records a change of a kind's handlers on any node.
@@ -95,6 +109,12 @@ func (p *handlerPool) publishReport() {
 	r := &Report{
 		Origin: old.Origin, Revision: old.Revision + 1, Quarantines: p.crashes.witnessed(p.now),
 		Processes: map[string][]process{}, Profiles: map[uint64]*profile{},
+		Crashes: p.crashes.reportedCrashes(), AcceptsTickets: true,
+	}
+	for _, a := range p.attachments {
+		if a.unresponsive {
+			r.Unresponsive = append(r.Unresponsive, a.processID)
+		}
 	}
 	for name, k := range p.entities.kinds {
 		for _, b := range k.bindings {

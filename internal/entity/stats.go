@@ -11,14 +11,14 @@ type Stats struct {
 	Bytes    int64     // their estimated size
 	Pending  int       // unfinished calls
 	InFlight int       // tasks and loads in flight
-	Handlers int       // attached processes, including draining ones
+	Handlers int       // primary attachments, including draining ones
 	Serving  []Serving // the kinds that have a handler
 }
 
 // Serving describes an entity kind that has handlers attached to this node, and the service that they belong to.
 type Serving struct {
 	Kind, Service  string
-	Processes      int       // number of handler processes, excluding draining ones
+	Processes      int       // number of primary attachments, excluding draining ones
 	Since          time.Time // when the service began serving the kind on this node
 	AllowsRecreate bool      // deleted entities may be recreated
 	// State and Version identify the states that the newest handler writes. ReadableVersions lists the versions that
@@ -30,7 +30,7 @@ type Serving struct {
 
 // Stats returns the current statistics.
 func (c *Core) Stats() Stats {
-	s := Stats{Entities: c.entities.count, Bytes: c.entities.bytes, Handlers: len(c.attachments)}
+	s := Stats{Entities: c.entities.count, Bytes: c.entities.bytes, Handlers: c.countPrimaries()}
 	for _, k := range c.entities.kinds {
 		s.Pending += k.queued
 		s.InFlight += k.inFlight
@@ -39,12 +39,32 @@ func (c *Core) Stats() Stats {
 	return s
 }
 
+// countPrimaries returns the number of processes that this node counts as its own.
+func (p *handlerPool) countPrimaries() (n int) {
+	for _, a := range p.attachments {
+		if !a.isSecondary() {
+			n++
+		}
+	}
+	return n
+}
+
+// countPrimaries is like the pool's method, for one kind and without draining processes.
+func (k *kind) countPrimaries() (n int) {
+	for _, b := range k.bindings {
+		if !b.attachment.isSecondary() {
+			n++
+		}
+	}
+	return n
+}
+
 // serving describes the kinds that have a handler on this node.
 func (t *entityTable) serving() (kinds []Serving) {
 	for _, k := range t.kinds {
 		if k.attached > 0 {
 			kinds = append(kinds, Serving{
-				Kind: k.name, Service: k.service, Processes: len(k.bindings), Since: k.servedSince, AllowsRecreate: k.conf.AllowRecreate,
+				Kind: k.name, Service: k.service, Processes: k.countPrimaries(), Since: k.servedSince, AllowsRecreate: k.conf.AllowRecreate,
 				State: k.conf.State, Version: k.conf.Version, ReadableVersions: k.commonStateVersions(),
 			})
 		}

@@ -74,6 +74,7 @@ func (p *handlerPool) markUnresponsive(a *Attachment) {
 	}
 	p.cfg.Logger.Warn("handler is unresponsive; routing its entities to other handlers until it recovers", "process", a.name)
 	a.unresponsive = true
+	p.publishReport()
 	p.reassign(a)
 	p.folds.probe(a.bindings[0])
 	for _, t := range a.sortedTasks() {
@@ -89,5 +90,6 @@ func (p *handlerPool) markUnresponsive(a *Attachment) {
 // markResponsive makes a process that was unresponsive, and has now sent a result, eligible for its entities again.
 func (p *handlerPool) markResponsive(a *Attachment) {
 	a.unresponsive = false
+	p.publishReport()
 	p.reassign(a)
 }

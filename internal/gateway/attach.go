@@ -11,6 +11,13 @@ import (
 // Attach registers a handler for the kinds in hello. The handler is detached when ctx ends or when the caller loses a
 // permission that it needs.
 func (es *entityService) Attach(ctx context.Context, caller Caller, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
+	return es.AttachWithTicket(ctx, caller, hello, nil, h)
+}
+
+// AttachWithTicket is like Attach, but registers a secondary attachment unless ticket is nil.
+func (es *entityService) AttachWithTicket(
+	ctx context.Context, caller Caller, hello *gestav1.Hello, ticket []byte, h entity.Handler,
+) (*entity.Attached, *gestav1.Welcome, error) {
 	if es.dispatcher == nil {
 		return nil, nil, errNoEntities()
 	}
@@ -21,6 +28,7 @@ func (es *entityService) Attach(ctx context.Context, caller Caller, hello *gesta
 	if err != nil {
 		return nil, nil, err
 	}
+	read.Ticket = ticket
 	grants, err := es.grantKinds(caller, read.Kinds)
 	if err != nil {
 		return nil, nil, err
@@ -42,16 +50,10 @@ func (es *entityService) Attach(ctx context.Context, caller Caller, hello *gesta
 	}, nil
 }
 
-// attach registers an authorized handler, unless another service already serves one of its kinds.
+// attach registers an authorized handler, and informs the other nodes.
 func (es *entityService) attach(ctx context.Context, hello *entity.Hello, h entity.Handler) (*entity.Attached, error) {
-	if err := es.router.checkService(ctx, hello); err != nil {
-		return nil, err
-	}
-	if kinds := hello.ActionKinds(); len(kinds) > 0 {
-		if es.enableActions == nil {
-			return nil, errs.New(errs.Unsupported, "this node does not support actions; remove sends from the handler's kinds").With("field", "sends")
-		}
-		if err := es.enableActions(ctx, kinds); err != nil {
+	if hello.Ticket == nil {
+		if err := es.admitProcess(ctx, hello); err != nil {
 			return nil, err
 		}
 	}
@@ -60,4 +62,19 @@ func (es *entityService) attach(ctx context.Context, hello *entity.Hello, h enti
 		es.router.reports.push(ctx)
 	}
 	return a, err
+}
+
+// admitProcess prepares the cluster for a new process, unless another service already serves one of its kinds.
+func (es *entityService) admitProcess(ctx context.Context, hello *entity.Hello) error {
+	if err := es.router.checkService(ctx, hello); err != nil {
+		return err
+	}
+	kinds := hello.ActionKinds()
+	if len(kinds) == 0 {
+		return nil
+	}
+	if es.enableActions == nil {
+		return errs.New(errs.Unsupported, "this node does not support actions; remove sends from the handler's kinds").With("field", "sends")
+	}
+	return es.enableActions(ctx, kinds)
 }

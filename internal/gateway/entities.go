@@ -20,7 +20,8 @@ import (
 
 // Placement maps entities to the nodes that run them.
 type Placement interface {
-	// EntityOwner reports whether this node runs the entity and, if not, which node does.
+	// EntityOwner reports whether this node runs the entity and, if not, which node does. It does not consider
+	// builds or secondary attachments.
 	EntityOwner(kind, key string) (local bool, node uint64)
 	// Service returns the service that serves a kind in the cluster and its node, as far as this node knows. The
 	// service is empty if there is none.
@@ -39,6 +40,8 @@ type EntityOptions struct {
 	OtherMembers func() map[string]uint64
 	// LivePeers describes the other nodes that accept work. If it is nil, routing ignores their builds.
 	LivePeers func() []PeerHealth
+	// Shards is entity.Config.Shards. It is required with LivePeers.
+	Shards entity.Shards
 
 	// The next six functions configure the dispatcher. See the fields of entity.Config with the same names.
 	EveryState      func() bool

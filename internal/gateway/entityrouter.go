@@ -92,6 +92,7 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	if er.clustered() {
 		c.ServedRemotely, c.Redispatch = er.servedRemotely, er.redispatch
 		c.Owner, c.SendToPeer = er.placement.EntityOwner, er.sendToOwner
+		c.Shards = o.Shards
 	}
 	er.dispatcher = entity.Open(c, log, er.clock)
 	if er.clustered() && o.LivePeers != nil {

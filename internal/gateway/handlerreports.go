@@ -29,6 +29,8 @@ const (
 // PeerHealth is what the health report of another live node states about its handlers.
 type PeerHealth struct {
 	Node uint64 // its replica ID
+	// Name is its node ID, and Address its advertised gRPC address.
+	Name, Address string
 	// Origin and Revision identify its entity.Report. Origin is empty if its release has none.
 	Origin   string
 	Revision uint64
@@ -68,7 +70,10 @@ func (x *reportExchange) refresh() <-chan struct{} {
 	})
 	var peers []entity.Peer
 	for _, h := range live {
-		p := entity.Peer{Node: h.Node, Legacy: h.Origin == "", Report: x.reports[h.Origin], StateVersions: h.StateVersions}
+		p := entity.Peer{
+			Node: h.Node, Name: h.Name, Address: h.Address,
+			Legacy: h.Origin == "", Report: x.reports[h.Origin], StateVersions: h.StateVersions,
+		}
 		peers = append(peers, p)
 		outdated := p.Report == nil || p.Report.Revision < h.Revision
 		if outdated && !p.Legacy && !x.fetching[h.Node] {

@@ -41,6 +41,7 @@ func (n *Node) livePeers() (live []gateway.PeerHealth) {
 		}
 		live = append(live, gateway.PeerHealth{
 			Node: other.Member.Replica, Origin: h.HandlerOrigin, Revision: h.HandlerRevision, StateVersions: versions,
+			Name: other.Member.Node, Address: other.Member.GRPC,
 		})
 	}
 	return live

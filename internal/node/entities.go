@@ -26,8 +26,10 @@ func (n *Node) newGRPCServer() Server {
 	n.grpc = grpcserver.New(grpcserver.Options{
 		Gateway: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, AllowPlaintext: p.AllowPlaintext, TraceSampleInterval: uint64(n.config.TraceEvery),
 		Attach: func(caller gateway.Caller, frames *grpcserver.Frames) error {
-			return remote.Serve(frames, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
-				return n.gateway.Attach(ctx, caller, hello, h)
+			return remote.Serve(frames, func(
+				ctx context.Context, hello *gestav1.Hello, ticket []byte, h entity.Handler,
+			) (*entity.Attached, *gestav1.Welcome, error) {
+				return n.gateway.AttachWithTicket(ctx, caller, hello, ticket, h)
 			})
 		},
 		Consume: func(c *grpcserver.Consumer) error { return n.consumers.ServeConsumer(c) },
@@ -68,7 +70,7 @@ func (m *metrics) entityMetrics() {
 	e.kinds.faults = m.counterVec("gesta_handler_faults_total", "Handler faults, by cause: an invalid result (result), an error or timeout (failure), or a snapshot that could not be stored (state).", "kind", "what")
 	e.kinds.opened = m.counterVec("gesta_handler_breakers_opened_total", "Times that a handler process's circuit breaker opened after repeated failures.", "kind")
 	e.kinds.open = m.gaugeVec("gesta_handler_breakers_open", "Open circuit breakers of handler processes. A breaker opens after repeated failures in one process; the affected commands then fail immediately. The breakers of single entities are not counted.", "kind")
-	e.handlers = m.gauge("gesta_handlers", "Attached handler processes.")
+	e.handlers = m.gauge("gesta_handlers", "Attached handler processes. A process counts only on the node of its primary attachment.")
 	e.kinds.init()
 }
 

@@ -273,6 +273,7 @@ func (n *Node) openGateway(o *options) {
 		Entities: &gateway.EntityOptions{
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
 			Placement: n.engine.host, Nodes: n.engine.entityPeers(), OtherMembers: n.engine.otherReplicas, LivePeers: n.livePeers,
+			Shards:     entityShards{n.engine, i.Replica, i.Node},
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Compaction: n.policies.Compaction,
 			Refold:     n.config.Refold,

@@ -17,7 +17,8 @@ import (
 // wire and up to 200 in memory.
 const maxFrameElements = 1 << 19
 
-// decodeFrame decodes a frame and applies size limits. Only its Hello points into b. An error ends the attachment.
+// decodeFrame decodes a frame and applies size limits. Only its Hello and its Ticket point into b. An error ends the
+// attachment.
 func decodeFrame(b []byte) (*wire.HandlerFrame, error) {
 	f := &wire.HandlerFrame{}
 	if err := f.Read(b, wire.Options{Unknown: checkUnknownField, MaxElements: maxFrameElements}); err != nil {

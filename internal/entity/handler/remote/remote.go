@@ -6,6 +6,7 @@
 package remote
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -37,8 +38,10 @@ type Stream interface {
 	Draining() <-chan struct{}
 }
 
-// Attach registers a handler. The gateway provides it.
-type Attach func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error)
+// Attach registers a handler. The gateway provides it. ticket is nil for a primary attachment.
+type Attach func(
+	ctx context.Context, hello *gestav1.Hello, ticket []byte, h entity.Handler,
+) (*entity.Attached, *gestav1.Welcome, error)
 
 // frameBytes is the size at which further tasks go into a new frame.
 const frameBytes = limits.MiB
@@ -75,13 +78,13 @@ func Serve(stream Stream, attach Attach) error {
 	if err != nil {
 		return err
 	}
-	hello, err := readHello(b)
+	hello, ticket, err := readHello(b)
 	free()
 	if err != nil {
 		return err
 	}
 	p := &process{stream: stream, wake: make(chan struct{}, 1)}
-	a, welcome, err := attach(stream.Context(), hello, p)
+	a, welcome, err := attach(stream.Context(), hello, ticket, p)
 	if err != nil {
 		return err
 	}
@@ -104,22 +107,22 @@ func Serve(stream Stream, attach Attach) error {
 }
 
 // readHello decodes the first frame of a stream, which must contain the handler's Hello message.
-func readHello(b []byte) (*gestav1.Hello, error) {
+func readHello(b []byte) (hello *gestav1.Hello, ticket []byte, err error) {
 	f, err := decodeFrame(b)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if f.Hello == nil {
-		return nil, errs.New(errs.Invalid, "the first message on the stream must set hello, which registers the handler").With("field", "hello")
+		return nil, nil, errs.New(errs.Invalid, "the first message on the stream must set hello, which registers the handler").With("field", "hello")
 	}
 	m := &gestav1.Hello{}
 	if err := cost.CheckProto(f.Hello, m.ProtoReflect().Descriptor(), cost.MaxMessage, nil); err != nil {
-		return nil, errs.As(err).With("field", "hello")
+		return nil, nil, errs.As(err).With("field", "hello")
 	}
 	if err := proto.Unmarshal(f.Hello, m); err != nil {
-		return nil, errMalformedFrame()
+		return nil, nil, errMalformedFrame()
 	}
-	return m, nil
+	return m, bytes.Clone(f.Ticket), nil
 }
 
 // receiveLoop processes the handler's frames. It returns nil when the handler finishes normally.
@@ -267,7 +270,7 @@ func (p *process) flush(a *entity.Attached) error {
 			}
 			write(entity.Frame{Tasks: f.Tasks[j : j+1]})
 		}
-		write(entity.Frame{Faults: encodableFaults(f.Faults), Drain: f.Drain, Warnings: f.Warnings})
+		write(entity.Frame{Faults: encodableFaults(f.Faults), Drain: f.Drain, Warnings: f.Warnings, Invitations: f.Invitations})
 	}
 	if err := p.stream.Send(buf); err != nil {
 		return err
