@@ -41,9 +41,13 @@ type attachment struct {
 	conn     handlerConn
 	cancel   context.CancelFunc
 	welcomed bool
+	gates    *gates // shared by the attachments of the process
+	// secondaries is nil if this attachment is itself a secondary.
+	secondaries *secondaries
 
-	receiving sync.Mutex // held by the runner that is waiting for the next frame
-	ended     bool       // no more frames will arrive; guarded by receiving
+	// receiving is held by the runner that is waiting for the next frame. A mutex would stop the clock of a synctest bubble.
+	receiving chan struct{}
+	ended     bool // no more frames will arrive; guarded by receiving
 	sending   sync.Mutex
 	goodbye   bool // nothing more may be sent; guarded by sending
 
@@ -60,6 +64,7 @@ type attachment struct {
 
 const (
 	watchdogInterval = 25 * time.Millisecond // how often runners are checked for stalls
+	stallTicks       = 2                     // the number of checks without progress that make a stall
 	// drainQuietPeriod is how long a draining handler must be idle before it sends Goodbye, so that a frame in flight
 	// can still arrive. The server reassigns a later frame to another handler.
 	drainQuietPeriod = 100 * time.Millisecond
@@ -77,6 +82,7 @@ const (
 func (a *attachment) run(ctx, lifetimeCtx context.Context, open connectFunc) error {
 	connCtx, cancel := context.WithCancel(lifetimeCtx)
 	a.cancel, a.runners, a.done = cancel, map[*runner]struct{}{}, make(chan struct{})
+	a.receiving = make(chan struct{}, 1)
 	defer cancel()
 	stopDialing := context.AfterFunc(ctx, cancel) // before the handshake, there is nothing to drain
 	defer stopDialing()
@@ -85,18 +91,22 @@ func (a *attachment) run(ctx, lifetimeCtx context.Context, open connectFunc) err
 		return err
 	}
 	a.conn, a.welcomed = l, true
-	a.service.Logger.Info("handler attached", "node", welcome.GetNodeId(), "addr", from, "process", welcome.GetProcess())
+	isPrimary := a.secondaries != nil
+	if isPrimary {
+		a.service.Logger.Info("handler attached", "node", welcome.GetNodeId(), "addr", from, "process", welcome.GetProcess())
+	}
 	if !stopDialing() {
 		return ctx.Err()
 	}
 	defer context.AfterFunc(ctx, func() { a.startDrain(true) })()
+	defer a.gates.remove(a)
 	stopWatch := make(chan struct{})
 	watched := make(chan struct{})
 	go func() { defer close(watched); a.watch(stopWatch) }()
 	for range a.service.Workers {
 		a.startRunner(nil)
 	}
-	if a.service.OnAttach != nil {
+	if isPrimary && a.service.OnAttach != nil {
 		a.service.OnAttach(welcome.GetNodeId())
 	}
 	<-a.done
@@ -126,8 +136,8 @@ func (a *attachment) waitForRunners() {
 // next receives a frame and passes it to the worker. It returns false at the end of the stream.
 func (a *attachment) next(f *frame) bool {
 	a.addIdle(1)
-	a.receiving.Lock()
-	defer a.receiving.Unlock()
+	a.receiving <- struct{}{}
+	defer func() { <-a.receiving }()
 	defer a.addIdle(-1)
 	if a.ended {
 		return false
@@ -143,6 +153,9 @@ func (a *attachment) next(f *frame) bool {
 	}
 	for _, warning := range f.Warnings {
 		warningLogger(a.service.Logger).Warn(strings.Clone(warning)) // the frame's memory is reused
+	}
+	for _, invitation := range f.Invitations {
+		a.secondaries.accept(invitation)
 	}
 	if f.Drain != "" {
 		a.startDrain(false)
@@ -168,6 +181,16 @@ func (a *attachment) end(err error) {
 	a.mu.Unlock()
 	a.cancel()
 	close(a.done)
+}
+
+// hasEnded reports whether no more frames will arrive.
+func (a *attachment) hasEnded() bool {
+	select {
+	case <-a.done:
+		return true
+	default:
+		return false
+	}
 }
 
 // send sends results, or drops them if Goodbye has been sent.

@@ -85,6 +85,7 @@ type Options struct {
 type Client struct {
 	opts           Options
 	nodes          nodes
+	embedded       bool        // created by Inside
 	everConnected  atomic.Bool // a connection has been established at least once
 	everResponded  atomic.Bool // a Gesta server has responded at least once
 	longReads      atomic.Bool // the latest read by key or tag exceeded longReadBytes, so the next one is not a lookup
@@ -138,7 +139,9 @@ func Inside(conn Conn, o Options) (*Client, error) {
 	if err := checkOptions(o); err != nil {
 		return nil, err
 	}
-	return newWithConns(o, &clusterAffinity{}, nil, []Conn{conn}), nil
+	c := newWithConns(o, &clusterAffinity{}, nil, []Conn{conn})
+	c.embedded = true
+	return c, nil
 }
 
 func (o Options) withDefaults() Options {

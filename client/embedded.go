@@ -19,14 +19,15 @@ func ServeLocal(ctx context.Context, attach Attach, s Service) error {
 		return err
 	}
 	noRetry := func(*Error, bool) bool { return false }
-	return s.attach(ctx, context.Background(), noRetry, func(ctx context.Context) (handlerConn, *gestav1.Welcome, string, error) {
+	open := func(ctx context.Context) (handlerConn, *gestav1.Welcome, string, error) {
 		link, w, err := attach(ctx, h)
 		if err != nil {
 			return nil, nil, "", err
 		}
 		context.AfterFunc(ctx, func() { link.Detach("handler detached") })
 		return localConn{link}, w, "this process", nil
-	})
+	}
+	return s.attach(ctx, context.Background(), h, connector{primary: open, renewed: noRetry})
 }
 
 // localConn is a handlerConn to a node in the same process.

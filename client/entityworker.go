@@ -34,6 +34,8 @@ type kindWorker interface {
 	evict(key string, session uint64)
 	// clear discards all copies.
 	clear()
+	// fork returns a worker with the same cache and no copies.
+	fork() kindWorker
 }
 
 // entityWorker executes the tasks of one entity kind. It combines the kind's model with the in-memory copies of its
@@ -42,9 +44,9 @@ type entityWorker[S, C, E any] struct {
 	*model[S, C, E]
 	cache  *cache
 	copies map[string]*entityCopy[S] // guarded by the cache's lock
-	warned atomic.Bool               // whether a missing snapshot has been logged
+	warned *atomic.Bool              // whether a missing snapshot has been logged
 	// checked limits warnOfOmittedFields to the first task.
-	checked sync.Once
+	checked *sync.Once
 }
 
 // scratch is the reusable working memory of one runner.

@@ -16,6 +16,13 @@ var errExited = errors.New("handler called runtime.Goexit (for example through t
 // do executes the task with the given index in j. It returns the result and the flow-control credit to give back to the
 // server. It does not return if user code calls runtime.Goexit.
 func (r *runner) do(j *job, task int) (result *handling.Result, credit int) {
+	kindGate, creditGate := r.a.gates.kinds[j.frame.kindOf(task)], r.a.gates.credit
+	defer kindGate.leave(r)
+	defer creditGate.leave(r)
+	admitted := kindGate.enter(r) && creditGate.enter(r)
+	if !admitted {
+		return nil, 0
+	}
 	returned := false
 	defer func() {
 		if !returned {

@@ -8,7 +8,8 @@ import (
 
 // multipartTask is a task whose events span several frames. Its parts are executed in order, by one runner at a time.
 type multipartTask struct {
-	session uint64
+	session  uint64
+	kindName string
 
 	mu    sync.Mutex
 	parts []*handling.Task

@@ -15,7 +15,9 @@ type runner struct {
 	scratch scratch
 	job     *job
 
-	current atomic.Pointer[job] // nil while waiting for a frame
+	current  atomic.Pointer[job] // nil while waiting for a frame
+	queued   atomic.Bool         // its job waits for other attachments, which is not a stall
+	admitted chan bool           // receives the result of a wait at a gate
 
 	// The fields below are owned by the watchdog.
 	lastProgress int64
@@ -52,6 +54,7 @@ func (o *outbox) drop() {
 // startRunner starts a runner. If j is not nil, the runner executes its remaining tasks before waiting for frames.
 func (a *attachment) startRunner(j *job) {
 	r := &runner{a: a, scratch: scratch{buffer: newResultBuffer(a.conn.retainsResults())}}
+	r.admitted = make(chan bool, 1)
 	r.scratch.report, r.scratch.logger = a.report, a.service.Logger
 	r.scratch.strict = a.service.Strict
 	r.current.Store(j)
@@ -109,6 +112,14 @@ func (r *runner) nextJob() *job {
 // finish executes the remaining tasks of a job and sends the results.
 func (r *runner) finish(j *job) {
 	a := r.a
+	defer r.current.Store(nil)
+	r.queued.Store(true)
+	admitted := a.gates.workers.enter(r)
+	r.queued.Store(false)
+	if !admitted {
+		return
+	}
+	defer a.gates.workers.leave(r)
 	for i := j.claim(); i >= 0; {
 		result, credit := r.do(j, i)
 		full := false
@@ -117,7 +128,6 @@ func (r *runner) finish(j *job) {
 		}
 	}
 	a.flush(j)
-	r.current.Store(nil)
 }
 
 // claim returns the index of the next task, or -1 if there is none.
@@ -212,7 +222,13 @@ func (a *attachment) checkRunners() (busy bool) {
 	for r := range a.runners {
 		j := r.current.Load()
 		busy = busy || j != nil
-		if j == nil || !r.stalled(j) || len(a.runners)+len(left) >= maxRunners {
+		if j == nil || r.queued.Load() {
+			r.idleTicks = 0
+			continue
+		}
+		stalled := r.stalled(j)
+		a.gates.releaseStalled(r)
+		if !stalled || len(a.runners)+len(left) >= maxRunners {
 			continue
 		}
 		hung = append(hung, j)
@@ -243,7 +259,7 @@ func (r *runner) stalled(j *job) bool {
 		return false
 	}
 	r.idleTicks++
-	return r.idleTicks == 2
+	return r.idleTicks == stallTicks
 }
 
 // hasRemaining reports whether the job has tasks that no runner has claimed yet.

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/handling"
 )
 
 // Service describes a handler process and the entity kinds that it serves.
@@ -23,7 +25,7 @@ type Service struct {
 	Process string
 	// Kinds lists the entity kinds to serve.
 	Kinds []Kind
-	// Credit is the maximum number of commands in flight to this process. The default is 1,024.
+	// Credit is the maximum number of commands in flight to this process from one node. The default is 1,024.
 	Credit int
 	// CacheBytes limits the estimated size of the states kept in memory. Evicted states are reloaded on demand. The
 	// default is 256 MiB.
@@ -38,7 +40,8 @@ type Service struct {
 	// logged, to [slog.Default]: that a value changes, that snapshots are not stored, or that a command of pending
 	// timers or actions is missing.
 	Logger *slog.Logger
-	// OnAttach is called with the node's ID each time a server accepts the handler.
+	// OnAttach is called with the node's ID each time a server accepts the handler, but not for the further
+	// nodes to which that server invites it.
 	OnAttach func(node string)
 	// Strict has the effect of [Entity.Strict] on all kinds.
 	Strict bool
@@ -107,7 +110,8 @@ func (s *Service) hello() (*gestav1.Hello, error) {
 
 // Serve attaches to a server and serves entities until ctx is done. It then finishes the commands in progress and
 // returns nil. If the connection breaks or the node drains, it reattaches to the next node, retrying indefinitely. It
-// also waits for a server that has not started yet.
+// also waits for a server that has not started yet. In a cluster, the handler also attaches to the other replicas that
+// it can reach, so that entities run on their shard's leader.
 //
 // It returns an error if a server rejects the handler:
 //   - CodeInvalid, CodeTooLarge, CodeUnauthenticated or CodeForbidden.
@@ -121,6 +125,7 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 	if err != nil {
 		return err
 	}
+	h.AcceptsInvitations = c.acceptsInvitations()
 	first, err := proto.Marshal(&gestav1.HandlerFrame{Hello: h})
 	if err != nil {
 		return encodingError(err)
@@ -137,7 +142,7 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 		}
 		return refused.shouldRetry(ctx, c, e, token, accepted)
 	}
-	return s.attach(ctx, c.ctx, renewed, func(ctx context.Context) (handlerConn, *gestav1.Welcome, string, error) {
+	open := func(ctx context.Context) (handlerConn, *gestav1.Welcome, string, error) {
 		if n != nil {
 			c.nodes.markFailed(n)
 			c.tokens.refresh(ctx) // the server may have drained the handler because its token expires soon
@@ -146,7 +151,12 @@ func (c *Client) Serve(ctx context.Context, s Service) error {
 		ctx, cancel := context.WithCancel(ctx)
 		context.AfterFunc(ctx, c.health.watch(n, cancel))
 		return attachTo(ctx, n, first, build)
-	})
+	}
+	connect := connector{primary: open, renewed: renewed}
+	if h.AcceptsInvitations {
+		connect.secondary = func(invitation handling.Invitation) connectFunc { return c.connectInvited(invitation, first) }
+	}
+	return s.attach(ctx, c.ctx, h, connect)
 }
 
 // restartDelay is how long a service that StartServing has started waits after a failure.
@@ -203,18 +213,28 @@ func (c *Client) StartServing(ctx context.Context, s Service) (stop func(), err 
 	}
 }
 
-// attach keeps the service attached until ctx or lifetimeCtx, the client's lifetime, is done. After an error, it calls
-// renewed, which refreshes a rejected token and reports whether to retry. welcomed is true if the failed attachment had
-// completed its handshake.
-func (s *Service) attach(ctx, lifetimeCtx context.Context, renewed func(e *Error, welcomed bool) bool, open connectFunc) error {
+// connector opens the attachments of a service.
+type connector struct {
+	primary   connectFunc
+	secondary func(handling.Invitation) connectFunc // nil if invitations are ignored
+	// renewed is called after an error of the primary. It refreshes a rejected token and reports whether to retry.
+	// welcomed is true if the failed attachment had completed its handshake.
+	renewed func(e *Error, welcomed bool) bool
+}
+
+// attach keeps the service attached until ctx or lifetimeCtx, the client's lifetime, is done.
+func (s *Service) attach(ctx, lifetimeCtx context.Context, h *gestav1.Hello, connect connector) error {
 	w, err := newWorker(s.Kinds, s.CacheBytes)
 	if err != nil {
 		return err
 	}
+	limits := newGates(s, h.GetKinds())
+	var running sync.WaitGroup
+	defer running.Wait()
 	var outageState outage
 	for {
-		a := &attachment{service: s, worker: w}
-		err := a.run(ctx, lifetimeCtx, open)
+		a := &attachment{service: s, worker: w, gates: limits}
+		err := a.runPrimary(ctx, lifetimeCtx, connect, &running)
 		w.reset()
 		if ctx.Err() != nil {
 			return nil
@@ -222,7 +242,7 @@ func (s *Service) attach(ctx, lifetimeCtx context.Context, renewed func(e *Error
 		if lifetimeCtx.Err() != nil {
 			return closedError("")
 		}
-		if e := (*Error)(nil); errors.As(err, &e) && renewed(e, a.welcomed) {
+		if e := (*Error)(nil); errors.As(err, &e) && connect.renewed(e, a.welcomed) {
 			continue
 		}
 		if err != nil && !a.shouldRetry(err) {

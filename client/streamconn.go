@@ -21,7 +21,7 @@ type streamConn struct {
 	stream grpc.ClientStream
 }
 
-// attachTo sends Hello to a node and waits for its Welcome.
+// attachTo sends Hello to a node and waits for its Welcome. build is nil for a secondary attachment.
 func attachTo(ctx context.Context, n *node, hello []byte, build *localBuild) (handlerConn, *gestav1.Welcome, string, error) {
 	l := &streamConn{addr: n.addr}
 	stream, err := n.conn.NewStream(ctx, &attachDesc, gestav1.Runtime_Attach_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
@@ -43,8 +43,10 @@ func attachTo(ctx context.Context, n *node, hello []byte, build *localBuild) (ha
 	if f.Welcome == nil || proto.Unmarshal(f.Welcome, &w) != nil {
 		return nil, nil, "", &Error{Code: CodeUnsupported, Message: n.addr + " did not send a valid Welcome message; it may use another protocol version"}
 	}
-	header, _ := stream.Header() // it has arrived before the Welcome
-	build.onOlderNode.Store(len(header.Get(routingHeader)) == 0)
+	if build != nil {
+		header, _ := stream.Header() // it has arrived before the Welcome
+		build.onOlderNode.Store(len(header.Get(routingHeader)) == 0)
+	}
 	return l, &w, n.addr, nil
 }
 

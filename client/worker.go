@@ -2,6 +2,8 @@ package client
 
 import (
 	"fmt"
+	"sync"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -40,7 +42,16 @@ func (d *Entity[S, C, E]) bind(c *cache) (kindWorker, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &entityWorker[S, C, E]{model: m, cache: c, copies: map[string]*entityCopy[S]{}}, nil
+	return &entityWorker[S, C, E]{
+		model: m, cache: c, copies: map[string]*entityCopy[S]{}, warned: new(atomic.Bool), checked: new(sync.Once),
+	}, nil
+}
+
+// fork implements kindWorker.
+func (ew *entityWorker[S, C, E]) fork() kindWorker {
+	return &entityWorker[S, C, E]{
+		model: ew.model, cache: ew.cache, copies: map[string]*entityCopy[S]{}, warned: ew.warned, checked: ew.checked,
+	}
 }
 
 // worker executes the tasks of frames and produces results. It is independent of the connection.
@@ -66,6 +77,16 @@ func newWorker(kinds []Kind, budget int64) (*worker, error) {
 		w.kinds[k.kindName()] = bound
 	}
 	return w, nil
+}
+
+// fork returns a worker for another attachment. It shares the cache's budget but no copies, because each node numbers
+// its own sessions.
+func (w *worker) fork() *worker {
+	forked := &worker{kinds: map[string]kindWorker{}, multiparts: map[uint64]*multipartTask{}}
+	for name, k := range w.kinds {
+		forked.kinds[name] = k.fork()
+	}
+	return forked
 }
 
 // reset discards all state that belongs to an attachment.
@@ -98,7 +119,7 @@ func (w *worker) accept(f *frame) {
 			continue
 		}
 		if l == nil {
-			l = &multipartTask{session: t.Session}
+			l = &multipartTask{session: t.Session, kindName: t.Kind}
 			w.multiparts[t.ID] = l
 		}
 		if !t.More {
@@ -124,6 +145,14 @@ func (f *frame) multipart(task int) *multipartTask {
 		}
 	}
 	return nil
+}
+
+// kindOf returns the entity kind of a task, which only the first part of a multipart task names.
+func (f *frame) kindOf(task int) string {
+	if l := f.multipart(task); l != nil {
+		return l.kindName
+	}
+	return f.Tasks[task].Kind
 }
 
 // do executes a task of a frame and returns its result, or nil if more parts are to come. credit is the flow-control
