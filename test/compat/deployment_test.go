@@ -70,6 +70,19 @@ func buildScaledHandler(t *testing.T) string {
 	return filepath.Join(dir, "scaledhandler")
 }
 
+// startScaledHandler runs the program until the test ends or kill is called.
+func startScaledHandler(t *testing.T, program string, version uint32, addrs ...string) (kill func()) {
+	handler := exec.Command(program, append([]string{fmt.Sprint(version)}, addrs...)...)
+	handler.Stderr = t.Output()
+	must(t, handler.Start())
+	kill = sync.OnceFunc(func() {
+		_ = handler.Process.Kill()
+		_ = handler.Wait() // reports the signal
+	})
+	t.Cleanup(kill)
+	return kill
+}
+
 // deploy leaves exactly the given versions running. Each prefers a node of its own.
 func (d *scaledDeployment) deploy(versions []uint32) {
 	for version, kill := range d.builds {
@@ -83,14 +96,7 @@ func (d *scaledDeployment) deploy(versions []uint32) {
 		if d.builds[version] != nil {
 			continue
 		}
-		handler := exec.Command(d.program, fmt.Sprint(version), nodes[version].Addr(), nodes[0].Addr())
-		handler.Stderr = d.t.Output()
-		must(d.t, handler.Start())
-		d.builds[version] = sync.OnceFunc(func() {
-			_ = handler.Process.Kill()
-			_ = handler.Wait() // reports the signal
-		})
-		d.t.Cleanup(d.builds[version])
+		d.builds[version] = startScaledHandler(d.t, d.program, version, nodes[version].Addr(), nodes[0].Addr())
 	}
 	for _, n := range nodes {
 		n.Await(fmt.Sprint("the state versions are ", versions), func() bool {

@@ -22,6 +22,7 @@ func TestRollingUpgrade(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r release) {
 		t.Parallel()
 		program, dir := newProgram(t, fastRetentionName, r.binary(t)), t.TempDir()
+		releasedHandler := buildScaledHandler(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 6*testTimeout)
 		defer cancel()
 		f, err := localcluster.New(localcluster.Options{Program: string(program), Args: smallSegments, Dir: dir, Nodes: 3, GRPC: "127.0.0.1:0", HTTP: "127.0.0.1:0", Peer: "127.0.0.1:0"})
@@ -32,6 +33,7 @@ func TestRollingUpgrade(t *testing.T) {
 		must(t, f.StartAll(ctx))
 		w := &workload{c: dial(t, f.Addrs()...)}
 		serveTally(t, w.c)
+		handlers := startMixedFleet(t, ctx, releasedHandler, f)
 		w.beats.fill(t, ctx, w.c)
 		end := w.begin(t, ctx)
 		t.Cleanup(end)
@@ -49,6 +51,7 @@ func TestRollingUpgrade(t *testing.T) {
 			must(t, f.WaitStable(ctx))
 			w.awaitProgress(t, ctx, fmt.Sprintf("%d of 3 nodes were today's", i+1))
 			until(t, ctx, n.ID+" has registered its new version", func() bool { return w.upgraded(t, ctx) == i+1 })
+			handlers.checkBothServe(t, ctx)
 			w.importHistory(t, ctx, i+1 == len(f.Nodes()) || r.hasResources())
 			if i+1 < len(f.Nodes()) && !r.hasResources() {
 				w.beats.checkDeletionRejected(t, ctx, f)
@@ -71,6 +74,7 @@ func TestRollingUpgrade(t *testing.T) {
 		if p != nil {
 			p.check(t, ctx)
 		}
+		handlers.checkFollowsLeader(t, ctx, f)
 	})
 }
 

@@ -3,6 +3,7 @@
 // The Python, TypeScript and Java packages are built and installed into projects outside the checkout (see tools/sdk).
 // From there, they run the handler and client scripts of client/conformance, and a short example that must also pass
 // the type checker. Then they and the Go client write to and follow a cluster of three nodes whose leader is killed.
+// Their handlers' entities must follow the leadership from node to node.
 // Each example read side is killed and restarted while it indexes accounts.
 //
 // The tests need the languages' package registries. Outside CI, a language that is not installed is skipped.

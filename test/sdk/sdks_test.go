@@ -94,6 +94,11 @@ func TestSDKs(t *testing.T) {
 			}
 		}
 	})
+	t.Run("entities on the leader", func(t *testing.T) {
+		for _, s := range all {
+			t.Run(s.name, func(t *testing.T) { testEntitiesFollowLeader(t, c, s) })
+		}
+	})
 	t.Run("killed leader", func(t *testing.T) { testKilledLeader(t, c, all) })
 }
 

@@ -79,6 +79,24 @@ func (s *system) hasCompressedSegment() bool {
 	return len(stored) < len(content)
 }
 
+// The application's handlers reach every node, so the scenarios' changes of leader move its entities.
+func TestEntitiesRunOnEveryLeader(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := start(t, shape{nodes: 3, shards: 1})
+		defer s.stopApplication()
+		s.take(step{"register", "ann", "a@example.com"})
+		for _, n := range s.cluster.Running() {
+			n.Await("it runs an entity", func() bool {
+				if n.Host().TransferShard(t.Context(), 1, n.Name) != nil {
+					return false
+				}
+				s.must(s.checkStates())
+				return n.Gateway().EntityStats().Entities > 0
+			})
+		}
+	})
+}
+
 func TestCrashLosesUnsyncedRows(t *testing.T) {
 	onOneNode(t, func(t *testing.T, s *system) {
 		n := s.cluster.Running()[0]
