@@ -1,7 +1,8 @@
 """The encoding of SQL queries and their results. It performs no I/O."""
 
+import functools
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
@@ -104,9 +105,13 @@ class Query:
             typed=typed,
             at=past_point(at),
         )
-        for name, value in params.items() if isinstance(params, Mapping) else enumerate(params):
-            parameter = self._request.params.add(name=string("params", name) if isinstance(params, Mapping) else "")
-            _encode(parameter.value, value, f"params.{name}", rules)
+        add = self._request.params.add
+        if isinstance(params, Mapping):
+            for name, value in params.items():
+                _encode(add(name=string("params", name)).value, value, f"params.{name}", rules)
+        else:
+            for index, value in enumerate(params):
+                _encode(add().value, value, f"params.{index}", rules)
         self.sql = sql
         self._warnings = warnings
         self._codec = _codec_for(into) if into else None
@@ -141,15 +146,15 @@ class Query:
         result = self.rows(response)
         result.at = response.at
         result.position = response.position
-        result.warnings = tuple(response.warnings)
-        result.warning_codes = tuple(response.warning_codes)
+        result.warnings = tuple(response.warnings[:])
+        result.warning_codes = tuple(response.warning_codes[:])
         return result
 
     def rows(self, response: queries_pb2.QueryResponse) -> QueryResult[Any]:
         """Return a result with the rows and columns of a complete response."""
-        columns = tuple(_columns(response.columns))
+        columns = _columns(*[(column.name, column.type) for column in response.columns[:]])
         names = [column.name for column in columns]
-        rows = (zip(names, row.values[:], strict=True) for row in response.rows)  # a slice is faster to iterate over
+        rows = (zip(names, row.values[:], strict=True) for row in response.rows[:])  # slices iterate faster
         result: QueryResult[Any]
         if self._codec:
             result = QueryResult(_convert(self._codec, index, dict(row)) for index, row in enumerate(rows))
@@ -206,15 +211,17 @@ def _codec_for(into: type[Any]) -> _codec.Codec[Any]:
         raise invalid("into", f"cannot decode rows into {into}; use a dataclass or a pydantic model") from e
 
 
-def _columns(columns: Iterable[queries_pb2.Column]) -> Iterable[Column]:
-    taken = set[str]()
-    for column in columns:
-        name, suffix = column.name, 0
+@functools.lru_cache(maxsize=256)
+def _columns(*described: tuple[str, str]) -> tuple[Column, ...]:
+    """Return the columns with these names and types. A repeated name gets a suffix."""
+    taken: dict[str, Column] = {}
+    for original, sql_type in described:
+        name, suffix = original, 0
         while name in taken:
             suffix += 1
-            name = f"{column.name}:{suffix}"
-        taken.add(name)
-        yield Column(name, column.type)
+            name = f"{original}:{suffix}"
+        taken[name] = Column(name, sql_type)
+    return tuple(taken.values())
 
 
 def _encode(out: queries_pb2.Value, value: object, field: str, rules: Rules) -> None:
