@@ -12,6 +12,7 @@ import grpc
 import pytest
 from gestadb import AsyncClient, Client, GestaError, _batching, _cluster, _lookups, dbapi
 from gestadb._pb import log_pb2, queries_pb2
+from gestadb._retry import Call
 
 from shared import TIMEOUT, Threaded, fails, in_loop
 
@@ -194,6 +195,16 @@ async def test_rare_queries_open_no_stream(db, monkeypatch):
     monkeypatch.setattr(_lookups, "MAX_QUERY_INTERVAL", 0)
     assert [await db.query(SQL) for _ in range(3)] == [SINGLE] * 3
     assert not getattr(db, "client", db)._cluster.choose().connection.streams
+
+
+def test_only_a_busy_stream_pauses_between_frames():
+    stream = _batching.LookupStream(SimpleNamespace(node=SimpleNamespace(addr="a"), metadata=()), _batching.LOOKUPS)
+    stream.opened([_batching.ACCEPTED_HEADER])
+    for _ in range(_batching.BUSY_LOOKUPS):
+        stream.add(None, Call(None, TIMEOUT, "read", "method", b"", bytes))
+        assert not stream.pause()
+        stream.next_frame()
+    assert stream.pause()
 
 
 def test_dbapi_is_batched(scripted):

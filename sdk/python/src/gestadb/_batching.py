@@ -38,6 +38,8 @@ STREAM_LIFETIME = 10.0  # so that an idle client keeps no stream, and a refused 
 MAX_SERVER_TIMEOUT_MS = 3_600_000
 ACCEPT_TIMEOUT = 1.0  # older servers send no headers before their first reply
 MAX_LOOKUP_TIMEOUT = 1.5  # a server answers every lookup within a second
+BUSY_LOOKUPS = 16
+BUSY_FRAME_INTERVAL = 0.001
 MAX_PROXIED_BYTES = 960 << 10  # by default, nginx cuts a request at 1 MiB
 ENTRY_OVERHEAD = 48  # covers the framing of a call, and its cancellation
 
@@ -187,6 +189,10 @@ class CallStream(Generic[W]):
         error = GestaError("unavailable", f"call to {self._addr} failed: Deadline Exceeded")
         return AttemptFailed(error, sent=pending.sent if pending else self._accepted)
 
+    def pause(self) -> float:
+        """Return the time that the sender must wait after it has sent a frame."""
+        return 0
+
     def next_frame(self) -> bytes:
         """Return a frame of queued calls. If it is empty, the sender must complete `unsent`, and wait to be woken."""
         self._sender_idle = True
@@ -286,6 +292,11 @@ class LookupStream(CallStream[W]):
 
     def _is_worth_waiting(self, call: Call[Any]) -> bool:
         return False  # an older server or a proxy would delay the query
+
+    def pause(self) -> float:
+        # Queries complete one by one. If each reply led to a frame of its own, batches would shrink to single calls.
+        in_flight = len(self._calls) - len(self._queue)
+        return BUSY_FRAME_INTERVAL if in_flight >= BUSY_LOOKUPS else 0
 
     def forget(self, call_id: int) -> None:
         pending = self._calls.pop(call_id, None)

@@ -223,6 +223,9 @@ async def _run_stream(stream: _Stream) -> None:
     stream.wake = queued.set
 
     async def next_frame() -> bytes:
+        pause = stream.pause()
+        if pause:
+            await asyncio.sleep(pause)
         while not (frame := stream.next_frame()):
             for future in stream.unsent():
                 _settle(future, None)

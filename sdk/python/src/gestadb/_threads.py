@@ -159,6 +159,9 @@ class Threads:
             while not (stream.ended or stream.finished()):
                 if frame := stream.next_frame():
                     yield frame
+                    pause = stream.pause()
+                    if pause:
+                        time.sleep(pause)
                     continue
                 for replies in stream.unsent():
                     replies.put(None)
