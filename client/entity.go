@@ -32,7 +32,8 @@ type Entity[S, C, E any] struct {
 	Fold func(state S, event E) S
 
 	// New returns the state of an entity without events. The default is the zero S, or a pointer to a zero value if S
-	// is a pointer type.
+	// is a pointer type. The handler copies the stored maps and slices that its results share. Decide and Fold must not
+	// modify anything else that they share, such as the target of a pointer, because that cannot be undone.
 	New func() S
 
 	// Commands registers the commands that the entity accepts.

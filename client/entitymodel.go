@@ -33,6 +33,7 @@ type model[S, C, E any] struct {
 	mutableState bool
 	// omittedEventField names a field of an event that JSON omits and that is not transient, if there is one.
 	omittedEventField string
+	losses            lossRecord
 }
 
 // emitted holds the event type, schema version and codec with which a Go type is written.
@@ -68,6 +69,9 @@ func newModel[S, C, E any](d *Entity[S, C, E]) (*model[S, C, E], error) {
 	var err error
 	if m.state, err = codecOf(reflect.TypeOf(m.initialState())); err != nil {
 		return nil, m.invalid("unsupported state type: %w", err)
+	}
+	if d.New != nil && m.state.encoding == asJSON {
+		m.state.initial = findInitialParts(func() any { return d.New() })
 	}
 	if err := m.addCommands(); err != nil {
 		return nil, err
@@ -202,24 +206,6 @@ func (m *model[S, C, E]) appendState(data []byte, s S) (encodedValue, error) {
 	return m.state.append(data, s, "state", m.SnapshotEvery >= 0)
 }
 
-// restoreEmptyMaps recreates the maps of a decoded state that New creates and omitempty has dropped, since Fold would
-// panic on a nil map.
-func (m *model[S, C, E]) restoreEmptyMaps(s *S) {
-	v := reflect.Indirect(reflect.ValueOf(s).Elem())
-	if m.New == nil || m.state.encoding != asJSON || v.Kind() != reflect.Struct {
-		return
-	}
-	for _, f := range jsonTypeOf(v.Type()).fields {
-		field := f.of(v)
-		if field.Kind() != reflect.Map || !field.IsNil() || !field.CanSet() || !slices.Contains(f.options, "omitempty") || f.role != fieldStored {
-			continue
-		}
-		if initial := reflect.Indirect(reflect.ValueOf(m.New())); initial.IsValid() && !f.of(initial).IsNil() {
-			field.Set(reflect.MakeMap(f.Type))
-		}
-	}
-}
-
 // readCommand decodes a command of a task.
 func (m *model[S, C, E]) readCommand(c *handling.Command) (name string, v C, err error) {
 	f := m.commands[c.Name]
@@ -237,10 +223,18 @@ func (m *model[S, C, E]) readCommand(c *handling.Command) (name string, v C, err
 	return c.Name, read.(C), nil
 }
 
+// ownInitialState returns an initial state whose stored maps and slices belong to no other entity.
+func (m *model[S, C, E]) ownInitialState() S {
+	if parts := m.state.initial; parts != nil && len(parts.shared) > 0 {
+		return parts.unshared().(S)
+	}
+	return m.initialState()
+}
+
 // startingState returns the state of a snapshot, or the initial state if it is nil.
 func (m *model[S, C, E]) startingState(snapshot *handling.State) (S, error) {
 	if snapshot == nil {
-		return m.initialState(), nil
+		return m.ownInitialState(), nil
 	}
 	return m.readState(snapshot.Type, snapshot.Version, snapshot.ContentType, snapshot.Data)
 }
@@ -255,9 +249,7 @@ func (m *model[S, C, E]) readState(typ string, version uint32, contentType strin
 		if err != nil {
 			return s, fmt.Errorf("cannot decode state: %w", err)
 		}
-		s = v.(S)
-		m.restoreEmptyMaps(&s)
-		return s, nil
+		return v.(S), nil
 	}
 	read := m.OldStates[version]
 	if read == nil {

@@ -174,7 +174,7 @@ func (ew *entityWorker[S, C, E]) fold(w *scratch, copy any, events [][]byte) (er
 // foldRecorded applies one stored event to the copy. A tombstone resets the state.
 func (ew *entityWorker[S, C, E]) foldRecorded(h *entityCopy[S], r *Recorded) error {
 	if r.Type == tombstone {
-		h.state, h.stateBytes, h.foldedBytes = ew.initialState(), 0, 0
+		h.state, h.stateBytes, h.foldedBytes = ew.ownInitialState(), 0, 0
 		h.shadow.reset(nil)
 		return nil
 	}
@@ -423,7 +423,7 @@ func (ew *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *res
 	if change != nil {
 		s.Type += incompleteState
 	} else if ew.takesSnapshots() {
-		h.shadow.reset(s)
+		ew.adoptSnapshot(w, h, s)
 	}
 	return s, nil
 }

@@ -29,6 +29,7 @@ type valueCodec struct {
 	traits   jsonTraits                     // set for JSON
 	shares   bool                           // see sharesMemory
 	warnings *warnings
+	initial  *initialParts // set for some states
 }
 
 // valueEncoding is the format in which the values of a Go type are stored.
@@ -144,6 +145,9 @@ func (c *valueCodec) payload(v any, name string, typed bool, p valuePolicy) (Pay
 func (c *valueCodec) read(contentType string, data []byte) (any, error) {
 	if c.encoding == asBytes {
 		return reflect.ValueOf(bytes.Clone(data)).Convert(c.typ).Interface(), nil
+	}
+	if c.initial != nil {
+		return c.initial.read(c, contentType, data)
 	}
 	into := reflect.New(c.elem)
 	err := c.fill(contentType, data, into.Interface())

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"math"
 	"reflect"
 	"strings"
 
@@ -54,6 +55,18 @@ func (s *shadow[S]) reset(snapshot *handling.State) {
 
 // exhausted reports whether the last unmodified state has been used. The entity must then be loaded again.
 func (s *shadow[S]) exhausted() bool { return s != nil && s.truncated && s.second == nil }
+
+// length returns the number of events that building a second state would fold. It is the largest int if that is no
+// longer possible. s may be nil.
+func (s *shadow[S]) length() int {
+	switch {
+	case s == nil:
+		return 0
+	case s.truncated:
+		return math.MaxInt
+	}
+	return len(s.events)
+}
 
 // weigh returns the estimated memory usage in bytes, given that of a state.
 func (s *shadow[S]) weigh(stateBytes int64) int64 {
