@@ -15,6 +15,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -304,7 +305,7 @@ func TestMissingSnapshotsAreLoggedByDefault(t *testing.T) {
 	defer log.SetOutput(log.Writer())
 	log.SetOutput(&logged)
 	m, _ := keeper(func(s int, _ secretAdded) int { return s }).modelOf()
-	worker := &entityWorker[int, add, secretAdded]{model: m}
+	worker := &entityWorker[int, add, secretAdded]{model: m, warned: new(atomic.Bool)}
 	worker.warnNoSnapshot(&scratch{logger: Service{}.withDefaults().Logger}, errors.New("the reason"))
 	if !strings.Contains(logged.String(), "the reason") {
 		t.Errorf("got %q", &logged)
