@@ -184,7 +184,7 @@ final class Comparison {
                 name,
                 "the " + original.getClass().getName() + " in " + name + " is read back as a "
                         + copy.getClass().getName()
-                        + " with another order or behavior; declare its class, or make it the initial value of a field");
+                        + " with another order or behavior; declare its class, or initialize a field with it");
     }
 
     private boolean isSubstitute(Object original, Object copy) {

@@ -262,6 +262,6 @@ final class InitialCollections {
                 owner,
                 field,
                 "the stored content of " + field + " does not fit the collection that the field"
-                        + " initially has, so it is read into Jackson's default collection; if this is a state, increase stateVersion");
+                        + " initially has, so it is read as another class; for a state, increase stateVersion");
     }
 }

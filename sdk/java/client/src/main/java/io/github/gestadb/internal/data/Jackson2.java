@@ -45,7 +45,7 @@ final class Jackson2 {
                 return new Refusing(
                         "Jackson 2's @JsonSerialize(" + attribute + " = " + converter.getSimpleName()
                                 + ".class) would be ignored, because the SDK uses Jackson 3; add @JsonSerialize and"
-                                + " @JsonDeserialize from tools.jackson.databind.annotation, with Jackson 3 versions of the converters");
+                                + " @JsonDeserialize from tools.jackson.databind.annotation with equivalent converters");
             }
         }
         return null;
@@ -78,7 +78,7 @@ final class Jackson2 {
                 || (CONTENT.contains(old) && !Collections.disjoint(current, CONTENT));
     }
 
-    /** Returns a class's Jackson 2 builder, as Lombok's Jacksonized declares it, if there is no other way to create it. */
+    /** Returns a class's Jackson 2 builder, as from Lombok's Jacksonized, if nothing else can create the class. */
     static @Nullable Class<?> builder(AnnotatedClass type) {
         if (!(attributes(type, "JsonDeserialize").get("builder") instanceof Class<?> builder)) {
             return null;

@@ -77,7 +77,7 @@ record Prototype(Object value, Object twin) {
         return layout.slots().stream().anyMatch(slot -> hasSpecialCollection(slot.get(value), depth + 1));
     }
 
-    /** Creates initial instances with a constructor without parameters, or by decoding an object without its collections. */
+    /** Creates initial instances with a default constructor, or by decoding an object without its collections. */
     private static final class Factory {
         private final @Nullable Constructor<?> constructor;
         private final List<String> optionalCollections;

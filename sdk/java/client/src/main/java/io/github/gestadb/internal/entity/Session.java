@@ -110,7 +110,7 @@ public final class Session<S, C, E> {
         return result.build();
     }
 
-    /** Handles a decider's change to the state. If the command has events, the change stays, since fold may rely on it. */
+    /** Handles a decider's change to the state. It stays if the command has events, since fold may rely on it. */
     private void handleChange(Checkpoint checkpoint, String command, boolean accepted, boolean hasEvents) {
         String problem = command + " modified the state; only fold may change it";
         boolean changedData = checkpoint.changedData();
