@@ -10,6 +10,7 @@ import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
+import com.fasterxml.jackson.annotation.JsonTypeName;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.annotation.JsonValue;
 import com.fasterxml.jackson.databind.PropertyNamingStrategies;
@@ -187,6 +188,7 @@ class AnnotationsTest {
     @Test
     void storesATypeIdThatIsAlsoAPropertyOnce() {
         @JsonTypeInfo(use = JsonTypeInfo.Id.SIMPLE_NAME, property = "type", visible = true)
+        @JsonTypeName("Cat")
         record Cat(String type) {}
         assertEquals("{\"type\":\"Cat\"}", Data.of(new Cat("Cat")).text());
         assertThrows(GestaException.class, () -> Data.of(new Cat("Dog")));
