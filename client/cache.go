@@ -109,12 +109,13 @@ func (ew *entityWorker[S, C, E]) acquire(t *handling.Task) *entityCopy[S] {
 	if t.Base == handling.Cold {
 		h := &entityCopy[S]{session: t.Session}
 		h.busy, h.key, h.owner = true, strings.Clone(t.Key), ew // the key points into a frame buffer
+		if t.Session == 0 { // a read of a past state leaves the entity's session intact
+			return h
+		}
 		if old != nil {
 			ew.drop(old)
 		}
-		if t.Session != 0 {
-			ew.copies[h.key] = h
-		}
+		ew.copies[h.key] = h
 		return h
 	}
 	if old == nil || old.busy || old.session != t.Session || old.revision > t.Revision {
