@@ -310,7 +310,7 @@ func (h *actor) decide(t *Task, s *sessionState, c *Command) Decision {
 		return Decision{Verdict: Rejected, Code: "no"}
 	}
 	d.Reply = &event.Payload{Data: []byte(fmt.Sprint(s.Sum))}
-	if c.ReturnState || t.StateAt > 0 && s.Revision >= t.StateAt {
+	if c.ReturnState || t.EveryState || t.StateAt > 0 && s.Revision >= t.StateAt {
 		d.State = s.encode(h.build)
 	}
 	return d

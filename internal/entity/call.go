@@ -45,6 +45,10 @@ type Call struct {
 	ForExpressions bool
 	// Unverified makes a past-state read build on the snapshot that commands use, even if that is stale.
 	Unverified bool
+	// InBatch marks the read of a state that Dispatcher.DecidedStates has not found.
+	InBatch bool
+	// Applied is set if the local replica has everything that a past-state read must see, so that it needs no barrier.
+	Applied bool
 	// Forwarded is true if the call came from another node. It is not forwarded again.
 	Forwarded bool
 	// Unreadable lists the events that earlier attempts have found, which a build must read in order to serve the call.

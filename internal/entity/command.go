@@ -120,7 +120,7 @@ type write struct {
 	// submitter selects the submitter, modulo their number.
 	submitter uint64
 
-	decided *decidedState // set if a view will read the state after it
+	decided *decidedWrite // set if the states after its events will be read
 }
 
 // position returns the position of the entity's last event in a stored write.

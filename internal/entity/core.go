@@ -68,6 +68,7 @@ func (c *Core) Take() Step {
 	}
 	clear(c.out.progress)
 	c.out.progress = c.out.progress[:0]
+	c.folds.continueBufferReads()
 	c.drainIfIdle()
 	if c.crashes.reportOutdated.Load() {
 		c.publishReport()

@@ -31,19 +31,26 @@ type deliveredState struct {
 	migrations   Migrations
 }
 
-// record offers the result of a fold to the sample.
-func (d deliveredStates) record(f *fold, o *Outcome, now time.Time) {
-	version := stateVersion{f.kind.name, o.State.Version}
+// sampleForAudit offers the result of a fold to the sample, if it is for a view.
+func (fr *foldRunner) sampleForAudit(f *fold, o *Outcome) {
+	if f.call.Background {
+		fr.delivered.record(f.kind.name, f.call.Key, o, f.cacheEntry.migrations, fr.now)
+	}
+}
+
+// record offers a state to the sample.
+func (d deliveredStates) record(kind, key string, o *Outcome, migrations Migrations, now time.Time) {
+	version := stateVersion{kind, o.State.Version}
 	if d[version] == nil {
 		d[version] = &deliveredSample{usedAt: now}
 	}
-	hash := hashOf(f.call.Key)
+	hash := hashOf(key)
 	slot := &d[version].slots[hash%deliveredSlots]
 	switch {
 	case slot.state != nil && slot.hash < hash:
 	case len(o.State.Data) <= maxDeliveredBytes:
-		at := EntityRevision{f.call.Key, o.Revision}
-		*slot = deliveredState{earlierState{at, o.State, "the state in a view", o.Position}, hash, f.cacheEntry.migrations}
+		at := EntityRevision{key, o.Revision}
+		*slot = deliveredState{earlierState{at, o.State, "the state in a view", o.Position}, hash, migrations}
 	case slot.hash == hash:
 		*slot = deliveredState{}
 	}

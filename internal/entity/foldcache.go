@@ -46,11 +46,6 @@ type foldCacheEntry struct {
 	verified     map[uint64]bool // revisions of snapshots that passed verification; revisions are never reused
 	earlyChecked bool            // the early snapshot passed verification, or cannot be verified
 	stale        bool            // a snapshot failed verification, so no snapshot of the entity is used
-
-	// See decidedstates.go.
-	viewed  uint64      // the revision that a view has read last, or 0
-	session uint64      // a session that is known not to build on an unverified snapshot
-	decided foldedState // its state after the last command that requested one
 }
 
 // foldedState is the cached result of a past-state read. A read of a later revision can continue from it instead of
@@ -101,9 +96,6 @@ func (c *foldCache) updateSize(m *foldCacheEntry) {
 	if m.last.state != nil {
 		size += len(m.last.state.Data)
 	}
-	if m.decided.state != nil {
-		size += len(m.decided.state.Data)
-	}
 	c.bytes, m.size = c.bytes+size-m.size, size
 	for len(c.order) > maxFoldCacheEntries || c.bytes > maxFoldCacheBytes {
 		c.bytes -= c.entries[c.order[0]].size
@@ -117,9 +109,6 @@ func (c *foldCache) updateSize(m *foldCacheEntry) {
 // zero value. An incomplete state answers only a read of the same revision.
 func (f *fold) cachedBase(now time.Time) foldedState {
 	last, b := f.cacheEntry.last, f.cacheEntry.binding
-	if f.call.Background && !f.fromEvents && f.cacheEntry.decided.revision == f.revision {
-		last = f.cacheEntry.decided
-	}
 	switch {
 	case last.state == nil, last.revision > f.revision, f.skipCached, f.call.FromEvents, f.fromEvents && !last.fromEvents:
 		return foldedState{}
@@ -183,7 +172,7 @@ func (s *foldedState) precedes(got *event.LoadResult) bool {
 // cacheResult stores the state that a past-state read computed, so that a read of a later revision can continue from
 // it, and an audit can compare it.
 func (fr *foldRunner) cacheResult(f *fold, o *Outcome) {
-	fr.markViewed(f, o)
+	fr.sampleForAudit(f, o)
 	since := fr.now
 	if f.cachedStart.state != nil {
 		since = f.cachedStart.chainStart

@@ -61,6 +61,9 @@ type foldRunner struct {
 	leaders   map[foldKey]*fold // the unfinished reads that others may join
 	cache     foldCache
 	delivered deliveredStates
+
+	decided     stateBuffer
+	bufferReads []*bufferRead // unfinished
 }
 
 // currentRevision makes a read look up the entity's newest revision first.
@@ -76,6 +79,7 @@ func (fr *foldRunner) query(call *Call, at uint64) {
 	}
 	f := &fold{call: call, kind: k, revision: at, fromEvents: call.FromEvents, unreadable: call.Unreadable}
 	k.queued++
+	k.reads++
 	fr.begin(f)
 }
 
@@ -122,7 +126,7 @@ func (fr *foldRunner) start(f *fold) {
 	default:
 		b.attachment.credit--
 		f.kind.inFlight++
-		fr.out.step.Loads = append(fr.out.step.Loads, &LoadRequest{fold: f, binding: b, Barrier: true, Spec: fr.plan(f, b), startedAt: fr.now})
+		fr.out.step.Loads = append(fr.out.step.Loads, &LoadRequest{fold: f, binding: b, Barrier: !f.call.Applied, Spec: fr.plan(f, b), startedAt: fr.now})
 	}
 }
 
@@ -167,6 +171,10 @@ func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 		return
 	}
 	f.kind.queued--
+	f.kind.reads--
+	if f.call.InBatch && o != nil && err == nil {
+		fr.compareDecided(f, o)
+	}
 	if o != nil {
 		f.call.Outcome = *o
 	}
@@ -230,7 +238,7 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	case l.taskID == 0 && len(got.Events) == 0 && l.binding.conf.producesState(got.Snapshot) && f.audited == nil:
 		o := &Outcome{Revision: got.Revision, Position: got.Position, State: got.Snapshot}
 		if f.cachedStart.state != nil {
-			fr.markViewed(f, o)
+			fr.sampleForAudit(f, o)
 		}
 		fr.end(f, o, nil)
 	default:
@@ -314,8 +322,10 @@ func (fr *foldRunner) sortedActive() []*fold {
 	return slices.SortedFunc(maps.Keys(fr.active), func(a, b *fold) int { return cmp.Compare(fr.active[a], fr.active[b]) })
 }
 
-// expire fails the folds whose deadline has passed or that have waited too long for a handler.
+// expire fails the folds whose deadline has passed or that have waited too long for a handler, and evicts old
+// decided states.
 func (fr *foldRunner) expire() {
+	fr.decided.evict(fr.now)
 	for _, f := range fr.sortedActive() {
 		if f.unfit != nil && f.call.hasWaitedForHandler(fr.now) {
 			fr.end(f, nil, f.unfit)

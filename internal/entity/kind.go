@@ -25,6 +25,7 @@ type kind struct {
 	waiting     []*entity          // entities waiting for a suitable handler
 	folds       []*fold            // likewise for folds
 	queued      int                // number of unfinished commands and past-state reads
+	reads       int                // number of past-state reads among those
 	inFlight    int                // concurrency slots in use: tasks and loads in flight
 
 	trial         *trial    // the latest trial of a command, which may block the other suspects
@@ -58,6 +59,8 @@ type binding struct {
 	stateMismatchReported bool
 	// stateless is true if the handler keeps no sessions. The core then caches states for it.
 	stateless bool
+	// readers is the demand for the state after each decision, and eventReaders for the state after each event.
+	readers, eventReaders stateDemand
 	capabilities
 }
 

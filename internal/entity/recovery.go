@@ -16,6 +16,7 @@ func (x *executor) markBroken(e *entity) {
 		notify(e.kind.name)
 	}
 	e.broken, e.barrier = true, true
+	e.usage.noteBroken()
 	x.entities.cacheState(e, nil)
 	if r := e.holder; r != nil && len(r.writes) > 0 {
 		x.endReservation(r)

@@ -176,6 +176,9 @@ func (x *executor) resolve(r *reservation, keep bool, at position.Position) {
 	e := r.entity
 	deciding := r.pending != nil && r.pending.phase == phaseInTask
 	x.endReservation(r)
+	if keep {
+		r.markStored(at)
+	}
 	if at.Offset > e.durable.Offset {
 		e.durable = at
 	}

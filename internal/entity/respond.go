@@ -27,7 +27,7 @@ func (x *executor) respond(e *entity) {
 		}
 		e.decided.pop()
 		if cmd.write.decided != nil {
-			x.folds.cacheDecidedState(cmd.write)
+			x.bufferStates(cmd.write)
 		}
 		x.commands.endCommitted(e, cmd)
 	}

@@ -19,8 +19,8 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 	case r.Missing:
 		x.handleMissing(t)
 		return
-	case t.viewEntry != nil && hasFailure(r):
-		x.retryWithoutState(t)
+	case t.origin != nil && hasFailure(r):
+		x.retryWithoutStates(t)
 		return
 	case r.Failed:
 		x.failTask(t, errTaskFailed(r))
@@ -49,7 +49,9 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 		}
 		if cmd.write != nil {
 			last, wrote = r.Decisions[i].State, true
-			cmd.write.decided = t.decidedState(&r.Decisions[i])
+		}
+		if t.origin != nil {
+			t.attachStates(cmd, &r.Decisions[i])
 		}
 		if cmd.write != nil && r.Decisions[i].Delete && i+1 < len(r.Decisions) {
 			// The entity was deleted, so the remaining commands must be decided again.
@@ -138,6 +140,7 @@ func (x *executor) handleMissing(t *activeTask) {
 		x.rejectResult(t, "reported %d times in a row that the entity is not cached (missing: true), even after the entity was reloaded", maxMissingSessions)
 		return
 	}
+	t.noteMissingSession()
 	x.entities.dropSession(t.entity)
 	t.entity.requeue(&t.commands)
 }

@@ -97,6 +97,9 @@ func (w *simulation) run(steps int) {
 		w.step()
 		w.applyStep()
 		w.checkHandlers()
+		if w.stateReader != nil {
+			w.stateReader.step()
+		}
 	}
 	w.noFaults = true
 	w.handlers = append([]*actor(nil), w.handlers...)

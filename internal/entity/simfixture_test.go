@@ -99,7 +99,8 @@ type simulation struct {
 	loads    []*LoadRequest
 	confirms []*Confirmation
 
-	tx *transactions // nil if the workload has none
+	tx          *transactions // nil if the workload has none
+	stateReader *stateReader  // may be nil
 
 	nodes   []*Core       // starts with core; the others exist only with cluster
 	readers map[any]*Core // the node of each load and confirmation

@@ -21,7 +21,7 @@ type activeTask struct {
 	hasEvents   bool // the task includes events to fold
 	loadOnly    bool // the task has no commands and only loads the entity
 
-	viewEntry *foldCacheEntry // set if the task requests the state for a view; see decidedstates.go
+	origin *stateOrigin // set if the task requests states for their readers; see decidedstates.go
 }
 
 // overdue reports whether the task has exceeded its kind's timeout. A task that only loads a long history gets
@@ -87,7 +87,9 @@ func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 	if b.conf.SnapshotInterval > 0 {
 		t.StateAt = e.snapshotAt + b.conf.SnapshotInterval
 		t.EveryState = b.conf.SnapshotInterval == 1
-		x.requestDecidedState(t, active)
+	}
+	if b.conf.SnapshotInterval > 1 {
+		x.requestDecidedStates(t, active)
 	}
 	x.out.emit(b.attachment, t)
 	x.respond(e) // for commands that were decided without the handler

@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
 )
@@ -62,6 +63,9 @@ type EntityOptions struct {
 	// EnableTransactions prepares the cluster to store transactions, or returns the reason why it cannot. If it is nil,
 	// they are always accepted.
 	EnableTransactions func(ctx context.Context) error
+
+	// ShardEnd returns the end of a shard's log, after a read barrier unless stale is set. Batches of states require it.
+	ShardEnd func(ctx context.Context, shard uint32, stale bool) (statebatch.Mark, error)
 
 	// ClockShift returns the value for entity.Call.ClockShift. It is nil without a test clock.
 	ClockShift func() time.Duration

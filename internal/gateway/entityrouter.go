@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/peer"
 )
 
@@ -72,6 +73,7 @@ type entityRouter struct {
 	limits     *limits.Limits
 	clock      clock.Clock
 	clockShift func() time.Duration // may be nil
+	shardEnd   func(ctx context.Context, shard uint32, stale bool) (statebatch.Mark, error)
 	retries    retryQueue
 	ids        idGenerator
 }
@@ -83,6 +85,7 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	}
 	er.placement, er.nodes, er.ids.prefix, er.clockShift = o.Placement, o.Nodes, o.IDs, o.ClockShift
 	er.limits = l
+	er.shardEnd = o.ShardEnd
 	c := entity.Config{
 		Constraints: o.Constraints,
 		Limits:      *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
@@ -301,6 +304,7 @@ func (es *entityService) ServePeers(mux *peer.Mux) {
 			return er.servePeerState(ctx, q, mode)
 		})
 	}
+	methodStates.Handle(mux, es.servePeerStates)
 	methodDecide.Handle(mux, es.servePeerDecide)
 	methodRelease.Handle(mux, er.servePeerRelease)
 	methodReplyAsJSON.Handle(mux, er.servePeerReplyAsJSON)

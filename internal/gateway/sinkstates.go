@@ -31,19 +31,34 @@ type SinkStates struct {
 func (st SinkStates) After(
 	ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32,
 ) (*event.State, error) {
-	attached := st.Gateway.Deployment(kind).StateVersions
-	if version == nil && len(attached) > 0 {
-		highest := slices.Max(attached)
-		version = &highest
-	}
-	fits := snapshot != nil && (version == nil || snapshot.Version == *version)
-	refolds := st.Refold && version != nil && slices.Contains(attached, *version)
-	if fits && !refolds {
-		if s, ok := st.Gateway.StateAsJSON(kind, snapshot, st.ForExpressions); ok {
+	version, hasHandler := st.resolveVersion(kind, version)
+	if !st.Refold || !hasHandler {
+		if s := st.fromSnapshot(kind, snapshot, version); s != nil {
 			return s, nil
 		}
 	}
 	return st.compute(ctx, StateQuery{Kind: kind, Key: key, Revision: revision, StateVersion: version, JSON: true})
+}
+
+// resolveVersion replaces a nil version with the highest attached one, if any, and reports whether a handler writes the
+// result.
+func (st SinkStates) resolveVersion(kind string, version *uint32) (_ *uint32, hasHandler bool) {
+	attached := st.Gateway.Deployment(kind).StateVersions
+	if version == nil && len(attached) > 0 {
+		version = new(slices.Max(attached))
+	}
+	return version, version != nil && slices.Contains(attached, *version)
+}
+
+// fromSnapshot returns a snapshot as JSON, or nil if it is nil, has another version or cannot be converted.
+func (st SinkStates) fromSnapshot(kind string, snapshot *event.State, version *uint32) *event.State {
+	if snapshot == nil || (version != nil && snapshot.Version != *version) {
+		return nil
+	}
+	if s, ok := st.Gateway.StateAsJSON(kind, snapshot, st.ForExpressions); ok {
+		return s
+	}
+	return nil
 }
 
 // Fold computes an entity's state at a revision from all its events. stale reports whether the same fold contradicts

@@ -1,7 +1,10 @@
 package node
 
 import (
+	"context"
+
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
@@ -15,6 +18,12 @@ func (s entityStates) DeploymentChanged() <-chan struct{} { return s.Gateway.Dep
 func (s entityStates) Versions(kind string) []uint32 { return s.Deployment(kind).StateVersions }
 
 func (s entityStates) Refolds() bool { return s.Refold }
+
+// shardEnd implements gateway.EntityOptions.ShardEnd.
+func (e *engine) shardEnd(ctx context.Context, shard uint32, stale bool) (statebatch.Mark, error) {
+	end, err := e.newFeed().End(ctx, shard, stale)
+	return statebatch.Mark(end), err
+}
 
 // checkRefold rejects refold on a member of a cluster, where the other nodes would still use snapshots.
 func (c *Config) checkRefold() error {

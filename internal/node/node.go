@@ -296,7 +296,7 @@ func (n *Node) openGateway(o *options) {
 			EnableTransactions: func(ctx context.Context) error {
 				return group.RequireFeatureLevel(ctx, meta.FeatureViews, "a transaction")
 			},
-			ClockShift: n.timerControl.CommandShift(), Descriptors: n.engine.schemas,
+			ClockShift: n.timerControl.CommandShift(), Descriptors: n.engine.schemas, ShardEnd: n.engine.shardEnd,
 		},
 	})
 	n.health.Register(n.rollbackProblems)

@@ -51,6 +51,7 @@ type options struct {
 	workers      []Workers
 	checks       []func() gateway.Check
 	workerFault  func(worker, activity string) error
+	peerFault    func(method string) error
 	// stallThreshold is the time after which work without progress is a problem.
 	stallThreshold time.Duration
 	// sinks holds the sink connectors for subscriptions.
@@ -198,6 +199,11 @@ type Workers func(g *gateway.Gateway, p *Components) func(context.Context, route
 
 // WithWorkers runs a worker for every shard for as long as the node leads that shard.
 func WithWorkers(w Workers) Option { return func(o *options) { o.workers = append(o.workers, w) } }
+
+// WithPeerFault calls fault before each request from another node, for tests. An error fails the request.
+func WithPeerFault(fault func(method string) error) Option {
+	return func(o *options) { o.peerFault = fault }
+}
 
 // WithWorkerFault sets background.Runner.Fault, for tests.
 func WithWorkerFault(fault func(worker, activity string) error) Option {

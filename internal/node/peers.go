@@ -30,10 +30,11 @@ type peers struct {
 	auth      *peerauth.Authenticator
 	gateway   atomic.Pointer[gateway.Gateway]
 	mux       *peer.Mux
+	fault     func(method string) error // may be nil
 }
 
 func newPeers(mux *peer.Mux, c *Config, f *datadir.Dir, opts *options, m *metrics) (*peers, error) {
-	p := &peers{mux: mux}
+	p := &peers{mux: mux, fault: opts.peerFault}
 	i := f.Identity()
 	var err error
 	p.transport, err = transport.New(transport.Options{
@@ -140,6 +141,11 @@ func (p *peers) rejections() (reason []string) {
 
 // Call serves a peer's request.
 func (p *peers) Call(ctx context.Context, _ transport.Peer, method string, body []byte) ([]byte, error) {
+	if p.fault != nil {
+		if err := p.fault(method); err != nil {
+			return nil, err
+		}
+	}
 	return p.mux.Serve(ctx, method, body)
 }
 

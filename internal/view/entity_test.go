@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/view"
@@ -73,19 +75,40 @@ type countedStates struct {
 func (s countedStates) After(
 	ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32,
 ) (*event.State, error) {
+	state, err := s.States.After(ctx, kind, key, revision, snapshot, version)
+	got := s.intercept(key, statebatch.Result{State: state, Err: err})
+	return got.State, got.Err
+}
+
+func (s countedStates) Read(ctx context.Context, b *statebatch.Batch) error {
+	deliver := b.Deliver
+	b.Deliver = func(i int, got statebatch.Result) error {
+		if !strings.HasPrefix(fmt.Sprint(got.Err), "no handler is attached, and") {
+			got = s.intercept(string(b.Events[i].Key), got)
+		}
+		if delay := time.Duration(s.m.stateDelay.Load()); delay > 0 {
+			wait(delay)
+			got.Took += delay
+			if delay > b.Timeout {
+				got.Err = errs.New(errs.Unavailable, "timed out")
+			}
+		}
+		return deliver(i, got)
+	}
+	return s.States.Read(ctx, b)
+}
+
+// intercept counts a state, and applies the member's faults to it.
+func (s countedStates) intercept(key string, got statebatch.Result) statebatch.Result {
 	s.m.loads.Add(1)
 	if err := s.m.stateFailure.Load(); err != nil && key == "bad" {
-		return nil, *err
+		return statebatch.Result{Err: *err}
 	}
-	if delay := s.m.stateDelay.Load(); delay > 0 {
-		wait(time.Duration(delay))
+	if got.State != nil && s.m.lacksMarks.Load() {
+		got.State = new(*got.State)
+		got.State.Data = bytes.TrimSpace(got.State.Data)
 	}
-	state, err := s.States.After(ctx, kind, key, revision, snapshot, version)
-	if state != nil && s.m.lacksMarks.Load() {
-		state = new(*state)
-		state.Data = bytes.TrimSpace(state.Data)
-	}
-	return state, err
+	return got
 }
 
 const balancesView = `{kind: view, name: balances, topic: account, with_state: true, columns: {sum: state.sum, notes: state.notes}}`

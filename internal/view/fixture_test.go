@@ -38,7 +38,8 @@ type cluster struct {
 	// skipped is how far the clock of retention is ahead.
 	skipped atomic.Int64
 	// holders explains the last incomplete erasure.
-	holders []client.ErasureHolder
+	holders  []client.ErasureHolder
+	requests stateRequests
 }
 
 func (c *cluster) Now() time.Time { return time.Now().Add(time.Duration(c.skipped.Load())) }
@@ -91,6 +92,7 @@ func (c *cluster) newMember(n *testcluster.Node) *member {
 	n.WrapFS = func(disk vfs.FS) vfs.FS { return memberFS{disk, m} }
 	n.Options = []node.Option{
 		node.WithViews(m.openViews),
+		node.WithPeerFault(c.requests.admit),
 		node.WithStallThreshold(2 * time.Second),
 		node.WithRetention(func(o *retention.Options) { o.Clock = c }),
 	}

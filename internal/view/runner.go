@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 	"github.com/gesta-db/gesta/internal/router"
@@ -53,11 +54,12 @@ type runner struct {
 	eager atomic.Bool
 
 	log      *router.Shard
-	limit    int  // the number of events in the next batch
-	caughtUp bool // the runner has reached the end of the log at least once
-	slow     bool // the last states took too long for the shared runner
-	window   stateWindow
-	grown    <-chan struct{} // the last result of Feed.Grown that adjustWindow has seen
+	limit    int       // the number of events in the next batch
+	caughtUp bool      // the runner has reached the end of the log at least once
+	slow     bool      // the last states took too long for the shared runner
+	mark     feed.Mark // the end of the log when the current step began
+	window   statebatch.Window
+	appends  appendWatch
 	// erased caches the erasures of single events by topic.
 	erased map[string]*erasedEvents
 }
@@ -118,6 +120,7 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 	if err != nil {
 		return false, err
 	}
+	r.mark = end
 	var others []member
 	for _, m := range members {
 		if m.Offset > end.Offset || m.Offset > 0 && m.History != end.History || m.Removal > end.Removal {

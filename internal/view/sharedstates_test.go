@@ -59,7 +59,7 @@ func TestViewUsesDecidedStates(t *testing.T) {
 				repeated++
 			}
 		}
-		if repeated > 22 { // the view occasionally asks before the runtime has the commit's outcome
+		if repeated > 2 { // the first read, and an audit
 			t.Errorf("the states of %d of 45 commands were folded again", repeated)
 		}
 
@@ -72,6 +72,22 @@ func TestViewUsesDecidedStates(t *testing.T) {
 		for sum := 147; sum < 151; sum++ {
 			c.deposit("ann", 1, "")
 			n.want("balances", "select sum from balances", fmt.Sprint(10*sum))
+		}
+	})
+}
+
+func TestFoldKeepsSessionOfHandler(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.apply(balancesView)
+		kind := accounts(-1, 0, 1)
+		folds := countFolds(kind, 0)
+		c.serve(kind)
+		for sum := 1; sum <= 10; sum++ {
+			c.deposit("ann", 1, "")
+			c.members[0].want("balances", "select sum from balances", fmt.Sprint(sum))
+		}
+		if n := folds.Load(); n != 20 {
+			t.Errorf("10 events were folded %d times, want once for each command and once for the view", n)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter/int64mark"
 )
@@ -36,9 +36,9 @@ func (r *runner) skipsStates(m member) bool {
 	return m.plan.withState && !m.history && !m.Built && !r.caughtUp
 }
 
-// wantedStates returns the records whose states a table needs, as indexes, in one list for each stream. Without history,
-// that is only the last one.
-func (r *runner) wantedStates(ctx context.Context, m member, records []*record) (streams [][]int, err error) {
+// wantedStates returns the indexes of the records whose states a table needs. Without history, that is only the last one
+// of each stream.
+func (r *runner) wantedStates(ctx context.Context, m member, records []*record) ([]int, error) {
 	last := map[string]int{}
 	for i, e := range records {
 		last[string(e.Key)] = i
@@ -51,25 +51,12 @@ func (r *runner) wantedStates(ctx context.Context, m member, records []*record) 
 		}
 	}
 	if r.skipsStates(m) && !m.Dirty {
-		if wanted, err = r.withoutSuperseded(ctx, records, wanted); err != nil {
-			return nil, err
-		}
+		return r.withoutSuperseded(ctx, records, wanted)
 	}
-	streamOf := map[string]int{}
-	for _, i := range wanted {
-		n, known := streamOf[string(records[i].Key)]
-		if !known {
-			n = len(streams)
-			streamOf[string(records[i].Key)] = n
-			streams = append(streams, nil)
-		}
-		streams[n] = append(streams[n], i)
-	}
-	return streams, nil
+	return wanted, nil
 }
 
-// mapStates implements mapRecords for a view with states. It requests a stream's states in order, so that each fold
-// continues the previous one.
+// mapStates implements mapRecords for a view with states.
 func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []*record, budget int) ([]change, error) {
 	changes := make([]change, len(records))
 	for i, e := range records {
@@ -84,41 +71,35 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 	if err != nil {
 		return nil, err
 	}
+	r.slow = r.slow && len(wanted) == 0
+	var needed []*record
+	var targets []*change
+	for _, i := range wanted {
+		if isInSpans(withheld[changes[i].key], changes[i].offset) {
+			to.mapState(&changes[i], records[i], nil, errErasedEvent)
+			continue
+		}
+		needed = append(needed, records[i])
+		targets = append(targets, &changes[i])
+	}
 	source := r.scheduler.stateSource(m)
 	var mu sync.Mutex // guards to and the runner
-	if m.Built {
-		r.window.extra = 0
-	}
-	r.slow = r.slow && len(wanted) == 0
-	mapOne := func(i int, isLast bool) error {
-		began := time.Now()
-		var origins stateOrigins
-		var state *event.State
-		err := errErasedEvent
-		if !isInSpans(withheld[changes[i].key], changes[i].offset) {
-			state, err = r.stateAfter(ctx, records[i], isLast, source, &origins)
-		}
-		took := time.Since(began)
+	err = r.readStates(ctx, m, source, needed, func(i int, got statebatch.Result, origins stateOrigins) error {
 		mu.Lock()
 		defer mu.Unlock()
-		r.slow = r.slow || took > sharedStateTimeout
-		if !m.Built {
-			r.adjustWindow(took)
-		}
-		switch {
+		r.slow = r.slow || got.Took > sharedStateTimeout
+		switch state, err := got.State, got.Err; {
 		case errs.CodeOf(err) == errs.Gone || err == nil && state == nil:
-			changes[i].clear = true
+			targets[i].clear = true
 		case err == nil:
 			if err := source.record(state.Version, &origins); err != nil {
 				return err
 			}
 			origins.Unmarked = source.unmarked && len(int64mark.Of(state.Data)) == 0
 			to.merge(&origins)
-			to.mapState(&changes[i], records[i], state, nil)
-		case errors.Is(err, errErasedEvent):
-			to.mapState(&changes[i], records[i], nil, err)
+			to.mapState(targets[i], needed[i], state, nil)
 		case isPermanent(err):
-			to.mapState(&changes[i], records[i], nil, fmt.Errorf(foldFailure+"%w", err))
+			to.mapState(targets[i], needed[i], nil, fmt.Errorf(foldFailure+"%w", err))
 		default:
 			return source.withoutData(err)
 		}
@@ -126,43 +107,48 @@ func (r *runner) mapStates(ctx context.Context, m member, to *mapper, records []
 			return errBatchTooLarge
 		}
 		return nil
+	})
+	return changes, err
+}
+
+// readStates passes the state after each record to deliver, concurrently. Unlike a command, it does not wait for a handler
+// to attach, because the runner must remain free to apply removals.
+func (r *runner) readStates(
+	ctx context.Context, m member, source stateSource, records []*record,
+	deliver func(i int, got statebatch.Result, origins stateOrigins) error,
+) error {
+	mark := statebatch.Mark(r.mark)
+	b := &statebatch.Batch{Window: r.window, Query: statebatch.Query{
+		Kind: m.plan.topic, Shard: r.shard, Version: source.version, Mark: &mark,
+		EveryEvent: m.history, InOrder: m.history, Follows: m.Built, Events: make([]statebatch.Event, len(records)),
+	}}
+	for i, e := range records {
+		b.Events[i] = statebatch.Event{Key: e.Key, Revision: e.Revision, Offset: e.Offset}
+		mark.Offset = max(mark.Offset, e.Offset)
 	}
-	var failed error
-	var workers sync.WaitGroup
-	lastRevision := func(stream []int) uint64 { return records[stream[len(stream)-1]].Revision }
-	// next returns a stream for which the window has room, or nil. The caller holds mu.
-	next := func() []int {
-		if failed != nil || len(wanted) == 0 || !r.window.acquire(lastRevision(wanted[0])) {
-			return nil
+	b.Window.Latency = r.stateLatency
+	if r.shared { // its tables have different handlers
+		b.Window.Extra = 0
+	}
+	defer func() { r.window = b.Window }()
+
+	if !source.fromEvents || !source.hasHandler {
+		b.Timeout = r.stateTimeout()
+		b.Snapshot = func(ctx context.Context, i int) (*event.State, error) { return r.snapshotAt(ctx, records[i], source) }
+		b.Deliver = func(i int, got statebatch.Result) error {
+			return deliver(i, got, stateOrigins{LackedHandler: source.fromEvents})
 		}
-		stream := wanted[0]
-		wanted = wanted[1:]
-		return stream
+		return r.o.States.Read(ctx, b)
 	}
-	// work maps streams until the window is full. It starts another worker whenever there is more room.
-	var work func(stream []int)
-	work = func(stream []int) {
-		mu.Lock()
-		defer mu.Unlock()
-		for ; stream != nil; stream = next() {
-			if another := next(); another != nil {
-				workers.Go(func() { work(another) })
-			}
-			for n := 0; n < len(stream) && failed == nil; n++ {
-				mu.Unlock()
-				err := errs.Guard(func() error { return mapOne(stream[n], n == len(stream)-1) })
-				mu.Lock()
-				failed = cmp.Or(failed, err)
-			}
-			r.window.release(lastRevision(stream))
-		}
+	last := map[string]int{}
+	for i, e := range records {
+		last[string(e.Key)] = i
 	}
-	work(next())
-	workers.Wait()
-	if failed != nil { // after a crash, every fold in flight is a suspect
-		r.window.extra = 0
-	}
-	return changes, failed
+	origins := make([]stateOrigins, len(records))
+	b.Deliver = func(i int, got statebatch.Result) error { return deliver(i, got, origins[i]) }
+	return b.Compute(ctx, 0, func(ctx context.Context, i int) (*event.State, error) {
+		return r.stateFromEvents(ctx, records[i], last[string(records[i].Key)] == i, source, &origins[i])
+	})
 }
 
 // withoutSuperseded returns those of the wanted records that are the newest of their streams.
@@ -186,20 +172,12 @@ func (r *runner) withoutSuperseded(ctx context.Context, records []*record, wante
 	return newest, nil
 }
 
-// stateAfter returns an entity's state after an event, and records in origins what a fold of all events has revealed. Unlike
-// a command, it does not wait for a handler to attach, because the runner must remain free to apply removals. isLast is
-// set for the last state that a batch needs of the stream.
-func (r *runner) stateAfter(
+// stateFromEvents returns an entity's state after an event, and records in origins what the fold of all events has
+// revealed. isLast is set for the last state that a batch needs of the stream.
+func (r *runner) stateFromEvents(
 	ctx context.Context, e *record, isLast bool, source stateSource, origins *stateOrigins,
 ) (*event.State, error) {
-	if !source.fromEvents {
-		return r.stateFromSnapshot(ctx, e, source)
-	}
-	if !source.hasHandler {
-		origins.LackedHandler = true
-		return r.stateFromSnapshot(ctx, e, source)
-	}
-	deadline := r.stateDeadline()
+	deadline := time.Now().Add(r.stateTimeout())
 	foldCtx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	var state *event.State
@@ -216,7 +194,7 @@ func (r *runner) stateAfter(
 		return r.stateFromSnapshot(ctx, e, source)
 	}
 	if stale { // this fold has its own time limit
-		checkCtx, cancel := context.WithDeadline(ctx, r.stateDeadline())
+		checkCtx, cancel := context.WithTimeout(ctx, r.stateTimeout())
 		defer cancel()
 		at := entity.EntityRevision{Key: string(e.Key), Revision: e.Revision}
 		origins.ConvertedSnapshots, err = r.o.States.IsDueToConversion(checkCtx, string(e.Topic), at, *source.version)
@@ -228,17 +206,26 @@ func (r *runner) stateAfter(
 	return state, err
 }
 
-func (r *runner) stateDeadline() time.Time {
+func (r *runner) stateTimeout() time.Duration {
 	if r.shared {
-		return time.Now().Add(sharedStateTimeout)
+		return sharedStateTimeout
 	}
-	return time.Now().Add(stateTimeout)
+	return stateTimeout
 }
 
 // stateFromSnapshot returns the snapshot of an event, or has a handler continue from an earlier one.
 func (r *runner) stateFromSnapshot(ctx context.Context, e *record, source stateSource) (*event.State, error) {
-	ctx, cancel := context.WithDeadline(ctx, r.stateDeadline())
+	ctx, cancel := context.WithTimeout(ctx, r.stateTimeout())
 	defer cancel()
+	snapshot, err := r.snapshotAt(ctx, e, source)
+	if err != nil {
+		return nil, err
+	}
+	return r.o.States.After(ctx, string(e.Topic), string(e.Key), e.Revision, snapshot, source.version)
+}
+
+// snapshotAt returns the snapshot of an event, or nil. It fails if the state needs a handler, and none is attached.
+func (r *runner) snapshotAt(ctx context.Context, e *record, source stateSource) (*event.State, error) {
 	loaded, err := r.log.Load(ctx, event.LoadSpec{Topic: e.Topic, Key: e.Key, MaxRevision: e.Revision, SnapshotOnly: true})
 	if err != nil {
 		return nil, err
@@ -247,7 +234,7 @@ func (r *runner) stateFromSnapshot(ctx context.Context, e *record, source stateS
 	if !hasSnapshot && !source.hasHandler {
 		return nil, errNoHandler
 	}
-	return r.o.States.After(ctx, string(e.Topic), string(e.Key), e.Revision, loaded.Snapshot, source.version)
+	return loaded.Snapshot, nil
 }
 
 // isPermanent reports whether the failure to compute a state is due to the entity, so that waiting would not help.

@@ -127,7 +127,7 @@ var plan = map[string][]string{
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {"internal/entity/statediff", "internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/schema"},
+	"internal/gateway": {"internal/entity/statebatch", "internal/entity/statediff", "internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/schema"},
 
 	// healthadmin collects the problems of all members.
 	"internal/node/healthadmin": {"internal/admin"},
@@ -137,9 +137,10 @@ var plan = map[string][]string{
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
 	"internal/entity/fields": {},
-	"internal/entity":        {"internal/entity/statediff", "internal/entity/fields", "internal/event/action", "internal/event", "internal/schema"},
+	"internal/entity":        {"internal/entity/statebatch", "internal/entity/statediff", "internal/entity/fields", "internal/event/action", "internal/event", "internal/schema"},
 
-	"internal/entity/statediff": {"internal/event"},
+	"internal/entity/statebatch": {"internal/event"},
+	"internal/entity/statediff":  {"internal/event"},
 
 	// Resource definitions are independent of cluster state and of delivery.
 	"internal/resource": {"internal/authz", "internal/event", "internal/event/action"},
@@ -164,7 +165,7 @@ var plan = map[string][]string{
 	// consumer implements consumer groups, independently of lanes and the log.
 	"internal/subscription/consumer": {"internal/subscription"},
 	// runner runs the lanes of a node.
-	"internal/subscription/runner": {"internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/event/action", "internal/resource", "internal/event", "internal/event/logscan"},
+	"internal/subscription/runner": {"internal/entity/statebatch", "internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/event/action", "internal/resource", "internal/event", "internal/event/logscan"},
 	// subscriptionadmin serves the Subscriptions service.
 	"internal/subscription/subscriptionadmin": {"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/subscription/runner", "internal/event/action", "internal/resource", "internal/event"},
 	// test fixtures
@@ -207,7 +208,7 @@ var plan = map[string][]string{
 
 	// view maintains the tables of views. The node links only the feed; viewnode adds the rest, which links SQLite.
 	"internal/view/feed": {"internal/event"},
-	"internal/view": {"internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource",
+	"internal/view": {"internal/entity/statebatch", "internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"},
 	"internal/view/typing":   {"internal/view/sqlite"},
 	"internal/view/query":    {"internal/retention", "internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"},
@@ -305,7 +306,7 @@ var plan = map[string][]string{
 	"internal/cluster/discovery/kubernetes": {},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {"internal/node/healthadmin", "internal/admin/audit", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
+	"internal/node": {"internal/entity/statebatch", "internal/node/healthadmin", "internal/admin/audit", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/constraint", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
 		"internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/retention/ownership", "internal/source/placement", "internal/subscription/remotelog"},
@@ -473,7 +474,7 @@ var upwardTestImports = map[string][]string{
 	"internal/cluster/meta": {"internal/gateway/gatewaytest"},
 	"client":                {"internal/base/errs", "internal/base/limits"},
 
-	"internal/view": {"internal/node", "client", ".", "gestatest", "views"}, // tests the views of real nodes
+	"internal/view": {"internal/entity/statebatch", "internal/node", "client", ".", "gestatest", "views"}, // tests the views of real nodes
 
 	"internal/constraint": {"internal/node", "client"}, // tests constraints on real nodes
 
@@ -490,7 +491,7 @@ var upwardTestImports = map[string][]string{
 	"internal/compat/chiefofstate/readside":  {"internal/node"}, // tests read sides on a real node
 	"internal/compat/chiefofstate/writeside": {"internal/node"}, // tests the server on a real node
 
-	"internal/node": {"client"},
+	"internal/node": {"internal/entity/statebatch", "client"},
 
 	"internal/compat/chiefofstate/journal": {"test/cosjournal"},
 

@@ -280,7 +280,7 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 		pipeline.State = statesIn(m.opts.statesFor(s.spec.To), s.spec.StateVersion)
 	}
 	if s.spec.To.ChiefOfState != nil {
-		pipeline.State = storedSnapshot
+		pipeline.State = eachState(storedSnapshot)
 	} else if s.spec.WithState && s.spec.StateVersion == nil {
 		pipeline.AttachedVersions = m.opts.States.Versions
 	}

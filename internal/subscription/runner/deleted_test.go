@@ -238,12 +238,12 @@ func TestErasedJustAfterRead(t *testing.T) {
 					}
 				}
 				if during == "state" {
-					pipeline.State = func(_ context.Context, _, _ string, revision uint64, _ *event.State) (*event.State, error) {
+					pipeline.State = eachState(func(_ context.Context, _, _ string, revision uint64, _ *event.State) (*event.State, error) {
 						if revision == 2 {
 							log.erase(2)
 						}
 						return &event.State{}, nil
-					}
+					})
 				}
 				set := testSettings
 				set.BatchEvents = 1

@@ -1,23 +1,39 @@
 package runner
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"slices"
 	"sync"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// StateOf returns an entity's state after one of its events. It uses the snapshot in the event's commit, which may be
-// nil, if that has the subscription's state version. Otherwise, it folds the events. The state is JSON if possible. The
-// error is Gone if the entity was deleted at that revision, and Unavailable if no handler can compute the state now.
-type StateOf func(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error)
+// StateReader delivers the states of a batch. It uses an event's snapshot if that has the subscription's state version,
+// and otherwise asks the entity's owner. A state is JSON if possible. Its error is Gone if the entity was deleted at that
+// revision, and Unavailable if no handler can compute the state now.
+type StateReader func(context.Context, *statebatch.Batch) error
 
-// storedSnapshot is the StateOf for sinks that accept snapshots exactly as stored.
+// stateFunc returns an entity's state after an event, given the event's snapshot, which may be nil.
+type stateFunc func(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error)
+
+// eachState returns the StateReader that calls state for each event.
+func eachState(state stateFunc) StateReader {
+	return func(ctx context.Context, b *statebatch.Batch) error {
+		return b.Compute(ctx, 0, func(ctx context.Context, i int) (*event.State, error) {
+			snapshot, err := b.Snapshot(ctx, i)
+			if err != nil {
+				return nil, err
+			}
+			return state(ctx, b.Kind, string(b.Events[i].Key), b.Events[i].Revision, snapshot)
+		})
+	}
+}
+
+// storedSnapshot is the stateFunc for sinks that accept snapshots exactly as stored.
 func storedSnapshot(_ context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error) {
 	if snapshot == nil {
 		return nil, errs.New(errs.Invalid, "revision %d of %s/%s was appended without a snapshot, but this sink requires the entity state", revision, kind, key)
@@ -26,7 +42,7 @@ func storedSnapshot(_ context.Context, kind, key string, revision uint64, snapsh
 }
 
 const (
-	// stateConcurrency limits how many states a delivery computes at once, because commands share the same handlers.
+	// stateConcurrency is how many states a delivery may always compute at once.
 	stateConcurrency = 32
 	// maxStateBytes limits the total size of a delivery's states. A larger delivery is split.
 	maxStateBytes = 16 << 20
@@ -38,66 +54,105 @@ func (w *worker) addStates(ctx context.Context, events []subscription.Event, min
 	if w.pipeline.State == nil {
 		return nil
 	}
-	size := 0
-	for chunk := range slices.Chunk(events, stateConcurrency) {
-		if size > maxStateBytes {
-			return &subscription.Failure{Fault: subscription.FaultSize, Message: "the entity states are too large for one delivery"}
+	var kinds []string
+	byKind := map[string][]*subscription.Event{}
+	for i := range events {
+		e := &events[i]
+		e.State = nil
+		if string(e.View.Type) == event.Tombstone {
+			continue
 		}
-		failures := make([]error, len(chunk))
-		var group sync.WaitGroup
-		for i := range chunk {
-			group.Go(func() {
-				defer errs.Recover(&failures[i])
-				chunk[i].State, failures[i] = w.stateAfter(ctx, &chunk[i].View, minVersions)
-			})
+		kind := string(e.View.Topic)
+		if byKind[kind] == nil {
+			kinds = append(kinds, kind)
 		}
-		group.Wait()
-		if err := errors.Join(failures...); err != nil {
+		byKind[kind] = append(byKind[kind], e)
+	}
+	budget := &stateBudget{remaining: len(events)}
+	for _, kind := range kinds {
+		if err := w.addStatesOfKind(ctx, kind, byKind[kind], minVersions[kind], budget); err != nil {
 			return err
-		}
-		for i := range chunk {
-			if s := chunk[i].State; s != nil {
-				size += len(s.Data)
-			}
 		}
 	}
 	return nil
 }
 
-// stateAfter returns the entity's state after an event, or nil after a deletion.
-func (w *worker) stateAfter(ctx context.Context, v *eventwire.View, minVersions map[string]uint32) (*event.State, error) {
-	if string(v.Type) == event.Tombstone {
-		return nil, nil
+// stateBudget enforces maxStateBytes after every stateConcurrency states, so a small delivery never exceeds it.
+type stateBudget struct {
+	mu                       sync.Mutex
+	states, remaining, bytes int
+}
+
+func (b *stateBudget) add(s *event.State) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.states++
+	b.remaining--
+	b.bytes += len(s.Data)
+	if b.bytes > maxStateBytes && b.states%stateConcurrency == 0 && b.remaining > 0 {
+		return &subscription.Failure{Fault: subscription.FaultSize, Message: "the entity states are too large for one delivery"}
 	}
-	spec := event.LoadSpec{Topic: v.Topic, Key: v.Key, MaxRevision: v.Revision, SnapshotOnly: true}
-	l, err := w.log.Load(ctx, spec)
-	if err != nil {
+	return nil
+}
+
+// addStatesOfKind implements addStates for the events of one topic.
+func (w *worker) addStatesOfKind(
+	ctx context.Context, kind string, events []*subscription.Event, minVersion uint32, budget *stateBudget,
+) error {
+	b := &statebatch.Batch{
+		Query:  statebatch.Query{Kind: kind, Shard: w.pipeline.Lane.Shard, EveryEvent: true, Follows: true},
+		Window: statebatch.Window{Min: stateConcurrency},
+	}
+	for _, e := range events {
+		b.Events = append(b.Events, statebatch.Event{Key: e.View.Key, Revision: e.View.Revision, Offset: e.View.Offset})
+	}
+	failures := make([]error, len(events))
+	b.Snapshot = func(ctx context.Context, i int) (snapshot *event.State, _ error) {
+		snapshot, failures[i] = w.snapshotAt(ctx, &events[i].View, minVersion)
+		return snapshot, failures[i]
+	}
+	b.Deliver = func(i int, got statebatch.Result) error {
+		switch {
+		case failures[i] != nil: // of the log, not of the entity
+		case errs.CodeOf(got.Err) == errs.Gone:
+		case got.Err != nil:
+			failures[i] = w.stateFailure(kind, got.Err)
+		case got.State != nil:
+			events[i].State = got.State
+			return budget.add(got.State)
+		}
+		return failures[i]
+	}
+	err := w.pipeline.State(ctx, b)
+	if errs.AsPanic(err) != nil {
+		return err
+	}
+	return cmp.Or(cmp.Or(failures...), err) // the earliest event determines how the lane continues
+}
+
+// snapshotAt returns the snapshot that is stored with an event, or nil if there is none or it is outdated.
+func (w *worker) snapshotAt(ctx context.Context, v *eventwire.View, minVersion uint32) (*event.State, error) {
+	l, err := w.log.Load(ctx, event.LoadSpec{Topic: v.Topic, Key: v.Key, MaxRevision: v.Revision, SnapshotOnly: true})
+	isOutdated := w.pipeline.AttachedVersions != nil && l.Snapshot != nil && l.Snapshot.Version < minVersion
+	if err != nil || l.Base != v.Revision || isOutdated {
 		return nil, err
 	}
-	snapshot := l.Snapshot
-	isOutdated := w.pipeline.AttachedVersions != nil && snapshot != nil && snapshot.Version < minVersions[string(v.Topic)]
-	if l.Base != v.Revision || isOutdated {
-		snapshot = nil
+	return l.Snapshot, nil
+}
+
+// stateFailure classifies the failure to compute a state.
+func (w *worker) stateFailure(kind string, err error) error {
+	f := subscription.EntityFailure(err)
+	switch errs.As(err).Details["reason"] {
+	case "unreadable":
+		f.Fault = subscription.FaultEvent
+		f.MayBeOutage = false
+	case "no_fitting_build":
+		w.awaitedKind.Store(&kind)
+		f.Fault = subscription.FaultSink
+		f.Partial = true
 	}
-	state, err := w.pipeline.State(ctx, string(v.Topic), string(v.Key), v.Revision, snapshot)
-	switch {
-	case errs.CodeOf(err) == errs.Gone:
-		return nil, nil
-	case err != nil:
-		f := subscription.EntityFailure(err)
-		switch errs.As(err).Details["reason"] {
-		case "unreadable":
-			f.Fault = subscription.FaultEvent
-			f.MayBeOutage = false
-		case "no_fitting_build":
-			kind := string(v.Topic)
-			w.awaitedKind.Store(&kind)
-			f.Fault = subscription.FaultSink
-			f.Partial = true
-		}
-		f.Partial = f.Partial && w.pipeline.Spec.Scope != event.ScopeTopic // the streams of a topic share their handlers
-		f.Message = "cannot compute the entity state after the event: " + f.Message
-		return nil, f
-	}
-	return state, nil
+	f.Partial = f.Partial && w.pipeline.Spec.Scope != event.ScopeTopic // the streams of a topic share their handlers
+	f.Message = "cannot compute the entity state after the event: " + f.Message
+	return f
 }

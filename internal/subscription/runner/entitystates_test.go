@@ -45,7 +45,7 @@ func TestEntityStates(t *testing.T) {
 			}
 			return jsonState(fmt.Sprintf(`"%s at %d"`, key, revision)), nil
 		}
-		w, stop := start(t, ordersPipeline(Pipeline{Sink: hook, State: fold}), log)
+		w, stop := start(t, ordersPipeline(Pipeline{Sink: hook, State: eachState(fold)}), log)
 		defer stop()
 		<-time.After(10 * time.Minute)
 		s := w.status(t.Context(), 10)
@@ -76,7 +76,7 @@ func TestLargeEntityStates(t *testing.T) {
 		log.Add("orders", "a", "Paid", 200)
 		large := jsonState(strings.Repeat(" ", 1<<20) + "1")
 		fold := func(context.Context, string, string, uint64, *event.State) (*event.State, error) { return large, nil }
-		_, stop := start(t, ordersPipeline(Pipeline{Sink: batchCountingSink{hook, &limit}, State: fold}), log)
+		_, stop := start(t, ordersPipeline(Pipeline{Sink: batchCountingSink{hook, &limit}, State: eachState(fold)}), log)
 		defer stop()
 		<-time.After(time.Hour)
 		synctest.Wait()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -72,8 +73,8 @@ func (b *panicInjector) MatchStrict([]byte, *eventwire.View) (bool, error) {
 	return true, b.enter("where")
 }
 
-func (b *panicInjector) After(context.Context, string, string, uint64, *event.State, *uint32) (*event.State, error) {
-	return &event.State{}, b.enter("state")
+func (b *panicInjector) Read(ctx context.Context, batch *statebatch.Batch) error {
+	return batch.Compute(ctx, 0, func(context.Context, int) (*event.State, error) { return &event.State{}, b.enter("state") })
 }
 
 func (b *panicInjector) Versions(string) []uint32 { return []uint32{0} }

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -15,9 +15,8 @@ import (
 
 // States provides the states of entities.
 type States interface {
-	// After is a StateOf for one state version. nil selects the highest attached one. A handler may return a version
-	// that it does not declare.
-	After(ctx context.Context, kind, key string, revision uint64, snapshot *event.State, version *uint32) (*event.State, error)
+	// Read is a StateReader for the batch's state version.
+	Read(ctx context.Context, b *statebatch.Batch) error
 	// Versions returns the state versions that the attached handlers of a kind write.
 	Versions(kind string) []uint32
 }
@@ -30,15 +29,19 @@ func (o *Options) statesFor(to *resource.To) States {
 	return o.States
 }
 
-// statesIn returns the StateOf for a subscription's state_version.
-func statesIn(states States, version *uint32) StateOf {
-	return func(ctx context.Context, kind, key string, revision uint64, snapshot *event.State) (*event.State, error) {
-		state, err := states.After(ctx, kind, key, revision, snapshot, version)
-		if err == nil && state != nil && version != nil && state.Version != *version {
-			return nil, errs.New(errs.Unavailable, "a handler of %s declares state version %d, but returns version %d; "+
-				"declare the version that it returns", kind, *version, state.Version).With("reason", "no_fitting_build")
+// statesIn returns the StateReader for a subscription's state_version.
+func statesIn(states States, version *uint32) StateReader {
+	return func(ctx context.Context, b *statebatch.Batch) error {
+		deliver := b.Deliver
+		b.Version = version
+		b.Deliver = func(i int, got statebatch.Result) error {
+			if got.Err == nil && got.State != nil && version != nil && got.State.Version != *version {
+				got.Err = errs.New(errs.Unavailable, "a handler of %s declares state version %d, but returns version %d; "+
+					"declare the version that it returns", b.Kind, *version, got.State.Version).With("reason", "no_fitting_build")
+			}
+			return deliver(i, got)
 		}
-		return state, err
+		return states.Read(ctx, b)
 	}
 }
 

@@ -40,7 +40,7 @@ type Pipeline struct {
 	// ConfirmPartialRefill makes such a lane stop nevertheless if retention has deleted some of its events.
 	ConfirmPartialRefill bool
 	// State computes entity states. It is nil unless the subscription requests them.
-	State StateOf
+	State StateReader
 	// AttachedVersions is States.Versions if the states follow the version of the handlers, and otherwise nil.
 	AttachedVersions func(kind string) []uint32
 	// Cluster is the value for Event.Cluster.
