@@ -36,19 +36,20 @@ public final class Checkpoint {
     private record Unstored(Object value, Class<?> owner) {}
 
     private final Object state;
-    private final List<Part> parts = new ArrayList<>();
+    private final List<Part> parts = new ArrayList<>(4);
     private final List<Part> lazyProperties = new ArrayList<>();
     private final List<Watched> watched = new ArrayList<>();
-    private final List<Object> pending = new ArrayList<>();
+    private final List<Object> pending = new ArrayList<>(4);
     private final List<Unstored> unstored = new ArrayList<>();
     private final Visited visited = new Visited();
     private final OptionalInt hash;
 
-    private Checkpoint(Object state) {
+    private Checkpoint(Object state, Layout layout) {
         this.state = state;
-        save(state);
+        save(state, layout);
         while (!pending.isEmpty()) {
-            save(pending.remove(pending.size() - 1));
+            Object next = pending.remove(pending.size() - 1);
+            save(next, Layout.of(next));
         }
         while (!unstored.isEmpty()) {
             watch(unstored.remove(unstored.size() - 1));
@@ -59,7 +60,8 @@ public final class Checkpoint {
 
     /** Returns a checkpoint, or null if the state is immutable. */
     public static @Nullable Checkpoint of(Object state) {
-        return Layout.isImmutable(state) ? null : new Checkpoint(state);
+        Layout layout = Layout.of(state);
+        return layout.kind() == Layout.Kind.IMMUTABLE ? null : new Checkpoint(state, layout);
     }
 
     public boolean changed() {
@@ -77,7 +79,7 @@ public final class Checkpoint {
             return hash.isPresent() && hash.getAsInt() != state.hashCode();
         }
         int current = state.hashCode();
-        var changes = new Checkpoint(state);
+        var changes = new Checkpoint(state, Layout.of(state));
         restoreParts();
         int original = state.hashCode();
         changes.restoreParts();
@@ -112,8 +114,7 @@ public final class Checkpoint {
         return false;
     }
 
-    private void save(Object value) {
-        Layout layout = Layout.of(value);
+    private void save(Object value, Layout layout) {
         switch (layout.kind()) {
             case CONTAINER -> saveContainer(value, layout);
             case OBJECT -> saveObject(value, layout);

@@ -21,7 +21,7 @@ import tools.jackson.databind.JsonNode;
 
 /** Compares a value with its decoded copy, field by field, because a class's own {@code equals} may ignore some. */
 final class Comparison {
-    private final List<Object> path = new ArrayList<>();
+    private final List<Object> path = new ArrayList<>(4);
     private final boolean state;
     private @Nullable IdentityHashMap<Object, Object> compared;
     private Types.@Nullable Member member; // the innermost field of the path

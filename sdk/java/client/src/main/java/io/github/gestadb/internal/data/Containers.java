@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.PriorityQueue;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.concurrent.BlockingQueue;
@@ -30,9 +29,6 @@ import org.jspecify.annotations.Nullable;
 final class Containers {
     private static final List<Class<?>> TYPES =
             List.of(Map.class, Collection.class, Object[].class, Optional.class, AtomicReference.class);
-
-    /** The classes that Jackson chooses for an interface. */
-    private static final Set<Class<?>> DEFAULTS = Set.of(ArrayList.class, LinkedHashSet.class, LinkedHashMap.class);
 
     // The JDK has no API for these properties, and the classes are private.
     private static final ClassValue<Boolean> CONSTANT = named("java.util.(ImmutableCollections.*|Optional)");
@@ -59,6 +55,9 @@ final class Containers {
     /** Returns the content in a new array. A map's keys and values alternate. */
     static Object[] content(Object container) {
         // Testing for a class is much faster than testing for an interface that the value lacks.
+        if (container instanceof ArrayList<?> list) {
+            return list.toArray();
+        }
         if (container instanceof AbstractMap<?, ?> map) {
             return entries(map);
         }
@@ -134,7 +133,7 @@ final class Containers {
 
     /** Reports whether a container never changes. A read-only one may be a view of one that does. */
     static boolean isConstant(Object container) {
-        return CONSTANT.get(container.getClass());
+        return !hasDefaultClass(container) && CONSTANT.get(container.getClass());
     }
 
     static boolean isView(Object value) {
@@ -145,8 +144,10 @@ final class Containers {
         return READ_ONLY.get(container.getClass());
     }
 
+    /** Reports whether a collection has a class that Jackson chooses for an interface. */
     static boolean hasDefaultClass(Object container) {
-        return DEFAULTS.contains(container.getClass());
+        Class<?> type = container.getClass();
+        return type == ArrayList.class || type == LinkedHashSet.class || type == LinkedHashMap.class;
     }
 
     /** Reports whether the class that Jackson chooses can replace a collection. */

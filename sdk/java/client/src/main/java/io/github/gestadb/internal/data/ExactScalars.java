@@ -101,7 +101,12 @@ final class ExactScalars {
         }
 
         @Override
+        @SuppressWarnings("unchecked") // T is Long if the type is long.
         public T deserialize(JsonParser input, DeserializationContext context) {
+            boolean integer = input.hasToken(JsonToken.VALUE_NUMBER_INT);
+            if (integer && handledType() == long.class && input.getNumberType() == JsonParser.NumberType.INT) {
+                return (T) Long.valueOf(input.getLongValue()); // avoids a string in the most frequent case
+            }
             boolean quoted =
                     quotable && input.hasToken(JsonToken.VALUE_STRING) && input.getStringLength() <= MAX_DIGITS;
             if (!quoted && !input.currentToken().isNumeric()) {
