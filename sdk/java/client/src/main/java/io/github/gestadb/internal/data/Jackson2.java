@@ -42,10 +42,9 @@ final class Jackson2 {
             if (old.get(attribute) instanceof Class<?> converter
                     && !isFormat(converter, element)
                     && !hasCounterpart(element, part)) {
-                return new Refusing(
-                        "Jackson 2's @JsonSerialize(" + attribute + " = " + converter.getSimpleName()
-                                + ".class) would be ignored, because the SDK uses Jackson 3; add @JsonSerialize and"
-                                + " @JsonDeserialize from tools.jackson.databind.annotation with equivalent converters");
+                return new Refusing("Jackson 2's @JsonSerialize(" + attribute + " = " + converter.getSimpleName()
+                        + ".class) would be ignored, because the SDK uses Jackson 3; add @JsonSerialize and"
+                        + " @JsonDeserialize from tools.jackson.databind.annotation with equivalent converters");
             }
         }
         return null;

@@ -29,6 +29,13 @@ final class ReadableProperties extends ValueSerializerModifier {
         return Json.beanDeserializer(Json.mapper(), type)
                 .filter(bean -> !bean.getValueInstantiator().canCreateUsingDelegate())
                 .map(bean -> bean.findProperty(property.getFullName()) != null)
-                .orElse(false);
+                .orElseGet(() -> hasField(type, property));
+    }
+
+    /** The application's own deserializer may read any getter that has a field. */
+    private static boolean hasField(Class<?> type, BeanPropertyDefinition property) {
+        return Types.members(type).stream()
+                .anyMatch(
+                        member -> !member.ignored() && member.field().getName().equals(property.getInternalName()));
     }
 }

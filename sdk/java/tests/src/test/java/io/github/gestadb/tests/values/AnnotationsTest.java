@@ -194,6 +194,25 @@ class AnnotationsTest {
         assertThrows(GestaException.class, () -> Data.of(new Cat("Dog")));
     }
 
+    static final class Delegating {
+        private final String name;
+
+        @JsonCreator(mode = JsonCreator.Mode.DELEGATING)
+        Delegating(Map<String, String> properties) {
+            this.name = properties.get("name");
+        }
+
+        public String getName() {
+            return name;
+        }
+    }
+
+    @Test
+    void storesTheFinalFieldsOfAClassThatReadsItself() {
+        var value = new Delegating(Map.of("name", "ann"));
+        assertEquals("ann", Data.of(value).as(Delegating.class).getName());
+    }
+
     @Test
     void appliesAModuleToClassesThatWereUsedBefore() {
         record Code(String text) implements Hidden {}
