@@ -21,9 +21,10 @@ var arithmetics = map[string]arithmetic{
 }
 
 var conversions = map[string]func(args ...ref.Val) ref.Val{
-	overloads.TypeConvertDouble: toDouble,
-	overloads.TypeConvertInt:    toInteger(types.IntType),
-	overloads.TypeConvertUint:   toInteger(types.UintType),
+	overloads.TypeConvertDouble:    toDouble,
+	overloads.TypeConvertInt:       toInteger(types.IntType),
+	overloads.TypeConvertUint:      toInteger(types.UintType),
+	overloads.TypeConvertTimestamp: toTimestamp,
 }
 
 var comparisons = map[string]func(a, b ref.Val) ref.Val{

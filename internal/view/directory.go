@@ -131,6 +131,7 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 		tables = append(tables, t)
 		t.progress.Corrected = false
 		t.progress.Int64Text = false
+		t.progress.ZoneNames = false
 		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
 		t.inferVersions()
 		t.loadInt64Columns()
@@ -138,6 +139,11 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	for _, t := range tables {
+		if err := t.loadZoneNames(f); err != nil {
+			return nil, err
+		}
 	}
 	for _, t := range tables { // earlier releases lacked both, and results do not depend on them
 		if err := t.loadTextColumns(f); err != nil {

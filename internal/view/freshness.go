@@ -65,7 +65,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		v.warnings = append(v.warnings, t.warnings()...)
 		v.warnings = append(v.warnings, s.tables.stateWarnings(s.o.States, t)...)
 		layout := t.newestLayout.Load()
-		if difference != unchanged || !t.def.Layout.equal(layout) || t.hasLegacyRows() || t.lacksInt64Text(s.o.States) {
+		if difference != unchanged || !t.def.Layout.equal(layout) || t.hasLegacyRows() || t.needsRepair(s.o.States) {
 			v.warn(WarnOutdatedDefinition,
 				"view %[1]s still has its previous definition or schema on this node; see gesta views wait %[1]s", name)
 		}

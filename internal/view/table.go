@@ -122,6 +122,8 @@ type progress struct {
 	Corrected bool `json:"corrected,omitempty"`
 	// Int64Text is like Corrected, but release 0.5 drops it too; see table.lacksInt64Text.
 	Int64Text bool `json:"int64_text,omitempty"`
+	// ZoneNames is set unless an earlier release may have refused a time with a zone name; see table.loadZoneNames.
+	ZoneNames bool `json:"zone_names,omitempty"`
 	// Int64Columns names the columns for which Table.HasInt64 is true.
 	Int64Columns []string `json:"int64_columns,omitempty"`
 	// StateTextColumns names the columns that may receive such integers, and have held text.
@@ -161,6 +163,7 @@ func newTable(o *Options, id int64, d definition) (*table, error) {
 	t.progress.Cursors = map[uint32]cursor{}
 	t.progress.Corrected = true
 	t.progress.Int64Text = true
+	t.progress.ZoneNames = true
 	t.newestLayout.Store(d.Layout)
 	t.onlyText = make([]atomic.Bool, len(p.columns))
 	for i, c := range p.columns {

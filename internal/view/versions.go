@@ -176,7 +176,7 @@ func (s *tableSet) selectTables(o *Options, want *definition) (chosen selection)
 		if t.def.Serving {
 			chosen.serving = t
 		}
-		if t.lacksInt64Text(o.States) {
+		if t.needsRepair(o.States) {
 			continue
 		}
 		if t.computes(want) && t.def.Serving {

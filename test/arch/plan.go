@@ -26,6 +26,7 @@ var foundation = map[string][]string{
 	"internal/base/longlock":         {},
 	"internal/base/lazy":             {},
 	"internal/base/text/suggest":     {},
+	"internal/base/text/timetext":    {},
 	"internal/base/text/usertext":    {},
 	"internal/base/text/userinput":   {"internal/base/errs"},
 	"internal/base/text/yamltext":    {"internal/base/text/usertext"},

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/base/text/timetext"
 )
 
 // Timestamp is a date with an optional time of day. Its fields are text, because databases have values that time.Time
@@ -75,7 +77,7 @@ func ParseTimestamp(s string) (Timestamp, error) {
 		fraction := s[min(fractionAt, len(s)-1) : len(s)-1]
 		return Timestamp{Date: s[:clockAt-1], Clock: s[clockAt : fractionAt-1], Fraction: fraction, UTC: true}, nil
 	}
-	at := matchTimestamp(s)
+	at := matchTimestamp(timetext.WithoutZoneName(s))
 	if at == nil {
 		return Timestamp{}, errInvalidTimestamp
 	}

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/base/text/timetext"
 )
 
 // Declaration returns what follows a column's name in CREATE TABLE for a type of the view resource: "text", "integer",
@@ -59,9 +61,10 @@ var timestampLayouts = []string{
 }
 
 // ParseTimestamp parses an RFC 3339 time, or one with a space for the T, or without its offset (UTC), seconds, time or day.
-// It reports false for other text, and for a time that has no stored form.
+// A zone name may follow the offset. It reports false for other text, and for a time that has no stored form.
 func ParseTimestamp(s string) (time.Time, bool) {
 	const date = len(time.DateOnly)
+	s = timetext.WithoutZoneName(s)
 	if len(s) < len("2006-01") || len(s) > maxTimeBytes || s[4] != '-' {
 		return time.Time{}, false
 	}

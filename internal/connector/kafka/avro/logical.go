@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/text/timetext"
 	"github.com/gesta-db/gesta/internal/connector/kafka/decimal"
 )
 
@@ -90,7 +91,7 @@ func (c *clock) time(n int64) (t time.Time, ok bool) {
 // count parses a value in the clock's layout, and truncates it to the unit. ok is false if it is malformed or out of
 // range.
 func (c *clock) count(text string) (n int64, ok bool) {
-	t, err := time.Parse(c.layout, text)
+	t, err := time.Parse(c.layout, timetext.WithoutZoneName(text))
 	if err != nil {
 		return 0, false
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/timetext"
 	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -251,7 +252,8 @@ func timeOf(x *filter.Value, scope *filter.Scope) (time.Time, error) {
 	}
 	switch result.Kind {
 	case filter.Time, filter.Text:
-		if t, err := time.Parse(time.RFC3339Nano, result.Text); err == nil && kafka.ValidTimestamp(t) {
+		t, err := time.Parse(time.RFC3339Nano, timetext.WithoutZoneName(result.Text))
+		if err == nil && kafka.ValidTimestamp(t) {
 			return t, nil
 		}
 	case filter.Number:

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/text/timetext"
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
@@ -129,7 +130,7 @@ func NumberVersion(digits string) (*Version, bool) {
 }
 
 func timeVersion(text string) (*Version, bool) {
-	t, err := time.Parse(time.RFC3339Nano, text)
+	t, err := time.Parse(time.RFC3339Nano, timetext.WithoutZoneName(text))
 	return (*Version)(new(big.Float).SetPrec(versionBits).SetInt64(t.UnixMicro())), err == nil
 }
 

@@ -1,0 +1,32 @@
+package filter
+
+import (
+	"slices"
+
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/decls"
+	"cel.dev/cel-go/common/overloads"
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
+
+	"github.com/gesta-db/gesta/internal/base/text/timetext"
+)
+
+// toTimestamp is the library's conversion, but also accepts a time with a zone name.
+func toTimestamp(args ...ref.Val) ref.Val {
+	switch v := args[0].(type) {
+	case types.String:
+		return types.String(timetext.WithoutZoneName(string(v))).ConvertToType(types.TimestampType)
+	case types.Int, types.Timestamp:
+		return v.ConvertToType(types.TimestampType)
+	}
+	return decls.MaybeNoSuchOverload(overloads.TypeConvertTimestamp, args...)
+}
+
+// ParsesTimes reports whether the expression converts a value other than a literal to a timestamp.
+func (x *Value) ParsesTimes() bool {
+	calls := ast.MatchDescendants(ast.NavigateAST(x.tree), ast.FunctionMatcher(overloads.TypeConvertTimestamp))
+	return slices.ContainsFunc(calls, func(call ast.NavigableExpr) bool {
+		return call.AsCall().Args()[0].Kind() != ast.LiteralKind
+	})
+}
