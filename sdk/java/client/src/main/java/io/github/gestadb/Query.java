@@ -36,9 +36,9 @@ public final class Query<T> {
         return new Query<>(request, mapping);
     }
 
-    /** Maps each row to a record, ignoring case and underscores in names, or its only column to a scalar. */
+    /** Maps each row to a record or bean, ignoring case and underscores in names, or its only column to a value. */
     public <R> Query<R> as(Class<R> type) {
-        return new Query<>(proto.toBuilder(), columns -> SqlValues.toInstances(columns, type));
+        return new Query<>(proto.toBuilder(), columns -> new RowMapper<>(columns, type));
     }
 
     /** Requires only the writes up to a position, so that the node need not ask the leader. */

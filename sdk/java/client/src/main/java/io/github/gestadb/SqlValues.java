@@ -13,24 +13,14 @@ import java.time.temporal.TemporalAccessor;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.function.Function;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
-import tools.jackson.core.JacksonException;
-import tools.jackson.databind.JavaType;
 import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.deser.SettableBeanProperty;
-import tools.jackson.databind.node.JsonNodeFactory;
-import tools.jackson.databind.node.ObjectNode;
 
 /** Converts the parameters and rows of queries. */
 final class SqlValues {
-    private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
-
     private SqlValues() {}
 
     static Value encode(@Nullable Object value) {
@@ -93,68 +83,5 @@ final class SqlValues {
             case BLOB -> value.getBlob().toByteArray();
             case KIND_NOT_SET -> null;
         };
-    }
-
-    static <T> Function<Row, T> toInstances(List<Table.Column> columns, Class<T> type) {
-        JavaType target = Json.mapper().constructType(type);
-        var properties = Json.properties(target);
-        if (properties.isEmpty()) {
-            if (columns.size() != 1) {
-                throw Wire.invalid("row", type.getName() + " needs one column, but there are " + columns.size());
-            }
-            return row -> convert(toJson(row.getValues(0), target), type);
-        }
-        Map<Integer, SettableBeanProperty> byColumn = new TreeMap<>();
-        for (SettableBeanProperty property : properties.get()) {
-            String name = normalize(property.getName());
-            int[] matches = IntStream.range(0, columns.size())
-                    .filter(i -> normalize(columns.get(i).name()).equals(name))
-                    .toArray();
-            if (matches.length > 1) {
-                throw Wire.invalid("row", "several columns match " + property.getName() + "; rename them with AS");
-            }
-            if (matches.length == 1) {
-                byColumn.put(matches[0], property);
-            }
-        }
-        return row -> {
-            ObjectNode object = NODES.objectNode();
-            byColumn.forEach(
-                    (i, property) -> object.set(property.getName(), toJson(row.getValues(i), property.getType())));
-            return convert(object, type);
-        };
-    }
-
-    private static String normalize(String name) {
-        return name.replace("_", "").toLowerCase(Locale.ROOT);
-    }
-
-    private static JsonNode toJson(Value value, JavaType target) {
-        JavaType type = target.isReferenceType() ? target.getContentType() : target;
-        boolean flag = (type.hasRawClass(boolean.class) || type.hasRawClass(Boolean.class))
-                && (value.getInteger() == 0 || value.getInteger() == 1);
-        return switch (value.getKindCase()) {
-            case TEXT -> NODES.stringNode(value.getText());
-            case INTEGER -> flag ? NODES.booleanNode(value.getInteger() == 1) : NODES.numberNode(value.getInteger());
-            case REAL -> NODES.numberNode(value.getReal());
-            case BOOLEAN -> NODES.booleanNode(value.getBoolean());
-            case TIMESTAMP ->
-                NODES.stringNode(Wire.instant(value.getTimestamp()).toString());
-            case DECIMAL -> NODES.numberNode(new BigDecimal(value.getDecimal()));
-            case JSON -> Json.mapper().readTree(value.getJson());
-            case BLOB -> NODES.binaryNode(value.getBlob().toByteArray());
-            case KIND_NOT_SET -> NODES.nullNode();
-        };
-    }
-
-    private static <T> T convert(JsonNode row, Class<T> type) {
-        if (row.isNull()) {
-            throw Wire.invalid("row", "the value is NULL; use coalesce(), or a record with an Optional");
-        }
-        try {
-            return Json.mapper().treeToValue(row, type);
-        } catch (JacksonException e) {
-            throw Json.invalid("row", e);
-        }
     }
 }

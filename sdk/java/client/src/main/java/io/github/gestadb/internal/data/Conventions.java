@@ -138,9 +138,7 @@ final class Conventions extends JacksonAnnotationIntrospector {
     }
 
     private static boolean isOptional(Field field) {
-        return OPTIONAL.contains(field.getType())
-                || hasAnnotation(field, "Nullable")
-                || hasAnnotation(field.getAnnotatedType(), "Nullable");
+        return OPTIONAL.contains(field.getType()) || Nullability.isNullable(field);
     }
 
     private static boolean hasAnnotation(AnnotatedElement element, String simpleName) {

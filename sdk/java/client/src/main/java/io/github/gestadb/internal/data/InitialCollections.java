@@ -12,6 +12,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -32,15 +33,19 @@ final class InitialCollections {
 
     /** Decodes a value. {@code initial} creates the initial state if the value is an entity's state. */
     static @Nullable Object read(ObjectReader reader, byte[] json, @Nullable Supplier<?> initial) {
+        return read(reader, configured -> configured.readValue(json), initial);
+    }
+
+    static @Nullable Object read(
+            ObjectReader reader, Function<ObjectReader, Object> decode, @Nullable Supplier<?> initial) {
         try {
-            return restore(reader.readValue(json), initial);
+            return restore(decode.apply(reader), initial);
         } catch (JacksonException e) {
             boolean needsComparator = e.getCause() instanceof ClassCastException;
             if (!needsComparator) {
                 throw e;
             }
-            Object value = restore(
-                    reader.withAttribute(SortedCollections.PROVISIONAL, true).readValue(json), initial);
+            Object value = restore(decode.apply(reader.withAttribute(SortedCollections.PROVISIONAL, true)), initial);
             if (lacksComparator(value, new Visited())) {
                 throw e;
             }

@@ -37,6 +37,7 @@ import tools.jackson.core.exc.StreamReadException;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JacksonModule;
 import tools.jackson.databind.JavaType;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.ObjectReader;
 import tools.jackson.databind.ValueDeserializer;
@@ -162,6 +163,11 @@ public final class Json {
         return type.isEmpty() || type.equals(CONTENT_TYPE) || type.endsWith("+json");
     }
 
+    /** Decodes a tree. It throws Jackson's exceptions. */
+    public static @Nullable Object fromTree(ObjectReader reader, JsonNode tree) {
+        return InitialCollections.read(reader, configured -> configured.readValue(tree), null);
+    }
+
     /** Decodes data. Empty data is an object without members. */
     public static Object read(ObjectReader reader, String contentType, ByteString data) {
         return read(reader, contentType, data, null);
@@ -256,7 +262,7 @@ public final class Json {
     }
 
     /** Returns the deserializer of a class, if Jackson creates it from properties or with a builder. */
-    static Optional<BeanDeserializerBase> beanDeserializer(JsonMapper source, Class<?> type) {
+    public static Optional<BeanDeserializerBase> beanDeserializer(JsonMapper source, Class<?> type) {
         try {
             Object found =
                     source._deserializationContext().findContextualValueDeserializer(source.constructType(type), null);

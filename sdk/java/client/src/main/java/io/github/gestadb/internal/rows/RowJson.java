@@ -1,0 +1,108 @@
+package io.github.gestadb.internal.rows;
+
+import io.github.gestadb.internal.data.Json;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.BeanDescription;
+import tools.jackson.databind.DeserializationConfig;
+import tools.jackson.databind.JacksonModule;
+import tools.jackson.databind.ObjectReader;
+import tools.jackson.databind.ValueDeserializer;
+import tools.jackson.databind.deser.SettableBeanProperty;
+import tools.jackson.databind.deser.ValueDeserializerModifier;
+import tools.jackson.databind.deser.bean.BuilderBasedDeserializer;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.module.SimpleModule;
+import tools.jackson.databind.type.ArrayType;
+import tools.jackson.databind.type.CollectionType;
+import tools.jackson.databind.type.MapType;
+
+/** The Jackson configuration for rows: that of stored data, with the conversions of a JDBC driver. */
+public final class RowJson {
+    private record Mappers(JsonMapper ofData, JsonMapper ofRows) {}
+
+    private static volatile @Nullable Mappers cached;
+
+    private RowJson() {}
+
+    public static ObjectReader readerFor(Class<?> type) {
+        JsonMapper ofData = Json.mapper();
+        Mappers mappers = cached;
+        if (mappers == null || !mappers.ofData().equals(ofData)) {
+            mappers = new Mappers(ofData, withConversions(ofData));
+            cached = mappers;
+        }
+        return mappers.ofRows().readerFor(type);
+    }
+
+    /** Returns the names of the fields that columns can set, unless the type is a single value. */
+    public static Optional<List<String>> fields(Class<?> type) {
+        return Json.properties(Json.mapper().constructType(type))
+                .or(() -> builderProperties(type))
+                .map(all -> all.stream().map(SettableBeanProperty::getName).toList());
+    }
+
+    private static Optional<List<SettableBeanProperty>> builderProperties(Class<?> type) {
+        return Json.beanDeserializer(Json.mapper(), type)
+                .filter(BuilderBasedDeserializer.class::isInstance)
+                .map(builder -> {
+                    List<SettableBeanProperty> properties = new ArrayList<>();
+                    builder.properties().forEachRemaining(properties::add);
+                    return properties;
+                });
+    }
+
+    private static JsonMapper withConversions(JsonMapper mapper) {
+        // The modifier of the first module runs last, so that its deserializers see each value first.
+        List<JacksonModule> modules = new ArrayList<>();
+        modules.add(new SimpleModule("gesta-rows").setDeserializerModifier(new Conversions()));
+        return mapper.rebuild()
+                .withModules(modules::add)
+                .removeAllModules()
+                .addModules(modules)
+                .build();
+    }
+
+    private static final class Conversions extends ValueDeserializerModifier {
+        private static final long serialVersionUID = 1;
+
+        @Override
+        public ValueDeserializer<?> modifyDeserializer(
+                DeserializationConfig config, BeanDescription.Supplier bean, ValueDeserializer<?> standard) {
+            Class<?> type = bean.getBeanClass();
+            if (TimeColumn.supports(type)) {
+                return new TimeColumn(standard, type, false);
+            }
+            return ScalarColumn.supports(type) ? new ScalarColumn(standard, type) : JsonColumn.wrap(standard);
+        }
+
+        @Override
+        public ValueDeserializer<?> modifyArrayDeserializer(
+                DeserializationConfig config,
+                ArrayType type,
+                BeanDescription.Supplier bean,
+                ValueDeserializer<?> standard) {
+            return type.hasRawClass(char[].class) ? standard : JsonColumn.wrap(standard);
+        }
+
+        @Override
+        public ValueDeserializer<?> modifyCollectionDeserializer(
+                DeserializationConfig config,
+                CollectionType type,
+                BeanDescription.Supplier bean,
+                ValueDeserializer<?> standard) {
+            return JsonColumn.wrap(standard);
+        }
+
+        @Override
+        public ValueDeserializer<?> modifyMapDeserializer(
+                DeserializationConfig config,
+                MapType type,
+                BeanDescription.Supplier bean,
+                ValueDeserializer<?> standard) {
+            return JsonColumn.wrap(standard);
+        }
+    }
+}
