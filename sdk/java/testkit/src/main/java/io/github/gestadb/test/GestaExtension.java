@@ -1,12 +1,13 @@
 package io.github.gestadb.test;
 
 import io.github.gestadb.GestaClient;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Provides parameters of the types {@link GestaNode} and {@link GestaClient} in JUnit 5.13 or later. The tests of a
+ * Provides parameters of the types {@link GestaNode} and {@link GestaClient} in JUnit 5.12 or later. The tests of a
  * class share one node. Each has its own client, which is closed afterwards together with its handlers.
  */
 public final class GestaExtension implements ParameterResolver {
@@ -30,12 +31,24 @@ public final class GestaExtension implements ParameterResolver {
         while (testClass.getTestMethod().isPresent()) {
             testClass = testClass.getParent().orElseThrow();
         }
-        GestaNode node = testClass
-                .getStore(NAMESPACE)
-                .getOrComputeIfAbsent(GestaNode.class, key -> GestaNode.start(), GestaNode.class);
+        var node = (GestaNode) resource(testClass, GestaNode.class, GestaNode::start);
         if (parameter.getParameter().getType() == GestaNode.class) {
             return node;
         }
-        return context.getStore(NAMESPACE).getOrComputeIfAbsent(context.getUniqueId(), key -> node.newClient());
+        return resource(context, context.getUniqueId(), node::newClient);
+    }
+
+    private static AutoCloseable resource(ExtensionContext owner, Object key, Supplier<AutoCloseable> create) {
+        return owner.getStore(NAMESPACE)
+                .getOrComputeIfAbsent(key, absent -> new Resource(create.get()), Resource.class)
+                .value();
+    }
+
+    @SuppressWarnings("deprecation") // JUnit 5.12, which Spring Boot 3 uses, does not close an AutoCloseable.
+    private record Resource(AutoCloseable value) implements AutoCloseable, ExtensionContext.Store.CloseableResource {
+        @Override
+        public void close() throws Exception {
+            value.close();
+        }
     }
 }

@@ -54,7 +54,7 @@ public final class GestaNode implements AutoCloseable {
             deleteDirectory();
             throw e;
         }
-        exitHook = new Thread(process::destroyForcibly);
+        exitHook = new Thread(this::destroy);
         Runtime.getRuntime().addShutdownHook(exitHook);
         try {
             ready = awaitReady(log);
@@ -136,9 +136,17 @@ public final class GestaNode implements AutoCloseable {
     /** Kills the node and deletes its data. */
     @Override
     public void close() {
+        destroy();
+        try {
+            Runtime.getRuntime().removeShutdownHook(exitHook);
+        } catch (IllegalStateException e) {
+            // The JVM is exiting, which is when Spring closes the contexts of tests.
+        }
+    }
+
+    private synchronized void destroy() {
         process.destroyForcibly().onExit().join();
         deleteDirectory();
-        Runtime.getRuntime().removeShutdownHook(exitHook);
     }
 
     private void deleteDirectory() {
