@@ -10,6 +10,7 @@
   <description>Spring Boot auto-configuration for Gesta.</description>
   <properties>
     <module.name>io.github.gestadb.spring</module.name>
+    <spring-boot-3.version>3.5.16</spring-boot-3.version>
   </properties>
   <dependencies>
     <dependency>
@@ -27,6 +28,31 @@
       <artifactId>spring-boot-health</artifactId>
       <version>${spring-boot.version}</version>
       <optional>true</optional>
+    </dependency>
+    <!-- Spring Boot 3 has its health classes in these. -->
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-actuator</artifactId>
+      <version>${spring-boot-3.version}</version>
+      <scope>provided</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-actuator-autoconfigure</artifactId>
+      <version>${spring-boot-3.version}</version>
+      <scope>provided</scope>
+      <exclusions>
+        <exclusion>
+          <groupId>*</groupId>
+          <artifactId>*</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
   </dependencies>
   <build>

@@ -1,6 +1,7 @@
 package io.github.gestadb;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
@@ -11,6 +12,7 @@ import io.github.gestadb.internal.transport.Exchange;
 import io.github.gestadb.internal.transport.Method;
 import io.github.gestadb.v1.ConsumeRequest;
 import io.github.gestadb.v1.ConsumeResponse;
+import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -23,11 +25,15 @@ final class ConsumerWorker extends Worker {
     private static final Method<ConsumeResponse> CONSUME =
             Method.bidirectional("Subscriptions/Consume", ConsumeResponse.getDefaultInstance());
     private static final int MAX_CONCURRENCY = 1000;
+    private static final long RELEASE_POLL_INTERVAL = MILLISECONDS.toNanos(20);
+    private static final Verdict UNREPORTED_FAILURE = Verdict.failed("the handler failed with an unprintable error");
 
     private final ConsumeRequest join;
     private final Delivery.Handler handler;
+    private final List<Supervisor> supervisors;
 
-    ConsumerWorker(Cluster cluster, String name, int concurrency, Delivery.Handler handler) {
+    ConsumerWorker(
+            Cluster cluster, String name, int concurrency, Delivery.Handler handler, List<Supervisor> supervisors) {
         super(cluster, "consumer " + name);
         if (concurrency < 1 || concurrency > MAX_CONCURRENCY) {
             throw Wire.invalid("concurrency", "concurrency must be 1 to " + MAX_CONCURRENCY + ", got " + concurrency);
@@ -35,10 +41,15 @@ final class ConsumerWorker extends Worker {
         this.join =
                 ConsumeRequest.newBuilder().setName(name).setMax(concurrency).build();
         this.handler = requireNonNull(handler);
+        this.supervisors = List.copyOf(supervisors);
     }
 
     @Override
     void connect() throws InterruptedException {
+        if (!supervisors.stream().allMatch(Supervisor::isReleased)) {
+            reconnector.pause(RELEASE_POLL_INTERVAL);
+            return;
+        }
         Exchange<ConsumeResponse> exchange = reconnector.open(CONSUME, join, "");
         try (exchange) {
             consume(exchange);
@@ -86,8 +97,13 @@ final class ConsumerWorker extends Worker {
 
         @Override
         public void run() {
-            var verdict = handle().proto.toBuilder().setAttempt(delivery.proto.getAttempt());
-            exchange.send(ConsumeRequest.newBuilder().addVerdicts(verdict).build());
+            Verdict verdict = UNREPORTED_FAILURE;
+            try {
+                verdict = handle();
+            } finally { // Without a verdict, the server would renew the lease for as long as the connection lasts.
+                var result = verdict.proto.toBuilder().setAttempt(delivery.proto.getAttempt());
+                exchange.send(ConsumeRequest.newBuilder().addVerdicts(result).build());
+            }
         }
 
         private Verdict handle() {
@@ -95,7 +111,7 @@ final class ConsumerWorker extends Worker {
                 return requireNonNull(handler.handle(delivery), "the handler returned no verdict");
             } catch (Throwable e) {
                 LOG.error("{} failed; {} will be redelivered", ConsumerWorker.this, delivery, e);
-                return Verdict.failed(e);
+                return Verdict.failed(e.toString());
             }
         }
     }

@@ -40,6 +40,7 @@ public final class GestaClient implements AutoCloseable {
 
     private final Cluster cluster;
     private final List<Worker> workers;
+    private final List<Supervisor> supervisors;
     private final Supplier<Optional<String>> traceContext;
     private final Executor executor;
     private final Duration timeout;
@@ -55,6 +56,7 @@ public final class GestaClient implements AutoCloseable {
                 tls == null ? null : tls::load,
                 rehearsal);
         this.workers = new CopyOnWriteArrayList<>();
+        this.supervisors = new CopyOnWriteArrayList<>();
         this.entities = new EntityCalls(workers);
         this.traceContext = options.traceContext;
         this.executor = options.executor;
@@ -64,6 +66,7 @@ public final class GestaClient implements AutoCloseable {
     private GestaClient(GestaClient shared, Duration timeout) {
         this.cluster = shared.cluster;
         this.workers = shared.workers;
+        this.supervisors = shared.supervisors;
         this.entities = shared.entities;
         this.traceContext = shared.traceContext;
         this.executor = shared.executor;
@@ -271,6 +274,7 @@ public final class GestaClient implements AutoCloseable {
     public Worker serve(EntityService service) {
         var handler = start(new HandlerWorker(cluster, service));
         handler.awaitAccepted();
+        supervisors.forEach(supervisor -> supervisor.track(handler));
         return handler;
     }
 
@@ -279,7 +283,11 @@ public final class GestaClient implements AutoCloseable {
      * within each stream. A permanent error is logged, and completes {@link Worker#termination()}.
      */
     public Worker subscribe(String name, int concurrency, Delivery.Handler handler) {
-        return start(new ConsumerWorker(cluster, name, concurrency, handler));
+        var consumer = new ConsumerWorker(cluster, name, concurrency, handler, supervisors);
+        supervisors.forEach(Supervisor::prepare);
+        start(consumer);
+        supervisors.forEach(supervisor -> supervisor.track(consumer));
+        return consumer;
     }
 
     /** Closes the workers gracefully, and then the connections. Calls and reads that are still in progress fail. */
@@ -293,7 +301,7 @@ public final class GestaClient implements AutoCloseable {
     }
 
     /** Stops all workers first, so that none takes new work while another one finishes. */
-    private static void drain(List<Worker> group) {
+    static void drain(List<Worker> group) {
         group.forEach(worker -> worker.reconnector.stop());
         group.forEach(Worker::close);
     }
@@ -306,6 +314,10 @@ public final class GestaClient implements AutoCloseable {
         var unused = worker.termination().whenComplete((done, error) -> workers.remove(worker));
         worker.start();
         return worker;
+    }
+
+    List<Supervisor> supervisors() {
+        return supervisors;
     }
 
     String traceparent() {

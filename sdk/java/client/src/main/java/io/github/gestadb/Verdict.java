@@ -30,7 +30,7 @@ public final class Verdict {
         return new Verdict(reason, verdict -> verdict.setPark(true));
     }
 
-    static Verdict failed(Throwable error) {
-        return new Verdict(error.toString(), verdict -> verdict.setRetry(true));
+    static Verdict failed(String reason) {
+        return new Verdict(reason, verdict -> verdict.setRetry(true));
     }
 }

@@ -8,6 +8,7 @@ import io.github.gestadb.internal.transport.Reconnector;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,9 +23,10 @@ public abstract sealed class Worker implements AutoCloseable permits HandlerWork
     static final long GOODBYE_TIMEOUT = SECONDS.toNanos(2);
 
     final Reconnector reconnector;
+    final String name;
     volatile boolean connected;
+    volatile @Nullable Throwable failure;
 
-    private final String name;
     private final CompletableFuture<Void> termination = new CompletableFuture<>();
 
     Worker(Cluster cluster, String name) {
@@ -46,9 +48,25 @@ public abstract sealed class Worker implements AutoCloseable permits HandlerWork
             }
             termination.complete(null);
         } catch (Throwable e) {
-            LOG.error("{} has stopped", name, e);
-            termination.completeExceptionally(e);
+            fail(e);
         }
+    }
+
+    private void fail(Throwable error) {
+        failure = error;
+        try {
+            LOG.error("{} has stopped", name, error);
+        } finally { // Logging fails too if the heap is exhausted.
+            termination.completeExceptionally(error);
+        }
+    }
+
+    final boolean hasEnded() {
+        return termination.isDone();
+    }
+
+    final boolean isClosed() {
+        return reconnector.isStopped();
     }
 
     /** Reports whether a server has responded on the current connection. */

@@ -6,15 +6,18 @@ import static java.util.Objects.requireNonNullElse;
 import io.github.gestadb.Entity;
 import io.github.gestadb.EntityService;
 import io.github.gestadb.GestaClient;
+import io.github.gestadb.Worker;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.LazyInitializationExcludeFilter;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
 import org.springframework.boot.health.contributor.HealthIndicator;
@@ -57,13 +60,34 @@ public final class GestaAutoConfiguration {
     }
 
     @Bean
-    GestaLifecycle gestaLifecycle(
-            GestaClient client, ObjectProvider<Entity<?, ?, ?>> entities, ConfigurableApplicationContext context)
+    static WorkerPostProcessor gestaWorkerPostProcessor(ObjectProvider<GestaResources> resources) {
+        return new WorkerPostProcessor(resources);
+    }
+
+    /** Nothing depends on a worker bean, so with lazy initialization it would never start. */
+    @Bean
+    static LazyInitializationExcludeFilter gestaEagerWorkers() {
+        return LazyInitializationExcludeFilter.forBeanTypes(Worker.class);
+    }
+
+    @Bean
+    GestaResources gestaDeclaredResources(GestaClient client, ConfigurableApplicationContext context)
             throws IOException {
+        return new GestaResources(client, isRehearsal() ? "" : resources(context));
+    }
+
+    @Bean
+    GestaLifecycle gestaLifecycle(
+            GestaClient client,
+            GestaResources resources,
+            WorkerPostProcessor workers,
+            ObjectProvider<Entity<?, ?, ?>> entities,
+            ConfigurableApplicationContext context) {
         return new GestaLifecycle(
                 context,
                 client.withTimeout(properties.startupTimeout()),
-                isRehearsal() ? "" : resources(context),
+                resources.withTimeout(properties.startupTimeout()),
+                workers.supervisor,
                 service(entities.orderedStream().toList()));
     }
 
@@ -104,7 +128,19 @@ public final class GestaAutoConfiguration {
         @ConditionalOnEnabledHealthIndicator("gesta")
         @ConditionalOnMissingBean(name = "gestaHealthIndicator")
         HealthIndicator gestaHealthIndicator(GestaClient client, GestaLifecycle lifecycle) {
-            return new GestaHealthIndicator(client, lifecycle);
+            return new GestaHealthIndicator(new HealthCheck(client, lifecycle));
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
+    @ConditionalOnMissingClass("org.springframework.boot.health.contributor.HealthIndicator")
+    static class Boot3HealthConfiguration {
+        @Bean
+        @org.springframework.boot.actuate.autoconfigure.health.ConditionalOnEnabledHealthIndicator("gesta")
+        @ConditionalOnMissingBean(name = "gestaHealthIndicator")
+        Boot3HealthIndicator gestaHealthIndicator(GestaClient client, GestaLifecycle lifecycle) {
+            return new Boot3HealthIndicator(new HealthCheck(client, lifecycle));
         }
     }
 }
