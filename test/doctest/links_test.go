@@ -6,6 +6,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -119,12 +120,24 @@ func TestGoCode(t *testing.T) {
 	checkSnippets(t, pages(t, "README.md", "docs"), "go", "examples/*/*.go", "examples/*/*/*.go", "client/*_test.go", "client/sqldriver/*_test.go")
 }
 
-// TestRecipes checks that the recipes in Python and TypeScript are part of the programs that tools/sdk tests.
+// TestRecipes checks that the recipes in Python, TypeScript and Java are part of tested programs.
 func TestRecipes(t *testing.T) {
 	guides := pages(t, "docs/guides/recipes.md", "docs/guides/sagas.md", "docs/guides/transactions.md")
 	checkSnippets(t, pages(t, "docs/guides/actions-and-timers.md"), "python", "examples/python/recipes.py")
 	checkSnippets(t, guides, "python", "examples/python/recipes.py")
 	checkSnippets(t, guides, "ts", "examples/typescript/src/recipes.ts")
+	checkSnippets(t, guides, "java", "examples/java/src/main/java/recipes/*.java")
+}
+
+// TestSpringCode checks that the code for Spring Boot is part of the tested example.
+func TestSpringCode(t *testing.T) {
+	p := readPage(t, "docs/reference/java.md")
+	_, section, _ := strings.Cut(p.text, "\n## Spring Boot\n")
+	p.blocks = slices.DeleteFunc(p.blocks, func(b block) bool { return !strings.Contains(section, b.text) })
+	if len(p.blocks) == 0 {
+		t.Fatalf("%s has no code in a section on Spring Boot", p.name)
+	}
+	checkSnippets(t, []page{p}, "java", "examples/java/src/*/java/bank/*.java")
 }
 
 // checkSnippets checks that each block in a language occurs in one of the files that match the patterns.

@@ -15,3 +15,8 @@ state_version: 1
 columns:
   email: state.email
   balance: {value: state.balance, type: decimal}
+---
+kind: subscription
+name: greetings
+topic: account
+types: [Opened]
