@@ -159,9 +159,10 @@ test-openapi: ## check the HTTP API against its OpenAPI description
 test-sdk: build ## run the SDKs' own tests, and the library example's; needs Python, Node, Maven and Chromium
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
 
-test-sdk-matrix: build ## run the SDK tests of all releases, and test the Python SDK with Superset and its oldest and newest dependencies
+test-sdk-matrix: build ## run the SDK tests of all releases, Java's long tests, and the SDKs in other hosts and with other dependencies
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk releases all
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk node-hosts
+	PATH="$(CURDIR)/bin:$$PATH" TEST_LONG=1 tools/sdk java test
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk dependencies
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk python-hosts
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk adapters
