@@ -14,7 +14,7 @@ import (
 // secondary attachment to every other replica of its kinds' shards, so that it is present wherever a leader is elected.
 
 // An invitation is repeated while its attachment is missing. The delay doubles, because the address may be unreachable
-// for good.
+// permanently.
 const (
 	minInvitationDelay = 250 * time.Millisecond
 	maxInvitationDelay = 30 * time.Second

@@ -14,6 +14,7 @@ const maxLines = 1000
 
 // sleepAllowlist lists the test files that may sleep, with the reason. Other tests wait for a condition or use a fake clock.
 var sleepAllowlist = map[string]string{
+	"client/secondaries_test.go":          "runs in virtual time",
 	"internal/router/workers_test.go":     "runs in virtual time",
 	"internal/router/submit_test.go":      "runs in virtual time",
 	"internal/cluster/leadership_test.go": "runs in virtual time",

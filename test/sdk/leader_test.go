@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// testEntitiesFollowLeader gives a handler one address, and moves the leadership to each node under load. No command may
+// testEntitiesFollowLeader starts a handler with one address, and moves the leadership to each node under load. No command may
 // fail, the entities must follow, and the process must count once.
 func testEntitiesFollowLeader(t *testing.T, c *cluster, s sdk) {
 	c.awaitHandlers(t, 0) // the previous SDK's process has left
