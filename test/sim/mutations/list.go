@@ -184,6 +184,7 @@ var List = []Mutation{
 		File: "internal/replica/replica.go",
 		Old:  "raft.ReadOnlySafe",
 		New:  "raft.ReadOnlyLeaseBased",
+		Test: followerReads, Reason: deposedLeader,
 	},
 	{
 		Rule: "confirm: a sole voter responds before it knows the commit index",
