@@ -179,6 +179,20 @@ func TestReadCallIsHedged(t *testing.T) {
 	})
 }
 
+func TestSuccessfulReadIsNotHedged(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		first, second := newFake(t), newFake(t)
+		c := newClient(t, Options{}, first, second)
+		for range c.Topics(t.Context(), "") {
+			t.Error("the first node has no topics")
+		}
+		<-time.After(2 * hedgeDelay)
+		if got := c.nodes.current().addr; got != first.addr {
+			t.Errorf("the client uses %s, want the node that responded, %s", got, first.addr)
+		}
+	})
+}
+
 func TestWriteCallIsNotHedged(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		first, second := newFake(t), newFake(t)

@@ -117,6 +117,7 @@ func attemptOnce[M any](ctx context.Context, c *Client, kind callKind, n *node, 
 			cancelAttempt()
 		}
 	})
+	defer late.Stop()
 	m, err := call(attemptCtx, n.conn)
 	if err == nil || late.Stop() || attemptCtx.Err() == nil || ctx.Err() != nil {
 		return m, n, err
