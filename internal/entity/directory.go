@@ -48,7 +48,7 @@ func (d *directory) fleet(kind string) *fleet {
 
 // collect returns the fleet that results from a kind's local handlers and the peers' reports.
 func (d *directory) collect(k *kind, migrations func() Migrations) *fleet {
-	f := &fleet{migrations: migrations}
+	f := &fleet{migrations: migrations, processes: make([]process, 0, len(k.fleet.processes)+1)}
 	for _, b := range k.bindings {
 		f.add(b.process, b.profile)
 	}
@@ -70,9 +70,12 @@ func (d *directory) update(k *kind, migrations func() Migrations, now time.Time)
 		return false
 	}
 	lastAttach := old.LastAttach
+	oldProfiles := make(map[uint64]uint64, len(old.processes)) // by process ID
+	for _, p := range old.processes {
+		oldProfiles[p.processID()] = p.Profile
+	}
 	for _, p := range f.processes {
-		isSame := func(other process) bool { return other.processID() == p.processID() && other.Profile == p.Profile }
-		if !slices.ContainsFunc(old.processes, isSame) {
+		if profile, known := oldProfiles[p.processID()]; !known || profile != p.Profile {
 			d.attaches++
 			lastAttach = d.attaches
 			attached = attached || !p.assumed
