@@ -51,6 +51,8 @@ type Call struct {
 	Applied bool
 	// Forwarded is true if the call came from another node. It is not forwarded again.
 	Forwarded bool
+	// Resent is true if the gateway has sent the call again after an attempt with an unknown outcome.
+	Resent bool
 	// Unreadable lists the events that earlier attempts have found, which a build must read in order to serve the call.
 	Unreadable Unreadable
 	// Crashes is the number of handler processes that the command has crashed on other nodes.

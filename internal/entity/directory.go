@@ -174,6 +174,11 @@ func (c *Core) Owner(call *Call) (local bool, node uint64) {
 // Owner implements Core.Owner.
 func (d *Dispatcher) Owner(call *Call) (local bool, node uint64) { return d.core.Owner(call) }
 
+// FollowsLeader reports whether a kind has secondary attachments, so that its entities move with their shard's leader.
+func (d *Dispatcher) FollowsLeader(kind string) bool {
+	return d.core.directory.fleet(kind).hasSecondaries
+}
+
 // Deployment returns a summary of the builds that are attached for a kind in the whole cluster.
 func (d *Dispatcher) Deployment(kind string) Deployment {
 	deployment := d.core.directory.fleet(kind).Deployment

@@ -251,8 +251,8 @@ func (er *entityRouter) forwardCommand(node uint64, c *entity.Call) {
 }
 
 // onForwardedReply completes a command with the remote node's reply, or retries it if the node did not accept it. A
-// command that may have been executed is not retried here, because a later rejection would describe only the last
-// attempt. It fails with UnknownOutcome, and the caller retries with the same ID.
+// command that may have been executed fails with UnknownOutcome unless resend succeeds, and the caller retries with the
+// same ID.
 func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err error) {
 	r := &gestav1.ExecuteReply{}
 	if err == nil && proto.Unmarshal(response, r) != nil {
@@ -279,8 +279,10 @@ func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err er
 			er.listener.forwarded(c.Kind, nil)
 		}
 		completeFromReply(c, r)
-	case errs.CodeOf(err) == errs.Unavailable && er.clock.Now().Add(delay).Before(c.Deadline) && !er.admission.draining.Load():
+	case errs.CodeOf(err) == errs.Unavailable && er.canRetryAfter(c, delay):
 		er.retries.put(c, delay, er.dispatch)
+	case errs.CodeOf(err) == errs.UnknownOutcome && er.canRetryAfter(c, delay) && er.mayResend(c):
+		er.resend(c, err)
 	default:
 		if errs.CodeOf(err) == errs.Unavailable {
 			er.listener.forwarded(c.Kind, err)
@@ -288,6 +290,11 @@ func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err er
 		c.Err = err
 		c.Done(c)
 	}
+}
+
+// canRetryAfter reports whether a command's caller and this node can wait for another attempt.
+func (er *entityRouter) canRetryAfter(c *entity.Call, delay time.Duration) bool {
+	return er.clock.Now().Add(delay).Before(c.Deadline) && !er.admission.draining.Load()
 }
 
 // isRedirect reports whether a node declined a command because it has no handler that fits or is shutting down.
@@ -385,10 +392,12 @@ func (er *entityRouter) executeLocal(calls []*entity.Call) {
 // the meantime, fold retries on the new owner.
 func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outcome, err error) {
 	var unreadable entity.Unreadable
+	lastRetry := er.lastOwnerRetry(ctx, q.Kind)
 	for {
 		c := q.call()
 		c.Unreadable = unreadable
-		if local, node := er.owner(c); local {
+		local, node := er.owner(c)
+		if local {
 			o, err = er.foldLocal(ctx, c, q.Revision)
 		} else {
 			o, err = er.remoteState(ctx, node, q, unreadable)
@@ -397,7 +406,8 @@ func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outco
 			return o, q.checkVersion(o.State)
 		}
 		details := errs.As(err).Details
-		if details["reason"] != entity.ReasonMoved {
+		awaitsOwner := !local && isOwnerLost(errs.As(err)) && er.clock.Now().Before(lastRetry)
+		if details["reason"] != entity.ReasonMoved && !awaitsOwner {
 			return o, err
 		}
 		learned := unreadable.Learn(details)
