@@ -525,6 +525,7 @@ def test_every_path_through_a_server_passes_values_unchanged(node, name, tmp_pat
                 with node.client(TIMEOUT, reveal_hidden=True) as sync:
                     await asyncio.to_thread(use, sync)
                 check((await db.execute(entity, "d", ENTRY, return_state=True)).state)
+                await node.async_advance(3600)  # a timer without its handler would stop the shared node's clock
             finally:
                 stop.set()
                 await handler
