@@ -262,3 +262,39 @@ def test_missing_field_of_a_command_is_rejected(style, annotation):
     for data, field in [({}, "data.x"), ({"x": {}}, "data.x.x"), ({"x": {"x": None}}, "data.x.x")]:
         rejection = run(data, base=pb.TASK_BASE_COLD).rejection
         assert (rejection.code, rejection.details["field"]) == ("invalid", field)
+
+
+class Indexed(list):
+    def __init__(self, items=()):
+        super().__init__(items)
+        self.members = set(self)
+
+
+def test_constructor_derives_the_attributes_of_a_collection():
+    entity = counter(state=record("dataclass", list[int], default_factory=lambda: Indexed([1])))
+    assert entity.decode_state(stored(b'{"x":[2,3]}')).x.members == {2, 3}
+
+
+def test_lost_attribute_of_a_collection_is_reported(caplog):
+    cls = record("dataclass", list[int], default_factory=Indexed)
+    state = cls()
+    state.x.members.add(1)
+    counter(state=cls)._write_state(state, 1)
+    assert "with another members" in caplog.text
+
+
+@pytest.mark.parametrize("style", STYLES)
+@pytest.mark.parametrize("in_place", [False, True])
+def test_second_reference_is_reported_if_fold_may_modify_its_object(style, in_place, caplog):
+    item = record(style, int, default=0)
+    cls = record("dataclass", list[item], default_factory=list)
+
+    def fold(state, _):
+        state = state if in_place else cls()
+        state.x = [item()] * 2
+        return state
+
+    run = attach(counter(state=cls, decide=lambda *_: Decision([Added(1)]), fold=fold, strict=True))
+    assert run({"amount": 1}, base=pb.TASK_BASE_COLD).acceptance.state.revision == 1
+    expected = [True] if in_place and style != "frozen" else []
+    assert ["data.x.*: the state refers to this object twice" in message for message in caplog.messages] == expected

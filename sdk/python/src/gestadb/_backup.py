@@ -83,6 +83,12 @@ def clone(value: T) -> T:
     return result
 
 
+def is_mutable(value: Any) -> bool:
+    """Report whether a value is a collection, a dataclass or a model that can be modified."""
+    layout = _layout(value.__class__)
+    return not layout.frozen if layout else isinstance(value, (dict, list, set, deque))
+
+
 def _clone(value: Any, memo: dict[int, Any]) -> Any:
     cls: type = type(value)
     if cls in _IMMUTABLE:

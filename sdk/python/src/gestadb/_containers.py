@@ -13,7 +13,7 @@ from types import CellType, FunctionType, MethodType
 from typing import Any, TypeVar
 
 import pydantic
-from gestadb._backup import clone
+from gestadb._backup import _identical, clone, is_mutable
 from gestadb._compare import SCALARS, SEQUENCES, Attribute, Path, distinct_parts, fields_of, has_only_scalars, parts_of
 from gestadb._findings import Effect, Finding
 from gestadb._schema import Schema
@@ -22,6 +22,7 @@ T = TypeVar("T")
 
 _DECODED = frozenset({dict, defaultdict, OrderedDict, Counter, list, deque, tuple, set, frozenset})
 _REMEDY = "make the field's default or annotation match it, or convert it in __post_init__ or a validator"
+_DUPLICATED = "the state refers to this object twice, but a snapshot loads two objects; store its key or a copy"
 
 
 def has_templates(schema: Schema, initial: object) -> bool:
@@ -142,6 +143,10 @@ def _convert(value: Any, template: Any) -> Any:
     if isinstance(template, Hashable):  # and so immutable
         cls: Any = type(template)
         return getattr(cls, "_make", cls)(value)
+    if _is_built_from_items(template, type(value)):
+        built = type(template)(value)  # which also computes derived attributes, such as an index
+        if built == value:
+            return built
     converted = clone(template)
     if converted is template:
         raise TypeError("the collection cannot be copied")
@@ -156,10 +161,19 @@ def _convert(value: Any, template: Any) -> Any:
     return converted
 
 
+def _is_built_from_items(template: Any, plain: type) -> bool:
+    """Report whether a collection has attributes, and its constructor reproduces them from the items alone."""
+    try:
+        return bool(vars(template)) and _identical(type(template)(plain(template)), template)
+    except Exception:  # it has other parameters, or no attributes
+        return False
+
+
 def _settings(collection: Any) -> dict[str, Any]:
     """Return what determines the behavior of a collection, apart from its class and its items."""
     attributes = getattr(collection, "__dict__", {})
     settings = {name: _comparable(item) for name, item in attributes.items() if type(item) in (*SCALARS, FunctionType)}
+    settings |= {name: len(item) for name, item in attributes.items() if type(item) in _DECODED}
     if isinstance(collection, deque):
         settings["maxlen"] = collection.maxlen
     if isinstance(collection, defaultdict):
@@ -188,23 +202,31 @@ def _nested(part: Any) -> list[tuple[Any, Any]]:
     return [] if flat else [(step, item) for step, item in parts_of(part) or () if type(item) not in SCALARS]
 
 
-def changed_classes(state: Any, loaded: Any) -> list[Finding]:
-    """Return the parts of a state that behave differently in an equal state from a snapshot."""
-    return list(_changes(state, loaded, (), set()))
+def changed_parts(state: Any, loaded: Any, in_place: bool) -> list[Finding]:
+    """Return the parts of a state that behave differently in an equal state from a snapshot.
 
+    A second reference to an object matters only if `fold` works `in_place`.
+    """
+    seen: dict[int, tuple[Any, Any]] = {}  # it keeps each part alive, so that no ID is reused
 
-def _changes(part: Any, loaded: Any, path: Path, seen: set[int]) -> Iterator[Finding]:
-    if has_only_scalars(part) or id(part) in seen:
-        return
-    seen.add(id(part))
-    problem = _problem(part, loaded)
-    if problem:
-        yield Finding(Effect.CHANGED, path, problem)
-    nested = _nested(part)
-    others = dict(parts_of(loaded) or ()) if nested else {}
-    for step, item in nested:
-        if step in others:
-            yield from _changes(item, others[step], (*path, step), seen)
+    def visit(part: Any, other: Any, path: Path) -> Iterator[Finding]:
+        if id(part) in seen:
+            if in_place and seen[id(part)][1] is not other and is_mutable(part):
+                yield Finding(Effect.CHANGED, path, _DUPLICATED)
+            return
+        seen[id(part)] = part, other
+        problem = _problem(part, other)
+        if problem:
+            yield Finding(Effect.CHANGED, path, problem)
+        nested = _nested(part)
+        others = dict(parts_of(other) or ()) if nested else {}
+        for step, item in nested:
+            if step in others:
+                yield from visit(item, others[step], (*path, step))
+
+    findings = list(visit(state, loaded, ()))
+    seen.clear()  # `visit` refers to itself, and would keep both states until a garbage collection
+    return findings
 
 
 def _problem(part: Any, loaded: Any) -> str | None:

@@ -13,7 +13,7 @@ from gestadb import _protobuf
 from gestadb._actions import Action, write_action
 from gestadb._codec import JSON, Codec, codec_for, encode_reply, mode_of, redact
 from gestadb._compare import difference
-from gestadb._containers import changed_classes, has_templates, restore_classes
+from gestadb._containers import changed_parts, has_templates, restore_classes
 from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, invalid
 from gestadb._findings import DEFAULT, REVEAL, Changed, Effect, Finding, Rules, dotted
 from gestadb._omissions import Emitted, OmissionCheck
@@ -145,6 +145,8 @@ class Entity(Generic[S, C, E]):
         self._envelope = envelope
         self._state = codec_for(state)
         self._encoded_states = itertools.count()
+        self._folds_in_place = 0
+        self._copying_folds = 0
         self._old_states = dict(old_states or {})
         self._ignored = {name: sorted(versions) for name, versions in (ignored or {}).items()}
         self._command_classes = dict(commands)
@@ -355,7 +357,9 @@ class Entity(Generic[S, C, E]):
             subject = f"the state of {self.kind}" + ("" if self._kind.snapshots.never else " (no snapshot is taken)")
             self._rules.report(lost, type(state), subject)
         elif check_classes and not self._kind.snapshots.never:  # not an error, since releases have accepted it
-            DEFAULT.report(changed_classes(state, encoded.read), type(state), f"the state of {self.kind}")
+            # A fold that copies its state may still return it for an event that it ignores.
+            in_place = self._folds_in_place >= max(self._copying_folds, 1)
+            DEFAULT.report(changed_parts(state, encoded.read, in_place), type(state), f"the state of {self.kind}")
         if exposed:
             self._rules.report(exposed, type(state), f"the state of {self.kind}")
         return encoded, lost
@@ -385,6 +389,10 @@ class Entity(Generic[S, C, E]):
 
     def _fold(self, state: S, event: E) -> S:
         after = self.fold(state, event)
+        if after is state:
+            self._folds_in_place += 1
+        else:
+            self._copying_folds += 1
         if type(after) is not type(state):
             if has_not_run(after):
                 raise TypeError("fold must be synchronous")
