@@ -170,8 +170,10 @@ test("traced queries are not batched", async (t) => {
 test("an idle stream does not keep the process alive, even if the server never ends it", async (t) => {
   const { address } = await fakeNode(t);
   const program = `import { Client } from "gestadb";
-    const db = new Client({ address: "${address}", timeoutMs: ${timeoutMs} });
-    while ((await db.query("select ?", ["a"])).position !== "batch a");
+    for (let route; route !== "batch a"; ) { // after a stall, a client would not batch for a minute
+      const db = new Client({ address: "${address}", timeoutMs: ${timeoutMs} });
+      for (let i = 0; i < 3; i++) route = (await db.query("select ?", ["a"])).position;
+    }
     console.log("done");`;
   assert.equal(await run(process.execPath, ["--input-type=module", "-e", program]), "done\n");
 });
