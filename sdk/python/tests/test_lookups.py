@@ -92,7 +92,7 @@ def scripted():
 
 @pytest.fixture(params=["sync", "async"])
 def db(request, scripted):
-    options = {"timeout": 16 * TIMEOUT, "token": iter(["first", "second"]).__next__}
+    options = {"timeout": 40 * TIMEOUT, "token": iter(["first", "second"]).__next__}
     if request.param == "sync":
         return Threaded(Client(scripted.addr, **options))
     return AsyncClient(scripted.addr, **options)
@@ -205,6 +205,10 @@ def test_only_a_busy_stream_pauses_between_frames():
         assert not stream.pause()
         stream.next_frame()
     assert stream.pause()
+
+
+def test_lookup_leaves_most_of_the_timeout_for_a_second_run():
+    assert _batching.lookup_timeout(SimpleNamespace(began=100, deadline=110)) == 0.5
 
 
 def test_dbapi_is_batched(scripted):

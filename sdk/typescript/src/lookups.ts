@@ -19,7 +19,7 @@ const MAX_DURATION_MS = 500;
 /** A node answers every lookup within a second. */
 const MAX_WAIT_MS = 1500;
 /** The share of a query's timeout that its lookup may use. The rest remains for running it again. */
-const TIMEOUT_SHARE = 1 / 8;
+const TIMEOUT_SHARE = 1 / 20;
 const MAX_STATEMENTS = 1024;
 /** How long a node gets no lookups after a stream has failed without a reply, as with an older node or some proxies. */
 const RETRY_INTERVAL_MS = 60_000;

@@ -38,6 +38,7 @@ STREAM_LIFETIME = 10.0  # so that an idle client keeps no stream, and a refused 
 MAX_SERVER_TIMEOUT_MS = 3_600_000
 ACCEPT_TIMEOUT = 1.0  # older servers send no headers before their first reply
 MAX_LOOKUP_TIMEOUT = 1.5  # a server answers every lookup within a second
+LOOKUP_TIMEOUT_SHARE = 1 / 20  # a query that must run again has lost this much of its time
 BUSY_LOOKUPS = 16
 BUSY_FRAME_INTERVAL = 0.001
 MAX_PROXIED_BYTES = 960 << 10  # by default, nginx cuts a request at 1 MiB
@@ -278,7 +279,7 @@ def lookup_timeout(call: Call[Any]) -> float:
 
     The server gets the call's own timeout, because a shorter one would make it skip the wait for new view definitions.
     """
-    return min((call.deadline - call.began) / 8, MAX_LOOKUP_TIMEOUT)
+    return min((call.deadline - call.began) * LOOKUP_TIMEOUT_SHARE, MAX_LOOKUP_TIMEOUT)
 
 
 class LookupStream(CallStream[W]):
