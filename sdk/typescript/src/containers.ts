@@ -3,7 +3,8 @@
 
 import { types } from "node:util";
 
-import { className, difference, hasToJson, isObject, isPlain, type Members, ownValue } from "./compare.js";
+import { className, difference, hasToJson, isMapOrSet, isObject, isPlain, type Members, ownValue } from "./compare.js";
+import { invalid } from "./errors.js";
 import { hiddenProperties, lostPart } from "./losses.js";
 
 /** Returns a loaded value with the containers of an initial one. It modifies both. */
@@ -29,14 +30,43 @@ export function planRestore(sample: unknown, copy: unknown, shared: () => readon
       if (Object.hasOwn(loaded, name)) Reflect.set(loaded, name, restore(loaded[name], initial[name]));
     }
     if (!replaces || className(loaded) !== baseClassOf(initial)) return loaded;
+    let restored: Members;
     try {
-      if (reusable) return refill(initial, loaded);
-      if (baseClassOf(initial) !== "Object") return loaded;
-      return refill(Object.create(Reflect.getPrototypeOf(initial)) as Members, loaded);
+      const container = reusable && !sharesTarget(initial, sample) ? initial : emptyLike(initial);
+      restored = container ? refill(container, loaded) : loaded;
     } catch {
       return loaded; // the container is read-only, and writing a snapshot reports its loss
     }
+    checkSize(restored, loaded);
+    return restored;
   };
+}
+
+/** Reports whether two values are proxies of one object. No API returns the target of a proxy. */
+function sharesTarget(a: object, b: object): boolean {
+  if (!types.isProxy(a)) return false;
+  const mark = Symbol();
+  Reflect.deleteProperty(a, mark); // a read-only proxy throws before it is marked
+  Object.defineProperty(a, mark, { configurable: true });
+  const shared = Object.hasOwn(b, mark);
+  Reflect.deleteProperty(a, mark);
+  return shared;
+}
+
+function emptyLike(object: object): Members | undefined {
+  return baseClassOf(object) === "Object" ? (Object.create(Reflect.getPrototypeOf(object)) as Members) : undefined;
+}
+
+/** Throws if a collection has dropped or merged elements. */
+function checkSize(restored: object, loaded: object): void {
+  if (sizeOf(restored) >= sizeOf(loaded)) return;
+  const problem = `has an initial ${className(restored)} that keeps ${sizeOf(restored)} of ${sizeOf(loaded)} elements`;
+  throw invalid("state", `${problem}; increase stateVersion if it has changed, or restore it in the schema`);
+}
+
+function sizeOf(collection: object): number {
+  if (Array.isArray(collection)) return collection.length;
+  return isMapOrSet(collection) ? collection.size : 0;
 }
 
 function baseClassOf(object: object): string | undefined {
@@ -55,7 +85,7 @@ function needsContainer(sample: Members, copy: Members): boolean {
 }
 
 /** Replaces the content of a container by that of a loaded one with the same base class. */
-function refill(container: Members, loaded: Members): unknown {
+function refill(container: Members, loaded: Members): Members {
   if (types.isMap(container) && types.isMap(loaded)) {
     container.clear();
     for (const [key, value] of loaded) container.set(key, value);

@@ -1,4 +1,4 @@
-// Finds what a snapshot loses of a state although their data is equal: prototypes, hidden properties and order.
+// Finds what a snapshot loses of a state although their data is equal: prototypes, hidden properties, order and identity.
 
 import { types } from "node:util";
 
@@ -28,16 +28,31 @@ export interface Loss {
 const MAX_LOSSES = 32;
 const REMEDY = "use plain data, or restore it with a transformation in the schema";
 const REORDERED = "has its properties in the schema's order after a snapshot; create them in that order, or use a Map";
+const DUPLICATED = "is an object that the state refers to twice, but a snapshot loads two objects; store its key or a copy";
+/** Matches an assignment to a private field, or an addition to a collection in one. */
+const PRIVATE_WRITE = /(\+\+|--)this\.#|\.#[\w$]+\s*(\+\+|--|[-+*/]?=(?!=)|\.(push|set|add)\()/;
+/** The methods that loading a collection calls, or whose effects it reproduces. */
+const LOADING_METHODS = ["constructor", "set", "add", "delete", "clear"];
 
-/** Compares an encodable state with its loaded copy. `isOrdered` selects the objects whose order of keys counts. */
-export function lossesOf(state: unknown, loaded: unknown, isOrdered: (path: Path, object: Members) => boolean): Loss[] {
+/**
+ * Compares an encodable state with its loaded copy. `isOrdered` selects the objects whose order of keys counts. A second
+ * reference to an object counts only if `fold` works `inPlace`.
+ */
+export function lossesOf(state: unknown, loaded: unknown, isOrdered: (path: Path) => boolean, inPlace: boolean): Loss[] {
+  const copies = new Map<object, object>();
   const losses: Loss[] = [];
   const path: string[] = [];
   const visit = (a: Members, b: unknown): void => {
     if (a === b || !isObject(b) || hasToJson(a) || ArrayBuffer.isView(a) || losses.length >= MAX_LOSSES) return;
+    const earlier = copies.get(a);
+    if (earlier) {
+      if (earlier !== b) losses.push({ path: [...path], problem: DUPLICATED });
+      return;
+    }
+    if (inPlace && !Object.isFrozen(a)) copies.set(a, b);
     const lost = lostPart(a, b);
     if (lost) losses.push({ path: [...path], problem: `loses ${lost} in a snapshot; ${REMEDY}` });
-    else if (isReordered(a, b) && isOrdered(path, a)) losses.push({ path: [...path], problem: REORDERED });
+    else if (isReordered(a, b) && isOrdered(path)) losses.push({ path: [...path], problem: REORDERED });
     const members = listed(a);
     const others = listed(b);
     for (const name of Array.isArray(members) ? members.keys() : Object.keys(members)) {
@@ -68,9 +83,18 @@ export function lostPart(object: Members, loaded: Members): string | undefined {
 
 function losesPrivateFields(instance: Members, loaded: Members): boolean {
   // Those of a collection are normally settings, such as a comparator, which the initial state or the schema supplies.
-  if (hasPrivateData(instance) && !isMapOrSet(instance)) return true;
+  if (hasPrivateData(instance) && (!isMapOrSet(instance) || writesPrivateFields(instance))) return true;
   const gettersDiffer = () => difference(exposed(instance), exposed(loaded), "") !== undefined;
   return privateFieldsOf(Reflect.getPrototypeOf(instance)).length > 0 && gettersDiffer();
+}
+
+/** Reports whether a collection has a method whose changes to private fields are not repeated when it is loaded. */
+function writesPrivateFields(collection: object): boolean {
+  const prototype = Reflect.getPrototypeOf(collection);
+  if (!prototype) return false;
+  const members = Object.entries<PropertyDescriptor>(Object.getOwnPropertyDescriptors(prototype));
+  const methods = members.filter(([name, { value }]) => typeof value === "function" && !LOADING_METHODS.includes(name));
+  return methods.some(([, { value }]) => PRIVATE_WRITE.test(String(value))) || writesPrivateFields(prototype);
 }
 
 /** Returns the own properties that JSON omits, or stores only the current result of. */

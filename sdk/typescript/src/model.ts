@@ -6,7 +6,7 @@ import { durationFromMs } from "@bufbuild/protobuf/wkt";
 import type { Action } from "./actions.js";
 import { type Change, ignore, type Policy, type Report, Warnings } from "./changes.js";
 import { changeAt, checkArray, checkFlag, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, decodeReceived, encode, encodeAgain, encodeAs, encodeTyped, type Payload, type Schema, synchronous, type TypedPayload } from "./codec.js";
-import { difference, identical, isObject, type Members, ownValue, type Path } from "./compare.js";
+import { difference, identical, type Path } from "./compare.js";
 import { planRestore, type Restore } from "./containers.js";
 import type { CommandSchemas, Context, EntityDefinition, EventSchemas } from "./definition.js";
 import { encodeAction, type StoredAction } from "./encode-action.js";
@@ -73,11 +73,12 @@ export class Model {
   readonly #stateVersion: number;
   readonly #strict: boolean;
   readonly #warnings = new Warnings();
-  readonly #sample: unknown; // an initial state
   readonly #restore: Restore | undefined;
   #shared: object[] | undefined;
   #hadLosses = false;
   #snapshots = 0;
+  #foldsInPlace = 0;
+  #copyingFolds = 0;
 
   constructor(readonly definition: EntityDefinition<Schema, CommandSchemas, EventSchemas, unknown>) {
     const d = definition;
@@ -100,10 +101,10 @@ export class Model {
     this.#stateVersion = uint32(d.stateVersion, "stateVersion");
     this.#strict = checkFlag(d.strict, "strict");
     this.description = this.#describe();
-    this.#sample = this.initial();
-    const copy = this.#readBack(this.encodeState(this.#sample, this.reporter(defaults, "state")));
-    this.#restore = protoOf(d.state) ? undefined : planRestore(this.#sample, copy, () => this.#sharedObjects());
-    this.writeState(this.#sample, 0, ignore, ignore);
+    const sample = this.initial();
+    const copy = this.#readBack(this.encodeState(sample, this.reporter(defaults, "state")));
+    this.#restore = protoOf(d.state) ? undefined : planRestore(sample, copy, () => this.#sharedObjects());
+    this.writeState(sample, 0, ignore, ignore);
   }
 
   #addEvent(type: string, schemas: EventSchemas[string]): void {
@@ -177,7 +178,7 @@ export class Model {
   /** Reports whether two states are certainly interchangeable. */
   sameState(a: unknown, b: unknown): boolean {
     // Searching for hidden properties is slow, so it is limited to the kinds that have had any.
-    return identical(a, b, true) && !(this.#hadLosses && lossesOf(a, b, () => true).length > 0);
+    return identical(a, b, true) && !(this.#hadLosses && lossesOf(a, b, () => true, true).length > 0);
   }
 
   #commandSchema(type: string): Schema {
@@ -349,6 +350,8 @@ export class Model {
   fold(state: unknown, event: DecodedEvent): unknown {
     const next = synchronous(this.definition.fold(state, event), "fold");
     if (next === undefined) throw new GestaError("internal", `fold returned no state for the event ${event.type}`);
+    if (next === state) this.#foldsInPlace++;
+    else this.#copyingFolds++;
     return next;
   }
 
@@ -385,7 +388,11 @@ export class Model {
   }
 
   #reportLosses(state: unknown, loaded: unknown, report: Report): void {
-    for (const { path, problem } of lossesOf(state, loaded, (at, object) => this.#isDictionary(state, at, object))) {
+    // Programs iterate over records. Other objects often differ from their schema's order without any effect.
+    const isRecord = (path: Path) => hideKeys(this.definition.state, state, [...path, ""]).at(-1) === "*";
+    // A fold that copies its state may still return it for an event that it ignores.
+    const inPlace = this.#foldsInPlace >= Math.max(this.#copyingFolds, 1);
+    for (const { path, problem } of lossesOf(state, loaded, isRecord, inPlace)) {
       this.#hadLosses = true;
       report(changeAt(this.definition.state, state, "state", path, problem));
     }
@@ -410,17 +417,6 @@ export class Model {
     return protoOf(this.definition.state)
       ? "build the state and its nested messages with create(), and round the value of a float field with Math.fround()"
       : "the state must survive JSON and its schema unchanged, so the schema must declare each property and its exact type";
-  }
-
-  /**
-   * Reports whether a program is likely to iterate over an object in a state: its values have one type, and it is a
-   * record or part of the initial state. Most other objects differ from their schema's order without any effect.
-   */
-  #isDictionary(state: unknown, path: Path, object: Members): boolean {
-    const values = Object.values(object).filter((value) => value !== undefined);
-    if (values.some((value) => typeof value !== typeof values[0])) return false;
-    const initial = path.reduce((part, name) => (isObject(part) ? ownValue(part, name) : undefined), this.#sample);
-    return isObject(initial) || hideKeys(this.definition.state, state, [...path, ""]).at(-1) === "*";
   }
 
   /** Logs a loss that `writeState` has reported, once for each field. */

@@ -60,6 +60,13 @@ class Gauge {
   }
 }
 
+class Ledger extends Map {
+  #total = 0;
+  deposit(key) {
+    this.set(key, ++this.#total);
+  }
+}
+
 const descending = (a, b) => (a < b ? 1 : -1);
 const tag = Symbol("tag");
 const hide = (object, name, value) => Object.defineProperty(object, name, { value, writable: true });
@@ -111,7 +118,6 @@ const restored = {
   },
 };
 
-const optional = z.number().optional();
 const lossy = {
   "a symbol": { ...counted(tag), schema: () => z.object({}), initial: () => ({}) },
   "a hidden property": { ...counted("n"), initial: () => hide({}, "n", 0) },
@@ -128,7 +134,20 @@ const lossy = {
     add: (gauge) => gauge.keys.push("k"),
     show: (gauge) => gauge.keys,
   },
-  "the order of declared keys": { ...record, schema: () => z.object({ a: optional, b: optional }), initial: () => ({}) },
+  "a private counter of a Map": { ...map, initial: () => new Ledger(), add: (ledger, key) => ledger.deposit(key) },
+  "the order of declared keys": {
+    ...record,
+    schema: () => z.record(z.enum(["a", "b"]), z.number()),
+    initial: () => ({ b: 0, a: 0 }),
+    add: (r, key) => r[key]++,
+  },
+  "a second reference": {
+    schema: () => z.array(z.object({ n: z.number() })),
+    initial: () => [],
+    add: (items) => (items.length > 0 ? items[0].n++ : items.push(...Array(2).fill({ n: 0 }))),
+    show: (items) => items,
+    path: "state.x.1",
+  },
   "a prototype that fold chooses": {
     schema: () => z.record(z.string(), z.object({})),
     initial: () => ({}),
@@ -238,4 +257,33 @@ test("a rejected command does not change the properties of a shared Map", () => 
   const shared = new Map();
   serve(kindOf({ ...lossy["a property of a Map"], initial: () => shared })).execute("Reject");
   assert.equal(shared.n, undefined);
+});
+
+test("loading does not modify the shared target of a proxy", () => {
+  const shared = {};
+  const { execute } = serve(kindOf({ ...record, initial: () => new Proxy(shared, {}) }), snapshotOf({ a: 1 }));
+  assert.deepEqual([execute("Show")[0], Reflect.ownKeys(shared)], [[["a", 1]], []]);
+});
+
+test("a container must not merge or drop the elements of a snapshot", () => {
+  for (const name of ["a subclass of Set", "a bounded array"]) {
+    const snapshot = { ...snapshotOf(["a", "A", "b"]), version: 0, contentType: "" };
+    assert.throws(() => kindOf(restored[name]).model.loadState(snapshot), /keeps 2 of 3 elements.*stateVersion/);
+  }
+});
+
+test("a fold that copies its state can repeat objects and add properties in any order", () => {
+  const address = z.object({ city: z.string() }).optional();
+  const kind = entity({
+    ...kindOf(restored["a record"]).model.definition,
+    state: z.object({ billing: address, shipping: address }),
+    initial: () => ({}),
+    fold(state, { data }) {
+      const shipping = { city: data };
+      return { ...state, shipping, billing: shipping };
+    },
+  });
+  const { execute, warnings } = serve(kind);
+  execute("Add", "Oslo");
+  assert.deepEqual(warnings, []);
 });
