@@ -82,11 +82,11 @@
 // A snapshot is decoded into a zero state, so increase [Entity.StateVersion] when you add a field that [Entity.New] sets.
 // Two kinds of fields come from New instead: a map that omitempty has dropped, and a collection whose unmarshaler does
 // not restore a setting, such as a comparator or a capacity. New must create that collection for each call, and unless
-// its unmarshaler replaces the content, empty.
+// its unmarshaler replaces the content, empty. The unmarshaler must also fill any index that the constructor makes.
 //
 // The handler samples its snapshots, and warns once of a field that has the same data after a load but can behave
-// differently: an int in an interface, a time with a location, an empty map or slice that becomes nil, or a collection
-// that loses a setting. Such a snapshot is stored, even with Strict.
+// differently: an int in an interface, a time with a location, an empty map that becomes nil, a collection that loses a
+// setting, or a second reference to a map or a struct. Such a snapshot is stored, even with Strict.
 //
 // A snapshot that would change the state is skipped until the next one is due. Warnings go to [Service.Logger] or
 // [Options.Logger], or else to the default logger.

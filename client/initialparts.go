@@ -27,6 +27,15 @@ type initialCollection struct {
 	data []byte // its initial JSON
 	// configured reports whether it has a setting, such as a comparator or a capacity, that a zero value would lack.
 	configured bool
+	// caches are the map fields that its constructor makes and its unmarshaler does not.
+	caches []int
+}
+
+// isStale reports whether the collection has new content in a decoded state, but an empty cache.
+func (c initialCollection) isStale(state reflect.Value) bool {
+	v := reflect.Indirect(c.path.in(state, false))
+	isEmpty := func(i int) bool { return !v.Field(i).IsNil() && v.Field(i).Len() == 0 }
+	return v.IsValid() && slices.ContainsFunc(c.caches, isEmpty) && !bytes.Equal(encoded(v), c.data)
 }
 
 // statePath leads from a state to one of its parts, through structs and pointers.
@@ -91,6 +100,11 @@ func (p *initialParts) addCollection(path statePath) error {
 		return nil
 	}
 	c.configured = failed || lossSearch{settingsOnly: true}.compare(v, plain.Elem()) != nil
+	for i := range v.NumField() {
+		if f := v.Field(i); !failed && f.Kind() == reflect.Map && !f.IsNil() && plain.Elem().Field(i).IsNil() {
+			c.caches = append(c.caches, i)
+		}
+	}
 	// An unmarshaler that adds to the initial content would bring back deleted elements.
 	if !isBlank(c.data) {
 		empty := []byte{c.data[0], c.data[len(c.data)-1]}
@@ -120,14 +134,22 @@ func isBlank(data []byte) bool {
 // read decodes a state.
 func (p *initialParts) read(c *valueCodec, contentType string, data []byte) (any, error) {
 	var state reflect.Value
-	decode := func(all bool) error {
+	decode := func(collections []initialCollection, all bool) error {
 		state = reflect.New(c.typ).Elem()
-		p.seed(state, data, all)
+		p.seed(state, data, collections, all)
 		return c.fill(contentType, data, indirect(state, true).Addr().Interface())
 	}
-	err := withoutPanic(func() error { return decode(false) })
+	err := withoutPanic(func() error {
+		err := decode(p.collections, false)
+		isStale := func(collection initialCollection) bool { return collection.isStale(state) }
+		if err != nil || !slices.ContainsFunc(p.collections, isStale) {
+			return err
+		}
+		// A program rebuilds a cache only if it is nil. The lost settings cause a warning.
+		return decode(slices.DeleteFunc(slices.Clone(p.collections), isStale), false)
+	})
 	if err != nil {
-		err = decode(true) // an unmarshaler may need a map that its constructor makes
+		err = decode(p.collections, true) // an unmarshaler may need a map that its constructor makes
 	}
 	if err != nil {
 		return nil, err
@@ -142,12 +164,12 @@ func (p *initialParts) read(c *valueCodec, contentType string, data []byte) (any
 
 // seed moves new collections into a zero state, into which data will be decoded. Unless all is set, it omits those
 // that may only have a cache, since an empty one would be stale.
-func (p *initialParts) seed(state reflect.Value, data []byte, all bool) {
-	if len(p.collections) == 0 {
+func (p *initialParts) seed(state reflect.Value, data []byte, collections []initialCollection, all bool) {
+	if len(collections) == 0 {
 		return
 	}
 	initial := p.fresh()
-	for _, c := range p.collections {
+	for _, c := range collections {
 		stored := c.path.inJSON(data)
 		wanted := all || c.configured || bytes.Equal(stored, c.data)
 		if stored == nil || !wanted {

@@ -60,6 +60,7 @@ func (s *madeSet) UnmarshalJSON(data []byte) error { return addEach(data, s.add)
 type indexedList struct {
 	items []int
 	index map[int]bool
+	limit int
 }
 
 func (l indexedList) MarshalJSON() ([]byte, error)     { return json.Marshal(l.items) }
@@ -190,7 +191,11 @@ func TestStateBehavesAsAfterAFold(t *testing.T) {
 
 func TestLossCausesOneWarningAndKeepsSnapshots(t *testing.T) {
 	t.Run("empty map", appending("*.Keys", func() sparse { return sparse{Keys: map[int]bool{}} }))
-	t.Run("empty slice", appending("*.List", func() sparse { return sparse{List: []int{}} }))
+	t.Run("second pointer", appending("*", func() twins {
+		item := &sparse{}
+		return twins{item, item}
+	}))
+	t.Run("second map", appending("*", func() []map[int]int { return slices.Repeat([]map[int]int{{1: 1}}, 2) }))
 	t.Run("comparator", appending("*.compare", func() ranking { return ranking{compare: cmp.Compare[int]} }))
 	t.Run("interface", appending("*", func() any { return 100_000_000 }))
 	paris := time.FixedZone("Europe/Paris", 3600)
@@ -200,6 +205,48 @@ func TestLossCausesOneWarningAndKeepsSnapshots(t *testing.T) {
 		add:     (*ranking).add,
 		lost:    ".limit",
 	}.run)
+}
+
+type twins [2]*sparse
+
+func (t twins) String() string { return fmt.Sprint(t[0] == t[1]) }
+
+func TestOrdinaryStateCausesNoWarning(t *testing.T) {
+	t.Run("empty slice", appending("", func() sparse { return sparse{List: []int{}} }))
+	t.Run("two objects", appending("", func() twins { return twins{{}, {}} }))
+	number := big.NewInt(1)
+	t.Run("repeated number", appending("", func() *big.Int { return number }))
+	t.Run("nil map", stateStyle[sparse]{
+		initial: func() sparse { return sparse{Keys: map[int]bool{}} },
+		add:     func(s *sparse, n int) { *s = sparse{Limit: n} },
+	}.run)
+}
+
+func TestChangeToWhatInitialStatesShareCausesOneWarning(t *testing.T) {
+	shared := &sparse{}
+	w, err := newWorker([]Kind{&Entity[boxed[*sparse], int, int]{
+		Kind:     "box",
+		Commands: Commands[int]{"Add": 0},
+		Events:   Events[int]{"Added": {0: 0}},
+		New:      func() boxed[*sparse] { return boxed[*sparse]{shared} },
+		Decide: func(s boxed[*sparse], n int, _ *About) (Decision[int], error) {
+			s.X.Limit += n
+			return Decision[int]{}, Reject("no", "no")
+		},
+		Fold: func(s boxed[*sparse], _ int) boxed[*sparse] { return s },
+	}}, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var log bytes.Buffer
+	for n := range 3 {
+		task := handling.Task{Kind: "box", Key: "k", Session: 1, Base: handling.Cold}
+		task.Commands = []*handling.Command{{Name: "Add", Payload: &handling.Payload{Data: fmt.Append(nil, n)}}}
+		w.doSingle(&scratch{buffer: newResultBuffer(true), logger: slog.New(slog.NewTextHandler(&log, nil))}, &task)
+		if want := min(n, 1); strings.Count(log.String(), "results of New") != want {
+			t.Fatalf("after adding %d: want %d warnings, got: %s", n, want, &log)
+		}
+	}
 }
 
 // appending returns the test of a list to which Fold appends an element.
@@ -222,5 +269,14 @@ func TestLoadingLeavesWhatAProgramRebuildsOrShares(t *testing.T) {
 	s, err := kind.ReadState(EntityState{Type: kind.Kind, Data: []byte(`{"List":[1],"Shared":[1]}`)})
 	if err != nil || s.List.index != nil || s.Added != nil || s.Cache != nil || shared.items != nil {
 		t.Errorf("want only the stored lists, and an empty shared one; got %+v, %v, %v", s, shared, err)
+	}
+}
+
+func TestSettingDoesNotBringAStaleIndex(t *testing.T) {
+	kind := keeper(func(s indexedList, _ secretAdded) indexedList { return s })
+	kind.New = func() indexedList { return indexedList{index: map[int]bool{}, limit: 2} }
+	s, err := kind.ReadState(EntityState{Type: kind.Kind, Data: []byte(`[1]`)})
+	if err != nil || s.index != nil || len(s.items) != 1 {
+		t.Errorf("want one item and a nil index, got %#v, %v", s, err)
 	}
 }

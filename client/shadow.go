@@ -131,6 +131,7 @@ func (ew *entityWorker[S, C, E]) undoDecide(w *scratch, h *entityCopy[S]) (err e
 		return nil
 	}
 	defer ew.recoverPanic(w, h, "Fold", &err)
+	ew.initialWatch.check(w.logger)
 	if err := ew.foldShadow(h.shadow); err != nil {
 		return err
 	}

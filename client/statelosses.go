@@ -34,10 +34,13 @@ type lossRecord struct {
 	found     atomic.Bool
 }
 
+// isSampled reports whether the nth occasion for a slow check is used.
+func isSampled(n uint64) bool { return n < lossSampleInterval || n%lossSampleInterval == 0 }
+
 // adoptSnapshot warns of the losses in a new snapshot of a copy, and starts the copy's shadow from it.
 func (m *model[S, C, E]) adoptSnapshot(w *scratch, h *entityCopy[S], s *handling.State) {
-	n := m.losses.snapshots.Add(1)
-	sampled := n < lossSampleInterval || n%lossSampleInterval == 0
+	m.initialWatch.check(w.logger)
+	sampled := isSampled(m.losses.snapshots.Add(1))
 	cheap := h.shadow.length() >= manyEvents && len(s.Data) <= smallSnapshotBytes && !m.losses.found.Load()
 	if m.state.encoding == asJSON && (sampled || cheap) {
 		m.warnOfLosses(w, h.state, s.Data)
@@ -52,7 +55,8 @@ func (m *model[S, C, E]) warnOfLosses(w *scratch, state S, data []byte) {
 	var loss *valueError
 	_ = withoutPanic(func() error { // encoding the state has already reported a failure to decode it
 		loaded, err := m.state.read(typeJSON, data)
-		loss = lossSearch{}.compare(reflect.ValueOf(state), reflect.ValueOf(loaded)).under("state")
+		search := lossSearch{copies: map[reference]uintptr{}}
+		loss = search.compare(reflect.ValueOf(state), reflect.ValueOf(loaded)).under("state")
 		return err
 	})
 	for ; loss != nil; loss = loss.next {
@@ -72,6 +76,23 @@ type lossSearch struct {
 	// flag may belong to a cache, which the type rebuilds when it is zero.
 	settingsOnly bool
 	depth        int
+	// copies holds the address of each object's decoded copy. If it is nil, second references are not detected.
+	copies map[reference]uintptr
+}
+
+// reference identifies a map or the target of a pointer. A struct and its first field have the same address.
+type reference struct {
+	typ     reflect.Type
+	address uintptr
+}
+
+// isModifiable reports whether v refers to an object that Fold is likely to modify, unlike a number or a time.
+func isModifiable(v reflect.Value) bool {
+	if v.Kind() != reflect.Pointer {
+		return v.Kind() == reflect.Map && !v.IsNil()
+	}
+	target := v.Elem()
+	return target.Kind() == reflect.Struct && (!jsonTypeOf(target.Type()).unmarshals || isCollection(target))
 }
 
 func (s lossSearch) compare(live, loaded reflect.Value) (all *valueError) {
@@ -84,6 +105,13 @@ func (s lossSearch) compare(live, loaded reflect.Value) (all *valueError) {
 			return nil
 		}
 		return problem
+	}
+	if s.copies != nil && isModifiable(live) {
+		object := reference{live.Type(), live.Pointer()}
+		if earlier, ok := s.copies[object]; ok && earlier != loaded.Pointer() {
+			return refuse("is an object that the state refers to twice, but is loaded as two; store its key or a copy")
+		}
+		s.copies[object] = loaded.Pointer()
 	}
 	switch live.Kind() {
 	case reflect.Pointer, reflect.Interface:
@@ -104,16 +132,18 @@ func (s lossSearch) compare(live, loaded reflect.Value) (all *valueError) {
 
 // lostForm returns the loss of a value itself, apart from its elements and fields.
 func lostForm(live, loaded reflect.Value) *valueError {
-	switch kind := live.Kind(); {
+	switch {
 	case live.Type() != loaded.Type():
 		return refuse("holds a %v, which is loaded as a %v; use a concrete type", live.Type(), loaded.Type())
 	case live.Type() == timeType:
 		t, _ := reflect.TypeAssert[time.Time](live)
-		if strings.Contains(t.Location().String(), "/") {
+		other, _ := reflect.TypeAssert[time.Time](loaded)
+		name := strings.TrimPrefix(t.Location().String(), "Etc/") // those zones have fixed offsets
+		if strings.Contains(name, "/") && name != other.Location().String() {
 			return refuse("is loaded with a fixed offset instead of its location; store the location's name separately")
 		}
 	case jsonTypeOf(live.Type()).unmarshals: // it defines its own empty value
-	case (kind == reflect.Map || kind == reflect.Slice) && live.IsNil() != loaded.IsNil():
+	case live.Kind() == reflect.Map && !live.IsNil() && loaded.IsNil(): // a nil slice works like an empty one
 		return refuse("is stored in the same way whether it is empty or nil; use omitzero instead of omitempty")
 	}
 	return nil
