@@ -247,6 +247,20 @@ func playHandlerScripts(t *testing.T, handler *exec.Cmd) {
 	}
 }
 
+// warmUp makes a driver load its code for calls and TLS. On a busy machine, that stalls all clients of a JVM for seconds,
+// so they would miss their deadlines, or replace a healthy connection and repeat its requests.
+func warmUp(t *testing.T, d *conformance.Driver, scripts []conformance.ClientScript) {
+	for _, name := range []string{"01-append", "10-commands", "53-client-certificate"} {
+		i := slices.IndexFunc(scripts, func(script conformance.ClientScript) bool { return script.Name == name })
+		if i < 0 {
+			t.Fatalf("there is no client script %s", name)
+		}
+		if err := d.Play(t.Context(), scripts[i]); err != nil {
+			t.Logf("while warming up: %v", err) // the script is checked when it runs with the others
+		}
+	}
+}
+
 func playClientScripts(t *testing.T, s sdk) {
 	scripts, err := conformance.ClientScripts()
 	if err != nil {
@@ -258,6 +272,7 @@ func playClientScripts(t *testing.T, s sdk) {
 			t.Errorf("%s: the driver lacks %s", script.Name, feature)
 		}
 	}
+	warmUp(t, d, scripts)
 	var playing sync.WaitGroup
 	for _, script := range scripts {
 		playing.Go(func() {
