@@ -29,7 +29,7 @@ final class QuerySender {
     static final long MAX_WAIT = MILLISECONDS.toNanos(1500);
 
     /** A lookup uses at most this fraction of the timeout. The rest remains for running the query again. */
-    private static final int TIMEOUT_DIVISOR = 8;
+    private static final int TIMEOUT_DIVISOR = 20;
 
     /** A statement is batched if this multiple of its last duration fits into the wait. */
     private static final int HEADROOM = 3;
