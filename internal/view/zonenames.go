@@ -16,12 +16,16 @@ func (t *table) loadZoneNames(f *file) error {
 	if parsesTimes && (p.Errors > 0 || p.Unmatched > 0) {
 		return nil
 	}
+	pattern := refusedZoneName
+	if parsesTimes {
+		pattern = "*" // the progress does not count the errors of past versions
+	}
 	rows := t.name()
 	if t.history {
 		rows = t.historyName(&t.def)
 	}
 	refused, err := f.integer(
-		"select exists (select 1 from "+rows+" where _error is not null and _error glob ?)", refusedZoneName)
+		"select exists (select 1 from "+rows+" where _error is not null and _error glob ?)", pattern)
 	p.ZoneNames = refused == 0
 	return err
 }

@@ -48,3 +48,21 @@ func TestTimesWithZoneNames(t *testing.T) {
 		want(map[string]string{"filtered": "kept"})
 	})
 }
+
+// A table does not count the errors of its past versions.
+func TestRefusedZoneNameInHistory(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		c.apply(`{kind: topic, name: meetings}`)
+		c.apply(`{kind: view, name: past, topic: meetings, history: true, columns: {v: timestamp(data.at), k: key}}`)
+		c.put("meetings", "a", "Met", `{"at": "2026-03-01T09:00:00[Europe/Berlin]"}`) // fails in every release
+		c.put("meetings", "a", "Met", `{"at": "2026-03-01T09:00:00Z"}`)
+		c.awaitReady()
+		n.want("past", "select k from past where _error is null", "a")
+
+		n.editFile(`update "@tables" set progress = json_remove(progress, '$.zone_names'); update past set k = 'old'`)
+		wait(2 * time.Second)
+		c.awaitReady()
+		n.want("past", "select k from past", "a")
+	})
+}
