@@ -30,6 +30,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalDouble;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
@@ -79,6 +81,8 @@ class RowsTest {
                 arguments("2026-03-01", DAY.atStartOfDay()),
                 arguments("2026-03-01T00:30:00+01:00[Europe/Berlin]", DAY),
                 arguments("09:00:00", LocalTime.of(9, 0)),
+                arguments(3.0, OptionalInt.of(3)),
+                arguments(BigDecimal.TEN, OptionalLong.of(10)),
                 arguments(THIRD, 1.0 / 3),
                 arguments(THIRD, 1f / 3),
                 arguments(THIRD, THIRD),

@@ -4,6 +4,8 @@ import io.github.gestadb.internal.data.Json;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.BeanDescription;
 import tools.jackson.databind.DeserializationConfig;
@@ -13,6 +15,8 @@ import tools.jackson.databind.ValueDeserializer;
 import tools.jackson.databind.deser.SettableBeanProperty;
 import tools.jackson.databind.deser.ValueDeserializerModifier;
 import tools.jackson.databind.deser.bean.BuilderBasedDeserializer;
+import tools.jackson.databind.ext.jdk8.OptionalIntDeserializer;
+import tools.jackson.databind.ext.jdk8.OptionalLongDeserializer;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.module.SimpleModule;
 import tools.jackson.databind.type.ArrayType;
@@ -55,14 +59,23 @@ public final class RowJson {
     }
 
     private static JsonMapper withConversions(JsonMapper mapper) {
+        var rows = new SimpleModule("gesta-rows").setDeserializerModifier(new Conversions());
+        // Jackson does not pass these deserializers to modifiers.
+        addScalar(rows, OptionalInt.class, new OptionalIntDeserializer());
+        addScalar(rows, OptionalLong.class, new OptionalLongDeserializer());
         // The modifier of the first module runs last, so that its deserializers see each value first.
         List<JacksonModule> modules = new ArrayList<>();
-        modules.add(new SimpleModule("gesta-rows").setDeserializerModifier(new Conversions()));
+        modules.add(rows);
         return mapper.rebuild()
                 .withModules(modules::add)
                 .removeAllModules()
                 .addModules(modules)
                 .build();
+    }
+
+    @SuppressWarnings("unchecked") // ScalarColumn returns instances of the type.
+    private static void addScalar(SimpleModule module, Class<?> type, ValueDeserializer<?> standard) {
+        module.addDeserializer((Class<Object>) type, new ScalarColumn(standard, type));
     }
 
     private static final class Conversions extends ValueDeserializerModifier {

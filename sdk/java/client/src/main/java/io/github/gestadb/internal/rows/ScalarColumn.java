@@ -5,7 +5,8 @@ import static java.util.Objects.requireNonNull;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.util.Map;
-import java.util.OptionalDouble;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -21,17 +22,18 @@ final class ScalarColumn extends DelegatingDeserializer {
     /** The limits on digits bound the cost of a conversion. */
     private static final Pattern NUMBER = Pattern.compile("-?\\d{1,1000}(\\.\\d{1,1000})?([eE][-+]?\\d{1,3})?");
 
-    private static final Map<Class<?>, Function<BigDecimal, Object>> FROM_NUMBER = Map.of(
-            Boolean.class, ScalarColumn::toBoolean,
-            Byte.class, BigDecimal::byteValueExact,
-            Short.class, BigDecimal::shortValueExact,
-            Integer.class, BigDecimal::intValueExact,
-            Long.class, BigDecimal::longValueExact,
-            BigInteger.class, BigDecimal::toBigIntegerExact,
-            Float.class, number -> finite(number.floatValue()),
-            Double.class, number -> finite(number.doubleValue()),
-            OptionalDouble.class, number -> OptionalDouble.of(finite(number.doubleValue())),
-            String.class, BigDecimal::toPlainString);
+    private static final Map<Class<?>, Function<BigDecimal, Object>> FROM_NUMBER = Map.ofEntries(
+            Map.entry(Boolean.class, ScalarColumn::toBoolean),
+            Map.entry(Byte.class, BigDecimal::byteValueExact),
+            Map.entry(Short.class, BigDecimal::shortValueExact),
+            Map.entry(Integer.class, BigDecimal::intValueExact),
+            Map.entry(Long.class, BigDecimal::longValueExact),
+            Map.entry(BigInteger.class, BigDecimal::toBigIntegerExact),
+            Map.entry(Float.class, number -> finite(number.floatValue())),
+            Map.entry(Double.class, number -> finite(number.doubleValue())),
+            Map.entry(OptionalInt.class, number -> OptionalInt.of(number.intValueExact())),
+            Map.entry(OptionalLong.class, number -> OptionalLong.of(number.longValueExact())),
+            Map.entry(String.class, BigDecimal::toPlainString));
 
     private final Class<?> type;
 
