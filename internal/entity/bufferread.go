@@ -74,7 +74,7 @@ func (fr *foldRunner) readBuffer(r *bufferRead) {
 	if k == nil {
 		return
 	}
-	r.commands = k.queued - k.reads
+	r.commands = k.queueLength()
 	for _, b := range k.bindings {
 		if b.conf.Version != *r.query.Version {
 			continue

@@ -73,13 +73,15 @@ const currentRevision = 0
 // the kind's queue is full.
 func (fr *foldRunner) query(call *Call, at uint64) {
 	k := fr.entities.kind(call.Kind)
-	if k.queued >= k.queueLimit() {
-		fr.out.complete(call, errs.New(errs.Busy, "cannot compute the entity's state: %d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
+	if !call.InBatch && k.queueLength() >= k.queueLimit() {
+		fr.out.complete(call, errs.New(errs.Busy, "cannot compute the entity's state: %d commands are queued for entity kind %s; retry later", k.queueLength(), k.name).With("limit", "queue"))
 		return
 	}
 	f := &fold{call: call, kind: k, revision: at, fromEvents: call.FromEvents, unreadable: call.Unreadable}
 	k.queued++
-	k.reads++
+	if call.InBatch {
+		k.batchReads++
+	}
 	fr.begin(f)
 }
 
@@ -171,7 +173,9 @@ func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 		return
 	}
 	f.kind.queued--
-	f.kind.reads--
+	if f.call.InBatch {
+		f.kind.batchReads--
+	}
 	if f.call.InBatch && o != nil && err == nil {
 		fr.compareDecided(f, o)
 	}

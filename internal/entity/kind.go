@@ -25,7 +25,7 @@ type kind struct {
 	waiting     []*entity          // entities waiting for a suitable handler
 	folds       []*fold            // likewise for folds
 	queued      int                // number of unfinished commands and past-state reads
-	reads       int                // number of past-state reads among those
+	batchReads  int                // number of reads with InBatch among those
 	inFlight    int                // concurrency slots in use: tasks and loads in flight
 
 	trial         *trial    // the latest trial of a command, which may block the other suspects
@@ -64,6 +64,9 @@ type binding struct {
 	capabilities
 }
 
+// queueLength returns the number of calls to which queueLimit applies. The reads of batches have their own limits.
+func (k *kind) queueLength() int { return k.queued - k.batchReads }
+
 // queueLimit returns the maximum number of unfinished calls for the kind.
 func (k *kind) queueLimit() int {
 	if k.conf == nil {
@@ -92,8 +95,8 @@ func (k *kind) concurrency() int {
 // handlers supports the command. A strict command waits for one that does.
 func (k *kind) admit(call *Call) error {
 	switch {
-	case k.queued >= k.queueLimit():
-		return errs.New(errs.Busy, "%d commands are queued for entity kind %s; the command was not executed; retry later", k.queued, k.name).With("limit", "queue")
+	case k.queueLength() >= k.queueLimit():
+		return errs.New(errs.Busy, "%d commands are queued for entity kind %s; the command was not executed; retry later", k.queueLength(), k.name).With("limit", "queue")
 	case call.Strict || len(k.bindings) == 0 || k.fleet.supports(call.Command):
 		return nil
 	}
