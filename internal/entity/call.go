@@ -40,6 +40,8 @@ type Call struct {
 	FromEvents bool
 	// Background makes a past-state read wait for a handler's capacity behind all commands.
 	Background bool
+	// Follows makes a Background read wait only behind earlier commands, because its view must keep up with them.
+	Follows bool
 	// ForExpressions makes AsJSON convert a state as expressions read it, and only with the descriptors of handlers. The
 	// caller applies the registered ones, of which its node may have a newer version.
 	ForExpressions bool

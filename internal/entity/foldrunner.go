@@ -117,6 +117,8 @@ func (fr *foldRunner) start(f *fold) {
 		f.kind.folds = append(f.kind.folds, f)
 	case fr.joinOrLead(f, b):
 	case !fr.admitSuspect(f, b):
+	case !b.hasCapacity() && f.call.Background && f.call.Follows:
+		b.following = append(slices.DeleteFunc(b.following, func(f *fold) bool { return f.finished }), f)
 	case !b.hasCapacity() && f.call.Background:
 		b.background = append(slices.DeleteFunc(b.background, func(f *fold) bool { return f.finished }), f) // they can time out indefinitely
 	case !b.hasCapacity():

@@ -328,8 +328,8 @@ func (p *handlerPool) resumeWaiting(k *kind) {
 // process's capacity chooses a handler again immediately.
 func (p *handlerPool) reassign(a *Attachment) {
 	for _, b := range a.bindings {
-		ready, folds := b.waiting, append(b.folds, b.background...)
-		b.waiting, b.folds, b.background = nil, nil, nil
+		ready, folds := b.waiting, slices.Concat(b.folds, b.following, b.background)
+		b.waiting, b.folds, b.following, b.background = nil, nil, nil, nil
 		p.rebalance(b.kind)
 		for _, e := range ready {
 			e.awaitsCapacity = false
@@ -366,14 +366,20 @@ func (p *handlerPool) scheduleAfterLoad(l *LoadRequest) {
 }
 
 // scheduleBinding resumes the folds, the entities and the background folds that wait for a handler, in that order, for as
-// long as it has credit and the kind has a free concurrency slot.
+// long as it has credit and the kind has a free concurrency slot. Following folds take turns with the entities, by age.
 func (p *handlerPool) scheduleBinding(b *binding) {
 	for len(b.folds) > 0 && b.hasCapacity() {
 		f := b.folds[0]
 		b.folds = b.folds[1:]
 		p.folds.start(f)
 	}
-	for len(b.waiting) > 0 && b.hasCapacity() {
+	for len(b.waiting)+len(b.following) > 0 && b.hasCapacity() {
+		if b.hasOlderFold() {
+			f := b.following[0]
+			b.following = b.following[1:]
+			p.folds.start(f)
+			continue
+		}
 		e := b.waiting[0]
 		b.waiting[0] = nil
 		if b.waiting = b.waiting[1:]; len(b.waiting) == 0 {
@@ -387,6 +393,15 @@ func (p *handlerPool) scheduleBinding(b *binding) {
 		b.background = b.background[1:]
 		p.folds.start(f)
 	}
+}
+
+// hasOlderFold reports whether the next following fold has waited at least as long as the next entity's command.
+func (b *binding) hasOlderFold() bool {
+	if len(b.following) == 0 || len(b.waiting) == 0 {
+		return len(b.following) > 0
+	}
+	cmd := b.waiting[0].queue.first
+	return cmd != nil && !cmd.responded && !cmd.call.Received.Before(b.following[0].call.Received)
 }
 
 // notifyAttached reports the number of attached handlers to the listener, and the handlers to the other nodes.

@@ -50,6 +50,7 @@ type binding struct {
 	waiting    []*entity // entities waiting for credit or a concurrency slot
 	folds      []*fold   // likewise for folds
 	background []*fold   // likewise for the folds of calls with Background
+	following  []*fold   // likewise for those that also have Follows
 	missing    []string  // the commands that the handler lacks, and that pending timers or actions use
 	breaker
 	streak uint64 // ID of the current run of consecutive failures

@@ -8,6 +8,7 @@ package entity
 type foldKey struct {
 	foldCacheKey
 	revision uint64
+	follows  bool // such a read must not wait for one that yields to all commands
 }
 
 // joinOrLead makes a view's read wait for an identical one on handler b, and reports whether there is one. Otherwise, later
@@ -17,7 +18,7 @@ func (fr *foldRunner) joinOrLead(f *fold, b *binding) (joined bool) {
 	if !f.call.Background || !usesCache || f.sharedAs.binding != nil {
 		return false
 	}
-	key := foldKey{foldCacheKey{b, f.call.Key}, f.revision}
+	key := foldKey{foldCacheKey{b, f.call.Key}, f.revision, f.call.Follows}
 	f.sharedAs = key
 	if leader := fr.leaders[key]; leader != nil {
 		leader.followers = append(leader.followers, f)

@@ -95,7 +95,7 @@ func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, er
 	check.call = &Call{
 		Request:  Request{Kind: call.Kind, Key: call.Key, StateVersion: call.StateVersion, Strict: call.Strict},
 		Received: call.Received, Deadline: call.Deadline, Forwarded: call.Forwarded, Background: call.Background,
-		Applied: call.Applied,
+		Applied: call.Applied, Follows: call.Follows,
 	}
 	check.done = func(o *Outcome, err error) {
 		switch {

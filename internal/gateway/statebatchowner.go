@@ -28,6 +28,7 @@ func (o batchOptions) call(q *statebatch.Query, key []byte) *entity.Call {
 	c := one.call()
 	c.Forwarded = o.forwarded
 	c.InBatch = true
+	c.Follows = q.Follows
 	return c
 }
 
