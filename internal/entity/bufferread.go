@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -25,17 +26,17 @@ type bufferRead struct {
 	background bool
 	deadline   time.Time
 
-	states   []*decidedState // one for each event that has been looked up; nil if it needs a fold
-	commands int             // the kind's pending commands
-	done     chan struct{}
+	states []*decidedState // one for each event that has been looked up; nil if it needs a fold
+	load   statebatch.Load
+	done   chan struct{}
 }
 
-// DecidedStates returns the buffered states of a query, with nil for the others, and the number of the kind's pending
+// DecidedStates returns the buffered states of a query, with nil for the others, and the load of the kind's
 // commands. It also makes later decisions include their states. q.Version must be set, and end is the end of the shard's
 // log. The states are converted to JSON, and background and forExpressions are as in Call.
 func (d *Dispatcher) DecidedStates(
 	q statebatch.Query, end statebatch.Mark, background, forExpressions bool,
-) (states []*event.State, commands int, err error) {
+) (states []*event.State, load statebatch.Load, err error) {
 	states = make([]*event.State, 0, len(q.Events))
 	for q.Events = range slices.Chunk(q.Events, maxBufferReadEvents) {
 		r := &bufferRead{query: q, end: end, background: background, done: make(chan struct{})}
@@ -43,14 +44,14 @@ func (d *Dispatcher) DecidedStates(
 		select {
 		case <-r.done:
 		case <-d.ctx.Done():
-			return nil, 0, errs.New(errs.Unavailable, "the node is shutting down; retry").With("reason", "draining")
+			return nil, load, errs.New(errs.Unavailable, "the node is shutting down; retry").With("reason", "draining")
 		}
-		commands = max(commands, r.commands)
+		load = r.load
 		for _, s := range r.states {
 			states = append(states, d.decidedAsJSON(s, forExpressions))
 		}
 	}
-	return states, commands, nil
+	return states, load, nil
 }
 
 // decidedAsJSON converts a state, which may be nil, like the result of a fold.
@@ -74,11 +75,12 @@ func (fr *foldRunner) readBuffer(r *bufferRead) {
 	if k == nil {
 		return
 	}
-	r.commands = k.queueLength()
+	r.load.Commands = k.queueLength()
 	for _, b := range k.bindings {
 		if b.conf.Version != *r.query.Version {
 			continue
 		}
+		r.load.Timeout = min(cmp.Or(r.load.Timeout, b.conf.Timeout), b.conf.Timeout)
 		b.readers = stateDemand{active: true}
 		if r.query.EveryEvent {
 			b.eventReaders = stateDemand{active: true}

@@ -34,7 +34,7 @@ func (st SinkStates) Read(ctx context.Context, b *statebatch.Batch) error {
 		}
 	}
 	rest := b.Subset(r.unanswered())
-	err := rest.Compute(ctx, 0, func(ctx context.Context, i int) (*event.State, error) {
+	err := rest.Compute(ctx, func(ctx context.Context, i int) (*event.State, error) {
 		snapshot, err := rest.Snapshot(ctx, i)
 		if err != nil {
 			return nil, err
@@ -105,7 +105,7 @@ func (r *batchRead) readSnapshots(ctx context.Context) error {
 		}
 		return r.deliver(i, found)
 	}
-	return lookups.Compute(ctx, 0, b.Snapshot)
+	return lookups.Compute(ctx, b.Snapshot)
 }
 
 // ownerPart is the part of a batch that one node answers.

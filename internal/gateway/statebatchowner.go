@@ -39,7 +39,7 @@ func (es *entityService) serveBatch(ctx context.Context, b *statebatch.Batch, o 
 	if err != nil {
 		return failBatch(b, err)
 	}
-	decided, commands, err := es.dispatcher.DecidedStates(b.Query, end, o.Background, o.ForExpressions)
+	decided, load, err := es.dispatcher.DecidedStates(b.Query, end, o.Background, o.ForExpressions)
 	if err != nil {
 		return failBatch(b, err)
 	}
@@ -54,7 +54,8 @@ func (es *entityService) serveBatch(ctx context.Context, b *statebatch.Batch, o 
 		}
 	}
 	misses := b.Subset(missing)
-	err = misses.Compute(ctx, commands, func(ctx context.Context, i int) (*event.State, error) {
+	misses.Load = load
+	err = misses.Compute(ctx, func(ctx context.Context, i int) (*event.State, error) {
 		wanted := misses.Events[i]
 		c := o.call(&b.Query, wanted.Key)
 		c.Applied = hasReplica

@@ -146,7 +146,7 @@ func (r *runner) readStates(
 	}
 	origins := make([]stateOrigins, len(records))
 	b.Deliver = func(i int, got statebatch.Result) error { return deliver(i, got, origins[i]) }
-	return b.Compute(ctx, 0, func(ctx context.Context, i int) (*event.State, error) {
+	return b.Compute(ctx, func(ctx context.Context, i int) (*event.State, error) {
 		return r.stateFromEvents(ctx, records[i], last[string(records[i].Key)] == i, source, &origins[i])
 	})
 }

@@ -72,6 +72,8 @@ type Batch struct {
 	Query
 	// Window is adjusted while the batch runs. The reader can pass it on to its next batch.
 	Window Window
+	// Load is set by the entities' owner.
+	Load Load
 	// Snapshot returns the snapshot that is stored with an event, or nil if there is none that the reader accepts.
 	Snapshot StateFunc
 	// Deliver receives the result for each event, in any order. An error ends the batch after the states in flight.
@@ -81,7 +83,7 @@ type Batch struct {
 // Subset returns a batch for the events with the given indexes, which must be ascending.
 func (b *Batch) Subset(indexes []int) *Batch {
 	subset := &Batch{
-		Query: b.Query, Window: b.Window,
+		Query: b.Query, Window: b.Window, Load: b.Load,
 		Snapshot: func(ctx context.Context, i int) (*event.State, error) { return b.Snapshot(ctx, indexes[i]) },
 		Deliver:  func(i int, r Result) error { return b.Deliver(indexes[i], r) },
 	}

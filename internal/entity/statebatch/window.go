@@ -19,8 +19,8 @@ const (
 	// foldsPerCommand is how many states a following reader may compute for each pending command. A reader that is behind
 	// needs a fold for every command, and up to two more to verify a snapshot. It catches up only with a larger share.
 	foldsPerCommand = 4
-	// overloadLatency is the latency of a state that reduces that share, so that commands do not time out.
-	overloadLatency = time.Second
+	// maxOverloadLatency is the latency of a state that reduces that share, however long the commands' timeout is.
+	maxOverloadLatency = time.Second
 )
 
 // Window limits the states that are computed at once. Concurrent folds reach a handler in one message, which costs more
@@ -42,15 +42,26 @@ func (w *Window) Narrow(other Window) {
 	w.Share = min(w.Share, other.Share)
 }
 
-// Compute delivers the result of state for each event, and returns the first error of Deliver. commands is the number of
-// pending commands that compete for the same handlers.
-func (b *Batch) Compute(ctx context.Context, commands int, state StateFunc) error {
+// Load describes the commands that compete with a batch for the same handlers.
+type Load struct {
+	Commands int           // pending
+	Timeout  time.Duration // of their tasks, or 0 if it is unknown
+}
+
+// overloadLatency returns the latency of a state that reduces the reader's share, so that commands do not time out. The
+// share can double before its effect is observed.
+func (l Load) overloadLatency() time.Duration {
+	return min(cmp.Or(l.Timeout/2, maxOverloadLatency), maxOverloadLatency)
+}
+
+// Compute delivers the result of state for each event, and returns the first error of Deliver.
+func (b *Batch) Compute(ctx context.Context, state StateFunc) error {
 	if len(b.Events) == 0 {
 		return nil
 	}
 	c := &computation{Batch: b, state: state}
 	if b.Follows {
-		c.share = min(foldsPerCommand*commands, maxWindow)
+		c.share = min(foldsPerCommand*b.Load.Commands, maxWindow)
 	}
 	c.queue = b.sequences(b.InOrder)
 	if b.InOrder && c.share > foldsPerCommand*len(c.queue) { // an entity's commands are pipelined
@@ -157,7 +168,7 @@ func (c *computation) observe(r Result) {
 		w.Extra = 0
 		w.Share = 0
 		return
-	case r.Took > overloadLatency:
+	case r.Took > c.Load.overloadLatency():
 		w.Share = max(w.Share-1, 0)
 	case w.Share < c.share:
 		w.Share++

@@ -16,7 +16,7 @@ func TestWindow(t *testing.T) {
 	const fast, slow, events = time.Millisecond, 100 * time.Millisecond, 1000
 	for _, c := range []struct {
 		name               string
-		took               time.Duration
+		took, timeout      time.Duration
 		revision           uint64
 		follows, oneEntity bool
 		commands           int
@@ -29,7 +29,8 @@ func TestWindow(t *testing.T) {
 		{name: "the longest streams", took: fast, revision: 1 << 63, want: minWindow},
 		{name: "a build yields to commands", took: slow, commands: 50, want: minWindow},
 		{name: "a follower outpaces commands", took: slow, revision: 1 << 63, follows: true, commands: 50, want: 200},
-		{name: "overload", took: 2 * overloadLatency, follows: true, commands: 50, want: minWindow},
+		{name: "overload", took: 2 * maxOverloadLatency, follows: true, commands: 50, want: minWindow},
+		{name: "short timeout", took: slow, timeout: slow * 3 / 2, follows: true, commands: 50, want: minWindow},
 		{name: "crashes", took: fast, follows: true, commands: 50, err: errs.New(errs.Unavailable, "lost"), want: minWindow},
 		{name: "one entity", took: fast, follows: true, oneEntity: true, commands: 1, want: 1},
 		{name: "pipelined commands", took: slow, follows: true, oneEntity: true, commands: 50, want: 200},
@@ -37,7 +38,7 @@ func TestWindow(t *testing.T) {
 		testkit.Bubble(t, func(t *testing.T) {
 			var mu sync.Mutex
 			var inFlight, peak, delivered int
-			b := &Batch{Query: Query{InOrder: true, Follows: c.follows}}
+			b := &Batch{Query: Query{InOrder: true, Follows: c.follows}, Load: Load{c.commands, c.timeout}}
 			b.Window.Latency = func() time.Duration { return 2 * fast }
 			b.Deliver = func(int, Result) error {
 				mu.Lock()
@@ -62,7 +63,7 @@ func TestWindow(t *testing.T) {
 			}
 			for range 2 { // the first batch adjusts the window
 				peak, delivered = 0, 0
-				if err := b.Compute(t.Context(), c.commands, state); err != nil {
+				if err := b.Compute(t.Context(), state); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -23,7 +23,7 @@ type stateFunc func(ctx context.Context, kind, key string, revision uint64, snap
 // eachState returns the StateReader that calls state for each event.
 func eachState(state stateFunc) StateReader {
 	return func(ctx context.Context, b *statebatch.Batch) error {
-		return b.Compute(ctx, 0, func(ctx context.Context, i int) (*event.State, error) {
+		return b.Compute(ctx, func(ctx context.Context, i int) (*event.State, error) {
 			snapshot, err := b.Snapshot(ctx, i)
 			if err != nil {
 				return nil, err

@@ -74,7 +74,7 @@ func (b *panicInjector) MatchStrict([]byte, *eventwire.View) (bool, error) {
 }
 
 func (b *panicInjector) Read(ctx context.Context, batch *statebatch.Batch) error {
-	return batch.Compute(ctx, 0, func(context.Context, int) (*event.State, error) { return &event.State{}, b.enter("state") })
+	return batch.Compute(ctx, func(context.Context, int) (*event.State, error) { return &event.State{}, b.enter("state") })
 }
 
 func (b *panicInjector) Versions(string) []uint32 { return []uint32{0} }
