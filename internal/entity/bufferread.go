@@ -116,7 +116,7 @@ func (fr *foldRunner) lookUp(r *bufferRead) {
 			if s == nil && e.awaitsOutcome(wanted.Revision) && fr.now.Before(r.deadline) {
 				return
 			}
-			e.usage.noteRead(wanted.Revision)
+			e.usage.noteRead(wanted.Revision, r.query.EveryEvent)
 		}
 		if s == nil || !s.replacesFold(k, *r.query.Version) {
 			r.states = append(r.states, nil)

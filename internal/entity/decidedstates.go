@@ -46,23 +46,28 @@ func (d *stateDemand) use(now time.Time) bool {
 
 // stateUsage has the measurements that determine whether an entity's decided states are worth requesting.
 type stateUsage struct {
-	size      int    // of the last state, in bytes
-	events    uint64 // in the last decision
-	readAt    uint64 // the highest revision that was read
-	sparse    bool   // the readers skip too many states
-	contrary  int    // consecutive reads that contradict sparse
-	unhealthy bool   // the last request has yielded no usable state, and no fold has succeeded since
-	session   *sessionCheck
+	size        int    // of the last state, in bytes
+	events      uint64 // in the last decision
+	readAt      uint64 // the highest revision that was read
+	eventReadAt uint64 // replaces readAt for the readers of every event, which may be behind the others
+	sparse      bool   // the readers skip too many states
+	contrary    int    // consecutive reads that contradict sparse
+	unhealthy   bool   // the last request has yielded no usable state, and no fold has succeeded since
+	session     *sessionCheck
 }
 
 // noteRead records a read of the state at a revision.
-func (u *stateUsage) noteRead(revision uint64) {
-	if revision <= u.readAt {
+func (u *stateUsage) noteRead(revision uint64, everyEvent bool) {
+	last := &u.readAt
+	if everyEvent {
+		last = &u.eventReadAt
+	}
+	if revision <= *last {
 		return
 	}
-	decisions := (revision - u.readAt) / max(u.events, 1)
+	decisions := (revision - *last) / max(u.events, 1)
 	sparse := decisions > maxDecisionsPerRead || int(decisions)*u.size > maxDecidedBytes
-	u.readAt = revision
+	*last = revision
 	u.contrary++
 	if sparse == u.sparse || u.contrary == readsToSwitch {
 		u.sparse = sparse

@@ -173,6 +173,24 @@ func TestDecidedStatesAreRequestedOnlyIfRead(t *testing.T) {
 	expect(false, "after a large state")
 }
 
+// A view reads only the last state of each batch, before a subscription reads all of them.
+func TestSparseReaderDoesNotHideAnother(t *testing.T) {
+	s := newBufferHarness(t)
+	s.read()
+	for round := range 2 * readsToSwitch {
+		q := statebatch.Query{Kind: "k", Shard: 1, Version: &s.version, EveryEvent: true}
+		for range maxDecisionsPerRead + 1 {
+			if !s.write() {
+				t.Fatalf("round %d: the task does not request the state, which the subscription needs", round)
+			}
+			q.Events = append(q.Events, statebatch.Event{Key: []byte("a"), Revision: s.end.Offset, Offset: s.end.Offset})
+		}
+		s.read()
+		s.core.folds.readBuffer(&bufferRead{query: q, end: s.end, done: make(chan struct{})})
+		s.settle()
+	}
+}
+
 func TestBufferedStateIsWithdrawn(t *testing.T) {
 	for name, change := range map[string]func(s *bufferHarness){
 		"removal":         func(s *bufferHarness) { s.end.Removal++ },
