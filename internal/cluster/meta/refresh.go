@@ -40,8 +40,8 @@ func (m *Meta) Refresh(ctx context.Context) error {
 
 // IsSoleVoter reports whether this node is the group's only voter, so that its metadata is always current.
 func (m *Meta) IsSoleVoter() bool {
-	voters := m.status.Load().Conf.Voters
-	return len(voters) == 1 && voters[0] == m.o.Replica
+	conf := m.status.Load().Conf
+	return len(conf.Voters) == 1 && conf.Voters[0] == m.o.Replica && len(conf.VotersOutgoing) == 0
 }
 
 // HasLeader reports whether this node knows the group's leader.
