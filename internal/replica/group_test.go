@@ -384,3 +384,31 @@ func TestRemovedLearnerIsNotified(t *testing.T) {
 		t.Errorf("replica 3 still considers itself a member: %+v", c)
 	}
 }
+
+// A replica that has stored two changes must apply the first before it campaigns, even after a crash. Otherwise it would
+// count votes under a configuration whose majorities need not overlap those of the current one.
+func TestCommitOfEarlierChangeSurvivesCrash(t *testing.T) {
+	one, two, three := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
+	one.elect(one, two, three)
+	one.change(ConfChange{AddLearner, 4})
+	settle(one, two)
+	one.change(ConfChange{AddLearner, 5})
+	settle(one)
+	for i := 0; i < 100 && three.disk.Log.Last() < one.r.Status().Last; i++ {
+		one.r.Tick()
+		for _, m := range one.ready() {
+			if m.GetTo() == three.id {
+				three.r.Step(m)
+			}
+		}
+		for _, m := range append(three.ready(), three.store()...) {
+			one.r.Step(m)
+		}
+	}
+	three.crash()
+	before := three.r.Conf().Learners
+	three.ready()
+	if after := three.r.Conf().Learners; len(before) > 0 || !slices.Equal(after, []uint64{4}) {
+		t.Fatalf("the learners are %v at the restart and then %v, want none and then 4", before, after)
+	}
+}

@@ -65,6 +65,14 @@ var Reads = []Mutation{
 		Test: followerReads, Reason: deposedLeader,
 	},
 	{
+		Rule:   "read: entries are stored without the commit index",
+		File:   "internal/replica/disk.go",
+		Old:    "responses: m.Responses, commit: r.commit}",
+		New:    "responses: m.Responses}",
+		Test:   "./internal/replica -run TestCommitOfEarlierChangeSurvivesCrash",
+		Reason: "it requires a crash between storing two membership changes and applying the first",
+	},
+	{
 		Rule: "read: a shard's read joins a request that was already sent",
 		File: "internal/shard/confirmations.go",
 		Old:  "!r.confirmed && r.confirm <= n",
