@@ -120,8 +120,8 @@ func TestReadersOfDecidedStatesCauseNoFolds(t *testing.T) {
 		}
 		for _, sessions := range []string{"from events", "from snapshots"} {
 			wait(16 * time.Second) // the audit of a new handler folds events too
-			round() // creates the demand
-			round() // verifies the sessions
+			round()                // creates the demand
+			round()                // verifies the sessions
 			folds.Store(0)
 			for range rounds {
 				round()
@@ -180,37 +180,89 @@ func TestMissesAreBatched(t *testing.T) {
 
 // The entities take no snapshots, so every state needs a fold, as for a view that has fallen behind the buffer.
 func TestViewCatchesUpDuringWrites(t *testing.T) {
-	withCluster(t, 3, func(t *testing.T, c *cluster) {
-		const writers, backlog, limit = 24, 400, 2400
-		kind := accounts(-1, 0, 1)
-		countFolds(kind, 10*time.Millisecond)
-		c.serve(kind)
-		c.depositAll(c.db, 1, "first")
-		c.apply(balancesView)
-		c.awaitReady()
-		c.requests.blocked.Store(true)
-		var written atomic.Int64
-		var stop atomic.Bool
-		var all sync.WaitGroup
-		defer all.Wait()
-		defer stop.Store(true)
-		for range writers {
-			all.Go(func() {
-				for !stop.Load() {
-					c.depositAll(c.db, 1, fmt.Sprint(written.Add(1)))
-				}
+	for _, test := range []struct {
+		name               string
+		concurrency, queue uint32
+	}{
+		{name: "default limits"},
+		{name: "handler at capacity", concurrency: 2},
+		{name: "short queue", queue: 2 * catchUpWriters},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			withCluster(t, 3, func(_ *testing.T, c *cluster) {
+				kind := accounts(-1, 0, 1)
+				kind.Concurrency = test.concurrency
+				kind.Queue = test.queue
+				countFolds(kind, 10*time.Millisecond)
+				c.serve(kind)
+				c.catchUpDuringWrites()
 			})
-		}
-		c.Await("there is a backlog", func() bool { return written.Load() > backlog })
-		c.requests.blocked.Store(false)
-		for lag := int64(backlog); lag > backlog/2; {
-			before := written.Load()
-			if before > limit {
-				t.Fatalf("a query still waits for %d commands, want at most %d", lag, backlog/2)
+		})
+	}
+}
+
+const catchUpWriters = 24
+
+// catchUpDuringWrites lets the followers' views fall behind, and checks that they catch up while no command fails.
+func (c *cluster) catchUpDuringWrites() {
+	const backlog, limit = 400, 2400
+	c.depositAll(c.db, 1, "first")
+	c.apply(balancesView)
+	c.awaitReady()
+	c.requests.blocked.Store(true)
+	var written atomic.Int64
+	var stop atomic.Bool
+	var all sync.WaitGroup
+	defer all.Wait()
+	defer stop.Store(true)
+	for range catchUpWriters {
+		all.Go(func() {
+			for !stop.Load() && written.Load() <= limit {
+				_, err := accounts(0, 0, 1).Send(c.t.Context(), c.db, fmt.Sprint(written.Add(1)), deposit{N: 1}, "")
+				if err != nil {
+					c.t.Error(err)
+					return
+				}
 			}
-			c.wantEverywhere("select max(sum) from balances", "1")
-			lag = (written.Load() - before) / int64(len(c.members))
+		})
+	}
+	c.Await("there is a backlog", func() bool { return written.Load() > backlog })
+	c.requests.blocked.Store(false)
+	for lag := int64(backlog); lag > backlog/2; {
+		before := written.Load()
+		c.wantEverywhere("select max(sum) from balances", "1")
+		lag = (written.Load() - before) / int64(len(c.members))
+		if written.Load() > limit {
+			c.t.Fatalf("the views have not caught up after %d commands", limit)
 		}
+	}
+}
+
+// The new streams reach the revisions of the deleted ones, whose sessions the handler still has.
+func TestStatesOfRecreatedTopic(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
+		const sql = "select key, sum from balances order by key"
+		c.serve(accounts(0, 0, 1))
+		c.apply(balancesView)
+		for i := 1; i <= 3; i++ {
+			c.depositAll(c.db, 100, "appended", "decided")
+			c.wantEverywhere(sql, fmt.Sprint("appended|", 100*i), fmt.Sprint("decided|", 100*i))
+		}
+		_, err := c.db.DeleteTopicWithEvents(t.Context(), "account", false)
+		c.must(err)
+		c.wantEverywhere(sql)
+		c.Await("the topic can be created", func() bool {
+			_, err := c.db.CreateTopic(t.Context(), "account")
+			return err == nil
+		})
+		for range 3 {
+			c.put("account", "appended", "Deposited", `{"n":1}`)
+			c.depositAll(c.db, 1, "decided")
+		}
+		c.wantEverywhere(sql, "appended|3", "decided|3")
+		c.depositAll(c.db, 1, "appended")
+		c.depositAll(c.db, 1, "decided")
+		c.wantEverywhere(sql, "appended|4", "decided|4")
 	})
 }
 
