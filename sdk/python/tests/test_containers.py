@@ -298,3 +298,78 @@ def test_second_reference_is_reported_if_fold_may_modify_its_object(style, in_pl
     assert run({"amount": 1}, base=pb.TASK_BASE_COLD).acceptance.state.revision == 1
     expected = [True] if in_place and style != "frozen" else []
     assert ["data.x.*: the state refers to this object twice" in message for message in caplog.messages] == expected
+
+
+def bounded(state):
+    return deque(state.x, state.limit)
+
+
+def defaulting(state):
+    return defaultdict(lambda: state.limit, state.x)
+
+
+def evicting(state):
+    cache = Lru(state.limit)
+    cache.update(state.x)
+    return cache
+
+
+@pytest.mark.parametrize(
+    ("shape", "is_lost"),
+    [
+        (Shape(deque[int], bounded, append), lambda state: state.x.maxlen is None),
+        (Shape(deque[int], bounded, append), lambda state: not state.x.maxlen),
+        (Shape(deque[int], bounded, append), lambda state: state.x.maxlen != state.limit),
+        (Shape(deque[int], bounded, append), lambda state: True),
+        (Shape(dict[str, int], defaulting, count), lambda state: not isinstance(state.x, defaultdict)),
+        (Shape(dict[str, int], defaulting, count), lambda state: type(state.x) is dict),
+        (Shape(defaultdict[str, int], defaulting, count), lambda state: state.x.default_factory is int),
+        (Shape(dict[str, int], evicting, put), lambda state: not hasattr(state.x, "capacity")),
+    ],
+)
+@pytest.mark.parametrize("limit", [1, 2, 4])
+def test_fold_can_repair_a_collection_that_it_has_replaced(shape, is_lost, limit):
+    @dataclasses.dataclass
+    class State:
+        limit: int
+        x: shape.annotation = ()
+
+        def repair(self):
+            if is_lost(self):
+                self.x = shape.new(self)
+
+    def new(limit):
+        return State(limit, shape.new(State(limit)))
+
+    def fold(state, event):
+        state.repair()
+        shape.change(state.x, event.amount)
+        return state
+
+    entity = counter(state=State, initial=lambda: new(2), fold=fold, strict=True)
+    state, oracle = new(limit), new(limit)
+    for n in range(6):
+        written, _ = entity._write_state(state, 1)
+        state = fold(entity.decode_state(snapshot_of(written)), Added(n))
+        assert state == fold(oracle, Added(n))
+
+
+def test_fold_that_only_copies_a_bound_receives_it():
+    cls = record("frozen", deque[int], default_factory=lambda: deque(maxlen=2))
+    entity = counter(state=cls, fold=lambda state, _: cls(deque(state.x, maxlen=state.x.maxlen)))
+    assert entity.decode_state(stored(b'{"x":[1]}')).x.maxlen == 2
+
+
+def test_setting_that_cannot_be_compared_does_not_fail_a_snapshot():
+    class Factory:
+        __hash__ = None
+
+        def __call__(self):
+            return 0
+
+        def __eq__(self, other):
+            raise ValueError("ambiguous")
+
+    cls = record("dataclass", defaultdict[str, int], default_factory=lambda: defaultdict(Factory()))
+    _, complete = counter(state=cls)._write_state(cls(), 1)
+    assert complete

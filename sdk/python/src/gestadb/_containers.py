@@ -16,6 +16,7 @@ import pydantic
 from gestadb._backup import _identical, clone, is_mutable
 from gestadb._compare import SCALARS, SEQUENCES, Attribute, Path, distinct_parts, fields_of, has_only_scalars, parts_of
 from gestadb._findings import Effect, Finding
+from gestadb._repairs import Repairs
 from gestadb._schema import Schema
 
 T = TypeVar("T")
@@ -34,18 +35,19 @@ def has_templates(schema: Schema, initial: object) -> bool:
     return any(issubclass(cls, tuple(_DECODED)) for cls in classes - plain)
 
 
-def restore_classes(state: T, initial: Callable[[], T]) -> tuple[T, list[Finding]]:
+def restore_classes(state: T, initial: Callable[[], T], repairs: Repairs) -> tuple[T, list[Finding]]:
     """Convert the collections of a decoded state in place. Return the state, and the conversions that have failed."""
     if has_only_scalars(state):
         return state, []
-    restorer = _Restorer()
+    restorer = _Restorer(repairs)
     return restorer.visit(state, initial(), ()), restorer.failures
 
 
 class _Restorer:
     """One pass over a state."""
 
-    def __init__(self) -> None:
+    def __init__(self, repairs: Repairs) -> None:
+        self._repairs = repairs
         self.failures: list[Finding] = []
         self._records: set[int] = set()  # validators may have created cycles
         self._defaults: dict[tuple[type, str], Any] = {}
@@ -58,15 +60,16 @@ class _Restorer:
             self._visit_values(value, template, path)
         elif isinstance(value, SEQUENCES) and not SCALARS.issuperset(map(type, value)):
             value = self._visit_items(value, template, path)
-        if _needs_conversion(value, template):
-            with contextlib.suppress(Exception):  # from the application's class
-                converted = _convert(value, template)
-                if converted == value:  # a bounded collection must not drop items
-                    return converted
-            problem = f"the snapshot's items do not fit the field's initial {type(template).__name__}"
-            effect = f"they are loaded as a plain {type(value).__name__}"
-            remedy = "convert the field in __post_init__ or a validator"
-            self.failures.append(Finding(Effect.CHANGED, path, f"{problem}, so {effect}; {remedy}"))
+        with contextlib.suppress(Exception):  # from the application's class
+            if not _needs_conversion(value, template) or self._repairs.detects(value, template):
+                return value
+            converted = _convert(value, template)
+            if converted == value:  # a bounded collection must not drop items
+                return converted
+        problem = f"the snapshot's items do not fit the field's initial {type(template).__name__}"
+        effect = f"they are loaded as a plain {type(value).__name__}"
+        remedy = "convert the field in __post_init__ or a validator"
+        self.failures.append(Finding(Effect.CHANGED, path, f"{problem}, so {effect}; {remedy}"))
         return value
 
     def _visit_fields(self, record: Any, template: Any, path: Path) -> None:
@@ -224,7 +227,9 @@ def changed_parts(state: Any, loaded: Any, in_place: bool) -> list[Finding]:
             if step in others:
                 yield from visit(item, others[step], (*path, step))
 
-    findings = list(visit(state, loaded, ()))
+    findings: list[Finding] = []
+    with contextlib.suppress(Exception):  # a search for warnings must not fail a command
+        findings.extend(visit(state, loaded, ()))
     seen.clear()  # `visit` refers to itself, and would keep both states until a garbage collection
     return findings
 

@@ -18,6 +18,7 @@ from gestadb._errors import GestaError, Rejected, RetryAfter, check_seconds, inv
 from gestadb._findings import DEFAULT, REVEAL, Changed, Effect, Finding, Rules, dotted
 from gestadb._omissions import Emitted, OmissionCheck
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
+from gestadb._repairs import Repairs
 from gestadb._results import RecordedEvent, Snapshot
 from gestadb._round_trip import Encoded
 from gestadb._schema import TYPE
@@ -214,7 +215,7 @@ class Entity(Generic[S, C, E]):
             state = self._old_states[snapshot.version](snapshot)
         else:
             raise invalid("state", f"state version {snapshot.version} of {self.kind} is not in old_states")
-        state, failures = restore_classes(state, self.initial)
+        state, failures = restore_classes(state, self.initial, self._repairs)
         if failures:
             DEFAULT.report(failures, type(state), f"the state of {self.kind}")
         return state
@@ -222,6 +223,11 @@ class Entity(Generic[S, C, E]):
     @functools.cached_property
     def _has_templates(self) -> bool:
         return self._state.content_type == JSON and has_templates(self._state._schema, self.initial())
+
+    @functools.cached_property
+    def _repairs(self) -> Repairs:
+        records = self._state._schema._classes if self._state.content_type == JSON else ()
+        return Repairs([self.fold], [*records, *self._emitted])
 
     def _served_with(self, rules: Rules) -> "Entity[S, C, E]":
         """Return this kind as a client with these rules serves it."""
@@ -343,7 +349,7 @@ class Entity(Generic[S, C, E]):
         if not lost and not encoded.unreadable:
             equal = same(state, encoded.read)
             if check_classes or not equal:
-                loaded, _ = restore_classes(encoded.read, self.initial)
+                loaded, _ = restore_classes(encoded.read, self.initial, self._repairs)
                 encoded = encoded._replace(read=loaded)
                 equal = equal or same(state, loaded)
         if not lost and not equal:

@@ -1,0 +1,70 @@
+"""Finds the collections that an application repairs by itself after a load, as with `if x.maxlen is None`.
+
+Such a test must still succeed, because the right setting may differ from the initial one. Snapshots do not record it,
+so the only evidence is the application's source. A false match leaves a collection as pydantic decodes it, with a
+warning.
+"""
+
+import contextlib
+import inspect
+import re
+import sys
+from collections import defaultdict, deque
+from collections.abc import Collection
+from types import FunctionType
+from typing import Any
+
+_LIBRARIES = {"gestadb", "pydantic", *sys.stdlib_module_names}
+_ASSERTION = re.compile(r"\bassert .*")
+_CLASS_TEST = re.compile(r"\bisinstance\([^,]+,([^)]+)\)")
+_EXACT_CLASS_TEST = re.compile(r"(?:\btype\(.+?\)|\.__class__) (?:is not|is|==|!=) ([\w.]+)")
+_ATTRIBUTE_TEST = re.compile(r"""\b(?:has|get)attr\([^,]+,\s*["'](\w+)""")
+_SETTING_TESTS = {
+    deque: re.compile(r"""\.maxlen (is|or|else|[=!]= None)\b|\b(if|not) \S+\.maxlen\b(?! [=!<>])|["']maxlen["']"""),
+    defaultdict: re.compile(r"\.default_factory (is|in|==|!=) "),
+}
+
+
+class Repairs:
+    """The tests in some functions, and in the functions and the methods of `classes` that they name."""
+
+    def __init__(self, functions: Collection[Any], classes: Collection[type]) -> None:
+        source = _ASSERTION.sub("", _reachable_source(functions, classes))
+        self._classes = _words(" ".join(_CLASS_TEST.findall(source)))
+        self._exact_classes = _words(" ".join(_EXACT_CLASS_TEST.findall(source)))
+        self._attributes = set(_ATTRIBUTE_TEST.findall(source))
+        self._configured = {cls for cls, test in _SETTING_TESTS.items() if test.search(source)}
+
+    def detects(self, decoded: object, template: object) -> bool:
+        """Report whether a test distinguishes a decoded collection from one like the template."""
+        if type(decoded) in self._configured:
+            return True
+        lost = {cls.__name__ for cls in type(template).__mro__ if cls not in type(decoded).__mro__}
+        if not lost:
+            return False
+        if lost & self._classes or {*lost, type(decoded).__name__} & self._exact_classes:
+            return True
+        return any(hasattr(template, name) and not hasattr(decoded, name) for name in self._attributes)
+
+
+def _words(source: str) -> set[str]:
+    return set(re.findall(r"\w+", source))
+
+
+def _reachable_source(functions: Collection[Any], classes: Collection[type]) -> str:
+    sources: dict[FunctionType, str] = {}
+    methods = [vars(base) for cls in classes for base in cls.__mro__]
+    pending = list(functions)
+    while pending:
+        with contextlib.suppress(Exception):  # the source or a captured variable is unavailable
+            candidate = pending.pop()
+            function = candidate.__func__ if inspect.ismethod(candidate) else candidate
+            if not isinstance(function, FunctionType) or function in sources:
+                continue
+            if function.__module__.partition(".")[0] in _LIBRARIES:
+                continue
+            sources[function] = inspect.getsource(function.__code__)
+            names = _words(sources[function])
+            pending += [scope[name] for scope in (function.__globals__, *methods) for name in names if name in scope]
+            pending += [cell.cell_contents for cell in function.__closure__ or ()]
+    return "\n".join(sources.values())
