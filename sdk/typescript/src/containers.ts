@@ -3,65 +3,65 @@
 
 import { types } from "node:util";
 
+import type { Report } from "./changes.js";
 import { className, difference, hasToJson, isMapOrSet, isObject, isPlain, type Members, ownValue } from "./compare.js";
-import { invalid } from "./errors.js";
 import { hiddenProperties, lostPart } from "./losses.js";
 
-/** Returns a loaded value with the containers of an initial one. It modifies both. */
-export type Restore = (loaded: unknown, initial: unknown) => unknown;
+/**
+ * Returns a loaded value with the containers of an initial one, and modifies both. It reports the collections that stay
+ * ordinary ones. `written` is the value from which the snapshot was made, if that is known.
+ */
+export type Restore = (loaded: unknown, initial: unknown, report: Report, written?: unknown) => unknown;
+
+const REMEDY = "restore it with a transformation in the schema";
 
 /**
  * Compares an initial value with its loaded copy, and returns undefined if that has the same containers. The objects in
  * `shared` belong to all initial states, and are never modified.
  */
-export function planRestore(sample: unknown, copy: unknown, shared: () => readonly object[]): Restore | undefined {
+export function planRestore(
+  sample: unknown,
+  copy: unknown,
+  shared: () => readonly object[],
+  field = "state",
+): Restore | undefined {
   if (!isObject(sample) || !isObject(copy) || ArrayBuffer.isView(sample)) return undefined;
   const hasFields = !Array.isArray(sample) && !hasToJson(sample);
   const fields = (hasFields ? Object.keys(sample) : []).flatMap((name) => {
-    const restore = planRestore(sample[name], ownValue(copy, name), shared);
+    const restore = planRestore(sample[name], ownValue(copy, name), shared, `${field}.${name}`);
     return restore ? [{ name, restore }] : [];
   });
   const replaces = needsContainer(sample, copy);
   if (!replaces && fields.length === 0) return undefined;
   const reusable = Object.isExtensible(sample) && !shared().includes(sample);
-  return (loaded, initial) => {
+  return (loaded, initial, report, written) => {
     if (!isObject(loaded) || !isObject(initial)) return loaded;
     for (const { name, restore } of fields) {
-      if (Object.hasOwn(loaded, name)) Reflect.set(loaded, name, restore(loaded[name], initial[name]));
+      const member = isObject(written) ? written[name] : undefined;
+      if (Object.hasOwn(loaded, name)) Reflect.set(loaded, name, restore(loaded[name], initial[name], report, member));
     }
     if (!replaces || className(loaded) !== baseClassOf(initial)) return loaded;
+    const subclass = className(initial);
+    if (subclass !== className(loaded) && isObject(written) && className(written) === className(loaded)) {
+      report({ field, problem: `is an ordinary ${className(loaded)}, but may be loaded as a ${subclass}; ${REMEDY}` });
+      return loaded;
+    }
     let restored: Members;
     try {
-      const container = reusable && !sharesTarget(initial, sample) ? initial : emptyLike(initial);
+      const container = reusable ? initial : emptyLike(initial);
       restored = container ? refill(container, loaded) : loaded;
     } catch {
       return loaded; // the container is read-only, and writing a snapshot reports its loss
     }
-    checkSize(restored, loaded);
-    return restored;
+    if (sizeOf(restored) >= sizeOf(loaded)) return restored;
+    const cause = `its initial ${subclass} keeps ${sizeOf(restored)} of ${sizeOf(loaded)} elements`;
+    report({ field, problem: `is loaded as an ordinary ${className(loaded)}, because ${cause}; ${REMEDY}` });
+    return loaded;
   };
-}
-
-/** Reports whether two values are proxies of one object. No API returns the target of a proxy. */
-function sharesTarget(a: object, b: object): boolean {
-  if (!types.isProxy(a)) return false;
-  const mark = Symbol();
-  Reflect.deleteProperty(a, mark); // a read-only proxy throws before it is marked
-  Object.defineProperty(a, mark, { configurable: true });
-  const shared = Object.hasOwn(b, mark);
-  Reflect.deleteProperty(a, mark);
-  return shared;
 }
 
 function emptyLike(object: object): Members | undefined {
   return baseClassOf(object) === "Object" ? (Object.create(Reflect.getPrototypeOf(object)) as Members) : undefined;
-}
-
-/** Throws if a collection has dropped or merged elements. */
-function checkSize(restored: object, loaded: object): void {
-  if (sizeOf(restored) >= sizeOf(loaded)) return;
-  const problem = `has an initial ${className(restored)} that keeps ${sizeOf(restored)} of ${sizeOf(loaded)} elements`;
-  throw invalid("state", `${problem}; increase stateVersion if it has changed, or restore it in the schema`);
 }
 
 function sizeOf(collection: object): number {
@@ -78,10 +78,13 @@ function baseClassOf(object: object): string | undefined {
 
 function needsContainer(sample: Members, copy: Members): boolean {
   if (className(copy) !== baseClassOf(sample)) return false; // the schema chooses the class
+  if (types.isProxy(sample)) return false;
   if (className(copy) !== className(sample)) return true;
-  // Hidden data may be a cache that the program rebuilds when it is missing. Its initial value would be stale.
-  const hidesData = hiddenProperties(sample).some(([, { value }]) => value !== undefined && typeof value !== "function");
-  return !hidesData && lostPart(sample, copy) !== undefined;
+  // Like a proxy, an inherited or hidden value may depend on the state, and a program restores it only if it is missing.
+  const prototype = Reflect.getPrototypeOf(sample);
+  const inherits = prototype !== null && !Object.hasOwn(prototype, "constructor");
+  const hidesValues = hiddenProperties(sample).some(([, { value }]) => value !== undefined);
+  return !inherits && !hidesValues && lostPart(sample, copy) !== undefined;
 }
 
 /** Replaces the content of a container by that of a loaded one with the same base class. */

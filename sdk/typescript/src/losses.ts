@@ -40,6 +40,7 @@ const LOADING_METHODS = ["constructor", "set", "add", "delete", "clear"];
  */
 export function lossesOf(state: unknown, loaded: unknown, isOrdered: (path: Path) => boolean, inPlace: boolean): Loss[] {
   const copies = new Map<object, object>();
+  const compared = new Set<unknown>();
   const losses: Loss[] = [];
   const path: string[] = [];
   const visit = (a: Members, b: unknown): void => {
@@ -50,7 +51,7 @@ export function lossesOf(state: unknown, loaded: unknown, isOrdered: (path: Path
       return;
     }
     if (inPlace && !Object.isFrozen(a)) copies.set(a, b);
-    const lost = lostPart(a, b);
+    const lost = lostPart(a, b, compared);
     if (lost) losses.push({ path: [...path], problem: `loses ${lost} in a snapshot; ${REMEDY}` });
     else if (isReordered(a, b) && isOrdered(path)) losses.push({ path: [...path], problem: REORDERED });
     const members = listed(a);
@@ -63,12 +64,19 @@ export function lossesOf(state: unknown, loaded: unknown, isOrdered: (path: Path
       path.pop();
     }
   };
-  if (isObject(state)) visit(state, loaded);
+  try {
+    if (isObject(state)) visit(state, loaded);
+  } catch {
+    losses.push({ path, problem: `cannot be compared with its snapshot; ${REMEDY}` }); // a getter has thrown
+  }
   return losses;
 }
 
-/** Describes what an object has and its loaded copy lacks, apart from its members. */
-export function lostPart(object: Members, loaded: Members): string | undefined {
+/**
+ * Describes what an object has and its loaded copy lacks, apart from its members. `compared` collects hidden objects,
+ * such as the parent of many elements, so that each is compared once.
+ */
+export function lostPart(object: Members, loaded: Members, compared = new Set<unknown>()): string | undefined {
   if (types.isProxy(object) !== types.isProxy(loaded)) return "whether it is a proxy";
   if (!haveLikePrototypes(object, loaded)) return "its prototype";
   if (!isPlain(object) && losesPrivateFields(object, loaded)) return "its private fields";
@@ -76,6 +84,8 @@ export function lostPart(object: Members, loaded: Members): string | undefined {
     const other = Object.getOwnPropertyDescriptor(loaded, name);
     if ("get" in property) return !other || !("get" in other);
     if (typeof property.value === "function") return String(property.value) !== String(other?.value);
+    if (compared.has(property.value)) return !other;
+    if (isObject(property.value)) compared.add(property.value);
     return difference(property.value, other?.value, "") !== undefined;
   });
   return lost ? "a getter or a property that JSON omits" : undefined;

@@ -378,7 +378,7 @@ export class Model {
     reportLoss?: Report,
   ): EntityState {
     let payload = this.encodeState(state, report);
-    const loaded = this.#withContainers(this.#readBack(payload));
+    const loaded = this.#withContainers(this.#readBack(payload), reportLoss ?? ignore, state);
     const field = difference(state, loaded, "state");
     if (field) throw invalid(field, `changes when it is stored and loaded; ${this.#stateAdvice()}`);
     if (reportLoss && !protoOf(this.definition.state)) this.#reportLosses(state, loaded, reportLoss);
@@ -419,18 +419,18 @@ export class Model {
       : "the state must survive JSON and its schema unchanged, so the schema must declare each property and its exact type";
   }
 
-  /** Logs a loss that `writeState` has reported, once for each field. */
+  /** Logs a loss that `writeState` or `loadState` has reported, once for each field. */
   warnOfLoss(policy: Policy, loss: Change): void {
     this.#warnings.advise(policy, `state of ${this.kind}`, loss);
   }
 
   /** Is like `readState`, for a state that `decide` and `fold` will receive. It has the initial state's containers. */
-  loadState(snapshot: Snapshot): unknown {
-    return this.#withContainers(this.readState(snapshot));
+  loadState(snapshot: Snapshot, reportLoss: Report = ignore): unknown {
+    return this.#withContainers(this.readState(snapshot), reportLoss);
   }
 
-  #withContainers(state: unknown): unknown {
-    return this.#restore ? this.#restore(state, this.initial()) : state;
+  #withContainers(state: unknown, report: Report, written?: unknown): unknown {
+    return this.#restore ? this.#restore(state, this.initial(), report, written) : state;
   }
 
   /** Decodes a snapshot of the current version, or of one in `oldStates`. */

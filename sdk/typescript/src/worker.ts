@@ -169,7 +169,8 @@ export class Worker {
       return cached && cached.revision <= revision ? cached : undefined;
     }
     if (id !== 0n) this.#cache.take(this.#attachment, kind, key);
-    const state = carried ? model.loadState(carried) : model.initial();
+    const warn = model.warnOfLoss.bind(model, this.#policy);
+    const state = carried ? model.loadState(carried, warn) : model.initial();
     return {
       attachment: this.#attachment,
       model,

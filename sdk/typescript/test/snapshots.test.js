@@ -92,12 +92,9 @@ const restored = {
   "a Set": { ...set, initial: () => new Set(["b"]) },
   "a record": { ...record, initial: () => ({ b: 1 }) },
   "a sorted Map": { ...map, initial: () => new SortedMap(descending) },
-  "a Map with its own method": { ...map, initial: () => Object.assign(new Map(), { get: () => 5 }) },
   "a subclass of Set": { ...set, initial: () => new CaselessSet() },
   "a bounded array": { ...list, initial: () => new Recent() },
   "a record without a prototype": { ...record, initial: () => Object.assign(bare(), { b: 1 }) },
-  "a record that inherits defaults": { ...record, initial: () => Object.create({ missing: 7 }) },
-  "a proxy with a default": { ...record, initial: () => new Proxy({}, { get: (r, key) => r[key] ?? 0 }) },
   "a getter": {
     ...record,
     add: (r) => r.n++,
@@ -119,6 +116,9 @@ const restored = {
 };
 
 const lossy = {
+  "a Map with its own method": { ...map, initial: () => Object.assign(new Map(), { get: () => 5 }) },
+  "a record that inherits defaults": { ...record, initial: () => Object.create({ missing: 7 }) },
+  "a proxy with a default": { ...record, initial: () => new Proxy({}, { get: (r, key) => r[key] ?? 0 }) },
   "a symbol": { ...counted(tag), schema: () => z.object({}), initial: () => ({}) },
   "a hidden property": { ...counted("n"), initial: () => hide({}, "n", 0) },
   "a property of a Map": { ...counted("n"), schema: map.schema, initial: () => new Map() },
@@ -265,11 +265,55 @@ test("loading does not modify the shared target of a proxy", () => {
   assert.deepEqual([execute("Show")[0], Reflect.ownKeys(shared)], [[["a", 1]], []]);
 });
 
-test("a container must not merge or drop the elements of a snapshot", () => {
+test("a snapshot that does not fit its container is loaded whole, with a warning", () => {
   for (const name of ["a subclass of Set", "a bounded array"]) {
-    const snapshot = { ...snapshotOf(["a", "A", "b"]), version: 0, contentType: "" };
-    assert.throws(() => kindOf(restored[name]).model.loadState(snapshot), /keeps 2 of 3 elements.*stateVersion/);
+    const { execute, warnings } = serve(kindOf(restored[name]), snapshotOf(["a", "A", "b"]));
+    assert.deepEqual(execute("Show"), ["a", "A", "b"]);
+    assert.match(warnings.join(), /state\.x: .*keeps 2 of 3 elements/);
+    execute("Add", "c");
+    assert.deepEqual([execute("Show"), warnings.length], [["a", "A", "b", "c"], 1]);
   }
+});
+
+test("a collection that did not fit its container can shrink", () => {
+  const { execute } = serve(kindOf({ ...restored["a bounded array"], add: (l) => l.pop() }), snapshotOf(["a", "b", "c"]));
+  execute("Add");
+  assert.deepEqual(execute("Show"), ["a", "b"]);
+});
+
+test("fold can restore a default that differs from the initial one", () => {
+  const wrappers = [
+    (r, missing) => new Proxy(r, { get: (_, key) => (key === "missing" ? missing : r[key]) }),
+    (r, missing) => Object.assign(Object.create({ missing }), r),
+  ];
+  for (const wrap of wrappers) {
+    const kind = entity({
+      ...kindOf({ ...record, initial: () => wrap({ n: 1 }, 1), show: (r) => r.missing }).model.definition,
+      fold: ({ x }) => ({ x: x.missing === undefined ? wrap(x, x.n) : x }),
+    });
+    const { execute } = serve(kind, snapshotOf({ n: 5 }));
+    execute("Add");
+    assert.equal(execute("Show"), 5);
+  }
+});
+
+test("the search for losses does not fail a command", () => {
+  const cache = () => Object.defineProperty({}, "n", { enumerable: true, get: assert.fail });
+  const initial = () => hide({}, "cache", cache());
+  serve(kindOf({ schema: () => z.object({}).transform(initial), initial, add: () => 0 })).execute("Add");
+});
+
+test("the search for losses compares a hidden parent only once", () => {
+  let reads = 0;
+  const link = (items) => {
+    const parent = Object.defineProperty({ items }, "n", { enumerable: true, get: () => void reads++ });
+    return items.map((item) => hide(item, "parent", parent));
+  };
+  const initial = () => link(Array.from({ length: 100 }, () => ({})));
+  const { execute } = serve(kindOf({ schema: () => z.array(z.object({})).transform(link), initial, add: () => 0 }));
+  reads = 0;
+  execute("Add");
+  assert.ok(reads < 10, `${reads} reads`);
 });
 
 test("a fold that copies its state can repeat objects and add properties in any order", () => {
