@@ -80,9 +80,10 @@
 //     of an event; only Envelope sees its value. A state with such a field is not stored in snapshots.
 //
 // A snapshot is decoded into a zero state, so increase [Entity.StateVersion] when you add a field that [Entity.New] sets.
-// Two kinds of fields come from New instead: a map that omitempty has dropped, and a collection whose unmarshaler does
-// not restore a setting, such as a comparator or a capacity. New must create that collection for each call, and unless
-// its unmarshaler replaces the content, empty. The unmarshaler must also fill any index that the constructor makes.
+// Two kinds of fields come from New instead: a map that omitempty has dropped, and a collection whose unmarshaler fails
+// without its constructor. New must create that collection for each call, and unless its unmarshaler replaces the
+// content, empty. Any other collection's settings, such as a comparator or a capacity, are zero after a load, so restore
+// them in UnmarshalJSON or Fold.
 //
 // The handler samples its snapshots, and warns once of a field that has the same data after a load but can behave
 // differently: an int in an interface, a time with a location, an empty map that becomes nil, a collection that loses a

@@ -34,6 +34,7 @@ type model[S, C, E any] struct {
 	// omittedEventField names a field of an event that JSON omits and that is not transient, if there is one.
 	omittedEventField string
 	losses            lossRecord
+	sharedTargets     sharedTargets
 	initialWatch      *initialWatch // set for JSON states that New creates
 }
 
@@ -74,6 +75,9 @@ func newModel[S, C, E any](d *Entity[S, C, E]) (*model[S, C, E], error) {
 	if d.New != nil && m.state.encoding == asJSON {
 		m.state.initial = findInitialParts(func() any { return d.New() })
 		m.initialWatch = watchInitialState(d.Kind, &m.state, d.New())
+	}
+	if m.state.initial != nil {
+		m.sharedTargets = m.state.initial.targets
 	}
 	if err := m.addCommands(); err != nil {
 		return nil, err

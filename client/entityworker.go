@@ -254,19 +254,24 @@ func (ew *entityWorker[S, C, E]) decideAll(w *scratch, h *entityCopy[S], t *hand
 func (ew *entityWorker[S, C, E]) decide(
 	w *scratch, h *entityCopy[S], c *handling.Command, want *wantedStates, a *resultBuffer, into *handling.Decision,
 ) (valid bool) {
+	saved := ew.sharedTargets.save()
+	undo := func() error {
+		ew.sharedTargets.restore(saved)
+		return ew.undoDecide(w, h)
+	}
 	d, err := ew.callDecide(w, h, c)
 	if err != nil {
 		*into = errorDecision(err)
-		return ew.undoDecide(w, h) == nil
+		return undo() == nil
 	}
 	if err := ew.encodeDecision(w, h, &d, a, into); err != nil {
 		*into = failedDecision(err)
-		return ew.undoDecide(w, h) == nil
+		return undo() == nil
 	}
 	err = ew.apply(w, h, &d, want, a, into)
 	if err == nil && len(d.Events) == 0 && inTransaction(c) {
 		// If the transaction is aborted, the server discards only the copies that have events in it.
-		err = ew.undoDecide(w, h)
+		err = undo()
 	}
 	if err == nil && (c.ReturnState || h.revision >= h.nextSnapshot && want.wantsFinalState(len(d.Events), h.revision)) {
 		into.StateRevision = h.revision

@@ -18,7 +18,8 @@ type initialParts struct {
 	// collections have an unmarshaler that does not restore everything that their constructor sets.
 	collections []initialCollection
 	// shared are the maps and slices that all initial states share. A replay could not undo a change to one.
-	shared []statePath
+	shared  []statePath
+	targets sharedTargets
 }
 
 // initialCollection is a value with an unmarshaler in the initial state.
@@ -27,15 +28,6 @@ type initialCollection struct {
 	data []byte // its initial JSON
 	// configured reports whether it has a setting, such as a comparator or a capacity, that a zero value would lack.
 	configured bool
-	// caches are the map fields that its constructor makes and its unmarshaler does not.
-	caches []int
-}
-
-// isStale reports whether the collection has new content in a decoded state, but an empty cache.
-func (c initialCollection) isStale(state reflect.Value) bool {
-	v := reflect.Indirect(c.path.in(state, false))
-	isEmpty := func(i int) bool { return !v.Field(i).IsNil() && v.Field(i).Len() == 0 }
-	return v.IsValid() && slices.ContainsFunc(c.caches, isEmpty) && !bytes.Equal(encoded(v), c.data)
 }
 
 // statePath leads from a state to one of its parts, through structs and pointers.
@@ -45,7 +37,7 @@ type statePath []*jsonField
 func findInitialParts(newState func() any) *initialParts {
 	p := &initialParts{newState: newState}
 	p.add(nil, p.fresh(), p.fresh(), false, map[any]bool{})
-	if len(p.maps)+len(p.collections)+len(p.shared) == 0 {
+	if len(p.maps)+len(p.collections)+len(p.shared)+len(p.targets) == 0 {
 		return nil
 	}
 	return p
@@ -55,7 +47,7 @@ func findInitialParts(newState func() any) *initialParts {
 func (p *initialParts) fresh() reflect.Value { return pointerTo(reflect.ValueOf(p.newState())).Elem() }
 
 // add adds the parts at and below a path, whose values in two initial states are a and b. A part is pinned if it is
-// behind a shared pointer. That is neither modified nor copied, because a program may compare it by identity.
+// behind a shared pointer. That is neither decoded into nor replaced, because a program may compare it.
 func (p *initialParts) add(path statePath, a, b reflect.Value, pinned bool, seen map[any]bool) {
 	if !a.CanInterface() {
 		return
@@ -66,7 +58,13 @@ func (p *initialParts) add(path statePath, a, b reflect.Value, pinned bool, seen
 		}
 		seen[a.Interface()] = true
 		defer delete(seen, a.Interface())
-		pinned = pinned || a.Equal(b)
+		if !pinned && a.Equal(b) {
+			pinned = true
+			_ = withoutPanic(func() error { // a snapshot then reports the problem
+				p.targets.add(a.Elem())
+				return nil
+			})
+		}
 		a, b = a.Elem(), b.Elem()
 	}
 	omitsEmpty := len(path) > 0 && slices.Contains(path[len(path)-1].options, "omitempty")
@@ -99,12 +97,7 @@ func (p *initialParts) addCollection(path statePath) error {
 	if !failed && (lossSearch{}).compare(v, plain.Elem()) == nil {
 		return nil
 	}
-	c.configured = failed || lossSearch{settingsOnly: true}.compare(v, plain.Elem()) != nil
-	for i := range v.NumField() {
-		if f := v.Field(i); !failed && f.Kind() == reflect.Map && !f.IsNil() && plain.Elem().Field(i).IsNil() {
-			c.caches = append(c.caches, i)
-		}
-	}
+	c.configured = !failed && lossSearch{settingsOnly: true}.compare(v, plain.Elem()) != nil
 	// An unmarshaler that adds to the initial content would bring back deleted elements.
 	if !isBlank(c.data) {
 		empty := []byte{c.data[0], c.data[len(c.data)-1]}
@@ -134,22 +127,14 @@ func isBlank(data []byte) bool {
 // read decodes a state.
 func (p *initialParts) read(c *valueCodec, contentType string, data []byte) (any, error) {
 	var state reflect.Value
-	decode := func(collections []initialCollection, all bool) error {
+	decode := func(all bool) error {
 		state = reflect.New(c.typ).Elem()
-		p.seed(state, data, collections, all)
+		p.seed(state, data, all)
 		return c.fill(contentType, data, indirect(state, true).Addr().Interface())
 	}
-	err := withoutPanic(func() error {
-		err := decode(p.collections, false)
-		isStale := func(collection initialCollection) bool { return collection.isStale(state) }
-		if err != nil || !slices.ContainsFunc(p.collections, isStale) {
-			return err
-		}
-		// A program rebuilds a cache only if it is nil. The lost settings cause a warning.
-		return decode(slices.DeleteFunc(slices.Clone(p.collections), isStale), false)
-	})
+	err := withoutPanic(func() error { return decode(false) })
 	if err != nil {
-		err = decode(p.collections, true) // an unmarshaler may need a map that its constructor makes
+		err = decode(true) // an unmarshaler may need a map that its constructor makes
 	}
 	if err != nil {
 		return nil, err
@@ -162,16 +147,17 @@ func (p *initialParts) read(c *valueCodec, contentType string, data []byte) (any
 	return state.Interface(), nil
 }
 
-// seed moves new collections into a zero state, into which data will be decoded. Unless all is set, it omits those
-// that may only have a cache, since an empty one would be stale.
-func (p *initialParts) seed(state reflect.Value, data []byte, collections []initialCollection, all bool) {
-	if len(collections) == 0 {
+// seed moves new collections into a zero state, into which data will be decoded. Unless all is set, it moves only
+// those with their initial content and no setting. An initial index or setting may be outdated, and a program restores
+// one only if it is zero.
+func (p *initialParts) seed(state reflect.Value, data []byte, all bool) {
+	if len(p.collections) == 0 {
 		return
 	}
 	initial := p.fresh()
-	for _, c := range collections {
+	for _, c := range p.collections {
 		stored := c.path.inJSON(data)
-		wanted := all || c.configured || bytes.Equal(stored, c.data)
+		wanted := all || !c.configured && bytes.Equal(stored, c.data)
 		if stored == nil || !wanted {
 			continue
 		}

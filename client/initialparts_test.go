@@ -167,11 +167,6 @@ func TestStateBehavesAsAfterAFold(t *testing.T) {
 			s.Limit = n
 		},
 	}.run)
-	t.Run("comparator", stateStyle[*ranking]{
-		initial: func() *ranking { return &ranking{compare: cmp.Compare[int]} },
-		add:     func(r **ranking, n int) { (*r).add(n) },
-	}.run)
-	t.Run("capacity", stateStyle[ranking]{initial: func() ranking { return ranking{limit: 2} }, add: (*ranking).add}.run)
 	t.Run("constructor", stateStyle[madeSet]{
 		initial: func() madeSet { return madeSet{map[int]bool{}} },
 		add:     (*madeSet).add,
@@ -200,6 +195,11 @@ func TestLossCausesOneWarningAndKeepsSnapshots(t *testing.T) {
 	t.Run("interface", appending("*", func() any { return 100_000_000 }))
 	paris := time.FixedZone("Europe/Paris", 3600)
 	t.Run("location", appending("*", func() time.Time { return time.Unix(0, 0).In(paris) }))
+	t.Run("initial comparator", stateStyle[*ranking]{
+		initial: func() *ranking { return &ranking{compare: cmp.Compare[int]} },
+		add:     func(r **ranking, n int) { (*r).add(n) },
+		lost:    ".compare",
+	}.run)
 	t.Run("initial content", stateStyle[ranking]{
 		initial: func() ranking { return ranking{limit: 2, items: []int{7}} },
 		add:     (*ranking).add,
@@ -223,7 +223,7 @@ func TestOrdinaryStateCausesNoWarning(t *testing.T) {
 }
 
 func TestChangeToWhatInitialStatesShareCausesOneWarning(t *testing.T) {
-	shared := &sparse{}
+	shared := &sparse{List: make([]int, 1<<12)} // too large to be restored
 	w, err := newWorker([]Kind{&Entity[boxed[*sparse], int, int]{
 		Kind:     "box",
 		Commands: Commands[int]{"Add": 0},
@@ -245,6 +245,67 @@ func TestChangeToWhatInitialStatesShareCausesOneWarning(t *testing.T) {
 		w.doSingle(&scratch{buffer: newResultBuffer(true), logger: slog.New(slog.NewTextHandler(&log, nil))}, &task)
 		if want := min(n, 1); strings.Count(log.String(), "results of New") != want {
 			t.Fatalf("after adding %d: want %d warnings, got: %s", n, want, &log)
+		}
+	}
+}
+
+func TestRejectionRestoresWhatInitialStatesShare(t *testing.T) {
+	type state struct {
+		Plan    *sparse
+		Balance *big.Int
+	}
+	shared := state{&sparse{Keys: map[int]bool{7: true}}, big.NewInt(5)}
+	var received []string
+	w, err := newWorker([]Kind{&Entity[state, int, int]{
+		Kind:     "box",
+		Commands: Commands[int]{"Add": 0},
+		Events:   Events[int]{"Added": {0: 0}},
+		New:      func() state { return shared },
+		Decide: func(s state, n int, _ *About) (Decision[int], error) {
+			received = append(received, fmt.Sprint(*s.Plan, s.Balance, s == shared))
+			s.Plan.Keys[n] = true
+			s.Balance.SetInt64(-399)
+			if n == 1 {
+				panic("failed")
+			}
+			return Decision[int]{}, Reject("no", "no")
+		},
+		Fold: func(s state, _ int) state { return s },
+	}}, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := range 3 {
+		task := handling.Task{Kind: "box", Key: "k", Session: 1, Base: handling.Cold}
+		task.Commands = []*handling.Command{{Name: "Add", Payload: &handling.Payload{Data: fmt.Append(nil, n)}}}
+		w.doSingle(&scratch{buffer: newResultBuffer(true), report: func(panicError) {}}, &task)
+	}
+	if want := slices.Repeat([]string{"{map[7:true] [] 0} 5 true"}, 3); !slices.Equal(received, want) {
+		t.Errorf("Decide received %q, want %q", received, want)
+	}
+}
+
+func TestFoldCanRestoreTheSettingsOfACollection(t *testing.T) {
+	type state struct {
+		Limit int
+		Top   ranking
+	}
+	kind := keeper(func(s state, _ secretAdded) state {
+		if s.Top.limit == 0 {
+			s.Top.limit = s.Limit
+		}
+		if s.Top.compare == nil {
+			s.Top.compare = func(a, b int) int { return b - a }
+		}
+		s.Top.add(9)
+		return s
+	})
+	kind.New = func() state { return state{2, ranking{compare: cmp.Compare[int], limit: 2}} }
+	for stored, want := range map[string]string{"[]": "[9]", "[2,1]": "[9 2 1]", "[3,2,1]": "[9 3 2 1]"} {
+		s, err := kind.ReadState(EntityState{Type: kind.Kind, Data: []byte(`{"Limit":4,"Top":` + stored + `}`)})
+		got := kind.Fold(s, secretAdded{}).Top
+		if err != nil || got.String() != want || got.limit != 4 {
+			t.Errorf("from %s: got %v with limit %d, %v; want %s with limit 4", stored, got, got.limit, err, want)
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 )
 
-// initialWatch detects changes to the objects that all results of Entity.New share. Such an object cannot be copied,
-// because a program may compare it by identity, nor restored, because other entities use it concurrently.
+// initialWatch detects changes to the objects that all results of Entity.New share. It finds those that
+// sharedTargets does not undo.
 type initialWatch struct {
 	kind      string
 	codec     *valueCodec
@@ -48,7 +48,7 @@ func (w *initialWatch) check(logger *slog.Logger) {
 	if !w.warned && w.modified() {
 		w.warned = true
 		warningLogger(logger).Warn("an object that all results of New share was modified, which affects other entities "+
-			"and survives a rejection; create it in New", "kind", w.kind)
+			"and may survive a rejection; create it in New", "kind", w.kind)
 	}
 }
 

@@ -72,8 +72,7 @@ func (m *model[S, C, E]) warnOfLosses(w *scratch, state S, data []byte) {
 
 // lossSearch compares a value with its decoded copy.
 type lossSearch struct {
-	// settingsOnly limits the search to unexported functions, interfaces, numbers and strings. An unexported map or
-	// flag may belong to a cache, which the type rebuilds when it is zero.
+	// settingsOnly limits the search to unexported fields other than maps.
 	settingsOnly bool
 	depth        int
 	// copies holds the address of each object's decoded copy. If it is nil, second references are not detected.
@@ -186,7 +185,7 @@ func (s lossSearch) losesHidden(live, loaded reflect.Value, depth int) bool {
 		hasBehavior := live.Type().NumMethod() > 0 && !live.IsNil()
 		return hasBehavior && (loaded.IsNil() || live.Elem().Type() != loaded.Elem().Type())
 	case reflect.Pointer:
-		missing := depth == 0 && !s.settingsOnly && !live.IsNil() && loaded.IsNil()
+		missing := depth == 0 && !live.IsNil() && loaded.IsNil()
 		return missing || s.losesHidden(live.Elem(), loaded.Elem(), depth+1)
 	case reflect.Struct:
 		for i := range live.NumField() {
@@ -195,7 +194,8 @@ func (s lossSearch) losesHidden(live, loaded reflect.Value, depth int) bool {
 			}
 		}
 	case reflect.Map, reflect.Bool:
-		return depth == 0 && !s.settingsOnly && !live.IsZero() && loaded.IsZero()
+		counts := !s.settingsOnly || live.Kind() == reflect.Bool
+		return depth == 0 && counts && !live.IsZero() && loaded.IsZero()
 	}
 	return depth == 0 && (isNumber(live) || live.Kind() == reflect.String) && !live.Equal(loaded)
 }
