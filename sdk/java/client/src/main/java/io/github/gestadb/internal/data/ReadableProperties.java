@@ -1,5 +1,6 @@
 package io.github.gestadb.internal.data;
 
+import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import java.util.List;
 import tools.jackson.databind.BeanDescription;
 import tools.jackson.databind.SerializationConfig;
@@ -7,7 +8,7 @@ import tools.jackson.databind.introspect.BeanPropertyDefinition;
 import tools.jackson.databind.ser.BeanPropertyWriter;
 import tools.jackson.databind.ser.ValueSerializerModifier;
 
-/** Omits computed getters. A getter without a field or a setter is stored only if the class's builder reads it. */
+/** Omits computed getters. A getter without a field or a setter is stored only if decoding reads its value. */
 final class ReadableProperties extends ValueSerializerModifier {
     private static final long serialVersionUID = 1;
 
@@ -17,12 +18,20 @@ final class ReadableProperties extends ValueSerializerModifier {
         for (BeanPropertyDefinition property : bean.get().findProperties()) {
             if (!property.couldDeserialize()
                     && !property.isExplicitlyIncluded()
+                    && !isTypeId(bean, property)
                     && !isRead(bean.getBeanClass(), property)) {
                 writers.removeIf(
                         writer -> !writer.isVirtual() && writer.getName().equals(property.getName()));
             }
         }
         return writers;
+    }
+
+    private static boolean isTypeId(BeanDescription.Supplier bean, BeanPropertyDefinition property) {
+        JsonTypeInfo tag = bean.getClassInfo().getAnnotation(JsonTypeInfo.class);
+        return tag != null
+                && tag.include() == JsonTypeInfo.As.EXISTING_PROPERTY
+                && tag.property().equals(property.getName());
     }
 
     private static boolean isRead(Class<?> type, BeanPropertyDefinition property) {

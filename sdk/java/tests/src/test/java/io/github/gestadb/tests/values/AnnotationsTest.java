@@ -9,6 +9,7 @@ import com.fasterxml.jackson.annotation.JacksonAnnotationsInside;
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonSubTypes;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.annotation.JsonTypeName;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
@@ -234,5 +235,23 @@ class AnnotationsTest {
                 }));
         assertEquals("{\"code\":\"abc\"}", Data.of(voucher).text());
         assertEquals(voucher, Data.of(voucher).as(Voucher.class));
+    }
+
+    @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, include = JsonTypeInfo.As.EXISTING_PROPERTY, property = "type")
+    @JsonSubTypes(@JsonSubTypes.Type(value = Cash.class, name = "cash"))
+    interface Payment {
+        String getType();
+    }
+
+    record Cash(int cents) implements Payment {
+        @Override
+        public String getType() {
+            return "cash";
+        }
+    }
+
+    @Test
+    void storesAGetterThatIsTheTypeId() {
+        assertEquals(new Cash(1), Data.of(new Cash(1)).as(Payment.class));
     }
 }
