@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.PriorityBlockingQueue;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.regex.Pattern;
@@ -173,7 +174,7 @@ final class Comparison {
             return;
         }
         require(
-                Containers.comparator(original) == null || Containers.comparator(copy) != null,
+                !needsComparator(original) || Containers.comparator(copy) != null,
                 "the comparator would be lost; initialize the field with a collection that has it");
         if (isSubstitute(original, copy)) {
             return;
@@ -185,6 +186,12 @@ final class Comparison {
                 "the " + original.getClass().getName() + " in " + name + " is read back as a "
                         + copy.getClass().getName()
                         + " with another order or behavior; declare its class, or initialize a field with it");
+    }
+
+    /** A wrapped map and a blocking queue only cause a warning, because release 0.5 stores them. */
+    private static boolean needsComparator(Object container) {
+        Collection<?> keys = Containers.keys(container);
+        return Containers.comparator(keys) != null && !(keys instanceof PriorityBlockingQueue);
     }
 
     private boolean isSubstitute(Object original, Object copy) {

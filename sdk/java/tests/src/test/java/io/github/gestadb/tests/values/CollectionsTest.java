@@ -21,10 +21,12 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
+import java.util.Queue;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.PriorityBlockingQueue;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -201,5 +203,15 @@ class CollectionsTest {
                 assertThrows(GestaException.class, () -> Data.of(root))
                         .details()
                         .get("field"));
+    }
+
+    @Test
+    void warnsAboutComparatorsThatRelease05Dropped() {
+        record Quote(Map<Integer, String> bids, Queue<Integer> jobs) {}
+        var bids = new TreeMap<Integer, String>(Comparator.reverseOrder());
+        var jobs = new PriorityBlockingQueue<Integer>(1, Comparator.reverseOrder());
+        var quote = new Quote(Collections.unmodifiableSortedMap(with(bids, 1, 2)), jobs);
+        assertEquals("[2, 1]", Data.of(quote).as(Quote.class).bids().keySet().toString());
+        log.assertWarnings("in bids", "in jobs");
     }
 }
