@@ -3,10 +3,12 @@ package io.github.gestadb.internal.data;
 import java.util.AbstractMap;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +32,11 @@ public final class Checkpoint {
         }
 
         void restore();
+
+        /** Reports whether the part still works after its content has been restored. */
+        default boolean isConsistent() {
+            return true;
+        }
     }
 
     /** An object behind a field of {@code owner} that is not stored. */
@@ -92,7 +99,7 @@ public final class Checkpoint {
             return false;
         }
         restoreParts();
-        return !changed();
+        return !changed() && parts.stream().allMatch(Part::isConsistent);
     }
 
     /** Restores elements before their collections, which may hash or sort them. */
@@ -284,6 +291,16 @@ public final class Checkpoint {
         @Override
         public void restore() {
             Containers.fill(target, saved);
+        }
+
+        /** A key that was removed, changed and added again may have the same position, but another hash code. */
+        @Override
+        public boolean isConsistent() {
+            if (!(target instanceof Set || target instanceof Map)) {
+                return true;
+            }
+            Collection<?> keys = Containers.keys(target);
+            return keys.stream().allMatch(key -> Layout.isImmutable(key) || keys.contains(key));
         }
     }
 

@@ -6,12 +6,21 @@ import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.Calendar;
 import java.util.Date;
+import java.util.DoubleSummaryStatistics;
+import java.util.IntSummaryStatistics;
 import java.util.List;
+import java.util.LongSummaryStatistics;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.StringJoiner;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.concurrent.atomic.DoubleAccumulator;
+import java.util.concurrent.atomic.DoubleAdder;
+import java.util.concurrent.atomic.LongAccumulator;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
@@ -35,6 +44,15 @@ final class MutableScalars {
             access(StringBuffer.class, Object::toString, (text, saved) -> text.replace(0, text.length(), saved)),
             access(Date.class, date -> (Date) date.clone(), (date, saved) -> date.setTime(saved.getTime())),
             access(Calendar.class, time -> (Calendar) time.clone(), (time, saved) -> time.setTime(saved.getTime())),
+            observed(DoubleAdder.class),
+            observed(DoubleAccumulator.class),
+            observed(LongAccumulator.class),
+            observed(AtomicIntegerArray.class),
+            observed(AtomicLongArray.class),
+            observed(IntSummaryStatistics.class),
+            observed(LongSummaryStatistics.class),
+            observed(DoubleSummaryStatistics.class),
+            observed(StringJoiner.class),
             access(ByteBuffer.class, bytes -> ByteString.copyFrom(bytes.duplicate()), (bytes, saved) -> {}),
             access(BitSet.class, bits -> (BitSet) bits.clone(), (bits, saved) -> {
                 bits.clear();
@@ -56,6 +74,11 @@ final class MutableScalars {
                 type,
                 value -> read.apply(type.cast(value)),
                 (value, saved) -> write.accept(type.cast(value), (C) saved));
+    }
+
+    /** Describes a class whose text reveals a change, but which cannot be restored from it. */
+    private static Access observed(Class<?> type) {
+        return new Access(type, Object::toString, (value, saved) -> {});
     }
 
     static boolean includes(Class<?> type) {

@@ -21,10 +21,13 @@ import io.github.gestadb.test.GestaExtension;
 import io.github.gestadb.test.Scenario;
 import io.github.gestadb.test.World;
 import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.IntSummaryStatistics;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -188,5 +191,30 @@ class CommandsTest {
     void theTestKitReportsAnUndoneChange() {
         var scenario = Scenario.given(wallets("kit", wallet -> wallet.balance--));
         assertThrows(AssertionError.class, () -> scenario.when(new Pay(-1)));
+    }
+
+    @Test
+    void aRehashedKeyLeavesNoTrace() {
+        record Routes(Set<List<Integer>> all) {}
+        Consumer<Routes> extend = routes -> {
+            List<Integer> route = routes.all().iterator().next();
+            routes.all().remove(route);
+            route.add(1);
+            routes.all().add(route);
+        };
+        Handler.assertNoTrace(
+                () -> new Routes(new HashSet<>(Set.of(new ArrayList<>()))),
+                extend,
+                routes -> "found: " + routes.all().contains(List.of()),
+                false);
+    }
+
+    static final class Meter {
+        final transient IntSummaryStatistics samples = new IntSummaryStatistics();
+    }
+
+    @Test
+    void anAccumulatorLeavesNoTrace() {
+        Handler.assertNoTrace(Meter::new, meter -> meter.samples.accept(1), meter -> meter.samples.toString(), false);
     }
 }
