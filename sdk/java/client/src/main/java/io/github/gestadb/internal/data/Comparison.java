@@ -1,6 +1,7 @@
 package io.github.gestadb.internal.data;
 
 import io.github.gestadb.GestaException;
+import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -179,13 +180,14 @@ final class Comparison {
         if (isSubstitute(original, copy)) {
             return;
         }
+        String detail = " with another order or behavior; declare its class, or initialize a field with it";
+        warn(original, "is read back as a " + copy.getClass().getName() + detail);
+    }
+
+    private void warn(Object original, String problem) {
         String name = member == null ? "content" : member.name();
-        Warnings.once(
-                member == null ? rootType : member.field().getDeclaringClass(),
-                name,
-                "the " + original.getClass().getName() + " in " + name + " is read back as a "
-                        + copy.getClass().getName()
-                        + " with another order or behavior; declare its class, or initialize a field with it");
+        Class<?> owner = member == null ? rootType : member.field().getDeclaringClass();
+        Warnings.once(owner, name, "the " + original.getClass().getName() + " in " + name + " " + problem);
     }
 
     /** A wrapped map and a blocking queue only cause a warning, because release 0.5 stores them. */
@@ -215,12 +217,19 @@ final class Comparison {
         if (previous == copy) {
             return;
         }
+        if (previous != null && state && layout.slots().stream().anyMatch(Comparison::isAssignable)) {
+            warn(original, "is shared, but is read back as separate copies; use its ID, or add @JsonIdentityInfo");
+        }
         for (Layout.Slot slot : layout.slots()) {
             if (!slot.stored() && !slot.lazy() && !slot.member().ignored()) {
                 CachedFields.compute(slot, original, copy);
             }
         }
         compareFields(layout, original, copy);
+    }
+
+    private static boolean isAssignable(Layout.Slot slot) {
+        return slot.stored() && !Modifier.isFinal(slot.member().field().getModifiers());
     }
 
     private void compareFields(Layout layout, Object original, Object copy) {

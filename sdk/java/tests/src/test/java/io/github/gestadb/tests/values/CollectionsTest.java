@@ -214,4 +214,12 @@ class CollectionsTest {
         assertEquals("[2, 1]", Data.of(quote).as(Quote.class).bids().keySet().toString());
         log.assertWarnings("in bids", "in jobs");
     }
+
+    @Test
+    void warnsIfASnapshotSeparatesASharedObject() {
+        record Store(List<Shelf> all, Shelf current) {}
+        var shelf = new Shelf(1);
+        Handler.reload(() -> new Store(List.of(), shelf), new Store(List.of(shelf), shelf));
+        log.assertWarnings("in current is shared");
+    }
 }
