@@ -17,7 +17,7 @@ public abstract class Codec<T> {
      * An encoded value.
      *
      * @param copy the value as a reader receives it
-     * @param complete false if a field that Jackson is configured to ignore had a value
+     * @param complete false if an ignored field had a value, or a converter was skipped
      */
     public record Encoded<T>(Payload payload, T copy, boolean complete) {}
 
@@ -69,6 +69,11 @@ public abstract class Codec<T> {
     /** Encodes an entity's state, whose collections are read into those of the initial state. */
     public Encoded<T> encodeState(T state, Supplier<T> initial) {
         return encode("state", state);
+    }
+
+    /** Encodes a state that is only being read. If it needs a Jackson 2 converter, the result is incomplete. */
+    public Encoded<T> encodeExistingState(T state, Supplier<T> initial) {
+        return encodeState(state, initial);
     }
 
     public T decodeState(String contentType, ByteString data, Supplier<T> initial) {

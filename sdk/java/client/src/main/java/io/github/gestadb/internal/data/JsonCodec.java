@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.github.gestadb.GestaException;
 import io.github.gestadb.v1.CommandFields;
 import io.github.gestadb.v1.Payload;
 import java.util.Collection;
@@ -20,6 +21,8 @@ import tools.jackson.databind.ObjectWriter;
 /** Encodes records and other classes with Jackson. */
 final class JsonCodec extends Codec<Object> {
     private static final Function<Class<?>, Shape> SHAPES = Json.cache(Shape::of);
+    private static final Function<Class<?>, ObjectWriter> UNCONVERTED =
+            Json.cache(type -> Json.createUnconverted().writerFor(type));
 
     private final Class<?> type;
     private final ObjectReader reader;
@@ -35,12 +38,12 @@ final class JsonCodec extends Codec<Object> {
 
     @Override
     public Encoded<Object> encode(String root, Object value) {
-        return encode(root, value, null);
+        return encode(writer, root, value, null);
     }
 
-    private Encoded<Object> encode(String root, Object value, @Nullable Supplier<?> initialState) {
+    private Encoded<Object> encode(ObjectWriter output, String root, Object value, @Nullable Supplier<?> initialState) {
         try {
-            byte[] json = writer.writeValueAsBytes(value);
+            byte[] json = output.writeValueAsBytes(value);
             Object copy;
             try {
                 copy = InitialCollections.read(reader, json, initialState);
@@ -106,7 +109,20 @@ final class JsonCodec extends Codec<Object> {
 
     @Override
     public Encoded<Object> encodeState(Object state, Supplier<Object> initial) {
-        return encode("state", state, initial);
+        return encode(writer, "state", state, initial);
+    }
+
+    @Override
+    public Encoded<Object> encodeExistingState(Object state, Supplier<Object> initial) {
+        try {
+            return encodeState(state, initial);
+        } catch (GestaException e) {
+            if (!(e.getCause() instanceof Refusal)) {
+                throw e;
+            }
+            Encoded<Object> unconverted = encode(UNCONVERTED.apply(type), "state", state, initial);
+            return new Encoded<>(unconverted.payload(), unconverted.copy(), false);
+        }
     }
 
     @Override

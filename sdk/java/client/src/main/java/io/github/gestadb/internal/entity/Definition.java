@@ -262,7 +262,15 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
 
     /** Encodes a state. Its type is marked if it has lost the value of an ignored field. */
     public EntityState encodeState(S state, long revision) {
-        var encoded = Codec.<S>of(parts.stateClass()).encodeState(state, this::initial);
+        return entityState(Codec.<S>of(parts.stateClass()).encodeState(state, this::initial), revision);
+    }
+
+    /** Encodes a state that has no new events. One that needs a Jackson 2 converter is marked instead of refused. */
+    public EntityState encodeExistingState(S state, long revision) {
+        return entityState(Codec.<S>of(parts.stateClass()).encodeExistingState(state, this::initial), revision);
+    }
+
+    private EntityState entityState(Codec.Encoded<S> encoded, long revision) {
         StateType own = declaration.getState();
         return EntityState.newBuilder()
                 .setType(encoded.complete() ? own.getName() : own.getName() + INCOMPLETE)

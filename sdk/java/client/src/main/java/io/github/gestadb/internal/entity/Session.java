@@ -50,6 +50,7 @@ public final class Session<S, C, E> {
     private final String key;
     private S state;
     private long revision;
+    private boolean hasNewEvents;
     private boolean verified;
     private boolean discardedData;
     private boolean stale;
@@ -84,8 +85,9 @@ public final class Session<S, C, E> {
 
     /** Encodes the state. An incomplete one is marked only if the server would load the entity from it. */
     public EntityState encode(boolean reusable) {
-        EntityState encoded = kind.encodeState(state, revision);
-        verified = true;
+        EntityState encoded =
+                hasNewEvents ? kind.encodeState(state, revision) : kind.encodeExistingState(state, revision);
+        verified = hasNewEvents;
         String unmarked = kind.declaration().getState().getName();
         return reusable ? encoded : encoded.toBuilder().setType(unmarked).build();
     }
@@ -173,6 +175,7 @@ public final class Session<S, C, E> {
     private void fold(List<E> events, Acceptance.Builder acceptance, boolean returnState, Snapshots snapshots) {
         for (int i = 0; i < events.size(); i++) {
             state = kind.fold(state, events.get(i));
+            hasNewEvents = true;
             revision++;
             if (snapshots.wantsEach() && i < events.size() - 1) {
                 snapshot(snapshots).ifPresent(acceptance::addEarlierStates);

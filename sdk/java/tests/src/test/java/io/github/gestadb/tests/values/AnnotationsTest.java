@@ -22,8 +22,12 @@ import com.fasterxml.jackson.databind.ser.std.NullSerializer;
 import com.fasterxml.jackson.databind.util.StdConverter;
 import com.google.gson.annotations.SerializedName;
 import io.github.gestadb.Data;
+import io.github.gestadb.Decision;
 import io.github.gestadb.GestaException;
 import io.github.gestadb.JacksonModules;
+import io.github.gestadb.internal.entity.Definition;
+import io.github.gestadb.internal.entity.Session;
+import io.github.gestadb.v1.Command;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.time.LocalDate;
@@ -253,5 +257,21 @@ class AnnotationsTest {
     @Test
     void storesAGetterThatIsTheTypeId() {
         assertEquals(new Cash(1), Data.of(new Cash(1)).as(Payment.class));
+    }
+
+    @Test
+    void aStateWithAConverterIsReadableButNotWritable() {
+        var kind = Definition.of(Handler.builder(OnField::new)
+                .decide(Handler.Inspect.class, (state, command, context) -> Decision.accept(command))
+                .fold(Handler.Inspect.class, (state, event) -> state)
+                .build());
+        var session = new Session<>(kind, "key", 1, null);
+        assertEquals("secret", kind.decodeState(session.encode(true)).getValue());
+        assertFalse(kind.isComplete(session.encode(true)), "the server would store the state");
+
+        var inspect = Command.newBuilder().setName("Inspect").build();
+        var snapshots = new Session.Snapshots(0, false);
+        var error = assertThrows(GestaException.class, () -> session.execute(inspect, snapshots, unused -> {}));
+        assertEquals("state.value", error.details().get("field"));
     }
 }
