@@ -50,6 +50,7 @@ public final class Checkpoint {
     private final List<Unstored> unstored = new ArrayList<>();
     private final Visited visited = new Visited();
     private final OptionalInt hash;
+    private int size;
 
     private Checkpoint(Object state, Layout layout) {
         this.state = state;
@@ -69,6 +70,11 @@ public final class Checkpoint {
     public static @Nullable Checkpoint of(Object state) {
         Layout layout = Layout.of(state);
         return layout.kind() == Layout.Kind.IMMUTABLE ? null : new Checkpoint(state, layout);
+    }
+
+    /** Returns the number of fields and elements that were recorded. */
+    public int size() {
+        return size;
     }
 
     public boolean changed() {
@@ -133,6 +139,7 @@ public final class Checkpoint {
 
     private void saveContainer(Object container, Layout layout) {
         var content = new Content(container);
+        size += content.saved.length;
         int before = pending.size();
         Class<?> immutable = null; // Consecutive elements usually have the same class.
         for (Object element : content.saved) {
@@ -161,6 +168,7 @@ public final class Checkpoint {
                 return;
             }
             parts.add(new Fields(value, layout));
+            size += layout.slots().size();
         }
         for (Layout.Slot slot : layout.slots()) {
             Object field = slot.flat() ? null : slot.get(value);
@@ -203,6 +211,7 @@ public final class Checkpoint {
             }
             Saved saved = layout.kind() == Layout.Kind.OBJECT ? new Fields(value, layout) : new Content(value);
             watched.add(saved);
+            size += saved.saved.length;
             follow(saved, next.owner());
         } catch (RuntimeException e) { // Another thread is modifying it.
             watched.add(() -> true);

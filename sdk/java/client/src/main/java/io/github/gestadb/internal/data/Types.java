@@ -102,7 +102,7 @@ public final class Types {
     }
 
     /** Reports whether a class overrides a method of Object. */
-    static boolean overrides(Class<?> type, String method) {
+    public static boolean overrides(Class<?> type, String method) {
         return !INHERITED.get(type).contains(method);
     }
 

@@ -6,6 +6,7 @@ import io.github.gestadb.CommandContext;
 import io.github.gestadb.Decision;
 import io.github.gestadb.internal.data.Checkpoint;
 import io.github.gestadb.internal.data.Codec;
+import io.github.gestadb.internal.data.Types;
 import io.github.gestadb.internal.data.Warnings;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.v1.Acceptance;
@@ -26,6 +27,12 @@ import org.jspecify.annotations.Nullable;
 public final class Session<S, C, E> {
     private static final int MAX_TEXT_BYTES = 4 << 10;
     private static final int MAX_CODE_BYTES = 256;
+
+    /** A checkpoint with fewer values costs little in comparison with its command. */
+    private static final int LARGE_STATE = 1000;
+
+    /** Loading an entity costs about as much as this many checkpoints. */
+    private static final int CHECKPOINTS_PER_LOAD = 100;
 
     /** The snapshots that the server has requested in one task. */
     public static final class Snapshots {
@@ -54,6 +61,10 @@ public final class Session<S, C, E> {
     private boolean verified;
     private boolean discardedData;
     private boolean stale;
+    private boolean skipsCheckpoints;
+    private int checkpointSize;
+    private long consecutiveWrites;
+    private long snapshotRevision;
 
     public Session(Definition<S, C, E> kind, String key, long id, @Nullable EntityState snapshot) {
         this.kind = kind;
@@ -61,6 +72,7 @@ public final class Session<S, C, E> {
         this.id = id;
         this.state = snapshot == null ? kind.initial() : kind.decodeState(snapshot);
         this.revision = snapshot == null ? 0 : snapshot.getRevision();
+        this.snapshotRevision = revision;
     }
 
     public S state() {
@@ -92,17 +104,38 @@ public final class Session<S, C, E> {
         return reusable ? encoded : encoded.toBuilder().setType(unmarked).build();
     }
 
+    /**
+     * Chooses whether the next task takes checkpoints. Only a command without events needs one, so for a large state
+     * that rarely has such commands, it is cheaper to reload the entity and repeat their tasks. A new session takes
+     * checkpoints again. A class with a hashCode always needs them, since a change also fails an accepted command.
+     */
+    void beginTask() {
+        skipsCheckpoints = checkpointSize >= LARGE_STATE
+                && consecutiveWrites >= CHECKPOINTS_PER_LOAD
+                && revision - snapshotRevision <= checkpointSize // bounds the events that a load replays
+                && !Types.overrides(state.getClass(), "hashCode");
+    }
+
+    /** Reports whether the last command needed a checkpoint that was skipped. */
+    boolean mustRepeatTask() {
+        return skipsCheckpoints && consecutiveWrites == 0;
+    }
+
     /** Decides a command and folds its events. {@code failures} receives an exception that fails only the command. */
     public io.github.gestadb.v1.Decision execute(Command command, Snapshots snapshots, Consumer<Throwable> failures) {
         var result = io.github.gestadb.v1.Decision.newBuilder();
         List<E> events = List.of();
-        Checkpoint checkpoint = Checkpoint.of(state);
+        Checkpoint checkpoint = skipsCheckpoints ? null : Checkpoint.of(state);
+        if (checkpoint != null) {
+            checkpointSize = checkpoint.size();
+        }
         try {
             events = decide(command, result);
         } catch (Throwable e) { // includes a StackOverflowError, and checked exceptions in Kotlin
             failures.accept(e);
             result.setFailure(failure(e));
         }
+        consecutiveWrites = events.isEmpty() ? 0 : consecutiveWrites + 1;
         if (checkpoint != null && checkpoint.changed()) {
             handleChange(checkpoint, command.getName(), result.hasAcceptance(), !events.isEmpty());
         }
@@ -195,6 +228,9 @@ public final class Session<S, C, E> {
             snapshot(snapshots).ifPresent(acceptance::setState);
         } else if (changed && !verified) {
             encode(true); // reveals a state that cannot be stored at its first command, not at its first snapshot
+        }
+        if (due && kind.isComplete(acceptance.getState())) {
+            snapshotRevision = revision;
         }
         snapshots.taken = due;
     }

@@ -152,6 +152,7 @@ public final class Tasks {
         var snapshots = new Session.Snapshots(
                 Math.max(task.getStateAt(), last.getStateAt()), task.getEveryState() || last.getEveryState());
         boolean deleted = false;
+        session.beginTask();
         for (Command command : last.getCommandsList()) {
             if (deleted) { // Only the server knows whether the entity can be recreated.
                 result.addDecisionsBuilder().setRetry(Session.retry(Duration.ZERO, "the entity has been deleted"));
@@ -165,6 +166,9 @@ public final class Tasks {
                     command,
                     snapshots,
                     e -> LOG.error("command {} for {} failed", command.getName(), load.entity(), e));
+            if (session.mustRepeatTask()) {
+                return result.clear().setTaskId(task.getId()).setMissing(true).build();
+            }
             result.addDecisions(decision);
             deleted = decision.getAcceptance().getDelete();
         }

@@ -21,6 +21,7 @@ import io.github.gestadb.test.GestaExtension;
 import io.github.gestadb.test.Scenario;
 import io.github.gestadb.test.World;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.IntSummaryStatistics;
 import java.util.LinkedHashMap;
@@ -29,6 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -216,5 +218,43 @@ class CommandsTest {
     @Test
     void anAccumulatorLeavesNoTrace() {
         Handler.assertNoTrace(Meter::new, meter -> meter.samples.accept(1), meter -> meter.samples.toString(), false);
+    }
+
+    static final class Ledger {
+        public List<Integer> entries = new ArrayList<>(Collections.nCopies(2000, 0));
+    }
+
+    record Post(boolean valid) {}
+
+    @Test
+    void reloadsALargeStateInsteadOfCheckingEachCommand(GestaClient gesta) {
+        var rejections = new AtomicInteger();
+        var ledger = Entity.builder("ledger", Ledger.class, Post.class, Post.class)
+                .initial(Ledger::new)
+                .decide(Post.class, (state, post, context) -> {
+                    if (post.valid()) {
+                        return Decision.accept(post);
+                    }
+                    rejections.incrementAndGet();
+                    state.entries.clear();
+                    return Decision.reject("no", "");
+                })
+                .fold(Post.class, (state, post) -> {
+                    state.entries.add(1);
+                    return state;
+                })
+                .build();
+        gesta.serve("ledgers", ledger);
+        // Only a task without checkpoints is repeated. Any other reload restarts the count of commands.
+        int posted = 0;
+        for (int round = 1; rejections.get() < round; round++) {
+            assertTrue(round <= 5, "every command took a checkpoint");
+            for (int i = 0; i < 110; i++) {
+                gesta.execute(ledger, "a", new Post(true));
+                posted++;
+            }
+            assertThrows(RejectedException.class, () -> gesta.execute(ledger, "a", new Post(false)));
+            assertEquals(2000 + posted, gesta.state(ledger, "a").state().entries.size());
+        }
     }
 }
