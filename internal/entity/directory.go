@@ -160,7 +160,10 @@ func (e *env) leaderOf(kind, key string) uint64 {
 // Owner returns the node with the build that fits a call best, and whether that is this node. A call that no build fits
 // waits on this node. Unlike the core's other methods, it is safe for concurrent use.
 func (c *Core) Owner(call *Call) (local bool, node uint64) {
-	owner := c.defaultOwner(call.Kind, call.Key)
+	return c.ownerWithDefault(call, c.defaultOwner(call.Kind, call.Key))
+}
+
+func (c *Core) ownerWithDefault(call *Call, owner uint64) (local bool, node uint64) {
 	f := c.directory.fleet(call.Kind)
 	if f.leavesNoChoice(owner) {
 		return owner == localNode, owner
@@ -173,6 +176,14 @@ func (c *Core) Owner(call *Call) (local bool, node uint64) {
 
 // Owner implements Core.Owner.
 func (d *Dispatcher) Owner(call *Call) (local bool, node uint64) { return d.core.Owner(call) }
+
+// DefaultOwner returns the node that runs an entity while all builds fit equally, or 0 for this node.
+func (d *Dispatcher) DefaultOwner(kind, key string) uint64 { return d.core.defaultOwner(kind, key) }
+
+// OwnerWithDefault is like Owner, for an earlier result of DefaultOwner.
+func (d *Dispatcher) OwnerWithDefault(call *Call, owner uint64) (local bool, node uint64) {
+	return d.core.ownerWithDefault(call, owner)
+}
 
 // FollowsLeader reports whether a kind has secondary attachments, so that its entities move with their shard's leader.
 func (d *Dispatcher) FollowsLeader(kind string) bool {

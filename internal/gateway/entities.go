@@ -139,7 +139,7 @@ func (es *entityService) Execute(caller Caller, calls []*entity.Call) {
 		accepted = append(accepted, c)
 	}
 	if len(accepted) > 0 {
-		es.router.dispatch(accepted)
+		es.router.dispatchInOrder(accepted)
 	}
 }
 

@@ -75,6 +75,7 @@ type entityRouter struct {
 	clockShift func() time.Duration // may be nil
 	shardEnd   func(ctx context.Context, shard uint32, stale bool) (statebatch.Mark, error)
 	retries    retryQueue
+	order      commandOrder
 	ids        idGenerator
 }
 
@@ -100,6 +101,7 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	er.dispatcher = entity.Open(c, log, er.clock)
 	if er.clustered() && o.LivePeers != nil {
 		er.reports = newReportExchange(er.dispatcher, er.nodes, o.LivePeers, er.clock)
+		er.order.flows = map[uint64]*commandFlow{}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
 
@@ -53,6 +54,42 @@ func TestFollowerHidesLossOfLeader(t *testing.T) {
 				commands.Wait()
 				c.wantStatus(http.StatusOK, "GET", "a/state", "")
 			}, allowMuting)
+		})
+	}
+}
+
+// The first command is still at the former leader when the others arrive.
+func TestCommandsStayInOrderWhenLeaderChanges(t *testing.T) {
+	for _, through := range []string{"n1", "n2", "n3"} {
+		t.Run(through, func(t *testing.T) {
+			runLedCluster(t, func(t *testing.T, c *ledCluster) {
+				deciding, resume := c.serveSlowDeposits()
+				var calls []*entity.Call
+				var answered sync.WaitGroup
+				send := func(payload string) {
+					call := &entity.Call{Request: entity.Request{Kind: "account", Key: "a", Command: "Deposit"}}
+					call.Payload.Data = []byte(payload)
+					call.Done = func(*entity.Call) { answered.Done() }
+					calls = append(calls, call)
+					answered.Add(1)
+					c.Node(through).Gateway().Execute(serverCaller, []*entity.Call{call})
+				}
+				send(`{"N":2}`)
+				c.Await("the command is in flight", func() bool { return deciding.Load() > 0 })
+				c.transfer(1, "n3")
+				for range 2 {
+					c.awaitEntitiesOnLeader()
+					send(`{"N":1}`)
+				}
+				resume()
+				send(`{"N":1}`)
+				answered.Wait()
+				for i, call := range calls {
+					if call.Err != nil || call.Outcome.Revision != uint64(i+1) {
+						t.Errorf("command %d has revision %d (%v)", i+1, call.Outcome.Revision, call.Err)
+					}
+				}
+			})
 		})
 	}
 }
