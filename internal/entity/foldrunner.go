@@ -129,7 +129,7 @@ func (fr *foldRunner) start(f *fold) {
 		fr.send(&LoadRequest{fold: f, binding: b, Result: got})
 	default:
 		b.attachment.credit--
-		f.kind.inFlight++
+		b.quota.inFlight++
 		fr.out.step.Loads = append(fr.out.step.Loads, &LoadRequest{fold: f, binding: b, Barrier: !f.call.Applied, Spec: fr.plan(f, b), startedAt: fr.now})
 	}
 }
@@ -293,7 +293,7 @@ func (fr *foldRunner) send(l *LoadRequest) {
 func (fr *foldRunner) emit(b *binding, f *fold, t *Task) {
 	b.attachment.tasks[t.ID] = &activeTask{id: t.ID, binding: b, fold: f, startedAt: fr.now.UnixNano()}
 	b.attachment.credit--
-	f.kind.inFlight++
+	b.quota.inFlight++
 	fr.out.emit(b.attachment, t)
 }
 

@@ -61,6 +61,7 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 			Profile: b.profile.ID, Unreadable: b.conf.unreadable, States: b.conf.stateEncoding(),
 			Converts: len(b.conf.oldStates().Versions) > 0,
 		}
+		b.quota = k.quotaOf(identity.node)
 		a.bindings = append(a.bindings, b)
 		if p.cfg.Refold {
 			k.suspendHandlers()
@@ -81,12 +82,12 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 	return a, nil
 }
 
-// identify returns the IDs, the name and the seed of a new attachment. A secondary inherits them from its primary.
+// identify returns the IDs, name, seed and node of a new attachment. A secondary inherits them from its primary.
 func (p *handlerPool) identify(a *Attachment) (process, error) {
 	id := mix(hashOf(p.cfg.IDPrefix) + a.id)
 	if a.isSecondary() {
 		primary, err := p.primaryOf(a.hello)
-		return process{ID: id, Primary: primary.ID, Name: primary.Name, Seed: primary.Seed}, err
+		return process{ID: id, Primary: primary.ID, Name: primary.Name, Seed: primary.Seed, node: primary.node}, err
 	}
 	name := p.uniqueName(a)
 	seed := hashOf(name)

@@ -191,6 +191,27 @@ func (r *replicas) checkCounts(want int) {
 	}
 }
 
+func TestLeaderHasCapacityOfAllPrimaries(t *testing.T) {
+	r := newReplicas(t)
+	homes := map[*Attachment]int{}
+	for _, nodes := range [][]int{{0}, {1, 0}, {1, 0}, {2, 0}} {
+		homes[r.start(nodes...)[0]] = nodes[0]
+	}
+	leader := r.nodes[0]
+	k := leader.core.entities.kinds["k"]
+	k.conf.Concurrency, k.conf.Queue = 2, 20
+	for key := range 100 {
+		leader.send(fmt.Sprint(key))
+	}
+	var tasks [3]int
+	for a, home := range homes {
+		tasks[home] += len(a.tasks)
+	}
+	if tasks != [3]int{2, 2, 2} || k.queued != 60 {
+		t.Fatalf("%d commands are queued, and the tasks by node of the primary are %v", k.queued, tasks)
+	}
+}
+
 func TestInvitationsBackOff(t *testing.T) {
 	r := newReplicas(t)
 	p := r.start(0, 1)

@@ -26,7 +26,7 @@ type kind struct {
 	folds       []*fold            // likewise for folds
 	queued      int                // number of unfinished commands and past-state reads
 	batchReads  int                // number of reads with InBatch among those
-	inFlight    int                // concurrency slots in use: tasks and loads in flight
+	quotas      []*quota           // never removed, since a load can outlast its handler
 
 	trial         *trial    // the latest trial of a command, which may block the other suspects
 	suspects      []*entity // entities whose next command is a suspect that waits for that trial
@@ -46,6 +46,7 @@ type binding struct {
 	kind       *kind
 	conf       *KindConfig
 	profile    *profile
+	quota      *quota
 	process    process   // its entry in the fleet
 	waiting    []*entity // entities waiting for credit or a concurrency slot
 	folds      []*fold   // likewise for folds
@@ -73,7 +74,7 @@ func (k *kind) queueLimit() int {
 	if k.conf == nil {
 		return defaultQueue
 	}
-	return k.conf.Queue
+	return k.conf.Queue * max(1, k.countQuotas())
 }
 
 // entityQueueLimit returns the maximum number of unfinished commands for one entity of the kind.
@@ -84,7 +85,7 @@ func (k *kind) entityQueueLimit() int {
 	return k.conf.EntityQueue
 }
 
-// concurrency returns the maximum number of tasks and loads that the kind may have in flight.
+// concurrency returns the maximum number of tasks and loads that each quota of the kind may have in flight.
 func (k *kind) concurrency() int {
 	if k.conf == nil {
 		return defaultConcurrency
@@ -104,10 +105,10 @@ func (k *kind) admit(call *Call) error {
 	return k.fleet.errNoCommand(call)
 }
 
-// hasCapacity reports whether a new task may be started: the handler has credit left, and the kind has a free
+// hasCapacity reports whether a new task may be started: the handler has credit left, and its quota has a free
 // concurrency slot.
 func (b *binding) hasCapacity() bool {
-	return b.attachment.credit > 0 && b.kind.inFlight < b.kind.concurrency()
+	return b.attachment.credit > 0 && b.quota.inFlight < b.kind.concurrency()
 }
 
 // hasPeers reports whether the binding's kind has another handler process that is responsive.

@@ -45,7 +45,7 @@ func (l *LoadRequest) continues(revision uint64) bool {
 // release returns the handler's credit and the kind's concurrency slot that were reserved for the load, and marks its
 // entity as no longer loading.
 func (l *LoadRequest) release() {
-	l.binding.kind.inFlight--
+	l.binding.quota.inFlight--
 	delete(l.binding.attachment.loads, l)
 	if l.binding.attachment.credit++; l.entity != nil {
 		l.entity.loading = nil
@@ -66,7 +66,7 @@ func (x *executor) load(e *entity, b *binding) {
 		l.warmSession, l.Spec.After = e.session, e.revision
 	}
 	b.attachment.credit--
-	b.kind.inFlight++
+	b.quota.inFlight++
 	e.loading, e.barrier = l, false
 	x.out.step.Loads = append(x.out.step.Loads, l)
 }

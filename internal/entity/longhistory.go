@@ -28,7 +28,7 @@ func (x *executor) sendHistory(e *entity, b *binding, t *Task) {
 	e.session, e.staleSession, e.task = t.Session, 0, active
 	b.attachment.tasks[t.ID] = active
 	b.attachment.credit--
-	b.kind.inFlight++
+	b.quota.inFlight++
 	x.out.emit(b.attachment, t)
 }
 

@@ -33,7 +33,9 @@ func (c *Core) Stats() Stats {
 	s := Stats{Entities: c.entities.count, Bytes: c.entities.bytes, Handlers: c.countPrimaries()}
 	for _, k := range c.entities.kinds {
 		s.Pending += k.queued
-		s.InFlight += k.inFlight
+		for _, q := range k.quotas {
+			s.InFlight += q.inFlight
+		}
 	}
 	s.Serving = c.entities.serving()
 	return s

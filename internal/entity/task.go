@@ -38,7 +38,7 @@ func (t *activeTask) overdue(now time.Time) bool {
 // to process or requeue.
 func (t *activeTask) remove() {
 	delete(t.binding.attachment.tasks, t.id)
-	t.binding.kind.inFlight--
+	t.binding.quota.inFlight--
 	if t.entity != nil {
 		t.entity.task = nil
 	}
@@ -82,7 +82,7 @@ func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 	active.id, active.credit, e.session, e.staleSession = t.ID, active.numCommands, t.Session, 0
 	b.attachment.tasks[t.ID] = active
 	b.attachment.credit -= active.numCommands
-	b.kind.inFlight++
+	b.quota.inFlight++
 	e.task = active
 	if b.conf.SnapshotInterval > 0 {
 		t.StateAt = e.snapshotAt + b.conf.SnapshotInterval
