@@ -46,15 +46,15 @@ type store interface {
 	apply(ctx context.Context, caller int, changes []change) error
 	// balance returns a balance that reflects all acknowledged changes.
 	balance(ctx context.Context, caller, id int) (int64, error)
-	// changes returns the number of stored changes.
-	changes(ctx context.Context) (int64, error)
+	// checksum adds the account's number plus one for each stored change, so that a duplicate does not hide a loss.
+	checksum(ctx context.Context) (int64, error)
 }
 
 // bank runs the workloads against a store, and verifies it against the acknowledged changes.
 type bank struct {
 	store
-	suffix       string // of its results' names
-	acknowledged *atomic.Int64
+	suffix       string        // of its results' names
+	acknowledged *atomic.Int64 // a checksum
 	balances     []atomic.Int64
 }
 
@@ -74,7 +74,7 @@ func (b *bank) write(ctx context.Context, caller int, changes ...change) error {
 		return err
 	}
 	for _, c := range changes {
-		b.acknowledged.Add(1)
+		b.acknowledged.Add(int64(c.id) + 1)
 		b.balances[c.id].Add(c.amount)
 	}
 	return nil
@@ -150,9 +150,9 @@ func (b *bank) queryDuringCommands(ctx context.Context, warmup, duration time.Du
 func (b *bank) verify(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	stored, err := b.changes(ctx)
+	stored, err := b.checksum(ctx)
 	if want := b.acknowledged.Load(); err == nil && stored != want {
-		return fmt.Errorf("%d changes were acknowledged, but %d were stored", want, stored)
+		return fmt.Errorf("the checksum of the stored changes is %d, want %d", stored, want)
 	}
 	return err
 }

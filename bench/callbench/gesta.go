@@ -26,7 +26,7 @@ var accounts = &client.Entity[account, deposit, deposit]{
 // gestaStore implements store with entities and a view of their states.
 type gestaStore struct {
 	db       *client.Client
-	position string // includes the changes that were last counted
+	position string // includes the changes of the last checksum
 }
 
 // openGesta connects to the nodes, attaches the handler and creates the view.
@@ -76,8 +76,8 @@ func (s *gestaStore) balance(ctx context.Context, _, id int) (int64, error) {
 	return onlyInt(s.db.Query(ctx, balanceQuery(id, "")))
 }
 
-func (s *gestaStore) changes(ctx context.Context) (int64, error) {
-	r, err := s.db.Query(ctx, client.Query{SQL: "select sum(version) from accounts"})
+func (s *gestaStore) checksum(ctx context.Context) (int64, error) {
+	r, err := s.db.Query(ctx, client.Query{SQL: "select sum(version * (cast(key as integer) + 1)) from accounts"})
 	if err == nil {
 		s.position = r.Position
 	}

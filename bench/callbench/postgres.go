@@ -75,8 +75,8 @@ func (s *postgresStore) balance(ctx context.Context, caller, id int) (n int64, e
 	return n, err
 }
 
-func (s *postgresStore) changes(ctx context.Context) (n int64, err error) {
-	err = s.conns[0].QueryRow(ctx, "select sum(version)::bigint from accounts").Scan(&n)
+func (s *postgresStore) checksum(ctx context.Context) (n int64, err error) {
+	err = s.conns[0].QueryRow(ctx, "select sum(version * (id + 1))::bigint from accounts").Scan(&n)
 	return n, err
 }
 

@@ -13,7 +13,7 @@ import (
 // samplesPerRound is how often the lag and the memory are read in each round.
 const samplesPerRound = 20
 
-// measureSustained runs the mixed workload in consecutive rounds, and never lets the view catch up in between.
+// measureSustained runs the mixed workload in consecutive rounds, and does not wait for the view in between.
 func measureSustained(ctx context.Context, c config) error {
 	gesta, b, err := openGestaBank(ctx, c.addr, "", c.accounts)
 	if err != nil {

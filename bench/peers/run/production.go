@@ -50,8 +50,9 @@ func (b *bench) sustained(ctx context.Context) error {
 	settings := fmt.Sprintf("%d consecutive rounds of %v", b.rounds, duration)
 	return b.linkedSection(ctx, report.Sustained, settings, func(ctx context.Context, s linkedSection) error {
 		return s.withPinnedCluster(ctx, func(c *gesta.Cluster) error {
-			return s.recordOutput(s.tool(ctx, "callbench", "sustained", "--addr", c.FollowerFirstAddrs(),
+			err := s.recordOutput(s.tool(ctx, "callbench", "sustained", "--addr", c.FollowerFirstAddrs(),
 				"--rounds", b.rounds, "--duration", duration))
+			return errors.Join(err, c.CheckLeaders(ctx))
 		})
 	})
 }

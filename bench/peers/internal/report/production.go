@@ -16,8 +16,8 @@ var productionLayout = sectionLayout{Production, "Production setup",
 		"JSON event of about 220 bytes and changes a balance, and a transaction does so for two accounts. With " +
 		"PostgreSQL, both take two round trips: one locks and reads the rows, and the other writes and commits. A " +
 		"*single statement* takes one, because it computes the balance in SQL. A query reads one balance, from a view " +
-		"of states or from the primary, and every result is verified. Python uses asyncio and, for PostgreSQL, asyncpg. " +
-		"That driver cannot pipeline different statements, so its commands read without a lock and write conditionally.\n\n" +
+		"of states or from the primary, and must reflect every acknowledged write. Python uses asyncio. " +
+		"asyncpg cannot pipeline different statements, so its commands read without a lock and write conditionally.\n\n" +
 		"All processes share one machine and disk, so the CPU limits the rates with 64 callers. The relay's share of " +
 		"it grows with the number of messages, which favors a system that batches them.",
 	productionRows()}
@@ -78,7 +78,7 @@ func postgresRow(key, variant, workload, unit string) row {
 }
 
 var sustainedLayout = sectionLayout{Sustained, "Queries during continuous writes",
-	"The Go application of the [production setup](#production-setup) queries beside 63 writers, which never pause. " +
+	"The Go application of the [production setup](#production-setup) queries beside 63 continuous writers. " +
 		"The lag and the memory are the highest that any node reported in a round.",
 	[]row{
 		{key: "mixed", workload: "commands", unit: "/s"},
