@@ -109,7 +109,7 @@ func (ew *entityWorker[S, C, E]) acquire(t *handling.Task) *entityCopy[S] {
 	if t.Base == handling.Cold {
 		h := &entityCopy[S]{session: t.Session}
 		h.busy, h.key, h.owner = true, strings.Clone(t.Key), ew // the key points into a frame buffer
-		if t.Session == 0 { // a read of a past state leaves the entity's session intact
+		if t.Session == 0 {                                     // a read of a past state leaves the entity's session intact
 			return h
 		}
 		if old != nil {
