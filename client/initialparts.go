@@ -78,10 +78,14 @@ func (p *initialParts) add(path statePath, a, b reflect.Value, pinned bool, seen
 	if j.unmarshals && a.Kind() == reflect.Struct && !pinned && !overlap(a, b, 0) {
 		_ = withoutPanic(func() error { return p.addCollection(path) }) // a snapshot then reports the problem
 	}
+	outerTargets := p.targets
 	for i := range j.fields {
 		if f := &j.fields[i]; f.role == fieldStored {
 			p.add(append(slices.Clip(path), f), f.of(a), f.of(b), pinned, seen)
 		}
+	}
+	if j.marshals { // it may lock or omit the targets of its fields
+		p.targets = outerTargets
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -339,5 +340,40 @@ func TestSettingDoesNotBringAStaleIndex(t *testing.T) {
 	s, err := kind.ReadState(EntityState{Type: kind.Kind, Data: []byte(`[1]`)})
 	if err != nil || s.index != nil || len(s.items) != 1 {
 		t.Errorf("want one item and a nil index, got %#v, %v", s, err)
+	}
+}
+
+// usage is stored by name, so a program can update it under a lock of its own.
+type usage struct{ Calls int }
+
+func (*usage) MarshalText() ([]byte, error) { return []byte("usage"), nil }
+
+// unstored omits its field from its JSON.
+type unstored struct{ Calls *int }
+
+func (unstored) MarshalJSON() ([]byte, error) { return []byte("{}"), nil }
+
+func TestRejectionLeavesSharedDataThatMayHaveALock(t *testing.T) {
+	type guarded struct {
+		*sync.Mutex
+		Calls int
+	}
+	named, nested, locked, hidden := &usage{}, &boxed[usage]{}, &guarded{Mutex: new(sync.Mutex)}, new(0)
+	for name, test := range map[string]struct {
+		state any
+		calls *int
+	}{
+		"own marshaler":   {boxed[*usage]{named}, &named.Calls},
+		"inner marshaler": {nested, &nested.X.Calls},
+		"outer marshaler": {unstored{hidden}, hidden},
+		"pointer to lock": {locked, &locked.Calls},
+	} {
+		parts := cmp.Or(findInitialParts(func() any { return test.state }), &initialParts{})
+		saved := parts.targets.save()
+		*test.calls = 1
+		parts.targets.restore(saved)
+		if *test.calls != 1 {
+			t.Errorf("%s: an update during a rejected command was undone", name)
+		}
 	}
 }

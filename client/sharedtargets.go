@@ -3,6 +3,7 @@ package client
 import (
 	"math/big"
 	"reflect"
+	"sync"
 )
 
 // maxSharedTargetBytes limits the JSON size of an object that is saved before each command.
@@ -22,9 +23,8 @@ func (targets *sharedTargets) add(v reflect.Value) {
 		return
 	}
 	*targets = append(*targets, v)
-	j := jsonTypeOf(v.Type())
-	for _, f := range j.fields {
-		if field := f.of(v); f.role == fieldStored && !j.marshals && field.Kind() == reflect.Pointer {
+	for _, f := range jsonTypeOf(v.Type()).fields {
+		if field := f.of(v); f.role == fieldStored && field.Kind() == reflect.Pointer {
 			targets.add(field.Elem())
 		}
 	}
@@ -54,8 +54,14 @@ func (targets sharedTargets) restore(saved []reflect.Value) {
 }
 
 // isPlainData reports whether a type, apart from the targets of its pointers, has only exported data, and so no lock.
+// A marshaler may take a lock, or omit the data that one guards.
 func isPlainData(t reflect.Type, depth int) bool {
+	if jsonTypeOf(t).marshals {
+		return t == timeType
+	}
 	switch t.Kind() {
+	case reflect.Pointer:
+		return !implements[sync.Locker](t)
 	case reflect.Func, reflect.Interface, reflect.Chan:
 		return false
 	case reflect.Array, reflect.Slice, reflect.Map:
@@ -63,7 +69,7 @@ func isPlainData(t reflect.Type, depth int) bool {
 	case reflect.Struct:
 		for f := range t.Fields() {
 			if !f.IsExported() || f.Tag.Get("json") == "-" || !isPlainData(f.Type, depth) {
-				return t == timeType
+				return false
 			}
 		}
 	}
