@@ -43,10 +43,10 @@ func TestFollowerHidesLossOfLeader(t *testing.T) {
 				// A failure of the second attempt says nothing about the first.
 				commands.Go(func() { c.wantStatus(http.StatusGatewayTimeout, "POST", "b/commands/Deposit", `{"N":-1}`) })
 				c.Await("both commands are in flight", func() bool { return deciding.Load() >= 2 })
+				muted.Store(true) // also for a crash, which closes the connections one at a time
 				if fault == "crash" {
 					c.Crash("n1")
 				} else {
-					muted.Store(true)
 					defer c.Crash("n1")
 				}
 				resume()
