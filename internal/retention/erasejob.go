@@ -409,20 +409,23 @@ func (e *eraseJob) notifyHidden() {
 	e.changed = make(chan struct{})
 }
 
-// waitHidden waits until the events of all erasures up to an offset are hidden from readers.
-func (e *eraseJob) waitHidden(ctx context.Context, offset uint64) error {
+// waitHidden waits until the events of all erasures up to an offset are hidden from readers. It returns false if ctx or
+// the term ends first.
+func (e *eraseJob) waitHidden(ctx context.Context, offset uint64) bool {
 	for {
 		e.mu.Lock()
 		removed, changed := e.hiddenUpTo, e.changed
 		e.mu.Unlock()
 		if removed >= offset {
-			return nil
+			return true
 		}
 		e.w.wake()
 		select {
 		case <-changed:
+		case <-e.w.ended:
+			return false
 		case <-ctx.Done():
-			return ctx.Err()
+			return false
 		}
 	}
 }

@@ -396,11 +396,8 @@ func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) 
 	defer cancel()
 	for shard, offset := range newest {
 		w := s.r.workers.get(shard)
-		if offset == 0 || w == nil || w.eraseJob.waitHidden(ctx, offset) != nil {
-			continue
-		}
-		for i := range all {
-			all[i].Removed = all[i].Removed || all[i].Shard == shard
+		if offset > 0 && w != nil {
+			w.awaitHidden(ctx, offset, all)
 		}
 	}
 	return all, nil

@@ -93,6 +93,7 @@ type Worker struct {
 
 	parent      *Retention
 	changed     <-chan struct{} // closed when the policies may have changed
+	ended       <-chan struct{} // closed when the term ends
 	nextRoundIn time.Duration
 	tracker     clockTracker
 	running     *job // the job whose round is in progress
@@ -149,6 +150,7 @@ const changeDelayPerPolicy = 100 * time.Microsecond
 // RunOnLeader runs the jobs on a shard's leader until ctx is done.
 func (r *Retention) RunOnLeader(ctx context.Context, number uint32, log Log, replica *shard.Shard) {
 	w := &Worker{Options: r.o, Number: number, Log: log, Shard: replica, Logger: r.o.Logger.With("shard", number), parent: r, wakeCh: make(chan struct{}, 1)}
+	w.ended = ctx.Done()
 	all := newJobs(w)
 	defer replica.BeforeRemoval(nil)
 	defer r.workers.add(w)()
