@@ -15,6 +15,7 @@ type confirmations struct {
 	rep *replica.Replica
 	out *Step // receives the completed results
 
+	term             uint64             // the term of the last role change
 	confirm          uint64             // number of the newest round requested
 	parked           []*readBarrier     // barriers waiting for a leader
 	followerBarriers []*followerBarrier // barriers that this follower has sent to the leader
@@ -57,10 +58,17 @@ func (c *confirmations) roundSucceeded(n, index uint64) {
 }
 
 // leaderChanged fails the pending replies, which may depend on entries that will never commit, and makes the
-// unconfirmed follower barriers wait for the next leader.
-func (c *confirmations) leaderChanged() {
+// unconfirmed follower barriers wait for the next leader. A deposed leader's barriers wait too if a peer has started a
+// new term. Otherwise this replica may be isolated, and its callers should try another node.
+func (c *confirmations) leaderChanged(term uint64) {
+	isNewTerm := term > c.term
+	c.term = term
 	for _, a := range c.replies {
-		a.fail(errs.New(errs.NoLeader, "leadership changed before the append's result was confirmed; nothing was written, retry"))
+		if q, isBarrier := a.to.(*readBarrier); isBarrier && isNewTerm {
+			c.parked = append(c.parked, q)
+			continue
+		}
+		a.fail(errs.New(errs.NoLeader, "leadership changed before the result was confirmed; nothing was written, retry"))
 		c.out.Done = append(c.out.Done, a.to)
 	}
 	c.replies = nil

@@ -236,7 +236,7 @@ func (c *Core) RoleChanged(term uint64, role replica.Role, leader uint64) {
 	// A held task stays held until the resolver returns it.
 	c.serving, c.termApplied = false, false
 	c.proposed.reset(c.lastOffset, c.lastTime)
-	c.confirms.leaderChanged()
+	c.confirms.leaderChanged(term)
 	c.cfg.Logger.Info("role changed", "term", term, "role", role.String(), "leader", c.cfg.nodeOf(leader))
 }
 
