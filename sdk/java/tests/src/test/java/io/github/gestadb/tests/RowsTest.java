@@ -20,6 +20,8 @@ import io.github.gestadb.test.GestaExtension;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 import java.math.BigDecimal;
+import java.sql.Date;
+import java.sql.Time;
 import java.sql.Timestamp;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -34,6 +36,7 @@ import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Random;
 import java.util.Set;
+import java.util.TimeZone;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
@@ -43,6 +46,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import tools.jackson.databind.annotation.JsonDeserialize;
 import tools.jackson.databind.util.StdConverter;
@@ -327,5 +331,24 @@ class RowsTest {
         return assertThrows(GestaException.class, () -> one(type, sql, parameters))
                 .details()
                 .get("field");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"America/New_York", "Asia/Tokyo"})
+    void readsJdbcTypesInTheZoneOfTheJvm(String zone) {
+        record Slot(Date day, Time start) {}
+        TimeZone previous = TimeZone.getDefault();
+        TimeZone.setDefault(TimeZone.getTimeZone(zone));
+        try {
+            var slot = new Slot(Date.valueOf("2020-01-02"), Time.valueOf("03:04:05"));
+            assertEquals(slot.day(), one(Date.class, "select '2020-01-02'"));
+            assertEquals(slot.start(), one(Time.class, "select '03:04:05'"));
+            assertEquals(slot, one(Slot.class, "select ?1 day, ?1 start", "2020-01-02 03:04:05"));
+            assertEquals(slot, one(Slot.class, "select ? day, ? start", slot.day(), slot.start()));
+            assertEquals(slot.start(), one(Time.class, "select ?", DAY.atTime(3, 4, 5).atZone(ZoneId.of(zone))));
+            assertEquals(Timestamp.from(TIME), one(Timestamp.class, "select ?", TIME));
+        } finally {
+            TimeZone.setDefault(previous);
+        }
     }
 }

@@ -43,6 +43,9 @@ public final class RowJson {
 
     /** Returns the names of the fields that columns can set, unless the type is a single value. */
     public static Optional<List<String>> fields(Class<?> type) {
+        if (TimeColumn.supports(type)) { // Jackson treats java.sql.Time as a bean.
+            return Optional.empty();
+        }
         return Json.properties(Json.mapper().constructType(type))
                 .or(() -> builderProperties(type))
                 .map(all -> all.stream().map(SettableBeanProperty::getName).toList());

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 
 import com.fasterxml.jackson.annotation.JsonFormat;
+import java.sql.Time;
 import java.sql.Timestamp;
 import java.time.DateTimeException;
 import java.time.Instant;
@@ -12,6 +13,7 @@ import java.time.LocalDateTime;
 import java.time.LocalTime;
 import java.time.OffsetDateTime;
 import java.time.YearMonth;
+import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.Date;
 import java.util.Map;
@@ -52,6 +54,9 @@ final class TimeColumn extends DelegatingDeserializer {
             "java.sql.Timestamp",
             time -> Timestamp.from(time.toInstant()));
 
+    private static final String SQL_DATE = "java.sql.Date";
+    private static final String SQL_TIME = "java.sql.Time";
+
     private final Class<?> type;
 
     /** Whether the field declares a format, which takes precedence for the values that it can read. */
@@ -64,7 +69,8 @@ final class TimeColumn extends DelegatingDeserializer {
     }
 
     static boolean supports(Class<?> type) {
-        return FROM_TIME.containsKey(type.getName());
+        String name = type.getName();
+        return FROM_TIME.containsKey(name) || name.equals(SQL_DATE) || name.equals(SQL_TIME);
     }
 
     @Override
@@ -81,11 +87,10 @@ final class TimeColumn extends DelegatingDeserializer {
 
     @Override
     public Object deserialize(JsonParser input, DeserializationContext context) {
-        ZonedDateTime time = input.hasToken(JsonToken.VALUE_STRING) ? parse(input.getString()) : null;
-        if (time == null) {
+        Object converted = input.hasToken(JsonToken.VALUE_STRING) ? parse(input.getString()) : null;
+        if (converted == null) {
             return super.deserialize(input, context);
         }
-        Object converted = requireNonNull(FROM_TIME.get(type.getName())).apply(time);
         try {
             return hasFormat ? super.deserialize(input, context) : converted;
         } catch (DatabindException e) {
@@ -93,7 +98,7 @@ final class TimeColumn extends DelegatingDeserializer {
         }
     }
 
-    private static @Nullable ZonedDateTime parse(String text) {
+    private @Nullable Object parse(String text) {
         Matcher parts = TIME.matcher(text);
         if (!parts.matches()) {
             return null;
@@ -101,9 +106,24 @@ final class TimeColumn extends DelegatingDeserializer {
         String clock = requireNonNullElse(parts.group(2), "00:00");
         String zone = requireNonNullElse(parts.group(3), "Z");
         try {
-            return ZonedDateTime.parse(parts.group(1) + "T" + clock + zone);
+            return convert(ZonedDateTime.parse(parts.group(1) + "T" + clock + zone), parts.group(3) != null);
         } catch (DateTimeException e) {
             return null;
         }
+    }
+
+    /** JDBC's Date and Time are in the JVM's zone, so reading text without an offset as UTC would shift them. */
+    private Object convert(ZonedDateTime time, boolean hasOffset) {
+        if (type.getName().equals(SQL_DATE)) {
+            // A stored Date is an instant, which must be read back unchanged.
+            return hasOffset
+                    ? new java.sql.Date(time.toInstant().toEpochMilli())
+                    : java.sql.Date.valueOf(time.toLocalDate());
+        }
+        if (type.getName().equals(SQL_TIME)) {
+            ZonedDateTime local = hasOffset ? time.withZoneSameInstant(ZoneId.systemDefault()) : time;
+            return Time.valueOf(local.toLocalTime());
+        }
+        return requireNonNull(FROM_TIME.get(type.getName())).apply(time);
     }
 }
