@@ -1,5 +1,6 @@
 package io.github.gestadb;
 
+import io.github.gestadb.internal.data.BeanDefaults;
 import io.github.gestadb.internal.data.Json;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.internal.rows.RowJson;
@@ -27,6 +28,7 @@ final class RowMapper<T> implements Function<Row, T> {
 
     private final Class<T> type;
     private final ObjectReader reader;
+    private final ObjectReader columnsReader;
     private final boolean hasFields;
     private final Map<String, Integer> columnOfField = new LinkedHashMap<>();
     private final List<String> pendingWarnings = new ArrayList<>();
@@ -41,6 +43,7 @@ final class RowMapper<T> implements Function<Row, T> {
         }
         this.type = type;
         this.reader = RowJson.readerFor(type);
+        this.columnsReader = BeanDefaults.forColumns(reader);
         this.hasFields = fields.isPresent();
         fields.orElse(List.of()).forEach(field -> match(field, columns));
         this.mayBeDocument = columns.size() == 1 && columnOfField.isEmpty();
@@ -75,9 +78,10 @@ final class RowMapper<T> implements Function<Row, T> {
     @Override
     public T apply(Row row) {
         try {
-            JsonNode json = toJson(row);
+            boolean single = !hasFields || (mayBeDocument && isObject(row.getValues(0)));
+            JsonNode json = single ? toJson(row.getValues(0)) : toJson(row);
             @SuppressWarnings("unchecked") // Class.cast would refuse a primitive type.
-            T value = json.isNull() ? null : (T) Json.fromTree(reader, json);
+            T value = json.isNull() ? null : (T) Json.fromTree(single ? reader : columnsReader, json);
             if (value == null) {
                 throw Wire.invalid("row", "the value is NULL; use coalesce(), or a record with an Optional");
             }
@@ -93,9 +97,6 @@ final class RowMapper<T> implements Function<Row, T> {
     }
 
     private JsonNode toJson(Row row) {
-        if (!hasFields || (mayBeDocument && isObject(row.getValues(0)))) {
-            return toJson(row.getValues(0));
-        }
         logWarnings();
         ObjectNode object = NODES.objectNode();
         columnOfField.forEach((field, column) -> object.set(field, toJson(row.getValues(column))));

@@ -351,4 +351,23 @@ class RowsTest {
             TimeZone.setDefault(previous);
         }
     }
+
+    public static final class Price {
+        public String currency = "EUR";
+        public int limit = 5;
+
+        public Price() {}
+
+        public Price(String currency, int limit) {
+            this.currency = currency;
+            this.limit = limit;
+        }
+    }
+
+    @Test
+    void keepsTheInitialValueOfAFieldWithoutAColumn() {
+        assertEquals("EUR", one(Price.class, "select 1 as `limit`").currency);
+        assertEquals(5, one(Price.class, "select 'USD' currency").limit);
+        assertNull(one(Price.class, "select null currency").currency);
+    }
 }

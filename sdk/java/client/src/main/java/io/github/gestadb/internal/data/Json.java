@@ -129,7 +129,7 @@ public final class Json {
         return storedFormat()
                 .annotationIntrospector(new Conventions(refusesConverters))
                 // The deserializers of an earlier module wrap those of a later one.
-                .addModules(properties, formats, ExactScalars.module(), collections)
+                .addModules(properties, formats, ExactScalars.module(), collections, BeanDefaults.module())
                 .addModules(KOTLIN)
                 .addModules(modules)
                 .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
