@@ -2,6 +2,7 @@ package io.github.gestadb;
 
 import com.google.protobuf.ByteString;
 import io.github.gestadb.internal.data.Json;
+import io.github.gestadb.internal.data.Types;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.v1.Row;
 import io.github.gestadb.v1.Value;
@@ -34,6 +35,8 @@ final class SqlValues {
             encoded.setBlob(ByteString.copyFrom(bytes));
         } else if (value instanceof Instant || value instanceof OffsetDateTime || value instanceof ZonedDateTime) {
             encoded.setTimestamp(Wire.timestamp(Instant.from((TemporalAccessor) value)));
+        } else if (Types.isInfinite(value)) { // Its JSON would be compared as text.
+            throw Wire.invalid("data", "a parameter cannot be infinite; use Double.MAX_VALUE");
         } else if (value != null) {
             setFromJson(encoded, Data.of(value).as(JsonNode.class));
         }

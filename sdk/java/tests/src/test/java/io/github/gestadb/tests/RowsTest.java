@@ -370,4 +370,9 @@ class RowsTest {
         assertEquals(5, one(Price.class, "select 'USD' currency").limit);
         assertNull(one(Price.class, "select null currency").currency);
     }
+
+    @Test
+    void doesNotBindInfinityAsText() {
+        assertThrows(GestaException.class, () -> one(Boolean.class, "select 1 > ?", Double.NEGATIVE_INFINITY));
+    }
 }

@@ -1,5 +1,7 @@
 package io.github.gestadb.internal.data;
 
+import static java.util.Objects.requireNonNull;
+
 import io.github.gestadb.GestaException;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
@@ -14,9 +16,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.PriorityBlockingQueue;
-import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.ReadWriteLock;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -36,7 +35,7 @@ final class Comparison {
     }
 
     /**
-     * Reports whether the copy also has the values of the fields that Jackson is configured to ignore.
+     * Reports whether the copy also has the values of the ignored fields and the helper objects.
      *
      * @throws GestaException if any other value differs
      */
@@ -84,21 +83,8 @@ final class Comparison {
         } else if (!layout.slots().isEmpty()) {
             compareInstances(layout, original, copy);
         } else {
-            require(original.equals(copy) || areEquivalent(original, copy), "the value would change");
+            require(original.equals(copy) || Helpers.areEquivalent(original, copy), "the value would change");
         }
-    }
-
-    /** Compares values of one class that has neither accessible fields nor a useful {@code equals}. */
-    private static boolean areEquivalent(Object original, Object copy) {
-        if (original instanceof Pattern a && copy instanceof Pattern b) {
-            return a.pattern().equals(b.pattern()) && a.flags() == b.flags();
-        }
-        Class<?> type = original.getClass();
-        boolean lock = type == Object.class || original instanceof Lock || original instanceof ReadWriteLock;
-        boolean empty = !Types.isPlatform(type)
-                && !(original instanceof Enum)
-                && Types.members(type).isEmpty();
-        return lock || empty || type.isHidden();
     }
 
     private void requireSameClass(Object original, Object copy) {
@@ -241,6 +227,9 @@ final class Comparison {
             }
             if (member.ignored()) {
                 complete &= Objects.deepEquals(slot.get(original), slot.get(copy));
+            } else if (!slot.stored() && Helpers.areOpaque(slot.get(original), slot.get(copy))) {
+                complete = false;
+                warn(requireNonNull(slot.get(original)), "is not stored, so a state with it takes no snapshot; make it static");
             } else {
                 compareField(original.getClass(), member.name(), slot.get(original), slot.get(copy));
             }

@@ -1,5 +1,6 @@
 package io.github.gestadb.internal.data;
 
+import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.annotation.Nulls;
@@ -113,6 +114,30 @@ final class Conventions extends JacksonAnnotationIntrospector {
     public @Nullable Object findValueInstantiator(MapperConfig<?> config, AnnotatedClass type) {
         Object own = super.findValueInstantiator(config, type);
         return own == null ? SortedCollections.instantiator(type.getRawType()) : own;
+    }
+
+    /** A constant is stored by name, unless the enum's creator recognizes only its {@code toString()}. */
+    @Override
+    public String[] findEnumValues(MapperConfig<?> config, AnnotatedClass type, Enum<?>[] constants, String[] names) {
+        String[] stored = super.findEnumValues(config, type, constants, names);
+        if (type.getFactoryMethods().stream().noneMatch(method -> method.hasAnnotation(JsonCreator.class))) {
+            return stored;
+        }
+        for (int i = 0; i < constants.length; i++) {
+            Enum<?> constant = constants[i];
+            if (stored[i] == null && !decodesTo(constant.name(), constant) && decodesTo(constant.toString(), constant)) {
+                stored[i] = constant.toString();
+            }
+        }
+        return stored;
+    }
+
+    private static boolean decodesTo(String text, Enum<?> constant) {
+        try {
+            return constant.equals(Json.lenientMapper().convertValue(text, constant.getDeclaringClass()));
+        } catch (RuntimeException e) { // The creator refuses the text.
+            return false;
+        }
     }
 
     @Override

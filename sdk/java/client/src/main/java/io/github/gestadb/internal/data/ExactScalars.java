@@ -107,6 +107,10 @@ final class ExactScalars {
             if (integer && handledType() == long.class && input.getNumberType() == JsonParser.NumberType.INT) {
                 return (T) Long.valueOf(input.getLongValue()); // avoids a string in the most frequent case
             }
+            Number infinity = input.hasToken(JsonToken.VALUE_STRING) ? infinity(input.getString()) : null;
+            if (infinity != null) {
+                return (T) infinity;
+            }
             boolean quoted =
                     quotable && input.hasToken(JsonToken.VALUE_STRING) && input.getStringLength() <= MAX_DIGITS;
             if (!quoted && !input.currentToken().isNumeric()) {
@@ -117,6 +121,18 @@ final class ExactScalars {
             } catch (NumberFormatException e) {
                 return context.reportInputMismatch(this, "the number does not fit");
             }
+        }
+
+        /** JSON has no infinite number, so Jackson writes a string. */
+        private @Nullable Number infinity(String text) {
+            if (!text.equals("Infinity") && !text.equals("-Infinity")) {
+                return null;
+            }
+            Class<?> type = handledType();
+            if (type == float.class || type == Float.class) {
+                return Float.valueOf(text);
+            }
+            return type == double.class || type.isAssignableFrom(Double.class) ? Double.valueOf(text) : null;
         }
 
         @Override

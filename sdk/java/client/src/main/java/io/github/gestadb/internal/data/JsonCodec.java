@@ -90,6 +90,8 @@ final class JsonCodec extends Codec<Object> {
             }
         } else if (value instanceof Optional<?> optional) {
             verifyElements(path, optional.orElse(null));
+        } else if (Types.isInfinite(value)) {
+            throw Wire.invalid(path, "cannot store " + path + ": infinity would be read as a string; use a record");
         } else if (value != null) {
             Codec.<Object>of(Types.of(value)).encode(path, value);
         }

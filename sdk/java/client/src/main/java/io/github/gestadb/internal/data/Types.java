@@ -96,6 +96,10 @@ public final class Types {
         return value instanceof String || value instanceof Long || value instanceof Integer || value instanceof Boolean;
     }
 
+    public static boolean isInfinite(@Nullable Object value) {
+        return (value instanceof Double real && real.isInfinite()) || (value instanceof Float single && single.isInfinite());
+    }
+
     static boolean isKotlin(Class<?> type) {
         return Stream.of(type.getAnnotations())
                 .anyMatch(annotation -> annotation.annotationType().getName().equals("kotlin.Metadata"));
