@@ -154,19 +154,21 @@ final class Comparison {
         }
     }
 
-    /** Refuses the loss of a comparator, and warns if a collection would behave differently in another way. */
+    /** Warns if a collection would behave differently. Outside a state, the loss of a comparator is refused. */
     private void compareBehavior(Object original, Object copy) {
         boolean unspecified = Containers.isConstant(original) || Containers.isHashed(original);
         if (unspecified || (!state && Containers.hasDefaultClass(original) && Containers.hasDefaultClass(copy))) {
             return;
         }
         require(
-                !needsComparator(original) || Containers.comparator(copy) != null,
+                state || !needsComparator(original) || Containers.comparator(copy) != null,
                 "the comparator would be lost; initialize the field with a collection that has it");
         if (isSubstitute(original, copy)) {
             return;
         }
-        String detail = " with another order or behavior; declare its class, or initialize a field with it";
+        String detail = Containers.comparator(original) == null
+                ? " with another order or behavior; declare its class, or initialize a field with it"
+                : " without its comparator; initialize a field with a collection that has it";
         warn(original, "is read back as a " + copy.getClass().getName() + detail);
     }
 

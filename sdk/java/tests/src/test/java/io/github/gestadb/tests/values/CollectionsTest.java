@@ -222,4 +222,13 @@ class CollectionsTest {
         Handler.reload(() -> new Store(List.of(), shelf), new Store(List.of(shelf), shelf));
         log.assertWarnings("in current is shared");
     }
+
+    @Test
+    void takesASnapshotThatLosesAComparator() {
+        record Ranks(Map<String, Set<Integer>> byGame) {}
+        Set<Integer> scores = new TreeSet<>(Comparator.reverseOrder());
+        var ranks = new Ranks(Map.of("go", with(scores, 1, 2)));
+        assertEquals("{go=[2, 1]}", Handler.reload(() -> new Ranks(Map.of()), ranks).byGame().toString());
+        log.assertWarnings("without its comparator");
+    }
 }
