@@ -119,10 +119,13 @@ final class JsonCodec extends Codec<Object> {
         try {
             return encodeState(state, initial);
         } catch (GestaException e) {
-            if (!(e.getCause() instanceof Refusal)) {
+            if (!(e.getCause() instanceof Refusal refusal)) {
                 throw e;
             }
             Encoded<Object> unconverted = encode(UNCONVERTED.apply(type), "state", state, initial);
+            // The exception's path may contain a map's key, so the warning omits it.
+            String problem = "callers, views and sinks receive this state unconverted: " + refusal.getOriginalMessage();
+            Warnings.once(type, problem, problem);
             return new Encoded<>(unconverted.payload(), unconverted.copy(), false);
         }
     }

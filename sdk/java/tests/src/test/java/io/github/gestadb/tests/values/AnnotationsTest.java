@@ -274,4 +274,11 @@ class AnnotationsTest {
         var error = assertThrows(GestaException.class, () -> session.execute(inspect, snapshots, unused -> {}));
         assertEquals("state.value", error.details().get("field"));
     }
+
+    @Test
+    void warnsThatAStateIsReadWithoutItsConverter() {
+        record Patient(@Scrambled String name) {}
+        Handler.kind(() -> new Patient("")).encodeExistingState(new Patient("secret"), 1);
+        log.assertWarnings("is ignored", "views and sinks receive this state unconverted");
+    }
 }
