@@ -2,6 +2,7 @@ package io.github.gestadb;
 
 import io.github.gestadb.internal.data.BeanDefaults;
 import io.github.gestadb.internal.data.Json;
+import io.github.gestadb.internal.data.Types;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.internal.rows.RowJson;
 import io.github.gestadb.v1.Row;
@@ -53,10 +54,10 @@ final class RowMapper<T> implements Function<Row, T> {
     }
 
     private void match(String field, List<Table.Column> columns) {
-        String name = normalize(field);
-        int[] matches = IntStream.range(0, columns.size())
-                .filter(i -> normalize(columns.get(i).name()).equals(name))
-                .toArray();
+        int[] matches = indexesOf(field, columns);
+        if (matches.length == 0 && Types.hasField(type, "is" + field) && !Types.hasField(type, field)) {
+            matches = indexesOf("is" + field, columns); // The accessors of isActive define the property active.
+        }
         switch (matches.length) {
             case 0 ->
                 pendingWarnings.add("no column matches the field " + field + " of " + type.getName()
@@ -64,6 +65,13 @@ final class RowMapper<T> implements Function<Row, T> {
             case 1 -> columnOfField.put(field, matches[0]);
             default -> throw Wire.invalid("row", "several columns match " + field + "; rename them with AS");
         }
+    }
+
+    private static int[] indexesOf(String field, List<Table.Column> columns) {
+        String name = normalize(field);
+        return IntStream.range(0, columns.size())
+                .filter(i -> normalize(columns.get(i).name()).equals(name))
+                .toArray();
     }
 
     private static String normalize(String name) {

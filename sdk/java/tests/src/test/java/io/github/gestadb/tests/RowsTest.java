@@ -28,6 +28,7 @@ import java.time.LocalDate;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -49,6 +50,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 import tools.jackson.databind.annotation.JsonDeserialize;
+import tools.jackson.databind.annotation.JsonPOJOBuilder;
 import tools.jackson.databind.util.StdConverter;
 
 @ExtendWith(GestaExtension.class)
@@ -374,5 +376,50 @@ class RowsTest {
     @Test
     void doesNotBindInfinityAsText() {
         assertThrows(GestaException.class, () -> one(Boolean.class, "select 1 > ?", Double.NEGATIVE_INFINITY));
+    }
+
+    static final class Account {
+        private boolean isActive;
+
+        public void setActive(boolean active) {
+            isActive = active;
+        }
+    }
+
+    @Test
+    void matchesAFlagByItsFieldOrItsProperty() {
+        assertTrue(one(Account.class, "select 1 is_active").isActive);
+        assertTrue(one(Account.class, "select 1 active, 0 is_active").isActive);
+    }
+
+    @JsonDeserialize(builder = TeamBuilder.class)
+    record Team(List<String> names) {}
+
+    /** Has the methods that Lombok generates for {@code @Singular}. */
+    @JsonPOJOBuilder(withPrefix = "")
+    static final class TeamBuilder {
+        private final List<String> names = new ArrayList<>();
+
+        public TeamBuilder name(String name) {
+            return names(List.of(name));
+        }
+
+        public TeamBuilder names(List<String> added) {
+            names.addAll(added);
+            return this;
+        }
+
+        public void clearNames() {
+            names.clear();
+        }
+
+        public Team build() {
+            return new Team(names);
+        }
+    }
+
+    @Test
+    void aMethodThatAddsAnElementIsNotAField() {
+        assertEquals(new Team(List.of("ann")), one(Team.class, "select ? names, 'red' name", List.of("ann")));
     }
 }

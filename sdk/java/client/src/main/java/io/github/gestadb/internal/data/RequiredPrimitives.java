@@ -12,6 +12,7 @@ import tools.jackson.databind.ValueDeserializer;
 import tools.jackson.databind.deser.CreatorProperty;
 import tools.jackson.databind.deser.ValueDeserializerModifier;
 import tools.jackson.databind.deser.std.DelegatingDeserializer;
+import tools.jackson.databind.exc.MismatchedInputException;
 
 /**
  * Refuses a new command that lacks a primitive constructor parameter, which would otherwise become zero. Stored data is
@@ -30,7 +31,7 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
     public ValueDeserializer<?> modifyDeserializer(
             DeserializationConfig config, BeanDescription.Supplier bean, ValueDeserializer<?> standard) {
         boolean applies = bean.getBeanClass().isPrimitive() && standard.handledType() != null;
-        return applies ? new Required(standard, false) : standard;
+        return applies ? new Required(standard, null) : standard;
     }
 
     private static boolean mayBeAbsent(DeserializationContext context, CreatorProperty parameter) {
@@ -50,9 +51,9 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
     }
 
     private static final class Required extends DelegatingDeserializer {
-        private final boolean parameter;
+        private final @Nullable String parameter;
 
-        Required(ValueDeserializer<?> standard, boolean parameter) {
+        Required(ValueDeserializer<?> standard, @Nullable String parameter) {
             super(standard);
             this.parameter = parameter;
         }
@@ -70,15 +71,27 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
                 return standard;
             }
             boolean hasOwnRule = creator.getMetadata().getValueNulls() != null;
-            return hasOwnRule || mayBeAbsent(context, creator) ? standard : new Required(standard, true);
+            return hasOwnRule || mayBeAbsent(context, creator) ? standard : new Required(standard, creator.getName());
         }
 
         @Override
         public Object getAbsentValue(DeserializationContext context) {
-            if (!parameter || context.getAttribute(ENFORCED) == null) {
+            if (parameter == null) {
                 return super.getAbsentValue(context);
             }
-            throw new Refusal(PROBLEM);
+            if (context.getAttribute(ENFORCED) != null) {
+                throw missing(parameter);
+            }
+            try {
+                return super.getAbsentValue(context);
+            } catch (MismatchedInputException e) {
+                throw missing(parameter);
+            }
+        }
+
+        private static Refusal missing(String name) {
+            String remedy = "; Jackson names the getter " + name + "() without its prefix, so add @JsonProperty to the field";
+            return new Refusal(name.matches("is\\p{Lu}.*") ? PROBLEM + remedy : PROBLEM);
         }
     }
 }

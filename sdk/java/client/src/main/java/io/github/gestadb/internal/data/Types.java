@@ -110,6 +110,11 @@ public final class Types {
         return !INHERITED.get(type).contains(method);
     }
 
+    /** Reports whether a class has an instance field with this name, ignoring case. */
+    public static boolean hasField(Class<?> type, String name) {
+        return members(type).stream().anyMatch(member -> member.name().equalsIgnoreCase(name));
+    }
+
     static List<Member> members(Class<?> type) {
         return MEMBERS.get(type);
     }

@@ -1,11 +1,13 @@
 package io.github.gestadb.internal.rows;
 
 import io.github.gestadb.internal.data.Json;
+import io.github.gestadb.internal.data.Types;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.BeanDescription;
 import tools.jackson.databind.DeserializationConfig;
@@ -57,8 +59,18 @@ public final class RowJson {
                 .map(builder -> {
                     List<SettableBeanProperty> properties = new ArrayList<>();
                     builder.properties().forEachRemaining(properties::add);
-                    return properties;
+                    return properties.stream().filter(property -> !addsElement(type, property)).toList();
                 });
+    }
+
+    /** Recognizes the method that Lombok's {@code @Singular} generates. Neither class has a field of its name. */
+    private static boolean addsElement(Class<?> type, SettableBeanProperty property) {
+        Class<?> builder = property.getMember().getDeclaringClass();
+        String name = property.getMember().getName();
+        return name.equals(property.getName())
+                && !Types.hasField(type, name)
+                && !Types.hasField(builder, name)
+                && Stream.of(builder.getMethods()).anyMatch(method -> method.getName().matches("clear.+"));
     }
 
     private static JsonMapper withConversions(JsonMapper mapper) {

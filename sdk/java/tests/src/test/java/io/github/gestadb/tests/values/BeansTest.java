@@ -126,4 +126,24 @@ class BeansTest {
         assertThrows(GestaException.class, () -> Data.of(game));
         log.assertWarnings("in dice", "in mapper", "in notes");
     }
+
+    public static final class Flag {
+        private final boolean isActive;
+        public final String name;
+
+        public Flag(boolean isActive, String name) {
+            this.isActive = isActive;
+            this.name = name;
+        }
+
+        public boolean isActive() {
+            return isActive;
+        }
+    }
+
+    @Test
+    void explainsAGetterThatDoesNotMatchItsParameter() {
+        var error = assertThrows(GestaException.class, () -> Data.of(new Flag(true, "a")));
+        assertTrue(error.getMessage().contains("add @JsonProperty"), error.getMessage());
+    }
 }
