@@ -347,7 +347,9 @@ class RowsTest {
             assertEquals(slot.start(), one(Time.class, "select '03:04:05'"));
             assertEquals(slot, one(Slot.class, "select ?1 day, ?1 start", "2020-01-02 03:04:05"));
             assertEquals(slot, one(Slot.class, "select ? day, ? start", slot.day(), slot.start()));
-            assertEquals(slot.start(), one(Time.class, "select ?", DAY.atTime(3, 4, 5).atZone(ZoneId.of(zone))));
+            assertEquals(
+                    slot.start(),
+                    one(Time.class, "select ?", DAY.atTime(3, 4, 5).atZone(ZoneId.of(zone))));
             assertEquals(Timestamp.from(TIME), one(Timestamp.class, "select ?", TIME));
         } finally {
             TimeZone.setDefault(previous);

@@ -58,7 +58,8 @@ public final class BeanDefaults extends SimpleValueInstantiators {
 
         Instantiator(StdValueInstantiator standard, BeanDescription bean) {
             super(standard);
-            bean.findProperties().forEach(property -> fieldOfProperty.put(property.getName(), property.getInternalName()));
+            bean.findProperties()
+                    .forEach(property -> fieldOfProperty.put(property.getName(), property.getInternalName()));
         }
 
         @Override
@@ -96,14 +97,19 @@ public final class BeanDefaults extends SimpleValueInstantiators {
             String name = fieldOfProperty.get(parameter.getName());
             return Layout.of(bean).slots().stream()
                     .filter(slot -> slot.member().field().getName().equals(name))
-                    .filter(slot -> parameter.getType().isTypeOrSuperTypeOf(slot.member().field().getType()))
+                    .filter(slot -> parameter
+                            .getType()
+                            .isTypeOrSuperTypeOf(slot.member().field().getType()))
                     .findFirst()
                     .map(slot -> slot.get(bean))
                     .orElse(null);
         }
 
         private @Nullable Object missingValue(
-                DeserializationContext context, SettableBeanProperty parameter, PropertyValueBuffer values, Object initial) {
+                DeserializationContext context,
+                SettableBeanProperty parameter,
+                PropertyValueBuffer values,
+                Object initial) {
             if (getValueClass().equals(context.getAttribute(ROW_CLASS))) {
                 return initial;
             }

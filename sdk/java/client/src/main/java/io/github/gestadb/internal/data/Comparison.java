@@ -231,7 +231,9 @@ final class Comparison {
                 complete &= Objects.deepEquals(slot.get(original), slot.get(copy));
             } else if (!slot.stored() && Helpers.areOpaque(slot.get(original), slot.get(copy))) {
                 complete = false;
-                warn(requireNonNull(slot.get(original)), "is not stored, so a state with it takes no snapshot; make it static");
+                warn(
+                        requireNonNull(slot.get(original)),
+                        "is not stored, so a state with it takes no snapshot; make it static");
             } else {
                 compareField(original.getClass(), member.name(), slot.get(original), slot.get(copy));
             }

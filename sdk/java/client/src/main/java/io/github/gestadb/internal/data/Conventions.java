@@ -125,7 +125,9 @@ final class Conventions extends JacksonAnnotationIntrospector {
         }
         for (int i = 0; i < constants.length; i++) {
             Enum<?> constant = constants[i];
-            if (stored[i] == null && !decodesTo(constant.name(), constant) && decodesTo(constant.toString(), constant)) {
+            if (stored[i] == null
+                    && !decodesTo(constant.name(), constant)
+                    && decodesTo(constant.toString(), constant)) {
                 stored[i] = constant.toString();
             }
         }

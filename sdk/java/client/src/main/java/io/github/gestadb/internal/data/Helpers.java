@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
 /** Compares the objects that a class creates for its own use, such as locks and formatters. They lack {@code equals}. */
 final class Helpers {
     private static final Pattern IDENTITY_HASH = Pattern.compile("@\\p{XDigit}+");
-    private static final Pattern MAPPER = Pattern.compile(".*\\.jackson\\.databind\\..*Mapper|com\\.google\\.gson\\.Gson");
+    private static final Pattern MAPPER =
+            Pattern.compile(".*\\.jackson\\.databind\\..*Mapper|com\\.google\\.gson\\.Gson");
 
     private Helpers() {}
 
@@ -53,7 +54,9 @@ final class Helpers {
         }
         Class<?> type = value.getClass();
         boolean lock = type == Object.class || value instanceof Lock || value instanceof ReadWriteLock;
-        boolean empty = !Types.isPlatform(type) && !(value instanceof Enum) && Types.members(type).isEmpty();
+        boolean empty = !Types.isPlatform(type)
+                && !(value instanceof Enum)
+                && Types.members(type).isEmpty();
         return lock || empty || type.isHidden() ? List.of() : null;
     }
 

@@ -90,7 +90,8 @@ final class RequiredPrimitives extends ValueDeserializerModifier {
         }
 
         private static Refusal missing(String name) {
-            String remedy = "; Jackson names the getter " + name + "() without its prefix, so add @JsonProperty to the field";
+            String remedy =
+                    "; Jackson names the getter " + name + "() without its prefix, so add @JsonProperty to the field";
             return new Refusal(name.matches("is\\p{Lu}.*") ? PROBLEM + remedy : PROBLEM);
         }
     }

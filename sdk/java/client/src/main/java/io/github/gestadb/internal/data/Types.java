@@ -97,7 +97,8 @@ public final class Types {
     }
 
     public static boolean isInfinite(@Nullable Object value) {
-        return (value instanceof Double real && real.isInfinite()) || (value instanceof Float single && single.isInfinite());
+        return (value instanceof Double real && real.isInfinite())
+                || (value instanceof Float single && single.isInfinite());
     }
 
     static boolean isKotlin(Class<?> type) {

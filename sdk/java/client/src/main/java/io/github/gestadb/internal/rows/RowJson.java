@@ -59,7 +59,9 @@ public final class RowJson {
                 .map(builder -> {
                     List<SettableBeanProperty> properties = new ArrayList<>();
                     builder.properties().forEachRemaining(properties::add);
-                    return properties.stream().filter(property -> !addsElement(type, property)).toList();
+                    return properties.stream()
+                            .filter(property -> !addsElement(type, property))
+                            .toList();
                 });
     }
 
@@ -70,7 +72,8 @@ public final class RowJson {
         return name.equals(property.getName())
                 && !Types.hasField(type, name)
                 && !Types.hasField(builder, name)
-                && Stream.of(builder.getMethods()).anyMatch(method -> method.getName().matches("clear.+"));
+                && Stream.of(builder.getMethods())
+                        .anyMatch(method -> method.getName().matches("clear.+"));
     }
 
     private static JsonMapper withConversions(JsonMapper mapper) {

@@ -91,7 +91,9 @@ class BeansTest {
     void storesTheTextOfAConstantWhoseNameIsNotRead() {
         record Ticket(List<Status> history, Map<Status, Integer> days) {}
         var ticket = new Ticket(List.of(Status.values()), Map.of(Status.ON_HOLD, 1));
-        assertEquals("{'history':['on hold','UNKNOWN'],'days':{'on hold':1}}", Data.of(ticket).text().replace('"', '\''));
+        assertEquals(
+                "{'history':['on hold','UNKNOWN'],'days':{'on hold':1}}",
+                Data.of(ticket).text().replace('"', '\''));
     }
 
     static final class Report {

@@ -228,7 +228,9 @@ class CollectionsTest {
         record Ranks(Map<String, Set<Integer>> byGame) {}
         Set<Integer> scores = new TreeSet<>(Comparator.reverseOrder());
         var ranks = new Ranks(Map.of("go", with(scores, 1, 2)));
-        assertEquals("{go=[2, 1]}", Handler.reload(() -> new Ranks(Map.of()), ranks).byGame().toString());
+        assertEquals(
+                "{go=[2, 1]}",
+                Handler.reload(() -> new Ranks(Map.of()), ranks).byGame().toString());
         log.assertWarnings("without its comparator");
     }
 }
