@@ -8,7 +8,7 @@ import java.util.concurrent.locks.ReadWriteLock;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Compares the objects that a class creates for its own use, such as locks and formatters. They lack {@code equals}. */
+/** Compares the objects that a class creates for its own use, such as locks and formatters. */
 final class Helpers {
     private static final Pattern IDENTITY_HASH = Pattern.compile("@\\p{XDigit}+");
     private static final Pattern MAPPER =
