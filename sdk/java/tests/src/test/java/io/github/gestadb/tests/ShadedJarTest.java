@@ -17,10 +17,16 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 @ExtendWith(GestaExtension.class)
 class ShadedJarTest {
+    /**
+     * Stays open and reachable. gRPC's threads load classes after the client has closed, and unloading this copy of
+     * Netty would unregister the native methods that the servers of other tests use.
+     */
+    static ClassLoader loader;
+
     @Test
     void connectsWithoutServiceFiles(GestaNode node) throws Exception {
-        // The loader stays open, because gRPC's threads load classes after the client has closed.
-        Class<?> program = new WithoutServiceFiles().loadClass(Program.class.getName());
+        loader = new WithoutServiceFiles();
+        Class<?> program = loader.loadClass(Program.class.getName());
         Thread thread = Thread.currentThread();
         ClassLoader previous = thread.getContextClassLoader();
         thread.setContextClassLoader(program.getClassLoader());

@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>gRPC has no stable API for this, so it is optional: the constructor looks up every member by name, and a client
  * uses the portable engine if one is missing.
+ *
+ * <p>It uses NIO, because epoll stops working when another class loader's copy of Netty is unloaded.
  */
 final class NettyEngine implements Engine {
     /** How much of a stream is buffered while the application does not read it. */
@@ -36,22 +38,14 @@ final class NettyEngine implements Engine {
             return load("io.grpc.netty.NettyChannelBuilder");
         }
 
-        /** If epoll is available, older versions of gRPC set its options, and NIO logs a warning for each socket. */
-        private boolean hasEpoll() {
-            try {
-                Method isAvailable = load("io.netty.channel.epoll.Epoll").getMethod("isAvailable");
-                return (Boolean) isAvailable.invoke(null);
-            } catch (ReflectiveOperationException | LinkageError e) {
-                return false;
-            }
-        }
-
         private Class<?> load(String name) throws ClassNotFoundException {
             return Class.forName(prefix + name, false, NettyEngine.class.getClassLoader());
         }
     }
 
     private final Class<?> socket;
+    private final Object epollTimeout;
+    private final Method withOption;
     private final Method forTarget;
     private final Method eventLoopGroup;
     private final Method channelType;
@@ -63,10 +57,11 @@ final class NettyEngine implements Engine {
     NettyEngine(Artifact artifact) throws ReflectiveOperationException {
         Class<?> builder = artifact.builder();
         Class<?> group = artifact.load("io.netty.channel.EventLoopGroup");
-        boolean epoll = artifact.hasEpoll();
-        String loops = epoll ? "epoll.EpollEventLoopGroup" : "nio.NioEventLoopGroup";
-        String sockets = epoll ? "epoll.EpollSocketChannel" : "socket.nio.NioSocketChannel";
-        socket = artifact.load("io.netty.channel." + sockets);
+        Class<?> option = artifact.load("io.netty.channel.ChannelOption");
+        socket = artifact.load("io.netty.channel.socket.nio.NioSocketChannel");
+        epollTimeout = option.getMethod("valueOf", String.class)
+                .invoke(null, artifact.prefix + "io.netty.channel.epoll.EpollChannelOption#TCP_USER_TIMEOUT");
+        withOption = builder.getMethod("withOption", option, Object.class);
         forTarget = builder.getMethod("forTarget", String.class, ChannelCredentials.class);
         eventLoopGroup = builder.getMethod("eventLoopGroup", group);
         channelType = builder.getMethod("channelType", Class.class);
@@ -76,7 +71,7 @@ final class NettyEngine implements Engine {
         Object daemons = artifact.load("io.netty.util.concurrent.DefaultThreadFactory")
                 .getConstructor(String.class, boolean.class)
                 .newInstance(THREAD_NAME, true);
-        thread = (ScheduledExecutorService) artifact.load("io.netty.channel." + loops)
+        thread = (ScheduledExecutorService) artifact.load("io.netty.channel.nio.NioEventLoopGroup")
                 .getConstructor(int.class, ThreadFactory.class)
                 .newInstance(1, daemons);
     }
@@ -91,6 +86,7 @@ final class NettyEngine implements Engine {
         Object builder = invoke(forTarget, null, target, credentials);
         invoke(eventLoopGroup, builder, thread);
         invoke(channelType, builder, socket);
+        invoke(withOption, builder, epollTimeout, null); // Older versions of gRPC set it, and NIO then logs a warning.
         invoke(flowControlWindow, builder, FLOW_CONTROL_BYTES);
         invoke(disableServiceConfigLookUp, builder); // gRPC then retries only calls that no server has seen.
         return (ManagedChannelBuilder<?>) builder;
@@ -101,7 +97,7 @@ final class NettyEngine implements Engine {
         invoke(shutdownGracefully, thread, LINGER_MILLIS, SHUTDOWN_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
     }
 
-    private static Object invoke(Method method, @Nullable Object receiver, Object... arguments) {
+    private static Object invoke(Method method, @Nullable Object receiver, @Nullable Object... arguments) {
         try {
             return method.invoke(receiver, arguments);
         } catch (ReflectiveOperationException e) {
