@@ -108,7 +108,8 @@ final class ExactScalars {
                 return (T) Long.valueOf(input.getLongValue()); // avoids a string in the most frequent case
             }
             Number infinity = input.hasToken(JsonToken.VALUE_STRING) ? infinity(input.getString()) : null;
-            if (infinity != null) {
+            // A new command must be finite, because infinity passes a check such as amount > 0.
+            if (infinity != null && context.getAttribute(RequiredPrimitives.ENFORCED) == null) {
                 return (T) infinity;
             }
             boolean quoted =

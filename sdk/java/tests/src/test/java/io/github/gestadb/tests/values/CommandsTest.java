@@ -14,6 +14,7 @@ import io.github.gestadb.Data;
 import io.github.gestadb.Decision;
 import io.github.gestadb.Entity;
 import io.github.gestadb.EntityCommand;
+import io.github.gestadb.ErrorCode;
 import io.github.gestadb.GestaClient;
 import io.github.gestadb.GestaException;
 import io.github.gestadb.RejectedException;
@@ -218,6 +219,21 @@ class CommandsTest {
     @Test
     void anAccumulatorLeavesNoTrace() {
         Handler.assertNoTrace(Meter::new, meter -> meter.samples.accept(1), meter -> meter.samples.toString(), false);
+    }
+
+    @Test
+    void refusesInfinityInANewCommand(GestaClient gesta) {
+        record Amount(double value) {}
+        var gauge = Entity.builder("gauge", Amount.class, Amount.class, Amount.class)
+                .initial(() -> new Amount(0))
+                .decide(Amount.class, (state, amount, context) -> Decision.accept(amount))
+                .fold(Amount.class, (state, amount) -> amount)
+                .build();
+        gesta.serve("gauges", gauge);
+        gesta.execute(gauge, "a", new Amount(1));
+        var infinite = new Amount(Double.POSITIVE_INFINITY);
+        var error = assertThrows(GestaException.class, () -> gesta.execute(gauge, "a", infinite));
+        assertEquals(ErrorCode.INVALID, error.code());
     }
 
     static final class Ledger {
