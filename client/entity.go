@@ -32,8 +32,9 @@ type Entity[S, C, E any] struct {
 	Fold func(state S, event E) S
 
 	// New returns the state of an entity without events. The default is the zero S, or a pointer to a zero value if S
-	// is a pointer type. The handler copies the stored maps and slices that its results share. Decide and Fold must not
-	// modify anything else that they share, such as the target of a pointer, because other entities use it concurrently.
+	// is a pointer type. The handler copies the stored maps and slices that its results share, unless a marshaler
+	// encodes them. Decide and Fold must not modify anything else that they share, such as the target of a pointer,
+	// because other entities use it concurrently.
 	// For a JSON state, a rejection restores such a target if it is a big.Int or up to 4 KiB of exported data without a
 	// marshaler. The handler looks for other changes on a sample of its rejections and snapshots, and logs a warning.
 	New func() S

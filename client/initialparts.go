@@ -71,21 +71,21 @@ func (p *initialParts) add(path statePath, a, b reflect.Value, pinned bool, seen
 	if a.Kind() == reflect.Map && omitsEmpty && !a.IsNil() {
 		p.maps = append(p.maps, path)
 	}
-	if (a.Kind() == reflect.Map || a.Kind() == reflect.Slice) && !pinned && overlap(a, b, 0) {
+	j := jsonTypeOf(a.Type())
+	if (a.Kind() == reflect.Map || a.Kind() == reflect.Slice) && !pinned && !j.marshals && overlap(a, b, 0) {
 		p.shared = append(p.shared, path)
 	}
-	j := jsonTypeOf(a.Type())
 	if j.unmarshals && a.Kind() == reflect.Struct && !pinned && !overlap(a, b, 0) {
 		_ = withoutPanic(func() error { return p.addCollection(path) }) // a snapshot then reports the problem
 	}
-	outerTargets := p.targets
+	outerTargets, outerShared := p.targets, p.shared
 	for i := range j.fields {
 		if f := &j.fields[i]; f.role == fieldStored {
 			p.add(append(slices.Clip(path), f), f.of(a), f.of(b), pinned, seen)
 		}
 	}
-	if j.marshals { // it may lock or omit the targets of its fields
-		p.targets = outerTargets
+	if j.marshals { // it may lock or omit the data of its fields
+		p.targets, p.shared = outerTargets, outerShared
 	}
 }
 

@@ -377,3 +377,16 @@ func TestRejectionLeavesSharedDataThatMayHaveALock(t *testing.T) {
 		}
 	}
 }
+
+// unstoredRates omits its map from its JSON.
+type unstoredRates struct{ Rates map[string]int }
+
+func (unstoredRates) MarshalJSON() ([]byte, error) { return []byte("{}"), nil }
+
+func TestSharedMapBelowMarshalerIsNotCopied(t *testing.T) {
+	rates := map[string]int{"EUR": 1}
+	parts := cmp.Or(findInitialParts(func() any { return unstoredRates{rates} }), &initialParts{})
+	if len(parts.shared) > 0 {
+		t.Error("the map would be copied without the lock that may guard it")
+	}
+}
