@@ -95,7 +95,7 @@ func concurrent(callers int, call func(*bank, context.Context, int) error) measu
 	}
 }
 
-// mixed measures the rate of commands, and the latency of the queries that run beside them.
+// mixed measures the rate of commands, and the latency of the queries that run at the same time.
 func mixed(ctx context.Context, c config, b *bank) (map[string]float64, error) {
 	queries, commands, err := b.queryDuringCommands(ctx, c.warmup, c.duration)
 	return map[string]float64{"": commands.Rate, "p50 ": queries.P50, "p99 ": queries.P99}, err

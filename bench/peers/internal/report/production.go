@@ -47,7 +47,7 @@ func productionRows() []row {
 				postgresRow("relay "+key+" 64", "", "… CPU of the relay", "% of a core"))
 		}
 		mixed := language.key + "mixed"
-		rows = append(rows, placementRows("p50 "+mixed, language.name+" queries beside 63 writers: p50", "ms")...)
+		rows = append(rows, placementRows("p50 "+mixed, language.name+" queries concurrently with 63 writers: p50", "ms")...)
 		rows = append(rows, postgresRow(mixed, "", "… the writers' commands", "/s"))
 	}
 	for _, callers := range []struct{ key, name string }{{"1", "one caller"}, {"64", "64 callers"}} {
@@ -78,7 +78,7 @@ func postgresRow(key, variant, workload, unit string) row {
 }
 
 var sustainedLayout = sectionLayout{Sustained, "Queries during continuous writes",
-	"The Go application of the [production setup](#production-setup) queries beside 63 continuous writers. " +
+	"The Go application of the [production setup](#production-setup) queries concurrently with 63 continuous writers. " +
 		"The lag and the memory are the highest that any node reported in a round.",
 	[]row{
 		{key: "mixed", workload: "commands", unit: "/s"},
