@@ -16,6 +16,7 @@ inputs:
       - gesta.v1.Entities.State
       - gesta.v1.Entities.Delete
       - gesta.v1.Runtime.Attach
+      - gesta.v1.Builds.StartBuild
       - gesta.v1.Subscriptions.Consume
       - gesta.v1.Subscriptions.WaitForSubscription
       - gesta.v1.Resources.ApplyResources

@@ -130,7 +130,9 @@ type ConstraintStatus struct {
 	// The first 20 keys of those entities. Empty unless the caller may read the topic.
 	FailedKeys []string `protobuf:"bytes,7,rep,name=failed_keys,json=failedKeys,proto3" json:"failed_keys,omitempty"`
 	// The first 20 groups of entities that share a value. Empty unless the caller may read the topic.
-	Duplicates    []*DuplicateGroup `protobuf:"bytes,8,rep,name=duplicates,proto3" json:"duplicates,omitempty"`
+	Duplicates []*DuplicateGroup `protobuf:"bytes,8,rep,name=duplicates,proto3" json:"duplicates,omitempty"`
+	// Conflicts between the constraint's expressions and the declared types, such as a field that a build lacks.
+	Warnings      []string `protobuf:"bytes,9,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -221,6 +223,13 @@ func (x *ConstraintStatus) GetDuplicates() []*DuplicateGroup {
 	return nil
 }
 
+func (x *ConstraintStatus) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
 // DuplicateGroup lists entities that have the same value.
 type DuplicateGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -275,7 +284,7 @@ const file_gesta_v1_constraints_proto_rawDesc = "" +
 	"\x16ListConstraintsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"W\n" +
 	"\x17ListConstraintsResponse\x12<\n" +
-	"\vconstraints\x18\x01 \x03(\v2\x1a.gesta.v1.ConstraintStatusR\vconstraints\"\x99\x02\n" +
+	"\vconstraints\x18\x01 \x03(\v2\x1a.gesta.v1.ConstraintStatusR\vconstraints\"\xb5\x02\n" +
 	"\x10ConstraintStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x14\n" +
@@ -287,7 +296,8 @@ const file_gesta_v1_constraints_proto_rawDesc = "" +
 	"failedKeys\x128\n" +
 	"\n" +
 	"duplicates\x18\b \x03(\v2\x18.gesta.v1.DuplicateGroupR\n" +
-	"duplicates\"$\n" +
+	"duplicates\x12\x1a\n" +
+	"\bwarnings\x18\t \x03(\tR\bwarnings\"$\n" +
 	"\x0eDuplicateGroup\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\tR\x04keys2e\n" +
 	"\vConstraints\x12V\n" +

@@ -324,7 +324,9 @@ type CheckBuildRequest struct {
 	// The build version, as in Hello. It is used in messages.
 	Build string `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`
 	// The Protobuf descriptors, as in Hello.
-	Descriptors   []byte `protobuf:"bytes,5,opt,name=descriptors,proto3" json:"descriptors,omitempty"`
+	Descriptors []byte `protobuf:"bytes,5,opt,name=descriptors,proto3" json:"descriptors,omitempty"`
+	// True if the build uses Builds.StartBuild, whose rules then apply.
+	Started       bool `protobuf:"varint,6,opt,name=started,proto3" json:"started,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -394,6 +396,13 @@ func (x *CheckBuildRequest) GetDescriptors() []byte {
 	return nil
 }
 
+func (x *CheckBuildRequest) GetStarted() bool {
+	if x != nil {
+		return x.Started
+	}
+	return false
+}
+
 // CheckBuildResponse describes the consequences of attaching a build.
 type CheckBuildResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -410,7 +419,9 @@ type CheckBuildResponse struct {
 	// The command fields that an attached build declares and this build does not.
 	RemovedFields []*UnacceptedCommand `protobuf:"bytes,6,rep,name=removed_fields,json=removedFields,proto3" json:"removed_fields,omitempty"`
 	// The commands of pending timers and undelivered actions that the build lacks, or of which it would drop a field.
-	Pending       []*UnacceptedCommand `protobuf:"bytes,7,rep,name=pending,proto3" json:"pending,omitempty"`
+	Pending []*UnacceptedCommand `protobuf:"bytes,7,rep,name=pending,proto3" json:"pending,omitempty"`
+	// The findings from the declared types.
+	Findings      []*BuildFinding `protobuf:"bytes,8,rep,name=findings,proto3" json:"findings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -494,6 +505,104 @@ func (x *CheckBuildResponse) GetPending() []*UnacceptedCommand {
 	return nil
 }
 
+func (x *CheckBuildResponse) GetFindings() []*BuildFinding {
+	if x != nil {
+		return x.Findings
+	}
+	return nil
+}
+
+// BuildFinding is the result of a check of a build's declared types or resources. It contains no event data.
+type BuildFinding struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A stable name of the check. See docs/reference/rehearsal.md.
+	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	// The entity kind that it concerns. Empty if it concerns none of the build's kinds.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// What was found, with the name of the type, field or resource.
+	Subject string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`
+	// The edit to make.
+	Remedy string `protobuf:"bytes,4,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// True if it fails a rehearsal.
+	Fails bool `protobuf:"varint,5,opt,name=fails,proto3" json:"fails,omitempty"`
+	// The value of --allow-change that waives it, such as article.Archived. Empty if it cannot be waived.
+	Waiver        string `protobuf:"bytes,6,opt,name=waiver,proto3" json:"waiver,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BuildFinding) Reset() {
+	*x = BuildFinding{}
+	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BuildFinding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BuildFinding) ProtoMessage() {}
+
+func (x *BuildFinding) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BuildFinding.ProtoReflect.Descriptor instead.
+func (*BuildFinding) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *BuildFinding) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *BuildFinding) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *BuildFinding) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *BuildFinding) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *BuildFinding) GetFails() bool {
+	if x != nil {
+		return x.Fails
+	}
+	return false
+}
+
+func (x *BuildFinding) GetWaiver() string {
+	if x != nil {
+		return x.Waiver
+	}
+	return ""
+}
+
 // UnacceptedCommand is a command, or a field of one, that a build does not declare.
 type UnacceptedCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -507,7 +616,7 @@ type UnacceptedCommand struct {
 
 func (x *UnacceptedCommand) Reset() {
 	*x = UnacceptedCommand{}
-	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -519,7 +628,7 @@ func (x *UnacceptedCommand) String() string {
 func (*UnacceptedCommand) ProtoMessage() {}
 
 func (x *UnacceptedCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_handlers_proto_msgTypes[6]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -532,7 +641,7 @@ func (x *UnacceptedCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnacceptedCommand.ProtoReflect.Descriptor instead.
 func (*UnacceptedCommand) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *UnacceptedCommand) GetCommand() string {
@@ -573,7 +682,7 @@ type LoadRequest struct {
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -585,7 +694,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_handlers_proto_msgTypes[7]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -598,7 +707,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LoadRequest) GetKind() string {
@@ -669,7 +778,7 @@ type LoadResponse struct {
 
 func (x *LoadResponse) Reset() {
 	*x = LoadResponse{}
-	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -681,7 +790,7 @@ func (x *LoadResponse) String() string {
 func (*LoadResponse) ProtoMessage() {}
 
 func (x *LoadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_handlers_proto_msgTypes[8]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -694,7 +803,7 @@ func (x *LoadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadResponse.ProtoReflect.Descriptor instead.
 func (*LoadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LoadResponse) GetTask() *Task {
@@ -743,7 +852,7 @@ type UnreadableEvent struct {
 
 func (x *UnreadableEvent) Reset() {
 	*x = UnreadableEvent{}
-	mi := &file_gesta_v1_handlers_proto_msgTypes[9]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -755,7 +864,7 @@ func (x *UnreadableEvent) String() string {
 func (*UnreadableEvent) ProtoMessage() {}
 
 func (x *UnreadableEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_handlers_proto_msgTypes[9]
+	mi := &file_gesta_v1_handlers_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -768,7 +877,7 @@ func (x *UnreadableEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreadableEvent.ProtoReflect.Descriptor instead.
 func (*UnreadableEvent) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_handlers_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UnreadableEvent) GetType() string {
@@ -826,13 +935,14 @@ const file_gesta_v1_handlers_proto_rawDesc = "" +
 	"\vstate_reads\x18\b \x03(\rR\n" +
 	"stateReads\x12+\n" +
 	"\x06events\x18\t \x03(\v2\x13.gesta.v1.EventTypeR\x06eventsB\x10\n" +
-	"\x0e_state_version\"\xb1\x01\n" +
+	"\x0e_state_version\"\xcb\x01\n" +
 	"\x11CheckBuildRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x126\n" +
 	"\vdeclaration\x18\x02 \x01(\v2\x14.gesta.v1.EntityKindR\vdeclaration\x12\x18\n" +
 	"\aservice\x18\x03 \x01(\tR\aservice\x12\x14\n" +
 	"\x05build\x18\x04 \x01(\tR\x05build\x12 \n" +
-	"\vdescriptors\x18\x05 \x01(\fR\vdescriptors\"\xc7\x02\n" +
+	"\vdescriptors\x18\x05 \x01(\fR\vdescriptors\x12\x18\n" +
+	"\astarted\x18\x06 \x01(\bR\astarted\"\xfb\x02\n" +
 	"\x12CheckBuildResponse\x12\x1a\n" +
 	"\bscanning\x18\x01 \x01(\bR\bscanning\x12\x18\n" +
 	"\arefusal\x18\x02 \x01(\tR\arefusal\x12%\n" +
@@ -840,7 +950,15 @@ const file_gesta_v1_handlers_proto_rawDesc = "" +
 	"\x0frollback_limits\x18\x04 \x03(\tR\x0erollbackLimits\x120\n" +
 	"\x14ignored_event_fields\x18\x05 \x03(\tR\x12ignoredEventFields\x12B\n" +
 	"\x0eremoved_fields\x18\x06 \x03(\v2\x1b.gesta.v1.UnacceptedCommandR\rremovedFields\x125\n" +
-	"\apending\x18\a \x03(\v2\x1b.gesta.v1.UnacceptedCommandR\apending\"C\n" +
+	"\apending\x18\a \x03(\v2\x1b.gesta.v1.UnacceptedCommandR\apending\x122\n" +
+	"\bfindings\x18\b \x03(\v2\x16.gesta.v1.BuildFindingR\bfindings\"\x96\x01\n" +
+	"\fBuildFinding\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\tR\x04type\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
+	"\asubject\x18\x03 \x01(\tR\asubject\x12\x16\n" +
+	"\x06remedy\x18\x04 \x01(\tR\x06remedy\x12\x14\n" +
+	"\x05fails\x18\x05 \x01(\bR\x05fails\x12\x16\n" +
+	"\x06waiver\x18\x06 \x01(\tR\x06waiver\"C\n" +
 	"\x11UnacceptedCommand\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\tR\acommand\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\tR\x05field\"\xea\x01\n" +
@@ -884,7 +1002,7 @@ func file_gesta_v1_handlers_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_handlers_proto_rawDescData
 }
 
-var file_gesta_v1_handlers_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_gesta_v1_handlers_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_gesta_v1_handlers_proto_goTypes = []any{
 	(*ListKindsRequest)(nil),   // 0: gesta.v1.ListKindsRequest
 	(*ListKindsResponse)(nil),  // 1: gesta.v1.ListKindsResponse
@@ -892,37 +1010,39 @@ var file_gesta_v1_handlers_proto_goTypes = []any{
 	(*AttachedHandler)(nil),    // 3: gesta.v1.AttachedHandler
 	(*CheckBuildRequest)(nil),  // 4: gesta.v1.CheckBuildRequest
 	(*CheckBuildResponse)(nil), // 5: gesta.v1.CheckBuildResponse
-	(*UnacceptedCommand)(nil),  // 6: gesta.v1.UnacceptedCommand
-	(*LoadRequest)(nil),        // 7: gesta.v1.LoadRequest
-	(*LoadResponse)(nil),       // 8: gesta.v1.LoadResponse
-	(*UnreadableEvent)(nil),    // 9: gesta.v1.UnreadableEvent
-	(*EventType)(nil),          // 10: gesta.v1.EventType
-	(*EntityKind)(nil),         // 11: gesta.v1.EntityKind
-	(*Task)(nil),               // 12: gesta.v1.Task
-	(*EntityState)(nil),        // 13: gesta.v1.EntityState
+	(*BuildFinding)(nil),       // 6: gesta.v1.BuildFinding
+	(*UnacceptedCommand)(nil),  // 7: gesta.v1.UnacceptedCommand
+	(*LoadRequest)(nil),        // 8: gesta.v1.LoadRequest
+	(*LoadResponse)(nil),       // 9: gesta.v1.LoadResponse
+	(*UnreadableEvent)(nil),    // 10: gesta.v1.UnreadableEvent
+	(*EventType)(nil),          // 11: gesta.v1.EventType
+	(*EntityKind)(nil),         // 12: gesta.v1.EntityKind
+	(*Task)(nil),               // 13: gesta.v1.Task
+	(*EntityState)(nil),        // 14: gesta.v1.EntityState
 }
 var file_gesta_v1_handlers_proto_depIdxs = []int32{
 	2,  // 0: gesta.v1.ListKindsResponse.kinds:type_name -> gesta.v1.ServedKind
 	3,  // 1: gesta.v1.ServedKind.handlers:type_name -> gesta.v1.AttachedHandler
-	10, // 2: gesta.v1.AttachedHandler.events:type_name -> gesta.v1.EventType
-	11, // 3: gesta.v1.CheckBuildRequest.declaration:type_name -> gesta.v1.EntityKind
-	6,  // 4: gesta.v1.CheckBuildResponse.removed_fields:type_name -> gesta.v1.UnacceptedCommand
-	6,  // 5: gesta.v1.CheckBuildResponse.pending:type_name -> gesta.v1.UnacceptedCommand
-	11, // 6: gesta.v1.LoadRequest.declaration:type_name -> gesta.v1.EntityKind
-	12, // 7: gesta.v1.LoadResponse.task:type_name -> gesta.v1.Task
-	9,  // 8: gesta.v1.LoadResponse.unreadable:type_name -> gesta.v1.UnreadableEvent
-	13, // 9: gesta.v1.LoadResponse.served_state:type_name -> gesta.v1.EntityState
-	0,  // 10: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
-	4,  // 11: gesta.v1.Handlers.CheckBuild:input_type -> gesta.v1.CheckBuildRequest
-	7,  // 12: gesta.v1.Handlers.Load:input_type -> gesta.v1.LoadRequest
-	1,  // 13: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
-	5,  // 14: gesta.v1.Handlers.CheckBuild:output_type -> gesta.v1.CheckBuildResponse
-	8,  // 15: gesta.v1.Handlers.Load:output_type -> gesta.v1.LoadResponse
-	13, // [13:16] is the sub-list for method output_type
-	10, // [10:13] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	11, // 2: gesta.v1.AttachedHandler.events:type_name -> gesta.v1.EventType
+	12, // 3: gesta.v1.CheckBuildRequest.declaration:type_name -> gesta.v1.EntityKind
+	7,  // 4: gesta.v1.CheckBuildResponse.removed_fields:type_name -> gesta.v1.UnacceptedCommand
+	7,  // 5: gesta.v1.CheckBuildResponse.pending:type_name -> gesta.v1.UnacceptedCommand
+	6,  // 6: gesta.v1.CheckBuildResponse.findings:type_name -> gesta.v1.BuildFinding
+	12, // 7: gesta.v1.LoadRequest.declaration:type_name -> gesta.v1.EntityKind
+	13, // 8: gesta.v1.LoadResponse.task:type_name -> gesta.v1.Task
+	10, // 9: gesta.v1.LoadResponse.unreadable:type_name -> gesta.v1.UnreadableEvent
+	14, // 10: gesta.v1.LoadResponse.served_state:type_name -> gesta.v1.EntityState
+	0,  // 11: gesta.v1.Handlers.ListKinds:input_type -> gesta.v1.ListKindsRequest
+	4,  // 12: gesta.v1.Handlers.CheckBuild:input_type -> gesta.v1.CheckBuildRequest
+	8,  // 13: gesta.v1.Handlers.Load:input_type -> gesta.v1.LoadRequest
+	1,  // 14: gesta.v1.Handlers.ListKinds:output_type -> gesta.v1.ListKindsResponse
+	5,  // 15: gesta.v1.Handlers.CheckBuild:output_type -> gesta.v1.CheckBuildResponse
+	9,  // 16: gesta.v1.Handlers.Load:output_type -> gesta.v1.LoadResponse
+	14, // [14:17] is the sub-list for method output_type
+	11, // [11:14] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_handlers_proto_init() }
@@ -939,7 +1059,7 @@ func file_gesta_v1_handlers_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_handlers_proto_rawDesc), len(file_gesta_v1_handlers_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

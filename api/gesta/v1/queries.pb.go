@@ -45,7 +45,12 @@ type QueryRequest struct {
 	// time such as `-2h`, or `pos:` with a position returned by a write, a read or a query. A time includes the events
 	// recorded at or before it. Every view in the statement needs `history: true`. Cannot be combined with after, stale
 	// or follow.
-	At            string `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
+	At string `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
+	// StartBuildResponse.tables. The statement then reads that build's definition of each of its views.
+	Tables string `protobuf:"bytes,8,opt,name=tables,proto3" json:"tables,omitempty"`
+	// Fail with `invalid` instead of warning about a mistake in the statement: mismatched_comparison or
+	// non_numeric_operand. Other warnings stay in the result.
+	Strict        bool `protobuf:"varint,9,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -127,6 +132,20 @@ func (x *QueryRequest) GetAt() string {
 		return x.At
 	}
 	return ""
+}
+
+func (x *QueryRequest) GetTables() string {
+	if x != nil {
+		return x.Tables
+	}
+	return ""
+}
+
+func (x *QueryRequest) GetStrict() bool {
+	if x != nil {
+		return x.Strict
+	}
+	return false
 }
 
 // Parameter is the value of one parameter of a statement.
@@ -605,7 +624,9 @@ func (x *Row) GetValues() []*Value {
 }
 
 type ListTablesRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in QueryRequest.
+	Tables        string `protobuf:"bytes,1,opt,name=tables,proto3" json:"tables,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -638,6 +659,13 @@ func (x *ListTablesRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ListTablesRequest.ProtoReflect.Descriptor instead.
 func (*ListTablesRequest) Descriptor() ([]byte, []int) {
 	return file_gesta_v1_queries_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ListTablesRequest) GetTables() string {
+	if x != nil {
+		return x.Tables
+	}
+	return ""
 }
 
 type ListTablesResponse struct {
@@ -846,7 +874,7 @@ var File_gesta_v1_queries_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\n" +
-	"\x16gesta/v1/queries.proto\x12\bgesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb7\x01\n" +
+	"\x16gesta/v1/queries.proto\x12\bgesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xe7\x01\n" +
 	"\fQueryRequest\x12\x10\n" +
 	"\x03sql\x18\x01 \x01(\tR\x03sql\x12+\n" +
 	"\x06params\x18\x02 \x03(\v2\x13.gesta.v1.ParameterR\x06params\x12\x14\n" +
@@ -854,7 +882,9 @@ const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\x05stale\x18\x04 \x01(\bR\x05stale\x12\x16\n" +
 	"\x06follow\x18\x05 \x01(\bR\x06follow\x12\x14\n" +
 	"\x05typed\x18\x06 \x01(\bR\x05typed\x12\x0e\n" +
-	"\x02at\x18\a \x01(\tR\x02at\"F\n" +
+	"\x02at\x18\a \x01(\tR\x02at\x12\x16\n" +
+	"\x06tables\x18\b \x01(\tR\x06tables\x12\x16\n" +
+	"\x06strict\x18\t \x01(\bR\x06strict\"F\n" +
 	"\tParameter\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12%\n" +
 	"\x05value\x18\x02 \x01(\v2\x0f.gesta.v1.ValueR\x05value\"\xf7\x01\n" +
@@ -883,8 +913,9 @@ const file_gesta_v1_queries_proto_rawDesc = "" +
 	"\x06key_of\x18\x03 \x01(\tR\x05keyOf\x12#\n" +
 	"\robserved_type\x18\x04 \x01(\tR\fobservedType\".\n" +
 	"\x03Row\x12'\n" +
-	"\x06values\x18\x01 \x03(\v2\x0f.gesta.v1.ValueR\x06values\"\x13\n" +
-	"\x11ListTablesRequest\"=\n" +
+	"\x06values\x18\x01 \x03(\v2\x0f.gesta.v1.ValueR\x06values\"+\n" +
+	"\x11ListTablesRequest\x12\x16\n" +
+	"\x06tables\x18\x01 \x01(\tR\x06tables\"=\n" +
 	"\x12ListTablesResponse\x12'\n" +
 	"\x06tables\x18\x01 \x03(\v2\x0f.gesta.v1.TableR\x06tables\"\xff\x01\n" +
 	"\x05Table\x12\x12\n" +

@@ -365,8 +365,10 @@ type Hello struct {
 	Process string `protobuf:"bytes,7,opt,name=process,proto3" json:"process,omitempty"`
 	// True if the process can open secondary attachments; see Invitation.
 	AcceptsInvitations bool `protobuf:"varint,8,opt,name=accepts_invitations,json=acceptsInvitations,proto3" json:"accepts_invitations,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// True if the process has called Builds.StartBuild with these kinds.
+	Started       bool `protobuf:"varint,9,opt,name=started,proto3" json:"started,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Hello) Reset() {
@@ -451,6 +453,13 @@ func (x *Hello) GetProcess() string {
 func (x *Hello) GetAcceptsInvitations() bool {
 	if x != nil {
 		return x.AcceptsInvitations
+	}
+	return false
+}
+
+func (x *Hello) GetStarted() bool {
+	if x != nil {
+		return x.Started
 	}
 	return false
 }
@@ -655,7 +664,9 @@ type CommandType struct {
 	// The full Protobuf message name of the reply. Empty if the reply is not Protobuf.
 	ReplyType string `protobuf:"bytes,3,opt,name=reply_type,json=replyType,proto3" json:"reply_type,omitempty"`
 	// The fields of the command's data that the handler reads. Unset if the handler cannot list them.
-	Fields        *CommandFields `protobuf:"bytes,4,opt,name=fields,proto3" json:"fields,omitempty"`
+	Fields *CommandFields `protobuf:"bytes,4,opt,name=fields,proto3" json:"fields,omitempty"`
+	// The declared type of the command's data, as in StateType.schema.
+	Schema        string `protobuf:"bytes,5,opt,name=schema,proto3" json:"schema,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -716,6 +727,13 @@ func (x *CommandType) GetFields() *CommandFields {
 		return x.Fields
 	}
 	return nil
+}
+
+func (x *CommandType) GetSchema() string {
+	if x != nil {
+		return x.Schema
+	}
+	return ""
 }
 
 // CommandFields lists the fields of a command's data, so that a command is not decided by a build that would drop one.
@@ -796,7 +814,9 @@ type EventType struct {
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	// The fields of the event's data, by version, so that builds which disagree about them are reported. A version is
 	// absent if the handler cannot list its fields.
-	Fields        map[uint32]*CommandFields `protobuf:"bytes,4,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Fields map[uint32]*CommandFields `protobuf:"bytes,4,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The declared type of the event's data, by version, as in StateType.schema.
+	Schemas       map[uint32]string `protobuf:"bytes,5,rep,name=schemas,proto3" json:"schemas,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -859,6 +879,13 @@ func (x *EventType) GetFields() map[uint32]*CommandFields {
 	return nil
 }
 
+func (x *EventType) GetSchemas() map[uint32]string {
+	if x != nil {
+		return x.Schemas
+	}
+	return nil
+}
+
 // StateType describes a kind's snapshots. An entity is loaded from its latest snapshot that has this type and a
 // readable version.
 type StateType struct {
@@ -871,7 +898,10 @@ type StateType struct {
 	Reads []uint32 `protobuf:"varint,3,rep,packed,name=reads,proto3" json:"reads,omitempty"`
 	// Set if an encoded state may lack fields. A read of a past state then never continues from the result of an earlier
 	// one. Such a kind should also disable snapshots.
-	Incomplete    bool `protobuf:"varint,4,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	Incomplete bool `protobuf:"varint,4,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	// The declared type of the state: a JSON Schema of up to 64 KiB, in the subset that docs/reference/declared-types.md
+	// describes. Empty if the type is unknown, or is a Protobuf message in Hello.descriptors.
+	Schema        string `protobuf:"bytes,5,opt,name=schema,proto3" json:"schema,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -932,6 +962,13 @@ func (x *StateType) GetIncomplete() bool {
 		return x.Incomplete
 	}
 	return false
+}
+
+func (x *StateType) GetSchema() string {
+	if x != nil {
+		return x.Schema
+	}
+	return ""
 }
 
 // SnapshotPolicy determines which commits store a snapshot.
@@ -2560,7 +2597,7 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"Invitation\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
-	"\x06ticket\x18\x03 \x01(\fR\x06ticket\"\x84\x02\n" +
+	"\x06ticket\x18\x03 \x01(\fR\x06ticket\"\x9e\x02\n" +
 	"\x05Hello\x12\x18\n" +
 	"\aservice\x18\x01 \x01(\tR\aservice\x12\x14\n" +
 	"\x05build\x18\x02 \x01(\tR\x05build\x12\x1a\n" +
@@ -2569,7 +2606,8 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\x06credit\x18\x05 \x01(\rR\x06credit\x12 \n" +
 	"\vdescriptors\x18\x06 \x01(\fR\vdescriptors\x12\x18\n" +
 	"\aprocess\x18\a \x01(\tR\aprocess\x12/\n" +
-	"\x13accepts_invitations\x18\b \x01(\bR\x12acceptsInvitations\"\xe8\x04\n" +
+	"\x13accepts_invitations\x18\b \x01(\bR\x12acceptsInvitations\x12\x18\n" +
+	"\astarted\x18\t \x01(\bR\astarted\"\xe8\x04\n" +
 	"\n" +
 	"EntityKind\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
@@ -2588,33 +2626,39 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\aignored\x18\r \x03(\v2\x13.gesta.v1.EventTypeR\aignored\x12\x14\n" +
 	"\x05sends\x18\x0e \x03(\tR\x05sends\x12\x16\n" +
 	"\x06strict\x18\x0f \x01(\bR\x06strict\x12)\n" +
-	"\x10allow_unreadable\x18\x10 \x01(\bR\x0fallowUnreadable\"\x85\x01\n" +
+	"\x10allow_unreadable\x18\x10 \x01(\bR\x0fallowUnreadable\"\x9d\x01\n" +
 	"\vCommandType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x1d\n" +
 	"\n" +
 	"reply_type\x18\x03 \x01(\tR\treplyType\x12/\n" +
-	"\x06fields\x18\x04 \x01(\v2\x17.gesta.v1.CommandFieldsR\x06fields\"Z\n" +
+	"\x06fields\x18\x04 \x01(\v2\x17.gesta.v1.CommandFieldsR\x06fields\x12\x16\n" +
+	"\x06schema\x18\x05 \x01(\tR\x06schema\"Z\n" +
 	"\rCommandFields\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x1f\n" +
 	"\vignore_case\x18\x02 \x01(\bR\n" +
 	"ignoreCase\x12\x12\n" +
-	"\x04type\x18\x03 \x01(\tR\x04type\"\xdc\x01\n" +
+	"\x04type\x18\x03 \x01(\tR\x04type\"\xd4\x02\n" +
 	"\tEventType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bversions\x18\x02 \x03(\rR\bversions\x12\x12\n" +
 	"\x04type\x18\x03 \x01(\tR\x04type\x127\n" +
-	"\x06fields\x18\x04 \x03(\v2\x1f.gesta.v1.EventType.FieldsEntryR\x06fields\x1aR\n" +
+	"\x06fields\x18\x04 \x03(\v2\x1f.gesta.v1.EventType.FieldsEntryR\x06fields\x12:\n" +
+	"\aschemas\x18\x05 \x03(\v2 .gesta.v1.EventType.SchemasEntryR\aschemas\x1aR\n" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12-\n" +
-	"\x05value\x18\x02 \x01(\v2\x17.gesta.v1.CommandFieldsR\x05value:\x028\x01\"o\n" +
+	"\x05value\x18\x02 \x01(\v2\x17.gesta.v1.CommandFieldsR\x05value:\x028\x01\x1a:\n" +
+	"\fSchemasEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x87\x01\n" +
 	"\tStateType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12\x14\n" +
 	"\x05reads\x18\x03 \x03(\rR\x05reads\x12\x1e\n" +
 	"\n" +
 	"incomplete\x18\x04 \x01(\bR\n" +
-	"incomplete\"J\n" +
+	"incomplete\x12\x16\n" +
+	"\x06schema\x18\x05 \x01(\tR\x06schema\"J\n" +
 	"\x0eSnapshotPolicy\x12\x16\n" +
 	"\x05every\x18\x01 \x01(\rH\x00R\x05every\x12\x16\n" +
 	"\x05never\x18\x02 \x01(\bH\x00R\x05neverB\b\n" +
@@ -2768,7 +2812,7 @@ func file_gesta_v1_runtime_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_v1_runtime_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_gesta_v1_runtime_proto_goTypes = []any{
 	(TaskBase)(0),               // 0: gesta.v1.TaskBase
 	(*HandlerFrame)(nil),        // 1: gesta.v1.HandlerFrame
@@ -2800,15 +2844,16 @@ var file_gesta_v1_runtime_proto_goTypes = []any{
 	(*Drain)(nil),               // 27: gesta.v1.Drain
 	(*Goodbye)(nil),             // 28: gesta.v1.Goodbye
 	nil,                         // 29: gesta.v1.EventType.FieldsEntry
-	nil,                         // 30: gesta.v1.Command.MetadataEntry
-	nil,                         // 31: gesta.v1.SendCommand.MetadataEntry
-	nil,                         // 32: gesta.v1.ActionFailure.DetailsEntry
-	nil,                         // 33: gesta.v1.Rejection.DetailsEntry
-	(*durationpb.Duration)(nil), // 34: google.protobuf.Duration
-	(*EntityState)(nil),         // 35: gesta.v1.EntityState
-	(*RecordedEvent)(nil),       // 36: gesta.v1.RecordedEvent
-	(*Payload)(nil),             // 37: gesta.v1.Payload
-	(*Event)(nil),               // 38: gesta.v1.Event
+	nil,                         // 30: gesta.v1.EventType.SchemasEntry
+	nil,                         // 31: gesta.v1.Command.MetadataEntry
+	nil,                         // 32: gesta.v1.SendCommand.MetadataEntry
+	nil,                         // 33: gesta.v1.ActionFailure.DetailsEntry
+	nil,                         // 34: gesta.v1.Rejection.DetailsEntry
+	(*durationpb.Duration)(nil), // 35: google.protobuf.Duration
+	(*EntityState)(nil),         // 36: gesta.v1.EntityState
+	(*RecordedEvent)(nil),       // 37: gesta.v1.RecordedEvent
+	(*Payload)(nil),             // 38: gesta.v1.Payload
+	(*Event)(nil),               // 39: gesta.v1.Event
 }
 var file_gesta_v1_runtime_proto_depIdxs = []int32{
 	4,  // 0: gesta.v1.HandlerFrame.hello:type_name -> gesta.v1.Hello
@@ -2827,44 +2872,45 @@ var file_gesta_v1_runtime_proto_depIdxs = []int32{
 	8,  // 13: gesta.v1.EntityKind.events:type_name -> gesta.v1.EventType
 	9,  // 14: gesta.v1.EntityKind.state:type_name -> gesta.v1.StateType
 	10, // 15: gesta.v1.EntityKind.snapshots:type_name -> gesta.v1.SnapshotPolicy
-	34, // 16: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
-	34, // 17: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
+	35, // 16: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
+	35, // 17: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
 	8,  // 18: gesta.v1.EntityKind.ignored:type_name -> gesta.v1.EventType
 	7,  // 19: gesta.v1.CommandType.fields:type_name -> gesta.v1.CommandFields
 	29, // 20: gesta.v1.EventType.fields:type_name -> gesta.v1.EventType.FieldsEntry
-	12, // 21: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
-	0,  // 22: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
-	35, // 23: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
-	36, // 24: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
-	14, // 25: gesta.v1.Task.commands:type_name -> gesta.v1.Command
-	37, // 26: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
-	30, // 27: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
-	16, // 28: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
-	35, // 29: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
-	23, // 30: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
-	17, // 31: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
-	21, // 32: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
-	22, // 33: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
-	23, // 34: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
-	38, // 35: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
-	37, // 36: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
-	35, // 37: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
-	18, // 38: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
-	35, // 39: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
-	19, // 40: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
-	37, // 41: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
-	31, // 42: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
-	32, // 43: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
-	33, // 44: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
-	34, // 45: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
-	7,  // 46: gesta.v1.EventType.FieldsEntry.value:type_name -> gesta.v1.CommandFields
-	1,  // 47: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
-	2,  // 48: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
-	48, // [48:49] is the sub-list for method output_type
-	47, // [47:48] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	30, // 21: gesta.v1.EventType.schemas:type_name -> gesta.v1.EventType.SchemasEntry
+	12, // 22: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
+	0,  // 23: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
+	36, // 24: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
+	37, // 25: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
+	14, // 26: gesta.v1.Task.commands:type_name -> gesta.v1.Command
+	38, // 27: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
+	31, // 28: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
+	16, // 29: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
+	36, // 30: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
+	23, // 31: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
+	17, // 32: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
+	21, // 33: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
+	22, // 34: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
+	23, // 35: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
+	39, // 36: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
+	38, // 37: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
+	36, // 38: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
+	18, // 39: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
+	36, // 40: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
+	19, // 41: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
+	38, // 42: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
+	32, // 43: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
+	33, // 44: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
+	34, // 45: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
+	35, // 46: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
+	7,  // 47: gesta.v1.EventType.FieldsEntry.value:type_name -> gesta.v1.CommandFields
+	1,  // 48: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
+	2,  // 49: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
+	49, // [49:50] is the sub-list for method output_type
+	48, // [48:49] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_runtime_proto_init() }
@@ -2894,7 +2940,7 @@ func file_gesta_v1_runtime_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_runtime_proto_rawDesc), len(file_gesta_v1_runtime_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   33,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -33,6 +33,9 @@ const (
 	// Deployments adds views and subscriptions that are pinned to a state version, and views with rules,
 	// captured or history. An older member would ignore those fields.
 	Deployments = 9
+	// DeclaredTypes adds the recorded types of started builds, and a table for each of their definitions of a view. An
+	// older member would drop the types, and reject the names of the tables.
+	DeclaredTypes = 10
 )
 
 // Requirement is a feature with the level that introduced it.

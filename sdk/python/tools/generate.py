@@ -12,6 +12,7 @@ from pathlib import Path
 SDK = Path(__file__).resolve().parent.parent
 API = SDK.parent.parent / "api"
 FILES = [
+    "builds",
     "cluster",
     "constraints",
     "consumers",
@@ -20,6 +21,7 @@ FILES = [
     "erasures",
     "owners",
     "event",
+    "handlers",
     "log",
     "node",
     "queries",

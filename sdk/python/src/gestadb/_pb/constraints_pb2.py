@@ -14,7 +14,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = POOL.AddSerializedFile(b'\n\x1agesta/v1/constraints.proto\x12\x08gesta.v1\"&\n\x16ListConstraintsRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"J\n\x17ListConstraintsResponse\x12/\n\x0b\x63onstraints\x18\x01 \x03(\x0b\x32\x1a.gesta.v1.ConstraintStatus\"\xc4\x01\n\x10\x43onstraintStatus\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05topic\x18\x02 \x01(\t\x12\r\n\x05state\x18\x03 \x01(\t\x12\x0e\n\x06reason\x18\x04 \x01(\t\x12\x18\n\x10\x63hecked_entities\x18\x05 \x01(\x04\x12\x17\n\x0f\x66\x61iled_entities\x18\x06 \x01(\x04\x12\x13\n\x0b\x66\x61iled_keys\x18\x07 \x03(\t\x12,\n\nduplicates\x18\x08 \x03(\x0b\x32\x18.gesta.v1.DuplicateGroup\"\x1e\n\x0e\x44uplicateGroup\x12\x0c\n\x04keys\x18\x01 \x03(\t2e\n\x0b\x43onstraints\x12V\n\x0fListConstraints\x12 .gesta.v1.ListConstraintsRequest\x1a!.gesta.v1.ListConstraintsResponseBZ\n\x14io.github.gestadb.v1B\x10\x43onstraintsProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
+DESCRIPTOR = POOL.AddSerializedFile(b'\n\x1agesta/v1/constraints.proto\x12\x08gesta.v1\"&\n\x16ListConstraintsRequest\x12\x0c\n\x04name\x18\x01 \x01(\t\"J\n\x17ListConstraintsResponse\x12/\n\x0b\x63onstraints\x18\x01 \x03(\x0b\x32\x1a.gesta.v1.ConstraintStatus\"\xd6\x01\n\x10\x43onstraintStatus\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05topic\x18\x02 \x01(\t\x12\r\n\x05state\x18\x03 \x01(\t\x12\x0e\n\x06reason\x18\x04 \x01(\t\x12\x18\n\x10\x63hecked_entities\x18\x05 \x01(\x04\x12\x17\n\x0f\x66\x61iled_entities\x18\x06 \x01(\x04\x12\x13\n\x0b\x66\x61iled_keys\x18\x07 \x03(\t\x12,\n\nduplicates\x18\x08 \x03(\x0b\x32\x18.gesta.v1.DuplicateGroup\x12\x10\n\x08warnings\x18\t \x03(\t\"\x1e\n\x0e\x44uplicateGroup\x12\x0c\n\x04keys\x18\x01 \x03(\t2e\n\x0b\x43onstraints\x12V\n\x0fListConstraints\x12 .gesta.v1.ListConstraintsRequest\x1a!.gesta.v1.ListConstraintsResponseBZ\n\x14io.github.gestadb.v1B\x10\x43onstraintsProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -27,9 +27,9 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_LISTCONSTRAINTSRESPONSE']._serialized_start=80
   _globals['_LISTCONSTRAINTSRESPONSE']._serialized_end=154
   _globals['_CONSTRAINTSTATUS']._serialized_start=157
-  _globals['_CONSTRAINTSTATUS']._serialized_end=353
-  _globals['_DUPLICATEGROUP']._serialized_start=355
-  _globals['_DUPLICATEGROUP']._serialized_end=385
-  _globals['_CONSTRAINTS']._serialized_start=387
-  _globals['_CONSTRAINTS']._serialized_end=488
+  _globals['_CONSTRAINTSTATUS']._serialized_end=371
+  _globals['_DUPLICATEGROUP']._serialized_start=373
+  _globals['_DUPLICATEGROUP']._serialized_end=403
+  _globals['_CONSTRAINTS']._serialized_start=405
+  _globals['_CONSTRAINTS']._serialized_end=506
 # @@protoc_insertion_point(module_scope)

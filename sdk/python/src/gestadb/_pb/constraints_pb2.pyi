@@ -18,7 +18,7 @@ class ListConstraintsResponse(_message.Message):
     def __init__(self, constraints: _Optional[_Iterable[_Union[ConstraintStatus, _Mapping]]] = ...) -> None: ...
 
 class ConstraintStatus(_message.Message):
-    __slots__ = ("name", "topic", "state", "reason", "checked_entities", "failed_entities", "failed_keys", "duplicates")
+    __slots__ = ("name", "topic", "state", "reason", "checked_entities", "failed_entities", "failed_keys", "duplicates", "warnings")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TOPIC_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
@@ -27,6 +27,7 @@ class ConstraintStatus(_message.Message):
     FAILED_ENTITIES_FIELD_NUMBER: _ClassVar[int]
     FAILED_KEYS_FIELD_NUMBER: _ClassVar[int]
     DUPLICATES_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
     name: str
     topic: str
     state: str
@@ -35,7 +36,8 @@ class ConstraintStatus(_message.Message):
     failed_entities: int
     failed_keys: _containers.RepeatedScalarFieldContainer[str]
     duplicates: _containers.RepeatedCompositeFieldContainer[DuplicateGroup]
-    def __init__(self, name: _Optional[str] = ..., topic: _Optional[str] = ..., state: _Optional[str] = ..., reason: _Optional[str] = ..., checked_entities: _Optional[int] = ..., failed_entities: _Optional[int] = ..., failed_keys: _Optional[_Iterable[str]] = ..., duplicates: _Optional[_Iterable[_Union[DuplicateGroup, _Mapping]]] = ...) -> None: ...
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, name: _Optional[str] = ..., topic: _Optional[str] = ..., state: _Optional[str] = ..., reason: _Optional[str] = ..., checked_entities: _Optional[int] = ..., failed_entities: _Optional[int] = ..., failed_keys: _Optional[_Iterable[str]] = ..., duplicates: _Optional[_Iterable[_Union[DuplicateGroup, _Mapping]]] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class DuplicateGroup(_message.Message):
     __slots__ = ("keys",)

@@ -15,7 +15,7 @@ _sym_db = _symbol_database.Default()
 from google.protobuf import timestamp_pb2 as google_dot_protobuf_dot_timestamp__pb2
 
 
-DESCRIPTOR = POOL.AddSerializedFile(b'\n\x16gesta/v1/queries.proto\x12\x08gesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x89\x01\n\x0cQueryRequest\x12\x0b\n\x03sql\x18\x01 \x01(\t\x12#\n\x06params\x18\x02 \x03(\x0b\x32\x13.gesta.v1.Parameter\x12\r\n\x05\x61\x66ter\x18\x03 \x01(\t\x12\r\n\x05stale\x18\x04 \x01(\x08\x12\x0e\n\x06\x66ollow\x18\x05 \x01(\x08\x12\r\n\x05typed\x18\x06 \x01(\x08\x12\n\n\x02\x61t\x18\x07 \x01(\t\"9\n\tParameter\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x1e\n\x05value\x18\x02 \x01(\x0b\x32\x0f.gesta.v1.Value\"\xb9\x01\n\x05Value\x12\x0e\n\x04text\x18\x01 \x01(\tH\x00\x12\x11\n\x07integer\x18\x02 \x01(\x12H\x00\x12\x0e\n\x04real\x18\x03 \x01(\x01H\x00\x12\x11\n\x07\x62oolean\x18\x04 \x01(\x08H\x00\x12/\n\ttimestamp\x18\x05 \x01(\x0b\x32\x1a.google.protobuf.TimestampH\x00\x12\x11\n\x07\x64\x65\x63imal\x18\x06 \x01(\tH\x00\x12\x0e\n\x04json\x18\x07 \x01(\tH\x00\x12\x0e\n\x04\x62lob\x18\x08 \x01(\x0cH\x00\x42\x06\n\x04kind\"\xb7\x01\n\rQueryResponse\x12!\n\x07\x63olumns\x18\x01 \x03(\x0b\x32\x10.gesta.v1.Column\x12\x1b\n\x04rows\x18\x02 \x03(\x0b\x32\r.gesta.v1.Row\x12\x10\n\x08\x63omplete\x18\x03 \x01(\x08\x12\x10\n\x08position\x18\x04 \x01(\t\x12\x10\n\x08warnings\x18\x05 \x03(\t\x12\x15\n\rwarning_codes\x18\x06 \x03(\t\x12\r\n\x05typed\x18\x07 \x01(\x08\x12\n\n\x02\x61t\x18\x08 \x01(\t\"K\n\x06\x43olumn\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0c\n\x04type\x18\x02 \x01(\t\x12\x0e\n\x06key_of\x18\x03 \x01(\t\x12\x15\n\robserved_type\x18\x04 \x01(\t\"&\n\x03Row\x12\x1f\n\x06values\x18\x01 \x03(\x0b\x32\x0f.gesta.v1.Value\"\x13\n\x11ListTablesRequest\"5\n\x12ListTablesResponse\x12\x1f\n\x06tables\x18\x01 \x03(\x0b\x32\x0f.gesta.v1.Table\"\xb8\x01\n\x05Table\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05topic\x18\x02 \x01(\t\x12!\n\x07\x63olumns\x18\x03 \x03(\x0b\x32\x10.gesta.v1.Column\x12%\n\x07indexes\x18\x04 \x03(\x0b\x32\x14.gesta.v1.TableIndex\x12\x0e\n\x06search\x18\x05 \x03(\t\x12\x13\n\x0bprimary_key\x18\x06 \x03(\t\x12\x0f\n\x07history\x18\x07 \x01(\x08\x12\x12\n\nhistory_of\x18\x08 \x01(\t\"\x1d\n\nTableIndex\x12\x0f\n\x07\x63olumns\x18\x01 \x03(\t2\x8e\x01\n\x07Queries\x12:\n\x05Query\x12\x16.gesta.v1.QueryRequest\x1a\x17.gesta.v1.QueryResponse0\x01\x12G\n\nListTables\x12\x1b.gesta.v1.ListTablesRequest\x1a\x1c.gesta.v1.ListTablesResponseBV\n\x14io.github.gestadb.v1B\x0cQueriesProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
+DESCRIPTOR = POOL.AddSerializedFile(b'\n\x16gesta/v1/queries.proto\x12\x08gesta.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa9\x01\n\x0cQueryRequest\x12\x0b\n\x03sql\x18\x01 \x01(\t\x12#\n\x06params\x18\x02 \x03(\x0b\x32\x13.gesta.v1.Parameter\x12\r\n\x05\x61\x66ter\x18\x03 \x01(\t\x12\r\n\x05stale\x18\x04 \x01(\x08\x12\x0e\n\x06\x66ollow\x18\x05 \x01(\x08\x12\r\n\x05typed\x18\x06 \x01(\x08\x12\n\n\x02\x61t\x18\x07 \x01(\t\x12\x0e\n\x06tables\x18\x08 \x01(\t\x12\x0e\n\x06strict\x18\t \x01(\x08\"9\n\tParameter\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x1e\n\x05value\x18\x02 \x01(\x0b\x32\x0f.gesta.v1.Value\"\xb9\x01\n\x05Value\x12\x0e\n\x04text\x18\x01 \x01(\tH\x00\x12\x11\n\x07integer\x18\x02 \x01(\x12H\x00\x12\x0e\n\x04real\x18\x03 \x01(\x01H\x00\x12\x11\n\x07\x62oolean\x18\x04 \x01(\x08H\x00\x12/\n\ttimestamp\x18\x05 \x01(\x0b\x32\x1a.google.protobuf.TimestampH\x00\x12\x11\n\x07\x64\x65\x63imal\x18\x06 \x01(\tH\x00\x12\x0e\n\x04json\x18\x07 \x01(\tH\x00\x12\x0e\n\x04\x62lob\x18\x08 \x01(\x0cH\x00\x42\x06\n\x04kind\"\xb7\x01\n\rQueryResponse\x12!\n\x07\x63olumns\x18\x01 \x03(\x0b\x32\x10.gesta.v1.Column\x12\x1b\n\x04rows\x18\x02 \x03(\x0b\x32\r.gesta.v1.Row\x12\x10\n\x08\x63omplete\x18\x03 \x01(\x08\x12\x10\n\x08position\x18\x04 \x01(\t\x12\x10\n\x08warnings\x18\x05 \x03(\t\x12\x15\n\rwarning_codes\x18\x06 \x03(\t\x12\r\n\x05typed\x18\x07 \x01(\x08\x12\n\n\x02\x61t\x18\x08 \x01(\t\"K\n\x06\x43olumn\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0c\n\x04type\x18\x02 \x01(\t\x12\x0e\n\x06key_of\x18\x03 \x01(\t\x12\x15\n\robserved_type\x18\x04 \x01(\t\"&\n\x03Row\x12\x1f\n\x06values\x18\x01 \x03(\x0b\x32\x0f.gesta.v1.Value\"#\n\x11ListTablesRequest\x12\x0e\n\x06tables\x18\x01 \x01(\t\"5\n\x12ListTablesResponse\x12\x1f\n\x06tables\x18\x01 \x03(\x0b\x32\x0f.gesta.v1.Table\"\xb8\x01\n\x05Table\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\r\n\x05topic\x18\x02 \x01(\t\x12!\n\x07\x63olumns\x18\x03 \x03(\x0b\x32\x10.gesta.v1.Column\x12%\n\x07indexes\x18\x04 \x03(\x0b\x32\x14.gesta.v1.TableIndex\x12\x0e\n\x06search\x18\x05 \x03(\t\x12\x13\n\x0bprimary_key\x18\x06 \x03(\t\x12\x0f\n\x07history\x18\x07 \x01(\x08\x12\x12\n\nhistory_of\x18\x08 \x01(\t\"\x1d\n\nTableIndex\x12\x0f\n\x07\x63olumns\x18\x01 \x03(\t2\x8e\x01\n\x07Queries\x12:\n\x05Query\x12\x16.gesta.v1.QueryRequest\x1a\x17.gesta.v1.QueryResponse0\x01\x12G\n\nListTables\x12\x1b.gesta.v1.ListTablesRequest\x1a\x1c.gesta.v1.ListTablesResponseBV\n\x14io.github.gestadb.v1B\x0cQueriesProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -24,25 +24,25 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['DESCRIPTOR']._options = None
   _globals['DESCRIPTOR']._serialized_options = b'\n\024io.github.gestadb.v1B\014QueriesProtoP\001Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1'
   _globals['_QUERYREQUEST']._serialized_start=70
-  _globals['_QUERYREQUEST']._serialized_end=207
-  _globals['_PARAMETER']._serialized_start=209
-  _globals['_PARAMETER']._serialized_end=266
-  _globals['_VALUE']._serialized_start=269
-  _globals['_VALUE']._serialized_end=454
-  _globals['_QUERYRESPONSE']._serialized_start=457
-  _globals['_QUERYRESPONSE']._serialized_end=640
-  _globals['_COLUMN']._serialized_start=642
-  _globals['_COLUMN']._serialized_end=717
-  _globals['_ROW']._serialized_start=719
-  _globals['_ROW']._serialized_end=757
-  _globals['_LISTTABLESREQUEST']._serialized_start=759
-  _globals['_LISTTABLESREQUEST']._serialized_end=778
-  _globals['_LISTTABLESRESPONSE']._serialized_start=780
-  _globals['_LISTTABLESRESPONSE']._serialized_end=833
-  _globals['_TABLE']._serialized_start=836
-  _globals['_TABLE']._serialized_end=1020
-  _globals['_TABLEINDEX']._serialized_start=1022
-  _globals['_TABLEINDEX']._serialized_end=1051
-  _globals['_QUERIES']._serialized_start=1054
-  _globals['_QUERIES']._serialized_end=1196
+  _globals['_QUERYREQUEST']._serialized_end=239
+  _globals['_PARAMETER']._serialized_start=241
+  _globals['_PARAMETER']._serialized_end=298
+  _globals['_VALUE']._serialized_start=301
+  _globals['_VALUE']._serialized_end=486
+  _globals['_QUERYRESPONSE']._serialized_start=489
+  _globals['_QUERYRESPONSE']._serialized_end=672
+  _globals['_COLUMN']._serialized_start=674
+  _globals['_COLUMN']._serialized_end=749
+  _globals['_ROW']._serialized_start=751
+  _globals['_ROW']._serialized_end=789
+  _globals['_LISTTABLESREQUEST']._serialized_start=791
+  _globals['_LISTTABLESREQUEST']._serialized_end=826
+  _globals['_LISTTABLESRESPONSE']._serialized_start=828
+  _globals['_LISTTABLESRESPONSE']._serialized_end=881
+  _globals['_TABLE']._serialized_start=884
+  _globals['_TABLE']._serialized_end=1068
+  _globals['_TABLEINDEX']._serialized_start=1070
+  _globals['_TABLEINDEX']._serialized_end=1099
+  _globals['_QUERIES']._serialized_start=1102
+  _globals['_QUERIES']._serialized_end=1244
 # @@protoc_insertion_point(module_scope)

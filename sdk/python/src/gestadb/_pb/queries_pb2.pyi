@@ -7,7 +7,7 @@ from typing import ClassVar as _ClassVar, Iterable as _Iterable, Mapping as _Map
 DESCRIPTOR: _descriptor.FileDescriptor
 
 class QueryRequest(_message.Message):
-    __slots__ = ("sql", "params", "after", "stale", "follow", "typed", "at")
+    __slots__ = ("sql", "params", "after", "stale", "follow", "typed", "at", "tables", "strict")
     SQL_FIELD_NUMBER: _ClassVar[int]
     PARAMS_FIELD_NUMBER: _ClassVar[int]
     AFTER_FIELD_NUMBER: _ClassVar[int]
@@ -15,6 +15,8 @@ class QueryRequest(_message.Message):
     FOLLOW_FIELD_NUMBER: _ClassVar[int]
     TYPED_FIELD_NUMBER: _ClassVar[int]
     AT_FIELD_NUMBER: _ClassVar[int]
+    TABLES_FIELD_NUMBER: _ClassVar[int]
+    STRICT_FIELD_NUMBER: _ClassVar[int]
     sql: str
     params: _containers.RepeatedCompositeFieldContainer[Parameter]
     after: str
@@ -22,7 +24,9 @@ class QueryRequest(_message.Message):
     follow: bool
     typed: bool
     at: str
-    def __init__(self, sql: _Optional[str] = ..., params: _Optional[_Iterable[_Union[Parameter, _Mapping]]] = ..., after: _Optional[str] = ..., stale: bool = ..., follow: bool = ..., typed: bool = ..., at: _Optional[str] = ...) -> None: ...
+    tables: str
+    strict: bool
+    def __init__(self, sql: _Optional[str] = ..., params: _Optional[_Iterable[_Union[Parameter, _Mapping]]] = ..., after: _Optional[str] = ..., stale: bool = ..., follow: bool = ..., typed: bool = ..., at: _Optional[str] = ..., tables: _Optional[str] = ..., strict: bool = ...) -> None: ...
 
 class Parameter(_message.Message):
     __slots__ = ("name", "value")
@@ -91,8 +95,10 @@ class Row(_message.Message):
     def __init__(self, values: _Optional[_Iterable[_Union[Value, _Mapping]]] = ...) -> None: ...
 
 class ListTablesRequest(_message.Message):
-    __slots__ = ()
-    def __init__(self) -> None: ...
+    __slots__ = ("tables",)
+    TABLES_FIELD_NUMBER: _ClassVar[int]
+    tables: str
+    def __init__(self, tables: _Optional[str] = ...) -> None: ...
 
 class ListTablesResponse(_message.Message):
     __slots__ = ("tables",)

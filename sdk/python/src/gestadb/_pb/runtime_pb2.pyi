@@ -65,7 +65,7 @@ class Invitation(_message.Message):
     def __init__(self, node_id: _Optional[str] = ..., address: _Optional[str] = ..., ticket: _Optional[bytes] = ...) -> None: ...
 
 class Hello(_message.Message):
-    __slots__ = ("service", "build", "protocol", "kinds", "credit", "descriptors", "process", "accepts_invitations")
+    __slots__ = ("service", "build", "protocol", "kinds", "credit", "descriptors", "process", "accepts_invitations", "started")
     SERVICE_FIELD_NUMBER: _ClassVar[int]
     BUILD_FIELD_NUMBER: _ClassVar[int]
     PROTOCOL_FIELD_NUMBER: _ClassVar[int]
@@ -74,6 +74,7 @@ class Hello(_message.Message):
     DESCRIPTORS_FIELD_NUMBER: _ClassVar[int]
     PROCESS_FIELD_NUMBER: _ClassVar[int]
     ACCEPTS_INVITATIONS_FIELD_NUMBER: _ClassVar[int]
+    STARTED_FIELD_NUMBER: _ClassVar[int]
     service: str
     build: str
     protocol: int
@@ -82,7 +83,8 @@ class Hello(_message.Message):
     descriptors: bytes
     process: str
     accepts_invitations: bool
-    def __init__(self, service: _Optional[str] = ..., build: _Optional[str] = ..., protocol: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[EntityKind, _Mapping]]] = ..., credit: _Optional[int] = ..., descriptors: _Optional[bytes] = ..., process: _Optional[str] = ..., accepts_invitations: bool = ...) -> None: ...
+    started: bool
+    def __init__(self, service: _Optional[str] = ..., build: _Optional[str] = ..., protocol: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[EntityKind, _Mapping]]] = ..., credit: _Optional[int] = ..., descriptors: _Optional[bytes] = ..., process: _Optional[str] = ..., accepts_invitations: bool = ..., started: bool = ...) -> None: ...
 
 class EntityKind(_message.Message):
     __slots__ = ("name", "commands", "events", "state", "snapshots", "idle", "new_life", "check_replay", "timeout", "concurrency", "queue", "entity_queue", "ignored", "sends", "strict", "allow_unreadable")
@@ -121,16 +123,18 @@ class EntityKind(_message.Message):
     def __init__(self, name: _Optional[str] = ..., commands: _Optional[_Iterable[_Union[CommandType, _Mapping]]] = ..., events: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ..., state: _Optional[_Union[StateType, _Mapping]] = ..., snapshots: _Optional[_Union[SnapshotPolicy, _Mapping]] = ..., idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., new_life: bool = ..., check_replay: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., concurrency: _Optional[int] = ..., queue: _Optional[int] = ..., entity_queue: _Optional[int] = ..., ignored: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ..., sends: _Optional[_Iterable[str]] = ..., strict: bool = ..., allow_unreadable: bool = ...) -> None: ...
 
 class CommandType(_message.Message):
-    __slots__ = ("name", "type", "reply_type", "fields")
+    __slots__ = ("name", "type", "reply_type", "fields", "schema")
     NAME_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
     REPLY_TYPE_FIELD_NUMBER: _ClassVar[int]
     FIELDS_FIELD_NUMBER: _ClassVar[int]
+    SCHEMA_FIELD_NUMBER: _ClassVar[int]
     name: str
     type: str
     reply_type: str
     fields: CommandFields
-    def __init__(self, name: _Optional[str] = ..., type: _Optional[str] = ..., reply_type: _Optional[str] = ..., fields: _Optional[_Union[CommandFields, _Mapping]] = ...) -> None: ...
+    schema: str
+    def __init__(self, name: _Optional[str] = ..., type: _Optional[str] = ..., reply_type: _Optional[str] = ..., fields: _Optional[_Union[CommandFields, _Mapping]] = ..., schema: _Optional[str] = ...) -> None: ...
 
 class CommandFields(_message.Message):
     __slots__ = ("paths", "ignore_case", "type")
@@ -143,7 +147,7 @@ class CommandFields(_message.Message):
     def __init__(self, paths: _Optional[_Iterable[str]] = ..., ignore_case: bool = ..., type: _Optional[str] = ...) -> None: ...
 
 class EventType(_message.Message):
-    __slots__ = ("name", "versions", "type", "fields")
+    __slots__ = ("name", "versions", "type", "fields", "schemas")
     class FieldsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -151,27 +155,38 @@ class EventType(_message.Message):
         key: int
         value: CommandFields
         def __init__(self, key: _Optional[int] = ..., value: _Optional[_Union[CommandFields, _Mapping]] = ...) -> None: ...
+    class SchemasEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: int
+        value: str
+        def __init__(self, key: _Optional[int] = ..., value: _Optional[str] = ...) -> None: ...
     NAME_FIELD_NUMBER: _ClassVar[int]
     VERSIONS_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
     FIELDS_FIELD_NUMBER: _ClassVar[int]
+    SCHEMAS_FIELD_NUMBER: _ClassVar[int]
     name: str
     versions: _containers.RepeatedScalarFieldContainer[int]
     type: str
     fields: _containers.MessageMap[int, CommandFields]
-    def __init__(self, name: _Optional[str] = ..., versions: _Optional[_Iterable[int]] = ..., type: _Optional[str] = ..., fields: _Optional[_Mapping[int, CommandFields]] = ...) -> None: ...
+    schemas: _containers.ScalarMap[int, str]
+    def __init__(self, name: _Optional[str] = ..., versions: _Optional[_Iterable[int]] = ..., type: _Optional[str] = ..., fields: _Optional[_Mapping[int, CommandFields]] = ..., schemas: _Optional[_Mapping[int, str]] = ...) -> None: ...
 
 class StateType(_message.Message):
-    __slots__ = ("name", "version", "reads", "incomplete")
+    __slots__ = ("name", "version", "reads", "incomplete", "schema")
     NAME_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     READS_FIELD_NUMBER: _ClassVar[int]
     INCOMPLETE_FIELD_NUMBER: _ClassVar[int]
+    SCHEMA_FIELD_NUMBER: _ClassVar[int]
     name: str
     version: int
     reads: _containers.RepeatedScalarFieldContainer[int]
     incomplete: bool
-    def __init__(self, name: _Optional[str] = ..., version: _Optional[int] = ..., reads: _Optional[_Iterable[int]] = ..., incomplete: bool = ...) -> None: ...
+    schema: str
+    def __init__(self, name: _Optional[str] = ..., version: _Optional[int] = ..., reads: _Optional[_Iterable[int]] = ..., incomplete: bool = ..., schema: _Optional[str] = ...) -> None: ...
 
 class SnapshotPolicy(_message.Message):
     __slots__ = ("every", "never")

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/constraints.proto.
  */
 export const file_gesta_v1_constraints: GenFile = /*@__PURE__*/
-  fileDesc("ChpnZXN0YS92MS9jb25zdHJhaW50cy5wcm90bxIIZ2VzdGEudjEiJgoWTGlzdENvbnN0cmFpbnRzUmVxdWVzdBIMCgRuYW1lGAEgASgJIkoKF0xpc3RDb25zdHJhaW50c1Jlc3BvbnNlEi8KC2NvbnN0cmFpbnRzGAEgAygLMhouZ2VzdGEudjEuQ29uc3RyYWludFN0YXR1cyLEAQoQQ29uc3RyYWludFN0YXR1cxIMCgRuYW1lGAEgASgJEg0KBXRvcGljGAIgASgJEg0KBXN0YXRlGAMgASgJEg4KBnJlYXNvbhgEIAEoCRIYChBjaGVja2VkX2VudGl0aWVzGAUgASgEEhcKD2ZhaWxlZF9lbnRpdGllcxgGIAEoBBITCgtmYWlsZWRfa2V5cxgHIAMoCRIsCgpkdXBsaWNhdGVzGAggAygLMhguZ2VzdGEudjEuRHVwbGljYXRlR3JvdXAiHgoORHVwbGljYXRlR3JvdXASDAoEa2V5cxgBIAMoCTJlCgtDb25zdHJhaW50cxJWCg9MaXN0Q29uc3RyYWludHMSIC5nZXN0YS52MS5MaXN0Q29uc3RyYWludHNSZXF1ZXN0GiEuZ2VzdGEudjEuTGlzdENvbnN0cmFpbnRzUmVzcG9uc2VCWgoUaW8uZ2l0aHViLmdlc3RhZGIudjFCEENvbnN0cmFpbnRzUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z");
+  fileDesc("ChpnZXN0YS92MS9jb25zdHJhaW50cy5wcm90bxIIZ2VzdGEudjEiJgoWTGlzdENvbnN0cmFpbnRzUmVxdWVzdBIMCgRuYW1lGAEgASgJIkoKF0xpc3RDb25zdHJhaW50c1Jlc3BvbnNlEi8KC2NvbnN0cmFpbnRzGAEgAygLMhouZ2VzdGEudjEuQ29uc3RyYWludFN0YXR1cyLWAQoQQ29uc3RyYWludFN0YXR1cxIMCgRuYW1lGAEgASgJEg0KBXRvcGljGAIgASgJEg0KBXN0YXRlGAMgASgJEg4KBnJlYXNvbhgEIAEoCRIYChBjaGVja2VkX2VudGl0aWVzGAUgASgEEhcKD2ZhaWxlZF9lbnRpdGllcxgGIAEoBBITCgtmYWlsZWRfa2V5cxgHIAMoCRIsCgpkdXBsaWNhdGVzGAggAygLMhguZ2VzdGEudjEuRHVwbGljYXRlR3JvdXASEAoId2FybmluZ3MYCSADKAkiHgoORHVwbGljYXRlR3JvdXASDAoEa2V5cxgBIAMoCTJlCgtDb25zdHJhaW50cxJWCg9MaXN0Q29uc3RyYWludHMSIC5nZXN0YS52MS5MaXN0Q29uc3RyYWludHNSZXF1ZXN0GiEuZ2VzdGEudjEuTGlzdENvbnN0cmFpbnRzUmVzcG9uc2VCWgoUaW8uZ2l0aHViLmdlc3RhZGIudjFCEENvbnN0cmFpbnRzUHJvdG9QAVouZ2l0aHViLmNvbS9nZXN0YS1kYi9nZXN0YS9hcGkvZ2VzdGEvdjE7Z2VzdGF2MWIGcHJvdG8z");
 
 /**
  * @generated from message gesta.v1.ListConstraintsRequest
@@ -112,6 +112,13 @@ export type ConstraintStatus = Message<"gesta.v1.ConstraintStatus"> & {
    * @generated from field: repeated gesta.v1.DuplicateGroup duplicates = 8;
    */
   duplicates: DuplicateGroup[];
+
+  /**
+   * Conflicts between the constraint's expressions and the declared types, such as a field that a build lacks.
+   *
+   * @generated from field: repeated string warnings = 9;
+   */
+  warnings: string[];
 };
 
 /**

@@ -791,7 +791,8 @@ export const Entities: GenService<{
    * ExecuteStream sends batches of commands over one stream. Each call gets exactly one reply, in any order. Commands
    * for one entity are decided in the order in which they were sent, through any node. The exception is when an entity
    * moves to another node because a handler attached or detached: commands in flight may then be decided after later
-   * ones. To prevent that, wait for each reply or set expected_revision.
+   * ones. So may commands that are still in flight five seconds after a change of leader. To prevent that, wait for
+   * each reply or set expected_revision.
    *
    * By default, the server stops reading while the connection has too many bytes in flight. With the request header
    * `gesta-calls: independent`, it instead fails single calls with `busy`, leaves room for other kinds, and accepts
