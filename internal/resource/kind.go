@@ -124,6 +124,9 @@ func maxBytesOf(kind string) int { return cmp.Or(KindOf(kind).maxBytes, MaxBytes
 // Requirement returns the highest requirement of the item's kind and of the features that it uses. It omits those that
 // only compiling its expressions or schemas reveals.
 func (item *Item) Requirement() feature.Requirement {
+	if item.Kind == KindTypes {
+		return StartedBuilds
+	}
 	k := KindOf(item.Kind)
 	highest := k.requires
 	d, err := FromSpec(item.Kind, item.Name, item.Spec)

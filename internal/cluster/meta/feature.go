@@ -11,18 +11,19 @@ import (
 
 // The feature levels, which package feature describes.
 const (
-	FeatureCluster     = feature.Cluster
-	FeatureLayouts     = feature.Layouts
-	FeatureResources   = feature.Resources
-	FeatureKafkaBacked = feature.KafkaBacked
-	FeatureRemovals    = feature.Removals
-	FeatureMirrors     = feature.Mirrors
-	FeatureActions     = feature.Actions
-	FeatureViews       = feature.Views
-	FeatureDeployments = feature.Deployments
+	FeatureCluster       = feature.Cluster
+	FeatureLayouts       = feature.Layouts
+	FeatureResources     = feature.Resources
+	FeatureKafkaBacked   = feature.KafkaBacked
+	FeatureRemovals      = feature.Removals
+	FeatureMirrors       = feature.Mirrors
+	FeatureActions       = feature.Actions
+	FeatureViews         = feature.Views
+	FeatureDeployments   = feature.Deployments
+	FeatureDeclaredTypes = feature.DeclaredTypes
 
 	// MaxFeatureLevel is the highest level that this release supports.
-	MaxFeatureLevel = FeatureDeployments
+	MaxFeatureLevel = FeatureDeclaredTypes
 	// FeatureAutomatic is the highest level that a cluster adopts automatically. A higher level is adopted on the first
 	// use of one of its features, so that a downgrade remains possible until then.
 	FeatureAutomatic = FeatureLayouts

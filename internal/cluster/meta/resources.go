@@ -36,13 +36,16 @@ func (r ref) key() string { return r.Kind + "/" + r.Name }
 // resourcesOf returns the resources of a kind, sorted by name.
 func (s *state) resourcesOf(kind string) []resource.Resource { return listResources(s.Resources, kind) }
 
-// listResources returns the resources of a kind from a map by ref.key. An empty kind selects all.
+// listResources returns the resources of a kind from a map by ref.key. An empty kind selects all but the
+// recorded types.
 func listResources(m ordered.Map[resource.Resource], kind string) (all []resource.Resource) {
 	if kind != "" {
 		kind = ref{Kind: kind}.key()
 	}
 	for _, r := range m.Range(kind, "") {
-		all = append(all, r)
+		if kind != "" || r.Kind != resource.KindTypes {
+			all = append(all, r)
+		}
 	}
 	return all
 }
@@ -158,7 +161,7 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 	if !bytes.Equal(was.Version().Spec, d.Spec) {
 		action = resource.Changed
 		now.Versions = append(slices.Clone(was.Versions), version)
-		now.Versions = now.Versions[max(0, len(now.Versions)-maxVersions):]
+		now.Versions = now.Versions[max(0, len(now.Versions)-retainedVersions(d.Kind)):]
 		if d.Scopes != nil {
 			now.Scopes = d.Scopes
 		}
@@ -174,6 +177,14 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 	}
 	s.setResource(now)
 	return resource.Effect{Action: action, Old: &was, New: now}, nil
+}
+
+// retainedVersions returns the maximum number of versions of a resource.
+func retainedVersions(kind string) int {
+	if kind == resource.KindTypes { // they cannot be rolled back
+		return 1
+	}
+	return maxVersions
 }
 
 // rename finds the resource that an item replaces, and frees its old name.

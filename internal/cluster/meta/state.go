@@ -252,13 +252,18 @@ func (s *state) deleteTopic(name string) error {
 	return s.removeTopic(name)
 }
 
-// removeTopic removes a topic and its resource, if it has one.
+// removeTopic removes a topic, with its resource and its recorded types if it has them.
 func (s *state) removeTopic(name string) error {
 	s.Topics.Delete(name)
 	s.TopicsIndex = s.Index
+	types := ref{resource.KindTypes, name}
 	if r := (ref{resource.KindTopic, name}); s.Resources.Has(r.key()) {
 		s.removeConstraints(name)
+		s.Resources.Delete(types.key())
 		return s.deleteResource(&resourceDeletion{Ref: r})
+	}
+	if s.Resources.Has(types.key()) {
+		return s.deleteResource(&resourceDeletion{Ref: types})
 	}
 	return nil
 }
