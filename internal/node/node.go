@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/action/outbox"
 	"github.com/gesta-db/gesta/internal/action/timers"
 	declaration "github.com/gesta-db/gesta/internal/apply"
+	"github.com/gesta-db/gesta/internal/apply/viewuse"
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/backup"
@@ -85,7 +86,8 @@ type Node struct {
 	owners        *ownership.Service
 	consumers     *subscriptionadmin.Server // set before requests are served
 
-	views ViewService // nil if the node maintains no views
+	views   ViewService      // nil if the node maintains no views
+	viewUse *viewuse.Tracker // set before requests are served
 
 	stopBackground context.CancelFunc
 	stopWebhooks   context.CancelFunc // set once the node is serving

@@ -9,6 +9,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/apply/viewuse"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -47,6 +48,9 @@ type ViewHost struct {
 type ViewService interface {
 	// Erased reports which removals the views' files reflect.
 	Erased() []retention.ViewProgress
+	// Progress returns the state of some views, by their stored names, on each node that answers in time. It omits their
+	// sizes and lag.
+	Progress(ctx context.Context, views []string) []*gestav1.ViewStatus
 	Close()
 }
 
@@ -61,6 +65,7 @@ func (n *Node) startViews(o *options) (err error) {
 	e, dir := n.engine, filepath.Join(n.config.Data, "views")
 	removals := e.newFeed()
 	removals.ServePeers(&e.mux)
+	n.trackViewUse()
 	if o.views == nil {
 		gestav1.RegisterViewsServer(n.gateway.Admin(), noViews{})
 		gestav1.RegisterQueriesServer(n.gateway.Admin(), noViews{})
@@ -85,6 +90,18 @@ func (n *Node) startViews(o *options) (err error) {
 		},
 	})
 	return err
+}
+
+// trackViewUse tracks the started views of this node's clients, whether or not it maintains views.
+func (n *Node) trackViewUse() {
+	e := n.engine
+	n.viewUse = viewuse.New(e.host.Meta(), e.callMembers)
+	n.viewUse.ServePeers(&e.mux)
+	e.router.RegisterWorker("views", health.WorkerStalled, func(ctx context.Context, lead router.LeaderHandle) {
+		if lead.Shard == router.FirstShard {
+			n.viewUse.RunCleanup(ctx)
+		}
+	})
 }
 
 // losses returns the reader of the causes of removals.

@@ -192,13 +192,17 @@ var backupKind = &Kind{
 }
 
 var viewKind = &Kind{
-	name:      KindView,
-	body:      reflect.TypeFor[View](),
-	checkName: func(name string) error { return cmp.Or(event.CheckTopic(name), checkViewName(name)) },
-	requires:  feature.Requires(feature.Views, "a view"),
+	name: KindView,
+	body: reflect.TypeFor[View](),
+	checkName: func(name string) error {
+		plain := PlainViewName(name)
+		return cmp.Or(event.CheckTopic(plain), checkViewName(plain))
+	},
+	requires: feature.Requires(feature.Views, "a view"),
 	features: []optionalFeature{
 		{stateVersions, when((*View).pinsStateVersion)},
 		{feature.Requires(feature.Deployments, "a view with rules, captured or history"), when((*View).isExtended)},
+		{feature.Requires(feature.DeclaredTypes, "a build's own view"), (*Declaration).isStartedView},
 	},
 	reads:          method((*View).reads),
 	environment:    method((*View).environment),

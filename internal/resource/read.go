@@ -232,6 +232,7 @@ func (r *reader) accept(d *Declaration) {
 	if first := r.first[d.Kind+"/"+d.Name]; first != nil {
 		report("name", "is already used by another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.lineOf("name"), Message: "here"})
 	}
+	d.checkStartedView(report)
 	d.Body.(body).check(report)
 	if len(r.problems) == before {
 		r.first[d.Kind+"/"+d.Name] = d

@@ -36,6 +36,8 @@ type Resource struct {
 	Timeline string `json:"timeline,omitempty"`
 	// Retention records when a topic's retention policy takes effect.
 	Retention *RetentionState `json:"keeping,omitempty"`
+	// Use records the services of a started view.
+	Use ViewUse `json:"use,omitzero"`
 }
 
 // Version is one version of a resource's definition.

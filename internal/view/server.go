@@ -24,13 +24,31 @@ type Server struct {
 	MayRead func(ctx context.Context, topic string) bool
 }
 
-var methodList = peer.NewMethod[*gestav1.ListViewsRequest, *gestav1.ListViewsResponse]("views/list")
+var (
+	methodList     = peer.NewMethod[*gestav1.ListViewsRequest, *gestav1.ListViewsResponse]("views/list")
+	methodProgress = peer.NewMethod[[]string, *gestav1.ListViewsResponse]("views/progress")
+)
 
 // listTimeout limits the wait for the other nodes' reports.
 const listTimeout = 10 * time.Second
 
 // ServePeers registers the handlers for other nodes' requests.
-func (v Server) ServePeers(mux *peer.Mux) { methodList.Handle(mux, v.Store.reporter.list) }
+func (v Server) ServePeers(mux *peer.Mux) {
+	methodList.Handle(mux, v.Store.reporter.list)
+	methodProgress.Handle(mux, v.Store.reporter.progress)
+}
+
+// Progress implements node.ViewService.
+func (s *Store) Progress(ctx context.Context, views []string) []*gestav1.ViewStatus {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	local, _ := s.reporter.progress(ctx, views) // it does not fail
+	all := local.Views
+	for _, r := range methodProgress.Collect(ctx, s.o.Peers, views) {
+		all = append(all, r.GetViews()...)
+	}
+	return all
+}
 
 // ListViews returns the status of the views on all nodes.
 func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*gestav1.ListViewsResponse, error) {

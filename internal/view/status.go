@@ -172,7 +172,21 @@ func (r *reporter) list(ctx context.Context, q *gestav1.ListViewsRequest) (*gest
 	return list, nil
 }
 
-func (r *reporter) status(ctx context.Context, view *resource.Resource) *gestav1.ViewStatus {
+// progress returns the state of some views on this node. One that it does not know yet is building.
+func (r *reporter) progress(_ context.Context, views []string) (*gestav1.ListViewsResponse, error) {
+	list := &gestav1.ListViewsResponse{}
+	for _, name := range views {
+		m := &gestav1.ViewStatus{View: name, Node: r.o.Node, State: stateBuilding, Reason: "starting"}
+		if view, exists := r.o.Meta.Resource(resource.KindView, name); exists {
+			m, _ = r.state(&view)
+		}
+		list.Views = append(list.Views, m)
+	}
+	return list, nil
+}
+
+// state returns the part of a view's status that needs no I/O, and its serving table, if any.
+func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) {
 	want, err := r.tables.definitionOf(r.o, view)
 	m := &gestav1.ViewStatus{View: view.Name, Node: r.o.Node, Topic: want.Spec.Topic, State: stateBuilding, Reason: "starting"}
 	var serving *table
@@ -208,6 +222,11 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource) *gestav1
 	} else if p, ok := r.o.Health.Reported(health.ViewStalled, view.Name); ok {
 		m.State, m.Reason = stateStalled, p.Cause
 	}
+	return m, serving
+}
+
+func (r *reporter) status(ctx context.Context, view *resource.Resource) *gestav1.ViewStatus {
+	m, serving := r.state(view)
 	if serving == nil {
 		return m
 	}

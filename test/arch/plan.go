@@ -211,6 +211,7 @@ var plan = map[string][]string{
 	"internal/view/feed": {"internal/event"},
 	"internal/view": {"internal/entity/statebatch", "internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router"},
+	"internal/apply/viewuse": {"internal/resource"}, // records the use of started views, and deletes unused ones
 	"internal/view/typing":   {"internal/view/sqlite"},
 	"internal/view/query":    {"internal/retention", "internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"},
 	"internal/node/viewnode": {"internal/node", "internal/view", "internal/view/query"},
@@ -310,7 +311,7 @@ var plan = map[string][]string{
 	"internal/node": {"internal/entity/statebatch", "internal/node/healthadmin", "internal/admin/audit", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/constraint", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
-		"internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/retention/ownership", "internal/source/placement", "internal/subscription/remotelog"},
+		"internal/apply/viewuse", "internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/retention/ownership", "internal/source/placement", "internal/subscription/remotelog"},
 	"internal/cli/bench":     {"client"},
 	"internal/cli/demo":      {"client"},
 	"internal/cli/tabular":   {},

@@ -49,6 +49,7 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	require(c.Pause != nil && c.Pause.Retention, feature.Requires(FeatureMirrors, "pausing retention"))
 	require(c.Access != nil && c.Access.Rotate != nil, feature.Requires(FeatureViews, "rotating a token"))
 	require(c.EnableCompression, feature.Requires(FeatureDeployments, "compressing segments"))
+	require(c.ViewUse != nil, feature.Requires(feature.DeclaredTypes, "a build's own view"))
 	if c.ApplyResources != nil {
 		for _, item := range c.ApplyResources.Items {
 			highest = feature.Max(highest, item.Requirement())

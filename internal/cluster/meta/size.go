@@ -36,6 +36,9 @@ func resourceBytes(r *resource.Resource) int {
 			total += len(topic) + partitionBytes
 		}
 	}
+	for service := range r.Use.Services {
+		total += itemOverhead + len(service)
+	}
 	for i := range r.Versions {
 		total += itemOverhead + len(r.Versions[i].Spec) + len(r.Versions[i].Actor)
 	}

@@ -80,6 +80,8 @@ type command struct {
 	Pause          *pause              `json:"pause,omitempty"`
 	Access         *authz.Change       `json:"access,omitempty"`
 	Timers         *timersChange       `json:"timers,omitempty"`
+
+	ViewUse []resource.ViewUseChange `json:"view_use,omitempty"`
 }
 
 // state is the result of applying all commands. It is immutable: apply returns a new one, so readers need no lock.
@@ -175,6 +177,8 @@ func (s *state) apply(index uint64, payload []byte) (next *state, rejection, err
 		rejection = next.pause(c.Pause)
 	case c.Access != nil:
 		rejection = next.changeAccess(c.Access)
+	case c.ViewUse != nil:
+		rejection = next.changeViewUse(c.ViewUse)
 	case c.Timers != nil:
 		next.Timers.change(c.Timers)
 	default:
