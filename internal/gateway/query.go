@@ -15,7 +15,7 @@ type QueryEngine interface {
 	// Query passes the parts of the result to send, which may keep them.
 	Query(ctx context.Context, caller Caller, q *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) error
 	// Tables describes the tables that the caller may query.
-	Tables(ctx context.Context, caller Caller) ([]*gestav1.Table, error)
+	Tables(ctx context.Context, caller Caller, q *gestav1.ListTablesRequest) ([]*gestav1.Table, error)
 }
 
 // queryService admits queries and passes them to the engine.
@@ -68,7 +68,7 @@ type queriesServer struct {
 }
 
 // ListTables lists the tables that the caller may query.
-func (s queriesServer) ListTables(ctx context.Context, _ *gestav1.ListTablesRequest) (*gestav1.ListTablesResponse, error) {
-	tables, err := s.engine.Tables(ctx, admin.CallerOf(ctx))
+func (s queriesServer) ListTables(ctx context.Context, q *gestav1.ListTablesRequest) (*gestav1.ListTablesResponse, error) {
+	tables, err := s.engine.Tables(ctx, admin.CallerOf(ctx), q)
 	return &gestav1.ListTablesResponse{Tables: tables}, err
 }

@@ -41,12 +41,12 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 	tolerant := n.stale || running
 	v.exact = !n.stale && !(running && slices.ContainsFunc(n.tables, s.prober.isFrozen))
 	for _, t := range n.tables {
-		name := t.def.Name
+		name := t.def.plainName()
 		difference := definitions.differences[t]
 		switch {
 		case difference == deleted:
 			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
-		case difference == redefined && slices.Contains(n.current, name):
+		case difference == redefined && slices.Contains(n.current, t.def.Name):
 			v.waitFor, v.obstacle = t, "its new definition is being built"
 		case t.foreign || (n.marks != nil && !t.isValid(s.o)):
 			v.waitFor, v.obstacle = t, "its table is being replaced"

@@ -54,7 +54,7 @@ func (t *table) createHistory(f *file) error {
 		return nil
 	}
 	name := t.internal(resource.HistorySuffix)
-	columns := declareAll(slices.Concat(t.plan.columns, versionColumns))
+	columns := DeclareColumns(slices.Concat(t.plan.columns, versionColumns))
 	if err := f.conn.Exec("create table " + name + " (" + columns + ")"); err != nil {
 		return err
 	}
@@ -159,10 +159,10 @@ func (c *Catalog) addHistory(v *Table) {
 		return
 	}
 	v.History = &Table{
-		Name: v.Name + resource.HistorySuffix, Topic: v.Topic, Columns: slices.Concat(v.Columns, versionColumns),
-		Indexes: v.Indexes, HistoryOf: v, t: v.t,
+		Name: v.Name + resource.HistorySuffix, Stored: v.Stored + resource.HistorySuffix, Topic: v.Topic,
+		Columns: slices.Concat(v.Columns, versionColumns), Indexes: v.Indexes, HistoryOf: v, t: v.t,
 	}
-	c.Tables[v.History.Name] = v.History
+	c.Tables[v.History.Stored] = v.History
 }
 
 // Shards returns the shards of the table's topic, in ascending order.
@@ -189,7 +189,7 @@ func (t *Table) PastRows() string {
 // ErrorCheck returns a query for a history table that returns 1 if some version has an error. If past is set, only the
 // versions of PastRows count, unless there are too many errors to examine.
 func (t *Table) ErrorCheck(past bool) string {
-	failed := "from " + sqlite.Quote(t.Name) + " indexed by " + t.t.internal(" history errors") + " where _error is not null"
+	failed := "from " + sqlite.Quote(t.Stored) + " indexed by " + t.t.internal(" history errors") + " where _error is not null"
 	if !past {
 		return "select exists (select 1 " + failed + ")"
 	}

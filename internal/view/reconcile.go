@@ -64,6 +64,7 @@ func (r *reconciler) run(ctx context.Context) {
 		}
 		requested := r.requested.Load()
 		views, _, changed := r.o.Meta.Resources(resource.KindView)
+		r.tables.updateStartedViews(r.o.Meta)
 		var deployed <-chan struct{}
 		if len(views) > 0 {
 			deployed = r.o.States.DeploymentChanged()
@@ -196,6 +197,7 @@ func (r *reconciler) changeSchema(dropped []*table, changed []assignment) error 
 
 // resume installs the file of an earlier run, if there is a usable one, and deletes all others.
 func (r *reconciler) resume(ctx context.Context) {
+	r.tables.updateStartedViews(r.o.Meta)
 	f, tables := r.dir.openExisting(ctx)
 	if f != nil {
 		r.install(f, tables)

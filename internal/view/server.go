@@ -61,8 +61,11 @@ func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*ge
 		return nil, v.errNotFound(q.GetName())
 	}
 	// Peers get no keys, because an older one would pass them on without checking the caller.
-	if t := s.Catalog().Tables[q.GetName()]; t != nil && v.MayRead(ctx, t.Topic) {
-		s.tables.inspect(func() { list.Views[0].ErrorKeys = t.t.usage.errorKeys })
+	scope := Scope{Catalog: s.CurrentCatalog()}
+	for _, status := range list.Views {
+		if t := scope.Catalog.Tables[scope.Stored(status.View)]; t != nil && q.GetName() != "" && v.MayRead(ctx, t.Topic) {
+			s.tables.inspect(func() { status.ErrorKeys = t.t.usage.errorKeys })
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
@@ -78,29 +81,41 @@ func (v Server) ListViews(ctx context.Context, q *gestav1.ListViewsRequest) (*ge
 	return list, nil
 }
 
-// RebuildView makes every node build a view again.
+// RebuildView makes every node build a view again. A plain name also selects the builds' definitions with the same topic.
 func (v Server) RebuildView(ctx context.Context, q *gestav1.RebuildViewRequest) (*gestav1.RebuildViewResponse, error) {
-	_ = refreshMeta(ctx, v.Store.o.Meta) // without a quorum, the rebuild fails below
-	views, _, _ := v.Store.o.Meta.Resources(resource.KindView)
+	meta := v.Store.o.Meta
+	_ = refreshMeta(ctx, meta) // without a quorum, the rebuild fails below
+	stored := Scope{Catalog: v.Store.CurrentCatalog()}.Stored(q.GetName())
 	topic := ""
-	if i := slices.IndexFunc(views, func(r resource.Resource) bool { return r.Name == q.GetName() }); i >= 0 {
-		topic = resource.ViewTopic(resource.KindView, views[i].Version().Spec)
+	if view, exists := meta.Resource(resource.KindView, stored); exists {
+		topic = topicOf(&view)
 	}
 	if err := v.AuthorizeRebuild(ctx, topic); err != nil {
 		return nil, err
 	}
-	err := v.Store.o.Meta.RebuildView(ctx, q.GetName())
+	err := meta.RebuildView(ctx, stored)
 	if errs.CodeOf(err) == errs.NotFound {
-		err = v.errNotFound(q.GetName())
+		return nil, v.errNotFound(q.GetName())
+	} else if err != nil {
+		return nil, err
 	}
-	return &gestav1.RebuildViewResponse{}, err
+	views, _, _ := meta.Resources(resource.KindView)
+	for _, view := range views {
+		if view.Name == stored || resource.PlainViewName(view.Name) != q.GetName() || topicOf(&view) != topic {
+			continue
+		}
+		if err := meta.RebuildView(ctx, view.Name); err != nil && errs.CodeOf(err) != errs.NotFound {
+			return nil, err
+		}
+	}
+	return &gestav1.RebuildViewResponse{}, nil
 }
 
 func (v Server) errNotFound(name string) error {
 	views, _, _ := v.Store.o.Meta.Resources(resource.KindView)
 	var names []string
 	for i := range views {
-		names = append(names, views[i].Name)
+		names = append(names, resource.PlainViewName(views[i].Name))
 	}
 	return errs.New(errs.NotFound, "view %.128s not found%s", name, suggest.DidYouMean(name, names)).With("view", name)
 }

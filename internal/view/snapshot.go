@@ -23,17 +23,21 @@ var (
 )
 
 // Catalog describes the tables that queries can read. It is immutable, and is replaced when the schema, the planner's
-// statistics or the file change.
+// statistics, the file or the use of started views change.
 type Catalog struct {
 	// Path is the database file, or "" if there are no views. A file that replaces another has a new name.
 	Path string
-	// Tables has the table of each view, by name.
+	// Tables has the table of each view, by its stored name.
 	Tables map[string]*Table
+
+	started startedViews
 }
 
-// Table describes the table of a view. It has the view's name.
+// Table describes the table of a view.
 type Table struct {
-	Name, Topic string
+	// Name is the plain name, which statements and permissions use. Stored is the name in the file.
+	Name, Stored string
+	Topic        string
 	// Columns includes the built-in columns.
 	Columns []Column
 	Search  []string
@@ -58,12 +62,17 @@ type Column struct{ Name, Type string }
 // Owner returns the view to which a table of the file belongs: its own, its full-text table, or one that stores the latter.
 // It returns nil for all others.
 func (c *Catalog) Owner(physical string) *Table {
-	physical = strings.ToLower(physical)
-	if t := c.Tables[physical]; t != nil {
+	return ownerOf(physical, func(name string) *Table { return c.Tables[name] })
+}
+
+func ownerOf(name string, lookup func(name string) *Table) *Table {
+	name = strings.ToLower(name)
+	if t := lookup(name); t != nil {
 		return t
 	}
-	if view, ok := resource.SearchedView(physical); ok && c.Tables[view] != nil && len(c.Tables[view].Search) > 0 {
-		return c.Tables[view]
+	view, _ := resource.SearchedView(name)
+	if t := lookup(view); t != nil && len(t.Search) > 0 {
+		return t
 	}
 	return nil
 }
@@ -81,7 +90,7 @@ func (s *Store) Stalled(view string) (stalled bool) {
 
 // Request describes the snapshot that a query needs.
 type Request struct {
-	// Views lists the views that the query reads. Those that do not exist are ignored.
+	// Views lists the stored names of the views that the query reads. Those that do not exist are ignored.
 	Views []string
 	// Current lists those of Views that must not be read with an outdated definition.
 	Current []string
@@ -179,7 +188,8 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 	}
 }
 
-func errUnavailable(view, reason string) error {
+func errUnavailable(stored, reason string) error {
+	view := resource.PlainViewName(stored)
 	return errs.New(errs.Unavailable, "view %s has not caught up: %s", view, reason).With("view", view)
 }
 
@@ -373,12 +383,12 @@ func (s *Store) Resolve(ctx context.Context, name string, allowed func(view, top
 
 // defines reports whether a name, which may be qualified, is that of the view, its full-text table or one of its columns.
 func (d *definition) defines(name string) bool {
-	names := append(d.Spec.BuiltinColumns(), d.Name)
+	names := append(d.Spec.BuiltinColumns(), d.plainName())
 	if len(d.Spec.Search) > 0 {
-		names = append(names, d.Name+resource.SearchSuffix)
+		names = append(names, d.plainName()+resource.SearchSuffix)
 	}
 	if d.Spec.History {
-		names = append(names, d.Name+resource.HistorySuffix)
+		names = append(names, d.plainName()+resource.HistorySuffix)
 	}
 	for column := range d.Spec.Columns {
 		names = append(names, column)

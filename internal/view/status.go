@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -75,7 +76,7 @@ func (t *table) reason() string {
 
 // warnings describes the problems with the table's data. They quote none of it.
 func (t *table) warnings() (all []Warning) {
-	name, p := t.def.Name, &t.progress
+	name, p := t.def.plainName(), &t.progress
 	if p.Errors > 0 {
 		count := fmt.Sprint(p.Errors) // clients recognize a repeated warning if only its numbers change
 		if p.Errors == maxCountedErrors {
@@ -88,6 +89,9 @@ func (t *table) warnings() (all []Warning) {
 	if p.Unmatched > 0 {
 		all = append(all, Warningf(WarnSkippedEvents,
 			"view %s: where failed for %d of the events, which were skipped", name, p.Unmatched))
+	}
+	if resource.IsStartedView(t.def.Name) { // the start has checked its fields, and an optional one may never have been set
+		return all
 	}
 	for i, x := range t.plan.expressions {
 		if i < len(p.Fields) && p.Fields[i] == alwaysMissing && t.built() {
@@ -116,9 +120,13 @@ func newReporter(o *Options, tables *tableSet) *reporter {
 // updateProblems computes the problems for the health registry, whose checks must not wait for the lock.
 func (r *reporter) updateProblems(views []resource.Resource) {
 	var all []health.Problem
+	needed := r.neededViews(views)
 	r.tables.inspect(func() {
 		last := &r.tables.outcome
 		for i := range views {
+			if !needed[views[i].Name] {
+				continue
+			}
 			if err := last.invalid[views[i].Name]; err != nil {
 				all = append(all, health.Problem{Code: health.ViewStopped, Subject: views[i].Name, Cause: err.Error()})
 			} else if last.failure != nil {
@@ -126,7 +134,7 @@ func (r *reporter) updateProblems(views []resource.Resource) {
 			}
 		}
 		for _, t := range r.tables.all {
-			if t.def.Successor { // nothing depends on it yet
+			if t.def.Successor || !needed[t.def.Name] { // nothing depends on it
 				continue
 			}
 			all = append(all, r.tables.stateProblems(r.o.States, t)...)
@@ -146,14 +154,26 @@ func (r *reporter) updateProblems(views []resource.Resource) {
 	r.problems.Store(&all)
 }
 
+// neededViews returns the stored names of the views whose problems matter.
+func (r *reporter) neededViews(views []resource.Resource) map[string]bool {
+	catalog := r.tables.catalog.Load()
+	needed := map[string]bool{}
+	for i := range views {
+		if !views[i].IsUnusedView() && !catalog.IsIdle(views[i].Name) {
+			needed[views[i].Name] = true
+		}
+	}
+	return needed
+}
+
 // healthCheck returns the problems that updateProblems has computed. A write that hangs also blocks updateProblems, so
 // the check detects that itself.
 func (r *reporter) healthCheck() []health.Problem {
 	all := slices.Clone(*r.problems.Load())
 	if since, cause, stalled := r.writing.Stalled(); stalled {
 		views, _, _ := r.o.Meta.Resources(resource.KindView)
-		for i := range views {
-			all = append(all, health.Problem{Code: health.ViewStalled, Subject: views[i].Name, Since: since, Cause: cause})
+		for _, name := range slices.Sorted(maps.Keys(r.neededViews(views))) {
+			all = append(all, health.Problem{Code: health.ViewStalled, Subject: name, Since: since, Cause: cause})
 		}
 	}
 	return all
@@ -164,12 +184,36 @@ func (r *reporter) list(ctx context.Context, q *gestav1.ListViewsRequest) (*gest
 	_ = refreshMeta(ctx, r.o.Meta) // the status is most needed when there is no quorum
 	views, _, _ := r.o.Meta.Resources(resource.KindView)
 	list := &gestav1.ListViewsResponse{}
+	defaults := resource.DefaultViews(views)
 	for i := range views {
-		if q.GetName() == "" || q.GetName() == views[i].Name {
-			list.Views = append(list.Views, r.status(ctx, &views[i]))
+		view := &views[i]
+		if name := listedName(view, defaults, q.GetName()); name != "" {
+			status := r.status(ctx, view)
+			status.View = name
+			list.Views = append(list.Views, status)
 		}
 	}
 	return list, nil
+}
+
+// listedName returns the name under which a view is listed, or "" if it is omitted. wanted is the name in the request. The
+// default definition has the plain name, and the others are listed only while a process has them.
+func listedName(view *resource.Resource, defaults map[string]*resource.Resource, wanted string) string {
+	plain := resource.PlainViewName(view.Name)
+	state := view.Use.State()
+	switch {
+	case wanted == view.Name:
+		return wanted
+	case wanted == "" && view.IsUnusedView(), wanted != "" && wanted != plain:
+		return ""
+	case view == defaults[plain]:
+		return plain
+	case wanted == defaults[plain].Name: // the request is for the plain view
+		return ""
+	case state == resource.UseRunning, state == resource.UseStarting:
+		return view.Name
+	}
+	return ""
 }
 
 // progress returns the state of some views on this node. One that it does not know yet is building.

@@ -93,6 +93,9 @@ type definition struct {
 	HistoryHidden bool `json:"history_hidden,omitempty"`
 }
 
+// plainName returns the name of the view in statements and in messages to their callers.
+func (d *definition) plainName() string { return resource.PlainViewName(d.Name) }
+
 // placement distinguishes a topic from earlier ones of the same name. It is zero while the topic does not exist.
 type placement struct {
 	Created int64    `json:"created"`
@@ -223,7 +226,7 @@ func (t *table) create(f *file) error {
 		create table %s (id integer primary key, events blob);
 		create table %s (shard integer, key text, primary key (shard, key)) without rowid;
 		create table %s (id integer)`,
-		t.internal(""), declareAll(t.plan.columns),
+		t.internal(""), DeclareColumns(t.plan.columns),
 		t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")))
 	if err != nil {
 		return err
@@ -237,8 +240,8 @@ func (t *table) create(f *file) error {
 	return f.exec(`insert into "@tables" values (?, '{}', '{}')`, t.id)
 }
 
-// declareAll returns the definitions of columns for CREATE TABLE.
-func declareAll(columns []Column) string {
+// DeclareColumns returns the definitions of columns for CREATE TABLE.
+func DeclareColumns(columns []Column) string {
 	var declared []string
 	for _, c := range columns {
 		declared = append(declared, sqlite.Quote(c.Name)+" "+sqlite.Declaration(c.Type))

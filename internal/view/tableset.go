@@ -12,6 +12,8 @@ import (
 type tableSet struct {
 	catalog atomic.Pointer[Catalog] // replaced under the write lock
 	stopped <-chan struct{}
+	// resourcesChanged is closed when Catalog.started may be outdated. It is replaced under the write lock.
+	resourcesChanged atomic.Pointer[<-chan struct{}]
 
 	// mu guards the fields below, and those of tables, lanes and the file that name it. Comments call it the read lock
 	// or the write lock. Only inspect, update and publish acquire it.
@@ -100,13 +102,16 @@ func (s *tableSet) await(ctx context.Context, check func() (cause func() error))
 func (s *tableSet) replace(f *file, tables []*table) {
 	s.file = f
 	s.all = tables
-	catalog := &Catalog{Tables: map[string]*Table{}}
+	catalog := &Catalog{Tables: map[string]*Table{}, started: s.catalog.Load().started}
 	if f != nil {
 		catalog.Path = f.path
 	}
 	for _, t := range tables {
 		if d := &t.def; d.Serving {
-			catalog.Tables[d.Name] = &Table{Name: d.Name, Topic: t.plan.topic, Columns: t.plan.columns, Search: d.Spec.Search, Indexes: d.Spec.Indexes, t: t}
+			catalog.Tables[d.Name] = &Table{
+				Name: d.plainName(), Stored: d.Name, Topic: t.plan.topic, Columns: t.plan.columns,
+				Search: d.Spec.Search, Indexes: d.Spec.Indexes, t: t,
+			}
 			catalog.addHistory(catalog.Tables[d.Name])
 		}
 	}

@@ -255,14 +255,14 @@ func (s *tableSet) stateWarnings(states States, t *table) (all []Warning) {
 		return nil
 	}
 	if conflict := s.versionConflict(states, t); conflict != "" {
-		all = append(all, Warningf(WarnMixedStateVersions, "view %s %s", t.def.Name, conflict))
+		all = append(all, Warningf(WarnMixedStateVersions, "view %s %s", t.def.plainName(), conflict))
 	}
 	// What one view has discovered about the snapshots applies to all that read them.
 	isStale := func(other *table) bool {
 		return other.progress.snapshotsDiffer() && other.plan.topic == t.plan.topic && other.version() == t.version()
 	}
 	if slices.ContainsFunc(s.all, isStale) {
-		all = append(all, Warningf(WarnStaleSnapshots, "view %s: %s; increase the state version", t.def.Name, t.staleness()))
+		all = append(all, Warningf(WarnStaleSnapshots, "view %s: %s; increase the state version", t.def.plainName(), t.staleness()))
 	}
 	return all
 }

@@ -138,13 +138,18 @@ func setQueryMember(q *gestav1.QueryRequest, name string, value []byte) (err err
 	case "typed":
 		want = "true or false"
 		err = json.Unmarshal(value, &q.Typed)
+	case "strict":
+		want = "true or false"
+		err = json.Unmarshal(value, &q.Strict)
+	case "tables":
+		err = json.Unmarshal(value, &q.Tables)
 	case "params":
 		want = "an array or an object"
 		q.Params, err = parseParameters(value)
 	case "follow":
 		return invalidField(name, "to follow a query, send the header Accept: %s", typeSSE)
 	default:
-		hint := suggest.DidYouMean(name, []string{"sql", "params", "after", "at", "stale", "typed"})
+		hint := suggest.DidYouMean(name, []string{"sql", "params", "after", "at", "stale", "typed", "strict", "tables"})
 		return errs.New(errs.Invalid, "unknown member %.60q%s", name, hint).With("field", "body")
 	}
 	if err != nil {

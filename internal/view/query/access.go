@@ -52,7 +52,7 @@ func (x *execution) authorizeCompiled(a sqlite.Access) error {
 	if isInternalFunction(a.Function) {
 		return nil
 	}
-	if a.Table != "" && (a.Column == "" || isRewritten(a.Table) || slices.Contains(x.statement.views, x.catalog.Owner(a.Table))) {
+	if a.Table != "" && (a.Column == "" || isRewritten(a.Table) || slices.Contains(x.statement.views, x.conn.owner(a.Table))) {
 		return nil
 	}
 	return authorize(a)
@@ -65,7 +65,7 @@ func (x *execution) authorizeCompiled(a sqlite.Access) error {
 func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 	if !joinsByName.MatchString(x.sql) {
 		stmt, err := x.prepareOriginal(x.conn, func(a sqlite.Access) error {
-			if t := x.catalog.Owner(a.Table); t != nil && x.mayQuery(t) {
+			if t := x.scope.Owner(a.Table); t != nil && x.mayQuery(t) {
 				s.addView(t)
 				return nil
 			}
@@ -93,8 +93,8 @@ func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 // of a subquery that it then optimizes away, but does not report them to the authorizer.
 func (x *execution) mayNameOtherView(s *statement) bool {
 	sql := strings.ToLower(x.sql)
-	for name, t := range x.catalog.Tables {
-		if !slices.Contains(s.views, t) && strings.Contains(sql, name) {
+	for t := range x.scope.Tables {
+		if !slices.Contains(s.views, t) && strings.Contains(sql, t.Name) {
 			return true
 		}
 	}
@@ -113,7 +113,7 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 	for {
 		stmt, err := x.prepareOriginal(c, func(a sqlite.Access) error {
 			s.addAccess(a)
-			if a.Table != "" && a.Column == "" && !isRewritten(a.Table) || slices.Contains(s.views, x.catalog.Owner(a.Table)) {
+			if a.Table != "" && a.Column == "" && !isRewritten(a.Table) || slices.Contains(s.views, x.scope.Owner(a.Table)) {
 				return nil
 			}
 			return authorize(a)
@@ -128,7 +128,7 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 			return sqlite.ErrNotQuery
 		}
 		kind, name := x.missingName(e.Message)
-		t := x.catalog.Owner(name)
+		t := x.scope.Owner(name)
 		if kind != "table" || t == nil || !x.mayQuery(t) || slices.Contains(s.views, t) {
 			return x.describeMistake(c, s, e)
 		}
@@ -152,16 +152,9 @@ func isWrite(sql string) bool {
 
 // createEmpty returns the statements that create tables with the names and columns of a view's.
 func createEmpty(t *view.Table) string {
-	quoted := func(names ...string) string {
-		list := make([]string, len(names))
-		for i, name := range names {
-			list[i] = sqlite.Quote(name)
-		}
-		return strings.Join(list, ", ")
-	}
-	sql := "create table " + quoted(t.Name) + "(" + quoted(columnNames(t)...) + ");"
+	sql := "create table " + sqlite.Quote(t.Name) + "(" + view.DeclareColumns(t.Columns) + ");"
 	if len(t.Search) > 0 {
-		sql += view.CreateSearch(quoted(t.Name+"_search"), t.Search)
+		sql += view.CreateSearch(sqlite.Quote(t.Name+"_search"), t.Search)
 	}
 	return sql
 }
@@ -205,10 +198,10 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 	if known := x.knownNames(c, s, kind); !slices.Contains(known, word) {
 		hint = suggest.DidYouMean(word, known)
 	}
-	if v := x.catalog.Tables[strings.TrimSuffix(name, resource.HistorySuffix)]; kind == "table" && v != nil && x.mayRead(v.Topic) {
+	if v := x.scope.Table(strings.TrimSuffix(name, resource.HistorySuffix)); kind == "table" && v != nil && x.mayRead(v.Topic) {
 		hint = "; add history: true to the definition of view " + v.Name
 	}
-	if t := x.catalog.Owner(name); kind == "table" && t != nil && t.HistoryOf != nil && x.mayQuery(t.HistoryOf) {
+	if t := x.scope.Owner(name); kind == "table" && t != nil && t.HistoryOf != nil && x.mayQuery(t.HistoryOf) {
 		hint = "; the history of a view requires the read permission on its topic"
 	}
 	if kind == "table" && hint == "" && !x.mayRead("") {
@@ -244,7 +237,7 @@ func (x *execution) knownNames(c *conn, s *statement, kind string) (names []stri
 	switch kind {
 	case "table":
 		names = append(names, eventsName)
-		for _, t := range x.catalog.Tables {
+		for t := range x.scope.Tables {
 			if !x.mayQuery(t) {
 				continue
 			}

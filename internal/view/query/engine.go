@@ -83,12 +83,14 @@ type request struct {
 	*Engine
 	caller  gateway.Caller
 	sql     string
+	tables  string // see started.go
 	params  []*gestav1.Parameter
 	after   position.List
 	at      *event.Point // the past time or position, or nil
 	stale   bool
 	follow  bool
 	typed   bool
+	strict  bool
 	running bool // the live query has had a result
 	isLong  bool // the query has an element in the semaphore long
 }
@@ -100,8 +102,8 @@ func (q *request) mayRead(topic string) bool {
 // Query implements gateway.QueryEngine.
 func (e *Engine) Query(ctx context.Context, caller gateway.Caller, in *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) (err error) {
 	q := &request{
-		Engine: e, caller: caller, sql: in.GetSql(), params: in.GetParams(),
-		stale: in.GetStale(), follow: in.GetFollow(), typed: in.GetTyped(),
+		Engine: e, caller: caller, sql: in.GetSql(), tables: in.GetTables(), params: in.GetParams(),
+		stale: in.GetStale(), follow: in.GetFollow(), typed: in.GetTyped(), strict: in.GetStrict(),
 	}
 	if q.at, err = parseAt(ctx, in); err != nil {
 		return err
@@ -166,12 +168,17 @@ func (q *request) waitContext(ctx context.Context) (context.Context, context.Can
 const refreshTimeout = time.Second
 
 // Tables implements gateway.QueryEngine.
-func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.Table, error) {
-	q := &request{Engine: e, caller: caller}
+func (e *Engine) Tables(ctx context.Context, caller gateway.Caller, in *gestav1.ListTablesRequest) ([]*gestav1.Table, error) {
+	q := &request{Engine: e, caller: caller, tables: in.GetTables()}
+	own, err := resource.ParseTables(q.tables)
+	if err != nil {
+		return nil, err
+	}
 	refresh, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	// Every view has a key, so this waits for all new views. Without a quorum, list what the node has.
-	_ = e.Views.Resolve(refresh, "key", q.mayQueryView)
+	_ = q.awaitName(refresh, own, "key")
+	scope := view.Scope{Catalog: e.Views.Catalog(), Own: own}
 	tables := map[string]*gestav1.Table{eventsName: {Name: eventsName, PrimaryKey: []string{"topic", "key", "offset"}}}
 	for _, c := range eventColumns {
 		if c.Hidden {
@@ -179,11 +186,11 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.
 		}
 		tables[eventsName].Columns = append(tables[eventsName].Columns, &gestav1.Column{Name: c.Name, Type: c.Type})
 	}
-	for name, v := range e.Views.Catalog().Tables {
+	for v := range scope.Tables {
 		if !q.mayQuery(v) {
 			continue
 		}
-		t := &gestav1.Table{Name: name, Topic: v.Topic, Search: v.Search, PrimaryKey: v.PrimaryKey()}
+		t := &gestav1.Table{Name: v.Name, Topic: v.Topic, Search: v.Search, PrimaryKey: v.PrimaryKey()}
 		t.History = v.History != nil && q.mayQuery(v.History)
 		if v.HistoryOf != nil {
 			t.HistoryOf = v.HistoryOf.Name
@@ -194,13 +201,13 @@ func (e *Engine) Tables(ctx context.Context, caller gateway.Caller) ([]*gestav1.
 		for _, columns := range v.Indexes {
 			t.Indexes = append(t.Indexes, &gestav1.TableIndex{Columns: columns})
 		}
-		tables[name] = t
+		tables[v.Name] = t
 	}
 	var list []*gestav1.Table
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		list = append(list, tables[name])
 	}
-	e.observeTypes(ctx, caller, list)
+	q.observeTypes(ctx, scope, list)
 	return list, nil
 }
 

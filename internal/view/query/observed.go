@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,7 +9,7 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -24,7 +25,7 @@ const (
 //
 // The samples include earlier writes if the views catch up within refreshTimeout. A view that cannot be read in time
 // gets no observed types, so that it does not prevent the listing of the others.
-func (e *Engine) observeTypes(ctx context.Context, caller gateway.Caller, tables []*gestav1.Table) {
+func (q *request) observeTypes(ctx context.Context, scope view.Scope, tables []*gestav1.Table) {
 	timeout := sampleTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/2)
@@ -47,9 +48,10 @@ func (e *Engine) observeTypes(ctx context.Context, caller gateway.Caller, tables
 			return nil
 		}
 		sql := sampleQuery(t.Name, untyped)
-		first := &gestav1.QueryRequest{Sql: sql, Stale: e.Views.Stalled(t.Name)}
-		if err := e.Query(current, caller, first, record); err != nil {
-			_ = e.Query(ctx, caller, &gestav1.QueryRequest{Sql: sql, Stale: true}, record)
+		stalled := q.Views.Stalled(scope.Stored(cmp.Or(t.HistoryOf, t.Name)))
+		first := &gestav1.QueryRequest{Sql: sql, Tables: q.tables, Stale: stalled}
+		if err := q.Query(current, q.caller, first, record); err != nil {
+			_ = q.Query(ctx, q.caller, &gestav1.QueryRequest{Sql: sql, Tables: q.tables, Stale: true}, record)
 		}
 	}
 }

@@ -92,7 +92,7 @@ func (x *execution) requireHistory(s *statement) error {
 
 // pastRows implements typing.Options.Replace.
 func (x *execution) pastRows(table string) (string, error) {
-	v := x.catalog.Owner(table)
+	v := x.scope.Owner(table)
 	switch {
 	case x.at == nil || v == nil:
 		return "", nil
@@ -109,7 +109,7 @@ func (x *execution) pastRows(table string) (string, error) {
 func (x *execution) checkOnlyPast() error {
 	var current *view.Table
 	stmt := x.prepareVariant(x.statement.sql, func(a sqlite.Access) error {
-		if v := x.catalog.Owner(a.Table); v != nil && v.HistoryOf == nil && a.Column != "" {
+		if v := x.scope.Owner(a.Table); v != nil && v.HistoryOf == nil && a.Column != "" {
 			current = v
 		}
 		return x.authorizeCompiled(a)

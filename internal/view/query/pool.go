@@ -31,6 +31,9 @@ var noViews = &view.Catalog{}
 type conn struct {
 	*sqlite.Conn
 	catalog *view.Catalog
+	// owner returns the view to which a table of this database belongs.
+	owner func(table string) *view.Table
+	plain *plainSchema // nil until a statement needs it
 	// begin holds a read transaction open from its first row until it is reset.
 	begin         *sqlite.Stmt
 	prepared      map[string]*sqlite.Stmt
@@ -45,7 +48,7 @@ func (e *Engine) openConn(catalog *view.Catalog) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{Conn: db, catalog: catalog, prepared: map[string]*sqlite.Stmt{}}
+	c := &conn{Conn: db, catalog: catalog, owner: catalog.Owner, prepared: map[string]*sqlite.Stmt{}}
 	c.begin, err = db.Prepare("pragma schema_version")
 	events := eventsTable{c}
 	err = errors.Join(err, db.AddTable(eventsName, eventColumns, events), db.AddTable(countsName, countColumns, countsTable{events}))
@@ -64,6 +67,15 @@ func (c *conn) attach(x *execution) {
 	if x.at != nil {
 		c.SetPast(x.pastOffset)
 	}
+}
+
+// detach undoes attach, and lifts the authorizer.
+func (c *conn) detach() {
+	c.x = nil
+	c.InterruptOn(nil)
+	c.OnProgress(nil)
+	c.SetPast(nil)
+	c.Authorize(nil)
 }
 
 // keep caches a statement that has been reset, or closes it if it is too large.
@@ -123,6 +135,7 @@ func (p *pool) closeIdle(keep ...*view.Catalog) {
 		if slices.Contains(keep, c.catalog) {
 			return false
 		}
+		c.closePlain()
 		_ = c.Close() // nothing was written
 		return true
 	})
@@ -192,11 +205,7 @@ func (p *pool) get(ctx context.Context, catalog *view.Catalog) (*conn, error) {
 // put ends the connection's transaction and makes it available.
 func (p *pool) put(c *conn) {
 	c.begin.Reset()
-	c.x = nil
-	c.InterruptOn(nil)
-	c.OnProgress(nil)
-	c.SetPast(nil)
-	c.Authorize(nil)
+	c.detach()
 	p.mu.Lock()
 	p.idle = append(p.idle, c)
 	p.mu.Unlock()

@@ -20,11 +20,14 @@ func (q *request) mayQuery(t *view.Table) bool {
 	if t.HistoryOf != nil {
 		return q.mayRead(t.Topic)
 	}
-	return q.mayQueryView(t.Name, t.Topic)
+	return q.mayQueryView(t.Stored, t.Topic)
 }
 
-func (q *request) mayQueryView(name, topic string) bool {
-	return q.mayRead(topic) || q.Gateway.Sees(q.caller, authz.Query, []byte(name))
+func (q *request) mayQueryView(stored, topic string) bool {
+	if q.mayRead(topic) {
+		return true
+	}
+	return q.Gateway.Sees(q.caller, authz.Query, []byte(resource.PlainViewName(stored))) && q.Views.Catalog().IsGrantable(stored)
 }
 
 // mayShare reports whether the caller has the same access to a statement's views as the caller who compiled it.
@@ -37,7 +40,7 @@ func (q *request) mayShare(s *statement) bool {
 	return true
 }
 
-func (s *statement) restricts(t *view.Table) bool { return slices.Contains(s.restricted, t.Name) }
+func (s *statement) restricts(t *view.Table) bool { return slices.Contains(s.restricted, t.Stored) }
 
 // permission returns the permission with which the statement reads one of its views.
 func (q *request) permission(s *statement, t *view.Table) (authz.Action, []byte) {
@@ -72,7 +75,7 @@ func (x *execution) restrict(s *statement) error {
 		if x.mayRead(t.Topic) {
 			continue
 		}
-		s.restricted = append(s.restricted, t.Name)
+		s.restricted = append(s.restricted, t.Stored)
 		if x.at == nil {
 			continue
 		}
@@ -86,7 +89,8 @@ func (x *execution) restrict(s *statement) error {
 	}
 	if offset := offsetOfErrorJoin(x.sql, s.parameters); offset >= 0 {
 		return errInvalid("NATURAL and USING (_error) require the permission to read the topic of view %s; "+
-			"list other columns in USING, or use ON", s.restricted[0]).With("sql_offset", strconv.Itoa(offset))
+			"list other columns in USING, or use ON", resource.PlainViewName(s.restricted[0])).
+			With("sql_offset", strconv.Itoa(offset))
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 type execution struct {
 	*request
 	catalog *view.Catalog
+	scope   view.Scope // set only if the statement is not cached
 	send    func(*gestav1.QueryResponse) error
 	sent    bool
 	// oversized is set if compiling the statement takes more than maxCompileBytes.
@@ -63,7 +64,7 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err := x.begin(wait); err != nil {
 		return err
 	}
-	if x.statement.isOutdated() {
+	if x.statement.isOutdated() || (x.statement.dependsOnUse && x.Views.CurrentCatalog() != x.catalog) {
 		return errRestart
 	}
 	defer x.limitTime().Stop()
@@ -80,7 +81,11 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err != nil {
 		return x.convertError(err)
 	}
-	for _, w := range x.warnings() {
+	warnings := x.warnings()
+	if err := x.checkStrict(warnings); err != nil {
+		return err
+	}
+	for _, w := range warnings {
 		last.Warnings = append(last.Warnings, w.Message)
 		last.WarningCodes = append(last.WarningCodes, string(w.Code))
 	}
@@ -199,6 +204,9 @@ func (x *execution) sendPart(part *gestav1.QueryResponse, size int) error {
 	if err := x.checkAccess(); err != nil {
 		return err
 	}
+	if err := x.checkStrict(x.statement.warnings); err != nil {
+		return err
+	}
 	free, err := x.reserveResult(size)
 	if err != nil {
 		return err
@@ -240,7 +248,7 @@ func (x *execution) convertError(err error) error {
 	case errors.Is(err, sqlite.ErrNotQuery):
 		return errInvalid("a query must be a SELECT, WITH, VALUES or EXPLAIN statement that only reads; to change data, append events or send commands")
 	case errors.Is(err, sqlite.ErrStatement) && errors.As(err, &e):
-		return errInvalid("%.1000s", strings.ToValidUTF8(e.Message, "\uFFFD"))
+		return errInvalid("%.1000s", strings.ToValidUTF8(x.withPlainNames(e.Message), "\uFFFD"))
 	case errors.Is(err, sqlite.ErrTooComplex):
 		return errTooComplex()
 	case errors.Is(err, sqlite.ErrBusy):

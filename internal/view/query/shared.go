@@ -20,8 +20,8 @@ const resultLifetime = 5 * time.Second
 
 // groupKey has the parts of a request that the result of a live query depends on.
 type groupKey struct {
-	sql, params  string
-	stale, typed bool
+	sql, params, tables  string
+	stale, typed, strict bool
 }
 
 // liveGroup is a set of identical live queries.
@@ -50,7 +50,7 @@ func (q *request) join() (*liveGroup, error) {
 	if err != nil {
 		return nil, errParams("the parameters cannot be encoded: %w", err)
 	}
-	key := groupKey{sql: q.sql, params: string(params), stale: q.stale, typed: q.typed}
+	key := groupKey{sql: q.sql, params: string(params), tables: q.tables, stale: q.stale, typed: q.typed, strict: q.strict}
 	q.groupsMu.Lock()
 	defer q.groupsMu.Unlock()
 	g := q.groups[key]

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -11,6 +12,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -19,6 +21,8 @@ import (
 const (
 	maxCachedStatements = 1024
 	maxCachedBytes      = 8 * limits.KiB
+	// maxCachedTablesBytes limits QueryRequest.tables in a key. It suffices for 1,000 views with names of 50 bytes.
+	maxCachedTablesBytes = 64 * limits.KiB
 )
 
 // statement is what is known about valid SQL before it runs. It is immutable, and shared by the callers who have the same
@@ -30,10 +34,12 @@ type statement struct {
 	columns    []*gestav1.Column
 	parameters []string
 	views      []*view.Table
-	names      []string // of views
-	restricted []string // the names of the restricted views; see restricted.go
+	names      []string // the stored names of views
+	restricted []string // the stored names of the restricted views; see restricted.go
 	events     bool
 	counts     bool // the statement calls count
+	// dependsOnUse means that the choice of a started view, or the permission to read it, depends on the running builds.
+	dependsOnUse bool
 	// countsByType means that a count depends on the types of events, so that they must be migrated.
 	countsByType bool
 	// computed reports for each column whether it may have computed decimals.
@@ -65,6 +71,7 @@ func (s *statement) isOutdated() bool {
 // statementKey has the parts of a request that a statement depends on.
 type statementKey struct {
 	sql        string
+	tables     string
 	parameters string // see appendSignature
 	typed      bool
 	past       bool
@@ -94,14 +101,14 @@ func (s *statement) addAccess(a sqlite.Access) {
 
 func (s *statement) addView(t *view.Table) {
 	if !slices.Contains(s.views, t) {
-		s.views, s.names = append(s.views, t), append(s.names, t.Name)
+		s.views, s.names = append(s.views, t), append(s.names, t.Stored)
 	}
 }
 
 // compile sets x.statement. It returns errRestart if a missing table or column may exist now.
 func (x *execution) compile(wait context.Context) error {
 	signature := appendSignature(make([]byte, 0, 64), x.params)
-	key := statementKey{sql: x.sql, parameters: string(signature), typed: x.typed, past: x.at != nil}
+	key := statementKey{sql: x.sql, tables: x.tables, parameters: string(signature), typed: x.typed, past: x.at != nil}
 	s := x.cached(key)
 	if s == nil {
 		var err error
@@ -132,7 +139,7 @@ func (x *execution) cached(key statementKey) *statement {
 }
 
 func (x *execution) remember(key statementKey, s *statement) {
-	long := len(x.sql) > maxCachedBytes || len(s.sql) > 4*maxCachedBytes
+	long := len(x.sql) > maxCachedBytes || len(s.sql) > 4*maxCachedBytes || len(x.tables) > maxCachedTablesBytes
 	if long || len(s.columns) > maxCachedBytes/64 || len(s.parameters) > maxCachedBytes/16 {
 		return
 	}
@@ -155,24 +162,37 @@ func (x *execution) resolve(ctx context.Context, err error) error {
 		ctx, cancel = context.WithTimeout(ctx, refreshTimeout)
 		defer cancel()
 	}
-	switch waitErr := x.Views.Resolve(ctx, missing.name, x.mayQueryView); {
+	switch waitErr := x.awaitName(ctx, x.scope.Own, missing.name); {
 	case waitErr != nil && !x.stale:
 		return waitErr
-	case x.Views.Catalog() != x.catalog:
+	case x.Views.CurrentCatalog() != x.catalog:
 		return errRestart
 	}
-	return missing.error
+	return cmp.Or(x.checkOwnView(missing.name), missing.error)
 }
 
 // analyze compiles the caller's SQL.
-func (x *execution) analyze(wait context.Context) (s *statement, err error) {
+func (x *execution) analyze(wait context.Context) (*statement, error) {
+	own, err := resource.ParseTables(x.tables)
+	if err != nil {
+		return nil, err
+	}
+	x.scope = view.Scope{Catalog: x.catalog, Own: own}
 	if x.conn, err = x.pool.get(wait, x.catalog); err != nil {
 		return nil, err
 	}
 	defer x.release()
 	defer x.limitTime().Stop()
 	x.conn.attach(x)
-	s = &statement{catalog: x.catalog, sql: x.sql}
+	if x.scope.MayNameStartedView(strings.ToLower(x.sql)) {
+		return x.describeWithPlainNames()
+	}
+	return x.describe()
+}
+
+// describe implements analyze on x.conn.
+func (x *execution) describe() (*statement, error) {
+	s := &statement{catalog: x.catalog, sql: x.sql}
 	stmt, err := x.prepareAuthorized(s)
 	if err != nil {
 		if x.Views.Catalog() != x.catalog {
@@ -185,7 +205,7 @@ func (x *execution) analyze(wait context.Context) (s *statement, err error) {
 		return nil, err
 	}
 	for _, c := range stmt.Columns() {
-		column := &gestav1.Column{Name: strings.ToValidUTF8(c.Name, "\uFFFD"), Type: c.Type, KeyOf: keyOf(x.catalog.Owner(c.Table), c.Origin)}
+		column := &gestav1.Column{Name: strings.ToValidUTF8(c.Name, "\uFFFD"), Type: c.Type, KeyOf: keyOf(x.scope.Owner(c.Table), c.Origin)}
 		s.columns = append(s.columns, column)
 	}
 	s.computed = make([]bool, len(s.columns))

@@ -124,7 +124,7 @@ func (x *execution) describeTable(name string) (columns []typing.TableColumn, er
 		}
 		columns = append(columns, c)
 	}
-	if t := x.catalog.Tables[name]; t != nil {
+	if t := x.scope.Table(name); t != nil {
 		for i, c := range t.Columns {
 			indexed := c.Name == "key" || slices.ContainsFunc(t.Indexes, func(index []string) bool { return index[0] == c.Name })
 			add(c.Name, c.Type, indexed, typing.NumericKey)
@@ -180,7 +180,7 @@ func (x *execution) assume(t *view.Table, column int) viewColumn {
 
 // searchesInt64 reports whether a column of a full-text table has held a 64-bit integer of a Protobuf state.
 func (x *execution) searchesInt64(table, column string) bool {
-	t := x.catalog.Tables[strings.TrimSuffix(table, "_search")]
+	t := x.scope.Table(strings.TrimSuffix(table, "_search"))
 	if t == nil {
 		return false
 	}
