@@ -7,20 +7,34 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin/audit"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// DeleteResource deletes a resource.
+// DeleteResource deletes a resource, or all the definitions of a view that its plain name stands for.
 func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) (*gestav1.DeleteResourceResponse, error) {
 	r, err := s.catalog.find(ctx, q.GetKind(), q.GetName())
 	if err != nil {
 		return nil, err
 	}
 	k := s.checkers[r.Kind]
-	if err := k.checkDeletion(ctx, &r, q.GetForce()); err != nil {
-		return nil, err
+	all := []resource.Resource{r}
+	if r.Name != q.GetName() {
+		all = s.catalog.resolve(ctx, r.Kind, q.GetName())
 	}
-	d := &deletion{catalog: s.catalog, kind: r.Kind, name: r.Name, force: q.GetForce(), expect: q.Expect}
-	return &gestav1.DeleteResourceResponse{}, k.delete(ctx, d)
+	for i := range all {
+		if err := k.checkDeletion(ctx, &all[i], q.GetForce()); err != nil {
+			return nil, err
+		}
+	}
+	d := &deletion{catalog: s.catalog, kind: r.Kind, force: q.GetForce(), expect: q.Expect}
+	for i := range all {
+		d.name = all[i].Name
+		if err := k.delete(ctx, d); err != nil {
+			return nil, err
+		}
+		d.expect = nil // the deletion has changed the resource version
+	}
+	return &gestav1.DeleteResourceResponse{}, nil
 }
 
 // deletion is an authorized request to delete a resource. The kind's checker chooses the method.

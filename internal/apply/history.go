@@ -14,7 +14,7 @@ import (
 func (vc *viewChecker) checkHistories(ctx context.Context, p *plan) error {
 	views := map[string]*resource.View{}
 	for _, r := range p.after.resources(resource.KindView) {
-		if v, err := r.View(); err == nil { // an error means that a newer version wrote it
+		if v, err := r.View(); err == nil && !p.after.isUnusedView(&r) { // an error means that a newer version wrote it
 			views[r.Name] = v
 		}
 	}
@@ -24,7 +24,7 @@ func (vc *viewChecker) checkHistories(ctx context.Context, p *plan) error {
 		case *resource.Topic:
 			checkRetentionWithHistory(&problems, c.Declaration, body, views)
 		case *resource.View:
-			checkHistoryName(&problems, c.Declaration, views)
+			checkHistoryName(&problems, c.Declaration, historyNamespace(p, c.Name, views))
 			if !body.History || hadHistory(&c.Effect, body.Topic) {
 				continue
 			}
@@ -36,9 +36,9 @@ func (vc *viewChecker) checkHistories(ctx context.Context, p *plan) error {
 	return problems.Err()
 }
 
-// hadHistory reports whether a view kept the history of a topic before a change.
+// hadHistory reports whether a view kept the history of a topic before a change. An unused one may have lost it.
 func hadHistory(e *resource.Effect, topic string) bool {
-	if e.Old == nil {
+	if e.Old == nil || e.Old.IsUnusedView() {
 		return false
 	}
 	v, err := e.Old.View()
@@ -51,7 +51,7 @@ func checkRetentionWithHistory(
 	var names []string
 	for name, v := range views {
 		if v.History && v.Topic == d.Name {
-			names = append(names, name)
+			names = append(names, resource.PlainViewName(name))
 		}
 	}
 	if t.Keep != nil && len(names) > 0 {
@@ -61,12 +61,13 @@ func checkRetentionWithHistory(
 }
 
 func checkHistoryName(problems *resource.Problems, d *resource.Declaration, views map[string]*resource.View) {
-	owner, isHistoryName := strings.CutSuffix(d.Name, resource.HistorySuffix)
+	name := resource.PlainViewName(d.Name)
+	owner, isHistoryName := strings.CutSuffix(name, resource.HistorySuffix)
 	if v := views[owner]; isHistoryName && v != nil && v.History {
 		problems.Add(d.Problem("name", "is that of the history table of view %s; choose another name", owner))
 	}
-	table := d.Name + resource.HistorySuffix
-	switch v := views[d.Name]; {
+	table := name + resource.HistorySuffix
+	switch v := views[name]; {
 	case v == nil || !v.History:
 	case views[table] != nil:
 		problems.Add(d.Problem("history", "adds the table %s, but a view has that name; rename one of the two views", table))

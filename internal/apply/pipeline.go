@@ -55,7 +55,7 @@ func newPipeline(o *Options, entities entityFinder) pipeline {
 	backups := &backupChecker{authorizeExternal: o.AuthorizeExternal, prepareBackup: o.PrepareBackup}
 	views := &viewChecker{
 		store: o.Store, log: o.Log, access: o.Access, lostByPolicy: o.LostByPolicy, self: o.Self,
-		maintainsViews: o.MaintainsViews,
+		maintainsViews: o.MaintainsViews, holders: o.ViewHolders,
 	}
 	ownerships := &ownershipChecker{tryOwners: o.TryOwners}
 	all := checkers{

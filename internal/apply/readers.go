@@ -171,7 +171,7 @@ func (k checkers) declaredReaders(o overlay) *declaredReaders {
 		}
 		for _, r := range o.resources(kind) {
 			d, err := resource.FromSpec(r.Kind, r.Name, r.Version().Spec)
-			if err == nil { // an error means that a newer version wrote it
+			if err == nil && !o.isUnusedView(&r) { // an error means that a newer version wrote it
 				all.add(d, k[kind])
 			}
 		}

@@ -104,6 +104,8 @@ type Options struct {
 	Lanes func(context.Context, *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error)
 	// WaitApplied waits briefly until subscriptions and sources run the current resource version. It may be nil.
 	WaitApplied func(ctx context.Context)
+	// ViewHolders returns the services whose connected processes have a started view.
+	ViewHolders func(ctx context.Context, view string) []string
 	// MaintainsViews is set if this node maintains views.
 	MaintainsViews bool
 	// Self is this node's name in Nodes.
@@ -187,21 +189,22 @@ func (c catalog) find(ctx context.Context, kind, name string) (resource.Resource
 	if err := c.store.Refresh(ctx); err != nil {
 		return resource.Resource{}, err
 	}
-	r, ok := c.store.Resource(kind, name)
-	if !ok {
+	found := c.resolve(ctx, kind, name)
+	if len(found) == 0 {
 		all, _, _ := c.store.Resources(kind)
 		var names []string
 		for i := range all {
 			if c.permissions.sees(ctx, &all[i]) {
-				names = append(names, all[i].Name)
+				names = append(names, resource.PlainViewName(all[i].Name))
 			}
 		}
 		hint := suggest.DidYouMean(name, names)
 		if _, undeclared := topicsWith(c.log, nil)[name]; undeclared && kind == resource.KindTopic {
 			hint = ": the topic was created implicitly by an append; see `gesta topics`"
 		}
-		return r, errs.New(errs.NotFound, "%s resource %s not found%s", kind, name, hint).With(kind, name)
+		return resource.Resource{}, errs.New(errs.NotFound, "%s resource %s not found%s", kind, name, hint).With(kind, name)
 	}
+	r := found[0]
 	return r, c.permissions.authorizeStored(ctx, &r, r.Version())
 }
 

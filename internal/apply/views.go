@@ -21,6 +21,7 @@ type viewChecker struct {
 	log            LogReader
 	access         Authorizer
 	lostByPolicy   func(ctx context.Context, topic string) (bool, error)
+	holders        func(ctx context.Context, view string) []string
 	self           string
 	maintainsViews bool
 }
@@ -146,11 +147,12 @@ func (vc *viewChecker) authorizeExposed(ctx context.Context, p *plan) error {
 		if vc.access.IsAllowed(admin.CallerOf(ctx), authz.Read, []byte(v.Topic)) {
 			continue
 		}
+		name := resource.PlainViewName(c.Name)
 		stored, _, _ := vc.store.Resources(resource.KindAccess)
-		if slices.ContainsFunc(resource.Rules(stored), func(rule authz.Rule) bool { return rule.Exposes(c.Name) }) {
+		if slices.ContainsFunc(resource.Rules(stored), func(rule authz.Rule) bool { return rule.Exposes(name) }) {
 			return errs.New(errs.Forbidden, "an access rule grants query on view %s, so defining it also requires read on "+
-				"topic %s; use another name, or ask an admin", c.Name, v.Topic).
-				With("action", authz.Read.String()).With("topic", v.Topic).With("view", c.Name)
+				"topic %s; use another name, or ask an admin", name, v.Topic).
+				With("action", authz.Read.String()).With("topic", v.Topic).With("view", name)
 		}
 	}
 	return nil

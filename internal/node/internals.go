@@ -1,6 +1,7 @@
 package node
 
 import (
+	"github.com/gesta-db/gesta/internal/apply/viewuse"
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/cluster"
@@ -21,6 +22,7 @@ type Internals struct {
 	Authorizer    *authz.Enforcer
 	Subscriptions *runner.Subscriptions
 	Sources       *source.Sources
+	ViewUse       *viewuse.Tracker
 	AdminToken    string   // the token in the data directory's admin token file
 	Listeners     []string // the names of the built-in listeners
 	// StateVersions returns the state versions that the handlers of an entity kind write, as far as this node knows.
@@ -35,6 +37,7 @@ func (n *Node) Internals() Internals {
 	}
 	return Internals{
 		Config: n.config, Host: n.engine.host, Health: n.health, Router: n.engine.router, Authn: n.authn, Authorizer: &n.authorizer,
+		ViewUse:       n.viewUse,
 		Subscriptions: n.subscriptions, Sources: n.sources, AdminToken: n.access.Admin.Token(), Listeners: listeners,
 		StateVersions: n.states.Versions,
 	}

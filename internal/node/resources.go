@@ -24,7 +24,8 @@ func (n *Node) serveResources(o *options) {
 	server := declaration.New(declaration.Options{
 		Store: policyStore{n.engine.host.Meta(), n.authn},
 		Log:   applyLog{n.engine.router, n.engine.shards, n.gateway}, AuthorizeExternal: n.access.CheckExternalAccess, CheckRules: n.authn.ValidateRules,
-		Access: n.access, MaintainsViews: o.views != nil, Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}},
+		ViewHolders: func(ctx context.Context, view string) []string { return n.viewUse.Holders(ctx, view) },
+		Access:      n.access, MaintainsViews: o.views != nil, Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}},
 		TrySource: n.sources.Check, TryIssuer: oidc.CheckIssuer, Definitions: n.engine.router.Definitions, Logger: n.log,
 		TrySink: func(ctx context.Context, s *resource.Subscription, timeout time.Duration) ([]string, error) {
 			return subscription.CheckSink(ctx, o.sinks[s.To.Kind()], s, timeout)

@@ -90,7 +90,7 @@ func (c *cleaner) expire(views []*resource.Resource, s *survey) (changes []resou
 		}
 		change := resource.ViewUseChange{Name: view.Name, Expect: view.Use.Index, Services: maps.Clone(view.Use.Services)}
 		maps.DeleteFunc(change.Services, func(service string, state resource.UseState) bool {
-			return state == resource.UseEnded && countAbsence(service, s.Running[service])
+			return state == resource.UseEnded && countAbsence(service, s.isRunning(view.Name, service))
 		})
 		change.Delete = len(change.Services) == 0
 		if len(view.Use.Services) == 0 { // an operator has applied it, or its start was interrupted

@@ -2,6 +2,7 @@ package viewuse
 
 import (
 	"context"
+	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -12,22 +13,36 @@ type Hold struct {
 	tracker *Tracker
 	service string
 	views   []string
+	// mayManage is nil until the process is ready. Tracker.mu guards it.
+	mayManage func(topic string) bool
 }
 
 // Hold protects some started views from the cleanup until Release. They need not exist yet.
 func (t *Tracker) Hold(service string, views []string) *Hold {
 	h := &Hold{tracker: t, service: service, views: views}
-	h.setState(resource.UseStarting)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.holds[h] = struct{}{}
 	return h
 }
 
-func (h *Hold) setState(state resource.UseState) {
-	h.tracker.mu.Lock()
-	defer h.tracker.mu.Unlock()
-	h.tracker.holds[h] = state
+func (h *Hold) state() resource.UseState {
+	if h.mayManage == nil {
+		return resource.UseStarting
+	}
+	return resource.UseRunning
 }
 
-// Release ends the hold. No other method may be called afterward.
+// mayEndUse reports whether the process can end its service's use of a view. Any caller can claim the name of a service, so
+// it must be permitted to manage the view, or have another definition with the same plain name and topic.
+func (h *Hold) mayEndUse(view string, topics map[string]string) bool {
+	isReplacement := func(own string) bool {
+		return topics[own] == topics[view] && resource.PlainViewName(own) == resource.PlainViewName(view)
+	}
+	return h.state() == resource.UseRunning && (h.mayManage(topics[view]) || slices.ContainsFunc(h.views, isReplacement))
+}
+
+// Release ends the hold.
 func (h *Hold) Release() {
 	h.tracker.mu.Lock()
 	defer h.tracker.mu.Unlock()
@@ -40,8 +55,11 @@ func (h *Hold) Record(ctx context.Context) error {
 }
 
 // Ready records that the service is running. It thereby gives up the views that none of its processes holds.
-func (h *Hold) Ready(ctx context.Context) error {
-	h.setState(resource.UseRunning)
+// mayManage reports whether the caller may manage the views of a topic. It is called until Release, and must not block.
+func (h *Hold) Ready(ctx context.Context, mayManage func(topic string) bool) error {
+	h.tracker.mu.Lock()
+	h.mayManage = mayManage
+	h.tracker.mu.Unlock()
 	return h.record(ctx, h.tracker.surveyAll)
 }
 

@@ -12,30 +12,33 @@ const maxServices = 64
 // services maps the names of services to their use of one view.
 type services = map[string]resource.UseState
 
-// survey summarizes the holds of some nodes. Its encoding is part of the peer protocol.
-type survey struct {
-	// Running has the services with a ready process.
-	Running map[string]bool `json:"running"`
-	// Holders has the services that hold each view.
-	Holders map[string]services `json:"holders"`
-}
+type servicesByView map[string]services
 
-func newSurvey() *survey { return &survey{Running: map[string]bool{}, Holders: map[string]services{}} }
-
-func (s *survey) add(view, service string, state resource.UseState) {
-	if s.Holders[view] == nil {
-		s.Holders[view] = services{}
+func (m servicesByView) add(view, service string, state resource.UseState) {
+	if m[view] == nil {
+		m[view] = services{}
 	}
-	s.Holders[view][service] = max(s.Holders[view][service], state)
+	m[view][service] = max(m[view][service], state)
 }
 
-func (s *survey) merge(other *survey) {
-	maps.Copy(s.Running, other.Running)
-	for view, holders := range other.Holders {
-		for service, state := range holders {
-			s.add(view, service, state)
+func (m servicesByView) merge(other servicesByView) {
+	for view, states := range other {
+		for service, state := range states {
+			m.add(view, service, state)
 		}
 	}
+}
+
+// survey summarizes the holds of some nodes. Its encoding is part of the peer protocol.
+type survey struct {
+	// Running has the recorded services of each view that are running, with or without it; see Hold.mayEndUse.
+	Running servicesByView `json:"running"`
+	// Holders has the services that hold each view.
+	Holders servicesByView `json:"holders"`
+}
+
+func (s *survey) isRunning(view, service string) bool {
+	return s.Running[view][service] == resource.UseRunning
 }
 
 // servicesOf returns the record that a view should have. Unless the survey is conclusive, a service that it lacks may be
@@ -49,7 +52,7 @@ func (s *survey) servicesOf(view *resource.Resource, conclusive bool) services {
 		case isHeld || !conclusive:
 			next[service] = max(recorded, held)
 		case len(view.Use.Services) > maxServices && len(s.Holders[view.Name]) > 0: // forget the service
-		case s.Running[service] || recorded == resource.UseStarting:
+		case s.isRunning(view.Name, service) || recorded == resource.UseStarting:
 			next[service] = resource.UseEnded
 		default:
 			next[service] = min(recorded, resource.UseStopped)

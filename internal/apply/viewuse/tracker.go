@@ -15,6 +15,8 @@ package viewuse
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,12 +42,12 @@ type Tracker struct {
 	peers peer.Broadcaster
 
 	mu    sync.Mutex
-	holds map[*Hold]resource.UseState // UseStarting or UseRunning
+	holds map[*Hold]struct{}
 }
 
 // New returns a Tracker. peers must report an error for every other member that it cannot reach.
 func New(store Store, peers peer.Broadcaster) *Tracker {
-	return &Tracker{store: store, peers: peers, holds: map[*Hold]resource.UseState{}}
+	return &Tracker{store: store, peers: peers, holds: map[*Hold]struct{}{}}
 }
 
 var methodSurvey = peer.NewMethod[struct{}, *survey]("views/use")
@@ -55,16 +57,33 @@ func (t *Tracker) ServePeers(mux *peer.Mux) {
 	methodSurvey.Handle(mux, func(context.Context, struct{}) (*survey, error) { return t.surveyLocal(), nil })
 }
 
+// Holders returns the services that hold a view on any reachable node, in order.
+func (t *Tracker) Holders(ctx context.Context, view string) []string {
+	s, _ := t.surveyAll(ctx)
+	return slices.Sorted(maps.Keys(s.Holders[view]))
+}
+
 func (t *Tracker) surveyLocal() *survey {
+	views, _ := t.startedViews()
+	topics := map[string]string{}
+	recorded := map[string][]string{} // the views of each service
+	for _, view := range views {
+		topics[view.Name] = resource.ViewTopic(view.Kind, view.Version().Spec)
+		for service := range view.Use.Services {
+			recorded[service] = append(recorded[service], view.Name)
+		}
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s := newSurvey()
-	for h, state := range t.holds {
-		if state == resource.UseRunning {
-			s.Running[h.service] = true
-		}
+	s := &survey{Running: servicesByView{}, Holders: servicesByView{}}
+	for h := range t.holds {
 		for _, view := range h.views {
-			s.add(view, h.service, state)
+			s.Holders.add(view, h.service, h.state())
+		}
+		for _, view := range recorded[h.service] {
+			if !s.isRunning(view, h.service) && h.mayEndUse(view, topics) {
+				s.Running.add(view, h.service, resource.UseRunning)
+			}
 		}
 	}
 	return s
@@ -82,7 +101,8 @@ func (t *Tracker) surveyAll(ctx context.Context) (s *survey, complete bool) {
 			complete = false
 			continue
 		}
-		s.merge(r.Response)
+		s.Running.merge(r.Response.Running)
+		s.Holders.merge(r.Response.Holders)
 	}
 	return s, complete
 }

@@ -1215,6 +1215,8 @@ components:
         at: {type: [string, 'null'], description: 'Run the statement as of a past point: `time:2006-01-02T15:04:05Z`, `time:2006-01-02` (midnight UTC), `-2h` or `pos:…`. Every view in the statement needs `history: true`. It cannot be combined with after, stale or a live query.'}
         stale: {type: [boolean, 'null'], description: 'Use whatever the node has. This works without a quorum. It cannot be combined with after.'}
         typed: {type: boolean, description: 'Return expressions with their inferred types: exact decimals, timestamps and booleans.'}
+        strict: {type: boolean, description: 'Fail with `invalid` instead of warning with `mismatched_comparison` or `non_numeric_operand`.'}
+        tables: {type: [string, 'null'], description: 'The value that `start` has received. The statement then reads that build''s definition of each of its views.'}
     SQLResult:
       type: object
       required: [columns, rows, position, warnings]
