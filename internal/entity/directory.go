@@ -23,7 +23,7 @@ type directory struct {
 // fleets is one version of a directory's content.
 type fleets struct {
 	byKind   map[string]*fleet
-	departed map[uint64]time.Time // by profile ID: when its last process left
+	departed map[uint64]time.Time // by profile.untypedID: when its last process left
 	changed  chan struct{}        // closed when this version is replaced
 }
 
@@ -89,8 +89,9 @@ func (d *directory) update(k *kind, migrations func() Migrations, now time.Time)
 			next.byKind[k.name] = f
 		}
 		for _, p := range old.profiles {
-			if !f.hasProfile(p.ID) {
-				next.departed[p.ID] = now
+			// A node of release 0.5 recognizes a typed build only by this entry, even while it has other processes.
+			if !f.hasProfile(p.ID) || p.UntypedID != 0 {
+				next.departed[p.untypedID()] = now
 			}
 		}
 	})
@@ -122,7 +123,8 @@ func (d *directory) publish(now time.Time, edit func(next *fleets)) {
 // was attached recently, and another attached build reads those events. It is safe for concurrent use.
 func (d *directory) isRestart(p *profile, missing []eventVersion, now time.Time) bool {
 	f := d.fleet(p.Kind)
-	if !f.hasProfile(p.ID) && now.Sub(d.current.Load().departed[p.ID]) >= restartWindow {
+	isAttached := slices.ContainsFunc(f.profiles, func(other *profile) bool { return other.untypedID() == p.untypedID() })
+	if !isAttached && now.Sub(d.current.Load().departed[p.untypedID()]) >= restartWindow {
 		return false
 	}
 	return slices.ContainsFunc(f.profiles, func(other *profile) bool {

@@ -9,7 +9,8 @@ import (
 
 // Two builds that declare the same event version with different fields both accept each other's events, so neither
 // routing nor the check of a new handler separates them. The one without a field ignores it. That is harmless if fold does
-// not use the field, which the server cannot know, so it is only reported.
+// not use the field, which the server cannot know, so it is only reported. Started builds are exempt, because they
+// must then have different state versions.
 
 // ignoredEventFields describes the fields of events that writer declares and reader does not.
 func ignoredEventFields(reader, writer *profile) (ignored []string) {
@@ -32,7 +33,7 @@ func ignoredEventFields(reader, writer *profile) (ignored []string) {
 func (f *fleet) eventFieldConflicts() (conflicts []string) {
 	for _, reader := range f.profiles {
 		for _, writer := range f.profiles {
-			if reader == writer {
+			if reader == writer || (reader.Started && writer.Started) {
 				continue
 			}
 			if ignored := ignoredEventFields(reader, writer); ignored != nil {

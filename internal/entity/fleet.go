@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 )
 
 // localNode stands for this node where a replica ID is expected.
@@ -21,6 +22,9 @@ type fleet struct {
 	migrations     func() Migrations
 	hasSecondaries bool
 	Deployment
+
+	compareOnce sync.Once
+	compared    []string // the result of valueLimits
 }
 
 // process is a handler of a kind on some node. Its JSON form is part of the peer protocol.
@@ -29,6 +33,8 @@ type process struct {
 	Name    string `json:"name"`
 	Build   string `json:"build"`
 	Profile uint64 `json:"profile"`
+	// Service is empty if its node runs release 0.5 or earlier.
+	Service string `json:"service,omitempty"`
 	// Unreadable describes the stored events that the build cannot read.
 	Unreadable string `json:"unreadable,omitempty"`
 	// States describes the encoding of its states. It is empty if its node runs release 0.5 or earlier.
@@ -220,8 +226,8 @@ func (f *fleet) mayWriteUnreadable(reader *profile) bool {
 	})
 }
 
-// rollbackLimits describes the events that attached builds cannot read: those that are stored, and those that another
-// build may write.
+// rollbackLimits describes what attached builds cannot read: the events that are stored, and the events and values
+// that another build may write.
 func (f *fleet) rollbackLimits() (limits []string) {
 	for _, p := range f.processes {
 		if p.Unreadable != "" {
@@ -231,13 +237,17 @@ func (f *fleet) rollbackLimits() (limits []string) {
 	for _, reader := range f.profiles {
 		for _, writer := range f.profiles {
 			if missing := reader.unreadable(writer.eventVersions(), f.migrations); missing != nil {
-				limits = append(limits, fmt.Sprintf("%s cannot read %s, which %s may write",
-					f.describe(reader.ID), formatVersions(missing), f.describe(writer.ID)))
+				limits = append(limits, f.describeLimit(reader, writer, formatVersions(missing)))
 			}
 		}
 	}
+	limits = append(limits, f.valueLimits()...)
 	slices.Sort(limits)
 	return slices.Compact(limits)
+}
+
+func (f *fleet) describeLimit(reader, writer *profile, unreadable string) string {
+	return fmt.Sprintf("%s cannot read %s, which %s may write", f.describe(reader.ID), unreadable, f.describe(writer.ID))
 }
 
 // describe names the builds that have a profile, for a message. A build without a name is identified by its processes.

@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/entity/fields"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/schema"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 )
 
 // Protocol is the newest supported version of the handler protocol.
@@ -50,6 +51,8 @@ type Hello struct {
 	// AcceptsInvitations is set if the process can open secondary attachments. Ticket is nil unless this is one.
 	AcceptsInvitations bool
 	Ticket             []byte
+	// Started is set if the process has started its build through the Builds service.
+	Started bool
 }
 
 // KindConfig is the configuration that a handler declares for one entity kind.
@@ -82,6 +85,9 @@ type KindConfig struct {
 	EntityQueue      int           // maximum unfinished commands for one entity
 	// Schema describes the kind's Protobuf messages. It is nil if the handler sent no descriptors.
 	Schema *schema.Set
+	// Types has the declared types of the state, commands and events.
+	Types   *declared.Kind
+	Started bool // as in Hello
 
 	migrations func() Migrations // Config.Migrations
 	unreadable string            // the stored events that the handler could not read when it attached
@@ -136,7 +142,10 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 	if m.Protocol == 0 {
 		return nil, invalidField("hello.protocol", "is 0; set it to the handler's protocol version, for example 1")
 	}
-	h := &Hello{Service: m.Service, Build: m.Build, Process: m.Process, AcceptsInvitations: m.AcceptsInvitations}
+	h := &Hello{
+		Service: m.Service, Build: m.Build, Process: m.Process,
+		AcceptsInvitations: m.AcceptsInvitations, Started: m.Started,
+	}
 	if err := event.CheckTopic(m.Service); err != nil {
 		return nil, invalidField("hello.service", "%v", err)
 	}
@@ -163,6 +172,7 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 		if slices.ContainsFunc(h.Kinds, func(o KindConfig) bool { return o.Name == c.Name }) {
 			return nil, invalidField("hello.kinds", "contains duplicate kind %q", c.Name)
 		}
+		c.Started = m.Started
 		h.Kinds = append(h.Kinds, *c)
 	}
 	return h, nil
@@ -210,6 +220,7 @@ func readKind(m *gestav1.EntityKind, types *schema.Set, field string) (*KindConf
 	if err := k.readSends(m.Sends, field+".sends"); err != nil {
 		return nil, err
 	}
+	k.Types = declared.FromKind(m, types)
 	return k, k.readBounds(m, field)
 }
 

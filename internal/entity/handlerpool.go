@@ -57,7 +57,7 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 		k.attached++
 		b := &binding{attachment: a, kind: k, conf: &h.Kinds[i], profile: newProfile(&h.Kinds[i])}
 		b.process = process{
-			ID: identity.ID, Primary: identity.Primary, Seed: a.hash, Name: a.name, Build: h.Build,
+			ID: identity.ID, Primary: identity.Primary, Seed: a.hash, Name: a.name, Build: h.Build, Service: h.Service,
 			Profile: b.profile.ID, Unreadable: b.conf.unreadable, States: b.conf.stateEncoding(),
 			Converts: len(b.conf.oldStates().Versions) > 0,
 		}

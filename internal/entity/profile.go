@@ -1,11 +1,14 @@
 package entity
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/internal/entity/fields"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 )
 
 // profile is the part of a build's declaration for a kind that determines which work fits it. It is immutable. Its JSON
@@ -20,6 +23,17 @@ type profile struct {
 	// Events and Ignored are as in KindConfig.
 	Events  map[string]EventType `json:"events,omitempty"`
 	Ignored map[string][]uint32  `json:"ignored,omitempty"`
+
+	Started bool `json:"started,omitempty"`
+	// Types is nil if the build declares none. CommandTypes is the hash of those of its commands, and StoredTypes that
+	// of its state and events.
+	Types        *declared.Kind `json:"types,omitempty"`
+	CommandTypes uint64         `json:"command_types,omitempty"`
+	StoredTypes  uint64         `json:"stored_types,omitempty"`
+	// UntypedID is the ID that release 0.5 computes for the build, if that differs.
+	UntypedID uint64 `json:"untyped_id,omitempty"`
+
+	typeBytes int // the approximate size of Types in a Report; set only on the build's own node
 }
 
 // newProfile returns the profile of a declaration.
@@ -42,8 +56,29 @@ func newProfile(k *KindConfig) *profile {
 	}
 	encoded, _ := json.Marshal(p) // it has only maps, slices and scalars
 	p.ID = hashOf(string(encoded))
+	if k.Started || k.Types.IsTyped() {
+		p.addTypes(k)
+	}
 	return p
 }
+
+// addTypes adds the parts of a declaration that release 0.5 lacks, and updates the ID.
+func (p *profile) addTypes(k *KindConfig) {
+	p.Started = k.Started
+	if k.Types.IsTyped() {
+		commands, _ := (&declared.Kind{Commands: k.Types.Commands}).MarshalJSON() // a type always has an encoding
+		stored, _ := (&declared.Kind{State: k.Types.State, Events: k.Types.Events}).MarshalJSON()
+		p.Types = k.Types
+		p.CommandTypes = hashOf(string(commands))
+		p.StoredTypes = hashOf(string(stored))
+		p.typeBytes = len(commands) + len(stored)
+	}
+	p.UntypedID = p.ID
+	p.ID = hashOf(fmt.Sprint(p.UntypedID, p.Started, p.CommandTypes, p.StoredTypes))
+}
+
+// untypedID returns an ID that does not depend on the release of the build's node.
+func (p *profile) untypedID() uint64 { return cmp.Or(p.UntypedID, p.ID) }
 
 // supports reports whether the build accepts a command. The empty name, a state query, is always supported.
 func (p *profile) supports(command string) bool {

@@ -95,6 +95,8 @@ var plan = map[string][]string{
 	// converts Protobuf messages to JSON; independent of events
 	"internal/schema": {"internal/filter/int64mark"},
 	// int64mark identifies the 64-bit integers in the JSON form of a Protobuf state.
+	"internal/schema/declared": {"internal/schema"},
+
 	"internal/filter/int64mark": {},
 	// reads and writes Confluent's wire format
 	"internal/schema/framing": {},
@@ -138,7 +140,7 @@ var plan = map[string][]string{
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
 	"internal/entity/fields": {},
-	"internal/entity":        {"internal/entity/statebatch", "internal/entity/statediff", "internal/entity/fields", "internal/event/action", "internal/event", "internal/schema"},
+	"internal/entity":        {"internal/entity/statebatch", "internal/entity/statediff", "internal/entity/fields", "internal/event/action", "internal/event", "internal/schema", "internal/schema/declared"},
 
 	"internal/entity/statebatch": {"internal/event"},
 	"internal/entity/statediff":  {"internal/event"},
