@@ -95,7 +95,8 @@ var plan = map[string][]string{
 	// converts Protobuf messages to JSON; independent of events
 	"internal/schema": {"internal/filter/int64mark"},
 	// int64mark identifies the 64-bit integers in the JSON form of a Protobuf state.
-	"internal/schema/declared": {"internal/schema"},
+	"internal/schema/declared":  {"internal/schema"},
+	"internal/schema/evolution": {"internal/schema/declared"},
 
 	"internal/filter/int64mark": {},
 	// reads and writes Confluent's wire format
@@ -140,7 +141,7 @@ var plan = map[string][]string{
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
 	"internal/entity/fields": {},
-	"internal/entity":        {"internal/entity/statebatch", "internal/entity/statediff", "internal/entity/fields", "internal/event/action", "internal/event", "internal/schema", "internal/schema/declared"},
+	"internal/entity":        {"internal/entity/statebatch", "internal/entity/statediff", "internal/entity/fields", "internal/event/action", "internal/event", "internal/schema", "internal/schema/declared", "internal/schema/evolution"},
 
 	"internal/entity/statebatch": {"internal/event"},
 	"internal/entity/statediff":  {"internal/event"},
@@ -328,7 +329,7 @@ var plan = map[string][]string{
 	"internal/cli/benchcmd":    {".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"},
 	"internal/cli/clustercmd":  {"client", "internal/cli/command", "internal/cli/display", "internal/event/action"},
 	"internal/cli/compatcmd":   {"client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"},
-	"internal/cli/entitycmd":   {"internal/entity/statediff", "client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook", "internal/cli/candidate", "internal/entity", "internal/event", "internal/schema"},
+	"internal/cli/entitycmd":   {"internal/entity/statediff", "client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook", "internal/cli/candidate", "internal/entity", "internal/event", "internal/schema", "internal/schema/declared", "internal/schema/evolution"},
 	"internal/cli/eventcmd":    {"client", "internal/cli/command", "internal/cli/display", "internal/cli/importcmd", "internal/resource"},
 	"internal/cli/importcmd":   {"client", "internal/cli/command", "internal/cli/display", "internal/cli/tabular", "internal/resource", "internal/schema"},
 	"internal/cli/resourcecmd": {"client", "internal/cli/command", "internal/cli/display", "internal/authz", "internal/resource", "internal/schema", "internal/schema/registry"},
