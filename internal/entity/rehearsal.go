@@ -49,11 +49,15 @@ func (d *Dispatcher) CheckBuild(ctx context.Context, q *gestav1.CheckBuildReques
 	if max(len(q.Service), len(q.Build)) > maxTextBytes {
 		return nil, invalidField("build", "and service must each have at most %d bytes", maxTextBytes)
 	}
+	k.Started = q.Started
 	candidate := newProfile(k)
 	r := &gestav1.CheckBuildResponse{}
 	scanCtx, cancel := context.WithTimeout(ctx, checkScanTime)
 	defer cancel()
 	r.Refusal, err = d.refusal(scanCtx, k, &Hello{Service: q.Service, Build: q.Build})
+	if k.Started && errs.CodeOf(err) == errs.NotFound {
+		err = nil // the start creates the topic
+	}
 	if err == nil {
 		r.Pending, err = d.pendingWithoutCommand(scanCtx, candidate)
 	}
@@ -66,13 +70,26 @@ func (d *Dispatcher) CheckBuild(ctx context.Context, q *gestav1.CheckBuildReques
 	f := d.core.directory.fleet(k.Name)
 	r.StateVersions = slices.Clone(f.StateVersions)
 	r.RollbackLimits = f.rollbackLimitsAfter(k)
-	r.IgnoredEventFields = f.eventFieldConflictsWith(candidate)
-	r.RemovedFields = f.allRemovedFields(candidate)
 	pending, err := d.pendingWithoutField(ctx, f, candidate)
 	if err != nil {
 		return nil, err
 	}
 	r.Pending = append(r.Pending, pending...)
+	c := &typeComparison{candidate: candidate, migrations: k.migrations, refold: d.cfg.Refold}
+	if k.Started || k.Types.IsTyped() {
+		c.compareWith(f)
+	}
+	if k.Started {
+		err = d.checkPending(ctx, f, c, r.Pending)
+		r.Pending = nil
+	} else {
+		r.IgnoredEventFields = f.eventFieldConflictsWith(candidate)
+		r.RemovedFields = f.allRemovedFields(candidate)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r.Findings = c.sortedFindings()
 	return r, nil
 }
 
@@ -88,13 +105,17 @@ func (d *Dispatcher) refusal(ctx context.Context, k *KindConfig, h *Hello) (stri
 	return "", err
 }
 
-// rollbackLimitsAfter describes the events that a new build may write and an attached build cannot read.
+// rollbackLimitsAfter describes the events and values that a new build may write and an attached build cannot read.
 func (f *fleet) rollbackLimitsAfter(k *KindConfig) (limits []string) {
-	written := newProfile(k).eventVersions()
+	candidate := newProfile(k)
+	written := candidate.eventVersions()
 	for _, reader := range f.profiles {
 		name := f.describe(reader.ID)
 		if missing := reader.unreadable(written, k.migrations); missing != nil {
 			limits = append(limits, fmt.Sprintf("the running %s cannot read %s", name, formatVersions(missing)))
+		}
+		if values := unreadableValues(reader, candidate); values != nil {
+			limits = append(limits, fmt.Sprintf("the running %s cannot read %s", name, joinTruncated(values)))
 		}
 		if k.Events == nil && reader.Events != nil {
 			limits = append(limits, "the running "+name+" may not read the candidate's events, which are not declared")

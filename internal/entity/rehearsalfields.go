@@ -8,7 +8,9 @@ import (
 	"slices"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 )
 
 // This file compares the commands and fields of a rehearsed build with those in use.
@@ -94,4 +96,46 @@ func (d *Dispatcher) pendingWithoutField(ctx context.Context, f *fleet, candidat
 		pending = append(pending, &gestav1.UnacceptedCommand{Command: command, Field: fields[command]})
 	}
 	return pending, err
+}
+
+// checkPending adds a started candidate's findings about pending timers and actions: the given commands and fields, and
+// the values that its types reject. It reads only the commands whose types may have narrowed.
+func (d *Dispatcher) checkPending(ctx context.Context, f *fleet, c *typeComparison, lacking []*gestav1.UnacceptedCommand) error {
+	for _, u := range lacking {
+		what := "command " + u.Command
+		if u.Field != "" {
+			what = "field " + u.Field + " of " + what
+		}
+		c.addPending(u.Command, what)
+	}
+	narrowed := map[string]bool{}
+	for command, t := range typesOf(c.candidate).Commands {
+		acceptsMore := func(p *profile) bool {
+			before := typesOf(p).Commands[command]
+			return before == nil || len(declared.Unaccepted(before, t)) > 0
+		}
+		if t != nil && (len(f.profiles) == 0 || slices.ContainsFunc(f.profiles, acceptsMore)) {
+			narrowed[command] = true
+		}
+	}
+	if d.cfg.PendingFields == nil || len(narrowed) == 0 {
+		return nil
+	}
+	describeRejected := func(command string, payload *event.Payload) string {
+		t := c.candidate.Types.Commands[command]
+		check := t.CheckProtobuf
+		if isJSON(payload.ContentType) {
+			check = t.Check
+		}
+		hasOwnData := len(payload.Data) > 0 && payload.Type != handling.ActionFailureType
+		if hasOwnData && check(payload.Data) == declared.Rejects {
+			return "command " + command + " with data that its type does not allow"
+		}
+		return ""
+	}
+	rejected, err := d.cfg.PendingFields(ctx, c.candidate.Kind, func(command string) bool { return narrowed[command] }, describeRejected)
+	for command, what := range rejected {
+		c.addPending(command, what)
+	}
+	return err
 }
