@@ -48,6 +48,7 @@ func New() (*Server, error) {
 func NewServer(l net.Listener) *Server {
 	s := &Server{Patience: defaultStepTimeout, addr: l.Addr().String(), server: grpc.NewServer(), attached: make(chan *attachment)}
 	gestav1.RegisterRuntimeServer(s.server, &runtime{Server: s})
+	gestav1.RegisterBuildsServer(s.server, builds{})
 	s.served.Go(func() { _ = s.server.Serve(l) }) // returns on Close
 	return s
 }
