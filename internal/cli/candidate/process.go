@@ -1,5 +1,5 @@
 // Package candidate runs a handler program for a rehearsal. The program attaches to a loopback server that implements
-// only Runtime.Attach, so it receives no commands and can write nothing through that address.
+// only Runtime.Attach and Builds.StartBuild, so it receives no commands and can write nothing through that address.
 package candidate
 
 import (
@@ -27,7 +27,7 @@ var withheld = []string{"GESTA_ADDR", "GESTA_TOKEN", "GESTA_TOKEN_FILE", "GESTA_
 
 // Process is a running candidate. It is safe for concurrent use.
 type Process struct {
-	*server
+	*Server
 	cmd    *exec.Cmd
 	output tail
 	exited chan struct{}
@@ -40,7 +40,7 @@ func Start(args, environ []string, timeout time.Duration, fail context.CancelCau
 	if err != nil {
 		return nil, errs.New(errs.Internal, "cannot listen for the candidate: %w", err)
 	}
-	p := &Process{server: newServer(l, timeout, fail), cmd: exec.Command(args[0], args[1:]...), exited: make(chan struct{})}
+	p := &Process{Server: Serve(l, timeout, fail), cmd: exec.Command(args[0], args[1:]...), exited: make(chan struct{})}
 	environ = slices.DeleteFunc(slices.Clone(environ), func(pair string) bool {
 		name, _, _ := strings.Cut(pair, "=")
 		return slices.Contains(withheld, name)
@@ -51,7 +51,7 @@ func Start(args, environ []string, timeout time.Duration, fail context.CancelCau
 	p.cmd.SysProcAttr = localcluster.SysProcAttr()
 	p.cmd.WaitDelay = time.Second // a child may keep the output open
 	if err := p.cmd.Start(); err != nil {
-		p.grpc.Stop()
+		p.Stop()
 		return nil, errs.New(errs.NotFound, "cannot start the candidate: %w", err)
 	}
 	go func() {
@@ -65,7 +65,7 @@ func Start(args, environ []string, timeout time.Duration, fail context.CancelCau
 
 // Close ends the program and its children.
 func (p *Process) Close() {
-	p.grpc.Stop()
+	p.Stop()
 	terminateGroup(p.cmd.Process)
 	select {
 	case <-p.exited:

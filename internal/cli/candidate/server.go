@@ -27,23 +27,26 @@ import (
 // maxAttempts limits how often a task is sent. A handler on a busy machine can miss a health check and reconnect.
 const maxAttempts = 3
 
-// server accepts the attachments of a program, which has one for each of its services and worker processes.
-type server struct {
+// Server accepts the attachments of a program, which has one for each of its services and worker processes.
+type Server struct {
 	gestav1.UnimplementedRuntimeServer
+	gestav1.UnimplementedBuildsServer
 	grpc       *grpc.Server
 	timeout    time.Duration
 	fail       context.CancelCauseFunc
 	lastTaskID atomic.Uint64
 
-	mu       sync.Mutex
-	hellos   map[string]*gestav1.Hello // by kind
-	attached []*attachment
-	changed  chan struct{}   // closed and replaced when a handler attaches
-	folding  map[string]bool // the entities with a task in flight
+	mu           sync.Mutex
+	hellos       map[string]*gestav1.Hello // by kind
+	attached     []*attachment
+	declarations []*gestav1.BuildDeclaration
+	changed      chan struct{}   // closed and replaced when a handler attaches or a build starts
+	folding      map[string]bool // the entities with a task in flight
 }
 
-func newServer(l net.Listener, timeout time.Duration, fail context.CancelCauseFunc) *server {
-	s := &server{
+// Serve accepts a candidate on l until Stop is called. The other parameters are those of Start.
+func Serve(l net.Listener, timeout time.Duration, fail context.CancelCauseFunc) *Server {
+	s := &Server{
 		timeout: timeout, fail: fail,
 		hellos: map[string]*gestav1.Hello{}, changed: make(chan struct{}), folding: map[string]bool{},
 	}
@@ -51,16 +54,21 @@ func newServer(l net.Listener, timeout time.Duration, fail context.CancelCauseFu
 		grpc.MaxRecvMsgSize(math.MaxInt32), // the real server's limit for states is configurable
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 		grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error {
-			return status.Error(codes.Unimplemented, "a rehearsal only accepts handlers; skip other calls if GESTA_REHEARSAL is set")
+			return status.Error(codes.Unimplemented, "a rehearsal only accepts handlers; "+
+				"make other calls after start, or skip them if GESTA_REHEARSAL is set")
 		}),
 	)
 	gestav1.RegisterRuntimeServer(s.grpc, s)
-	go func() { _ = s.grpc.Serve(l) }() // returns on Close
+	gestav1.RegisterBuildsServer(s.grpc, s)
+	go func() { _ = s.grpc.Serve(l) }() // returns on Stop
 	return s
 }
 
+// Stop closes the listener and all connections.
+func (s *Server) Stop() { s.grpc.Stop() }
+
 // Attach implements gesta.v1.Runtime.
-func (s *server) Attach(stream gestav1.Runtime_AttachServer) error {
+func (s *Server) Attach(stream gestav1.Runtime_AttachServer) error {
 	first, err := stream.Recv()
 	if err != nil {
 		return err
@@ -83,19 +91,24 @@ func (s *server) Attach(stream gestav1.Runtime_AttachServer) error {
 	return a.serve(stream)
 }
 
-func (s *server) add(a *attachment) {
+func (s *Server) add(a *attachment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.attached = append(slices.DeleteFunc(s.attached, (*attachment).hasEnded), a)
 	for _, k := range a.hello.Kinds {
 		s.hellos[k.Name] = a.hello
 	}
+	s.notify()
+}
+
+// notify wakes the callers of await. The caller must hold s.mu.
+func (s *Server) notify() {
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
 
 // await waits until done returns true or the timeout expires. It calls done with s.mu held.
-func (s *server) await(ctx context.Context, timeout time.Duration, done func() bool) error {
+func (s *Server) await(ctx context.Context, timeout time.Duration, done func() bool) error {
 	expired := time.After(timeout)
 	for {
 		s.mu.Lock()
@@ -115,23 +128,32 @@ func (s *server) await(ctx context.Context, timeout time.Duration, done func() b
 	}
 }
 
-// Kinds returns the Hello of each kind that has attached. It first waits until there is at least one kind, and all of
-// the expected ones, or until the timeout expires.
-func (s *server) Kinds(ctx context.Context, expected []string, timeout time.Duration) (map[string]*gestav1.Hello, error) {
-	var hellos map[string]*gestav1.Hello
+// Kinds returns the Hello of each kind that has attached. It waits up to timeout for the expected ones, and fails if
+// the program has not arrived. The result is empty for a started build that serves nothing.
+func (s *Server) Kinds(ctx context.Context, expected []string, timeout time.Duration) (map[string]*gestav1.Hello, error) {
+	deadline := time.Now().Add(s.timeout)
 	err := s.await(ctx, timeout, func() bool {
-		hellos = maps.Clone(s.hellos)
-		return len(hellos) > 0 && !slices.ContainsFunc(expected, func(kind string) bool { return hellos[kind] == nil })
+		return !slices.ContainsFunc(expected, func(kind string) bool { return s.hellos[kind] == nil })
 	})
-	if err == nil && len(hellos) == 0 {
+	if err != nil {
+		return nil, err
+	}
+	var hellos map[string]*gestav1.Hello
+	var hasArrived bool
+	err = s.await(ctx, time.Until(deadline), func() bool {
+		hellos = maps.Clone(s.hellos)
+		hasArrived = s.hasArrived()
+		return hasArrived
+	})
+	if err == nil && !hasArrived {
 		err = errs.New(errs.Internal, "the candidate did not attach within %v; "+
-			"make it connect to GESTA_ADDR without TLS, or increase --candidate-timeout", timeout)
+			"make it connect to GESTA_ADDR without TLS, or increase --candidate-timeout", s.timeout)
 	}
 	return hellos, err
 }
 
 // Fold sends the parts of an entity's task, and returns the result. If the candidate reconnects, it iterates again.
-func (s *server) Fold(ctx context.Context, kind, key string, parts iter.Seq2[*gestav1.Task, error]) (*gestav1.Result, error) {
+func (s *Server) Fold(ctx context.Context, kind, key string, parts iter.Seq2[*gestav1.Task, error]) (*gestav1.Result, error) {
 	name := kind + "/" + key
 	s.mu.Lock()
 	s.folding[name] = true
@@ -162,7 +184,7 @@ func (s *server) Fold(ctx context.Context, kind, key string, parts iter.Seq2[*ge
 }
 
 // attachmentFor waits for an attachment that serves a kind. It returns nil after the timeout.
-func (s *server) attachmentFor(ctx context.Context, kind string) (found *attachment, err error) {
+func (s *Server) attachmentFor(ctx context.Context, kind string) (found *attachment, err error) {
 	err = s.await(ctx, s.timeout, func() bool {
 		for _, a := range s.attached {
 			if a.serves(kind) && !a.hasEnded() {
@@ -175,7 +197,7 @@ func (s *server) attachmentFor(ctx context.Context, kind string) (found *attachm
 }
 
 // describeInterrupted returns a clause that names the entities in flight, or nothing if there are none.
-func (s *server) describeInterrupted() string {
+func (s *Server) describeInterrupted() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.folding) == 0 {

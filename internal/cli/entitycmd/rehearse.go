@@ -1,10 +1,12 @@
 package entitycmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -24,7 +26,7 @@ type entitiesRehearseCmd struct {
 
 	Kind             []string              `name:"kind" placeholder:"KIND" help:"Rehearse only this entity kind, and fail if the candidate does not serve it. Repeatable."`
 	Sample           command.PositiveCount `name:"sample" placeholder:"N" help:"Rehearse this many random entities of each kind, instead of all."`
-	AllowChange      []string              `name:"allow-change" placeholder:"KIND[.FIELD]" help:"Accept changes to this field, such as order.items[].price, or to the whole state. The candidate must have a new state version. Repeatable."`
+	AllowChange      []string              `name:"allow-change" placeholder:"KIND[.NAME]" help:"Accept changes to this event, command or field of the state, such as order.Canceled or order.items[].price. A kind alone accepts any state. A changed state needs a new state version. Repeatable."`
 	ShowValues       bool                  `name:"show-values" help:"Print the values that differ and the handlers' error messages. They may contain personal data."`
 	Webhooks         string                `name:"webhooks" placeholder:"FILE" help:"Rehearse the running HTTP handlers in this file, which has the format of gesta serve --webhooks, instead of starting a program."`
 	CandidateTimeout time.Duration         `name:"candidate-timeout" default:"1m" placeholder:"DURATION" help:"Time limit for the program to attach, and to compute each state (default 1m)."`
@@ -35,18 +37,27 @@ type entitiesRehearseCmd struct {
 func (entitiesRehearseCmd) Help() string {
 	return `Starts a candidate build of your handlers, has it fold the history of every entity, and compares the states with those of the
 running build. The candidate receives no commands, and nothing is written. It must connect to the address in GESTA_ADDR without TLS,
-and should only serve handlers. You need the read permission on its kinds. See docs/reference/rehearsal.md.
+and should call start before it does other work. You need the read permission on its kinds.
+See docs/reference/rehearsal.md.
 
 These findings fail the rehearsal with exit code 1:
 
-    refused     the server would not let the candidate attach
+    refused     the server would not let the candidate start or attach
     unreadable  the candidate does not declare a stored event, or fails on it
     unloadable  the candidate fails on a snapshot, or needs events that were deleted
     changed     a state differs, without --allow-change or without a new state version
     snapshot    the candidate computes different states from a snapshot and from the events
+    state_type  the state's fields differ without a new state version
 
-The report also lists removed commands and fields, the pending timers and actions that use them, and the events that would prevent
-a rollback. An incomplete rehearsal never exits with 0.
+A candidate that uses start also fails for these, and if a resource does not fit its types:
+
+    event_type  a version of an event no longer accepts what it did
+    new_event   a running build cannot read an event or a value that the candidate may write
+    old_event   the candidate cannot read an event or a value that a running build may write
+    removed     a command is removed or narrowed
+    pending     a pending timer or action sends what the candidate does not accept
+
+Each finding names its remedy. Whatever the types do not describe is listed as unchecked. An incomplete rehearsal never exits with 0.
 
 Examples:
 
@@ -58,9 +69,10 @@ Examples:
 // lateAttachTimeout is how long a rehearsal waits for further services of a program after the first has attached.
 const lateAttachTimeout = 2 * time.Second
 
-// candidateBuild is a program or a set of HTTP handlers. See candidate.Process for the methods.
+// candidateBuild is a program or a set of HTTP handlers. See candidate.Server for the methods.
 type candidateBuild interface {
 	Kinds(ctx context.Context, expected []string, timeout time.Duration) (map[string]*gestav1.Hello, error)
+	Declarations() []*gestav1.BuildDeclaration
 	Fold(ctx context.Context, kind, key string, parts iter.Seq2[*gestav1.Task, error]) (*gestav1.Result, error)
 }
 
@@ -108,6 +120,18 @@ func (c *entitiesRehearseCmd) Run(a *command.App) error {
 	return c.withOutput(err, process)
 }
 
+// Rehearse is gesta entities rehearse -o json for a candidate that connects to l, which it closes. It starts no process,
+// so tests can call it in virtual time.
+func Rehearse(a *command.App, server *client.Client, l net.Listener, allowChange []string) error {
+	c := &entitiesRehearseCmd{AllowChange: allowChange, CandidateTimeout: time.Minute}
+	c.Output = "json"
+	ctx, fail := context.WithCancelCause(a.Ctx)
+	defer fail(nil)
+	build := candidate.Serve(l, c.CandidateTimeout, fail)
+	defer build.Stop()
+	return c.rehearse(ctx, a, server, build)
+}
+
 // withOutput adds the candidate's last output to an error that the candidate may have caused.
 func (c *entitiesRehearseCmd) withOutput(err error, process *candidate.Process) error {
 	lines, mayQuoteData := process.Output()
@@ -136,17 +160,23 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 	if err != nil {
 		return err
 	}
+	starts := &startChecks{byService: map[string][]*gestav1.BuildFinding{}}
 	byResult := map[string][]string{}
 	for i := 0; i < len(kinds); i++ {
 		kind := kinds[i]
 		if len(c.Kind) > 0 && !slices.Contains(c.Kind, kind) {
 			continue
 		}
+		if err := starts.update(ctx, server, build); err != nil {
+			return err
+		}
 		r := &kindRehearsal{server: server, build: build, kind: kind, hello: hellos[kind], allowed: allowed[kind]}
 		if at := slices.IndexFunc(served, func(k client.ServedKind) bool { return k.Name == kind }); at >= 0 {
 			r.running = &served[at]
 		}
 		report := newRehearsalReport(kind, c.ShowValues)
+		report.waivers = c.AllowChange
+		report.addFindings(starts.take(r.hello.Service, kind))
 		report.Findings = append(report.Findings, r.compareDeclarations()...)
 		err := r.run(ctx, a, uint64(c.Sample), report)
 		if err == nil && report.Entities == 0 {
@@ -164,6 +194,23 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 		isListed := func(kind string) bool { return slices.Contains(kinds, kind) }
 		kinds = append(kinds, slices.DeleteFunc(slices.Sorted(maps.Keys(hellos)), isListed)...)
 	}
+	if err := starts.update(ctx, server, build); err != nil {
+		return err
+	}
+	for _, report := range starts.serviceReports(hellos, c.AllowChange) {
+		if err := report.print(a, c.JSON()); err != nil {
+			return err
+		}
+		byResult[report.Result] = append(byResult[report.Result], "service "+report.Service)
+	}
+	if err := c.conclude(a, byResult, unreachable); err != nil || len(c.Kind) > 0 {
+		return err
+	}
+	return checkMissingKinds(a, served, hellos)
+}
+
+// conclude returns an error unless all reports have passed and all nodes have responded.
+func (c *entitiesRehearseCmd) conclude(a *command.App, byResult map[string][]string, unreachable []string) error {
 	if failed := byResult[resultFailed]; failed != nil {
 		hint := "; add --show-values for values and error messages"
 		if c.ShowValues {
@@ -180,10 +227,7 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 		return errs.New(errs.Unavailable, "the rehearsal is incomplete, because no running build computed a state of %s; "+
 			"start the current build, or accept any state with --allow-change %s", strings.Join(kinds, ", "), strings.Join(kinds, ","))
 	}
-	if len(c.Kind) > 0 {
-		return nil
-	}
-	return checkMissingKinds(a, served, hellos)
+	return nil
 }
 
 // checkNewKind reports a kind without entities. Its name may be misspelled, so the rehearsal is incomplete if it is close
@@ -283,5 +327,6 @@ func parseAllowedChanges(flags, kinds []string) (map[string][]statediff.Path, er
 }
 
 func errNotServed(flag string, kinds []string) error {
-	return errs.New(errs.Invalid, "%s names no kind of the candidate, which serves %s", flag, strings.Join(kinds, ", "))
+	return errs.New(errs.Invalid, "%s names no kind of the candidate, which serves %s",
+		flag, cmp.Or(strings.Join(kinds, ", "), "none"))
 }

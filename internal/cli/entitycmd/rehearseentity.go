@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/jsondata"
@@ -38,13 +39,15 @@ const maxLoadAttempts = 2
 func (r *kindRehearsal) checkEntity(ctx context.Context, key string) (entityResult, error) {
 	for range maxLoadAttempts {
 		result := entityResult{key: key}
-		err := r.compare(ctx, &result)
+		stored := &storedCheck{types: r.types}
+		err := r.compare(ctx, &result, stored)
 		if failed, ok := errors.AsType[*foldError](err); ok {
 			result.findings = append(result.findings, failed.finding)
 			return result, nil
 		}
 		switch code := client.CodeOf(err); {
 		case err == nil:
+			result.findings = append(result.findings, stored.findings...)
 			return result, nil
 		case code == client.CodeNotFound, code == client.CodeGone:
 			return entityResult{skipped: true}, nil
@@ -61,20 +64,20 @@ func (r *kindRehearsal) checkEntity(ctx context.Context, key string) (entityResu
 
 // compare computes an entity's state as the deployed candidate would, and again from the events if that uses a
 // snapshot. It compares the two, and the latter with the running build's state at the same revision.
-func (r *kindRehearsal) compare(ctx context.Context, result *entityResult) error {
+func (r *kindRehearsal) compare(ctx context.Context, result *entityResult, stored *storedCheck) error {
 	first, err := r.load(ctx, &gestav1.LoadRequest{Key: result.key, WithServedState: r.isServed})
 	if err != nil {
 		return err
 	}
 	result.revision = first.Task.Revision
-	loaded, err := r.state(ctx, first, false)
+	loaded, err := r.state(ctx, first, false, stored)
 	if err != nil {
 		return err
 	}
 	replayed := loaded
 	snapshot := first.Task.Carried
 	if snapshot != nil {
-		replayed, err = r.replay(ctx, result.key, result.revision)
+		replayed, err = r.replay(ctx, result.key, result.revision, stored)
 		if client.CodeOf(err) == client.CodeTrimmed {
 			replayed = loaded
 			result.snapshotOnly = true
@@ -116,7 +119,8 @@ func (r *kindRehearsal) changes(served *gestav1.EntityState, state event.Payload
 		case r.allows(d.Path):
 			findings = append(findings, newStateFinding(findingAllowed, d, ""))
 		default:
-			findings = append(findings, newStateFinding(findingChanged, d, "if this is intended, add --allow-change"))
+			remedy := "if this is intended, add --allow-change " + r.flagFor(d.Path)
+			findings = append(findings, newStateFinding(findingChanged, d, remedy))
 		}
 	}
 	if findings == nil && r.declaration.CheckReplay && r.writes(served) && !passesCheckReplay(r.asJSON(served), state) {
@@ -126,6 +130,15 @@ func (r *kindRehearsal) changes(served *gestav1.EntityState, state event.Payload
 		}}
 	}
 	return findings
+}
+
+// flagFor returns the value of --allow-change that covers the top-level field of a path, or the whole state if the flag
+// cannot name that field.
+func (r *kindRehearsal) flagFor(path statediff.Path) string {
+	if len(path) == 0 || path[0] == "" || strings.ContainsAny(path[0], ".,[") {
+		return r.kind
+	}
+	return r.kind + "." + path[0]
 }
 
 // differences yields what a rehearsal reports about two states. It accepts another notation of a number, but not another
@@ -159,17 +172,19 @@ func (r *kindRehearsal) load(ctx context.Context, q *gestav1.LoadRequest) (*gest
 }
 
 // replay returns the state that the candidate computes from all events up to a revision.
-func (r *kindRehearsal) replay(ctx context.Context, key string, revision uint64) (event.Payload, error) {
+func (r *kindRehearsal) replay(ctx context.Context, key string, revision uint64, stored *storedCheck) (event.Payload, error) {
 	first, err := r.load(ctx, &gestav1.LoadRequest{Key: key, Revision: revision, FromEvents: true})
 	if err != nil {
 		return event.Payload{}, err
 	}
-	return r.state(ctx, first, true)
+	return r.state(ctx, first, true, stored)
 }
 
 // state returns the state that the candidate computes for a task, or a foldError that names the cause of its failure.
-func (r *kindRehearsal) state(ctx context.Context, first *gestav1.LoadResponse, fromEvents bool) (event.Payload, error) {
-	folded, err := r.fold(ctx, first)
+func (r *kindRehearsal) state(
+	ctx context.Context, first *gestav1.LoadResponse, fromEvents bool, stored *storedCheck,
+) (event.Payload, error) {
+	folded, err := r.fold(ctx, first, stored.inspect)
 	switch {
 	case err != nil:
 		return event.Payload{}, err
@@ -188,18 +203,22 @@ func (r *kindRehearsal) state(ctx context.Context, first *gestav1.LoadResponse, 
 	return r.asJSON(folded.State), nil
 }
 
-// fold sends the candidate the task that starts with first.
-func (r *kindRehearsal) fold(ctx context.Context, first *gestav1.LoadResponse) (*gestav1.Result, error) {
+// fold sends the candidate the task that starts with first, and passes each part to sent.
+func (r *kindRehearsal) fold(ctx context.Context, first *gestav1.LoadResponse, sent func(*gestav1.Task)) (*gestav1.Result, error) {
 	if first.Unreadable != nil {
 		return nil, errUnreadable(first.Unreadable)
 	}
-	return r.build.Fold(ctx, r.kind, first.Task.Key, r.parts(ctx, first.Task))
+	return r.build.Fold(ctx, r.kind, first.Task.Key, r.parts(ctx, first.Task, sent))
 }
 
 // parts yields the first part of a task, and loads each further part when it is needed.
-func (r *kindRehearsal) parts(ctx context.Context, first *gestav1.Task) iter.Seq2[*gestav1.Task, error] {
+func (r *kindRehearsal) parts(ctx context.Context, first *gestav1.Task, sent func(*gestav1.Task)) iter.Seq2[*gestav1.Task, error] {
 	return func(yield func(*gestav1.Task, error) bool) {
-		for t := first; yield(t, nil) && t.More; {
+		for t := first; yield(t, nil); {
+			sent(t)
+			if !t.More {
+				return
+			}
 			after := t.Events[len(t.Events)-1].Revision
 			next, err := r.load(ctx, &gestav1.LoadRequest{Key: t.Key, Revision: t.Revision, After: after})
 			if err == nil && next.Unreadable != nil {
@@ -243,7 +262,7 @@ func (r *kindRehearsal) locateFailure(ctx context.Context, t *gestav1.Task, from
 		first, err := r.load(ctx, &gestav1.LoadRequest{Key: t.Key, Revision: middle, FromEvents: fromEvents})
 		var folded *gestav1.Result
 		if err == nil {
-			folded, err = r.fold(ctx, first)
+			folded, err = r.fold(ctx, first, func(*gestav1.Task) {})
 		}
 		switch {
 		case err != nil && client.CodeOf(err) != client.CodeGone: // a recreated entity has no state at its tombstone

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/display"
 	"github.com/gesta-db/gesta/internal/entity/statediff"
 	"github.com/gesta-db/gesta/internal/schema"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 )
 
 const (
@@ -44,12 +45,13 @@ type kindRehearsal struct {
 	// Set by run before it checks the first entity.
 	declaration *gestav1.EntityKind
 	messages    *schema.Set // the candidate's Protobuf descriptors
-	isServed    bool        // a running build is attached
+	types       *declared.Kind
+	isServed    bool // a running build is attached
 }
 
 // run adds the results for all entities, or for a sample if that is not 0, to report.
 func (r *kindRehearsal) run(ctx context.Context, a *command.App, sample uint64, report *rehearsalReport) (err error) {
-	r.declaration = proto.CloneOf(r.declared())
+	r.declaration = withoutSchemas(r.declared())
 	r.declaration.Commands = nil // they would enlarge every request, and so would the fields of events
 	for _, e := range r.declaration.Events {
 		e.Fields = nil
@@ -58,6 +60,7 @@ func (r *kindRehearsal) run(ctx context.Context, a *command.App, sample uint64, 
 	if err != nil {
 		return err
 	}
+	r.types = declared.FromKind(r.declared(), r.messages)
 	report.StateVersion = r.declaration.GetState().GetVersion()
 	report.acceptsAnyState = r.allows(nil)
 	progress := command.StartProgress(a.Env, "scanning "+r.kind, "entities")
@@ -102,6 +105,21 @@ func (r *kindRehearsal) declared() *gestav1.EntityKind {
 	return r.hello.Kinds[i]
 }
 
+// withoutSchemas returns a copy of a declaration that a server of release 0.5 accepts.
+func withoutSchemas(k *gestav1.EntityKind) *gestav1.EntityKind {
+	k = proto.CloneOf(k)
+	if k.State != nil {
+		k.State.Schema = ""
+	}
+	for _, c := range k.Commands {
+		c.Schema = ""
+	}
+	for _, e := range slices.Concat(k.Events, k.Ignored) {
+		e.Schemas = nil
+	}
+	return k
+}
+
 // compareDeclarations reports a candidate that has another service name than the running builds, or lacks their commands.
 func (r *kindRehearsal) compareDeclarations() (findings []*finding) {
 	running := r.running
@@ -117,7 +135,7 @@ func (r *kindRehearsal) compareDeclarations() (findings []*finding) {
 		})
 	}
 	commands := r.declared().Commands
-	if len(commands) == 0 { // the candidate accepts any
+	if len(commands) == 0 || r.hello.Started { // the candidate accepts any, or the server compares them
 		return findings
 	}
 	for _, name := range running.Commands {
@@ -135,11 +153,32 @@ func (r *kindRehearsal) allows(path statediff.Path) bool {
 	return slices.ContainsFunc(r.allowed, func(p statediff.Path) bool { return p.Covers(path) })
 }
 
-// checkBuild has the server check the declaration, which takes several calls for a large topic.
+// checkBuild has the server check the declaration. An older server does so without the types.
 func (r *kindRehearsal) checkBuild(ctx context.Context) (*gestav1.CheckBuildResponse, error) {
 	q := &gestav1.CheckBuildRequest{
 		Kind: r.kind, Declaration: r.declared(), Service: r.hello.Service, Build: r.hello.Build, Descriptors: r.hello.Descriptors,
+		Started: r.hello.Started,
 	}
+	checked, err := r.awaitCheck(ctx, q)
+	if client.CodeOf(err) != client.CodeUnsupported {
+		return checked, err
+	}
+	q.Declaration = withoutSchemas(q.Declaration)
+	q.Started = false
+	checked, err = r.awaitCheck(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	outdated := &gestav1.BuildFinding{Type: findingUnchecked, Subject: "the server does not compare types", Remedy: "upgrade all nodes"}
+	if r.hello.Started {
+		outdated.Type = findingRefused
+	}
+	checked.Findings = append(checked.Findings, outdated)
+	return checked, nil
+}
+
+// awaitCheck repeats a CheckBuild call until the server has scanned the topic, and knows the running build.
+func (r *kindRehearsal) awaitCheck(ctx context.Context, q *gestav1.CheckBuildRequest) (*gestav1.CheckBuildResponse, error) {
 	for started := time.Now(); time.Since(started) < scanTimeout; {
 		checked, err := r.server.CheckBuild(ctx, q)
 		switch {

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
 	"github.com/gesta-db/gesta/internal/entity/statediff"
+	"github.com/gesta-db/gesta/internal/schema/evolution"
 )
 
 // The results of rehearsing a kind.
@@ -27,18 +28,19 @@ const (
 	findingUnloadable = "unloadable"
 	findingChanged    = "changed"
 	findingSnapshot   = "snapshot"
-	findingPending    = "pending"
-	findingRemoved    = "removed"
-	findingIgnored    = "ignored"
+	findingPending    = evolution.FindingPending
+	findingRemoved    = evolution.FindingRemoved
+	findingIgnored    = evolution.FindingIgnored
 	findingNew        = "new"
 	findingAllowed    = "allowed"
 	findingUncompared = "uncompared"
+	findingUnchecked  = evolution.FindingUnchecked
 )
 
 var (
 	failingTypes = []string{findingRefused, findingUnreadable, findingUnloadable, findingChanged, findingSnapshot}
 	reportOrder  = slices.Concat(failingTypes, []string{
-		findingPending, findingRemoved, findingIgnored, findingNew, findingAllowed, findingUncompared,
+		findingPending, findingRemoved, findingIgnored, findingNew, findingAllowed, findingUncompared, findingUnchecked,
 	})
 )
 
@@ -57,9 +59,23 @@ type finding struct {
 	Key      string `json:"key,omitempty"`
 	Revision uint64 `json:"revision,omitempty"`
 	Detail   string `json:"detail,omitempty"` // may quote data
+	Fails    bool   `json:"fails,omitempty"`
+	Waiver   string `json:"waiver,omitempty"` // the value of --allow-change that waives it
+	Waived   bool   `json:"waived,omitempty"`
 }
 
-func (f *finding) fails() bool { return slices.Contains(failingTypes, f.Type) }
+func (f *finding) fails() bool { return f.Fails || slices.Contains(failingTypes, f.Type) }
+
+// rank orders the findings. Those that require an edit are first, because the edit often resolves the others.
+func (f *finding) rank() int {
+	switch {
+	case !f.fails():
+		return 2
+	case f.Waiver != "":
+		return 1
+	}
+	return 0
+}
 
 // newStateFinding returns the finding for a difference. Its subject is the top-level field, because deeper names are
 // often the keys of a map, and therefore data.
@@ -84,9 +100,10 @@ func formatStateValue(value any) string {
 	return display.Truncate(strings.TrimSpace(text.String()), 200)
 }
 
-// rehearsalReport is the output for one kind of gesta entities rehearse.
+// rehearsalReport is the output of gesta entities rehearse for one kind, or for the other findings of a service.
 type rehearsalReport struct {
 	Kind            string     `json:"kind"`
+	Service         string     `json:"service,omitempty"` // set if Kind is empty
 	Result          string     `json:"result"`
 	StateVersion    uint32     `json:"state_version"`
 	RunningVersions []uint32   `json:"running_state_versions"`
@@ -103,6 +120,7 @@ type rehearsalReport struct {
 
 	showValues      bool
 	acceptsAnyState bool
+	waivers         []string // the values of --allow-change
 }
 
 func newRehearsalReport(kind string, showValues bool) *rehearsalReport {
@@ -137,6 +155,31 @@ func (r *rehearsalReport) addBuildCheck(checked *gestav1.CheckBuildResponse) {
 		r.Findings = append(r.Findings, &finding{
 			Type: findingIgnored, Subject: conflict, Remedy: "if fold uses the field, add a version of the event",
 		})
+	}
+	r.addFindings(checked.Findings)
+}
+
+// addFindings adds the server's distinct findings, and applies the waivers.
+func (r *rehearsalReport) addFindings(findings []*gestav1.BuildFinding) {
+	seen := map[finding]bool{}
+	for _, m := range findings {
+		f := finding{Type: m.Type, Subject: m.Subject, Remedy: m.Remedy, Fails: m.Fails, Waiver: m.Waiver}
+		if m.Kind != "" && m.Kind != r.Kind {
+			f.Subject = m.Kind + ": " + f.Subject
+		}
+		switch {
+		case f.Waiver == "":
+		case slices.Contains(r.waivers, f.Waiver):
+			f.Waived = true
+			f.Fails = false
+			f.Remedy = ""
+		default:
+			f.Remedy += " and add --allow-change " + f.Waiver
+		}
+		if !seen[f] {
+			seen[f] = true
+			r.Findings = append(r.Findings, &f)
+		}
 	}
 }
 
@@ -187,7 +230,7 @@ func (r *rehearsalReport) add(e entityResult) {
 func (r *rehearsalReport) groupOf(f finding) *finding {
 	ofType := 0
 	for _, group := range r.Findings {
-		if group.Type != f.Type {
+		if group.Type != f.Type || group.Entities == 0 {
 			continue
 		}
 		if ofType == maxFindingsPerType || (group.Subject == f.Subject && group.Remedy == f.Remedy) {
@@ -205,9 +248,12 @@ func (r *rehearsalReport) groupOf(f finding) *finding {
 
 // finish orders the findings and sets the result. err is the error that stopped the rehearsal, if any.
 func (r *rehearsalReport) finish(err error) {
+	for _, f := range r.Findings {
+		f.Fails = f.fails()
+	}
 	slices.SortFunc(r.Findings, func(a, b *finding) int {
-		byType := slices.Index(reportOrder, a.Type) - slices.Index(reportOrder, b.Type)
-		return cmp.Or(byType, cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Remedy, b.Remedy))
+		byType := cmp.Or(slices.Index(reportOrder, a.Type)-slices.Index(reportOrder, b.Type), cmp.Compare(a.Type, b.Type))
+		return cmp.Or(a.rank()-b.rank(), byType, cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Remedy, b.Remedy))
 	})
 	switch {
 	case err != nil:
@@ -227,12 +273,16 @@ func (r *rehearsalReport) print(a *command.App, asJSON bool) error {
 	}
 	lines := []string{r.summary()}
 	width := len(display.Thousands(r.Entities))
+	labelWidth := len(findingUnreadable)
+	for _, f := range r.Findings {
+		labelWidth = max(labelWidth, len(f.Type))
+	}
 	row := func(label string, entities uint64, text string) {
 		var count string
 		if entities > 0 {
 			count = display.Thousands(entities)
 		}
-		lines = append(lines, fmt.Sprintf("  %-10s  %*s  %s", label, width, count, display.EscapeForTerminal(text)))
+		lines = append(lines, fmt.Sprintf("  %-*s  %*s  %s", labelWidth, label, width, count, display.EscapeForTerminal(text)))
 	}
 	for _, f := range r.Findings {
 		row(f.Type, f.Entities, f.describe())
@@ -246,7 +296,7 @@ func (r *rehearsalReport) print(a *command.App, asJSON bool) error {
 	for _, limit := range r.RollbackLimits {
 		row("rollback", 0, limit)
 	}
-	if len(r.RollbackLimits) == 0 {
+	if len(r.RollbackLimits) == 0 && r.Kind != "" {
 		row("rollback", 0, r.Rollback)
 	}
 	_, err := fmt.Fprintln(a.Out, strings.Join(lines, "\n"))
@@ -255,6 +305,9 @@ func (r *rehearsalReport) print(a *command.App, asJSON bool) error {
 
 // summary returns the report's first line.
 func (r *rehearsalReport) summary() string {
+	if r.Kind == "" {
+		return "service " + display.EscapeForTerminal(r.Service) + ": " + r.Result
+	}
 	text := r.Kind + ": " + display.Thousands(r.Entities)
 	if r.SampledFrom > 0 {
 		text += " of " + display.Thousands(r.SampledFrom)
@@ -273,6 +326,9 @@ func (r *rehearsalReport) summary() string {
 	if r.Result == resultIncomplete {
 		text += " (incomplete)"
 	}
+	if r.Result == resultFailed && r.Failed == 0 {
+		text += ", but the build failed"
+	}
 	return text
 }
 
@@ -284,6 +340,8 @@ func (f *finding) describe() string {
 		text += fmt.Sprintf(" (%s, revision %d)", f.Key, f.Revision)
 	case f.Key != "":
 		text += " (" + f.Key + ")"
+	case f.Waived:
+		text += " (waived)"
 	}
 	if f.Remedy != "" {
 		text += "; " + f.Remedy

@@ -42,6 +42,9 @@ func (b *webhookBuild) Kinds(context.Context, []string, time.Duration) (map[stri
 	return b.hellos, nil
 }
 
+// Declarations implements candidateBuild. HTTP handlers do not use start.
+func (b *webhookBuild) Declarations() []*gestav1.BuildDeclaration { return nil }
+
 // Fold implements candidateBuild.
 func (b *webhookBuild) Fold(ctx context.Context, kind, _ string, parts iter.Seq2[*gestav1.Task, error]) (*gestav1.Result, error) {
 	return b.hooks[kind].Fold(ctx, parts)

@@ -1,0 +1,86 @@
+package entitycmd
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cli/command"
+)
+
+// startChecks holds the findings of Builds.CheckStart until a report includes them.
+type startChecks struct {
+	checked   int                                // the number of declarations
+	byService map[string][]*gestav1.BuildFinding // has an entry for each started service
+}
+
+// update checks the builds that the candidate has started since the last call.
+func (s *startChecks) update(ctx context.Context, server *client.Client, build candidateBuild) error {
+	for _, d := range build.Declarations()[s.checked:] {
+		findings, err := checkStart(ctx, server, d)
+		if err != nil {
+			return err
+		}
+		s.byService[d.Service] = append(s.byService[d.Service], findings...)
+		s.checked++
+	}
+	return nil
+}
+
+// checkStart returns the findings for a build. A declaration that the server rejects is a finding too.
+func checkStart(ctx context.Context, server *client.Client, d *gestav1.BuildDeclaration) ([]*gestav1.BuildFinding, error) {
+	checked, err := server.CheckStart(ctx, &gestav1.CheckStartRequest{Declaration: d})
+	if err == nil {
+		return checked.Findings, nil
+	}
+	_, message := command.CodeOf(err)
+	refusal := &gestav1.BuildFinding{Type: findingRefused, Subject: message, Fails: true}
+	switch client.CodeOf(err) {
+	case client.CodeInvalid:
+	case client.CodeUnsupported:
+		refusal.Subject = "the server cannot start this build: " + message
+		refusal.Remedy = "start requires release 0.6 or later on all nodes"
+	default:
+		return nil, err
+	}
+	return []*gestav1.BuildFinding{refusal}, nil
+}
+
+// take removes and returns a service's findings about a kind.
+func (s *startChecks) take(service, kind string) (taken []*gestav1.BuildFinding) {
+	var others []*gestav1.BuildFinding
+	for _, f := range s.byService[service] {
+		if f.Kind == kind {
+			taken = append(taken, f)
+		} else {
+			others = append(others, f)
+		}
+	}
+	if taken != nil {
+		s.byService[service] = others
+	}
+	return taken
+}
+
+// serviceReports returns a report for each service that has remaining findings or serves no kind. It includes those about
+// kinds that were not selected, because they prevent the start of the whole build.
+func (s *startChecks) serviceReports(hellos map[string]*gestav1.Hello, waivers []string) (reports []*rehearsalReport) {
+	serving := map[string]bool{}
+	for _, hello := range hellos {
+		serving[hello.Service] = true
+	}
+	for _, service := range slices.Sorted(maps.Keys(s.byService)) {
+		if serving[service] && len(s.byService[service]) == 0 {
+			continue
+		}
+		report := newRehearsalReport("", false)
+		report.Service = service
+		report.waivers = waivers
+		report.addFindings(s.byService[service])
+		report.finish(nil)
+		reports = append(reports, report)
+	}
+	return reports
+}
