@@ -150,6 +150,17 @@ func (r *Record) State(version uint32) *declared.Type {
 	return nil
 }
 
+// States returns the known types of the recorded state versions.
+func (r *Record) States() map[uint32]*declared.Type {
+	states := map[uint32]*declared.Type{}
+	for _, e := range r.entries {
+		if e.isState() && e.Type != nil {
+			states[e.Version] = e.Type
+		}
+	}
+	return states
+}
+
 // newest returns the last entry of a slot, or nil.
 func (r *Record) newest(s slot) *entry {
 	history := r.history[s]
