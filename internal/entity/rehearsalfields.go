@@ -109,9 +109,9 @@ func (d *Dispatcher) checkPending(ctx context.Context, f *fleet, c *typeComparis
 		c.addPending(u.Command, what)
 	}
 	narrowed := map[string]bool{}
-	for command, t := range typesOf(c.candidate).Commands {
+	for command, t := range c.candidate.declaredKind().Commands {
 		acceptsMore := func(p *profile) bool {
-			before := typesOf(p).Commands[command]
+			before := p.declaredKind().Commands[command]
 			return before == nil || len(declared.Unaccepted(before, t)) > 0
 		}
 		if t != nil && (len(f.profiles) == 0 || slices.ContainsFunc(f.profiles, acceptsMore)) {

@@ -88,7 +88,7 @@ func (c *typeComparison) compareStates(running *profile, name string) {
 	if !c.sharesSnapshots(running) {
 		return
 	}
-	changes := c.certain("the state", declared.Changes(typesOf(running).State, typesOf(c.candidate).State))
+	changes := c.certain("the state", declared.Changes(running.declaredKind().State, c.candidate.declaredKind().State))
 	if changes == nil || c.candidate.Started { // evolution.Admit reports it, with a version that is free
 		return
 	}
@@ -139,7 +139,7 @@ func (c *typeComparison) unreadableEvents(reader, writer *profile, readerName st
 				c.addUnchecked(readerName + " reads " + what + " through a migration")
 				continue
 			default:
-				all := declared.Unaccepted(typesOf(writer).Events[v.typ][v.version], typesOf(reader).Events[v.typ][v.version])
+				all := declared.Unaccepted(writer.declaredKind().Events[v.typ][v.version], reader.declaredKind().Events[v.typ][v.version])
 				values := evolution.Select(c.certain(what, all), declared.Difference.Unreadable)
 				if values == nil {
 					continue
@@ -186,7 +186,7 @@ func (c *typeComparison) compareCommands(running *profile, name string) {
 // narrowing describes what the candidate does not accept of a running build's command, or returns "".
 func (c *typeComparison) narrowing(running *profile, command string) string {
 	what := "command " + command
-	before, after := typesOf(running).Commands[command], typesOf(c.candidate).Commands[command]
+	before, after := running.declaredKind().Commands[command], c.candidate.declaredKind().Commands[command]
 	lost := c.certain(what, declared.Unaccepted(before, after))
 	if !c.candidate.Started {
 		lost = evolution.Select(lost, declared.Difference.Unreadable)
@@ -210,14 +210,6 @@ func (c *typeComparison) narrowing(running *profile, command string) string {
 func (c *typeComparison) addPending(command, what string) {
 	const remedy = "keep accepting it until they have ended, or accept that they are parked"
 	c.addWaivable(evolution.FindingPending, command, "timers or actions send "+what, remedy)
-}
-
-// typesOf returns a build's types. All of them are nil if it declares none.
-func typesOf(p *profile) *declared.Kind {
-	if p.Types == nil {
-		return &declared.Kind{}
-	}
-	return p.Types
 }
 
 // typeGaps returns sorted descriptions of the parts of a build's types that cannot be compared.
