@@ -174,6 +174,8 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 		if at := slices.IndexFunc(served, func(k client.ServedKind) bool { return k.Name == kind }); at >= 0 {
 			r.running = &served[at]
 		}
+		_, isDeclared := starts.byService[r.hello.Service]
+		r.isStarted = isDeclared && r.hello.Started
 		report := newRehearsalReport(kind, c.ShowValues)
 		report.waivers = c.AllowChange
 		report.addFindings(starts.take(r.hello.Service, kind))

@@ -35,12 +35,13 @@ const (
 
 // kindRehearsal rehearses the entities of one kind.
 type kindRehearsal struct {
-	server  *client.Client
-	build   candidateBuild
-	kind    string
-	hello   *gestav1.Hello
-	allowed []statediff.Path
-	running *client.ServedKind // nil if the kind had no handler when the command started
+	server    *client.Client
+	build     candidateBuild
+	kind      string
+	hello     *gestav1.Hello
+	allowed   []statediff.Path
+	running   *client.ServedKind // nil if the kind had no handler when the command started
+	isStarted bool               // the candidate uses start, and CheckStart has checked it
 
 	// Set by run before it checks the first entity.
 	declaration *gestav1.EntityKind
@@ -71,6 +72,9 @@ func (r *kindRehearsal) run(ctx context.Context, a *command.App, sample uint64, 
 	}
 	if err != nil {
 		return err
+	}
+	if r.isStarted {
+		checked.Refusal = "" // that of CheckStart also considers the build's own resources
 	}
 	report.addBuildCheck(checked)
 	r.isServed = len(checked.StateVersions) > 0
@@ -123,7 +127,7 @@ func withoutSchemas(k *gestav1.EntityKind) *gestav1.EntityKind {
 // compareDeclarations reports a candidate that has another service name than the running builds, or lacks their commands.
 func (r *kindRehearsal) compareDeclarations() (findings []*finding) {
 	running := r.running
-	if running == nil {
+	if running == nil || r.isStarted { // the server reports both for a started build
 		return nil
 	}
 	isSameService := func(h client.AttachedHandler) bool { return h.Service == r.hello.Service }
@@ -135,7 +139,7 @@ func (r *kindRehearsal) compareDeclarations() (findings []*finding) {
 		})
 	}
 	commands := r.declared().Commands
-	if len(commands) == 0 || r.hello.Started { // the candidate accepts any, or the server compares them
+	if len(commands) == 0 { // the candidate accepts any
 		return findings
 	}
 	for _, name := range running.Commands {
@@ -157,7 +161,7 @@ func (r *kindRehearsal) allows(path statediff.Path) bool {
 func (r *kindRehearsal) checkBuild(ctx context.Context) (*gestav1.CheckBuildResponse, error) {
 	q := &gestav1.CheckBuildRequest{
 		Kind: r.kind, Declaration: r.declared(), Service: r.hello.Service, Build: r.hello.Build, Descriptors: r.hello.Descriptors,
-		Started: r.hello.Started,
+		Started: r.isStarted,
 	}
 	checked, err := r.awaitCheck(ctx, q)
 	if client.CodeOf(err) != client.CodeUnsupported {
@@ -170,7 +174,7 @@ func (r *kindRehearsal) checkBuild(ctx context.Context) (*gestav1.CheckBuildResp
 		return nil, err
 	}
 	outdated := &gestav1.BuildFinding{Type: findingUnchecked, Subject: "the server does not compare types", Remedy: "upgrade all nodes"}
-	if r.hello.Started {
+	if r.isStarted {
 		outdated.Type = findingRefused
 	}
 	checked.Findings = append(checked.Findings, outdated)

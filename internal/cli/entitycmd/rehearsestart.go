@@ -31,6 +31,9 @@ func (s *startChecks) update(ctx context.Context, server *client.Client, build c
 
 // checkStart returns the findings for a build. A declaration that the server rejects is a finding too.
 func checkStart(ctx context.Context, server *client.Client, d *gestav1.BuildDeclaration) ([]*gestav1.BuildFinding, error) {
+	if err := awaitScans(ctx, server, d); err != nil {
+		return nil, err
+	}
 	checked, err := server.CheckStart(ctx, &gestav1.CheckStartRequest{Declaration: d})
 	if err == nil {
 		return checked.Findings, nil
@@ -46,6 +49,23 @@ func checkStart(ctx context.Context, server *client.Client, d *gestav1.BuildDecl
 		return nil, err
 	}
 	return []*gestav1.BuildFinding{refusal}, nil
+}
+
+// awaitScans has the server scan the events of the kinds that a build serves, which can take longer than one call.
+func awaitScans(ctx context.Context, server *client.Client, d *gestav1.BuildDeclaration) error {
+	if !d.Serves {
+		return nil
+	}
+	for _, k := range d.Kinds {
+		declaration := withoutSchemas(k)
+		declaration.Commands = nil // they would cause a search of the timers
+		r := &kindRehearsal{server: server, kind: k.Name}
+		_, err := r.awaitCheck(ctx, &gestav1.CheckBuildRequest{Kind: k.Name, Declaration: declaration, Descriptors: d.Descriptors})
+		if err != nil && client.CodeOf(err) != client.CodeNotFound {
+			return err
+		}
+	}
+	return nil
 }
 
 // take removes and returns a service's findings about a kind.
