@@ -165,6 +165,9 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 		return nil, err
 	}
 	for i, k := range m.Kinds {
+		if m.Started { // in other programs, derived fields could make strict commands fail that succeed without them
+			k = declared.WithFields(k)
+		}
 		c, err := readKind(k, types, "hello.kinds["+strconv.Itoa(i)+"]")
 		if err != nil {
 			return nil, err

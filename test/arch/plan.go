@@ -253,7 +253,7 @@ var plan = map[string][]string{
 
 	// Handlers call user code. Each implements the dispatcher's small interface.
 	"internal/entity/handler/remote":  {"internal/entity", "internal/event"},
-	"internal/entity/handler/webhook": {"internal/entity", "internal/event", "internal/resource"},
+	"internal/entity/handler/webhook": {"internal/entity", "internal/event", "internal/resource", "internal/schema/declared"},
 	// calls user code through api/handling
 	"internal/entity/handler/local": {"internal/entity"},
 

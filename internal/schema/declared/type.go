@@ -48,7 +48,7 @@ type Type struct {
 type Variant struct {
 	Class  Class
 	Format string
-	// Enum has the sorted JSON texts of the values. It is nil if they are not enumerated.
+	// Enum has the sorted JSON encodings of the values. It is nil if they are not enumerated.
 	Enum []string
 	// Refined is set if the build validates more than the variant expresses.
 	Refined bool
@@ -147,7 +147,7 @@ func (t *Type) Class() (class Class, format string) {
 	return class, format
 }
 
-// Enum returns the sorted JSON texts of the values other than null, or nil unless all are enumerated.
+// Enum returns the sorted JSON encodings of the values other than null, or nil unless all are enumerated.
 func (t *Type) Enum() (values []string) {
 	for _, v := range t.NonNull().variants() {
 		if v.Enum == nil {

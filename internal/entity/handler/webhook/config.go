@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 )
 
 // Config configures one webhook handler.
@@ -126,6 +127,12 @@ func (h *handlerConfig) config(prefix string, lim *limits.Limits) (c Config, err
 		if err := protojson.Unmarshal([]byte(`{"kinds":`+string(h.Kinds)+`}`), c.Hello); err != nil {
 			return c, invalidField(prefix+"kinds", "cannot be parsed: %w", err)
 		}
+	}
+	for i, kind := range c.Hello.Kinds {
+		if err := declared.Validate(kind); err != nil {
+			return c, invalidField(prefix+"kinds", "is invalid: %w", err)
+		}
+		c.Hello.Kinds[i] = declared.WithFields(kind)
 	}
 	c.Hello.Service, c.Hello.Build, c.Hello.Protocol, c.Hello.Credit = h.Service, h.Build, entity.Protocol, uint32(c.InFlight)
 	read, err := readHello(prefix, c.Hello, lim)

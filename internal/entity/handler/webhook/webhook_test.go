@@ -138,6 +138,7 @@ func TestParseValidatesConfig(t *testing.T) {
 		`{"handlers":[{"url":"http://h","service":"s","kinds":[{"nam":"k"}]}]}`:                    "handlers[0].kinds",
 		`{"handlers":[{"url":"http://h","service":"s","kinds":[{"name":"K!"}]}]}`:                  "handlers[0].kinds[0].name",
 		`{"handlers":[{"url":"http://h","service":"s","kinds":[{"name":"k","timeout":"4000s"}]}]}`: "handlers[0].kinds[0].timeout",
+		`{"handlers":[{"url":"http://h","kinds":[{"name":"k","state":{"schema":"{"}}]}]}`:          "handlers[0].kinds",
 	} {
 		_, err := Parse([]byte(text), &lim)
 		if e := errs.As(err); e == nil || e.Code != errs.Invalid || e.Details["field"] != field || !strings.HasPrefix(e.Message, field) {
