@@ -55,7 +55,7 @@ type Call struct {
 	Forwarded bool
 	// Resent is true if the gateway has sent the call again after an attempt with an unknown outcome.
 	Resent bool
-	// Unreadable lists the events that earlier attempts have found, which a build must read in order to serve the call.
+	// Unreadable describes the stored data that earlier attempts have found some build unable to read.
 	Unreadable Unreadable
 	// Crashes is the number of handler processes that the command has crashed on other nodes.
 	Crashes int

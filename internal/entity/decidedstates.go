@@ -126,7 +126,7 @@ func (x *executor) requestDecidedStates(t *Task, active *activeTask) {
 	migrations := b.conf.currentMigrations()
 	u := e.usageFor(t, b, migrations)
 	hasCurrentMigrations := e.migrations == nil || e.migrations == migrations
-	if !u.isWorthwhile() || u.session.differs || !hasCurrentMigrations {
+	if !u.isWorthwhile() || u.session.differs || !hasCurrentMigrations || e.hasLossySession(b) {
 		return
 	}
 	u.unhealthy = true // until the result arrives, so that a task that is repeated does not request them

@@ -34,7 +34,7 @@ var noFleet = &fleet{}
 func newDirectory(origin string) *directory {
 	d := &directory{}
 	d.current.Store(&fleets{byKind: map[string]*fleet{}, departed: map[uint64]time.Time{}, changed: make(chan struct{})})
-	d.report.Store(&Report{Origin: origin, AcceptsTickets: true})
+	d.report.Store(&Report{Origin: origin, AcceptsTickets: true, HasTypes: true})
 	return d
 }
 
@@ -49,11 +49,13 @@ func (d *directory) fleet(kind string) *fleet {
 // collect returns the fleet that results from a kind's local handlers and the peers' reports.
 func (d *directory) collect(k *kind, migrations func() Migrations) *fleet {
 	f := &fleet{migrations: migrations, processes: make([]process, 0, len(k.fleet.processes)+1)}
+	f.confinesTypes = !d.report.Load().HasTypes
 	for _, b := range k.bindings {
 		f.add(b.process, b.profile)
 	}
 	for _, peer := range d.peers {
 		f.HasLegacyNodes = f.HasLegacyNodes || peer.Legacy
+		f.confinesTypes = f.confinesTypes || peer.lacksTypes()
 		peer.addProcesses(f, k.name)
 	}
 	if len(f.processes) == 0 {
@@ -66,7 +68,8 @@ func (d *directory) collect(k *kind, migrations func() Migrations) *fleet {
 func (d *directory) update(k *kind, migrations func() Migrations, now time.Time) (attached bool) {
 	old := k.fleet
 	f := d.collect(k, migrations)
-	if slices.Equal(f.processes, old.processes) && f.HasLegacyNodes == old.HasLegacyNodes {
+	hasSameNodes := f.HasLegacyNodes == old.HasLegacyNodes && f.confinesTypes == old.confinesTypes
+	if slices.Equal(f.processes, old.processes) && hasSameNodes {
 		return false
 	}
 	lastAttach := old.LastAttach

@@ -31,6 +31,9 @@ type entity struct {
 	migrations  Migrations        // those that have changed an event in the session or cachedState, if any
 	cachedBytes int64             // size of cachedState
 
+	typesKey   uint64     // fleet.typesKey when the session's data was validated
+	mismatches mismatches // the findings of its loads since then
+
 	foldedSession uint64      // equals session if that began without a snapshot
 	usage         *stateUsage // nil until a task runs while the kind's states have a reader
 

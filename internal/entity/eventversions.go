@@ -62,7 +62,7 @@ func (t *topicVersions) add(typ []byte, v uint32, e []byte) {
 
 // findUnreadable scans the topic of kind k, and returns the event versions that its handler cannot read: those that
 // handlers produced, and those that were appended directly.
-func (d *Dispatcher) findUnreadable(ctx context.Context, k *KindConfig) (missing, appendedDirectly Unreadable, err error) {
+func (d *Dispatcher) findUnreadable(ctx context.Context, k *KindConfig) (missing, appendedDirectly []eventVersion, err error) {
 	topic := d.versions.forKind(k.Name)
 	topic.mu.Lock()
 	defer topic.mu.Unlock()

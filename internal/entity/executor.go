@@ -89,6 +89,7 @@ func (x *executor) advance(e *entity) {
 		return
 	}
 	x.dropIfMigrationsChanged(e)
+	x.dropIfTypesChanged(e)
 	b := x.place(e)
 	if b == nil {
 		return

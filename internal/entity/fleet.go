@@ -23,6 +23,12 @@ type fleet struct {
 	hasSecondaries bool
 	Deployment
 
+	// The next two fields are set if two builds declare different types for their commands, or their states and events.
+	commandTypesDiffer, storedTypesDiffer bool
+	// confinesTypes is set while the report of some node lacks types. Nodes could then disagree about the best build
+	// forever, so types only choose among the handlers of one node.
+	confinesTypes bool
+
 	compareOnce sync.Once
 	compared    []string // the result of valueLimits
 }
@@ -82,6 +88,7 @@ func (f *fleet) add(proc process, p *profile) {
 	}
 	f.profiles = append(f.profiles, p)
 	f.Profiles += p.ID
+	f.compareTypes(p)
 	if at, found := slices.BinarySearch(f.StateVersions, p.Version); !found {
 		f.StateVersions = slices.Insert(f.StateVersions, at, p.Version)
 	}
@@ -193,11 +200,14 @@ func (f *fleet) route(owner uint64, calls ...*Call) (best *process) {
 // totalLoss returns the sum of a profile's losses for several calls.
 func (f *fleet) totalLoss(p *profile, calls []*Call) (total loss) {
 	for _, call := range calls {
-		one := f.loss(p, call.requirements())
+		one := f.untypedLoss(p, call.requirements())
 		if one == lossUnfit {
 			return lossUnfit
 		}
 		total += one
+		if !f.confinesTypes {
+			total += f.typeLoss(p, call.requirements())
+		}
 	}
 	return total
 }

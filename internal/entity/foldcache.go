@@ -40,7 +40,8 @@ type foldCacheKey struct {
 type foldCacheEntry struct {
 	foldCacheKey
 	migrations Migrations
-	size       int // bytes counted in foldCache.bytes
+	typesKey   uint64 // fleet.typesKey when it was last used
+	size       int    // bytes counted in foldCache.bytes
 
 	last         foldedState     // the most recent result
 	verified     map[uint64]bool // revisions of snapshots that passed verification; revisions are never reused
@@ -75,10 +76,19 @@ func (c *foldCache) get(b *binding, key string) *foldCacheEntry {
 	return m
 }
 
+// forTypes returns an entry, or an empty one if its results were not validated against the builds with a typesKey.
+func (c *foldCache) forTypes(m *foldCacheEntry, typesKey uint64) *foldCacheEntry {
+	if typesKey != 0 && typesKey != m.typesKey {
+		m = c.reset(m, m.migrations)
+	}
+	m.typesKey = typesKey
+	return m
+}
+
 // reset replaces an entry with an empty one for new migrations, and returns it. Reads in flight keep the old entry, so
 // their results are discarded.
 func (c *foldCache) reset(old *foldCacheEntry, migrations Migrations) *foldCacheEntry {
-	m := &foldCacheEntry{foldCacheKey: old.foldCacheKey, migrations: migrations, size: old.size}
+	m := &foldCacheEntry{foldCacheKey: old.foldCacheKey, migrations: migrations, typesKey: old.typesKey, size: old.size}
 	if c.entries[m.foldCacheKey] == old {
 		c.entries[m.foldCacheKey] = m
 		c.updateSize(m)

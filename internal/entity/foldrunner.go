@@ -97,7 +97,8 @@ func (f *fold) choose() (placement, error) {
 	if f.audited != nil {
 		return f.auditPlacement()
 	}
-	return f.kind.choose(hashOf(f.call.Key), requirements{f.call, f.unreadable}, nil)
+	isCheck := f.done != nil // its caller would be routed to this node again
+	return f.kind.choose(hashOf(f.call.Key), requirements{call: f.call, found: f.unreadable, staysLocal: isCheck}, nil)
 }
 
 // start starts or restarts a fold: it chooses a handler and requests the first load. If there is no suitable handler or
@@ -150,7 +151,7 @@ func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
 		spec.Below = f.revision
 	case f.call.Unverified: // without a cache entry, no snapshot is verified
 	case !b.foldsOnce:
-		f.cacheEntry = fr.cache.get(b, f.call.Key)
+		f.cacheEntry = fr.cache.forTypes(fr.cache.get(b, f.call.Key), f.kind.fleet.typesKey())
 		f.fromEvents = f.fromEvents || f.cacheEntry.stale && !f.trustSnapshots
 		f.chooseBase(&spec, fr.now)
 	case f.call.Background: // the rebuild of a view must not replay events to a FoldsOnce handler
@@ -205,6 +206,7 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 		got.Revision = max(got.Revision, f.revision)
 	}
 	unreadable := l.binding.conf.unreadableVersions(got.Events)
+	restart = restart || !f.validateLoad(l)
 	unverified := f.needsVerification(l)
 	if l.Err == nil && !f.finished && !l.binding.attachment.detached && unreadable == nil && got.More && !unverified && !restart && !f.seeksEarlySnapshot() {
 		fr.out.sendPart(l, &Task{Kind: f.kind.name, Key: f.call.Key})

@@ -84,6 +84,11 @@ func (x *executor) loaded(l *LoadRequest) {
 		l.Result = event.LoadResult{Head: l.Result.Head, Revision: l.Result.Head.Revision, Position: l.Result.Position, Deleted: true}
 	}
 	if l.Err == nil && keepsBinding {
+		keepsHandler := e.validateLoad(l)
+		if !keepsHandler {
+			x.reassignUnreadable(l, l.binding.conf.unreadableVersions(l.Result.Events))
+			return
+		}
 		if l.needsReplayCheck() {
 			l.release()
 			x.verifySnapshot(e, l)
@@ -134,8 +139,8 @@ func (x *executor) loaded(l *LoadRequest) {
 	x.sendLoaded(e, l.binding, l)
 }
 
-// reassignUnreadable abandons a load that found event versions which its handler cannot read, and looks for a handler
-// that can.
+// reassignUnreadable abandons a load that found event versions or values which its handler cannot read, and looks for
+// a handler that can.
 func (x *executor) reassignUnreadable(l *LoadRequest, unreadable []eventVersion) {
 	e := l.entity
 	l.release()

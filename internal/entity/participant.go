@@ -164,7 +164,10 @@ func (p *participant) record(call *Call) {
 		p.failure = errs.New(errs.Unavailable, "the handler for %s did not decide the command in time; nothing was written; retry later", p.kind)
 	case isMoved(call.Err):
 		for _, index := range p.commands {
-			p.tx.Commands[index].Unreadable.Learn(errs.As(call.Err).Details)
+			learned := p.tx.Commands[index].Unreadable.Learn(errs.As(call.Err).Details)
+			if learned {
+				p.failure = errRetry() // the next attempt can choose better at once
+			}
 		}
 	case part.Commit == nil:
 	case p.answered > 1 && part.Commit.Checked(0).Expect.Revision != p.tx.results[p.commands[p.answered-2]].Revision:

@@ -27,8 +27,10 @@ type placement struct {
 // better. It returns neither a handler nor an error if the call must wait because this node has no handler.
 func (k *kind) choose(hash uint64, n requirements, current *binding) (placement, error) {
 	f := k.fleet.visibleTo(n.call)
-	if current != nil && len(f.profiles) == 1 {
-		if lost := f.loss(current.profile, n); lost != lossUnfit {
+	if current != nil {
+		lost := f.loss(current.profile, n)
+		isIdeal := lost == 0 && !current.attachment.unresponsive && !n.call.prefersOtherVersion(current.profile)
+		if isIdeal || (len(f.profiles) == 1 && lost != lossUnfit) {
 			return placement{current, lost, k.fleet}, nil
 		}
 	}
@@ -51,15 +53,15 @@ func (k *kind) choose(hash uint64, n requirements, current *binding) (placement,
 			}
 		}
 	}
-	if bestRank.otherVersion && minLossInVersion == least {
+	if bestRank.otherVersion && minLossInVersion.equals(least, f.confinesTypes) {
 		// The last local handler of that version may have left since the call was routed.
 		if owner := f.route(localNode, n.call); owner != nil && owner.node != localNode {
 			return placement{}, errMoved(n)
 		}
 	}
 	switch {
-	case best != nil && bestRank.loss == least:
-		return placement{best, least, k.fleet}, nil
+	case best != nil && bestRank.loss.equals(least, f.confinesTypes || n.staysLocal):
+		return placement{best, bestRank.loss, k.fleet}, nil
 	case least == lossUnfit && (len(f.processes) > 0 || n.call.isExactRead()):
 		return placement{}, f.errUnfit(n)
 	case len(k.bindings) == 0:
@@ -72,13 +74,19 @@ func (k *kind) choose(hash uint64, n requirements, current *binding) (placement,
 func (cmd *command) choose(current *binding) (b *binding, err error) {
 	e := cmd.entity
 	if current == nil || cmd.placement.binding != current || cmd.placement.fleet != e.kind.fleet {
+		cmd.unreadable.mismatches = cmd.unreadable.mismatches.with(e.mismatches...)
+		if cmd.needsNewProfile() {
+			return nil, errMoved(cmd.requirements())
+		}
 		cmd.placement, err = e.kind.choose(e.hash, cmd.requirements(), current)
 	}
 	return cmd.placement.binding, err
 }
 
 // requirements returns the command's requirements, including the events that loads of its entity have found.
-func (cmd *command) requirements() requirements { return requirements{cmd.call, cmd.unreadable} }
+func (cmd *command) requirements() requirements {
+	return requirements{call: cmd.call, found: cmd.unreadable}
+}
 
 // place returns the handler for an entity's next command. If it returns nil, it has made the entity wait, or has taken
 // the command out of the queue and continued with the next. An entity that moves to another handler loses its session

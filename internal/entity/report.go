@@ -4,7 +4,12 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
+
+// maxReportedTypeBytes keeps a Report well within the 8 MiB of a request between nodes.
+const maxReportedTypeBytes = 3 * limits.MiB
 
 // Report describes a node's handlers and quarantines to the other nodes. Its JSON form is part of the peer protocol.
 type Report struct {
@@ -22,6 +27,25 @@ type Report struct {
 	Unresponsive []uint64 `json:"unresponsive,omitempty"`
 	// AcceptsTickets is set by every release that has secondary attachments.
 	AcceptsTickets bool `json:"accepts_tickets,omitempty"`
+	// HasTypes is set unless the release predates declared types, or those of the profiles were too large to include.
+	HasTypes bool `json:"has_types,omitempty"`
+}
+
+// limitTypes sets HasTypes, and removes the types from the profiles if they are too large.
+func (r *Report) limitTypes() {
+	size := 0
+	for _, p := range r.Profiles {
+		size += p.typeBytes
+	}
+	r.HasTypes = size <= maxReportedTypeBytes
+	if r.HasTypes {
+		return
+	}
+	for id, p := range r.Profiles {
+		untyped := *p
+		untyped.Types = nil
+		r.Profiles[id] = &untyped
+	}
 }
 
 // Localize converts the times of a report that has just been decoded to this node's clock.
@@ -51,6 +75,9 @@ type Peer struct {
 func (p Peer) predatesInvitations() bool {
 	return p.Legacy || (p.Report != nil && !p.Report.AcceptsTickets)
 }
+
+// lacksTypes reports whether the peer is known not to report the types of its handlers.
+func (p Peer) lacksTypes() bool { return p.Legacy || (p.Report != nil && !p.Report.HasTypes) }
 
 // addProcesses adds the peer's handlers of a kind to a fleet that is being built.
 func (p *Peer) addProcesses(f *fleet, kind string) {
@@ -122,7 +149,13 @@ func (p *handlerPool) publishReport() {
 			r.Profiles[b.profile.ID] = b.profile
 		}
 	}
+	r.limitTypes()
 	p.directory.report.Store(r)
+	if r.HasTypes != old.HasTypes {
+		for _, k := range slices.SortedFunc(maps.Values(p.entities.kinds), compareKinds) {
+			p.updateFleet(k)
+		}
+	}
 	if notify := p.cfg.Listener.Reported; notify != nil {
 		notify(p.entities.serving())
 	}

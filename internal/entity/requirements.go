@@ -2,7 +2,6 @@ package entity
 
 import (
 	"bytes"
-	"encoding/json"
 	"maps"
 	"math"
 	"slices"
@@ -22,12 +21,14 @@ const (
 // requirements is what a build needs in order to serve a call: the call's command with its fields, its state version,
 // and the ability to read the entity's events.
 type requirements struct {
-	call   *Call
-	events Unreadable
+	call  *Call
+	found Unreadable
+	// staysLocal is set if declared types may only choose among this node's handlers.
+	staysLocal bool
 }
 
 // requirements returns the call's requirements, as far as they are known before its entity is loaded.
-func (c *Call) requirements() requirements { return requirements{c, c.Unreadable} }
+func (c *Call) requirements() requirements { return requirements{call: c, found: c.Unreadable} }
 
 // isExactRead reports whether the call is a state query that accepts only its StateVersion.
 func (c *Call) isExactRead() bool { return c.Command == "" && c.Strict && c.StateVersion != nil }
@@ -46,22 +47,37 @@ func (c *Call) hasFields() bool {
 	return len(content) > 0 && string(content) != "null"
 }
 
-// loss measures how badly a build fits: 0 if it fits, the number of payload bytes that it would drop, or one of the
-// constants below. The build with the lowest loss serves a call.
+// loss measures how badly a build fits: 0 if it fits, lossPerByte for each payload byte that it would drop, or one of
+// the other constants below. Its typeLoss is added to that. The build with the lowest loss serves a call.
 type loss int64
 
 const (
-	lossUnknown loss = 1 << 40       // the build does not declare the command's fields
+	lossPerByte loss = 1 << 10       // exceeds any typeLoss
+	lossUnknown loss = 1 << 50       // the build does not declare the command's fields
 	lossUnfit   loss = math.MaxInt64 // the build must not serve the call
 )
 
+// equals reports whether two losses are equal, optionally apart from their typeLoss.
+func (l loss) equals(other loss, ignoreTypes bool) bool {
+	return l == other || (ignoreTypes && l/lossPerByte == other/lossPerByte)
+}
+
 // loss returns how badly profile p fits the requirements.
 func (f *fleet) loss(p *profile, n requirements) loss {
+	lost := f.untypedLoss(p, n)
+	if lost == lossUnfit {
+		return lost
+	}
+	return lost + f.typeLoss(p, n)
+}
+
+// untypedLoss is like loss, but ignores declared types, as release 0.5 does.
+func (f *fleet) untypedLoss(p *profile, n requirements) loss {
 	call := n.call
 	switch {
 	case call.Part != nil && call.Part.Profile != 0 && call.Part.Profile != p.ID,
 		call.isExactRead() && call.prefersOtherVersion(p),
-		p.unreadable(n.events, f.migrations) != nil:
+		p.unreadable(n.found.versions, f.migrations) != nil:
 		return lossUnfit
 	case call.Command == "":
 		return 0
@@ -72,7 +88,7 @@ func (f *fleet) loss(p *profile, n requirements) loss {
 	case !p.supports(call.Command), f.isStrict(call) && call.hasFields():
 		return lossUnfit
 	case declared:
-		return loss(dropped.Bytes)
+		return lossPerByte * loss(dropped.Bytes)
 	}
 	return lossUnknown
 }
@@ -90,8 +106,8 @@ func (f *fleet) errUnfit(n requirements) error {
 	call := n.call
 	fitsOtherEntities := func(p *profile) bool { return f.loss(p, requirements{call: call}) != lossUnfit }
 	switch {
-	case len(n.events) > 0 && slices.ContainsFunc(f.profiles, fitsOtherEntities):
-		return errUnreadable(call, n.events)
+	case len(n.found.versions) > 0 && slices.ContainsFunc(f.profiles, fitsOtherEntities):
+		return errUnreadable(call, n.found.versions)
 	case call.isExactRead():
 		return errNoFittingBuild(call, "writes state version %d; start a build that does", *call.StateVersion)
 	case !f.supports(call.Command) && !call.Strict:
@@ -134,7 +150,7 @@ func (f *fleet) errNoCommand(call *Call) error {
 }
 
 // errUnreadable returns the error for a call whose entity has events that no suitable build reads.
-func errUnreadable(call *Call, events Unreadable) error {
+func errUnreadable(call *Call, events []eventVersion) error {
 	unreadable := formatVersions(events)
 	return errs.New(errs.Unavailable, "no attached handler can read all events of entity %s/%s: %s; "+
 		"the command was not executed; start a build that reads them or, if they were written by mistake, "+
@@ -142,65 +158,12 @@ func errUnreadable(call *Call, events Unreadable) error {
 		With("reason", ReasonUnreadable).With("kind", call.Kind).With("unreadable", unreadable)
 }
 
-// Unreadable lists the event versions of an entity that some build was found unable to read.
-type Unreadable []eventVersion
-
-// eventsDetail is the detail of an error with ReasonMoved that holds an encoded Unreadable.
-const eventsDetail = "event_versions"
-
 // errMoved returns the error for a call that must be routed again, with the requirements that this node has found.
 func errMoved(n requirements) error {
 	err := errs.New(errs.Unavailable, "the build that fits this request for %s/%s is attached to another node; "+
 		"nothing was executed; retry", n.call.Kind, n.call.Key).With("reason", ReasonMoved)
-	if len(n.events) == 0 {
+	if n.found.IsZero() {
 		return err
 	}
-	return err.With(eventsDetail, n.events.Encode())
-}
-
-// Encode returns a JSON object with the versions of each type, or "" if there are none.
-func (u *Unreadable) Encode() string {
-	if len(*u) == 0 {
-		return ""
-	}
-	byType := map[string][]uint32{}
-	for _, v := range *u {
-		byType[v.typ] = append(byType[v.typ], v.version)
-	}
-	encoded, _ := json.Marshal(byType) // strings and numbers cannot fail
-	return string(encoded)
-}
-
-// Decode adds the versions in a result of Encode.
-func (u *Unreadable) Decode(encoded string) error {
-	if encoded == "" {
-		return nil
-	}
-	var byType map[string][]uint32
-	if err := json.Unmarshal([]byte(encoded), &byType); err != nil {
-		return err
-	}
-	for typ, versions := range byType {
-		for _, version := range versions {
-			u.add(eventVersion{typ, version})
-		}
-	}
-	return nil
-}
-
-// Learn adds the event versions in the details of an error with ReasonMoved. It reports whether any was new, in which
-// case the call can be routed again without a delay.
-func (u *Unreadable) Learn(details map[string]string) bool {
-	known := len(*u)
-	err := u.Decode(details[eventsDetail])
-	return err == nil && len(*u) > known
-}
-
-// add adds the versions that are not listed yet. It does not modify memory that a copy of u may share.
-func (u *Unreadable) add(versions ...eventVersion) {
-	for _, v := range versions {
-		if !slices.Contains(*u, v) {
-			*u = append(slices.Clip(*u), v)
-		}
-	}
+	return err.With(eventsDetail, n.found.Encode())
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity/fields"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 )
 
 // simCluster is the part of a simulation that routes calls between three nodes, as their gateways do. Build 1 declares
@@ -19,11 +20,12 @@ type simCluster struct {
 	revisions map[*Call]uint64 // of past-state reads
 	moved     []*Call          // calls that must be routed again
 	warned    int              // dropped fields that the nodes have reported
+	typed     bool             // the builds declare simTypes
 }
 
 func (w *simulation) enableCluster() {
 	w.builds = true
-	w.cluster = &simCluster{entries: map[*Call]int{}, revisions: map[*Call]uint64{}}
+	w.cluster = &simCluster{entries: map[*Call]int{}, revisions: map[*Call]uint64{}, typed: w.chance(50)}
 	w.nodes = nil
 	for i := range w.cluster.peers {
 		cfg := w.core.cfg
@@ -47,11 +49,25 @@ func (w *simulation) placeInCluster(h *actor, hello *Hello) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	for _, kind := range hello.Kinds {
+	for i, kind := range hello.Kinds {
+		if w.cluster.typed {
+			hello.Kinds[i].Types = w.simTypes(h.build)
+		}
 		for name := range kind.Commands {
 			kind.Commands[name] = CommandType{Fields: declared}
 		}
 	}
+}
+
+// simTypes returns types under which some events fit only build 1, and some only build 2. Many entities have both, and
+// must be served nevertheless.
+func (w *simulation) simTypes(build uint32) *declared.Kind {
+	bound := map[uint32]string{1: `"maximum":14e18`, 2: `"minimum":4e18`}[build]
+	t, err := declared.Parse([]byte(`{"properties":{"On":{"type":"integer",` + bound + `}}}`))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return &declared.Kind{StateVersion: build, Events: map[string]map[uint32]*declared.Type{"did": {0: t}}}
 }
 
 // stepCluster delivers a report or a call, or changes the handlers.

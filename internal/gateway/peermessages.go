@@ -28,7 +28,7 @@ func encodeForwarded(c *entity.Call) ([]byte, error) {
 		size += len(p.Name) + len(p.Value)
 	}
 	body := c.Append(make([]byte, 0, size))
-	if c.Crashes == 0 && len(c.RequestContext) == 0 && c.Receipt == nil && c.Hops == 0 && len(c.Unreadable) == 0 && c.Caller.IsZero() {
+	if c.Crashes == 0 && len(c.RequestContext) == 0 && c.Receipt == nil && c.Hops == 0 && c.Unreadable.IsZero() && c.Caller.IsZero() {
 		return body, nil
 	}
 	body, err := proto.MarshalOptions{}.MarshalAppend(body, &peerv1.CommandLosses{
