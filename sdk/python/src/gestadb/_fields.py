@@ -113,6 +113,15 @@ def _list_paths(shape: Shape | None, path: str) -> Iterator[str]:
         yield from _list_paths(shape.items, path + "[]")
 
 
+def read_keys(node: Node, config: Mapping[str, Any]) -> Iterator[tuple[str, Node, list[list[Any]]]]:
+    """Yield the name and the schema of each field of a class, and the paths from which it is read."""
+    fields = _read_aliases(node, config)["fields"]
+    named = fields if isinstance(fields, dict) else {f["name"]: f for f in fields}
+    by_name = any(options.get(key) for options in (node, config) for key in ("populate_by_name", "validate_by_name"))
+    for name, member in named.items():
+        yield name, member, _paths(member.get("validation_alias", name)) + ([[name]] if by_name else [])
+
+
 _Reader = tuple[Node, Mapping[str, Any]]  # a schema, with the configuration of its class
 
 
@@ -129,13 +138,7 @@ class _Level:
 
     def add_fields(self, node: Node, config: Mapping[str, Any]) -> None:
         self.is_object = True
-        fields = _read_aliases(node, config)["fields"]
-        named = fields if isinstance(fields, dict) else {f["name"]: f for f in fields}
-        by_name = any(
-            options.get(key) for options in (node, config) for key in ("populate_by_name", "validate_by_name")
-        )
-        for name, member in named.items():
-            keys = _paths(member.get("validation_alias", name)) + ([[name]] if by_name else [])
+        for _, member, keys in read_keys(node, config):
             for key, *below in keys:
                 readers = self.members[key] if key else self.others  # a path cannot have an empty name
                 readers.append((_ANY if below else member["schema"], config))

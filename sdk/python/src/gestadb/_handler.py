@@ -11,6 +11,7 @@ from typing import Any, NamedTuple, TypeAlias, cast
 from gestadb import _protobuf
 from gestadb._backup import Backup, clone
 from gestadb._codec import set_payload
+from gestadb._declared import declare
 from gestadb._entity import INCOMPLETE, TOMBSTONE, Context, Entity
 from gestadb._errors import USER_ERRORS, GestaError, Rejected, RetryAfter, describe, invalid, truncate, utf8
 from gestadb._fields import Fields, command_fields
@@ -33,6 +34,7 @@ DRAIN_TIMEOUT = 10.0
 DRAIN_QUIET_PERIOD = 0.5  # how long a draining handler waits for further tasks if the server does not confirm the end
 MAX_TEXT_BYTES = 4 << 10
 MAX_STATE_BYTES = 4 << 20  # of the optional states in one result
+MAX_OPTIONAL_TYPES_BYTES = 1 << 20  # without `start`, more could make a server refuse a Hello that it used to accept
 RESULT_TARGET_BYTES = 256 << 10  # results are sent at this size, even if their frame has more tasks
 
 
@@ -48,9 +50,10 @@ class Service:
         cache_size: int,
         rules: Rules = DEFAULT,
         accepts_invitations: bool = False,
+        started: bool = False,
     ) -> None:
         self.entities = {entity.kind: entity._served_with(rules) for entity in entities}
-        if not entities or len(self.entities) < len(entities):
+        if not (entities or started) or len(self.entities) < len(entities):
             raise invalid("entities", "serve needs at least one entity, and their kinds must be distinct")
         self.name, self.cache_size = name, cache_size
         self.sessions: OrderedDict[tuple[int, str, str], _Session] = OrderedDict()  # by attachment, kind and key
@@ -61,11 +64,15 @@ class Service:
         self.fields: dict[tuple[str, str], Fields] = {}  # by kind and command
         self.on_older_node = False  # the latest node ignored the fields, so no strict command would arrive
         kinds = [self._describe(entity) for entity in self.entities.values()]
+        typed = [_with_types(kind, self.entities[kind.name]) for kind in kinds]  # older servers ignore the types
+        if started or sum(kind.ByteSize() for kind in typed) <= MAX_OPTIONAL_TYPES_BYTES:
+            kinds = typed
         name, build, process = utf8("service", name), utf8("build", build), utf8("process", process)
         hello = pb.Hello(
             service=name, build=build, process=process, protocol=PROTOCOL_VERSION, credit=CREDIT, kinds=kinds
         )
         hello.accepts_invitations = accepts_invitations
+        hello.started = started
         hello.descriptors = _protobuf.descriptor_set(cls for entity in entities for cls in entity._messages)
         self.hello = pb.HandlerFrame(hello=hello).SerializeToString()
 
@@ -111,6 +118,23 @@ class Service:
         if not self.accepted:
             message = f"no server accepted handler {self.name} within {timeout:g} s; check the address and the server"
             raise self._refusal or GestaError("unavailable", message)
+
+
+def _with_types(untyped: pb.EntityKind, entity: AnyEntity) -> pb.EntityKind:
+    """Return the declaration of a kind with the types of its state, commands and events."""
+    kind = pb.EntityKind()
+    kind.CopyFrom(untyped)
+    registered = [entity._state._cls, *entity._command_classes.values(), *entity._emitted]
+    reveal = entity._rules.reveal_hidden
+    kind.state.schema = declare(entity._state._cls, "state", registered, reveal)
+    for command in kind.commands:
+        command.schema = declare(entity._command_classes[command.name], "command", registered, reveal)
+    for event in kind.events:
+        for version in event.versions:
+            schema = declare(entity._events[event.name, version], "event", registered, reveal)
+            if schema:
+                event.schemas[version] = schema
+    return kind
 
 
 @dataclass(slots=True)
