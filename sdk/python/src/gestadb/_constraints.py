@@ -24,6 +24,8 @@ class ConstraintStatus:
     failed_keys: tuple[str, ...]
     duplicates: tuple[tuple[str, ...], ...]
     """The first 20 groups of keys that share a value."""
+    warnings: tuple[str, ...] = ()
+    """Conflicts between the constraint's expressions and the declared types, such as a field that a build lacks."""
 
 
 def status(cluster: Cluster, timeout: float, name: str) -> Call[ConstraintStatus]:
@@ -44,4 +46,5 @@ def _parse(data: bytes) -> ConstraintStatus:
         failed_entities=found.failed_entities,
         failed_keys=tuple(found.failed_keys),
         duplicates=tuple(tuple(group.keys) for group in found.duplicates),
+        warnings=tuple(found.warnings),
     )
