@@ -1,7 +1,7 @@
 """Python client for Gesta, an event-sourcing database.
 
-`Client` and `AsyncClient` append, read and subscribe to events, execute commands and serve entities. `Entity` defines
-an entity kind with two pure functions, and `gestadb.testing` tests it.
+`Entity` defines an entity kind with two pure functions, and `gestadb.testing` tests it. `start` and `start_async` run
+an application, and return its client. `Client` and `AsyncClient` are for programs that have no kinds or views.
 """
 
 from gestadb._actions import Action, ActionFailure, Cancel, Send, Timer
@@ -29,6 +29,8 @@ from gestadb._results import (
     StateResult,
     StreamResult,
 )
+from gestadb._started import StartedClient, start
+from gestadb._started_async import AsyncStartedClient, start_async
 from gestadb._sync import Client, Reader
 from gestadb._transactions import Command, CommandResult, TransactionResult
 from gestadb._writes import Append, Event, Expect, Guard
@@ -42,6 +44,7 @@ __all__ = [
     "AppendResult",
     "AsyncClient",
     "AsyncReader",
+    "AsyncStartedClient",
     "Batch",
     "Caller",
     "Cancel",
@@ -79,10 +82,13 @@ __all__ = [
     "RetryAfter",
     "Send",
     "Snapshot",
+    "StartedClient",
     "StateResult",
     "StreamResult",
     "Table",
     "TableColumn",
     "Timer",
     "TransactionResult",
+    "start",
+    "start_async",
 ]

@@ -282,7 +282,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         `params` is a sequence for `?` parameters, or a mapping for `:name` parameters. Rows are dicts, or instances of
         `into`, a dataclass or a pydantic model. The query sees every earlier write, unless it asks only for the
         position `after`, or for whatever the node has with `stale`. With `typed`, expressions arrive with their
-        inferred types, so the sum of decimals is a `Decimal` instead of a float.
+        inferred types, so the sum of decimals is a `Decimal` instead of a float. After `start`, they always do.
 
         With `at`, the statement runs as of a past point: a `datetime`, `-2h` or `pos:POSITION`. Its views need
         `history: true`.
@@ -663,7 +663,11 @@ class AsyncClient(BaseClient[AsyncReader]):
         retried. Leaving the block finishes the commands in progress.
         """
         served = self._service(entities, service, build, process, cache_size)
-        limit = self._limit(timeout)
+        async with self._serving(served, self._limit(timeout)):
+            yield
+
+    @contextlib.asynccontextmanager
+    async def _serving(self, served: _handler.Service, limit: float) -> AsyncIterator[None]:
         stop = asyncio.Event()
 
         async def run() -> None:
@@ -701,6 +705,7 @@ class AsyncClient(BaseClient[AsyncReader]):
 
     async def _watch(self, query: _query.Query) -> AsyncGenerator[QueryResult[Any], None]:
         policy = Reconnect(self._cluster, "live query")
+        query.use_build(self._build_tables)
 
         def closed() -> bool:
             return self._transports.closed

@@ -17,7 +17,7 @@ from gestadb._findings import Rules
 from gestadb._handler import AnyEntity, Service
 from gestadb._implicit import ImplicitFields
 from gestadb._lookups import QueryCall
-from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
+from gestadb._pb import cursors_pb2, entities_pb2, log_pb2, queries_pb2
 from gestadb._query import TABLES_METHOD, Query, QueryResult, Table, parse_tables
 from gestadb._read import Read
 from gestadb._resources import STARTUP_TIMEOUT, Apply
@@ -95,6 +95,7 @@ class BaseClient(ABC, Generic[R]):
         """
         self._rules = Rules(strict, reveal_hidden)
         self._warnings = WarningLog()
+        self._build_tables: str | None = None  # StartBuildResponse.tables, in a started client
         self._short_statements: set[int] = set()
         self._transports: Transports[Any] = Transports(self._driver_class, addrs, token, tls)
         self._implicit = ImplicitFields(self._transports.newest.seeds)
@@ -250,10 +251,12 @@ class BaseClient(ABC, Generic[R]):
         return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Log/Head", data, _head)
 
     def _query(self, query: Query, timeout: float | None) -> Call[QueryResult[Any]]:
+        query.use_build(self._build_tables)
         return QueryCall(self._cluster, self._limit(timeout), query, self._short_statements)
 
     def _tables(self, timeout: float | None) -> Call[list[Table]]:
-        return Call(self._cluster, self._limit(timeout), "read", TABLES_METHOD, b"", parse_tables)
+        data = queries_pb2.ListTablesRequest(tables=self._build_tables).SerializeToString()
+        return Call(self._cluster, self._limit(timeout), "read", TABLES_METHOD, data, parse_tables)
 
     def _cursor(self, name: str, timeout: float | None) -> Call[Cursor]:
         data = cursors_pb2.GetCursorRequest(name=utf8("name", name)).SerializeToString()

@@ -117,6 +117,13 @@ class Query:
         self._codec = _codec_for(into) if into else None
         self._partial = queries_pb2.QueryResponse()
 
+    def use_build(self, tables: str | None) -> None:
+        """Apply the rules of a started client, which has `tables`."""
+        if tables is not None:
+            self._request.tables = tables
+            self._request.typed = True
+            self._request.strict = True
+
     def request(self) -> bytes:
         """Return the request for a new attempt."""
         self._partial.Clear()

@@ -309,7 +309,7 @@ class Client(BaseClient[Reader]):
         `params` is a sequence for `?` parameters, or a mapping for `:name` parameters. Rows are dicts, or instances of
         `into`, a dataclass or a pydantic model. The query sees every earlier write, unless it asks only for the
         position `after`, or for whatever the node has with `stale`. With `typed`, expressions arrive with their
-        inferred types, so the sum of decimals is a `Decimal` instead of a float.
+        inferred types, so the sum of decimals is a `Decimal` instead of a float. After `start`, they always do.
 
         With `at`, the statement runs as of a past point: a `datetime`, `-2h` or `pos:POSITION`. Its views need
         `history: true`.
@@ -363,10 +363,12 @@ class Client(BaseClient[Reader]):
         """Return the tables that the caller may query, sorted by name."""
         return self._call(self._tables(timeout))
 
-    def _tuples(self, sql: str, params: Params, stale: bool, at: str | None) -> QueryResult[tuple[Any, ...]]:
+    def _tuples(
+        self, sql: str, params: Params, stale: bool, at: str | None, timeout: float | None
+    ) -> QueryResult[tuple[Any, ...]]:
         """Run a typed query for `gestadb.dbapi`, which reports the warnings."""
         query = _query.TupleQuery(sql, params, None, None, stale, self._rules, None, typed=True, at=at)
-        return self._call(self._query(query, None), _joined)
+        return self._call(self._query(query, timeout), _joined)
 
     def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:
         """Return a stored position. It fails with `not_found` if the cursor does not exist."""
@@ -687,7 +689,11 @@ class Client(BaseClient[Reader]):
         retried. Leaving the block finishes the commands in progress.
         """
         served = self._service(entities, service, build, process, cache_size)
-        limit = self._limit(timeout)
+        with self._serving(served, self._limit(timeout)):
+            yield
+
+    @contextlib.contextmanager
+    def _serving(self, served: _handler.Service, limit: float) -> Iterator[None]:
         stop = threading.Event()
 
         def run() -> None:
@@ -719,6 +725,7 @@ class Client(BaseClient[Reader]):
 
     def _watch(self, query: _query.Query) -> Generator[QueryResult[Any], None, None]:
         policy = Reconnect(self._cluster, "live query")
+        query.use_build(self._build_tables)
 
         def closed() -> bool:
             return self._transports.closed

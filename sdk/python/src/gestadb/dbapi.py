@@ -74,6 +74,7 @@ class NotSupportedError(DatabaseError):
     """The driver or the node does not support the operation."""
 
 
+_MISTAKES = ("mismatched_comparison", "non_numeric_operand")  # warnings that fail the queries of a started client
 _ERRORS: dict[str, type[DatabaseError]] = {
     "invalid": ProgrammingError,
     "unsupported": NotSupportedError,
@@ -146,24 +147,37 @@ def connect(
     timeout: float = _TIMEOUT,
     stale: bool = False,
     at: str | datetime | None = None,
+    client: Client | None = None,
 ) -> "Connection":
     """Return a connection, which contacts a node on first use.
 
     With `stale`, statements use the node's local data. With `at`, they run as of that past point, as in
     `Client.query`. The other arguments are those of `Client`.
+
+    Pass the result of `start` as `client` to query that build's views. Closing the connection leaves it open.
     """
     with _converting_errors():
         point = past_point(at)
-        return Connection(Client(addrs, token=token, tls=tls, timeout=timeout), stale, point)
+        if client is None:
+            return Connection(Client(addrs, token=token, tls=tls, timeout=timeout), stale, point)
+        if not isinstance(client, Client):
+            raise ProgrammingError("client must be synchronous; in an async program, use start(..., serve=False)")
+        if any(option is not None for option in (addrs, token, tls)):
+            raise ProgrammingError("client has its own addrs, token and tls; omit them, as in the URL gesta://")
+        return Connection(client, stale, point, timeout=client._limit(timeout), owns_client=False)
 
 
 class Connection:
     """A connection to a cluster, from `connect`. Leaving its `with` block closes it."""
 
-    def __init__(self, client: Client, stale: bool, at: str | None) -> None:
+    def __init__(
+        self, client: Client, stale: bool, at: str | None, *, timeout: float | None = None, owns_client: bool = True
+    ) -> None:
         self._client = client
         self._stale = stale
         self._at = at
+        self._timeout = timeout
+        self._owns_client = owns_client
         self.closed = False
 
     def cursor(self) -> "Cursor":
@@ -174,7 +188,7 @@ class Connection:
         """Return the tables that the caller may query, sorted by name."""
         self._check_open()
         with _converting_errors():
-            return self._client.tables()
+            return self._client.tables(timeout=self._timeout)
 
     def commit(self) -> None:
         self._check_open()
@@ -184,7 +198,8 @@ class Connection:
 
     def close(self) -> None:
         self.closed = True
-        self._client.close()
+        if self._owns_client:
+            self._client.close()
 
     def __enter__(self) -> Self:
         return self
@@ -198,7 +213,7 @@ class Connection:
 
     def _run(self, sql: str, params: Params) -> QueryResult[Row]:
         with _converting_errors():
-            result = self._client._tuples(sql, params, self._stale, self._at)
+            result = self._client._tuples(sql, params, self._stale, self._at, self._timeout)
         for warning, code in zip(result.warnings, result.warning_codes, strict=True):
             if code == "mismatched_comparison":
                 raise DataError(warning)
@@ -311,4 +326,6 @@ def _converting_errors() -> Iterator[None]:
     try:
         yield
     except GestaError as e:
+        if e.details.get("reason") in _MISTAKES:
+            raise DataError(str(e)) from e
         raise _ERRORS.get(e.code, OperationalError)(str(e)) from e
