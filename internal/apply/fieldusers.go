@@ -5,33 +5,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/base/lazy"
+	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
-)
-
-// memberPattern matches the selection of a member in any of its forms: .a, .?a, ["a"] and [?'a'].
-const memberPattern = `\s*(?:\.\??\s*(\w+)(\s*\()?|\[\??\s*["']([^"']*)["']\s*\])`
-
-var (
-	dataRoot   = lazy.Regexp(`(?:^|[^\w."'])data\b`)
-	nextMember = lazy.Regexp(`^` + memberPattern)
 )
 
 // dataPaths returns the member names along each path into the event's data that an expression reads. A path ends at a
 // method call or a computed index, which may read anything below it.
 func dataPaths(expression string) (paths [][]string) {
-	for _, at := range dataRoot().FindAllStringIndex(expression, -1) {
-		var path []string
-		rest := expression[at[1]:]
-		for {
-			m := nextMember().FindStringSubmatch(rest)
-			if m == nil || m[2] != "" {
-				break
-			}
-			path = append(path, m[1]+m[3])
-			rest = rest[len(m[0]):]
-		}
-		paths = append(paths, path)
+	for _, r := range filter.ReferencesIn(expression, "data") {
+		paths = append(paths, r.Members)
 	}
 	return paths
 }

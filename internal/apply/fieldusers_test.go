@@ -10,7 +10,7 @@ func TestReadsField(t *testing.T) {
 	for x, want := range map[resource.Expression]bool{
 		`data.holder.name`:               true,
 		`data["holder"]['name']`:         true,
-		`data.?holder.?name.orValue("")`: true,
+		`has(data.holder.name)`:          true,
 		`data.holder.name.first`:         true,
 		`data.a+data.holder.name.size()`: true,
 		`data.holder`:                    true,
@@ -21,6 +21,9 @@ func TestReadsField(t *testing.T) {
 		`data["other"].name`:             false,
 		`metadata.holder.name`:           false,
 		`state.data.holder.name`:         false,
+		`(data).other`:                   false,
+		`"see data.holder.name"`:         false,
+		`[{}].map(data, data.holder)`:    false,
 		`type == "data"`:                 false,
 	} {
 		if got := readsField(x, "data.holder.name"); got != want {

@@ -24,14 +24,19 @@ func (x *Value) References(variable string) []Reference {
 }
 
 // Uses reports whether an expression refers to a variable. The expression is parsed, but its types are not checked.
-func (l *Language) Uses(text, variable string) bool {
+func (l *Language) Uses(text, variable string) bool { return len(l.references(text, variable)) > 0 }
+
+// ReferencesIn is like Value.References for an expression that is not compiled. One with a syntax error has none.
+func ReferencesIn(text, variable string) []Reference { return anyValues().references(text, variable) }
+
+func (l *Language) references(text, variable string) []Reference {
 	parsed, issues := l.env.Parse(text)
 	if issues.Err() != nil {
-		return false
+		return nil
 	}
 	found := map[string][]Reference{}
 	collectReferences(ast.NavigateAST(parsed.NativeRep()), nil, found)
-	return len(found[variable]) > 0
+	return found[variable]
 }
 
 // Strings returns the string literals in the expression.
