@@ -17,6 +17,7 @@ type shape struct {
 	object    []field
 	mapValues *shape
 	items     *shape // the shape of list items
+	isColumns bool   // the map can also be written as a list of columns
 }
 
 // scalar is the type of scalar value that a field accepts.
@@ -72,7 +73,9 @@ func shapeOf(t reflect.Type) *shape {
 	case reflect.TypeFor[RetentionPolicy]():
 		return &shape{scalar: text, enum: []string{KeepNewest}, object: fieldsOf(t)}
 	case reflect.TypeFor[Columns]():
-		return &shape{scalar: expression, mapValues: shapeOf(reflect.TypeFor[Column]())}
+		return &shape{scalar: expression, mapValues: shapeOf(reflect.TypeFor[Column]()), isColumns: true}
+	case reflect.TypeFor[map[string]ViewColumn]():
+		return &shape{mapValues: shapeOf(t.Elem()), isColumns: true}
 	case reflect.TypeFor[Texts](), reflect.TypeFor[Statements]():
 		one := shapeOf(t.Elem())
 		both := *one
@@ -149,7 +152,7 @@ func (s *shape) String() string {
 	case s.mapValues != nil:
 		forms = append(forms, "a mapping of names to values")
 	}
-	if s.items != nil {
+	if s.items != nil || s.isColumns {
 		forms = append(forms, "a list")
 	}
 	return strings.Join(forms, ", or ")

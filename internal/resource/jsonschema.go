@@ -103,6 +103,9 @@ func (s *shape) schema() map[string]any {
 	if s.items != nil {
 		forms = append(forms, map[string]any{"type": "array", "items": s.items.schema()})
 	}
+	if s.isColumns {
+		forms = append(forms, s.mapValues.columnListSchema())
+	}
 	if len(forms) == 1 {
 		return forms[0].(map[string]any)
 	}

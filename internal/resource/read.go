@@ -38,8 +38,9 @@ type Declaration struct {
 	// Body is Spec decoded into the kind's type, such as *Topic or *Subscription, with defaults applied.
 	Body any
 
-	file  string
-	lines lines
+	file         string
+	lines        lines
+	listsColumns bool
 }
 
 // Problem returns a Problem for a field of d, with its file and line.
@@ -183,12 +184,14 @@ func (r *reader) document(file string, n *yaml.Node) {
 	if len(r.problems) > before {
 		return
 	}
+	c.defaultListedColumns(spec)
 	d, err := k.newDeclaration(spec)
 	if err != nil {
 		c.report(n.Line, "", "%s", err)
 		return
 	}
 	d.file, d.lines = file, c.lines
+	d.listsColumns = c.listedColumns != nil
 	r.accept(d)
 }
 

@@ -20,8 +20,8 @@ type Redis struct {
 	// Format is the type of each key. `hash` stores one field per column. `json` stores a string that holds a JSON
 	// object.
 	Format string `json:"format,omitempty" enum:"hash,json" default:"hash"`
-	// Columns defines the fields of each key. It is a map from field names to expressions, or a single expression that
-	// returns an object.
+	// Columns defines the fields of each key. It is a map from field names to expressions, a list as in a view, or a
+	// single expression that returns an object.
 	Columns Columns `json:"columns"`
 	// Delete is a condition. If it is true for an event, the key is deleted.
 	Delete Expression `json:"delete,omitempty"`

@@ -196,6 +196,8 @@ func referenceType(s *shape) string {
 		forms = append(forms, "map of ("+referenceType(s.mapValues)+")")
 	}
 	switch {
+	case s.isColumns:
+		forms = append(forms, "list")
 	case s.items != nil && forms != nil:
 		forms = append(forms, "a list of these")
 	case s.items != nil:

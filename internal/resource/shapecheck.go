@@ -15,6 +15,8 @@ type checker struct {
 	file     string
 	problems *Problems
 	lines    lines
+	// listedColumns has the columns by name, if the document has them in a list.
+	listedColumns map[string]any
 }
 
 // report records a problem with the field at path.
@@ -39,6 +41,8 @@ func (c *checker) value(path string, n *yaml.Node, s *shape) any {
 		return c.scalar(path, n, s)
 	case n.Kind == yaml.SequenceNode && s.items != nil:
 		return c.list(path, n, s.items)
+	case n.Kind == yaml.SequenceNode && s.isColumns:
+		return c.columnList(path, n, s.mapValues)
 	case n.Kind == yaml.MappingNode && s.object != nil:
 		return c.object(path, n, s.object)
 	case n.Kind == yaml.MappingNode && s.mapValues != nil:

@@ -143,8 +143,8 @@ type Table struct {
 	// event's stream key. Each event inserts or updates the row that these columns identify.
 	Upsert map[string]Column `json:"upsert,omitempty"`
 	// Columns defines the columns that are not listed in upsert, and requires upsert. It is usually a map from column
-	// names to expressions. It can also be a single expression that returns an object, in which case each field of the
-	// object is a column.
+	// names to expressions, or a list as in a view. It can also be a single expression that returns an object, in which
+	// case each field of the object is a column.
 	Columns Columns `json:"columns,omitzero"`
 	// Delete is a condition. If it is true for an event, the row is deleted. It requires upsert.
 	Delete Expression `json:"delete,omitempty"`

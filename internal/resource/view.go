@@ -36,9 +36,10 @@ type View struct {
 	// view has the table's columns, in addition to those in columns. It cannot be combined with types, delete, rules,
 	// split, per_event or with_state.
 	Captured bool `json:"captured,omitempty"`
-	// Columns maps column names to expressions. If an event lacks a field, its column keeps its value. If a state or a
-	// captured row lacks a field, its column is NULL. Default: one JSON column, named item with split, state with
-	// with_state, and otherwise data; none with rules or captured.
+	// Columns maps column names to expressions, or lists them as in `[title, tag: item]`. In a list, a bare name reads
+	// that field of the state or event, and types follow from the declared types. If an event lacks a field, its column
+	// keeps its value. If a state or a captured row lacks a field, its column is NULL. Default: one JSON column, named
+	// item with split, state with with_state, and otherwise data; none with rules or captured.
 	Columns map[string]ViewColumn `json:"columns,omitempty"`
 	// Rules lists how events change their stream's row. The first rule that matches an event applies. It cannot be
 	// combined with types, where, delete, split, per_event or with_state.
@@ -56,10 +57,12 @@ type View struct {
 
 // ViewColumn is a column's value and type. A plain string is short for the value alone.
 type ViewColumn struct {
-	// Value is the expression that computes the column's value. It is required, except in a view with rules.
+	// Value is the expression that computes the column's value. It is required, except in a list of columns and in a
+	// view with rules.
 	Value Expression `json:"value,omitempty"`
 	// Type is the column's type. A value that does not fit it is stored as NULL and reported in the column _error. A
-	// view with rules requires it. Default: strings and numbers keep their type.
+	// view with rules requires it. Default: the declared type in a list of columns and with `start`; otherwise, strings
+	// and numbers keep their type.
 	Type string `json:"type,omitempty" enum:"text,integer,real,boolean,timestamp,decimal,json"`
 	// Initial is the constant that the column has when a rule creates the row. It requires rules. Default: NULL.
 	Initial Document `json:"initial,omitempty"`

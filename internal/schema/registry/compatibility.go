@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -225,20 +224,13 @@ func inData(location string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(location, "data"), ".")
 }
 
-// plainMember matches the names that can follow a dot in an expression.
-var plainMember = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-
 // pathTo returns the expression that reads a field.
 func pathTo(names []string) resource.Expression {
-	path := "data"
+	path := resource.Expression("data")
 	for _, name := range names {
-		if plainMember.MatchString(name) && !slices.Contains([]string{"in", "null", "true", "false"}, name) {
-			path += "." + name
-		} else {
-			path += "[" + strconv.Quote(name) + "]"
-		}
+		path = path.Member(name)
 	}
-	return resource.Expression(path)
+	return path
 }
 
 // sampleVersion calls do for the oldest events of a version, or for the newest if last is true.
