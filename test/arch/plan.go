@@ -96,6 +96,7 @@ var plan = map[string][]string{
 	"internal/schema": {"internal/filter/int64mark"},
 	// int64mark identifies the 64-bit integers in the JSON form of a Protobuf state.
 	"internal/schema/declared":  {"internal/schema"},
+	"internal/schema/exprcheck": {"internal/filter", "internal/resource", "internal/schema", "internal/schema/declared", "internal/schema/evolution"},
 	"internal/schema/evolution": {"internal/schema/declared"},
 
 	"internal/filter/int64mark": {},
@@ -131,7 +132,7 @@ var plan = map[string][]string{
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {"internal/entity/statebatch", "internal/entity/statediff", "internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/schema"},
+	"internal/gateway": {"internal/schema/declared", "internal/entity/statebatch", "internal/entity/statediff", "internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/schema"},
 
 	// healthadmin collects the problems of all members.
 	"internal/node/healthadmin": {"internal/admin"},
@@ -150,7 +151,7 @@ var plan = map[string][]string{
 	"internal/resource": {"internal/authz", "internal/event", "internal/event/action"},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {"internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"},
+	"internal/apply": {"internal/schema/declared", "internal/schema/exprcheck", "internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"},
 
 	// The registry validates events against their schemas. It is independent of shards.
 	"internal/schema/registry": {"internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"},
@@ -311,7 +312,7 @@ var plan = map[string][]string{
 	"internal/cluster/discovery/kubernetes": {},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {"internal/entity/statebatch", "internal/node/healthadmin", "internal/admin/audit", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
+	"internal/node": {"internal/schema/declared", "internal/entity/statebatch", "internal/node/healthadmin", "internal/admin/audit", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/constraint", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
 		"internal/apply/viewuse", "internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/retention/ownership", "internal/source/placement", "internal/subscription/remotelog"},

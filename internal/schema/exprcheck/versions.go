@@ -1,0 +1,219 @@
+package exprcheck
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/declared"
+)
+
+// family lists evaluations that differ only in the version of one event, or of the state, and must therefore agree.
+type family []*member
+
+// member is an evaluation in a family.
+type member struct {
+	*evaluation
+	// variable is data or state, and in is its input.
+	variable string
+	in       *input
+	// found is the number of distinct fields that the expression finds in it.
+	found int
+}
+
+// families groups the evaluations of an expression. The versions of an event are apart if the expression tells them apart.
+func (s *site) families() (all []family) {
+	type key struct {
+		topic                  *topic
+		variable, event, tests string
+		other                  *input
+	}
+	indexes := map[key]int{}
+	add := func(k key, e *evaluation) {
+		in := e.input(k.variable)
+		if in.typ == nil || !in.hasVersion {
+			return
+		}
+		if _, exists := indexes[k]; !exists {
+			indexes[k] = len(all)
+			all = append(all, nil)
+		}
+		all[indexes[k]] = append(all[indexes[k]], &member{evaluation: e, variable: k.variable, in: in})
+	}
+	for _, e := range s.evaluations {
+		if e.event != nil {
+			add(key{e.topic, "data", e.topic.canonical(e.event.name), e.versionTests(s.syntax), e.state}, e)
+		}
+		if e.state != nil {
+			add(key{topic: e.topic, variable: "state", other: e.event}, e)
+		}
+	}
+	return slices.DeleteFunc(all, func(f family) bool { return len(f) == 1 })
+}
+
+// versionTests returns the outcomes of an expression's tests of schema_version.
+func (e *evaluation) versionTests(root *filter.Syntax) (outcomes string) {
+	for n := range root.All {
+		if n.Form != filter.FormCall || !slices.ContainsFunc(n.Args, isVariable("schema_version")) {
+			continue
+		}
+		outcome := e.try(n).result.literal()
+		if outcome.Kind != filter.Bool { // any two versions may differ
+			return fmt.Sprint(e.event.version)
+		}
+		outcomes += outcome.Text
+	}
+	return outcomes
+}
+
+// pairs yields each member that the resource must work with, together with each other member.
+func (f family) pairs(yield func(m, other *member) bool) {
+	for _, m := range f {
+		for _, other := range f {
+			if m != other && !m.isSuperseded() && !yield(m, other) {
+				return
+			}
+		}
+	}
+}
+
+// countFields sets member.found. A field does not count if the expression only needs it to reach one of its members.
+func (f family) countFields() {
+	isParent := map[string]bool{}
+	isOperand := map[*filter.Syntax]bool{}
+	for _, m := range f {
+		for _, r := range m.reads {
+			isParent[strings.ReplaceAll(r.parent.path, "[]", "")] = true
+			isOperand[r.node.Args[0]] = true
+		}
+	}
+	for _, m := range f {
+		found := map[string]bool{}
+		for _, r := range m.reads {
+			isScalar := !r.mayBe(declared.Object) && !r.mayBe(declared.Array)
+			usesValue := isScalar && r.node.Form == filter.FormMember && !isOperand[r.node]
+			leadsOn := isParent[strings.ReplaceAll(r.path, "[]", "")] && !usesValue
+			if r.variable == m.variable && r.presence >= declared.Dynamic && !leadsOn {
+				found[r.path] = true
+			}
+		}
+		m.found = len(found)
+	}
+}
+
+// missing returns the read of a field that other declares and m does not.
+func (m *member) missing(other *member) (missed, found read, exists bool) {
+	for _, r := range m.reads {
+		if r.variable != m.variable || r.presence >= declared.Dynamic {
+			continue
+		}
+		for _, o := range other.reads {
+			if o.node == r.node && o.presence == declared.Listed {
+				return r, o, true
+			}
+		}
+	}
+	return read{}, read{}, false
+}
+
+// checkVersions reports the versions in which an expression finds fewer fields than in another.
+func (a *analysis) checkVersions(s *site) {
+	isProtected := a.resource.Kind == resource.KindUnique || a.resource.Kind == resource.KindOwnership
+	for _, f := range s.families() {
+		f.countFields()
+		var worst Finding
+		for m, other := range f.pairs {
+			if m.found >= other.found {
+				continue
+			}
+			isLoss := isProtected && f.isLoss(m, other)
+			isWorse := !worst.Fails || isLoss && !worst.IsLoss
+			if !isWorse {
+				continue
+			}
+			missed, found, exists := m.missing(other)
+			if !exists || f.isWidened(m, other.found) {
+				continue
+			}
+			worst = Finding{
+				Type: VersionNotCovered, Fails: true, IsLoss: isLoss, Remedy: coverageRemedy(s, m, missed, found),
+				Cause: fmt.Sprintf("reads %s, which %s has and %s lacks",
+					found.path, other.in.describe(m.in), m.in.describe(other.in)),
+			}
+		}
+		if worst.Fails {
+			a.report(s.field, f[0].topic.name, worst)
+		}
+	}
+}
+
+// isWidened reports whether m's event version also has a type with more optional fields, in which the expression finds
+// enough. That does not excuse an old program's candidate, which may have removed the fields for good.
+func (f family) isWidened(m *member, enough int) bool {
+	mayRemoveFields := m.in.origin == fromCandidate && !m.topic.Candidate.Started
+	if m.variable != "data" || mayRemoveFields || len(m.in.unset) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(f, func(wider *member) bool {
+		return wider.found >= enough && wider.in.isSameVersion(m.in) && len(declared.Unaccepted(m.in.typ, wider.in.typ)) == 0
+	})
+}
+
+// isLoss reports whether m is the candidate's successor of a running build's type.
+func (f family) isLoss(m, other *member) bool {
+	if m.in.origin != fromCandidate || other.in.origin != fromRunning {
+		return false
+	}
+	isBetween := func(x *member) bool {
+		return x.in.origin == fromRunning && other.in.version < x.in.version && x.in.version <= m.in.version
+	}
+	return m.variable == "state" || other.in.version <= m.in.version && !slices.ContainsFunc(f, isBetween)
+}
+
+// coverageRemedy explains how an expression can cover the version in which it has missed a field.
+func coverageRemedy(s *site, m *member, missed, found read) string {
+	if slices.Contains(m.in.unset, missed.name) {
+		return "set " + missed.name + " in the schema's migration"
+	}
+	other := "OTHER_NAME"
+	candidates := slices.DeleteFunc(missed.parent.typ.FieldNames(), func(name string) bool {
+		_, presence := found.parent.typ.Field(name)
+		return presence == declared.Listed
+	})
+	if len(candidates) == 1 {
+		other = candidates[0]
+	}
+	both := fmt.Sprintf("has(%s) ? %[1]s : %s", missed.path, resource.Expression(missed.parent.path).Member(other))
+	if s.use.role == asOwners {
+		both = fmt.Sprintf("[%s, %s]", missed.path, resource.Expression(missed.parent.path).Member(other))
+	}
+	remedy := "if the field was renamed, read both names, as in " + both
+	if m.variable == "state" {
+		return remedy + "; otherwise use two deployments: add a field before reading it, and stop reading it before removing it"
+	}
+	return fmt.Sprintf("%s; if the difference is intended, test the version, as in schema_version == %d ? null : %s",
+		remedy, m.in.version, missed.path)
+}
+
+// checkPin reports a resource that is pinned to a state version which the candidate replaces.
+func (a *analysis) checkPin(t *topic, pin *uint32) {
+	isStartedView := a.resource.Kind == resource.KindView && resource.IsStartedView(a.resource.Name)
+	if pin == nil || t.Candidate == nil || *pin == t.Candidate.Kind.StateVersion || isStartedView {
+		return
+	}
+	isRunning := slices.ContainsFunc(t.Running, func(b declared.Build) bool { return b.Kind.StateVersion == *pin })
+	if !isRunning && !t.Candidate.Started { // an old program applies the views of its next build in advance
+		return
+	}
+	remedy := "remove state_version, and make the expressions read both versions"
+	if a.resource.Kind == resource.KindView {
+		remedy = "delete the view once no program queries it, or remove state_version"
+	}
+	a.report("state_version", t.name, Finding{
+		Type: StateVersionReplaced, Fails: true, Remedy: remedy,
+		Cause: fmt.Sprintf("is %d, but this build of %s has state version %d, so the %s stalls without another build",
+			*pin, t.name, t.Candidate.Kind.StateVersion, a.resource.Kind),
+	})
+}
