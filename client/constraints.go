@@ -24,6 +24,8 @@ type ConstraintStatus struct {
 	// They are empty unless the caller may read the topic.
 	FailedKeys []string   `json:"failed_keys,omitempty"`
 	Duplicates [][]string `json:"duplicates,omitempty"`
+	// Warnings describes conflicts between the constraint and the declared types, such as a field that a build lacks.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Constraints returns the status of the named unique constraint, or of all if name is empty. Errors: CodeNotFound.
@@ -35,6 +37,7 @@ func (c *Client) Constraints(ctx context.Context, name string) (all []Constraint
 		status := ConstraintStatus{
 			Name: s.GetName(), Topic: s.GetTopic(), State: s.GetState(), Reason: s.GetReason(),
 			CheckedEntities: s.GetCheckedEntities(), FailedEntities: s.GetFailedEntities(), FailedKeys: s.GetFailedKeys(),
+			Warnings: s.GetWarnings(),
 		}
 		for _, group := range s.GetDuplicates() {
 			status.Duplicates = append(status.Duplicates, group.GetKeys())

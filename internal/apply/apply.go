@@ -44,6 +44,10 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 	if err := s.checkers.checkExpressions(ctx, all); err != nil {
 		return nil, err
 	}
+	all, err = s.deriveListedColumns(ctx, all)
+	if err != nil {
+		return nil, err
+	}
 	effects, change, err := s.apply(ctx, all, applyOptions{dryRun: q.GetDryRun(), force: q.GetForce(), skipGracePeriod: q.GetNow(), expect: q.Expect, written: written})
 	return &gestav1.ApplyResourcesResponse{Effects: effects, Change: change}, err
 }
@@ -56,6 +60,8 @@ type applyOptions struct {
 	expect          *uint64 // the resource version that must be current; nil for any
 	// written holds the schema versions as they appeared in the files.
 	written map[string]map[string]resource.SchemaVersion
+
+	started bool // the resources belong to a buildPlan
 }
 
 // isForcedByCaller reports whether the caller has asked for force, which a rollback merely implies.

@@ -22,6 +22,7 @@ func advice(s step) check {
 
 // pipeline connects the checkers, and orders their work.
 type pipeline struct {
+	*typeChecker
 	checkers     checkers
 	permissions  permissions
 	connectivity *connectivity
@@ -74,6 +75,7 @@ func newPipeline(o *Options, entities entityFinder) pipeline {
 	}
 
 	p := pipeline{
+		typeChecker: &typeChecker{store: o.Store, attached: o.Attached, refold: o.Refold},
 		checkers:    all,
 		permissions: permissions{checkers: all, access: o.Access},
 		connectivity: &connectivity{
@@ -82,6 +84,9 @@ func newPipeline(o *Options, entities entityFinder) pipeline {
 		levels: levels{features: o.Features},
 	}
 	captured := capturedTables{checkers: all, log: o.Log, definitions: o.Definitions}
+	types := &typeNotes{
+		typeChecker: p.typeChecker, log: o.Log, access: o.Access, entities: entities, stateAfter: o.StateAfter,
+	}
 	p.checks = []check{
 		p.permissions.authorizeReplaced,
 		views.authorizeExposed,
@@ -112,6 +117,7 @@ func newPipeline(o *Options, entities entityFinder) pipeline {
 		constraints.tryConstraints,
 		topics.noteRemovals,
 		subscriptions.runTrials,
+		advice(types.noteFindings),
 		backups.prepareBackups, // the last that can fail, because it has an effect
 		advice(p.levels.noteRaisedLevels),
 	}

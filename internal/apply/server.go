@@ -106,6 +106,10 @@ type Options struct {
 	WaitApplied func(ctx context.Context)
 	// ViewHolders returns the services whose connected processes have a started view.
 	ViewHolders func(ctx context.Context, view string) []string
+	// Attached may be nil.
+	Attached AttachedBuilds
+	// Refold is set during development, when a new build replaces the types of all others.
+	Refold bool
 	// MaintainsViews is set if this node maintains views.
 	MaintainsViews bool
 	// Self is this node's name in Nodes.

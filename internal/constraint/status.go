@@ -34,6 +34,8 @@ type Server struct {
 	LeaderOf func(topic string) peer.Sender
 	// MayRead reports whether the caller of a call may read a topic.
 	MayRead func(ctx context.Context, topic string) bool
+	// Warnings describes the conflicts between a constraint and the declared types.
+	Warnings func(name string) []string
 }
 
 // ServePeers registers the request that ListConstraints sends to leaders.
@@ -50,7 +52,9 @@ func (s *Server) ListConstraints(ctx context.Context, q *gestav1.ListConstraints
 	for _, r := range all {
 		names = append(names, r.Name)
 		if q.GetName() == "" || q.GetName() == r.Name {
-			list.Constraints = append(list.Constraints, s.Status(ctx, &r))
+			status := s.Status(ctx, &r)
+			status.Warnings = s.Warnings(r.Name)
+			list.Constraints = append(list.Constraints, status)
 		}
 	}
 	if name := q.GetName(); name != "" && len(list.Constraints) == 0 {

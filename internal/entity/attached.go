@@ -73,6 +73,9 @@ func (d *Dispatcher) watchBuild(a *Attachment) {
 	attached, a.cancel = context.WithCancel(d.ctx)
 	for _, b := range a.bindings {
 		d.group.Go(func() { d.watchUnreadable(attached, b) })
+		if d.cfg.Resources != nil && !b.conf.Started { // start has reported its findings
+			d.group.Go(func() { d.checkResources(b) })
+		}
 	}
 	if d.cfg.PendingCommands != nil {
 		d.group.Go(func() { d.watchMissingCommands(attached, a) })

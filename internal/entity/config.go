@@ -33,6 +33,8 @@ type Config struct {
 	Compaction func(kind string) Compaction
 	// Constraints returns the current unique constraints of a kind, or nil if it has none. It may be nil.
 	Constraints func(kind string) Constraints
+	// Resources may be nil.
+	Resources ResourceChecker
 	// PendingCommands returns the sorted names of a kind's commands for which wanted returns true, and that pending timers
 	// or actions use. It may take a long time, and may be nil.
 	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)

@@ -50,7 +50,9 @@ type EntityOptions struct {
 	Compaction      func(kind string) entity.Compaction
 	Migrations      func() entity.Migrations
 	PendingCommands func(ctx context.Context, kind string, wanted func(command string) bool) ([]string, error)
-	PendingFields   entity.FieldSearch
+	// Resources is passed to entity.Config.
+	Resources     entity.ResourceChecker
+	PendingFields entity.FieldSearch
 	// Descriptors is entity.Config.Descriptors.
 	Descriptors entity.Descriptors
 	// Refold is entity.Config.Refold.

@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/peer"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 )
 
 // An entity.Report can be larger than a health report may be, so health reports carry only its revision. A node that
@@ -162,6 +163,12 @@ func (er *entityRouter) DeploymentChanged() <-chan struct{} { return er.dispatch
 
 // RollbackLimits describes what prevents a rollback to an attached build, by kind. Entities must be enabled.
 func (er *entityRouter) RollbackLimits() map[string][]string { return er.dispatcher.RollbackLimits() }
+
+// Builds returns the builds of a kind that are attached to any node. Entities must be enabled.
+func (er *entityRouter) Builds(kind string) []declared.Build { return er.dispatcher.Builds(kind) }
+
+// AttachedKinds returns the kinds that have a handler on any node. Entities must be enabled.
+func (er *entityRouter) AttachedKinds() []string { return er.dispatcher.AttachedKinds() }
 
 // EventFieldConflicts describes the fields of events that attached builds ignore, by kind. Entities must be enabled.
 func (er *entityRouter) EventFieldConflicts() map[string][]string {

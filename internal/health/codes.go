@@ -88,6 +88,7 @@ const (
 	HandlerFailing           Code = "handler_failing"
 	CommandFieldDropped      Code = "command_field_dropped"
 	EventFieldIgnored        Code = "event_field_ignored"
+	ExpressionMismatch       Code = "expression_mismatch"
 	RollbackLimited          Code = "rollback_limited"
 	CommandsMissing          Code = "commands_missing"
 	SchemaViolated           Code = "schema_violated"
@@ -183,6 +184,7 @@ var catalog = map[Code]Definition{
 	HandlerFailing:           failure("entity", "see the handler's log, and correct it or roll it back"),
 	CommandFieldDropped:      advice(0, "entity", "deploy a build that declares the field, or stop sending it; set the kind option strict to make such commands fail"),
 	EventFieldIgnored:        advice(0, "entity", "if fold uses the field, add a version of the event instead of changing it, and increase the state version"),
+	ExpressionMismatch:       advice(1, "topic", "correct the resources; gesta apply --dry-run lists the findings of each, with their remedies"),
 	RollbackLimited:          advice(0, "entity", "keep a build attached that reads these events; deploy a build that reads an event before one that writes it"),
 	CommandsMissing:          warning("entity", "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"),
 	SchemaViolated:           warning("schema", "correct the producer or the schema; see gesta schemas list"),

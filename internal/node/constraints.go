@@ -48,6 +48,7 @@ func (n *Node) constraintServer() *constraint.Server {
 			}
 			return peer.To(otherNodes{e}, leader)
 		},
+		Warnings: func(name string) []string { return n.resources.ConstraintWarnings(name) },
 		MayRead: func(ctx context.Context, topic string) bool {
 			return n.gateway.Sees(admin.CallerOf(ctx), authz.Read, []byte(topic))
 		},

@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 	"github.com/gesta-db/gesta/internal/schema/registry"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
@@ -39,7 +40,7 @@ func (n *Node) serveResources(o *options) {
 			}
 			return n.states.After(ctx, kind, key, revision, l.Snapshot, version)
 		},
-		Features: n.engine.host.Meta(),
+		Features: n.engine.host.Meta(), Attached: n.gateway, Refold: n.config.Refold,
 		TryOwners: func(ctx context.Context, t resource.OwnedTopic, by event.SchemaView) ([]string, error) {
 			return n.owners.Try(ctx, t, by)
 		},
@@ -73,6 +74,18 @@ func (n *Node) serveResources(o *options) {
 	server.ServePeers(&n.engine.mux)
 	n.resources = server
 	n.health.Register(server.Problems)
+	n.health.Register(server.TypeProblems)
+}
+
+// resourceChecker implements entity.ResourceChecker. The gateway needs it before n.resources exists.
+type resourceChecker struct{ n *Node }
+
+func (r resourceChecker) CheckExpressions(k *declared.Kind) []*gestav1.BuildFinding {
+	return r.n.resources.CheckExpressions(k)
+}
+
+func (r resourceChecker) ResourcesIgnoring(topic, eventType string) []string {
+	return r.n.resources.ResourcesIgnoring(topic, eventType)
 }
 
 // resourceNodes provides access to the other nodes by their node IDs.

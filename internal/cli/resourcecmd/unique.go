@@ -1,6 +1,7 @@
 package resourcecmd
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -51,7 +52,7 @@ func (c *uniqueListCmd) Run(a *command.App) error {
 	l := command.NewListing(a, c.OutputFlag, 0, "constraints", display.Column{Title: "constraint", Min: 12},
 		display.Column{Title: "topic"}, display.Column{Title: "state"}, display.Column{Title: "reason", Min: 12})
 	for _, s := range all {
-		more, err := l.Add(s, s.Name, s.Topic, s.State, s.Reason)
+		more, err := l.Add(s, s.Name, s.Topic, s.State, cmp.Or(s.Reason, strings.Join(s.Warnings, "; ")))
 		if !more || err != nil {
 			return err
 		}
@@ -87,6 +88,9 @@ func (c *uniqueDescribeCmd) Run(a *command.App) error {
 	details := []string{"constraint", s.Name, "topic", s.Topic, "state", s.State}
 	if s.Reason != "" {
 		details = append(details, "reason", s.Reason)
+	}
+	for _, warning := range s.Warnings {
+		details = append(details, "warning", warning)
 	}
 	if s.State == "building" {
 		details = append(details, "checked", display.Thousands(s.CheckedEntities), "failed", display.Thousands(s.FailedEntities))

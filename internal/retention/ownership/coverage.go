@@ -2,6 +2,7 @@ package ownership
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -20,6 +21,8 @@ type coverage struct {
 	Unavailable []uint32 `json:"unavailable,omitempty"`
 	// Outputs has the topics that were derived from it. It is nil if they are unknown, or more than maxOutputs.
 	Outputs []string `json:"outputs,omitzero"`
+	// TypeConflict is the result of Options.TypeConflict.
+	TypeConflict string `json:"type_conflict,omitempty"`
 }
 
 const maxOutputs = 16
@@ -119,7 +122,7 @@ func (v *survey) cover(ctx context.Context, q *search, deletions retention.Delet
 	if err != nil {
 		return false, err
 	}
-	c := &coverage{Missing: !exists}
+	c := &coverage{Missing: !exists, TypeConflict: fmt.Sprintf("%.300s", v.TypeConflict(q.OwnedTopic))}
 	q.Coverage = c
 	if q.isLookup() {
 		err = v.findByKey(ctx, v.owner, q, func(target) error {

@@ -58,6 +58,8 @@ type Options struct {
 	Limits    *limits.Limits
 	Clock     clock.Clock
 	Health    *health.Registry
+	// TypeConflict describes how an entry conflicts with the declared types, as in "reads data.by, which…", or returns "".
+	TypeConflict func(resource.OwnedTopic) string
 }
 
 // Service implements the gRPC service Owners. It works on any node.

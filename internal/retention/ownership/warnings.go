@@ -12,6 +12,7 @@ import (
 const (
 	warnUnowned      = "stream_without_owner"
 	warnIneffective  = "expression_without_owner"
+	warnMismatch     = "expression_mismatch"
 	warnUnknownOwner = "owner_unknown"
 	warnUnsearched   = "events_not_searched"
 	warnMissingTopic = "topic_missing"
@@ -40,6 +41,10 @@ func (p *report) addGaps(q *search) {
 	}
 	if q.Attribution != nil {
 		p.addAttribution(q, q.Attribution)
+	}
+	if q.Coverage.TypeConflict != "" {
+		p.warn(warnMismatch, "the entry for topic %s %s, so streams of the owner may remain; "+
+			"correct the ownership, and repeat the request", q.Topic, q.Coverage.TypeConflict)
 	}
 	if q.Coverage.Missing {
 		p.warn(warnMissingTopic, "topic %s does not exist", q.Topic)
