@@ -78,6 +78,7 @@ func (d *Dispatcher) CheckBuild(ctx context.Context, q *gestav1.CheckBuildReques
 	c := &typeComparison{candidate: candidate, migrations: k.migrations, refold: d.cfg.Refold}
 	if k.Started || k.Types.IsTyped() {
 		c.compareWith(f)
+		c.checkResources(f, d.cfg.Resources)
 	}
 	if k.Started {
 		err = d.checkPending(ctx, f, c, r.Pending)

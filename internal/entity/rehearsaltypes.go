@@ -206,6 +206,28 @@ func (c *typeComparison) narrowing(running *profile, command string) string {
 	return ""
 }
 
+// checkResources adds the findings about the stored resources. For a started candidate, Builds.CheckStart checks their
+// expressions, so it only lists those that ignore a new event.
+func (c *typeComparison) checkResources(f *fleet, resources ResourceChecker) {
+	if resources == nil {
+		return
+	}
+	if !c.candidate.Started {
+		c.findings = append(c.findings, resources.CheckExpressions(c.candidate.Types)...)
+		return
+	}
+	for event := range c.candidate.Events {
+		lacksEvent := func(p *profile) bool { return p.Events != nil && p.Events[event].Versions == nil }
+		if !slices.ContainsFunc(f.profiles, lacksEvent) {
+			continue
+		}
+		for _, name := range resources.ResourcesIgnoring(c.candidate.Kind, event) {
+			subject := fmt.Sprintf("%s, as it is deployed, ignores the new event %s", name, event)
+			c.add(evolution.FindingIgnored, subject, "if it needs the event, update it before the event is emitted")
+		}
+	}
+}
+
 // addPending reports that pending timers or actions send something that the candidate does not accept.
 func (c *typeComparison) addPending(command, what string) {
 	const remedy = "keep accepting it until they have ended, or accept that they are parked"

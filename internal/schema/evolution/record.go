@@ -142,14 +142,6 @@ func (r *Record) Kind(name string) *declared.Kind {
 	return k
 }
 
-// State returns the type of a state version, or nil if it is unknown.
-func (r *Record) State(version uint32) *declared.Type {
-	if e := r.newest(slot{Version: version}); e != nil {
-		return e.Type
-	}
-	return nil
-}
-
 // States returns the known types of the recorded state versions.
 func (r *Record) States() map[uint32]*declared.Type {
 	states := map[uint32]*declared.Type{}
