@@ -77,7 +77,7 @@ func (vc *viewChecker) noteViews(ctx context.Context, p *plan) {
 		}
 		c.note(expressions.staleRowNotes(v)...)
 		c.note(vc.ruleNotes(ctx, v, p)...)
-		if v.WithState {
+		if v.WithState && !resource.IsStartedView(c.Name) { // a start logs its notes as warnings
 			c.note("unless entity kind " + v.Topic + " takes a snapshot after every event, " +
 				"every node asks a handler for each new state")
 		}

@@ -48,8 +48,8 @@ type ViewHost struct {
 type ViewService interface {
 	// Erased reports which removals the views' files reflect.
 	Erased() []retention.ViewProgress
-	// Progress returns the state of some views, by their stored names, on each node that answers in time. It omits their
-	// sizes and lag.
+	// Progress returns the state of some views, by their stored names, on each node, without their sizes and lag. A
+	// ready view has caught up with the log. The views of a node that does not answer are stalled.
 	Progress(ctx context.Context, views []string) []*gestav1.ViewStatus
 	Close()
 }

@@ -24,10 +24,7 @@ type Server struct {
 	MayRead func(ctx context.Context, topic string) bool
 }
 
-var (
-	methodList     = peer.NewMethod[*gestav1.ListViewsRequest, *gestav1.ListViewsResponse]("views/list")
-	methodProgress = peer.NewMethod[[]string, *gestav1.ListViewsResponse]("views/progress")
-)
+var methodList = peer.NewMethod[*gestav1.ListViewsRequest, *gestav1.ListViewsResponse]("views/list")
 
 // listTimeout limits the wait for the other nodes' reports.
 const listTimeout = 10 * time.Second
@@ -35,19 +32,7 @@ const listTimeout = 10 * time.Second
 // ServePeers registers the handlers for other nodes' requests.
 func (v Server) ServePeers(mux *peer.Mux) {
 	methodList.Handle(mux, v.Store.reporter.list)
-	methodProgress.Handle(mux, v.Store.reporter.progress)
-}
-
-// Progress implements node.ViewService.
-func (s *Store) Progress(ctx context.Context, views []string) []*gestav1.ViewStatus {
-	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
-	defer cancel()
-	local, _ := s.reporter.progress(ctx, views) // it does not fail
-	all := local.Views
-	for _, r := range methodProgress.Collect(ctx, s.o.Peers, views) {
-		all = append(all, r.GetViews()...)
-	}
-	return all
+	methodProgress.Handle(mux, v.Store.localProgress)
 }
 
 // ListViews returns the status of the views on all nodes.

@@ -216,19 +216,6 @@ func listedName(view *resource.Resource, defaults map[string]*resource.Resource,
 	return ""
 }
 
-// progress returns the state of some views on this node. One that it does not know yet is building.
-func (r *reporter) progress(_ context.Context, views []string) (*gestav1.ListViewsResponse, error) {
-	list := &gestav1.ListViewsResponse{}
-	for _, name := range views {
-		m := &gestav1.ViewStatus{View: name, Node: r.o.Node, State: stateBuilding, Reason: "starting"}
-		if view, exists := r.o.Meta.Resource(resource.KindView, name); exists {
-			m, _ = r.state(&view)
-		}
-		list.Views = append(list.Views, m)
-	}
-	return list, nil
-}
-
 // state returns the part of a view's status that needs no I/O, and its serving table, if any.
 func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) {
 	want, err := r.tables.definitionOf(r.o, view)
