@@ -17,14 +17,9 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 		return nil, err
 	}
 	k := s.checkers[r.Kind]
-	all := []resource.Resource{r}
-	if r.Name != q.GetName() {
-		all = s.catalog.resolve(ctx, r.Kind, q.GetName())
-	}
-	for i := range all {
-		if err := k.checkDeletion(ctx, &all[i], q.GetForce()); err != nil {
-			return nil, err
-		}
+	all, err := s.checkDeletions(ctx, r, q.GetName(), q.GetForce())
+	if err != nil {
+		return nil, err
 	}
 	d := &deletion{catalog: s.catalog, kind: r.Kind, force: q.GetForce(), expect: q.Expect}
 	for i := range all {
@@ -35,6 +30,20 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 		d.expect = nil // the deletion has changed the resource version
 	}
 	return &gestav1.DeleteResourceResponse{}, nil
+}
+
+// checkDeletions returns the resources that a name stands for, if all may be deleted. r is the first of them.
+func (s *Server) checkDeletions(ctx context.Context, r resource.Resource, name string, force bool) ([]resource.Resource, error) {
+	all := []resource.Resource{r}
+	if r.Name != name {
+		all = s.catalog.resolve(ctx, r.Kind, name)
+	}
+	for i := range all {
+		if err := s.checkers[r.Kind].checkDeletion(ctx, &all[i], force); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 // deletion is an authorized request to delete a resource. The kind's checker chooses the method.

@@ -20,7 +20,7 @@ func (s *Server) PlanResourceDeletion(ctx context.Context, q *gestav1.PlanResour
 	k := s.checkers[r.Kind]
 	k.planDeletion(ctx, &r, &deletionPlan{result: plan, readers: s.readersAfter(nil)})
 	plan.Change = s.store.ResourceVersion()
-	err = k.checkDeletion(ctx, &r, false)
+	_, err = s.checkDeletions(ctx, r, q.GetName(), false)
 	if err == nil {
 		return plan, nil
 	}

@@ -70,7 +70,7 @@ type DeleteCmd struct {
 	command.Remote `embed:""`
 	DryRun         bool    `name:"dry-run" help:"Report the consequences and the affected readers, without deleting anything."`
 	Expect         *uint64 `name:"expect" placeholder:"N" help:"Delete only if no resource has changed since resource version N, as printed by the last apply or dry run."`
-	Force          bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot in the upstream database. For a schema, delete it even if its migrations, aliases or Protobuf messages apply to stored events; readers then get events as they were written, without conversion."`
+	Force          bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot in the upstream database. For a schema, delete it even if its migrations, aliases or Protobuf messages apply to stored events; readers then get events as they were written, without conversion. For a view, delete it even if a running build has it."`
 	Kind           string  `arg:"" name:"kind" help:"Resource kind: topic, view, unique, subscription, source, schema, descriptors, ownership, access, audit, issuer or backup."`
 	Name           string  `arg:"" name:"name" help:"Resource name."`
 }

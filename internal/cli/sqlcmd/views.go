@@ -95,6 +95,9 @@ func (c *viewsDescribeCmd) Run(a *command.App) error {
 	}
 	for _, v := range views {
 		details = append(details, "", "", "node", v.Node, "state", stateText(v))
+		if v.View != c.Name {
+			details = append(details, "definition", v.View)
+		}
 		if v.Reason != "" {
 			details = append(details, "reason", v.Reason)
 		}
