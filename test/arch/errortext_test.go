@@ -66,6 +66,7 @@ var foreignText = map[string]string{
 	"internal/subscription/sink/redis.failure":              "Redis",
 	"internal/subscription/sink/sqlite.failure":             "SQLite",
 	"internal/view/query.describeMistake":                   "SQLite",
+	"internal/view/query.withPlainNames":                    "SQLite",
 	"internal/view/query.missingName":                       "SQLite",
 }
 

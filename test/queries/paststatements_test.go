@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -17,7 +18,8 @@ import (
 func TestRandomStatementsRepeatTheirPastResults(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		f := start(t)
-		f.apply(strings.NewReplacer("topic: customer,", "topic: customer, history: true,", "topic: order\n", "topic: order\nhistory: true\n").Replace(shopViews))
+		views := strings.NewReplacer("topic: customer,", "topic: customer, history: true,", "topic: order\n", "topic: order\nhistory: true\n").Replace(shopViews)
+		f.apply(views)
 		random := rand.New(rand.NewPCG(testkit.Seed(), 70))
 		write := func() {
 			for i := range 5 {
@@ -44,10 +46,20 @@ func TestRandomStatementsRepeatTheirPastResults(t *testing.T) {
 		}
 		at := moment()
 		write()
-		for sql, want := range then {
-			if got := run(sql, at); got != want {
-				t.Fatalf("%s\n got %s\nwant %s", sql, got, want)
+		compare := func() {
+			t.Helper()
+			for sql, want := range then {
+				if got := run(sql, at); got != want {
+					t.Fatalf("%s\n got %s\nwant %s", sql, got, want)
+				}
 			}
 		}
+		compare()
+
+		// The same applies to a build's own views.
+		for plain := range must(resource.ParseTables(f.startBuild(views).tables))(t) {
+			check(t, f.DeleteResource(t.Context(), "view", plain))
+		}
+		compare()
 	})
 }

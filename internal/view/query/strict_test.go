@@ -1,0 +1,39 @@
+package query
+
+import (
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/view"
+)
+
+func TestEveryWarningHasAStrictOutcome(t *testing.T) {
+	fails := map[string]bool{
+		"mismatched_comparison": true, "non_numeric_operand": true,
+
+		"view_incomplete": false, "view_stalled": false, "no_leader": false, "outdated_definition": false,
+		"row_errors": false, "skipped_events": false, "missing_field": false, "mixed_state_versions": false,
+		"stale_snapshots": false, "unmigrated_events": false, "unconverted_data": false, "misread_expression": false,
+		"local_time": false, "unindexed_join": false, "untyped_statement": false,
+	}
+	source, err := os.ReadFile("../warning.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	declared := regexp.MustCompile(`WarningCode = "(\w+)"`).FindAllStringSubmatch(string(source), -1)
+	if len(declared) != len(fails) {
+		t.Errorf("%d codes are declared, but %d have an outcome", len(declared), len(fails))
+	}
+	for _, match := range declared {
+		code := match[1]
+		want, known := fails[code]
+		for _, strict := range []bool{false, true} {
+			x := &execution{request: &request{strict: strict}}
+			err := x.checkStrict([]view.Warning{{Code: view.WarningCode(code)}})
+			if !known || (err != nil) != (want && strict) {
+				t.Errorf("%s, strict %v: got %v, want a failure: %v (listed: %v)", code, strict, err, want && strict, known)
+			}
+		}
+	}
+}
