@@ -64,6 +64,9 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Node_Status_FullMethodName, permission: authz.GetIdentity, http: "GET /v1/status"},
 	{rpc: gestav1.Problems_ListProblems_FullMethodName, permission: authz.Observe, http: "GET /v1/problems"},
 
+	// The server checks the permissions for the build's kinds and resources.
+	{rpc: gestav1.Builds_CheckStart_FullMethodName, permission: authz.Discover},
+
 	// The server checks Admin, or ManageViews for the topic of each view.
 	{rpc: gestav1.Resources_ApplyResources_FullMethodName, permission: authz.ManageResources, http: "POST /v1/resources?dry_run&expect&force&now", file: true},
 	{rpc: gestav1.Resources_ListResources_FullMethodName, permission: authz.ManageResources, http: "GET /v1/resources"},

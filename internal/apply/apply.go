@@ -19,11 +19,7 @@ import (
 // ApplyResources validates and applies the resources in the request's files.
 func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRequest) (_ *gestav1.ApplyResourcesResponse, err error) {
 	defer errs.Recover(&err)
-	files := make([]resource.File, len(q.GetFiles()))
-	for i, f := range q.GetFiles() {
-		files[i] = resource.File{Name: f.GetName(), Text: f.GetText()}
-	}
-	all, err := resource.Read(files...)
+	all, err := readFiles(q.GetFiles())
 	if err != nil {
 		return nil, err
 	}
@@ -37,11 +33,8 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 		return nil, err
 	}
 	written := versionsOf(all)
-	if all, err = inlineAttachments(ctx, all, q.GetAttachments()); err != nil {
-		return nil, err
-	}
-	keepStoredDescriptors(s.store, all)
-	if err := s.checkers.checkExpressions(ctx, all); err != nil {
+	all, err = s.compile(ctx, all, q.GetAttachments())
+	if err != nil {
 		return nil, err
 	}
 	all, err = s.deriveListedColumns(ctx, all)
@@ -50,6 +43,27 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 	}
 	effects, change, err := s.apply(ctx, all, applyOptions{dryRun: q.GetDryRun(), force: q.GetForce(), skipGracePeriod: q.GetNow(), expect: q.Expect, written: written})
 	return &gestav1.ApplyResourcesResponse{Effects: effects, Change: change}, err
+}
+
+// readFiles parses the resources of a request.
+func readFiles(sent []*gestav1.ResourceFile) ([]*resource.Declaration, error) {
+	files := make([]resource.File, len(sent))
+	for i, f := range sent {
+		files[i] = resource.File{Name: f.GetName(), Text: f.GetText()}
+	}
+	return resource.Read(files...)
+}
+
+// compile returns the resources with the files that they reference, and validates their schemas and expressions.
+func (s *Server) compile(
+	ctx context.Context, all []*resource.Declaration, attachments []*gestav1.ResourceFile,
+) ([]*resource.Declaration, error) {
+	all, err := inlineAttachments(ctx, all, attachments)
+	if err != nil {
+		return nil, err
+	}
+	keepStoredDescriptors(s.store, all)
+	return all, s.checkers.checkExpressions(ctx, all)
 }
 
 // applyOptions controls how resources are applied.
@@ -61,8 +75,14 @@ type applyOptions struct {
 	// written holds the schema versions as they appeared in the files.
 	written map[string]map[string]resource.SchemaVersion
 
-	started bool // the resources belong to a buildPlan
+	started bool            // the resources belong to a buildPlan
+	refold  bool            // the build will replace the attached handlers, so their states do not matter
+	records []resource.Item // the build's records of types, which are stored in the same change
 }
+
+// acceptsFailures reports whether a failed check of an external system is only a note. The dry run of a start predicts
+// its refusal instead.
+func (o *applyOptions) acceptsFailures() bool { return o.force || (o.dryRun && !o.started) }
 
 // isForcedByCaller reports whether the caller has asked for force, which a rollback merely implies.
 func (o *applyOptions) isForcedByCaller() bool { return o.force && !o.rollback }
@@ -96,46 +116,55 @@ func (s *Server) applyOnce(
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, 0, err
 	}
-	all, expect, err := restoreSecrets(s.store, all)
+	p, err := s.validate(ctx, all, opts)
 	if err != nil {
 		return nil, 0, err
+	}
+	if opts.dryRun || !resource.HasChanges(p.after.effects) {
+		return p.results(), s.store.ResourceVersion(), nil
+	}
+	if err := s.commit(ctx, p); err != nil {
+		return nil, 0, err
+	}
+	return p.results(), p.version, nil
+}
+
+// validate runs all checks on the resources, and returns the plan to store them at the current resource version.
+func (s *Server) validate(ctx context.Context, all []*resource.Declaration, opts applyOptions) (*plan, error) {
+	all, expect, err := restoreSecrets(s.store, all)
+	if err != nil {
+		return nil, err
 	}
 	a := resource.ChangeSet{
 		Expect: cmp.Or(opts.expect, expect), Actor: actorOf(admin.CallerOf(ctx)), Salt: strings.ToLower(rand.Text()[:8]), Time: time.Now().UTC(),
 	}
-	for _, d := range all {
-		item := resource.Item{Kind: d.Kind, Name: d.Name, PreviousName: d.PreviousName, Spec: d.Spec, SkipGracePeriod: opts.skipGracePeriod}
-		if s, is := d.Body.(*resource.Source); is {
-			item.Topics, item.SingleShard = s.Topics(), s.IsExternal()
-		}
-		a.Items = append(a.Items, item)
-	}
+	a.Items = append(itemsOf(all, opts.skipGracePeriod), opts.records...)
 	if err := a.CheckSize(); err != nil { // before contacting other nodes or systems
-		return nil, 0, err
+		return nil, err
 	}
-	effects, planned, err := s.store.Plan(a)
+	effects, _, err := s.store.Plan(a)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	p := s.newPlan(all, &a, effects, opts)
 	for _, check := range s.checks {
 		if err := check(ctx, p); err != nil {
-			return nil, 0, err
+			return nil, err
 		}
 	}
-	if opts.dryRun || !resource.HasChanges(effects) {
-		return p.results(), s.store.ResourceVersion(), nil
-	}
+	return p, nil
+}
+
+// commit stores a plan unless resources have changed since its validation, and waits until it takes effect.
+func (s *Server) commit(ctx context.Context, p *plan) (err error) {
 	if err := s.levels.requireCompiledLevels(ctx, p); err != nil {
-		return nil, 0, err
+		return err
 	}
-	before := planned - 1
-	a.Expect = &before
-	_, p.version, err = s.store.ApplyResources(ctx, a)
+	_, p.version, err = s.store.ApplyResources(ctx, *p.changeSet)
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
-	auditChanges(ctx, effects)
+	auditChanges(ctx, p.after.effects)
 	s.expiry.observeApplied(p.readers)
 	for _, wait := range s.waits {
 		wait(ctx, p)
@@ -143,14 +172,26 @@ func (s *Server) applyOnce(
 	if s.waitApplied != nil && slices.ContainsFunc(p.changes, s.checkers.affectsWorkers) {
 		s.waitApplied(ctx)
 	}
-	return p.results(), p.version, nil
+	return nil
+}
+
+// itemsOf returns the items that store some resources.
+func itemsOf(all []*resource.Declaration, skipGracePeriod bool) (items []resource.Item) {
+	for _, d := range all {
+		item := resource.Item{Kind: d.Kind, Name: d.Name, PreviousName: d.PreviousName, Spec: d.Spec, SkipGracePeriod: skipGracePeriod}
+		if s, is := d.Body.(*resource.Source); is {
+			item.Topics, item.SingleShard = s.Topics(), s.IsExternal()
+		}
+		items = append(items, item)
+	}
+	return items
 }
 
 // newPlan joins each declaration with its item in a change set, and with the effect that the store has planned for it.
 func (s *Server) newPlan(
 	all []*resource.Declaration, a *resource.ChangeSet, effects []resource.Effect, opts applyOptions,
 ) *plan {
-	p := &plan{applyOptions: opts, after: overlay{s.store, effects}, readers: s.readersAfter(effects)}
+	p := &plan{applyOptions: opts, changeSet: a, after: overlay{s.store, effects}, readers: s.readersAfter(effects)}
 	p.topics = sync.OnceValue(func() map[string]bool { return topicsWith(s.log, all) })
 	for i, d := range all {
 		c := &change{Declaration: d, Effect: effects[i], item: &a.Items[i]}

@@ -48,7 +48,7 @@ func auditChanges(ctx context.Context, effects []resource.Effect) {
 // confirmAudit waits until the other nodes have applied a changed audit resource, and names those that have not.
 func (ac *auditChecker) confirmAudit(ctx context.Context, p *plan) {
 	for c := range modified[*resource.Audit](p) {
-		for _, node := range ac.awaitPeers(ctx) {
+		for _, node := range awaitPeers(ctx, ac.nodes) {
 			c.note("warning: node " + node + " has not confirmed the change, " +
 				"and uses the previous audit settings until it catches up")
 		}
@@ -56,19 +56,19 @@ func (ac *auditChecker) confirmAudit(ctx context.Context, p *plan) {
 }
 
 func (ac *auditChecker) delete(ctx context.Context, d *deletion) error {
-	defer ac.awaitPeers(ctx)
+	defer awaitPeers(ctx, ac.nodes)
 	return d.deleteByName(ctx)
 }
 
 // awaitPeers waits briefly until the other nodes have applied all changes, and returns those that have not.
-func (ac *auditChecker) awaitPeers(ctx context.Context) (unconfirmed []string) {
+func awaitPeers(ctx context.Context, nodes Nodes) (unconfirmed []string) {
 	timeout := min(confirmTimeout, time.Until(checkDeadline(ctx)))
-	peers := ac.nodes.Peers()
+	peers := nodes.Peers()
 	unconfirmed = make([]string, len(peers))
 	var wg sync.WaitGroup
 	for i, node := range peers {
 		wg.Go(func() {
-			if _, err := methodConfirm.Send(ctx, ac.nodes.Sender(node).WithTimeout(timeout), peer.Empty{}); err != nil {
+			if _, err := methodConfirm.Send(ctx, nodes.Sender(node).WithTimeout(timeout), peer.Empty{}); err != nil {
 				unconfirmed[i] = node
 			}
 		})

@@ -76,6 +76,9 @@ func (ps permissions) authorizeStored(ctx context.Context, r *resource.Resource,
 
 // authorizeReplaced returns an error unless the caller may manage the resources that the effects replace or rename.
 func (ps permissions) authorizeReplaced(ctx context.Context, p *plan) error {
+	if p.started { // see buildPlan.authorizeStored
+		return nil
+	}
 	for _, c := range p.changes {
 		if old := c.Old; old != nil {
 			if err := ps.authorizeStored(ctx, old, old.Version()); err != nil {

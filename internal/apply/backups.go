@@ -39,7 +39,7 @@ func (bc *backupChecker) prepareBackups(ctx context.Context, p *plan) error {
 		case err == nil:
 		case !unchanged && errs.CodeOf(err) == errs.Invalid:
 			problems.Add(c.Problem("to", "cannot be used: %s", err))
-		case unchanged || p.dryRun || p.force:
+		case unchanged || p.acceptsFailures():
 			c.note(err.Error() + "; apply the backup again once this is fixed")
 		default:
 			problems.Add(c.Problem("to", "failed its check: %s; pass --force to apply it anyway", err))

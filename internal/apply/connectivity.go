@@ -62,7 +62,7 @@ func (cn *connectivity) checkAll(ctx context.Context, p *plan) error {
 	cn.runChecks(ctx, attempts, p.after.schemaView())
 	var problems, slow resource.Problems
 	for _, a := range attempts {
-		a.report(&problems, &slow, p.dryRun || p.force)
+		a.report(&problems, &slow, p.acceptsFailures())
 	}
 	if len(problems) > 0 || len(slow) == 0 {
 		return append(problems, slow...).Err()

@@ -47,7 +47,7 @@ func (*uniqueChecker) delete(ctx context.Context, d *deletion) error { return d.
 func (uc *uniqueChecker) tryConstraints(ctx context.Context, p *plan) error {
 	var problems resource.Problems
 	for c, u := range modified[*resource.Unique](p) {
-		if p.force || c.Action == resource.Renamed {
+		if p.force || p.refold || c.Action == resource.Renamed {
 			continue
 		}
 		sample, err := uc.trySet(ctx, u.Topic, constraint.NewSet(c.New))
@@ -104,7 +104,7 @@ func (uc *uniqueChecker) awaitConstraints(ctx context.Context, p *plan) {
 	ctx, cancel := context.WithTimeout(ctx, constraintTimeout)
 	defer cancel()
 	for c := range modified[*resource.Unique](p) {
-		if c.Action == resource.Renamed || uc.status == nil {
+		if c.Action == resource.Renamed || uc.status == nil || p.started { // a start waits after its handlers attach
 			continue
 		}
 		r := &c.New

@@ -8,6 +8,9 @@
 // The starting point of a new subscription is resolved to a position in each shard before the call returns. Events that
 // are appended afterwards are therefore delivered, no matter when its workers start.
 //
+// The package also implements the Builds service, which completes a build's resources from its types and applies both in
+// one change. buildPlan.prepare in buildplan.go lists its steps.
+//
 // # Terms
 //
 //   - A resource is a named piece of configuration, such as a topic, schema, source, subscription or access rule. A

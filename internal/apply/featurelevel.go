@@ -51,6 +51,9 @@ func (l levels) requireCompiledLevels(ctx context.Context, p *plan) error {
 
 // noteRaisedLevels warns about each resource whose feature level can prevent a rollback.
 func (l levels) noteRaisedLevels(_ context.Context, p *plan) {
+	if p.started { // it needs a higher level than any of its resources
+		return
+	}
 	supported := l.features.SupportedFeatureLevel()
 	for _, c := range p.changes {
 		if c.isUnchanged() {

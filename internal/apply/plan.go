@@ -25,9 +25,10 @@ func (c *change) note(notes ...string) { c.result.Notes = append(c.result.Notes,
 // plan is one attempt to apply resources. Every check receives it.
 type plan struct {
 	applyOptions
-	changes []*change // in the order of the request
-	after   overlay
-	readers *readerList
+	changes   []*change           // in the order of the request
+	changeSet *resource.ChangeSet // what commit stores
+	after     overlay
+	readers   *readerList
 	// topics returns the set of topics that will exist. The caller must not modify it.
 	topics func() map[string]bool
 	// version is the resource version, once the changes are stored.
@@ -104,6 +105,16 @@ func (o overlay) topic(name string) (resource.Resource, bool) {
 		}
 	}
 	return o.store.Resource(resource.KindTopic, name)
+}
+
+// topicSpec returns the definition of a topic, which is empty if it has no resource.
+func (o overlay) topicSpec(name string) *resource.Topic {
+	if r, exists := o.topic(name); exists {
+		if spec, err := r.Topic(); err == nil { // an error means that a newer version wrote it
+			return spec
+		}
+	}
+	return &resource.Topic{}
 }
 
 // schemaView returns the schema view that the resources define.

@@ -18,7 +18,10 @@ func (d *Dispatcher) checkCompaction(k *KindConfig, h *Hello) error {
 	if d.cfg.Compaction == nil {
 		return nil
 	}
-	policy := d.cfg.Compaction(k.Name)
+	return d.cfg.Compaction(k.Name).check(k, h)
+}
+
+func (policy Compaction) check(k *KindConfig, h *Hello) error {
 	switch {
 	case policy.NewestOnly:
 		return errs.New(errs.Unsupported, "topic %s is compacted to the newest event of each key, but a handler needs all events or a snapshot; configure the topic to retain snapshots (keep: {state: TYPE/VERSION}) or all events, or give the entity kind another name", k.Name).

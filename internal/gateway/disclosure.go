@@ -66,6 +66,11 @@ func messagesOf(response proto.Message) (all []*string) {
 		for _, c := range r.GetConstraints() {
 			all = append(all, &c.Reason)
 		}
+	case *gestav1.StartBuildResponse:
+		all = append(all, &r.WaitingFor)
+		for i := range r.Warnings {
+			all = append(all, &r.Warnings[i])
+		}
 	case *gestav1.ListSourcesResponse:
 		for _, s := range r.GetSources() {
 			all = append(all, &s.Reason, &s.LastError)

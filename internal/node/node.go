@@ -203,6 +203,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.startOwners(o)
 	n.startSchemas()
 	n.startConstraints()
+	n.serveBuilds()
 	if err := n.resumeErasures(ctx); err != nil {
 		return err
 	}
@@ -290,6 +291,7 @@ func (n *Node) openGateway(o *options) {
 			},
 
 			Constraints: n.engine.constraintsOf,
+			Resources:   resourceChecker{n},
 			EnableActions: func(ctx context.Context, kinds []string) error {
 				ctx, cancel := context.WithTimeout(ctx, gateway.DefaultTimeout)
 				defer cancel()

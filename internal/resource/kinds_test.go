@@ -98,7 +98,7 @@ func hasExpressions(t reflect.Type) bool {
 }
 
 func TestEveryKindIsDescribed(t *testing.T) {
-	if got, want := slices.Sorted(slices.Values(Kinds())), declaredKinds(t); !slices.Equal(got, want) {
+	if got, want := slices.Sorted(slices.Values(append(Kinds(), KindTypes))), declaredKinds(t); !slices.Equal(got, want) {
 		t.Errorf("kinds describes %q, want %q", got, want)
 	}
 	for _, k := range kinds {

@@ -12,6 +12,8 @@ type Resource struct {
 	// ID is the name under which related state, such as checkpoints, is stored. It has at most 63 bytes from a-z, 0-9
 	// and _. It is generated when the resource is created, survives a rename and is never reused.
 	ID string `json:"id"`
+	// FormerNames holds the latest names that renames have replaced since feature level 10.
+	FormerNames []string `json:"former_names,omitempty"`
 	// Versions holds the retained versions, newest last. There is at least one.
 	Versions []Version `json:"versions"`
 	// From is a subscription's starting position, as a token with a position in each shard that existed then. Shards
@@ -46,6 +48,8 @@ type Version struct {
 	Change uint64    `json:"change"`
 	Time   time.Time `json:"time"`
 	Actor  string    `json:"actor,omitempty"`
+	// Service is the service whose start has applied the version, if any.
+	Service string `json:"service,omitempty"`
 	// Spec is the Declaration's Spec. Parse decodes it.
 	Spec json.RawMessage `json:"spec"`
 }
@@ -101,6 +105,8 @@ type ChangeSet struct {
 	Expect *uint64   `json:"expect,omitempty"`
 	Actor  string    `json:"actor,omitempty"`
 	Time   time.Time `json:"time"`
+	// Service sets Version.Service.
+	Service string `json:"service,omitempty"`
 	// Salt makes the generated IDs unique across clusters. It has at most 10 bytes from a-z and 0-9.
 	Salt string `json:"salt,omitempty"`
 	// MaxTopics is the maximum number of topics in the cluster, or 0 for no limit.

@@ -151,7 +151,7 @@ var plan = map[string][]string{
 	"internal/resource": {"internal/authz", "internal/event", "internal/event/action"},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {"internal/schema/declared", "internal/schema/exprcheck", "internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"},
+	"internal/apply": {"internal/apply/viewuse", "internal/entity", "internal/schema/evolution", "internal/schema/declared", "internal/schema/exprcheck", "internal/admin/audit", "internal/cluster/meta", "internal/constraint", "internal/event/action", "internal/authz", "internal/admin", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema/registry", "internal/subscription"},
 
 	// The registry validates events against their schemas. It is independent of shards.
 	"internal/schema/registry": {"internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"},
@@ -384,6 +384,7 @@ var plan = map[string][]string{
 	"test/system": {},
 
 	"test/audit":      {},
+	"test/builds":     {},
 	"test/projection": {},
 	"test/queries":    {},
 	// Tests of the Committed mode, which use only its HTTP API.

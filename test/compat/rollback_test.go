@@ -19,6 +19,7 @@ var rollbackSteps = []struct {
 	{meta.FeatureRemovals, "{kind: topic, name: visits, keep: {events: 10}}"},
 	{meta.FeatureViews, "{kind: view, name: plain, topic: orders}"},
 	{meta.FeatureDeployments, "{kind: view, name: versions, topic: orders, history: true}"},
+	{meta.FeatureDeclaredTypes, "{kind: view, name: started@55726f97d08c, topic: orders}"},
 }
 
 // futureLevel is the feature level with which a node acts as a later release.

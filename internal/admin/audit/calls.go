@@ -79,6 +79,7 @@ var exemptCalls = []string{
 	// Reads.
 	gestav1.Topics_ListStreams_FullMethodName,
 	gestav1.Handlers_CheckBuild_FullMethodName,
+	gestav1.Builds_CheckStart_FullMethodName,
 	gestav1.Handlers_Load_FullMethodName,
 	gestav1.Subscriptions_WaitForSubscription_FullMethodName,
 	gestav1.Subscriptions_VerifySubscription_FullMethodName,

@@ -57,6 +57,11 @@ func (s *state) checkActionKind(d *resource.Item) error {
 	if !uses || s.Topics.At(kind).Kafka == "" {
 		return nil
 	}
+	return ErrKafkaBackedActions(kind)
+}
+
+// ErrKafkaBackedActions returns the error for a Kafka-backed kind that would send or receive actions.
+func ErrKafkaBackedActions(kind string) error {
 	return errs.New(errs.Unsupported, "kind %s cannot both be Kafka-backed and send or receive actions; use a subscription with to.entity instead of actions", kind).With("topic", kind)
 }
 

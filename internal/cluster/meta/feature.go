@@ -51,6 +51,7 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	require(c.EnableCompression, feature.Requires(FeatureDeployments, "compressing segments"))
 	require(c.ViewUse != nil, feature.Requires(feature.DeclaredTypes, "a build's own view"))
 	if c.ApplyResources != nil {
+		require(c.ApplyResources.Service != "", resource.StartedBuilds)
 		for _, item := range c.ApplyResources.Items {
 			highest = feature.Max(highest, item.Requirement())
 		}
@@ -78,11 +79,8 @@ func (m *Meta) awaitLevel(ctx context.Context, c *command) error {
 // not meta commands.
 func (m *Meta) RequireFeatureLevel(ctx context.Context, level uint32, what string) error {
 	for level > FeatureCluster && m.FeatureLevel() < level {
-		for _, o := range m.Members() {
-			if o.Feature < level {
-				return errs.New(errs.Unsupported, "%s requires cluster feature level %d, but node %s (version %s) supports only level %d; upgrade or remove that node", what, level, o.Node, o.Version, o.Feature).
-					With("node", o.Node)
-			}
+		if err := m.CheckFeatureLevel(level, what); err != nil {
+			return err
 		}
 		if level > FeatureAutomatic && len(m.Members()) > 0 && (m.o.FoundersRegistered == nil || m.o.FoundersRegistered()) {
 			if err := m.RaiseFeatureLevel(ctx, level); err != nil {
@@ -96,6 +94,17 @@ func (m *Meta) RequireFeatureLevel(ctx context.Context, level uint32, what strin
 		case <-m.stop:
 			return errs.New(errs.Unavailable, "node is shutting down")
 		case <-time.After(retryInterval):
+		}
+	}
+	return nil
+}
+
+// CheckFeatureLevel returns errs.Unsupported, with the member's name, if a member prevents a feature level.
+func (m *Meta) CheckFeatureLevel(level uint32, what string) error {
+	for _, o := range m.Members() {
+		if o.Feature < level {
+			return errs.New(errs.Unsupported, "%s requires cluster feature level %d, but node %s (version %s) supports only level %d; upgrade or remove that node", what, level, o.Node, o.Version, o.Feature).
+				With("node", o.Node)
 		}
 	}
 	return nil

@@ -144,7 +144,7 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 	if err != nil {
 		return resource.Effect{}, err
 	}
-	version := resource.Version{Change: s.ResourceVersion, Time: a.Time, Actor: a.Actor, Spec: d.Spec}
+	version := resource.Version{Change: s.ResourceVersion, Time: a.Time, Actor: a.Actor, Service: a.Service, Spec: d.Spec}
 	if !known {
 		created := resource.Resource{
 			Kind: d.Kind, Name: d.Name, ID: s.newResourceID(d.Name, a.Salt), Versions: []resource.Version{version},
@@ -205,6 +205,10 @@ func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err
 		return was, known, errs.New(errs.Invalid, "cannot rename topic %s: its name is stored in its events", d.PreviousName).With("field", "was")
 	}
 	s.Resources.Delete(ref{d.Kind, d.PreviousName}.key())
+	if s.Feature >= FeatureDeclaredTypes { // an older member would not record it
+		kept := old.FormerNames[max(0, len(old.FormerNames)-maxVersions+1):]
+		old.FormerNames = append(slices.Clone(kept), old.Name)
+	}
 	return old, true, nil
 }
 

@@ -40,7 +40,10 @@ func resourceBytes(r *resource.Resource) int {
 		total += itemOverhead + len(service)
 	}
 	for i := range r.Versions {
-		total += itemOverhead + len(r.Versions[i].Spec) + len(r.Versions[i].Actor)
+		total += itemOverhead + len(r.Versions[i].Spec) + len(r.Versions[i].Actor) + len(r.Versions[i].Service)
+	}
+	for _, name := range r.FormerNames {
+		total += itemOverhead + len(name)
 	}
 	return total
 }

@@ -35,6 +35,8 @@ func (srv *Server) streamsOf(service string) []grpc.StreamDesc {
 	switch service {
 	case gestav1.Subscriptions_ServiceDesc.ServiceName:
 		return []grpc.StreamDesc{{StreamName: "Consume", ClientStreams: true, ServerStreams: true, Handler: srv.consume}}
+	case gestav1.Builds_ServiceDesc.ServiceName:
+		return []grpc.StreamDesc{{StreamName: "StartBuild", ServerStreams: true, Handler: srv.startBuild}}
 	case gestav1.Queries_ServiceDesc.ServiceName:
 		return []grpc.StreamDesc{{StreamName: "Query", ServerStreams: true, Handler: srv.query}}
 	}

@@ -38,6 +38,7 @@ var requiredPermissions = map[string]authz.Action{
 	gestav1.Entities_Delete_FullMethodName:        authz.Execute,
 	gestav1.Entities_State_FullMethodName:         authz.Read,
 	gestav1.Queries_Query_FullMethodName:          authz.Discover,
+	gestav1.Builds_StartBuild_FullMethodName:      authz.Discover,
 	gestav1.Runtime_Attach_FullMethodName:         authz.Serve,
 	gestav1.Subscriptions_Consume_FullMethodName:  authz.Consume,
 }

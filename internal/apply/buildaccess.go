@@ -1,0 +1,150 @@
+package apply
+
+import (
+	"context"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// A start needs the permissions of Attach and of ApplyResources, with three exceptions:
+//
+//   - The permission to serve a kind covers the creation of its topic and the record of its types.
+//   - A definition of a view that is already in use needs only the permission to query it.
+//   - In a dry run, the permission to read a topic covers its kind, views and constraints.
+
+// authorizeDeclaration checks the permissions that do not depend on the completed resources. It precedes the checks
+// whose errors describe the cluster.
+func (p *buildPlan) authorizeDeclaration(ctx context.Context) error {
+	if err := p.authorizeKinds(ctx); err != nil {
+		return err
+	}
+	for _, d := range p.files {
+		isIgnored := !isView(d) && !p.appliesShared()
+		mayExist := isView(d) && slices.ContainsFunc(p.definitionsOf(d.Name), func(r resource.Resource) bool {
+			return topicOf(&r) == resource.ViewTopic(d.Kind, d.Spec) && p.mayUse(ctx, &r)
+		})
+		if isIgnored || mayExist {
+			continue
+		}
+		if err := p.authorizeDefinition(ctx, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *buildPlan) authorizeKinds(ctx context.Context) error {
+	caller := admin.CallerOf(ctx)
+	switch {
+	case p.dryRun:
+		for _, k := range p.kinds() {
+			if err := p.server.permissions.access.Authorize(caller, authz.Read, []byte(k.Name)); err != nil {
+				return err
+			}
+		}
+	case p.declaration.GetServes():
+		return p.Runtime.AuthorizeHandler(caller, p.hello)
+	}
+	return nil
+}
+
+// authorizeStored checks the permissions for the stored resources that the build uses or replaces.
+func (p *buildPlan) authorizeStored(ctx context.Context) error {
+	for _, d := range p.resources {
+		if isView(d) {
+			if err := p.authorizeTable(ctx, d); err != nil {
+				return err
+			}
+			continue
+		}
+		for _, name := range []string{d.Name, d.PreviousName} {
+			if r, exists := p.server.store.Resource(d.Kind, name); exists {
+				if err := p.authorizeReplacement(ctx, &r); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// authorizeTable returns an error unless the caller may use or create a definition of a view. Reviving an unused one
+// counts as creating it, because a later one may have hidden a column.
+func (p *buildPlan) authorizeTable(ctx context.Context, d *resource.Declaration) error {
+	r, exists := p.server.store.Resource(d.Kind, d.Name)
+	if exists && p.mayUse(ctx, &r) {
+		return nil
+	}
+	if err := p.authorizeDefinition(ctx, d); err != nil {
+		return err
+	}
+	if exists && !r.IsUnusedView() {
+		return nil
+	}
+	for _, other := range p.definitionsOf(d.Name) { // their clients may read this definition in the future
+		if err := p.authorizeReplacement(ctx, &other); err != nil {
+			return err
+		}
+	}
+	creation := &plan{changes: []*change{{Declaration: d}}}
+	return p.server.checkers[d.Kind].(*viewChecker).authorizeExposed(ctx, creation)
+}
+
+// authorizeDefinition returns an error unless the caller may apply a resource.
+func (p *buildPlan) authorizeDefinition(ctx context.Context, d *resource.Declaration) error {
+	topic := resource.ManagedTopic(d.Kind, d.Spec)
+	if p.mayRehearse(ctx, topic) {
+		return nil
+	}
+	// The gateway has not checked ManageResources, so authorizeSpec alone would not record a denial in permissive mode.
+	action := authz.ManageViews
+	if topic == "" {
+		action = authz.Admin
+	}
+	err := p.server.permissions.access.Authorize(admin.CallerOf(ctx), action, []byte(topic))
+	if err == nil {
+		err = p.server.permissions.authorizeSpec(ctx, d.Kind, d.Spec)
+	}
+	if errs.CodeOf(err) != errs.Forbidden {
+		return err
+	}
+	denial := *errs.As(err)
+	denial.Message = "cannot apply " + describeResource(d.Kind, d.Name) + ": " + denial.Message
+	if !p.declaration.GetServes() {
+		denial.Message += "; the permission to query the view is enough once this build's handlers have started"
+	}
+	return &denial
+}
+
+func (p *buildPlan) authorizeReplacement(ctx context.Context, r *resource.Resource) error {
+	if p.mayRehearse(ctx, topicOf(r)) {
+		return nil
+	}
+	return p.server.permissions.authorizeStored(ctx, r, r.Version())
+}
+
+// mayUse reports whether a view is in use, and the caller may query it.
+func (p *buildPlan) mayUse(ctx context.Context, view *resource.Resource) bool {
+	mayQuery := p.isAllowed(ctx, authz.Read, topicOf(view)) || p.isAllowed(ctx, authz.Query, resource.PlainViewName(view.Name))
+	return mayQuery && !view.IsUnusedView()
+}
+
+func (p *buildPlan) mayRehearse(ctx context.Context, topic string) bool {
+	return p.dryRun && topic != "" && p.isAllowed(ctx, authz.Read, topic)
+}
+
+// maySeeTypes reports whether a finding may name the fields of a topic's types.
+func (p *buildPlan) maySeeTypes(ctx context.Context, topic string) bool {
+	return p.isAllowed(ctx, authz.Describe, topic)
+}
+
+func (p *buildPlan) isAllowed(ctx context.Context, action authz.Action, target string) bool {
+	return p.server.permissions.access.IsAllowed(admin.CallerOf(ctx), action, []byte(target))
+}
+
+// topicOf returns the topic of a view or a constraint, and "" for other kinds.
+func topicOf(r *resource.Resource) string { return resource.ManagedTopic(r.Kind, r.Version().Spec) }

@@ -1,0 +1,123 @@
+package apply
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// All builds share the resources other than views. The history of a resource orders its definitions, so that the restart
+// of an old replica cannot undo what a newer build has applied.
+
+// earlierDefinition is a definition in a build's files that is an earlier version of a resource.
+type earlierDefinition struct {
+	*resource.Declaration
+	current resource.Resource
+	version uint64
+}
+
+// selectChanges finds the resources to store, and removes the replaced definitions from the plan.
+func (p *buildPlan) selectChanges(ctx context.Context) error {
+	var used []*resource.Declaration
+	var skipped []*earlierDefinition
+	for _, d := range p.resources {
+		r, exists := p.server.store.Resource(d.Kind, d.Name)
+		if exists && bytes.Equal(r.Version().Spec, d.Spec) {
+			used = append(used, d)
+		} else if old := p.findReplaced(d); old != nil {
+			skipped = append(skipped, old)
+		} else {
+			used = append(used, d)
+			p.changed = append(p.changed, d)
+		}
+	}
+	p.resources = used
+	for _, old := range skipped {
+		p.notices = append(p.notices, p.describeSkipped(ctx, old))
+	}
+	return nil
+}
+
+// findReplaced looks up a definition in the history of its resource, which may have been renamed since. It returns nil if
+// the definition is new. During development, every definition is.
+func (p *buildPlan) findReplaced(d *resource.Declaration) *earlierDefinition {
+	if p.Refold || isView(d) {
+		return nil
+	}
+	r, exists := p.server.store.Resource(d.Kind, d.Name)
+	if !exists {
+		all, _, _ := p.server.store.Resources(d.Kind)
+		i := slices.IndexFunc(all, func(r resource.Resource) bool { return slices.Contains(r.FormerNames, d.Name) })
+		if i < 0 {
+			return nil
+		}
+		r = all[i]
+	}
+	for _, v := range slices.Backward(r.Versions) {
+		if bytes.Equal(v.Spec, d.Spec) {
+			return &earlierDefinition{Declaration: d, current: r, version: v.Change}
+		}
+	}
+	return nil
+}
+
+// describeSkipped returns the finding for a replaced definition. It fails a rehearsal if a rollback is the remedy.
+func (p *buildPlan) describeSkipped(ctx context.Context, old *earlierDefinition) *gestav1.BuildFinding {
+	name := describeResource(old.Kind, old.Name)
+	f := &gestav1.BuildFinding{Type: findingSkipped}
+	if old.current.Name != old.Name {
+		f.Subject = fmt.Sprintf("%s is skipped, because it was renamed to %s", name, old.current.Name)
+		f.Remedy = "to restore the name, run gesta apply on this definition with was: " + old.current.Name
+		return f
+	}
+	f.Subject = fmt.Sprintf("%s is skipped, because version %d has replaced the build's definition",
+		name, old.current.Version().Change)
+	command := fmt.Sprintf("gesta rollback %s %d", name, old.version)
+	f.Fails = p.dryRun && p.canRollBack(ctx, old)
+	if f.Fails {
+		f.Remedy = "copy the current definition into the build's resources, or restore the build's with: " + command
+	} else {
+		f.Remedy = "to restore it once no build or stored event needs the current one, run: " + command
+	}
+	return f
+}
+
+// canRollBack reports whether a replaced definition fits the running builds and the stored events.
+func (p *buildPlan) canRollBack(ctx context.Context, old *earlierDefinition) bool {
+	restored := []*resource.Declaration{old.Declaration}
+	for _, f := range p.server.buildFindings(p.hello.Service, slices.Concat(p.resources, restored), p.kinds()) {
+		if f.Fails && f.Kind == old.Kind && f.Name == old.Name {
+			return false
+		}
+	}
+	_, err := p.server.validate(ctx, restored, applyOptions{dryRun: true, started: true})
+	return !isRefusal(err)
+}
+
+// findAbandoned finds, during development, the constraints of the build's kinds that an earlier start of the service has
+// applied and that the build no longer declares. Otherwise they stay, because the build may be an old replica.
+func (p *buildPlan) findAbandoned(ctx context.Context) error {
+	if !p.Refold || !p.appliesShared() {
+		return nil
+	}
+	all, _, _ := p.server.store.Resources(resource.KindUnique)
+	for _, r := range all {
+		isDeclared := slices.ContainsFunc(p.files, func(d *resource.Declaration) bool {
+			return d.Kind == r.Kind && (d.Name == r.Name || d.PreviousName == r.Name)
+		})
+		if isDeclared || r.Version().Service != p.hello.Service || p.kind(topicOf(&r)) == nil {
+			continue
+		}
+		if err := p.authorizeReplacement(ctx, &r); err != nil {
+			return err
+		}
+		p.abandoned = append(p.abandoned, r.Name)
+		p.note(fmt.Sprintf("unique %s is deleted, because the build no longer declares it; "+
+			"without --refold, that requires gesta delete unique %[1]s", r.Name))
+	}
+	return nil
+}
