@@ -22,6 +22,8 @@ type Config struct {
 	// EveryState reports whether a commit may store a snapshot with each of its events, which all nodes must support.
 	// nil means false.
 	EveryState func() bool
+	// TopicCreated returns when a kind's topic was created. It may be nil.
+	TopicCreated func(kind string) time.Time
 	// Refold makes an edit of a fold take effect when its handler attaches, for development on a single node. Snapshots are
 	// ignored where the history is complete, and each handler takes over its kinds, even if it cannot read all events.
 	Refold bool

@@ -25,6 +25,7 @@ type versionIndex struct {
 
 // topicVersions holds the event versions of one topic. mu is held while the topic is scanned.
 type topicVersions struct {
+	created   time.Time // of the topic; immutable
 	mu        longlock.Mutex
 	seen      map[eventVersion]bool // true if a handler produced such an event
 	scannedTo string                // the position up to which the topic has been scanned
@@ -36,16 +37,16 @@ type eventVersion struct {
 	version uint32
 }
 
-// forKind returns the cached versions of a kind's topic, and creates an empty set if there is none.
-func (v *versionIndex) forKind(kind string) *topicVersions {
+// forKind returns the cached versions of a kind's topic. They start empty, and again if the topic is recreated.
+func (v *versionIndex) forKind(kind string, created time.Time) *topicVersions {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.kinds == nil {
 		v.kinds = map[string]*topicVersions{}
 	}
 	t := v.kinds[kind]
-	if t == nil {
-		t = &topicVersions{seen: map[eventVersion]bool{}}
+	if t == nil || !t.created.Equal(created) {
+		t = &topicVersions{created: created, seen: map[eventVersion]bool{}}
 		v.kinds[kind] = t
 	}
 	return t
@@ -63,7 +64,11 @@ func (t *topicVersions) add(typ []byte, v uint32, e []byte) {
 // findUnreadable scans the topic of kind k, and returns the event versions that its handler cannot read: those that
 // handlers produced, and those that were appended directly.
 func (d *Dispatcher) findUnreadable(ctx context.Context, k *KindConfig) (missing, appendedDirectly []eventVersion, err error) {
-	topic := d.versions.forKind(k.Name)
+	var created time.Time
+	if d.cfg.TopicCreated != nil {
+		created = d.cfg.TopicCreated(k.Name)
+	}
+	topic := d.versions.forKind(k.Name, created)
 	topic.mu.Lock()
 	defer topic.mu.Unlock()
 	upTo, err := d.log.Versions(ctx, k.Name, topic.scannedTo, topic.add)

@@ -88,6 +88,12 @@ func (l *entityLog) Prepare(ctx context.Context, kind string) error {
 	return err
 }
 
+// topicCreated returns when a topic was created, or the zero time if it does not exist.
+func (l *entityLog) topicCreated(name string) time.Time {
+	topic, _ := l.topics.catalog.Topic([]byte(name))
+	return topic.Created
+}
+
 // versionScanTimeout limits the duration of one call to Versions.
 const versionScanTimeout = 10 * time.Second
 

@@ -91,7 +91,7 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 		Constraints: o.Constraints,
 		Limits:      *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
 		PendingCommands: o.PendingCommands, PendingFields: o.PendingFields, SampleEvents: log.sampleEvents, Refold: o.Refold,
-		Descriptors: o.Descriptors, Resources: o.Resources,
+		Descriptors: o.Descriptors, Resources: o.Resources, TopicCreated: log.topicCreated,
 	}
 	if er.clustered() {
 		c.ServedRemotely, c.Redispatch = er.servedRemotely, er.redispatch
