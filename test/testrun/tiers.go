@@ -50,6 +50,7 @@ var table = []row{
 	// Tests of the docs, examples, old releases, external servers and tools, which the quick tier does not compile.
 	{"./bench/...", none, integration, raceAll},
 	{"./test/apps/...", none, integration, raceAll},
+	{"./test/builds", none, integration, raceAll},
 	{"./test/projection", none, integration, raceAll},
 	{"./test/rotation", none, integration, raceAll},
 	{"./test/stalls", none, integration, raceAll},

@@ -1,0 +1,246 @@
+package builds
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
+)
+
+func TestStartAndRestart(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		b := first(emailView, exactEmail)
+		expectNoChange(t, n, func() { expectRehearsal(t, n, b, "") })
+		p := b.start(t, n)
+		expectMessage(t, p.warnings, "")
+		must(t, p.change("ann", "a"))
+		p.expectDuplicate("bob", "a")
+		p.expectRows(n, fresh, "email:a")
+		stop(p, n)
+		n.Crash()
+		n.Start()
+		expectNoChange(t, n, func() {
+			for _, again := range []build{b, b.asWebTier()} {
+				restarted := again.start(t, n)
+				expectMessage(t, restarted.warnings, "")
+				restarted.expectRows(n, stale, "email:a")
+			}
+		})
+	})
+}
+
+func TestRefusalsChangeNothing(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		expectRefusal(t, n, first(nickView), errs.Invalid, "nick")
+		expectRefusal(t, n, first(exactEmail, "{kind: topic, name: user, writers: any}"), errs.Invalid, "writers: handler")
+		p := first(emailView, exactEmail).start(t, n)
+		must(t, p.change("ann", "a"))
+
+		otherService, otherEvent, unnamed := second(nickView), second(nickView), second(nickView)
+		otherService.service = "shop"
+		otherEvent.event = "Moved"
+		unnamed.service = ""
+		sameVersion := second(nickView).withState(1, "email", "nick")
+		pinned := strings.Replace(nickView, "columns", "state_version: 1, columns", 1)
+		for _, c := range []struct {
+			build
+			code errs.Code
+			text string
+		}{
+			{sameVersion, errs.Invalid, "set the state version to 2"},
+			{sameVersion.asWebTier(), errs.Invalid, "set the state version to 2"},
+			{second(nickView).withState(2, "nick"), errs.Invalid, "unique email"},
+			{second(nickView, "{kind: unique, name: nick, topic: user, value: state.nick}"), errs.Invalid, "unique nick"},
+			{second(nickView, "{kind: veiw}"), errs.Invalid, "app.yaml:3"},
+			{second(pinned), errs.Invalid, "remove state_version"},
+			{second(nickView, "{kind: topic, name: user, keep: {state: user/1}}"), errs.Unsupported, "compacted"},
+			{otherService, errs.Exists, "club"},
+			{otherEvent, errs.Unsupported, "Changed"},
+			{unnamed, errs.Invalid, "service"},
+		} {
+			expectRefusal(t, n, c.build, c.code, c.text)
+		}
+		must(t, p.change("bob", "b"))
+		p.expectRows(n, fresh, "email:a", "email:b")
+	})
+}
+
+func TestOwnMigrationMakesEventsReadable(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		p := first().start(t, n)
+		must(t, p.change("ann", "a"))
+		stop(p, n)
+		b := second(nickView, "{kind: schema, name: moved, topic: user, type: Moved, aliases: [Changed], versions: {0: {json: {}}}}")
+		b.event = "Moved"
+		b.start(t, n).expectRows(n, stale, "nick:a")
+	})
+}
+
+func TestRestartOnlyLogsFindings(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		first(emailView).start(t, n)
+		apply(t, n, "{kind: ownership, name: person, topics: [{topic: user, owners: [data.author]}]}")
+		expectMessage(t, first(emailView).start(t, n).warnings, "ownership person")
+		expectRefusal(t, n, first(emailView, exactEmail), errs.Invalid, "ownership person")
+	})
+}
+
+func TestOldReplicaCannotRevertAConstraint(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		old := first(exactEmail)
+		must(t, old.start(t, n).change("ann", "a"))
+		first(foldedEmail).start(t, n)
+		expectNoChange(t, n, func() {
+			p := old.start(t, n)
+			expectMessage(t, p.warnings, "gesta rollback unique email 1")
+			p.expectDuplicate("bob", "A")
+		})
+		expectRehearsal(t, n, old, "gesta rollback unique email 1")
+		_, _, err := n.Client().RollbackResource(t.Context(), "unique", "email", 1)
+		must(t, err)
+		expectRehearsal(t, n, old, "")
+		must(t, old.start(t, n).change("bob", "A"))
+
+		renamed := first("{kind: unique, name: address, was: email, topic: user, value: state.email.upper()}")
+		expectMessage(t, renamed.start(t, n).warnings, "share a value")
+		expectNoChange(t, n, func() {
+			expectMessage(t, old.start(t, n).warnings, "renamed to address")
+			renamed.start(t, n)
+		})
+	})
+}
+
+func TestRehearsalDemandsNoHarmfulRollback(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		old := first(exactEmail)
+		old.start(t, n)
+		either := "{kind: unique, name: email, topic: user, value: 'has(state.mail) ? state.mail : state.email'}"
+		first(either).withState(2, "mail").start(t, n)
+		expectRehearsal(t, n, old, "")
+	})
+}
+
+func TestWebTierAppliesOnlyViews(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		web := first(emailView, exactEmail).asWebTier().start(t, n)
+		p := first().withState(1, "email", "nick").start(t, n)
+		must(t, p.change("ann", "a"))
+		must(t, p.change("bob", "a"))
+		web.expectRows(n, fresh, "email:a", "email:a")
+	})
+}
+
+func TestExistingTopicKeepsItsWriters(t *testing.T) {
+	const topic = "{kind: topic, name: user, partitions: 1}"
+	for _, exists := range []bool{false, true} {
+		onNode(t, func(t *testing.T, n *testcluster.Node) {
+			if exists {
+				apply(t, n, topic)
+			}
+			first(topic).start(t, n)
+			expectNoChange(t, n, func() {
+				first(topic).start(t, n)
+				first().start(t, n)
+			})
+			if reserved := n.Host().Meta().Reserved([]byte("user")); reserved == exists {
+				t.Errorf("reserved = %v for a topic with exists = %v", reserved, exists)
+			}
+		})
+	}
+}
+
+func TestOnlyNewStallsFailAStart(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		p := first().start(t, n)
+		must(t, p.change("ann", "a"))
+		stop(p, n)
+
+		web := second(nickView).asWebTier().connect(t, n)
+		must(t, web.apply(nil))
+		expectError(t, web.awaitReady(), errs.Invalid, "view users")
+		expectMessage(t, web.waits, "view users")
+
+		b := first("{kind: unique, name: number, topic: user, value: int(state.email)}")
+		p = b.connect(t, n)
+		must(t, p.apply(nil))
+		p.attach()
+		expectError(t, p.awaitReady(), errs.Invalid, "unique number is stalled")
+		expectMessage(t, b.start(t, n).warnings, "unique number is stalled")
+	})
+}
+
+func TestResumeRecreatesOnlyTables(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		p := first(emailView, exactEmail).start(t, n)
+		must(t, p.change("ann", "a"))
+		must(t, n.Client().DeleteResource(t.Context(), "unique", "email"))
+		must(t, n.Client().DeleteResource(t.Context(), "view", p.tables, client.Force()))
+		expectError(t, p.awaitReady(), errs.Unavailable, "deleted")
+		p = p.resume(n)
+		must(t, p.change("bob", "a"))
+		p.expectRows(n, fresh, "email:a", "email:a")
+
+		for tables, text := range map[string]string{"users": "malformed", "users@0123456789ab": "restart the process"} {
+			expectError(t, p.connect(t, n).apply(&tables), errs.Invalid, text)
+		}
+	})
+}
+
+func TestShutdownEndsOpenCalls(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		p := first(emailView).asWebTier().start(t, n)
+		n.Stop()
+		expectError(t, p.awaitReady(), errs.Unavailable, "shutting down")
+	})
+}
+
+func TestRefoldAllowsEveryEdit(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.NewNode(t, testcluster.DefaultConfig(t), nodeOptions...)
+		n.Config.Refold = true
+		n.Start()
+		must(t, first().start(t, n).change("ann", "a"))
+		apply(t, n, "{kind: unique, name: by-operator, topic: user, value: key}")
+		const uniqueNick = "{kind: unique, name: nick, topic: user, value: state.nick}"
+		for range 2 { // the earlier processes keep running
+			p := first(emailView, foldedEmail).start(t, n)
+			p.expectDuplicate("bob", "A")
+			p = first(emailView, exactEmail).start(t, n)
+			must(t, p.change("bob", "A"))
+			p = first(nickView, uniqueNick).withState(1, "nick").start(t, n)
+			p.expectRows(n, stale, "nick:a", "nick:A")
+			p.expectDuplicate("bob", "a")
+			must(t, p.change("bob", "b"))
+			first(emailView).start(t, n).expectRows(n, stale, "email:a", "email:b")
+		}
+		if all, _, _ := n.Host().Meta().Resources("unique"); len(all) != 1 || all[0].Name != "by-operator" {
+			t.Errorf("got the constraints %v, want only by-operator", all)
+		}
+	})
+}
+
+func TestOnlyAStartAdoptsItsFeatureLevel(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		n := testcluster.StartNode(t, node.WithFeatureLevel(meta.FeatureDeployments))
+		apply(t, n, "{kind: topic, name: other}")
+		expectRefusal(t, n, first(exactEmail), errs.Unsupported, "supports only level 9")
+		expectNoChange(t, n, func() {
+			n.Stop()
+			n.Options = nil
+			n.Start()
+			n.Await("the upgrade is recorded", func() bool {
+				return n.Host().Meta().SupportedFeatureLevel() == meta.MaxFeatureLevel
+			})
+			expectRehearsal(t, n, first(exactEmail), "")
+		})
+		expectRefusal(t, n, first(emailView), errs.Unsupported, "Options.Views")
+		expectMessage(t, first(exactEmail).start(t, n).warnings, "from 3 to 10")
+		if level := n.Host().FeatureLevel(); level != meta.FeatureDeclaredTypes {
+			t.Errorf("the feature level is %d, want %d", level, meta.FeatureDeclaredTypes)
+		}
+	})
+}
