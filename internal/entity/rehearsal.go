@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/schema"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 )
 
 // A rehearsal runs a build that is not attached. These calls only read the log and the directory. They bypass the core,
@@ -42,7 +43,11 @@ func (d *Dispatcher) CheckBuild(ctx context.Context, q *gestav1.CheckBuildReques
 	if err != nil {
 		return nil, err
 	}
-	k, err := d.readDeclaration(q.Kind, q.Declaration, types)
+	declaration := q.Declaration
+	if q.Started && declaration != nil { // as in ReadHello
+		declaration = declared.WithFields(declaration)
+	}
+	k, err := d.readDeclaration(q.Kind, declaration, types)
 	if err != nil {
 		return nil, err
 	}
