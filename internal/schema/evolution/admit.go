@@ -117,7 +117,7 @@ func (r *Record) checkSlot(s slot, q Request) *gestav1.BuildFinding {
 		}
 		return &gestav1.BuildFinding{
 			Type: FindingStateType, Fails: true,
-			Subject: fmt.Sprintf("another build has used state version %d, and %s now %s",
+			Subject: fmt.Sprintf("another build has used state version %d, but in this one, %s %s",
 				q.Kind.StateVersion, changed, Summarize(changes, declared.Difference.Change)),
 			Remedy: fmt.Sprintf("set the state version to %d", r.freeVersion("", q)),
 		}
