@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -33,6 +34,7 @@ type build struct {
 	sends          []string
 	webTier        bool
 	token          string
+	delay          time.Duration // of each task, in virtual time
 }
 
 func first(resources ...string) build {
@@ -55,6 +57,11 @@ func (b build) asWebTier() build {
 
 func (b build) withToken(token string) build {
 	b.token = token
+	return b
+}
+
+func (b build) slowly() build {
+	b.delay = 2 * time.Second
 	return b
 }
 
@@ -125,7 +132,7 @@ type process struct {
 	t    *testing.T
 	ctx  context.Context
 	kill context.CancelFunc
-	conn *grpc.ClientConn
+	conn grpc.ClientConnInterface
 
 	call            gestav1.Builds_StartBuildClient
 	tables          string
@@ -189,7 +196,7 @@ func (p *process) attach() {
 	stream, err := gestav1.NewRuntimeClient(p.conn).Attach(p.ctx)
 	must(p.t, err)
 	d := p.declaration()
-	hello := &gestav1.Hello{Protocol: 1, Service: d.Service, Build: d.Build, Kinds: d.Kinds, Started: true}
+	hello := &gestav1.Hello{Protocol: 1, Service: d.Service, Build: d.Build, Kinds: d.Kinds, Started: p.call != nil}
 	must(p.t, stream.Send(&gestav1.HandlerFrame{Hello: hello}))
 	_, err = stream.Recv()
 	must(p.t, err)
@@ -197,6 +204,10 @@ func (p *process) attach() {
 		sessions := map[uint64]*gestav1.EntityState{}
 		for frame, err := stream.Recv(); err == nil; frame, err = stream.Recv() {
 			for _, task := range frame.Tasks {
+				select {
+				case <-time.After(p.delay):
+				case <-p.ctx.Done():
+				}
 				results := []*gestav1.Result{p.result(task, sessions)}
 				_ = stream.Send(&gestav1.HandlerFrame{Results: results, Credit: uint32(max(1, len(task.Commands)))})
 			}

@@ -80,7 +80,7 @@ func TestReadyCoversEveryLiveNode(t *testing.T) {
 	onCluster(t, func(t *testing.T, c *testcluster.Cluster) {
 		old := first(emailView).start(t, c.Node("n1"))
 		must(t, old.change("ann", "a"))
-		next := second(nickView).start(t, c.Node("n2"))
+		next := second(nickView).slowly().start(t, c.Node("n2"))
 		for _, n := range c.Running() {
 			next.expectRows(n, stale, "nick:a")
 		}
@@ -88,11 +88,11 @@ func TestReadyCoversEveryLiveNode(t *testing.T) {
 		c.Crash("n3")
 		c.Settle()
 		must(t, next.change("bob", "b"))
-		rolledBack := first(emailView, exactEmail).start(t, c.Node("n1"))
+		rolledBack := first(emailView).slowly().start(t, c.Node("n1"))
 		expectMessage(t, rolledBack.warnings, "")
 		for _, n := range c.Running() {
 			rolledBack.expectRows(n, stale, "email:a", "email:b")
 		}
-		rolledBack.expectDuplicate("eve", "a")
+		second(exactEmail).start(t, c.Node("n2")).expectDuplicate("eve", "a")
 	})
 }

@@ -58,6 +58,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 			{second(nickView, "{kind: veiw}"), errs.Invalid, "app.yaml:3"},
 			{second(pinned), errs.Invalid, "remove state_version"},
 			{second(nickView, "{kind: topic, name: user, keep: {state: user/1}}"), errs.Unsupported, "compacted"},
+			{second().withState(2, strings.Repeat("n", 64<<10)), errs.Invalid, "the schema of the state"},
 			{otherService, errs.Exists, "club"},
 			{otherEvent, errs.Unsupported, "Changed"},
 			{unnamed, errs.Invalid, "service"},
@@ -242,5 +243,30 @@ func TestOnlyAStartAdoptsItsFeatureLevel(t *testing.T) {
 		if level := n.Host().FeatureLevel(); level != meta.FeatureDeclaredTypes {
 			t.Errorf("the feature level is %d, want %d", level, meta.FeatureDeclaredTypes)
 		}
+	})
+}
+
+func TestAdoptionLeavesThePlainView(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		apply(t, n, "{kind: view, name: users, topic: user, columns: {value: data.email}}")
+		old := first().connect(t, n)
+		old.attach()
+		must(t, old.change("ann", "a"))
+		first(emailView).start(t, n).expectRows(n, stale, "email:a")
+		old.expectRows(n, fresh, "a")
+	})
+}
+
+func TestStartWithinAnEmbeddingProgram(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		enforce(t, n)
+		direct := n.Connect()
+		defer direct.Close()
+		p := first(emailView, exactEmail).connect(t, n)
+		p.conn = direct
+		must(t, p.apply(nil))
+		p.finish()
+		must(t, p.change("ann", "a"))
+		p.expectDuplicate("bob", "a")
 	})
 }
