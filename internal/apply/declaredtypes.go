@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"slices"
+	"sync"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -108,12 +109,29 @@ func buildTypes(shared *exprcheck.Catalog) func(*resource.Declaration) *exprchec
 // deriveColumns returns a started build's resources with the types of all columns.
 func (tc *typeChecker) deriveColumns(all []*resource.Declaration, kinds []*decltypes.Kind) ([]*resource.Declaration, error) {
 	typesOf := buildTypes(tc.typesWith(all, kinds, true))
+	startedViews := sync.OnceValue(tc.startedViews)
 	return deriveEach(all, func(d *resource.Declaration) (*resource.Declaration, resource.Problems) {
-		if d.Kind == resource.KindView { // a plain view of the same name is unrelated
+		v, isView := d.Body.(*resource.View)
+		switch {
+		case !isView:
+			return typesOf(d).DeriveColumns(d, tc.storedVersions(d))
+		case slices.ContainsFunc(kinds, func(k *decltypes.Kind) bool { return k.Name == v.Topic }):
 			return typesOf(d).DeriveColumns(d, nil)
 		}
-		return typesOf(d).DeriveColumns(d, tc.storedVersions(d))
+		// A restart must not depend on the types that another service declares at that moment.
+		return typesOf(d).DeriveColumns(d, startedViews()[d.Name])
 	})
+}
+
+// startedViews returns the stored definitions of started builds' views, by their plain names.
+func (tc *typeChecker) startedViews() map[string][]*resource.Declaration {
+	views := map[string][]*resource.Declaration{}
+	for _, d := range tc.storedResources(nil, resource.KindView) {
+		if plain := resource.PlainViewName(d.Name); plain != d.Name {
+			views[plain] = append(views[plain], d)
+		}
+	}
+	return views
 }
 
 // deriveListedColumns returns the resources of an apply with the types of the columns that are written as a list.

@@ -90,6 +90,9 @@ func TestStoredColumnsKeepTheirTypes(t *testing.T) {
 	if got := derive(t, NewCatalog(nil), parse(t, `view columns: [net]`), stored); got != "decimal" {
 		t.Errorf("without a handler: got %q, want the stored type", got)
 	}
+	if got := derive(t, NewCatalog(nil), parse(t, `view columns: [net]`), parse(t, `view columns: {net: data.net}`)); got != "refused" {
+		t.Errorf("without any type: got %q, want a refusal", got)
+	}
 }
 
 func TestProtobuf(t *testing.T) {
