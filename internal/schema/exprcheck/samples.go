@@ -44,7 +44,7 @@ func CheckSamples(d *resource.Declaration, topics func() []string, sample Sample
 	sampled.onlyMisusedText = true
 	for _, f := range sampled.check() {
 		f.Fails = false
-		f.Cause += ", judging by the latest data"
+		f.Cause += ", according to the latest data"
 		findings = append(findings, f)
 	}
 	return findings
