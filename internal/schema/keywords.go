@@ -136,7 +136,7 @@ func (l *linter) ineffective(path string, object map[string]any) {
 		}
 	}
 	if format, is := object["format"].(string); is && !slices.Contains(formats, format) {
-		l.report(memberPath(path, "format"), format, fmt.Sprintf("is %.60q, which is an unknown format and has no effect", format), formats)
+		l.report(memberPath(path, "format"), format, fmt.Sprintf("is %.60q, which is an unknown format and has no effect on validation", format), formats)
 	}
 	if _, refers := object["$ref"]; !refers || l.draft >= 2019 {
 		return

@@ -16,7 +16,7 @@ func TestIgnoredKeywordsAreNoted(t *testing.T) {
 	}
 	want := []string{
 		"version 0: requried is not a JSON Schema keyword and has no effect; did you mean required?",
-		`version 0: format is "path", which is an unknown format and has no effect`,
+		`version 0: format is "path", which is an unknown format and has no effect on validation`,
 	}
 	if got := c.Ignored(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
