@@ -192,7 +192,7 @@ func (tc *typeChecker) buildFindings(
 	for _, k := range kinds {
 		findings = append(findings, findingsOn(types, k.Name, stored)...)
 	}
-	return findings
+	return append(findings, tc.brokenViews(all)...)
 }
 
 func isStartedView(d *resource.Declaration) bool {

@@ -176,3 +176,44 @@ func TestAmountsInStrings(t *testing.T) {
 		}
 	})
 }
+
+func TestMigrationMustNotBreakTheViewOfARunningBuild(t *testing.T) {
+	const view = "{kind: view, name: items, topic: item, columns: [owner: '%s']}\n---\n"
+	const schema = "{kind: schema, name: saved, topic: item, type: Saved, versions: {0: {json: {}}, 1: {json: {}, %s}}}"
+	const bothNames, migration = "has(data.by) ? data.by : data.author", "migrate: {set: {author: data.by}, drop: [by]}"
+	before, after := itemKindWith("email", "by"), itemKindWith("email", "by", "author")
+	declare := func(k *gestav1.EntityKind, resources string) *gestav1.BuildDeclaration {
+		files := []*gestav1.ResourceFile{{Text: []byte(resources)}}
+		return &gestav1.BuildDeclaration{Service: "shop", Kinds: []*gestav1.EntityKind{k}, Files: files, Serves: true}
+	}
+	for _, c := range []struct {
+		running, candidate *gestav1.BuildDeclaration
+		fails              bool
+	}{
+		{declare(before, fmt.Sprintf(view, "data.by")), declare(after, fmt.Sprintf(view+schema, "data.author", migration)), true},
+		{declare(before, fmt.Sprintf(view, "data.by")), declare(after, fmt.Sprintf(view+schema, bothNames, "")), false},
+		{declare(after, fmt.Sprintf(view, bothNames)), declare(after, fmt.Sprintf(view+schema, "data.author", migration)), false},
+	} {
+		testcluster.Run(t, func(t *testing.T) {
+			s := newTypedItems(t)
+			builds := gestav1.NewBuildsClient(testcluster.DialGRPC(t, s.node.Addr()))
+			start, err := builds.StartBuild(testcluster.Context(t), &gestav1.StartBuildRequest{Declaration: c.running})
+			s.must(err)
+			progress, err := start.Recv()
+			s.must(err)
+			s.attach(c.running.Kinds[0])
+			for !progress.Ready {
+				progress, err = start.Recv()
+				s.must(err)
+			}
+			r, err := s.db.CheckStart(t.Context(), &gestav1.CheckStartRequest{Declaration: c.candidate})
+			s.must(err)
+			if slices.ContainsFunc(r.Findings, (*gestav1.BuildFinding).GetFails) != c.fails {
+				t.Errorf("%s: got %v, want a failure: %t", c.candidate.Files[0].Text, r.Findings, c.fails)
+			}
+			if c.fails {
+				s.wantText(r.Findings, "view items")
+			}
+		})
+	}
+}

@@ -146,8 +146,8 @@ func TestMigrations(t *testing.T) {
 	c := d.catalog(t)
 	expect(t, c, "", `value [data.author, data.note]`, `owners data.author`, `owners data.by, data.author`,
 		`view types: [Stored], columns: {a: data.author}`)
-	expect(t, c, UnknownField, `value data.by`)
-	expect(t, c, VersionNotCovered, `value data.body`, `sub schema: stored, where: has(data.author)`,
+	expect(t, c, "", `value has(data.by) ? data.by : data.author`)
+	expect(t, c, VersionNotCovered, `value data.by`, `value data.body`, `sub schema: stored, where: has(data.author)`,
 		`derived schema: stored, key: data.author`)
 	expect(t, c, VersionNotCovered+"!", `owners data.by`)
 }

@@ -143,7 +143,8 @@ func (e *evaluation) member(n *filter.Syntax, of value, name string) (members va
 		typ, presence := parent.typ.Field(name)
 		child := parent.child(string(resource.Expression("").Member(name)), typ)
 		if in := e.input(parent.variable); in != nil {
-			if parent.path == parent.variable && slices.Contains(in.unset, name) {
+			relative := strings.TrimPrefix(child.path, "data.")
+			if slices.Contains(in.unset, relative) || slices.Contains(in.dropped, relative) {
 				presence = declared.Absent
 			}
 			e.reads = append(e.reads, read{term: child, node: n, parent: parent, name: name, presence: presence})

@@ -40,8 +40,9 @@ type input struct {
 	isAssumed bool
 	// isMessage is set for a build's Protobuf event, which expressions read through a schema or a descriptor set.
 	isMessage bool
-	// unset has the fields of typ that the migrations of an event do not provide.
-	unset []string
+	// unset has the required fields of typ that the migrations of an event do not provide, and dropped the paths that
+	// they remove.
+	unset, dropped []string
 }
 
 func (in *input) isSameVersion(other *input) bool {
@@ -208,6 +209,18 @@ func (t *topic) storedEvents(mentioned []string) []*input {
 	return events
 }
 
+// formsOf returns an event after its migrations, followed by its stored form if that differs. An expression may still
+// name the stored fields, since it must work both before and after the migration is applied.
+func (t *topic) formsOf(in *input) []*input {
+	latest := t.migrated(in)
+	if latest == in {
+		return []*input{in}
+	}
+	stored := *in
+	stored.isSuperseded = true
+	return []*input{latest, &stored}
+}
+
 // migrated returns the input that results from an event's aliases and migrations, which may be the same.
 func (t *topic) migrated(in *input) *input {
 	s := t.schemas[in.name]
@@ -236,6 +249,10 @@ func (t *topic) migrated(in *input) *input {
 		if presence == declared.Absent && isRequired(out.typ, name) && !slices.ContainsFunc(steps, sets) {
 			out.unset = append(out.unset, name)
 		}
+	}
+	for _, m := range steps {
+		out.dropped = slices.DeleteFunc(out.dropped, func(name string) bool { return maySet(m, name) })
+		out.dropped = append(out.dropped, m.Drop...)
 	}
 	return out
 }

@@ -138,11 +138,15 @@ func (a *analysis) eventsOf(topics []*topic, types []string, isStored bool) (all
 	a.checkEventNames(topics, mentions)
 	for _, t := range topics {
 		for _, in := range t.storedEvents(slices.Sorted(maps.Keys(mentions))) {
-			if !isStored {
-				in = t.migrated(in)
+			if !t.selects(types, in.name) {
+				continue
 			}
-			if t.selects(types, in.name) {
-				all = append(all, &delivery{analysis: a, topic: t, event: in})
+			forms := []*input{in}
+			if !isStored {
+				forms = t.formsOf(in)
+			}
+			for _, form := range forms {
+				all = append(all, &delivery{analysis: a, topic: t, event: form})
 			}
 		}
 	}
@@ -318,13 +322,7 @@ func (a *analysis) readOwnedTopic(field string, t *topic) {
 	s.addComparedEvents(mentions)
 	a.checkEventNames([]*topic{t}, mentions)
 	for _, in := range t.storedEvents(slices.Sorted(maps.Keys(mentions))) {
-		forms := []*input{t.migrated(in)}
-		if forms[0] != in {
-			stored := *in
-			stored.isSuperseded = true
-			forms = append(forms, &stored)
-		}
-		for _, form := range forms {
+		for _, form := range t.formsOf(in) {
 			d := &delivery{analysis: a, topic: t, event: form}
 			d.evaluate(field, use{role: asOwners})
 		}
