@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -86,7 +85,7 @@ func (p *buildPlan) pinView(d *resource.Declaration) (*resource.Declaration, err
 		return nil, resource.Problems{d.Problem("state_version", "of view %s is %d, but the build has version %d; "+
 			"remove state_version, which start sets", d.Name, *v.StateVersion, k.Version)}.Err()
 	}
-	return editSpec(d, func(v *resource.View) { v.StateVersion = &k.Version })
+	return resource.EditSpec(d, func(v *resource.View) { v.StateVersion = &k.Version })
 }
 
 // reserveTopic makes `writers: handler` the default for the topic of one of the build's kinds, unless that would lock
@@ -97,17 +96,7 @@ func (p *buildPlan) reserveTopic(d *resource.Declaration) (*resource.Declaration
 	if p.kind(d.Name) == nil || d.HasField("writers") || d.IsExternal() || mayHaveWriters {
 		return d, nil
 	}
-	return editSpec(d, func(t *resource.Topic) { t.Writers = resource.WritersHandler })
-}
-
-// editSpec returns a modified copy of a resource whose Go type is B. Unlike an edit of its Body, it stores no defaults.
-func editSpec[B any](d *resource.Declaration, edit func(*B)) (*resource.Declaration, error) {
-	body := new(B)
-	if err := json.Unmarshal(d.Spec, body); err != nil {
-		return nil, err
-	}
-	edit(body)
-	return d.WithBody(body)
+	return resource.EditSpec(d, func(t *resource.Topic) { t.Writers = resource.WritersHandler })
 }
 
 // missingTopics returns a topic for each of the build's kinds that would otherwise have none.

@@ -136,5 +136,15 @@ func (d *Declaration) WithBody(body any) (*Declaration, error) {
 	return &full, nil
 }
 
+// EditSpec returns a modified copy of a resource whose Go type is B. Unlike an edit of its Body, it stores no defaults.
+func EditSpec[B any](d *Declaration, edit func(*B)) (*Declaration, error) {
+	body := new(B)
+	if err := json.Unmarshal(d.Spec, body); err != nil {
+		return nil, err
+	}
+	edit(body)
+	return d.WithBody(body)
+}
+
 // File returns the name of the file that contains the resource.
 func (d *Declaration) File() string { return d.file }

@@ -2,7 +2,6 @@ package exprcheck
 
 import (
 	"cmp"
-	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
@@ -38,9 +37,9 @@ func (c *Catalog) DeriveColumns(
 	var derived *resource.Declaration
 	var err error
 	if d.Kind == resource.KindView {
-		derived, err = edited(d, x.deriveView)
+		derived, err = resource.EditSpec(d, x.deriveView)
 	} else {
-		derived, err = edited(d, func(s *resource.Subscription) { x.deriveSink(s, stored) })
+		derived, err = resource.EditSpec(d, func(s *resource.Subscription) { x.deriveSink(s, stored) })
 	}
 	if err != nil {
 		x.problems.Add(d.Problem("", "cannot be stored with its column types: %v", err))
@@ -58,16 +57,6 @@ func hasAllTypes(v *resource.View) bool {
 		}
 	}
 	return true
-}
-
-// edited returns a copy of a declaration with a change to its spec, which has no default values.
-func edited[B any](d *resource.Declaration, change func(*B)) (*resource.Declaration, error) {
-	body := new(B)
-	if err := json.Unmarshal(d.Spec, body); err != nil {
-		return nil, err
-	}
-	change(body)
-	return d.WithBody(body)
 }
 
 func (x *derivation) deriveView(v *resource.View) {
@@ -128,7 +117,7 @@ func matchStored(d *resource.Declaration, stored []*resource.Declaration) *resou
 // withTypesOf returns d with the types that it omits taken from another definition.
 func withTypesOf(d, other *resource.Declaration) (*resource.Declaration, error) {
 	if view, isView := other.Body.(*resource.View); isView {
-		return edited(d, func(v *resource.View) {
+		return resource.EditSpec(d, func(v *resource.View) {
 			for name, c := range v.Columns {
 				c.Type = cmp.Or(c.Type, view.Columns[name].Type)
 				v.Columns[name] = c
@@ -141,7 +130,7 @@ func withTypesOf(d, other *resource.Declaration) (*resource.Declaration, error) 
 			columns[name] = c
 		}
 	}
-	return edited(d, func(s *resource.Subscription) {
+	return resource.EditSpec(d, func(s *resource.Subscription) {
 		if table := sqlTable(other.Body); table != nil {
 			inherit(sqlTable(s).Upsert, table.Upsert)
 			inherit(sqlTable(s).Columns.Each, table.Columns.Each)
