@@ -274,6 +274,10 @@ func (m *model[S, C, E]) describe() *gestav1.EntityKind {
 	}
 	// Without snapshots, appendState does not check that the value of an interface can be read back.
 	k.State.Incomplete = m.state.traits.omitted != "" || m.SnapshotEvery < 0 && m.state.traits.dynamic
+	k.State.Schema = m.state.schema()
+	if reflect.TypeFor[S]().Kind() == reflect.Interface { // Fold can return another type than New
+		k.State.Schema = opaqueSchema
+	}
 	if m.Idle > 0 {
 		k.Idle = durationpb.New(m.Idle)
 	}
@@ -287,7 +291,7 @@ func (m *model[S, C, E]) describe() *gestav1.EntityKind {
 		k.Snapshots = &gestav1.SnapshotPolicy{Policy: &gestav1.SnapshotPolicy_Every{Every: uint32(m.SnapshotEvery)}}
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.commands)) {
-		c := &gestav1.CommandType{Name: name, Type: m.commands[name].name()}
+		c := &gestav1.CommandType{Name: name, Type: m.commands[name].name(), Schema: m.commands[name].schema()}
 		if fields := m.fields[name]; fields != nil {
 			c.Fields = fields.declared
 		}
@@ -310,7 +314,11 @@ func describeEvent(name string, versions map[uint32]*valueCodec) *gestav1.EventT
 	e := &gestav1.EventType{Name: name, Versions: slices.Sorted(maps.Keys(versions))}
 	e.Type = versions[slices.Max(e.Versions)].name()
 	e.Fields = map[uint32]*gestav1.CommandFields{}
+	e.Schemas = map[uint32]string{}
 	for version, codec := range versions {
+		if schema := codec.schema(); schema != "" {
+			e.Schemas[version] = schema
+		}
 		fields := commandFieldsOf(codec)
 		inheritsType := codec.name() == "" && e.Type != "" // the server would read the fields of that Protobuf message
 		if fields == nil || inheritsType {

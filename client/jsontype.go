@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"google.golang.org/protobuf/proto"
 )
@@ -18,6 +19,8 @@ type jsonType struct {
 	// marshals and unmarshals report whether the type, or a pointer to it, has its own encoding and decoding.
 	marshals, unmarshals bool
 	fields               []jsonField // of a struct, with those of embedded structs
+	// members are the fields that appear in the JSON of a struct. Unlike fields, they include exported locks.
+	members []jsonField
 	// embeddedMarshalers are the exported fields with their own encoding that a struct embeds, at any depth.
 	embeddedMarshalers []jsonField
 }
@@ -61,6 +64,8 @@ func jsonTypeOf(t reflect.Type) *jsonType {
 	if t.Kind() == reflect.Struct {
 		j.fields = flattenFields(nil, []reflect.Type{t})
 		resolveKeys(j.fields)
+		j.members = slices.DeleteFunc(slices.Clone(j.fields), func(f jsonField) bool { return f.role != fieldStored })
+		j.fields = slices.DeleteFunc(j.fields, func(f jsonField) bool { return isLock(f.Type) })
 		for _, f := range reflect.VisibleFields(t) {
 			if f.Anonymous && f.IsExported() && (hasMarshaler(f.Type) || hasMarshaler(reflect.PointerTo(f.Type))) {
 				j.embeddedMarshalers = append(j.embeddedMarshalers, jsonField{StructField: f})
@@ -72,8 +77,8 @@ func jsonTypeOf(t reflect.Type) *jsonType {
 }
 
 // flattenFields lists the fields of the last struct in a chain of embedded structs, which is at index. It leaves out
-// the fields that hold no data: empty types, locks, the internals of a Protobuf message, and omitted fields that are
-// tagged gesta:"transient".
+// the fields that hold no data: empty types, embedded locks, the internals of a Protobuf message, and omitted fields
+// that are tagged gesta:"transient".
 func flattenFields(index []int, chain []reflect.Type) (fields []jsonField) {
 	owner := chain[len(chain)-1]
 	// The methods do not identify a generated message, since a struct that embeds one has them too.
@@ -85,10 +90,13 @@ func flattenFields(index []int, chain []reflect.Type) (fields []jsonField) {
 			target = target.Elem()
 		}
 		parts := strings.Split(tag, ",")
+		if strings.ContainsFunc(parts[0], isInvalidInKey) {
+			parts[0] = ""
+		}
 		field := jsonField{StructField: f, key: cmp.Or(parts[0], f.Name), options: parts[1:], tagged: parts[0] != ""}
 		embedsStruct := f.Anonymous && target.Kind() == reflect.Struct
 		switch {
-		case target == reflect.TypeFor[sync.Mutex]() || target == reflect.TypeFor[sync.RWMutex]():
+		case isLock(f.Type) && f.Anonymous && !field.tagged:
 		case generated && (f.Name == "state" || f.Name == "sizeCache" || f.Name == "unknownFields"):
 		case tag == "-" || !f.IsExported() && !embedsStruct:
 			if f.Name != "_" && f.Type.Size() > 0 && !field.transient() {
@@ -102,6 +110,19 @@ func flattenFields(index []int, chain []reflect.Type) (fields []jsonField) {
 		}
 	}
 	return fields
+}
+
+// isInvalidInKey reports whether a character makes encoding/json ignore the name in a tag.
+func isInvalidInKey(c rune) bool {
+	return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", c)
+}
+
+// isLock reports whether t is a mutex or a pointer to one.
+func isLock(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]()
 }
 
 // resolveKeys applies the rule of encoding/json to fields with the same key: the least deeply embedded one is stored,

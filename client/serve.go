@@ -88,8 +88,41 @@ func warningLogger(l *slog.Logger) *slog.Logger {
 // protocolVersion is the version of the gesta.v1.Runtime protocol.
 const protocolVersion = 1
 
+// maxTypedHelloBytes is the size above which a handler omits its types, so that they cannot keep it from attaching.
+const maxTypedHelloBytes = 1 << 20
+
 // hello returns the first message of an attachment.
 func (s *Service) hello() (*gestav1.Hello, error) {
+	h, err := s.declare()
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range s.Kinds {
+		if _, unlisted := k.commandFields(); len(unlisted) > 0 {
+			warningLogger(s.Logger).Warn("cannot list the fields of commands, so a deployment can drop one unnoticed; "+
+				"use structs without their own UnmarshalJSON", "kind", k.kindName(), "commands", unlisted)
+		}
+	}
+	if proto.Size(h) > maxTypedHelloBytes {
+		removeSchemas(h.GetKinds())
+	}
+	return h, nil
+}
+
+func removeSchemas(kinds []*gestav1.EntityKind) {
+	for _, k := range kinds {
+		k.State.Schema = ""
+		for _, c := range k.GetCommands() {
+			c.Schema = ""
+		}
+		for _, e := range k.GetEvents() {
+			e.Schemas = nil
+		}
+	}
+}
+
+// declare describes the service and its kinds.
+func (s *Service) declare() (*gestav1.Hello, error) {
 	h := &gestav1.Hello{Service: s.Name, Build: s.Build, Process: s.Process, Protocol: protocolVersion, Credit: uint32(s.Credit)}
 	for _, k := range s.Kinds {
 		described, err := k.describe()
@@ -97,10 +130,6 @@ func (s *Service) hello() (*gestav1.Hello, error) {
 			return nil, err
 		}
 		described.Strict = described.Strict || s.Strict
-		if _, unlisted := k.commandFields(); len(unlisted) > 0 {
-			warningLogger(s.Logger).Warn("cannot list the fields of commands, so a deployment can drop one unnoticed; "+
-				"use structs without their own UnmarshalJSON", "kind", k.kindName(), "commands", unlisted)
-		}
 		h.Kinds = append(h.Kinds, described)
 	}
 	var err error
