@@ -3,16 +3,16 @@
 //	n, err := gesta.Open(ctx, gesta.Options{Data: "data"})
 //	…
 //	defer n.Close(context.Background())
-//	err = n.Handle(ctx, client.Service{Name: "bank", Kinds: []client.Kind{account.Entity}})
+//	db, err := n.Start(ctx, client.Service{Name: "bank", Kinds: []client.Kind{account.Entity}})
 //	…
-//	out, err := account.Entity.Send(ctx, n.Client(), "ann", account.Deposit{Amount: 10}, "")
+//	out, err := account.Entity.Send(ctx, db, "ann", account.Deposit{Amount: 10}, "")
 //
 // An embedded node has the same data directory format, settings, guarantees and listeners as one started by
 // `gesta serve`, so other programs, the CLI and other cluster nodes can connect to it. It has no web console, secrets or
 // connectors to external systems.
 //
-// [Node.Handle] runs entity handlers in the same process, passing tasks and results as Go values. It accepts the same
-// entities as client.Client.Serve, and isolates their failures in the same way. Only a failure that ends the process,
+// [Node.Start] runs entity handlers in the same process, passing tasks and results as Go values. It accepts the same
+// entities as [client.Start], and isolates their failures in the same way. Only a failure that ends the process,
 // such as a fatal runtime error or os.Exit, also stops the node.
 //
 // The node serves its API, metrics and profiles on its own listeners, not on http.DefaultServeMux. However, as in any
@@ -91,10 +91,11 @@ func (o *Options) config() (node.Config, error) {
 
 // Node is a running node. It is safe for concurrent use.
 type Node struct {
-	node    *node.Node
-	client  *client.Client
-	log     *slog.Logger
-	options Options // as passed to Open
+	node          *node.Node
+	client        *client.Client
+	clientOptions client.Options
+	log           *slog.Logger
+	options       Options // as passed to Open
 
 	handlerCtx context.Context // lifetime of the handlers
 	stop       context.CancelFunc
@@ -131,7 +132,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{node: running, log: o.Logger, options: given, failed: make(chan error, 1), done: make(chan struct{})}
 	n.drain, n.cancelDrain = context.WithCancel(context.Background())
 	n.handlerCtx, n.stop = context.WithCancel(context.Background())
-	if n.client, err = newClient(&c, running, &given); err != nil {
+	if err := n.connect(&c); err != nil {
 		return nil, errors.Join(err, n.Close(ctx))
 	}
 	n.serving.Go(func() {
@@ -159,19 +160,22 @@ func version() string {
 	return "embedded"
 }
 
-// newClient returns a client that calls n within the process, and dials the other nodes of its cluster.
-func newClient(c *node.Config, n *node.Node, o *Options) (*client.Client, error) {
+// connect creates a client that calls the node within the process, and dials the other nodes of its cluster.
+func (n *Node) connect(c *node.Config) error {
 	security, err := c.ClientTLS()
 	if err != nil {
-		return nil, clientError(err)
+		return clientError(err)
 	}
-	return client.Inside(n.Connect(), client.Options{
-		Addrs: []string{n.Addr()}, TLS: security, UserAgent: "gesta-embedded", Logger: o.Logger, Strict: o.Strict,
-	})
+	n.clientOptions = client.Options{
+		Addrs: []string{n.Addr()}, TLS: security, UserAgent: "gesta-embedded",
+		Logger: n.options.Logger, Strict: n.options.Strict,
+	}
+	n.client, err = client.Inside(n.node.Connect(), n.clientOptions)
+	return err
 }
 
 // Client returns a client for this node and its cluster. Its calls to this node bypass the network. [Node.Close] closes
-// it.
+// it. To query the views of a build, use the client that [Node.Start] returns.
 func (n *Node) Client() *client.Client { return n.client }
 
 // Addr returns the node's gRPC address, as HOST:PORT.
@@ -194,9 +198,43 @@ func (n *Node) fail(err error) {
 	}
 }
 
+// Start is like [client.Start], but the handler and the returned client call this node within the process. A build with
+// views needs [Options.Views]. Closing the client stops the handler, and closing the node closes the client.
+//
+// Errors: those of [client.Start], and CodeUnavailable if the node is closed.
+func (n *Node) Start(ctx context.Context, s client.Service, opts ...client.StartOption) (*client.Client, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(n.handlerCtx, cancel)()
+	// Close waits for the start, and then closes its client.
+	started := make(chan *client.Client, 1)
+	defer close(started)
+	isOpen := n.spawn(func() {
+		if c := <-started; c != nil {
+			<-n.handlerCtx.Done()
+			_ = c.Close() // always returns nil
+		}
+	})
+	if !isOpen {
+		return nil, errClosed()
+	}
+	s.Logger = n.loggerOf(s)
+	c, err := client.StartInside(ctx, n.node.Connect(), n.attach, n.clientOptions, s, opts...)
+	started <- c
+	return c, err
+}
+
+// loggerOf returns the logger for a service, or nil if neither it nor the node has one.
+func (n *Node) loggerOf(s client.Service) *slog.Logger {
+	if s.Logger == nil && n.options.Logger != nil {
+		return n.log.With("service", s.Name)
+	}
+	return s.Logger
+}
+
 // Handle serves entities in the node's own process until the node is closed. It returns once the service is attached,
 // or when ctx is done. It can be called for several services with distinct kinds. Later failures of a service are
-// reported by [Node.Failed].
+// reported by [Node.Failed]. New programs should use [Node.Start], which also checks the build's types and resources.
 //
 // Errors: those of [client.Client.Serve], and CodeUnavailable if ctx is done first or the node is closed.
 func (n *Node) Handle(ctx context.Context, s client.Service) error {
@@ -209,9 +247,7 @@ func (n *Node) Handle(ctx context.Context, s client.Service) error {
 		once.Do(func() { close(attached) })
 	}
 	s.Strict = s.Strict || n.options.Strict
-	if s.Logger == nil && n.options.Logger != nil {
-		s.Logger = n.log.With("service", s.Name)
-	}
+	s.Logger = n.loggerOf(s)
 	lifetimeCtx, stop := context.WithCancel(n.handlerCtx)
 	ended := make(chan error, 1)
 	if !n.spawn(func() {

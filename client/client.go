@@ -77,7 +77,7 @@ type Options struct {
 	// [slog.Default].
 	Logger *slog.Logger
 	// Strict refuses a value that would not be read back identically, instead of warning once. It applies to the
-	// commands of an [Entity], to [Client.PayloadOf], and to the entities that the client serves.
+	// commands of an [Entity], to [Client.PayloadOf], and to the entities that the client serves. [Start] sets it.
 	Strict bool
 }
 
@@ -102,6 +102,7 @@ type Client struct {
 	calls          callPool
 	shortQueries   shortQueries
 	serverWarnings warninglog.Log
+	build          *startedBuild // nil unless Start has created the client
 	closeOnce      sync.Once
 
 	cluster          string                    // see clusterKey
@@ -179,9 +180,11 @@ func newWithConns(o Options, affinity *clusterAffinity, tokens *tokenCache, conn
 }
 
 // Close closes the client and waits for its goroutines to exit. Appends and commands in flight fail with
-// [CodeUnknownOutcome] if they were sent, and with [CodeUnavailable] otherwise. Open reads fail.
+// [CodeUnknownOutcome] if they were sent, and with [CodeUnavailable] otherwise. Open reads fail. A client that [Start]
+// has returned first drains its handler; see [Service.DrainTimeout].
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
+		c.build.drain()
 		c.stop()
 		c.appends.close()
 		c.executes.close()

@@ -28,7 +28,8 @@ type Query struct {
 	// Stale uses the node's local data, which may miss recent writes. It works without a leader.
 	Stale bool
 	// Typed returns expressions with their inferred types: [Decimal], time.Time and bool. By default, the result of
-	// decimal arithmetic is an int64 or the nearest float64, and a condition is 0 or 1.
+	// decimal arithmetic is an int64 or the nearest float64, and a condition is 0 or 1. The queries of a client that
+	// [Start] has returned are always typed.
 	Typed bool
 	// At runs the statement as of a past point: time:RFC3339 | time:YYYY-MM-DD (UTC) | -2h | pos:TOKEN. Every view in
 	// the statement needs history. It cannot be combined with After, Stale or [Client.Watch].
@@ -77,7 +78,7 @@ func (c *Client) Query(ctx context.Context, q Query) (*QueryResult, error) {
 }
 
 func (c *Client) query(ctx context.Context, q Query) (*QueryResult, error) {
-	request, err := q.request()
+	request, err := c.queryRequest(q)
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +111,7 @@ func (c *Client) query(ctx context.Context, q Query) (*QueryResult, error) {
 // failure after the first batch is not retried.
 func (c *Client) QueryBatches(ctx context.Context, q Query) iter.Seq2[*QueryResult, error] {
 	return func(yield func(*QueryResult, error) bool) {
-		request, err := q.request()
+		request, err := c.queryRequest(q)
 		if err != nil {
 			yield(nil, err)
 			return
@@ -149,7 +150,7 @@ func (c *Client) QueryBatches(ctx context.Context, q Query) iter.Seq2[*QueryResu
 // each reconnect. It stops after yielding an error; see [Client.Query].
 func (c *Client) Watch(ctx context.Context, q Query) iter.Seq2[*QueryResult, error] {
 	return func(yield func(*QueryResult, error) bool) {
-		request, err := q.request()
+		request, err := c.queryRequest(q)
 		if err == nil {
 			request.Follow = true
 			err = (&liveQuery{client: c, request: request, yield: yield}).run(ctx)
@@ -209,6 +210,7 @@ func (q *liveQuery) follow(ctx context.Context, n *node) error {
 	c := q.client
 	ctx, cancel := context.WithCancel(withTraceMetadata(ctx))
 	defer cancel()
+	q.request.Tables = c.build.tableNames() // they can change when the build reconnects
 	stream, err := startQuery(ctx, n.conn, q.request)
 	if err != nil {
 		return err

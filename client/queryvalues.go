@@ -18,7 +18,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// Decimal is an exact decimal number in a query, such as "12.50".
+// Decimal is an exact decimal number in a query or in a field of an entity, such as "12.50".
 type Decimal string
 
 func (q Query) request() (*gestav1.QueryRequest, error) {

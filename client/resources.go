@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -87,11 +88,15 @@ func Force() ApplyOption { return func(a *applyOptions) { a.force = true } }
 // Attachments sends the files that schemas refer to with @. Their names must match those references, relative to the
 // resource file.
 func Attachments(files ...Declarations) ApplyOption {
-	return func(a *applyOptions) {
-		for _, f := range files {
-			a.attached = append(a.attached, &gestav1.ResourceFile{Name: f.Name, Text: f.Text})
-		}
+	return func(a *applyOptions) { a.attached = append(a.attached, resourceFiles(files)...) }
+}
+
+// resourceFiles copies files into their messages.
+func resourceFiles(files []Declarations) (all []*gestav1.ResourceFile) {
+	for _, f := range files {
+		all = append(all, &gestav1.ResourceFile{Name: f.Name, Text: bytes.Clone(f.Text)})
 	}
+	return all
 }
 
 func applyOptionsOf(opts []ApplyOption) (a applyOptions) {
@@ -109,9 +114,7 @@ func applyOptionsOf(opts []ApplyOption) (a applyOptions) {
 func (c *Client) Apply(ctx context.Context, texts []Declarations, opts ...ApplyOption) ([]ResourceEffect, uint64, error) {
 	a := applyOptionsOf(opts)
 	req := &gestav1.ApplyResourcesRequest{DryRun: a.dryRun, Force: a.force, Now: a.immediately, Expect: a.expect, Attachments: a.attached}
-	for _, t := range texts {
-		req.Files = append(req.Files, &gestav1.ResourceFile{Name: t.Name, Text: t.Text})
-	}
+	req.Files = resourceFiles(texts)
 	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ApplyResourcesResponse, error) {
 		return gestav1.NewResourcesClient(conn).ApplyResources(ctx, req)
 	})
@@ -125,7 +128,7 @@ func (c *Client) Apply(ctx context.Context, texts []Declarations, opts ...ApplyO
 	return effects, m.GetChange(), nil
 }
 
-// startupTimeout is the least default timeout of EnsureResources.
+// startupTimeout is the least default timeout of Start and EnsureResources.
 const startupTimeout = time.Minute
 
 // EnsureResources applies resources at the startup of an application, and is safe to call from all of its replicas at

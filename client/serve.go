@@ -45,6 +45,8 @@ type Service struct {
 	OnAttach func(node string)
 	// Strict has the effect of [Entity.Strict] on all kinds.
 	Strict bool
+
+	started bool // set by Start
 }
 
 // Defaults of a Service.
@@ -89,6 +91,7 @@ func warningLogger(l *slog.Logger) *slog.Logger {
 const protocolVersion = 1
 
 // maxTypedHelloBytes is the size above which a handler omits its types, so that they cannot keep it from attaching.
+// A started build always sends them.
 const maxTypedHelloBytes = 1 << 20
 
 // hello returns the first message of an attachment.
@@ -103,7 +106,8 @@ func (s *Service) hello() (*gestav1.Hello, error) {
 				"use structs without their own UnmarshalJSON", "kind", k.kindName(), "commands", unlisted)
 		}
 	}
-	if proto.Size(h) > maxTypedHelloBytes {
+	h.Started = s.started
+	if !s.started && proto.Size(h) > maxTypedHelloBytes {
 		removeSchemas(h.GetKinds())
 	}
 	return h, nil
@@ -141,6 +145,8 @@ func (s *Service) declare() (*gestav1.Hello, error) {
 // returns nil. If the connection breaks or the node drains, it reattaches to the next node, retrying indefinitely. It
 // also waits for a server that has not started yet. In a cluster, the handler also attaches to the other replicas that
 // it can reach, so that entities run on their shard's leader.
+//
+// New programs should use [Start], which also checks the build's types and resources.
 //
 // It returns an error if a server rejects the handler:
 //   - CodeInvalid, CodeTooLarge, CodeUnauthenticated or CodeForbidden.
@@ -200,6 +206,14 @@ const restartDelay = 5 * time.Second
 // Errors: those of Serve, and CodeUnavailable if ctx is done first.
 func (c *Client) StartServing(ctx context.Context, s Service) (stop func(), err error) {
 	s.Logger = cmp.Or(s.Logger, slog.Default())
+	return c.serveInBackground(ctx, s, c.Serve)
+}
+
+// serveFunc serves entities until ctx is done, like Client.Serve.
+type serveFunc func(ctx context.Context, s Service) error
+
+// serveInBackground implements StartServing.
+func (c *Client) serveInBackground(ctx context.Context, s Service, serve serveFunc) (stop func(), err error) {
 	accepted, accept := context.WithCancel(context.Background())
 	defer accept()
 	onAttach := s.OnAttach
@@ -215,12 +229,12 @@ func (c *Client) StartServing(ctx context.Context, s Service) (stop func(), err 
 	go func() {
 		defer close(done)
 		for {
-			err := c.Serve(serving, s)
+			err := serve(serving, s)
 			if err == nil || accepted.Err() == nil || c.ctx.Err() != nil {
 				failure = err
 				return
 			}
-			s.Logger.Error("handler failed; retrying", "service", s.Name, "error", err, "delay", restartDelay)
+			warningLogger(s.Logger).Error("handler failed; retrying", "service", s.Name, "error", err, "delay", restartDelay)
 			select {
 			case <-time.After(restartDelay):
 			case <-serving.Done():

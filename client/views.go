@@ -28,7 +28,7 @@ type Table struct {
 // Tables returns the tables that the caller may query, sorted by name.
 func (c *Client) Tables(ctx context.Context) ([]Table, error) {
 	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.ListTablesResponse, error) {
-		return gestav1.NewQueriesClient(conn).ListTables(ctx, &gestav1.ListTablesRequest{})
+		return gestav1.NewQueriesClient(conn).ListTables(ctx, &gestav1.ListTablesRequest{Tables: c.build.tableNames()})
 	})
 	var tables []Table
 	for _, t := range m.GetTables() {

@@ -1,8 +1,8 @@
 // Package gestatest starts an in-process Gesta node for a test.
 //
 //	func TestOrders(t *testing.T) {
-//		n := gestatest.Open(t)
-//		orders := NewService(n.Client())
+//		n := gestatest.Open(t, views.Enable)
+//		db, err := n.Start(t.Context(), orders.Service, client.WithResources(orders.Resources))
 //		…
 //	}
 //

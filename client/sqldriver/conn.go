@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"database/sql/driver"
+	"errors"
 	"log/slog"
 
 	"github.com/gesta-db/gesta/client"
@@ -76,6 +77,9 @@ func (c *conn) QueryContext(ctx context.Context, sql string, args []driver.Named
 	}
 	ctx = warninglog.Redirect(ctx, cmp.Or(c.connector.Logger, slog.Default()), refusedWarning)
 	result, err := c.connector.Client.Query(ctx, q)
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Details["reason"] == refusedWarning {
+		e.Details["warning"] = refusedWarning // the node has refused it for a started client, in place of checkResult
+	}
 	if err != nil {
 		return nil, err
 	}

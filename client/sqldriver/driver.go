@@ -1,9 +1,14 @@
-// Package sqldriver is a read-only database/sql driver for views and the table events. It registers the name "gesta":
+// Package sqldriver is a read-only database/sql driver for views and the table events. An application passes the client
+// that [client.Start] has returned, so that its statements read the build's own definition of each view:
+//
+//	db := sql.OpenDB(sqldriver.Connector{Client: c})
+//
+// For programs that declare no views, such as reporting tools, the package registers the name "gesta":
 //
 //	db, err := sql.Open("gesta", "gesta://:TOKEN@db.example.com:7070?tls=true")
 //
 // The URL's options are addr (a further node; repeatable), at, stale, timeout (in seconds), tls, tls_ca, tls_cert and
-// tls_key. To use an existing client instead, such as that of an embedded node, pass a [Connector] to [sql.OpenDB].
+// tls_key.
 //
 // Statements are typed, and each has its own snapshot, so transactions are refused. Parameters are those of
 // [client.Query], or a [driver.Valuer]. A decimal arrives as a string, and JSON as a []byte. A comparison of mismatched
@@ -43,7 +48,7 @@ type Connector struct {
 // Connect implements [driver.Connector].
 func (c Connector) Connect(context.Context) (driver.Conn, error) {
 	if c.Client == nil {
-		return nil, errInvalid("Connector.Client is nil; create one with client.New")
+		return nil, errInvalid("Connector.Client is nil; create one with client.Start or client.New")
 	}
 	return &conn{connector: c}, nil
 }
