@@ -174,16 +174,36 @@ func (p *buildPlan) checkFindings(ctx context.Context) error {
 			p.findings = append(p.findings, f.Message())
 		}
 	}
-	reasons := describeFindings(failing(p.findings))
-	isRestart := !p.hasNewTypes && len(p.changed) == 0
-	if p.dryRun || isRestart || len(reasons) == 0 {
+	if p.dryRun || len(p.refusingFindings()) == 0 {
 		return nil
 	}
+	return errFindings
+}
+
+// errFindings refuses a build for its findings alone, which explainRefusal lists.
+var errFindings error = errs.New(errs.Invalid, "the build has failing findings").With("reason", findingRefused)
+
+// refusingFindings returns the failing findings, unless the start is a mere restart.
+func (p *buildPlan) refusingFindings() []*gestav1.BuildFinding {
+	if isRestart := !p.hasNewTypes && len(p.changed) == 0; isRestart {
+		return nil
+	}
+	return failing(p.findings)
+}
+
+// explainRefusal adds the findings up to a refusal to its message, so that one round of edits can address them all.
+func (p *buildPlan) explainRefusal(err error) error {
+	reasons := describeFindings(p.refusingFindings())
 	if more := len(reasons) - maxRefusalFindings; more > 0 {
 		reasons = append(reasons[:maxRefusalFindings], fmt.Sprintf("and %d more; see gesta entities rehearse", more))
 	}
-	return errs.New(errs.Invalid, "cannot start service %s, and nothing was changed:\n%s",
-		p.hello.Service, strings.Join(reasons, "\n")).With("reason", findingRefused)
+	refusal := *errs.As(err)
+	if err != errFindings {
+		reasons = append(reasons, refusal.Message)
+	}
+	refusal.Message = fmt.Sprintf("cannot start service %.128s, and nothing was changed:\n%s",
+		p.declaration.GetService(), strings.Join(reasons, "\n"))
+	return &refusal
 }
 
 // concerns reports whether the findings in a resource's expressions apply to the process.

@@ -105,6 +105,9 @@ func (b *Builds) start(
 	ctx context.Context, q *gestav1.StartBuildRequest, send func(*gestav1.StartBuildResponse) error,
 ) error {
 	p, err := b.attempt(ctx, buildRequest{declaration: q.GetDeclaration(), resumed: q.Resumed})
+	if isRefusal(err) && q.Resumed == nil {
+		return p.explainRefusal(err)
+	}
 	if err != nil {
 		return err
 	}

@@ -52,6 +52,8 @@ func TestRefusalsChangeNothing(t *testing.T) {
 			text string
 		}{
 			{sameVersion, errs.Invalid, "set the state version to 2"},
+			{first(emailView).withState(1, "mail"), errs.Invalid, "set the state version to 2"},
+			{first(emailView).withState(1, "mail"), errs.Invalid, "view users"},
 			{sameVersion.asWebTier(), errs.Invalid, "set the state version to 2"},
 			{second(nickView).withState(2, "nick"), errs.Invalid, "unique email"},
 			{second(nickView, "{kind: unique, name: nick, topic: user, value: state.nick}"), errs.Invalid, "unique nick"},
