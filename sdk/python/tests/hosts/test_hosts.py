@@ -58,6 +58,9 @@ SERVERS = {
     "gevent-preload": GUNICORN + "--worker-class=gevent --preload application:wsgi",
     "django": GUNICORN + "--threads=4 django_site:wsgi",
     "django-preload": GUNICORN + "--threads=4 --preload django_site:wsgi",
+    "started": GUNICORN + "started_site:wsgi",
+    "started-preload": GUNICORN + "--preload --max-requests=8 started_site:wsgi",
+    "started-gevent": GUNICORN + "--worker-class=gevent started_site:wsgi",
     "uvicorn": "uvicorn --fd={fd} --lifespan=off application:asgi",
 }
 
