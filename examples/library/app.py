@@ -12,7 +12,7 @@ from fastapi.exceptions import RequestValidationError
 from fastapi.responses import HTMLResponse, RedirectResponse, Response
 from fastapi.sse import EventSourceResponse
 from fastapi.staticfiles import StaticFiles
-from gestadb import AsyncClient, Command, GestaError, Rejected
+from gestadb import Command, GestaError, Rejected, start_async
 from jinja2 import Environment, FileSystemLoader
 from pydantic import NaiveDatetime
 
@@ -20,13 +20,12 @@ from books import Add, Lend, Shelve, books
 from members import MAX_LOANS, Borrow, Join, Leave, Return, members
 
 HERE = Path(__file__).parent
-db = AsyncClient(strict=True)
+db = start_async("library", [members, books], HERE / "resources.yaml")
 
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
-    async with db, db.serving(members, books, service="library"):
-        await db.apply(HERE / "resources.yaml")
+    async with db:
         yield
 
 

@@ -91,6 +91,4 @@ books = Entity(
     events={"Added": Added, "Lent": Lent, "Shelved": Shelved},
     decide=decide,
     fold=fold,
-    snapshot_every=1,
-    strict=True,
 )

@@ -155,6 +155,4 @@ members = Entity(
     decide=decide,
     fold=fold,
     sends=["member"],
-    snapshot_every=1,
-    strict=True,
 )

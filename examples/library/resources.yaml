@@ -1,7 +1,3 @@
-kind: topic
-name: member
-writers: handler
----
 kind: unique
 name: member-email
 topic: member
@@ -21,25 +17,22 @@ kind: view
 name: books
 topic: book
 with_state: true
-state_version: 1
 history: true
-columns: {title: state.title, author: state.author, copies: state.copies, available: state.available}
+columns: [title, author, copies, available]
 search: [title]
 ---
 kind: view
 name: members
 topic: member
 with_state: true
-state_version: 1
 history: true
-columns: {name: state.name, email: state.email, active: state.active}
+columns: [name, email, active]
 ---
 kind: view
 name: loans
 topic: member
 with_state: true
-state_version: 1
 history: true
 split: state.loans
-columns: {book: item.book, status: item.status, due: {value: item.due, type: timestamp}}
+columns: [book: item.book, status: item.status, due: item.due]
 indexes: [[status, due]]

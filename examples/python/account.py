@@ -202,6 +202,4 @@ EVENTS: dict[str, type | dict[int, type]] = {
     "Closed": Closed,
 }
 
-accounts = Entity(
-    "account", state=Account, state_version=1, commands=COMMANDS, events=EVENTS, decide=decide, fold=fold, strict=True
-)
+accounts = Entity("account", state=Account, state_version=1, commands=COMMANDS, events=EVENTS, decide=decide, fold=fold)

@@ -2,11 +2,11 @@
 
 import logging
 
-from gestadb import Client
+from gestadb import start
 
 from account import accounts
 
 if __name__ == "__main__":
     logging.basicConfig(level=logging.INFO, format="%(message)s")
-    with Client(strict=True) as db:
-        db.serve(accounts, service="bank", build="python")
+    with start("bank", [accounts], build="python") as db:
+        db.wait()

@@ -53,7 +53,6 @@ wallets = Entity(
     sends=["order"],
     decide=decide_wallet,
     fold=lambda wallet, event: Wallet(wallet.balance + event.amount),
-    strict=True,
 )
 
 
@@ -130,7 +129,6 @@ orders = Entity(
     sends=["wallet", "order"],
     decide=decide_order,
     fold=fold_order,
-    strict=True,
 )
 
 
@@ -166,14 +164,9 @@ members = Entity(
     decide=decide_member,
     events={"EmailSet": {0: EmailSetV0, 1: EmailSet}},
     fold=lambda member, event: Member(event.address if isinstance(event, EmailSetV0) else event.email),
-    strict=True,
 )
 
 MEMBER_RESOURCES = """
-kind: topic
-name: member
-writers: handler
----
 kind: unique
 name: member-email
 topic: member

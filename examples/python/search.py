@@ -28,7 +28,7 @@ def serve(table: sqlite3.Connection) -> None:
             table.execute(WRITE, [event.key, event.restart, event.revision, owner, balance])
 
     print("projecting accounts into accounts.db", flush=True)
-    with Client(strict=True) as db:
+    with Client() as db:
         db.subscribe("account-search", project)
 
 

@@ -4,14 +4,13 @@ import threading
 import unittest
 from datetime import timedelta
 
-from gestadb import Delivery, Rejected
+from gestadb import Delivery, Rejected, start
 from gestadb.testing import World, given, server
 
 import recipes
 from recipes import Add, EmailSet, EmailSetV0, Place, SetEmail
 
-RESOURCES = """{kind: view, name: wallets, topic: wallet, with_state: true, state_version: 1,
-  columns: {balance: state.balance}}
+RESOURCES = """{kind: view, name: wallets, topic: wallet, with_state: true, columns: [balance]}
 ---
 {kind: subscription, name: statements, topic: wallet, from: start}"""
 
@@ -37,10 +36,10 @@ class RecipesTest(unittest.TestCase):
         member.when(SetEmail("b@example.com")).emits(EmailSet("b@example.com"))
 
     def test_on_a_node(self) -> None:
-        db = self.enterContext(self.enterContext(server()).client(120))
-        kinds = recipes.wallets, recipes.orders, recipes.members
-        self.enterContext(db.serving(*kinds, service="recipes", timeout=120))
-        db.apply(RESOURCES)
+        node = self.enterContext(server())
+        kinds = [recipes.wallets, recipes.orders, recipes.members]
+        resources = f"{RESOURCES}\n---{recipes.MEMBER_RESOURCES}"
+        db = self.enterContext(start("recipes", kinds, resources, addrs=node.addr, timeout=120))
         delivered: list[Delivery] = []
         stop = threading.Event()
         consumer = threading.Thread(target=lambda: db.subscribe("statements", delivered.append, stop=stop))
@@ -56,7 +55,6 @@ class RecipesTest(unittest.TestCase):
         self.assertRaises(Rejected, recipes.transfer, db, "ann", "bob", 30, "t-2")
         self.assertEqual(db.state(recipes.wallets, "bob").state.balance, 30)
 
-        db.apply(recipes.MEMBER_RESOURCES)
         recipes.change_email(db, "ann", "a@example.com")
         with self.assertRaises(Rejected) as taken:
             recipes.change_email(db, "bob", "A@example.com")
