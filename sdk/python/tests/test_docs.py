@@ -11,7 +11,7 @@ import gestadb
 import gestadb.testing
 import pytest
 
-from shared import ROOT, TIMEOUT, apply, background, python, run
+from shared import ROOT, TIMEOUT, apply, background, fails, python, run
 
 OVERVIEW = Path(__file__).with_name("overview.py")
 EXAMPLES = ROOT / "examples"
@@ -35,19 +35,59 @@ def joined(page, language):
     return "".join(text for _, text in blocks(page, language))
 
 
-def test_quickstart(node, tmp_path):
-    for file, text in blocks(QUICKSTART, "python"):
-        (tmp_path / file).write_text(text)
-    python(node, "-c", "import test_tickets as t; t.test_reserve(); t.test_sold_out()", cwd=tmp_path)
-    with background(node, "serve.py", cwd=tmp_path):
-        output = "".join(python(node, "-c", RUN, file, cwd=tmp_path) for file in ("visits.py", "book.py", "watch.py"))
-    assert output == joined(QUICKSTART, "text")
+def save_quickstart(directory):
+    for file, text in blocks(QUICKSTART, "python") + blocks(QUICKSTART, "yaml"):
+        (directory / file).write_text(text)
+
+
+def edit(file, old, new):
+    assert old in file.read_text()
+    file.write_text(file.read_text().replace(old, new))
+
+
+def check_quickstart(node, directory):
+    assert python(node, "-B", "-c", RUN, "app.py", cwd=directory) == joined(QUICKSTART, "text")
+
+
+def test_quickstart(tmp_path):
+    save_quickstart(tmp_path)
+    rehearsal = re.findall("^gesta entities rehearse (.*) -- ", joined(QUICKSTART, "sh"), re.M)[-1].split()
+    with gestadb.testing.server() as node:
+        python(node, "-B", "-c", "import test_tickets as t; t.test_sell()", cwd=tmp_path)
+        check_quickstart(node, tmp_path)
+        with background(node, "-B", "serve.py", cwd=tmp_path), node.client(TIMEOUT) as db:
+            with fails("rejected"):  # by the handler, which has therefore read its files
+                db.execute("ticket", "t-1", {"customer": "c-1", "seat": "A9", "price": "1"}, name="Sell")
+            edit(tmp_path / "tickets.py", "sold:", "sold_at:")
+            edit(tmp_path / "resources.yaml", "sold]", "sold_at]")
+            edit(tmp_path / "tickets.py", "version=1", "version=2")
+            candidate = ["--", sys.executable, "-B", "app.py"]
+            run(node, "gesta", "entities", "rehearse", f"--timeout={TIMEOUT}s", *rehearsal, *candidate, cwd=tmp_path)
+            check_quickstart(node, tmp_path)
+
+
+def test_quickstart_with_refolding(tmp_path):
+    save_quickstart(tmp_path)
+    with gestadb.testing.server("--refold") as node:
+        check_quickstart(node, tmp_path)
+        edit(tmp_path / "tickets.py", "sold:", "sold_at:")
+        edit(tmp_path / "resources.yaml", "sold]", "sold_at]")
+        edit(tmp_path / "tickets.py", " at: datetime\n", ' at: datetime\n    note: str = ""\n')
+        check_quickstart(node, tmp_path)
 
 
 def test_readme(tmp_path):
     (tmp_path / "bank.py").write_text(joined(README, "python"))
     with gestadb.testing.server() as node:
         assert python(node, "-c", RUN, tmp_path / "bank.py") == joined(README, "text")
+
+
+def test_readme_without_start():
+    with gestadb.testing.server() as node:
+        assert python(node, "-c", RUN, Path(__file__).with_name("released_readme.py")).splitlines() == [
+            "[{'key': 'ann', 'amount': 70}, {'key': 'bob', 'amount': 30}]",
+            "[{'key': 'ann', 'amount': 100}]",
+        ]
 
 
 def test_overview():
@@ -93,7 +133,7 @@ def test_deployment_guide(tmp_path):
 
 
 def test_reference_names_every_export_and_argument():
-    names = set(gestadb.__all__)
+    names = {*gestadb.__all__, *inspect.signature(gestadb.start).parameters}
     for cls in (gestadb.Client, gestadb.Entity, gestadb.testing.When, gestadb.testing.World, gestadb.testing.Kind):
         for name, method in inspect.getmembers(cls, inspect.isfunction):
             if not name.startswith("_") or (name == "__init__" and cls in (gestadb.Client, gestadb.Entity)):
