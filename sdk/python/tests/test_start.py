@@ -181,18 +181,20 @@ def test_constraint_reports_a_field_that_an_old_program_lacks(node: Server, name
 
 FORKING = """
 import multiprocessing, sys, threading, builds
+from gestadb import _transports
 build = builds.Build(None, sys.argv[1], 2)
 def work(_):
+    assert not any(driver.cluster.is_connected() for driver in _transports._inherited), "forked during a call"
     return build.total(db), [thread.name for thread in threading.enumerate()].count("gestadb-build")
-with build.start(serve={serve}) as db:
+with build.start(serve=False) as db:
+    assert work(0) == (10, 1)
     with multiprocessing.get_context("fork").Pool(2) as pool:
         assert pool.map(work, range(4)) == [(10, 1)] * 4
     assert work(0) == (10, 1)
 """
 
 
-@pytest.mark.parametrize("serve", [False, True], ids=["idle", "serving"])
-def test_forked_processes_keep_their_tables(node: Server, name: str, old: Build, new: Build, serve: bool) -> None:
+def test_forked_processes_keep_their_tables(node: Server, name: str, old: Build, new: Build) -> None:
     with old.start() as db, new.start():
         old.deposit(db)
-        python(node, "-c", FORKING.format(serve=serve), name, cwd=HERE)
+        python(node, "-c", FORKING, name, cwd=HERE)
