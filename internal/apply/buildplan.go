@@ -51,7 +51,9 @@ type buildPlan struct {
 	abandoned   []string
 	records     []resource.Item // the changed records of types
 	hasNewTypes bool
-	// A failing finding refuses a build with new types or definitions. A notice never does.
+	// isUnsafeRollback is set by checkOtherConstraint.
+	isUnsafeRollback bool
+	// A failing finding refuses any start but a restart. A notice never does.
 	findings, notices []*gestav1.BuildFinding
 	// validated is nil if there is nothing to store.
 	validated *plan
@@ -170,9 +172,13 @@ func (p *buildPlan) checkFindings(ctx context.Context) error {
 		return nil
 	}
 	for _, f := range p.server.buildFindings(p.hello.Service, p.resources, p.kinds()) {
-		if p.concerns(ctx, f.Kind, f.Name) {
-			p.findings = append(p.findings, f.Message())
+		if !p.concerns(ctx, f.Kind, f.Name) {
+			continue
 		}
+		if f.Fails && f.Kind == resource.KindUnique {
+			p.checkOtherConstraint(&f)
+		}
+		p.findings = append(p.findings, f.Message())
 	}
 	if p.dryRun || len(p.refusingFindings()) == 0 {
 		return nil
@@ -185,7 +191,7 @@ var errFindings error = errs.New(errs.Invalid, "the build has failing findings")
 
 // refusingFindings returns the failing findings, unless the start is a mere restart.
 func (p *buildPlan) refusingFindings() []*gestav1.BuildFinding {
-	if isRestart := !p.hasNewTypes && len(p.changed) == 0; isRestart {
+	if isRestart := !p.hasNewTypes && len(p.changed) == 0 && !p.isUnsafeRollback; isRestart {
 		return nil
 	}
 	return failing(p.findings)

@@ -8,6 +8,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/exprcheck"
 )
 
 // All builds share the resources other than views. The history of a resource orders its definitions, so that the restart
@@ -96,6 +97,27 @@ func (p *buildPlan) canRollBack(ctx context.Context, old *earlierDefinition) boo
 	}
 	_, err := p.server.validate(ctx, restored, applyOptions{dryRun: true, started: true})
 	return !isRefusal(err)
+}
+
+// checkOtherConstraint completes a failing finding in a constraint, if its definition is not the build's own. A start
+// applies only constraints that fit the running builds. A build that conflicts with one is therefore being rolled back
+// rather than restarted, and its commands would fail.
+func (p *buildPlan) checkOtherConstraint(f *exprcheck.Finding) {
+	isConstraint := func(d *resource.Declaration) bool { return d.Kind == f.Kind && d.Name == f.Name }
+	r, exists := p.server.store.Resource(f.Kind, f.Name)
+	k := p.kind(f.Topic)
+	if !exists || k == nil || slices.ContainsFunc(p.resources, isConstraint) {
+		return
+	}
+	if slices.ContainsFunc(p.files, isConstraint) {
+		f.Remedy += "; to restore the build's definition instead, stop the newer builds and run gesta rollback unique " + f.Name
+	} else {
+		f.Remedy += "; to remove the constraint instead, run gesta delete unique " + f.Name
+	}
+	isRunning := slices.Contains(p.Runtime.Deployment(k.Name).StateVersions, k.Version)
+	if r.Version().Service != "" && !isRunning {
+		p.isUnsafeRollback = true
+	}
 }
 
 // findAbandoned finds, during development, the constraints of the build's kinds that an earlier start of the service has

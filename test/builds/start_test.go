@@ -127,6 +127,24 @@ func TestRehearsalDemandsNoHarmfulRollback(t *testing.T) {
 	})
 }
 
+func TestRollbackPastAConstrainedFieldIsRefused(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		const uniqueNick = "{kind: unique, name: nick, topic: user, value: state.nick}"
+		stop(first().start(t, n), n)
+		p := second(uniqueNick).start(t, n)
+		expectRefusal(t, n, first(), errs.Invalid, "gesta delete unique nick")
+		stop(p, n)
+		expectRefusal(t, n, first(), errs.Invalid, "gesta delete unique nick")
+		must(t, n.Client().DeleteResource(t.Context(), "unique", "nick"))
+		p = first().start(t, n)
+		must(t, p.change("ann", "a"))
+
+		stop(p, n)
+		apply(t, n, uniqueNick) // an operator's mistake does not prevent a restart
+		expectMessage(t, first().start(t, n).warnings, "unique nick")
+	})
+}
+
 func TestWebTierAppliesOnlyViews(t *testing.T) {
 	onNode(t, func(t *testing.T, n *testcluster.Node) {
 		web := first(emailView, exactEmail).asWebTier().start(t, n)
