@@ -1,6 +1,8 @@
 """Runs the code in the documentation and the examples as separate programs."""
 
+import contextlib
 import inspect
+import os
 import re
 import shlex
 import subprocess
@@ -118,18 +120,31 @@ def test_sql_tools(tmp_path):
         assert python(node, "-c", "import gestadb.sqlalchemy\n" + program) == joined(page, "text")
 
 
+@contextlib.contextmanager
+def first_line(node, program):
+    """Run a Python program for the duration of the block, and yield the first line that it prints."""
+    env = os.environ | {"GESTA_ADDR": node.addr}
+    with subprocess.Popen([sys.executable, "-c", RUN, program], env=env, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            yield process.stdout.readline()
+        finally:
+            process.terminate()
+
+
 def test_deployment_guide(tmp_path):
     page = ROOT / "docs/guides/deployments.md"
-    for file, text in blocks(page, "python") + blocks(page, "yaml"):
+    for file, text in blocks(page, "python"):
         (tmp_path / file).write_text(text)
-    steps = [text for _, text in blocks(page, "sh")]
-    rollback = re.sub("v[12]", lambda match: "v2" if match[0] == "v1" else "v1", "".join(steps[-2:]))
-    script = "trap 'kill $(jobs -p) || true' EXIT\n" + "".join(steps) + "wait $v1\n" + rollback
-    script = script.replace("python ", shlex.quote(sys.executable) + " ")
-    script = re.sub(r"gesta (views wait|entities rehearse|\w+)", rf"\g<0> --timeout={TIMEOUT}s", script)
-    with gestadb.testing.server() as node:
-        output = run(node, "bash", "-ec", script, cwd=tmp_path)
-    assert output.count("Hello again") == 4, output  # in both views, after the deployment and the rollback
+    output = ""
+    with gestadb.testing.server() as node, contextlib.ExitStack() as running:
+        for line in joined(page, "sh").splitlines():
+            if line.startswith("python "):
+                with running.pop_all():  # stops the previous build once this one is ready
+                    output += running.enter_context(first_line(node, tmp_path / line.split()[1]))
+            else:
+                command = line.replace("-- python", f"--timeout={TIMEOUT}s -- {shlex.quote(sys.executable)}")
+                run(node, "sh", "-c", command, cwd=tmp_path)
+    assert output == joined(page, "text")
 
 
 def test_reference_names_every_export_and_argument():
