@@ -32,6 +32,8 @@ val carts = Entity.builder("cart", Cart::class.java, Command::class.java, Event:
     .build()
 
 fun main() {
+    val declared = io.github.gestadb.internal.data.Codec.of(Event::class.java).schema(false)
+    check("\"const\":\"Cleared\"" in declared) { "an object is not declared: $declared" }
     GestaClient.create().use { gesta ->
         gesta.serve("shop", carts)
         gesta.execute(carts, "ann", Add("tea", BigDecimal("2.50")))

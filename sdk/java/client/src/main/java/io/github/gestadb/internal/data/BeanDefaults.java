@@ -41,6 +41,22 @@ public final class BeanDefaults extends SimpleValueInstantiators {
         return reader.withAttribute(ROW_CLASS, reader.getValueType().getRawClass());
     }
 
+    /** Reports whether a parameter that Jackson requires gets its field's initial value instead. */
+    static boolean supplies(ValueInstantiator creator, DeserializationContext context, SettableBeanProperty parameter) {
+        if (!(creator instanceof Instantiator own) || Instantiator.hasOwnRule(parameter)) {
+            return false;
+        }
+        Object bean = own.createInitial(context);
+        Object initial = bean == null ? null : own.initialValue(bean, parameter);
+        return initial != null && mayDefault(context, parameter, initial);
+    }
+
+    private static boolean mayDefault(DeserializationContext context, SettableBeanProperty parameter, Object initial) {
+        Class<?> type = parameter.getType().getRawClass();
+        boolean newCommand = context.getAttribute(RequiredPrimitives.ENFORCED) != null;
+        return type.isPrimitive() && !(newCommand && initial.equals(ClassUtil.defaultValue(type)));
+    }
+
     @Override
     public ValueInstantiator modifyValueInstantiator(
             DeserializationConfig config, BeanDescription.Supplier bean, ValueInstantiator standard) {
@@ -120,9 +136,7 @@ public final class BeanDefaults extends SimpleValueInstantiators {
                 }
                 return absent;
             } catch (JacksonException e) {
-                Class<?> type = parameter.getType().getRawClass();
-                boolean newCommand = context.getAttribute(RequiredPrimitives.ENFORCED) != null;
-                if (!type.isPrimitive() || (newCommand && initial.equals(ClassUtil.defaultValue(type)))) {
+                if (!mayDefault(context, parameter, initial)) {
                     throw e;
                 }
                 return initial;

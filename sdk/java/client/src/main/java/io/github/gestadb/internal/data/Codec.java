@@ -88,6 +88,9 @@ public abstract class Codec<T> {
     /** Returns the fields that the class reads. */
     public abstract CommandFields fields();
 
+    /** Returns the JSON Schema of a command or of stored data. It is empty if a descriptor declares the type. */
+    public abstract String schema(boolean command);
+
     /** Reports whether the class is known to read every field of a payload. */
     public abstract boolean readsAllOf(Payload payload);
 

@@ -48,6 +48,11 @@ public final class FailureCodec extends Codec<Object> {
     }
 
     @Override
+    public String schema(boolean command) {
+        return Schemas.ofType("object").put("additionalProperties", true).toString();
+    }
+
+    @Override
     public boolean readsAllOf(Payload payload) {
         return failures.readsAllOf(payload);
     }

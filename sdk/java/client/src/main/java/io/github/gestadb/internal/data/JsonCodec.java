@@ -148,6 +148,11 @@ final class JsonCodec extends Codec<Object> {
     }
 
     @Override
+    public String schema(boolean command) {
+        return Schemas.of(type, command);
+    }
+
+    @Override
     public boolean readsAllOf(Payload payload) {
         byte[] data = payload.getData().toByteArray();
         try {

@@ -98,6 +98,11 @@ public final class ProtobufCodec extends Codec<Message> {
     }
 
     @Override
+    public String schema(boolean command) {
+        return "";
+    }
+
+    @Override
     public boolean readsAllOf(Payload payload) {
         var parser = DiscardUnknownFieldsParser.wrap(prototype.getParserForType());
         ByteString data = payload.getData();

@@ -2,10 +2,8 @@ package io.github.gestadb.internal.data;
 
 import static java.util.stream.Collectors.joining;
 
-import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.lang.reflect.RecordComponent;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -26,10 +24,11 @@ final class RecordClassFile {
     private final RecordComponent[] components;
     private final String canonicalConstructor;
     private final Set<String> found = new HashSet<>();
-    private String[] strings = {};
+    private final ConstantPool constants;
 
-    private RecordClassFile(Class<?> type, byte[] file, Predicate<String> isWanted) {
-        this.input = new DataInputStream(new ByteArrayInputStream(file));
+    private RecordClassFile(Class<?> type, DataInputStream input, Predicate<String> isWanted) throws IOException {
+        this.input = input;
+        this.constants = new ConstantPool(input);
         this.isWanted = isWanted;
         this.components = type.getRecordComponents();
         this.canonicalConstructor = Arrays.stream(components)
@@ -42,8 +41,8 @@ final class RecordClassFile {
      * its type, field, accessor or constructor parameter. A class without a file has none.
      */
     static Set<String> annotatedComponents(Class<?> type, Predicate<String> isWanted) {
-        try (InputStream file = type.getResourceAsStream("/" + type.getName().replace('.', '/') + ".class")) {
-            return file == null ? Set.of() : new RecordClassFile(type, file.readAllBytes(), isWanted).read();
+        try (DataInputStream file = ConstantPool.open(type)) {
+            return file == null ? Set.of() : new RecordClassFile(type, file, isWanted).read();
         } catch (IOException | RuntimeException e) {
             LoggerFactory.getLogger(RecordClassFile.class)
                     .warn(
@@ -55,36 +54,14 @@ final class RecordClassFile {
     }
 
     private Set<String> read() throws IOException {
-        input.skipNBytes(8); // magic number and version
-        readConstants();
-        input.skipNBytes(6); // flags, class and superclass
-        input.skipNBytes(2L * input.readUnsignedShort()); // interfaces
         readMembers(2); // fields
         readMembers(2); // methods
         readAttributes("", "");
         return found;
     }
 
-    private void readConstants() throws IOException {
-        strings = new String[input.readUnsignedShort()];
-        for (int i = 1; i < strings.length; i++) {
-            int tag = input.readUnsignedByte();
-            switch (tag) {
-                case 1 -> strings[i] = input.readUTF();
-                case 7, 8, 16, 19, 20 -> input.skipNBytes(2);
-                case 15 -> input.skipNBytes(3);
-                case 3, 4, 9, 10, 11, 12, 17, 18 -> input.skipNBytes(4);
-                case 5, 6 -> { // A long or a double takes two entries.
-                    input.skipNBytes(8);
-                    i++;
-                }
-                default -> throw new IOException("unknown constant tag " + tag);
-            }
-        }
-    }
-
     private String readString() throws IOException {
-        return strings[input.readUnsignedShort()];
+        return constants.string(input.readUnsignedShort());
     }
 
     private void readMembers(int flagBytes) throws IOException {

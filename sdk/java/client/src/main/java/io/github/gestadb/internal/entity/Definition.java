@@ -2,6 +2,7 @@ package io.github.gestadb.internal.entity;
 
 import static java.util.Objects.requireNonNull;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
 import io.github.gestadb.Action;
 import io.github.gestadb.CommandContext;
@@ -13,6 +14,7 @@ import io.github.gestadb.GestaException;
 import io.github.gestadb.RecordedEvent;
 import io.github.gestadb.RejectedException;
 import io.github.gestadb.internal.data.Codec;
+import io.github.gestadb.internal.data.ProtobufCodec;
 import io.github.gestadb.internal.data.Types;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.v1.Command;
@@ -23,6 +25,7 @@ import io.github.gestadb.v1.Event;
 import io.github.gestadb.v1.EventType;
 import io.github.gestadb.v1.Payload;
 import io.github.gestadb.v1.StateType;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -151,9 +154,35 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
         return declaration;
     }
 
+    /** Returns the declaration with the schemas of its classes, which it computes on each call. */
+    public EntityKind typedDeclaration() {
+        var kind = declaration.toBuilder();
+        kind.getStateBuilder().setSchema(Codec.of(parts.stateClass()).schema(false));
+        for (var command : kind.getCommandsBuilderList()) {
+            command.setSchema(
+                    Codec.of(requireNonNull(commands.get(command.getName()))).schema(true));
+        }
+        for (var event : kind.getEventsBuilderList()) {
+            requireNonNull(events.get(event.getName())).forEach((version, type) -> {
+                String schema = Codec.of(type).schema(false);
+                if (!schema.isEmpty()) {
+                    event.putSchemas(version, schema);
+                }
+            });
+        }
+        return kind.build();
+    }
+
     /** Returns the kind's Protobuf classes. */
     public List<Class<?>> messages() {
         return messages;
+    }
+
+    /** Returns the FileDescriptorSet of the Protobuf classes of some kinds. */
+    public static ByteString descriptors(List<Entity<?, ?, ?>> entities) {
+        List<Class<?>> types = new ArrayList<>();
+        entities.forEach(entity -> types.addAll(of(entity).messages));
+        return ProtobufCodec.descriptors(types);
     }
 
     public String commandName(Class<?> type) {

@@ -13,6 +13,7 @@ import java.net.URLClassLoader;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -91,10 +92,20 @@ class GeneratedClassesTest {
                     i % 4 == 3);
             assertTrue(undone, "change " + i + " needed a reload");
         }
-        checkMissingPrimitives(
-                generated,
-                type,
-                Handler.kind(initial).encodeState(sample.get(), 1).getData().toStringUtf8());
+        String json =
+                Handler.kind(initial).encodeState(sample.get(), 1).getData().toStringUtf8();
+        checkMissingPrimitives(generated, type, json);
+        checkDeclaredType(generated, type, json);
+    }
+
+    private static void checkDeclaredType(Generated generated, Class<?> type, String json) {
+        var declared = DeclaredType.of(type, false);
+        JsonNode fields = declared.resolve(declared.root()).path("properties");
+        for (int i = 0; i < generated.properties().size(); i++) {
+            boolean opaque = generated.properties().get(i).annotation().contains("ARRAY");
+            assertEquals(opaque, fields.path("field" + i).isEmpty(), "whether field" + i + " is opaque");
+        }
+        DeclaredType.check(type, DeclaredType.parse(json), new Random(json.hashCode()), 5);
     }
 
     private static void checkData(Object value) {
