@@ -18,6 +18,11 @@ public record ConstraintStatus(
         long failedEntities,
         List<String> failedKeys,
         List<List<String>> duplicates) {
+    /** Returns the conflicts between the constraint and the declared types, such as a field that a build lacks. */
+    public List<String> warnings() {
+        return duplicates instanceof ListWithWarnings<?> details ? details.warnings : List.of();
+    }
+
     static ConstraintStatus of(io.github.gestadb.v1.ConstraintStatus status) {
         var duplicates = status.getDuplicatesList().stream()
                 .map(group -> List.copyOf(group.getKeysList()))
@@ -30,6 +35,6 @@ public record ConstraintStatus(
                 status.getCheckedEntities(),
                 status.getFailedEntities(),
                 status.getFailedKeysList(),
-                duplicates);
+                new ListWithWarnings<>(duplicates, status.getWarningsList(), List.of()));
     }
 }

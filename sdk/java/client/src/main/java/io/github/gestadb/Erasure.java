@@ -38,12 +38,12 @@ public record Erasure(
 
     /** Returns the problems that the state does not show, such as a stalled backup that lacks the request. */
     public List<String> warnings() {
-        return copies instanceof ReceiptDetails details ? details.warnings : List.of();
+        return copies instanceof ListWithWarnings<?> details ? details.warnings : List.of();
     }
 
     /** Returns a stable code for each warning. Older nodes send none. */
     public List<String> warningCodes() {
-        return copies instanceof ReceiptDetails details ? details.warningCodes : List.of();
+        return copies instanceof ListWithWarnings<?> details ? details.warningCodes : List.of();
     }
 
     static Erasure of(io.github.gestadb.v1.Erasure receipt) {
@@ -57,7 +57,7 @@ public record Erasure(
                 receipt.getBefore(),
                 Wire.instantIf(receipt.hasRequested(), receipt.getRequested()),
                 Wire.instantIf(receipt.hasDue(), receipt.getDue()),
-                new ReceiptDetails(
+                new ListWithWarnings<>(
                         Copy.listOf(receipt.getHoldersList()),
                         receipt.getWarningsList(),
                         receipt.getWarningCodesList()),

@@ -30,7 +30,7 @@ public record OwnerErasure(
 
     /** Returns a stable code for each warning. Older nodes send none. */
     public List<String> warningCodes() {
-        return copies instanceof ReceiptDetails details ? details.warningCodes : List.of();
+        return copies instanceof ListWithWarnings<?> details ? details.warningCodes : List.of();
     }
 
     static OwnerErasure of(io.github.gestadb.v1.OwnerErasure receipt) {
@@ -53,7 +53,7 @@ public record OwnerErasure(
                 receipt.getMustRepeat(),
                 Wire.instantIf(receipt.hasRequested(), receipt.getRequested()),
                 topics,
-                new ReceiptDetails(
+                new ListWithWarnings<>(
                         Erasure.Copy.listOf(receipt.getHoldersList()),
                         receipt.getWarningsList(),
                         receipt.getWarningCodesList()),
