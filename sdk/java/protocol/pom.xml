@@ -38,6 +38,7 @@
           <checkStaleness>true</checkStaleness>
           <attachProtoSources>false</attachProtoSources>
           <includes>
+            <include>gesta/v1/builds.proto</include>
             <include>gesta/v1/cluster.proto</include>
             <include>gesta/v1/constraints.proto</include>
             <include>gesta/v1/consumers.proto</include>
@@ -45,6 +46,7 @@
             <include>gesta/v1/entities.proto</include>
             <include>gesta/v1/erasures.proto</include>
             <include>gesta/v1/event.proto</include>
+            <include>gesta/v1/handlers.proto</include>
             <include>gesta/v1/log.proto</include>
             <include>gesta/v1/lookups.proto</include>
             <include>gesta/v1/node.proto</include>

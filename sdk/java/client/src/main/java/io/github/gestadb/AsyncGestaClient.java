@@ -88,12 +88,12 @@ public final class AsyncGestaClient {
 
     /** Runs a statement, and returns all its rows. */
     public <T> CompletableFuture<QueryResult<T>> query(Query<T> query) {
-        return start(Calls.query(query));
+        return start(Calls.query(client.forBuild(query)));
     }
 
     /** Returns the tables that the caller may query. */
     public CompletableFuture<List<Table>> tables() {
-        return start(Calls.tables());
+        return start(Calls.tables(client.buildTables()));
     }
 
     /** Waits until a subscription has delivered a write, and returns the write's position. */

@@ -106,12 +106,12 @@ final class Calls {
         return Call.of(Effect.READ, Method.QUERY, query.proto, response -> QueryReader.result(query, response));
     }
 
-    static Call<List<Table>> tables() {
+    static Call<List<Table>> tables(String buildTables) {
         var method = Method.of("Queries/ListTables", ListTablesResponse.getDefaultInstance());
         return Call.of(
                 Effect.READ,
                 method,
-                ListTablesRequest.getDefaultInstance(),
+                ListTablesRequest.newBuilder().setTables(buildTables).build(),
                 response -> response.getTablesList().stream().map(Table::of).toList());
     }
 

@@ -21,6 +21,9 @@ public record EntityService(
         String process,
         int cacheSize,
         Duration startupTimeout) {
+    static final int CACHE_SIZE = 100_000;
+    static final Duration STARTUP_TIMEOUT = Duration.ofMinutes(1);
+
     /** Creates a service with at least one entity, and distinct kinds. */
     public EntityService {
         entities = List.copyOf(entities);
@@ -33,7 +36,7 @@ public record EntityService(
 
     /** Returns a service that caches 100,000 states and waits a minute for a server. */
     public static EntityService of(String name, Entity<?, ?, ?>... entities) {
-        return new EntityService(name, List.of(entities), "", "", 100_000, Duration.ofMinutes(1));
+        return new EntityService(name, List.of(entities), "", "", CACHE_SIZE, STARTUP_TIMEOUT);
     }
 
     /** Sets the version that operators see. */

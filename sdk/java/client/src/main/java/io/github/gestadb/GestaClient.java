@@ -11,12 +11,14 @@ import io.github.gestadb.internal.transport.Frames;
 import io.github.gestadb.internal.transport.Invocation;
 import io.github.gestadb.internal.transport.Method;
 import io.github.gestadb.internal.transport.Tokens;
+import io.github.gestadb.v1.BuildDeclaration;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.function.Function;
@@ -44,8 +46,10 @@ public final class GestaClient implements AutoCloseable {
     private final Supplier<Optional<String>> traceContext;
     private final Executor executor;
     private final Duration timeout;
+    private final CountDownLatch closed;
+    private final @Nullable StartedBuild build;
 
-    private GestaClient(Builder options) {
+    private GestaClient(Builder options, Function<Cluster, @Nullable StartedBuild> newBuild) {
         Tls tls = options.tls;
         String rehearsal = environment("GESTA_REHEARSAL").isPresent()
                 ? environment("GESTA_ADDR").orElse("")
@@ -61,6 +65,8 @@ public final class GestaClient implements AutoCloseable {
         this.traceContext = options.traceContext;
         this.executor = options.executor;
         this.timeout = options.timeout;
+        this.closed = new CountDownLatch(1);
+        this.build = newBuild.apply(cluster);
     }
 
     private GestaClient(GestaClient shared, Duration timeout) {
@@ -71,6 +77,19 @@ public final class GestaClient implements AutoCloseable {
         this.traceContext = shared.traceContext;
         this.executor = shared.executor;
         this.timeout = timeout;
+        this.closed = shared.closed;
+        this.build = shared.build;
+    }
+
+    /**
+     * Starts an application with the settings of the environment. It checks the entities and resources together, applies
+     * them, serves the entities, and returns when the views answer queries and the constraints are enforced. A refusal
+     * changes nothing, and its message names the edit to make. In a rehearsal, it never returns.
+     *
+     * <p>The client queries this build's own definition of each view. Closing it drains the handler.
+     */
+    public static GestaClient start(Startup startup) {
+        return builder().start(startup);
     }
 
     /** Returns a client with the settings of the environment; see {@link Builder}. */
@@ -161,12 +180,12 @@ public final class GestaClient implements AutoCloseable {
 
     /** Runs a statement, and returns all its rows. */
     public <T> QueryResult<T> query(Query<T> query) {
-        return await(Calls.query(query));
+        return await(Calls.query(forBuild(query)));
     }
 
     /** Returns the tables that the caller may query. */
     public List<Table> tables() {
-        return await(Calls.tables());
+        return await(Calls.tables(buildTables()));
     }
 
     /** Waits until a subscription has delivered a write, and returns the write's position. */
@@ -253,13 +272,13 @@ public final class GestaClient implements AutoCloseable {
     /** Returns the rows of a large result, in bounded memory. Close the stream unless you read it to the end. */
     public <T> Stream<T> stream(Query<T> query) {
         var frames = frames(Method.QUERY, false);
-        return Streams.of(new QueryReader<>(frames, query)::nextRow, frames::close);
+        return Streams.of(new QueryReader<>(frames, forBuild(query))::nextRow, frames::close);
     }
 
     /** Returns a query's result, and a new one after each change or reconnect, until the stream is closed. */
     public <T> Stream<QueryResult<T>> watch(Query<T> query) {
         var frames = frames(Method.QUERY, true);
-        return Streams.of(new QueryReader<>(frames, query)::nextResult, frames::close);
+        return Streams.of(new QueryReader<>(frames, forBuild(query))::nextResult, frames::close);
     }
 
     /** Serves entities with the defaults of {@link EntityService#of}. */
@@ -272,7 +291,7 @@ public final class GestaClient implements AutoCloseable {
      * so that a faulty build fails its startup. Later failures are logged and retried.
      */
     public Worker serve(EntityService service) {
-        var handler = start(new HandlerWorker(cluster, service));
+        var handler = attach(service);
         handler.awaitAccepted();
         supervisors.forEach(supervisor -> supervisor.track(handler));
         return handler;
@@ -285,9 +304,19 @@ public final class GestaClient implements AutoCloseable {
     public Worker subscribe(String name, int concurrency, Delivery.Handler handler) {
         var consumer = new ConsumerWorker(cluster, name, concurrency, handler, supervisors);
         supervisors.forEach(Supervisor::prepare);
-        start(consumer);
+        launch(consumer);
         supervisors.forEach(supervisor -> supervisor.track(consumer));
         return consumer;
+    }
+
+    /** Blocks until the client is closed, and closes it when the JVM shuts down, as after SIGTERM or SIGINT. */
+    public void awaitShutdown() {
+        Runtime.getRuntime().addShutdownHook(new Thread(this::close, "gesta-shutdown"));
+        try {
+            closed.await();
+        } catch (InterruptedException e) {
+            throw Wire.interrupted();
+        }
     }
 
     /** Closes the workers gracefully, and then the connections. Calls and reads that are still in progress fail. */
@@ -296,8 +325,12 @@ public final class GestaClient implements AutoCloseable {
         // A consumer may still send commands to a handler.
         drain(workers.stream().filter(ConsumerWorker.class::isInstance).toList());
         drain(workers);
+        if (build != null) {
+            build.stop();
+        }
         cluster.close();
         workers.forEach(Worker::close); // any that were started concurrently
+        closed.countDown();
     }
 
     /** Stops all workers first, so that none takes new work while another one finishes. */
@@ -306,7 +339,11 @@ public final class GestaClient implements AutoCloseable {
         group.forEach(Worker::close);
     }
 
-    private <W extends Worker> W start(W worker) {
+    private HandlerWorker attach(EntityService service) {
+        return launch(new HandlerWorker(cluster, service, build != null && build.startup.includes(service)));
+    }
+
+    private <W extends Worker> W launch(W worker) {
         if (cluster.isClosed()) {
             throw Cluster.closedError();
         }
@@ -314,6 +351,18 @@ public final class GestaClient implements AutoCloseable {
         var unused = worker.termination().whenComplete((done, error) -> workers.remove(worker));
         worker.start();
         return worker;
+    }
+
+    Optional<StartedBuild> startedBuild() {
+        return Optional.ofNullable(build);
+    }
+
+    <T> Query<T> forBuild(Query<T> query) {
+        return build == null ? query : query.forBuild(build.tables());
+    }
+
+    String buildTables() {
+        return build == null ? "" : build.tables();
     }
 
     List<Supervisor> supervisors() {
@@ -411,7 +460,24 @@ public final class GestaClient implements AutoCloseable {
 
         /** Returns a client. It does not need a server yet. */
         public GestaClient build() {
-            return new GestaClient(this);
+            return new GestaClient(this, cluster -> null);
+        }
+
+        /** Starts an application with these settings; see {@link GestaClient#start}. */
+        public GestaClient start(Startup startup) {
+            BuildDeclaration declaration = startup.declaration();
+            var client = new GestaClient(this, cluster -> new StartedBuild(cluster, startup, declaration));
+            try {
+                requireNonNull(client.build).start(client::attach);
+                return client;
+            } catch (RuntimeException | Error e) {
+                boolean interrupted = Thread.interrupted(); // The handler must still finish its commands.
+                client.close();
+                if (interrupted) {
+                    Thread.currentThread().interrupt();
+                }
+                throw e;
+            }
         }
     }
 }

@@ -4,7 +4,6 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
-import io.github.gestadb.internal.data.ProtobufCodec;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.internal.entity.Definition;
 import io.github.gestadb.internal.entity.SessionCache;
@@ -19,7 +18,6 @@ import io.github.gestadb.v1.Hello;
 import io.github.gestadb.v1.Invitation;
 import io.github.gestadb.v1.ServerFrame;
 import io.github.gestadb.v1.Welcome;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -57,7 +55,7 @@ final class HandlerWorker extends Worker {
     private final Cluster cluster;
     private final EntityService service;
     private final Map<String, Definition<?, ?, ?>> kinds = new LinkedHashMap<>();
-    private final HandlerFrame hello;
+    private HandlerFrame hello;
     private final CompletableFuture<Void> accepted = new CompletableFuture<>();
     private volatile boolean onOlderNode;
 
@@ -70,7 +68,7 @@ final class HandlerWorker extends Worker {
     /** The secondaries of the current primary, by node ID. */
     private final Map<String, Attachment> secondaries = new HashMap<>();
 
-    HandlerWorker(Cluster cluster, EntityService service) {
+    HandlerWorker(Cluster cluster, EntityService service, boolean started) {
         super(cluster, "handler " + service.name());
         this.cluster = cluster;
         this.service = service;
@@ -81,28 +79,32 @@ final class HandlerWorker extends Worker {
                 .setProcess(service.process())
                 .setProtocol(PROTOCOL)
                 .setAcceptsInvitations(cluster.discovers())
+                .setDescriptors(Definition.descriptors(service.entities()))
+                .setStarted(started)
                 .setCredit(CREDIT);
-        List<Class<?>> messages = new ArrayList<>();
         for (Entity<?, ?, ?> entity : service.entities()) {
             Definition<?, ?, ?> kind = Definition.of(entity);
             kinds.put(kind.kind(), kind);
-            greeting.addKinds(kind.declaration());
-            messages.addAll(kind.messages());
+            greeting.addKinds(kind.typedDeclaration());
         }
-        greeting.setDescriptors(ProtobufCodec.descriptors(messages));
         this.hello = HandlerFrame.newBuilder().setHello(greeting).build();
     }
 
     /** Waits until a server has accepted the handler. Otherwise it stops the handler and throws the reason. */
     void awaitAccepted() {
+        awaitAccepted(termination());
+    }
+
+    /** Also throws the error with which {@code failure} completes in the meantime. */
+    void awaitAccepted(CompletableFuture<?> failure) {
         try {
-            CompletableFuture.anyOf(accepted, termination())
+            CompletableFuture.anyOf(accepted, termination(), failure)
                     .get(service.startupTimeout().toNanos(), NANOSECONDS);
             if (!accepted.isDone()) {
                 throw Cluster.closedError();
             }
         } catch (ExecutionException e) {
-            throw e.getCause() instanceof GestaException refusal ? refusal : new IllegalStateException(e.getCause());
+            throw causeOf(e);
         } catch (TimeoutException e) {
             close();
             throw reconnector.timedOut(service.startupTimeout());
@@ -110,6 +112,12 @@ final class HandlerWorker extends Worker {
             reconnector.stop();
             throw Wire.interrupted();
         }
+    }
+
+    static RuntimeException causeOf(ExecutionException error) {
+        return error.getCause() instanceof GestaException refusal
+                ? refusal
+                : new IllegalStateException(error.getCause());
     }
 
     /** Reports whether a strict command could reach this handler. An older node ignores the declared fields. */
@@ -148,12 +156,29 @@ final class HandlerWorker extends Worker {
         try {
             return failure == null ? reconnector.recordEnd(exchange) : reconnector.recordFailure(exchange, failure);
         } catch (GestaException e) {
+            if (mayBeCausedByTypes(e)) {
+                LOG.warn("{} was refused, and tries again without declared types: {}", this, e.getMessage());
+                hello = untypedHello();
+                return 0;
+            }
             if (!accepted.isDone()) {
                 throw e;
             }
             LOG.error("{} failed, and will attach again", this, e);
             return RESTART_DELAY;
         }
+    }
+
+    /** Older nodes ignore the types unless those exceed a limit. A started build must not run without them. */
+    private boolean mayBeCausedByTypes(GestaException refusal) {
+        boolean tooLarge = refusal.code() == ErrorCode.TOO_LARGE;
+        return tooLarge && !hello.getHello().getStarted() && !hello.equals(untypedHello());
+    }
+
+    private HandlerFrame untypedHello() {
+        var greeting = hello.getHello().toBuilder().clearKinds();
+        kinds.values().forEach(kind -> greeting.addKinds(kind.declaration()));
+        return HandlerFrame.newBuilder().setHello(greeting).build();
     }
 
     private void observePrimary(Exchange<ServerFrame> exchange, ServerFrame frame) {

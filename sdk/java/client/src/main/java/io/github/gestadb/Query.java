@@ -60,4 +60,9 @@ public final class Query<T> {
     public Query<T> untyped() {
         return new Query<>(proto.toBuilder().setTyped(false), mapping);
     }
+
+    /** Reads the tables of a started build, and fails for a mistake in the statement. */
+    Query<T> forBuild(String tables) {
+        return new Query<>(proto.toBuilder().setTables(tables).setStrict(true), mapping);
+    }
 }

@@ -36,6 +36,14 @@ final class WarningLog {
         }
     }
 
+    /** Logs a line at the level INFO, unless only its numbers are new. */
+    void reportProgress(String line) {
+        boolean isNew = add(QUANTITY.matcher(line).replaceAll(""));
+        if (isNew) {
+            logger.info("{}", line);
+        }
+    }
+
     private synchronized boolean add(String identity) {
         UUID digest = UUID.nameUUIDFromBytes(identity.getBytes(UTF_8));
         if (logged.size() >= CAPACITY && !logged.contains(digest)) {

@@ -104,12 +104,12 @@ public final class GestaNode implements AutoCloseable {
 
     /** Returns a new client without the credentials of the environment. */
     public GestaClient newClient() {
-        return GestaClient.builder()
-                .addresses(address())
-                .token("")
-                .plaintext()
-                .timeout(TIMEOUT)
-                .build();
+        return clientBuilder().build();
+    }
+
+    /** Returns the settings of {@link #newClient}, with which a test can {@link GestaClient.Builder#start start} an application. */
+    public GestaClient.Builder clientBuilder() {
+        return GestaClient.builder().addresses(address()).token("").plaintext().timeout(TIMEOUT);
     }
 
     /** Moves the clock of timers and commands forward, waits until all due actions are delivered, and returns it. */

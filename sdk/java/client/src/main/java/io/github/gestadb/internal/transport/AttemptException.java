@@ -134,6 +134,12 @@ public final class AttemptException extends Exception {
         }
     }
 
+    /** Returns this failure, with an explanation if the server lacks the method. */
+    public AttemptException ifUnimplemented(String explanation) {
+        boolean unimplemented = fate == Fate.REFUSED && error.code() == ErrorCode.UNSUPPORTED;
+        return unimplemented ? refused(ErrorCode.UNSUPPORTED, explanation + ": " + error.getMessage()) : this;
+    }
+
     boolean isTransient() {
         return switch (error.code()) {
             case BUSY, NO_LEADER, UNAVAILABLE, UNKNOWN_OUTCOME -> true;
