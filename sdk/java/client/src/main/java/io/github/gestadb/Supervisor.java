@@ -26,6 +26,25 @@ public final class Supervisor {
         this.prepare = prepare;
     }
 
+    /** Throws the refusal of a service, if the server can tell that it will refuse it even after these resources. */
+    public static void checkAdmission(GestaClient client, EntityService service, String yaml) {
+        new AdmissionCheck(client, service).run(yaml);
+    }
+
+    /** Reports whether a client comes from {@link GestaClient#start}. */
+    public static boolean isStarted(GestaClient client) {
+        return client.startedBuild().isPresent();
+    }
+
+    /** Returns the handler that the client's start has attached for a service, or else a new one. */
+    public static Worker serve(GestaClient client, EntityService service) {
+        return client.startedBuild()
+                .filter(build -> build.startup.includes(service))
+                .flatMap(StartedBuild::handler)
+                .filter(handler -> !handler.isClosed())
+                .orElseGet(() -> client.serve(service));
+    }
+
     /** Tracks the workers that a client starts from now on. */
     public void attach(GestaClient client) {
         clients.add(client);

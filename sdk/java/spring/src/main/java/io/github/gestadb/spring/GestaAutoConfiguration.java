@@ -6,6 +6,8 @@ import static java.util.Objects.requireNonNullElse;
 import io.github.gestadb.Entity;
 import io.github.gestadb.EntityService;
 import io.github.gestadb.GestaClient;
+import io.github.gestadb.Startup;
+import io.github.gestadb.Supervisor;
 import io.github.gestadb.Worker;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -27,7 +29,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
 import org.springframework.core.io.ResourceLoader;
 
-/** Provides a {@link GestaClient}, and serves all {@link Entity} beans with it. */
+/** Provides a {@link GestaClient}, and serves all {@link Entity} beans with it. See also {@link EnableGesta}. */
 @AutoConfiguration
 @EnableConfigurationProperties(GestaProperties.class)
 public final class GestaAutoConfiguration {
@@ -35,15 +37,24 @@ public final class GestaAutoConfiguration {
 
     private final GestaProperties properties;
     private final Environment environment;
+    private final ObjectProvider<Entity<?, ?, ?>> entityBeans;
+    private final boolean usesStart;
 
-    GestaAutoConfiguration(GestaProperties properties, Environment environment) {
+    GestaAutoConfiguration(
+            GestaProperties properties,
+            Environment environment,
+            ObjectProvider<Entity<?, ?, ?>> entityBeans,
+            ObjectProvider<StartMarker> marker) {
         this.properties = properties;
         this.environment = environment;
+        this.entityBeans = entityBeans;
+        this.usesStart = marker.getIfAvailable() != null;
     }
 
     @Bean
     @ConditionalOnMissingBean
-    GestaClient gestaClient(ObjectProvider<GestaClientCustomizer> customizers) {
+    GestaClient gestaClient(ObjectProvider<GestaClientCustomizer> customizers, ConfigurableApplicationContext context)
+            throws IOException {
         var builder = GestaClient.builder()
                 .addresses(String.join(",", properties.addr()))
                 .timeout(properties.timeout());
@@ -56,7 +67,7 @@ public final class GestaAutoConfiguration {
         if (isRehearsal()) {
             builder.token("").plaintext();
         }
-        return builder.build();
+        return usesStart ? builder.start(startup(context)) : builder.build();
     }
 
     @Bean
@@ -73,7 +84,12 @@ public final class GestaAutoConfiguration {
     @Bean
     GestaResources gestaDeclaredResources(GestaClient client, ConfigurableApplicationContext context)
             throws IOException {
-        return new GestaResources(client, isRehearsal() ? "" : resources(context));
+        if (usesStart && !Supervisor.isStarted(client)) {
+            throw new IllegalStateException("@EnableGesta must create the GestaClient; replace the application's"
+                    + " GestaClient bean with a GestaClientCustomizer bean");
+        }
+        boolean applies = !Supervisor.isStarted(client) && !isRehearsal();
+        return new GestaResources(client, applies ? resources(context) : "", this::service);
     }
 
     @Bean
@@ -81,14 +97,13 @@ public final class GestaAutoConfiguration {
             GestaClient client,
             GestaResources resources,
             WorkerPostProcessor workers,
-            ObjectProvider<Entity<?, ?, ?>> entities,
             ConfigurableApplicationContext context) {
         return new GestaLifecycle(
                 context,
                 client.withTimeout(properties.startupTimeout()),
                 resources.withTimeout(properties.startupTimeout()),
                 workers.supervisor,
-                service(entities.orderedStream().toList()));
+                service());
     }
 
     /** Reports whether the server is the local one of {@code gesta entities rehearse}, which only accepts a handler. */
@@ -96,29 +111,56 @@ public final class GestaAutoConfiguration {
         return !environment.getProperty("GESTA_REHEARSAL", "").isBlank();
     }
 
-    private String resources(ResourceLoader loader) throws IOException {
+    private List<String> locations(ResourceLoader loader) {
         List<String> defaults = loader.getResource(DEFAULT_RESOURCES).exists() ? List.of(DEFAULT_RESOURCES) : List.of();
+        return requireNonNullElse(properties.resources(), defaults);
+    }
+
+    private String resources(ResourceLoader loader) throws IOException {
         List<String> documents = new ArrayList<>();
-        for (String location : requireNonNullElse(properties.resources(), defaults)) {
+        for (String location : locations(loader)) {
             documents.add(loader.getResource(location).getContentAsString(UTF_8));
         }
         return String.join("\n---\n", documents);
     }
 
-    private Optional<EntityService> service(List<Entity<?, ?, ?>> entities) {
+    private Startup startup(ResourceLoader loader) throws IOException {
+        Startup startup = Startup.of(serviceName(), entityBeans.orderedStream().toArray(Entity<?, ?, ?>[]::new))
+                .withBuild(build())
+                .withCacheSize(properties.handler().cacheSize())
+                .withConnectTimeout(properties.startupTimeout());
+        for (String location : locations(loader)) {
+            startup =
+                    startup.withResources(location, loader.getResource(location).getContentAsString(UTF_8));
+        }
+        return properties.handler().enabled() ? startup : startup.withoutServing();
+    }
+
+    private Optional<EntityService> service() {
         var handler = properties.handler();
+        List<Entity<?, ?, ?>> entities = entityBeans.orderedStream().toList();
         if (!handler.enabled() || entities.isEmpty()) {
             return Optional.empty();
         }
+        return Optional.of(new EntityService(
+                serviceName(), entities, build(), "", handler.cacheSize(), properties.startupTimeout()));
+    }
+
+    private String serviceName() {
         String application = environment.getProperty("spring.application.name", "");
         String name = requireNonNullElse(
-                handler.service(), application.toLowerCase(Locale.ROOT).replace(' ', '-'));
+                properties.handler().service(),
+                application.toLowerCase(Locale.ROOT).replace(' ', '-'));
         if (name.isEmpty()) {
-            throw new IllegalStateException("to serve entities, set spring.application.name or gesta.handler.service");
+            throw new IllegalStateException(
+                    "the service has no name; set spring.application.name or gesta.handler.service");
         }
-        String build = requireNonNullElse(handler.build(), environment.getProperty("spring.application.version", ""));
-        return Optional.of(
-                new EntityService(name, entities, build, "", handler.cacheSize(), properties.startupTimeout()));
+        return name;
+    }
+
+    private String build() {
+        return requireNonNullElse(
+                properties.handler().build(), environment.getProperty("spring.application.version", ""));
     }
 
     @Configuration(proxyBeanMethods = false)

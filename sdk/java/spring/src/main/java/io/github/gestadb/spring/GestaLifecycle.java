@@ -42,7 +42,7 @@ final class GestaLifecycle implements SmartLifecycle, ApplicationListener<Contex
     @Override
     public void start() {
         resources.apply();
-        handler = service.map(client::serve);
+        handler = service.map(entities -> Supervisor.serve(client, entities));
         supervisor.release();
         running = true;
     }

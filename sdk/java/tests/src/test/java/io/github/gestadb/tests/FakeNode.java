@@ -76,6 +76,7 @@ public final class FakeNode implements AutoCloseable {
         public final Metadata headers;
         public final CountDownLatch canceled = new CountDownLatch(1);
         public final BlockingQueue<Message> requests = new LinkedBlockingQueue<>();
+        volatile Consumer<Message> onRequest = requests::add;
         private final ServerCall<Message, Message> call;
         private boolean accepted;
 
@@ -113,7 +114,7 @@ public final class FakeNode implements AutoCloseable {
 
         @Override
         public void onMessage(Message request) {
-            requests.add(request);
+            onRequest.accept(request);
         }
 
         @Override
