@@ -79,7 +79,7 @@ func testJavaTutorial(t *testing.T) {
 	addr, _ := startServer(t)
 	want := regexp.MustCompile("(?s)```text\n(.*?)```").FindSubmatch(page)[1]
 	expectOutput(t, withEnv(project.maven(t, "test", "spring-boot:run"), "GESTA_ADDR="+addr), string(want))
-	if _, err := os.Stat(project.dir + "/target/surefire-reports/tickets.ShowTest.txt"); err != nil {
+	if _, err := os.Stat(project.dir + "/target/surefire-reports/tickets.TicketTest.txt"); err != nil {
 		t.Errorf("the tutorial's tests did not run: %v", err)
 	}
 }

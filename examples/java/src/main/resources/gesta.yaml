@@ -1,7 +1,3 @@
-kind: topic
-name: account
-writers: handler
----
 kind: unique
 name: account-email
 topic: account
@@ -11,10 +7,7 @@ kind: view
 name: accounts
 topic: account
 with_state: true
-state_version: 1
-columns:
-  email: state.email
-  balance: {value: state.balance, type: decimal}
+columns: [email, balance]
 ---
 kind: subscription
 name: greetings

@@ -7,8 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import io.github.gestadb.GestaClient;
 import io.github.gestadb.Query;
 import io.github.gestadb.RejectedException;
+import io.github.gestadb.Startup;
 import io.github.gestadb.Verdict;
 import io.github.gestadb.test.GestaExtension;
+import io.github.gestadb.test.GestaNode;
 import io.github.gestadb.test.Scenario;
 import io.github.gestadb.test.World;
 import java.time.Duration;
@@ -20,6 +22,13 @@ import org.junit.jupiter.api.extension.ExtendWith;
 
 @ExtendWith(GestaExtension.class)
 class RecipesTest {
+    private static final String RESOURCES =
+            """
+            {kind: subscription, name: statements, topic: wallet}
+            ---
+            {kind: ownership, name: member, topics: [{topic: wallet, owners: [key]}]}
+            """;
+
     @Test
     void runsTheSaga() {
         var world = new World(Order.ENTITY, Wallet.ENTITY);
@@ -45,10 +54,15 @@ class RecipesTest {
     }
 
     @Test
-    void runsOnARealNode(GestaClient gesta) {
+    void runsOnARealNode(GestaNode node) {
+        var startup = Startup.of("recipes", Wallet.ENTITY, Order.ENTITY, Member.ENTITY);
+        try (GestaClient gesta = node.clientBuilder().start(startup.withResources(RESOURCES))) {
+            runRecipes(gesta);
+        }
+    }
+
+    private static void runRecipes(GestaClient gesta) {
         var recipes = new Recipes(gesta);
-        gesta.serve("recipes", Wallet.ENTITY, Order.ENTITY, Member.ENTITY);
-        gesta.apply("{kind: subscription, name: statements, topic: wallet, from: start}");
         var latest = new AtomicLong();
         gesta.subscribe("statements", 1, event -> {
             latest.set(event.revision());
@@ -62,7 +76,6 @@ class RecipesTest {
         assertThrows(RejectedException.class, () -> recipes.transfer("ann", "bob", 30, "t-2"));
         assertEquals(new Wallet(30), gesta.state(Wallet.ENTITY, "bob").state());
 
-        gesta.apply("{kind: ownership, name: member, topics: [{topic: wallet, owners: [key]}]}");
         recipes.forget("ann");
         var wallets = Query.sql("select distinct key from events where topic = 'wallet' and type = 'Added'")
                 .as(String.class);
