@@ -6,13 +6,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import io.github.gestadb.Entity;
-import io.github.gestadb.ErrorCode;
 import io.github.gestadb.GestaClient;
 import io.github.gestadb.Point;
 import io.github.gestadb.Query;
 import io.github.gestadb.test.GestaExtension;
 import io.github.gestadb.test.GestaNode;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -90,10 +90,12 @@ class StartTest {
 
     @Test
     void failsAMistakenStatement() {
-        var query = Query.sql(app.named("select sum(label) from NAME"));
-        assertEquals(
-                ErrorCode.INVALID,
-                assertRefused(() -> first.client().query(query)).code());
+        var query = Query.sql("select ? + 'ten'", BigDecimal.TEN);
+        var error = assertRefused(() -> first.client().query(query));
+        assertEquals("non_numeric_operand", error.details().get("reason"));
+        try (GestaClient old = node.newClient()) {
+            assertEquals(List.of("non_numeric_operand"), old.query(query).warningCodes());
+        }
     }
 
     @Test
