@@ -159,6 +159,15 @@ def test_field(annotation: Any, expected: Any) -> None:
     assert expanded(make_dataclass("Holder", [("x", annotation)]))["properties"]["x"] == expected
 
 
+def test_time_zones_are_declared_in_the_nearest_class() -> None:
+    inner = samples.model(dict[str, list[datetime | None]], {"a": [samples.NINE]})
+    outer = samples.record(type(inner), inner)
+    declared = Declared(declare(type(outer), "event"))
+    stored = json.loads(_codec.encode(outer)[1])
+    assert "_gesta_zones" in stored["x"] and declared.accepts(declared.root, stored)
+    assert [*expanded(type(outer))["properties"]] == ["x"]
+
+
 def test_command_declares_what_it_only_reads() -> None:
     assert expanded(samples.PlainCard) == closed()
     assert expanded(samples.PlainCard, "command") == expanded(samples.PlainCard, reveal=True) == closed(cvv=STRING)
