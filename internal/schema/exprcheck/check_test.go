@@ -229,6 +229,15 @@ func TestRemediesCanBeCopied(t *testing.T) {
 	}
 }
 
+func TestRemediesDoNotMislead(t *testing.T) {
+	c := deployment{running: "Saved: {by: string}", candidate: "Saved: {author: string, _gesta_zones: any}"}.catalog(t)
+	for text, unwanted := range map[string]string{`owners data.by`: "schema_version", `value data.nothing`: "_gesta_"} {
+		if got := c.Check(parse(t, text)); len(got) != 1 || strings.Contains(got[0].Remedy, unwanted) {
+			t.Errorf("%s: got %v, want one finding that does not suggest %s", text, got, unwanted)
+		}
+	}
+}
+
 func TestIgnores(t *testing.T) {
 	for text, want := range map[string]bool{
 		`view types: [Saved]`: true, `view where: type == "Saved"`: true, `view rules: [{types: [Saved], create: true}]`: true,

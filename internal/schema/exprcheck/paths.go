@@ -69,8 +69,13 @@ func (l *lookup) finding(topicName string) Finding {
 	if l.isMessage {
 		f.Remedy = "correct the name, or register the current Protobuf messages in a descriptors resource named " + topicName
 	}
-	f.Remedy += alternatives(l.missed.name, declared.Union(l.parents...).FieldNames())
+	f.Remedy += alternatives(l.missed.name, applicationFields(declared.Union(l.parents...)))
 	return f
+}
+
+// applicationFields returns the names of a type's fields, without those that an SDK adds for itself.
+func applicationFields(t *declared.Type) []string {
+	return slices.DeleteFunc(t.FieldNames(), func(name string) bool { return strings.HasPrefix(name, "_gesta_") })
 }
 
 // maxAlternatives limits the names that a remedy lists.

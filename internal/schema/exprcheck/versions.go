@@ -138,7 +138,7 @@ func (a *analysis) checkVersions(s *site) {
 				continue
 			}
 			worst = Finding{
-				Type: VersionNotCovered, Fails: true, IsLoss: isLoss, Remedy: coverageRemedy(s, m, missed, found),
+				Type: VersionNotCovered, Fails: true, IsLoss: isLoss, Remedy: coverageRemedy(s, m, other, missed, found),
 				Cause: fmt.Sprintf("reads %s, which %s has and %s lacks",
 					found.path, other.in.describe(m.in), m.in.describe(other.in)),
 			}
@@ -173,12 +173,12 @@ func (f family) isLoss(m, other *member) bool {
 }
 
 // coverageRemedy explains how an expression can cover the version in which it has missed a field.
-func coverageRemedy(s *site, m *member, missed, found read) string {
+func coverageRemedy(s *site, m, richer *member, missed, found read) string {
 	if slices.Contains(m.in.unset, missed.name) {
 		return "set " + missed.name + " in the schema's migration"
 	}
 	other := "OTHER_NAME"
-	candidates := slices.DeleteFunc(missed.parent.typ.FieldNames(), func(name string) bool {
+	candidates := slices.DeleteFunc(applicationFields(missed.parent.typ), func(name string) bool {
 		_, presence := found.parent.typ.Field(name)
 		return presence == declared.Listed
 	})
@@ -192,6 +192,9 @@ func coverageRemedy(s *site, m *member, missed, found read) string {
 	remedy := "if the field was renamed, read both names, as in " + both
 	if m.variable == "state" {
 		return remedy + "; otherwise use two deployments: add a field before reading it, and stop reading it before removing it"
+	}
+	if m.in.isSameVersion(richer.in) { // no test can distinguish them
+		return remedy + "; otherwise keep the field, or stop reading it"
 	}
 	return fmt.Sprintf("%s; if the difference is intended, test the version, as in schema_version == %d ? null : %s",
 		remedy, m.in.version, missed.path)
