@@ -236,7 +236,7 @@ export function encodeAgain(value: unknown, field: string): Payload {
   return text && !difference(value, parseUntyped(text), field) ? { contentType: JSON_TYPE, data: Buffer.from(text) } : encodeTyped(value, field);
 }
 
-function isBytes(schema: Schema): boolean {
+export function isBytes(schema: Schema): boolean {
   return schema["~standard"].vendor === "gestadb";
 }
 

@@ -2,7 +2,7 @@
 // is optional, and shows neither Maps nor preprocessing. Other schemas need Standard JSON Schema.
 
 import { isObject, type Members, ownValue } from "./compare.js";
-import { definitionOf, innerOf, type Inspectable, isSchema, shapeOf, sourceOf } from "./shapes.js";
+import { definitionOf, innerOf, type Inspectable, isSchema, shapeOf, sourceOf, typeOf } from "./shapes.js";
 
 /** The schemas of a value's parts, merged over the members of its unions. */
 export interface Level {
@@ -61,11 +61,6 @@ function add(level: Level, schema: unknown): unknown[] {
 
 function listOf(value: unknown): unknown[] {
   return [value ?? []].flat();
-}
-
-function typeOf(schema: unknown): string {
-  const { typeName, type } = definitionOf(schema);
-  return typeof typeName === "string" ? typeName.replace("Zod", "").toLowerCase() : String(type);
 }
 
 function addInspected(level: Level, schema: Inspectable): unknown[] {
@@ -135,7 +130,7 @@ function addJsonSchema(level: Level, { node, root }: JsonSchema): unknown[] {
 }
 
 /** Returns the target of a reference within a document, or undefined if there is none. */
-function resolve(root: unknown, reference: string): unknown {
+export function resolve(root: unknown, reference: string): unknown {
   const [start, ...steps] = decodeURIComponent(reference).split("/");
   let node = start === "#" ? root : undefined;
   for (const step of steps) node = isObject(node) ? ownValue(node, step.replaceAll("~1", "/").replaceAll("~0", "~")) : undefined;

@@ -27,6 +27,12 @@ export function definitionOf(schema: unknown): Members {
   return isSchema(schema) ? ((schema._def ?? schema.def ?? schema) as Members) : {};
 }
 
+/** Returns the name of a schema's type in lower case, such as "object". */
+export function typeOf(schema: unknown): string {
+  const { typeName, type } = definitionOf(schema);
+  return typeof typeName === "string" ? typeName.replace("Zod", "").toLowerCase() : String(type);
+}
+
 /** Returns the schema whose output a transformation receives, or undefined if the schema is not a transformation. */
 export function sourceOf(schema: unknown): Inspectable | undefined {
   if (!isSchema(schema)) return undefined;
