@@ -17,6 +17,8 @@ export interface ConstraintStatus {
   failedKeys: string[];
   /** The first 20 groups of keys that share a value. */
   duplicates: string[][];
+  /** Conflicts with the declared types, such as a field that a build lacks. The client always sets it. */
+  warnings?: string[];
 }
 
 /** @internal */
@@ -31,5 +33,6 @@ export function constraintStatusOf(status: StatusMessage | undefined): Constrain
     failedEntities: toNumber(status.failedEntities, "failedEntities"),
     failedKeys: status.failedKeys,
     duplicates: status.duplicates.map((group) => group.keys),
+    warnings: status.warnings,
   };
 }
