@@ -17,6 +17,8 @@ export type Report = (change: Change) => void;
 /** The options of a client that apply to changes. */
 export interface Policy {
   strict: boolean;
+  /** Whether the handler belongs to `start`, and so must name the version of an event that has several. */
+  started?: boolean;
   logger: { warn(message: string): void };
 }
 

@@ -22,18 +22,19 @@ import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
 import { type Erasure as ErasureMessage, Erasures } from "./gen/gesta/v1/erasures_pb.js";
 import { type ExpectationSchema, Log, StreamState } from "./gen/gesta/v1/log_pb.js";
 import { Owners } from "./gen/gesta/v1/owners_pb.js";
-import { Queries, type QueryRequest, QueryRequestSchema, type QueryResponse } from "./gen/gesta/v1/queries_pb.js";
+import { Queries, type QueryRequest, type QueryResponse } from "./gen/gesta/v1/queries_pb.js";
 import { Resources } from "./gen/gesta/v1/resources_pb.js";
 import { Subscriptions } from "./gen/gesta/v1/subscriptions_pb.js";
 import { QuerySender } from "./lookups.js";
 import { decodeMessage, encodeMessage } from "./messages.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
 import { type EraseOwnerOptions, type OwnerErasure, ownerErasureOf } from "./owners.js";
-import { type Params, Query, type QueryChannel, type QueryOptions, type QueryResult, type Row, watch, type WatchOptions } from "./query.js";
+import { encodeQuery, type Params, Query, type QueryChannel, type QueryOptions, type QueryResult, type Row, watch, type WatchOptions } from "./query.js";
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
 import { type ApplyOptions, type Effect, retryApply } from "./resources.js";
 import { interruption, unary, type Write } from "./retry.js";
-import { DRAIN_TIMEOUT_MS, serve, type ServeOptions, type Serving, startServing, type StartServingOptions } from "./serve.js";
+import { DRAIN_TIMEOUT_MS, type Run, serve, type ServeOptions, type Serving, startServing, type StartServingOptions } from "./serve.js";
+import { serviceOf, serviceOptions } from "./service.js";
 import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
 import { type Table, tableOf } from "./tables.js";
 import { dateOf, linked, within } from "./time.js";
@@ -285,7 +286,7 @@ export class Client {
   }
 
   #query(request: QueryRequest, options: CallOptions): Promise<QueryResponse> {
-    return this.#queries.send(request.sql, checkSize(toBinary(QueryRequestSchema, request)), options);
+    return this.#queries.send(request.sql, checkSize(encodeQuery(this.#cluster, request)), options);
   }
 
   /**
@@ -312,7 +313,8 @@ export class Client {
   /** Returns the tables that the caller may query, sorted by name. */
   async tables(options: CallOptions = {}): Promise<Table[]> {
     checkMembers(options, callOptions, "options");
-    return (await this.#call(Queries.method.listTables, {}, options)).tables.map(tableOf);
+    const request = { tables: this.#cluster.buildTables ?? "" };
+    return (await this.#call(Queries.method.listTables, request, options)).tables.map(tableOf);
   }
 
   /** Returns a cursor. Fails with `not_found` if it does not exist. */
@@ -521,7 +523,9 @@ export class Client {
    */
   async serve(entities: AnyEntity | readonly AnyEntity[], options: ServeOptions): Promise<void> {
     if (typeof options !== "object") throw invalid("options", 'must be an object such as { service: "orders" }');
-    return this.#run(options.signal, (stop) => serve(this.#cluster, [entities].flat(), options, stop));
+    checkMembers(options, serviceOptions, "options");
+    const service = serviceOf([entities].flat(), options, this.#cluster.settings);
+    return this.#run(options.signal, (stop) => serve(this.#cluster, service, stop, (id) => options.onAttach?.(id)));
   }
 
   /**
@@ -530,7 +534,17 @@ export class Client {
    */
   async startServing(entities: AnyEntity | readonly AnyEntity[], options: StartServingOptions): Promise<Serving> {
     if (typeof options !== "object") throw invalid("options", 'must be an object such as { service: "orders" }');
-    return startServing(this.#cluster, [entities].flat(), options, (signal, job) => this.#run(signal, job));
+    checkMembers(options, [...serviceOptions, "timeoutMs"], "options");
+    const service = serviceOf([entities].flat(), options, this.#cluster.settings);
+    return startServing(this.#cluster, service, options, (signal, job) => this.#run(signal, job));
+  }
+
+  /**
+   * Returns the means for `start` to call the cluster and to run a handler.
+   * @internal
+   */
+  buildChannel(): { cluster: Cluster; run: Run } {
+    return { cluster: this.#cluster, run: (signal, job) => this.#run(signal, job) };
   }
 
   /**

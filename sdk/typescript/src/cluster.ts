@@ -31,6 +31,8 @@ export class Cluster {
   readonly implicit: ImplicitFields;
   readonly warnings: WarningLog;
   readonly queues = new EntityQueues();
+  /** Names the tables of the build that the client has started, and may be empty. Without `start`, it is undefined. */
+  buildTables: string | undefined;
 
   readonly #closing = new AbortController();
   readonly #seeds: Connection[];

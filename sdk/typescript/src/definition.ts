@@ -32,12 +32,29 @@ export type CommandInput<C> = { [K in keyof C & string]: { type: K } & Data<Inpu
 /** A command as `decide` receives it, after validation. */
 export type Command<C> = { [K in keyof C & string]: { type: K; data: Output<C[K]> } }[keyof C & string];
 
-type VersionInput<S> = {
+/** Any number. The literal member keeps the compiler from widening `version: 1` in `decide` to a number. */
+type VersionLiteral = 0 | (number & {});
+
+type VersionInput<S> = { version?: VersionLiteral } & {
   [V in keyof S]: (V extends Highest<keyof S> ? { version?: V } : { version: V }) & Data<Input<S[V]>>;
 }[keyof S];
 
-/** An event as `decide` emits it. Without `version`, it has its type's highest version. */
+/** An event as `decide` emits it. If its type has several versions, `start` requires `version`; `serve` uses the highest. */
 export type EventInput<E> = { [K in keyof E & string]: { type: K } & VersionInput<Versions<E[K]>> & Envelope }[keyof E & string];
+
+type IsUnion<T, All = T> = T extends unknown ? ([All] extends [T] ? false : true) : never;
+
+/** The types of the events that certainly lack `version`, among those that have several. */
+type Unversioned<E, Event> = Event extends { type: infer K extends keyof E & string; version?: undefined }
+  ? true extends IsUnion<keyof Versions<E[K]>>
+    ? K
+    : never
+  : never;
+
+/** The message with which the compiler refuses to `start` a kind whose decisions are of the type D, or never. */
+export type StartError<E, D> = D extends { events?: readonly (infer Event)[] | undefined }
+  ? `decide must set the version of the event ${Unversioned<E, Event>}`
+  : never;
 
 type VersionOutput<K, S> = { [V in keyof S]: { type: K; version: V; data: Output<S[V]> } }[keyof S];
 
@@ -81,7 +98,7 @@ export interface EntityDefinition<S extends Schema, C extends CommandSchemas, E 
   replies?: { readonly [K in keyof NoInfer<C>]?: Schema };
   /**
    * Refuses a value that would not be read back as it is, and a command with a field that no attached build declares,
-   * instead of warning. So does a strict client.
+   * instead of warning. So do `start` and a strict client.
    */
   strict?: boolean;
   /** Lets this build attach although it cannot read some stored events, as after a rollback. Only their entities fail. */
@@ -96,7 +113,7 @@ export interface EntityDefinition<S extends Schema, C extends CommandSchemas, E 
   ignored?: Readonly<Record<string, readonly number[]>>;
   /** The type name that is stored with snapshots. The default is the name of the Protobuf message, or the kind. */
   stateType?: string;
-  /** Increase it when older snapshots no longer fit. They are then ignored, unless `oldStates` converts them. */
+  /** Increase it when the state's type or `fold` changes. Older snapshots are then ignored, unless `oldStates` converts them. */
   stateVersion?: number;
   /** Maps older state versions to functions that convert their decoded data to the current state. */
   oldStates?: Readonly<Record<number, (data: unknown) => NoInfer<Output<S>>>>;

@@ -1,5 +1,5 @@
 import type { Encoded, Schema } from "./codec.js";
-import type { CommandSchemas, Decision, EntityDefinition, EntityEvent, EventSchemas, Output } from "./definition.js";
+import type { CommandSchemas, Decision, EntityDefinition, EntityEvent, EventSchemas, Output, StartError } from "./definition.js";
 import { invalid, type Rejection, type Retry } from "./errors.js";
 import type { RecordedEvent } from "./events.js";
 import { Model } from "./model.js";
@@ -28,10 +28,15 @@ export interface Entity<State = unknown, C = unknown, E = unknown, Reply = unkno
 /** An entity kind of any type. */
 export type AnyEntity = Pick<Entity, "kind" | "~types">;
 
+/** Carries the reason why `start` does not accept a kind, for the compiler. It has no value at run time. */
+export interface Startable<Reason = never> {
+  readonly "~startError"?: Reason;
+}
+
 /** Defines an entity kind. Throws `invalid` for a mistake in the definition. */
 export function entity<S extends Schema, C extends CommandSchemas, E extends EventSchemas, D extends Decision<E> | Rejection | Retry, R = unknown>(
   definition: EntityDefinition<S, C, E, D> & { replies?: R },
-): Entity<Output<S>, C, E, unknown extends R ? ReplyOf<D> : DeclaredReplyOf<D>> {
+): Entity<Output<S>, C, E, unknown extends R ? ReplyOf<D> : DeclaredReplyOf<D>> & Startable<StartError<E, D>> {
   const model = new Model(definition as unknown as Model["definition"]);
   return { kind: model.kind, model, parseEvent: (event) => model.parseEvent(event) as EntityEvent<E> | undefined };
 }

@@ -34,8 +34,9 @@ export type {
   EntityEvent,
   EventInput,
   EventSchemas,
+  StartError,
 } from "./definition.js";
-export type { AnyEntity, Entity } from "./entity.js";
+export type { AnyEntity, Entity, Startable } from "./entity.js";
 export { entity } from "./entity.js";
 export type { EraseOptions, Erasure, ErasureHolder } from "./erasures.js";
 export type { Details, ErrorCode } from "./errors.js";
@@ -47,6 +48,8 @@ export type { Column, Params, QueryOptions, QueryResult, Row, WatchOptions } fro
 export type { Batch, Reader, ReadOptions, Scope } from "./read.js";
 export type { ApplyOptions, Effect } from "./resources.js";
 export type { ServeOptions, Serving, StartServingOptions } from "./serve.js";
+export type { StartedClient, StartOptions } from "./start.js";
+export { start } from "./start.js";
 export type { Delivery, DeliveryHandler, SubscribeOptions } from "./subscribe.js";
 export type { Table, TableColumn } from "./tables.js";
 export type { CommandResult, TransactionCommand, TransactionCommands, TransactionResult } from "./transactions.js";

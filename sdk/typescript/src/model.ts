@@ -309,7 +309,7 @@ export class Model {
   /** Encodes an event and reads it back, so that an event that cannot be replayed is never stored. */
   writeEvent(event: NewEvent, field: string, policy: Policy = defaults): Accepted["events"][number] {
     checkMembers(event, eventMembers, field);
-    const version = event.version ?? Math.max(0, ...(this.#events.get(event.type)?.keys() ?? []));
+    const version = event.version ?? this.#defaultVersion(event.type, field, policy);
     const schema = this.eventSchema(event.type, version, `${field}.`);
     const report = this.reporter(policy, `event ${event.type}`);
     const emitted = encodeAs(schema, event.data, `${field}.data`, report);
@@ -317,6 +317,15 @@ export class Model {
     const stored = encodeEvent(event, `${field}.`, payload);
     stored.schemaVersion = version;
     return { stored, emitted: emitted.payload, decoded: { type: event.type, version, data: decoded } };
+  }
+
+  /** Returns an event's highest version. A started build must choose, or declaring a version would also emit it. */
+  #defaultVersion(type: string, field: string, { started }: Policy): number {
+    const versions = [...(this.#events.get(type)?.keys() ?? [])];
+    if (started && versions.length > 1) {
+      throw invalid(`${field}.version`, `${type} has the versions ${versions.join(", ")}; set the one to emit`);
+    }
+    return Math.max(0, ...versions);
   }
 
   eventSchema(type: string, version: number, prefix: string): Schema {

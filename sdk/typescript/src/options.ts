@@ -69,8 +69,11 @@ export const defaults: Pick<Settings, "timeoutMs" | "logger" | "strict"> = {
   },
 };
 
+/** The options of a client that `start` also accepts. */
+export const connectionOptions = ["address", "token", "tokenFile", "tls", "timeoutMs", "logger"] as const;
+
 export function resolveOptions(options: ClientOptions): Settings {
-  checkMembers(options, ["address", "token", "tokenFile", "tls", "timeoutMs", "logger", "strict"], "options");
+  checkMembers(options, [...connectionOptions, "strict"], "options");
   let { token, tokenFile } = options;
   if (token !== undefined && tokenFile !== undefined) throw invalid("token", "cannot be combined with tokenFile");
   if (token === undefined && tokenFile === undefined) {
@@ -123,8 +126,8 @@ function resolveTls(tls: ClientOptions["tls"]): TlsOptions | undefined {
 }
 
 /** Checks a timeout. One that is too long for a timer becomes Infinity. */
-export function checkTimeout(ms: number): number {
-  if (typeof ms !== "number" || !(ms > 0)) throw invalid("timeoutMs", `must be a positive number, got ${String(ms)}`);
+export function checkTimeout(ms: number, field = "timeoutMs"): number {
+  if (typeof ms !== "number" || !(ms > 0)) throw invalid(field, `must be a positive number, got ${String(ms)}`);
   return ms < 2 ** 31 - 1 ? ms : Infinity;
 }
 

@@ -35,7 +35,7 @@ export interface WatchOptions<R = Row> {
   after?: string | undefined;
   /** Uses the node's local data, which may miss recent writes. */
   stale?: boolean | undefined;
-  /** Returns expressions with their inferred types, so the sum of decimals is an exact string instead of a number. */
+  /** Returns expressions with their inferred types, so the sum of decimals is an exact string. `start` implies it. */
   typed?: boolean | undefined;
   /** Cancels the call. */
   signal?: AbortSignal | undefined;
@@ -117,6 +117,14 @@ export class Query<R> {
 }
 
 /**
+ * Encodes a request. That of a started client is typed and strict, and reads its build's tables.
+ * @internal
+ */
+export function encodeQuery({ buildTables: tables }: Cluster, request: QueryRequest): Uint8Array {
+  return toBinary(QueryRequestSchema, tables === undefined ? request : { ...request, tables, typed: true, strict: true });
+}
+
+/**
  * Converts a query's `at` to the server's syntax. It returns undefined for the present.
  * @internal
  */
@@ -138,7 +146,7 @@ export async function* watch<R>(cluster: Cluster, query: Query<R>, signal: Abort
       const stopped = interruption(cluster, signal);
       if (stopped) throw stopped;
       try {
-        stream = await reconnector.open(Queries.method.query, toBinary(QueryRequestSchema, request), stop.signal);
+        stream = await reconnector.open(Queries.method.query, encodeQuery(cluster, request), stop.signal);
         let partial: QueryResponse | undefined;
         for (let frame; (frame = await stream.receive()); ) {
           reconnector.responded();

@@ -1,20 +1,14 @@
-import { clone, create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 
 import type { Cluster } from "./cluster.js";
-import { checkInteger, checkMembers, checkString, type Schema } from "./codec.js";
-import { type AnyEntity, modelOf } from "./entity.js";
-import { GestaError, invalid, messageOf } from "./errors.js";
-import { MAX_UINT32 } from "./events.js";
-import { commandFields, type Fields } from "./fields.js";
-import { CommandFieldsSchema, type EntityKind, EntityKindSchema, HandlerFrameSchema, ResultSchema, Runtime, type ServerFrame, ServerFrameSchema } from "./gen/gesta/v1/runtime_pb.js";
-import type { LocalBuild } from "./implicit.js";
+import { GestaError, messageOf } from "./errors.js";
+import { HandlerFrameSchema, ResultSchema, Runtime, type ServerFrame, ServerFrameSchema } from "./gen/gesta/v1/runtime_pb.js";
 import { decodeMessage, encodeMessage } from "./messages.js";
-import type { Model } from "./model.js";
-import { checkTimeout, type Logger, type Settings } from "./options.js";
-import { descriptorSet } from "./proto-codec.js";
+import { checkTimeout, type Logger } from "./options.js";
 import { FieldWriter } from "./protobuf.js";
 import { asFailure, Reconnector } from "./retry.js";
 import { type Accept, Secondaries } from "./secondaries.js";
+import type { Service } from "./service.js";
 import { type Failure, unavailable } from "./status.js";
 import type { Stream } from "./stream.js";
 import { linked, onAbort, sleep, within } from "./time.js";
@@ -48,12 +42,11 @@ export interface Serving extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
-const PROTOCOL_VERSION = 1;
 /** The response header with which a node confirms that it records command fields. */
 const ROUTING_HEADER = "gesta-routing";
-const STARTUP_TIMEOUT_MS = 60_000;
+export const STARTUP_TIMEOUT_MS = 60_000;
 /** How long a handler that serves in the background waits after a failure. */
-const RESTART_DELAY_MS = 5000;
+export const RESTART_DELAY_MS = 5000;
 /** How long a handler that is stopping waits for the server to move its entities. */
 export const DRAIN_TIMEOUT_MS = 10_000;
 /** How long the server has to process the last results after Goodbye. */
@@ -67,31 +60,14 @@ const encodeFrame = (frame: MessageInitShape<typeof HandlerFrameSchema>) => toBi
  * Serves entities until `stop` is aborted.
  * @internal
  */
-export async function serve(cluster: Cluster, entities: readonly AnyEntity[], options: ServeOptions, stop: AbortSignal): Promise<void> {
-  checkMembers(options, ["service", "build", "process", "credit", "cacheBytes", "onAttach", "signal"], "options");
-  const models = new Map<string, Model>();
-  for (const model of entities.map(modelOf)) {
-    if (models.has(model.kind)) throw invalid("entities", `the kind ${model.kind} is listed twice`);
-    models.set(model.kind, model);
-  }
-  const build: LocalBuild = { fields: new Map(), onOlderNode: false };
-  const acceptsInvitations = !cluster.settings.rehearsal;
-  const hello = encodeFrame({
-    hello: {
-      protocol: PROTOCOL_VERSION,
-      service: checkString(options.service, "service"),
-      build: checkString(options.build ?? "", "build"),
-      process: checkString(options.process ?? "", "process"),
-      credit: checkInteger(options.credit ?? 1024, "credit", 1, MAX_UINT32),
-      kinds: [...models.values()].map((model) => describe(model, cluster.settings, build)),
-      descriptors: descriptorSet([...models.values()].flatMap((model) => model.messages)),
-      acceptsInvitations,
-    },
-  });
-  const cache = new SessionCache(checkInteger(options.cacheBytes ?? 64 << 20, "cacheBytes"));
+export async function serve(cluster: Cluster, service: Service, stop: AbortSignal, onAttach: ServeOptions["onAttach"]): Promise<void> {
+  const { models, build } = service;
+  const { acceptsInvitations, started } = service.hello;
+  const hello = encodeFrame({ hello: service.hello });
+  const cache = new SessionCache(service.cacheBytes);
   const { logger, strict } = cluster.settings;
-  const reconnector = new Reconnector(cluster, `the handler of ${options.service}`, stop);
-  const attach = (stream: Stream) => new Attachment(stream, new Worker(models, cache, logger, strict), logger);
+  const reconnector = new Reconnector(cluster, `the handler of ${service.hello.service}`, stop);
+  const attach = (stream: Stream) => new Attachment(stream, new Worker(models, cache, logger, { strict, started }), logger);
   const secondaries = new Secondaries(cluster, hello, (stream, signal) => attach(stream).run(signal));
   const servePrimary = async () => {
     while (!stop.aborted) {
@@ -103,7 +79,7 @@ export async function serve(cluster: Cluster, entities: readonly AnyEntity[], op
         const attached = (nodeId: string) => {
           reconnector.responded();
           build.onOlderNode = !stream.headers?.get(ROUTING_HEADER).length;
-          options.onAttach?.(nodeId);
+          onAttach?.(nodeId);
         };
         attachment = attach(stream);
         await attachment.run(stop, attached, acceptsInvitations ? secondaries.acceptUntil(primary.signal) : undefined);
@@ -122,43 +98,14 @@ export async function serve(cluster: Cluster, entities: readonly AnyEntity[], op
   await cluster.implicit.serving(build, () => servePrimary().finally(() => secondaries.ended()));
 }
 
-/** Returns the declaration of a kind, and adds its commands to `build`. A lazy schema may be incomplete until now. */
-function describe(model: Model, { strict, logger }: Settings, build: LocalBuild): EntityKind {
-  const kind = clone(EntityKindSchema, model.description);
-  kind.strict ||= strict;
-  const declared = new Map<string, Fields>();
-  build.fields.set(kind.name, declared);
-  for (const command of kind.commands) {
-    const schema = model.definition.commands[command.name] as Schema;
-    const fields = commandFields(schema);
-    if (fields) {
-      declared.set(command.name, fields);
-      command.fields = create(CommandFieldsSchema, { paths: fields.paths });
-    } else if (!schema["~standard"].vendor.startsWith("gestadb")) {
-      const remedy = "use an object schema of zod or valibot without preprocessing, or one with Standard JSON Schema";
-      logger.warn(`cannot list the fields of the command ${command.name} of ${kind.name}, so a deployment can drop one unnoticed; ${remedy}`);
-    }
-  }
-  for (const event of kind.events) {
-    for (const version of event.versions) {
-      const fields = commandFields(model.eventSchema(event.name, version, ""));
-      const type = fields?.proto?.name ?? "";
-      const inheritsType = type === "" && event.type !== ""; // the server would read the fields of that message
-      if (!fields || inheritsType) continue;
-      event.fields[version] = create(CommandFieldsSchema, { paths: fields.paths, type: type === event.type ? "" : type });
-    }
-  }
-  return kind;
-}
-
 /** Runs a background job of a client. The job's signal is aborted with `signal`, and when the client closes. */
-type Run = (signal: AbortSignal, job: (stop: AbortSignal) => Promise<void>) => Promise<void>;
+export type Run = (signal: AbortSignal, job: (stop: AbortSignal) => Promise<void>) => Promise<void>;
 
 /**
  * Serves entities in the background, and resolves once a server has accepted the handler.
  * @internal
  */
-export async function startServing(cluster: Cluster, entities: readonly AnyEntity[], { timeoutMs, ...options }: StartServingOptions, run: Run): Promise<Serving> {
+export async function startServing(cluster: Cluster, service: Service, { timeoutMs, ...options }: StartServingOptions, run: Run): Promise<Serving> {
   const limit = checkTimeout(timeoutMs ?? STARTUP_TIMEOUT_MS);
   const [stopper, detach] = linked(options.signal);
   const accepted = new AbortController();
@@ -169,7 +116,7 @@ export async function startServing(cluster: Cluster, entities: readonly AnyEntit
   const running = run(stopper.signal, async (stop) => {
     for (; !stop.aborted; await sleep(RESTART_DELAY_MS, stop)) {
       try {
-        await serve(cluster, entities, { ...options, onAttach }, stop);
+        await serve(cluster, service, stop, onAttach);
       } catch (error) {
         if (!accepted.signal.aborted) throw error;
         cluster.settings.logger.error(`the handler of ${options.service} failed; retrying in ${RESTART_DELAY_MS / 1000} s: ${messageOf(error)}`);

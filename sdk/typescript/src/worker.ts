@@ -122,9 +122,9 @@ export class Worker {
     private readonly models: ReadonlyMap<string, Model>,
     cache: SessionCache | number,
     private readonly logger: Logger,
-    strict = false,
+    rules: Omit<Policy, "logger"> = { strict: false },
   ) {
-    this.#policy = { strict, logger };
+    this.#policy = { ...rules, logger };
     this.#cache = typeof cache === "number" ? new SessionCache(cache) : cache;
     this.#attachment = this.#cache.attach();
   }

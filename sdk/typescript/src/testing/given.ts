@@ -55,7 +55,7 @@ export interface Outcome<State, C, E> extends Scenario<State, C, E> {
 export function given<State, C, E, Reply>(entity: Entity<State, C, E, Reply>, ...history: NoInfer<EventInput<E>>[]): Scenario<State, C, E> {
   const model = modelOf(entity);
   const events = (history as unknown[] as NewEvent[]).map((event, i) => model.writeEvent(event, `history.${i}`).stored);
-  return new Step(model, events, 0) as unknown as Scenario<State, C, E>;
+  return new Step(model, events, 0);
 }
 
 /** @internal */

@@ -138,7 +138,7 @@ class Simulation implements World {
         const { metadata = {} } = context;
         const step = this.#decide({ id: this.#nextId(), to: { kind, key }, command: type, payload: model.encodeCommand(type, data), metadata, due: this.#now, hops: 0 });
         this.#settle();
-        return step as unknown as Outcome<State, C, E>;
+        return step;
       },
       state: (key) => this.#entity({ kind, key }).replay() as State,
       events: (key) => this.#entity({ kind, key }).events.map((event) => model.readEvent(event) as EntityEvent<E>),
