@@ -5,16 +5,17 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 
+import { start } from "gestadb";
 import { server } from "gestadb/testing";
 
 import { app } from "./app.js";
 import { shows } from "./shows.js";
 
 test("seats are reserved once, and never oversold", async (t) => {
-  const gesta = await server({ client: { timeoutMs: 60_000 } });
-  t.after(() => gesta.stop());
-  void gesta.client.serve(shows, { service: "tickets" });
-  const http = app(gesta.client).listen(0, "127.0.0.1");
+  const node = await server();
+  const starting = start({ service: "tickets", kinds: [shows], address: node.address, timeoutMs: 60_000 });
+  t.after(() => starting.then((db) => db.close()).finally(node.stop));
+  const http = app(await starting).listen(0, "127.0.0.1");
   t.after(() => http.close());
   await once(http, "listening");
 

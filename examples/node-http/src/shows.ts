@@ -7,7 +7,6 @@ const seats = z.object({ seats: z.int().positive() });
 
 export const shows = entity({
   kind: "show",
-  strict: true,
   stateVersion: 1,
   state: z.object({ free: z.int() }),
   initial: () => ({ free: 100 }),

@@ -28,7 +28,7 @@ const commands = {
 };
 
 const events = {
-  // Version 1 is from before accounts had limits. New events get the highest version.
+  // Version 1 is from before accounts had limits. `decide` names the version that it emits.
   Opened: { 1: z.object({ owner: z.string() }), 2: z.object({ owner: z.string(), limit: z.int() }) },
   Deposited: amount,
   Withdrawn: amount,
@@ -40,7 +40,6 @@ const events = {
 
 export const accounts = entity({
   kind: "account",
-  strict: true,
   state,
   stateVersion: 1,
   initial: () => ({ owner: "", limit: 0, balance: 0, holds: {} }),

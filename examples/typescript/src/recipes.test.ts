@@ -4,14 +4,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
 
+import { start } from "gestadb";
 import { given, server, world } from "gestadb/testing";
 
 import { changeEmail, forget, memberResources, members, orders, topUp, transfer, wallets } from "./recipes.js";
 
-const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, state_version: 1,
-  columns: {balance: state.balance}}
+const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, columns: [balance]}
 ---
-{kind: subscription, name: statements, topic: wallet, from: start}`;
+{kind: subscription, name: statements, topic: wallet, from: start}
+---
+${memberResources}`;
 
 test("an order is paid, fails, or is refunded", () => {
   const shop = world();
@@ -33,15 +35,15 @@ test("an order is paid, fails, or is refunded", () => {
 test("an old event is read", () => {
   given(members, { type: "EmailSet", version: 0, data: { address: "a@example.com" } })
     .when({ type: "SetEmail", data: { email: "b@example.com" } })
-    .emits({ type: "EmailSet", data: { email: "b@example.com" } });
+    .emits({ type: "EmailSet", version: 1, data: { email: "b@example.com" } });
 });
 
 test("the recipes run on a node", async (t) => {
-  const node = await server({ client: { timeoutMs: 120_000 } });
-  t.after(() => node.stop());
-  const db = node.client;
-  await db.startServing([wallets, orders, members], { service: "recipes", timeoutMs: 120_000 });
-  await db.apply(resources);
+  const node = await server();
+  const options = { service: "recipes", kinds: [wallets, orders, members], resources };
+  const starting = start({ ...options, address: node.address, timeoutMs: 120_000 });
+  t.after(() => starting.then((db) => db.close()).finally(node.stop));
+  const db = await starting;
   let delivered = false;
   void db.subscribe("statements", () => void (delivered = true));
 
@@ -53,7 +55,6 @@ test("the recipes run on a node", async (t) => {
   await assert.rejects(transfer(db, "ann", "bob", 30, "t-2"), { rejectionCode: "insufficient_funds", commandIndex: 0 });
   assert.equal((await db.state(wallets, "bob")).state.balance, 30);
 
-  await db.apply(memberResources);
   await changeEmail(db, "ann", "a@example.com");
   await assert.rejects(changeEmail(db, "bob", "A@example.com"), { rejectionCode: "not_unique" });
   const preview = await db.eraseOwner("member", "ann", { dryRun: true });

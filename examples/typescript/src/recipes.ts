@@ -7,7 +7,6 @@ const add = z.object({ amount: z.int() });
 
 export const wallets = entity({
   kind: "wallet",
-  strict: true,
   stateVersion: 1,
   state: z.object({ balance: z.int() }),
   initial: () => ({ balance: 0 }),
@@ -41,7 +40,6 @@ const place = z.object({ wallet: z.string(), amount: z.int() });
 
 export const orders = entity({
   kind: "order",
-  strict: true,
   stateVersion: 1,
   state: place.extend({ status: z.string() }),
   initial: () => ({ wallet: "", amount: 0, status: "" }),
@@ -69,21 +67,16 @@ export const orders = entity({
 
 export const members = entity({
   kind: "member",
-  strict: true,
   stateVersion: 1,
   state: z.object({ email: z.string() }),
   initial: () => ({ email: "" }),
   commands: { SetEmail: z.object({ email: z.string() }) },
-  decide: (_member, { data }) => ({ events: [{ type: "EmailSet", data }] }),
+  decide: (_member, { data }) => ({ events: [{ type: "EmailSet", version: 1, data }] }),
   events: { EmailSet: { 0: z.object({ address: z.string() }), 1: z.object({ email: z.string() }) } },
   fold: (_member, event) => ({ email: event.version === 0 ? event.data.address : event.data.email }),
 });
 
 export const memberResources = `
-kind: topic
-name: member
-writers: handler
----
 kind: unique
 name: member-email
 topic: member

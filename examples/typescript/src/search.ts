@@ -30,7 +30,7 @@ async function project(delivery: Delivery) {
 }
 
 async function serve() {
-  const db = new Client({ strict: true });
+  const db = new Client();
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void db.close());
   console.log(`projecting accounts into ${file}`);
   await db.subscribe("account-search", project, { concurrency: 16 });

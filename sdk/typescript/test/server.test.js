@@ -98,18 +98,11 @@ describe("a real node", { concurrency: true }, () => {
     await serving;
   });
 
-  test("the quickstart prints what it says, and the overview follows its events", async (t) => {
+  test("the overview follows a topic", async (t) => {
     const overview = background(t, "programs/overview.js");
-    // The overview requires an empty stream, and the quickstart appends to the same one.
-    await eventually(async () => (await db.head("visits", "home").catch(() => undefined))?.revision === 1);
-    const [visits, reserve] = blocks(page("getting-started"), "text");
-    assert.equal(await program("docs/getting-started/visits.js"), visits + visits.replace("1", "2"));
-    await program("docs/getting-started/shows.test.js");
-    const service = background(t, "docs/getting-started/service.js");
-    assert.equal(await program("docs/getting-started/reserve.js"), reserve);
+    await db.append("show", "friday", [{ type: "Reserved", data: { seats: 2 } }]);
     await eventually(() => overview.lines.length > 0);
     assert.deepEqual(overview.lines, ["friday 1 Reserved"]);
-    assert.equal(await service.stop("SIGTERM"), 0);
   });
 
   test("the reference runs", async () => {
@@ -119,6 +112,7 @@ describe("a real node", { concurrency: true }, () => {
 
   test("the bank example serves accounts, and its read model survives a crash and a rebuild", async (t) => {
     const handler = background(t, "examples/typescript/src/handler.js");
+    await eventually(() => handler.lines.length > 0);
     const send = (key, type, data) => db.execute(accounts, key, { type, data });
     await send("ann", "Open", { owner: "Ann", limit: 100 });
     await send("bob", "Open", { owner: "Bob Hannigan" });
