@@ -71,6 +71,7 @@ func (p *buildPlan) prepare(ctx context.Context) error {
 		p.selectChanges,
 		p.findAbandoned,
 		p.checkFindings,
+		p.checkViews,
 		p.checkHandlers,
 		p.validateChanges, // last, because it contacts external systems
 	}
@@ -222,16 +223,21 @@ func (p *buildPlan) concerns(ctx context.Context, kind, name string) bool {
 	})
 }
 
+// resourcesAfter returns the resources as they will be once the plan is stored.
+func (p *buildPlan) resourcesAfter() (overlay, error) {
+	effects, _, err := p.server.store.Plan(resource.ChangeSet{Items: itemsOf(p.changed, false)})
+	return overlay{p.server.store, effects}, err
+}
+
 // checkHandlers returns the error with which Attach would refuse the build once its resources are applied.
 func (p *buildPlan) checkHandlers(ctx context.Context) error {
 	if !p.appliesShared() {
 		return nil
 	}
-	effects, _, err := p.server.store.Plan(resource.ChangeSet{Items: itemsOf(p.changed, false)})
+	after, err := p.resourcesAfter()
 	if err != nil {
 		return err
 	}
-	after := overlay{p.server.store, effects}
 	for _, kind := range p.hello.ActionKinds() {
 		if after.topicSpec(kind).Kafka != nil {
 			return meta.ErrKafkaBackedActions(kind)

@@ -1,0 +1,49 @@
+package apply
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// checkViews runs the checks that involve the build's stored views, which validateChanges does not see.
+func (p *buildPlan) checkViews(ctx context.Context) error {
+	after, err := p.resourcesAfter()
+	if err != nil {
+		return err
+	}
+	own := slices.DeleteFunc(slices.Clone(p.resources), func(d *resource.Declaration) bool { return !isView(d) })
+	views := map[string]*resource.View{}
+	for _, d := range own {
+		views[resource.PlainViewName(d.Name)] = d.Body.(*resource.View)
+	}
+	checker := p.server.checkers[resource.KindView].(*viewChecker)
+	var problems resource.Problems
+	for _, d := range own {
+		checkHistoryName(&problems, d, views)
+		checkSearchNames(&problems, d, views)
+		v := d.Body.(*resource.View)
+		stored, _ := p.server.store.Resource(d.Kind, d.Name)
+		if !v.History || !stored.IsUnusedView() { // only an unused history does not prevent a retention policy
+			continue
+		}
+		if err := checker.checkCompleteTopic(ctx, &problems, d, v.Topic, after); err != nil {
+			return err
+		}
+	}
+	return problems.Err()
+}
+
+// checkSearchNames rejects a column with the name of a full-text table, which typing.Substitute would replace too.
+func checkSearchNames(problems *resource.Problems, d *resource.Declaration, views map[string]*resource.View) {
+	for _, column := range slices.Sorted(maps.Keys(d.Body.(*resource.View).Columns)) {
+		owner, hasSuffix := strings.CutSuffix(strings.ToLower(column), resource.SearchSuffix)
+		if v := views[owner]; hasSuffix && v != nil && len(v.Search) > 0 {
+			problems.Add(d.Problem("columns", "has %s, the name of the full-text table of view %s; rename the column",
+				column, owner))
+		}
+	}
+}
