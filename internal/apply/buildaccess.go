@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"reflect"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/admin"
@@ -13,7 +14,7 @@ import (
 // A start needs the permissions of Attach and of ApplyResources, with three exceptions:
 //
 //   - The permission to serve a kind covers the creation of its topic and the record of its types.
-//   - A definition of a view that is already in use needs only the permission to query it.
+//   - A definition of a view that is in use, or reveals no more than one that is, needs only the permission to query it.
 //   - In a dry run, the permission to read a topic covers its kind, views and constraints.
 
 // authorizeDeclaration checks the permissions that do not depend on the completed resources. It precedes the checks
@@ -73,7 +74,7 @@ func (p *buildPlan) authorizeStored(ctx context.Context) error {
 }
 
 // authorizeTable returns an error unless the caller may use or create a definition of a view. Reviving an unused one
-// counts as creating it, because a later one may have hidden a column.
+// counts as creating it if a later one may have hidden some data.
 func (p *buildPlan) authorizeTable(ctx context.Context, d *resource.Declaration) error {
 	r, exists := p.server.store.Resource(d.Kind, d.Name)
 	if exists && p.mayUse(ctx, &r) {
@@ -127,10 +128,38 @@ func (p *buildPlan) authorizeReplacement(ctx context.Context, r *resource.Resour
 	return p.server.permissions.authorizeStored(ctx, r, r.Version())
 }
 
-// mayUse reports whether a view is in use, and the caller may query it.
+// mayUse reports whether the caller may query a stored definition of a view, and needs no other permission to use it.
 func (p *buildPlan) mayUse(ctx context.Context, view *resource.Resource) bool {
 	mayQuery := p.isAllowed(ctx, authz.Read, topicOf(view)) || p.isAllowed(ctx, authz.Query, resource.PlainViewName(view.Name))
-	return mayQuery && !view.IsUnusedView()
+	if !mayQuery || !view.IsUnusedView() {
+		return mayQuery
+	}
+	current := resource.DefaultViews(p.definitionsOf(view.Name))[resource.PlainViewName(view.Name)]
+	return current != nil && !current.IsUnusedView() && revealsNoMore(view, current)
+}
+
+// revealsNoMore reports whether a view selects its rows as another does, and has a subset of its columns.
+func revealsNoMore(view, other *resource.Resource) bool {
+	v, err := view.View()
+	o, otherErr := other.View()
+	if err != nil || otherErr != nil || len(v.Columns) == 0 { // the default column has all the data
+		return false
+	}
+	for name, column := range v.Columns {
+		mayBeObject := column.Type == "" || column.Type == "json"
+		mayHaveRemovedFields := mayBeObject && !reflect.DeepEqual(v.StateVersion, o.StateVersion)
+		if mayHaveRemovedFields || !reflect.DeepEqual(column, o.Columns[name]) {
+			return false
+		}
+	}
+	return reflect.DeepEqual(rowSelection(*v), rowSelection(*o))
+}
+
+// rowSelection returns the part of a view's definition that selects its current rows.
+func rowSelection(v resource.View) resource.View {
+	v.Columns, v.StateVersion, v.Indexes, v.Search = nil, nil, nil, nil
+	v.History = false
+	return v
 }
 
 func (p *buildPlan) mayRehearse(ctx context.Context, topic string) bool {
