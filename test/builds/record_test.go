@@ -98,5 +98,25 @@ func TestRestore(t *testing.T) {
 		stop(p, n)
 		expectRecorded(t, n, 2)
 		expectNoChange(t, n, func() { first(emailView, exactEmail).start(t, n).expectRows(n, stale, "email:a") })
+		if testkit.IsLong() { // an hour of virtual time takes several seconds
+			expectCleanup(t, n, p.tables)
+		}
 	})
+}
+
+// expectCleanup checks that only the unused one of two definitions is deleted, and not within an hour.
+func expectCleanup(t *testing.T, n *testcluster.Node, unused string) {
+	t.Helper()
+	p := first(emailView, exactEmail).connect(t, n)
+	p.ctx = t.Context() // it has no deadline
+	must(t, p.apply(nil))
+	p.finish()
+	<-time.After(59 * time.Minute)
+	if _, exists := n.Host().Meta().Resource("view", unused); !exists {
+		t.Error("the unused definition was deleted within an hour")
+	}
+	<-time.After(2 * time.Minute)
+	if all, _, _ := n.Host().Meta().Resources("view"); len(all) != 1 || all[0].Name != p.tables {
+		t.Errorf("got the views %v, want only %s", all, p.tables)
+	}
 }
