@@ -27,13 +27,15 @@ type Runtime interface {
 	Deployment(kind string) entity.Deployment
 }
 
-// Cluster is the metadata that a start reads in addition to the resources. The meta group implements it.
+// Cluster is the metadata that a start uses in addition to the resources. The meta group implements it.
 type Cluster interface {
 	// ShardsOf returns nil if the topic does not exist.
 	ShardsOf(topic string) []uint32
 	// DroppedTopics returns the deleted topics whose events have not been removed yet.
 	DroppedTopics() map[string][]uint32
 	CheckFeatureLevel(level uint32, what string) error
+	ConfirmConstraint(ctx context.Context, name string, change uint64) error
+	WithdrawConstraint(ctx context.Context, name string, change uint64) error
 }
 
 // BuildOptions holds the dependencies of Builds.
@@ -125,6 +127,9 @@ func (b *Builds) start(
 		return err
 	}
 	if err := wait.run(ctx, send); err != nil {
+		return err
+	}
+	if err := p.confirmConstraints(ctx); err != nil {
 		return err
 	}
 	// A process that only sends commands does not show which views its service needs.

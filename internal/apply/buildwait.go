@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -23,6 +24,8 @@ const (
 	// existingStallLimit is how long a start waits for a stalled view or constraint that it has not introduced. The
 	// stall may end when the build attaches, but must not keep an application from restarting.
 	existingStallLimit = 10 * time.Second
+	// failingConstraintLimit is how long a pending constraint may fail for some entities, and thus for their commands.
+	failingConstraintLimit = 5 * time.Second
 )
 
 // obstacle is a handler, table or constraint that is not ready.
@@ -33,6 +36,9 @@ type obstacle struct {
 	progress  float64
 	// isNew is set if a stall fails the start.
 	isNew bool
+	// failing is set for a pending constraint that fails for some entities. failedKeys has those that the caller may read.
+	failing    *resource.Resource
+	failedKeys []string
 }
 
 // stall records since when an obstacle has been stalled at some progress.
@@ -83,17 +89,17 @@ func (w *buildWait) run(ctx context.Context, send func(*gestav1.StartBuildRespon
 func (w *buildWait) poll(ctx context.Context) ([]obstacle, error) {
 	w.warnings = nil
 	if handlers := w.handlers(); len(handlers) > 0 { // an attachment can restart tables and backfills
-		return w.trackStalls(handlers)
+		return w.trackStalls(ctx, handlers)
 	}
 	tables, err := w.tables(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return w.trackStalls(slices.Concat(tables, w.constraints(ctx)))
+	return w.trackStalls(ctx, slices.Concat(tables, w.constraints(ctx)))
 }
 
 // trackStalls returns the obstacles that have not been stalled for too long. The others cause an error or a warning.
-func (w *buildWait) trackStalls(all []obstacle) (pending []obstacle, err error) {
+func (w *buildWait) trackStalls(ctx context.Context, all []obstacle) (pending []obstacle, err error) {
 	earlier := w.stalls
 	w.stalls = map[string]stall{}
 	for _, o := range all {
@@ -108,9 +114,10 @@ func (w *buildWait) trackStalls(all []obstacle) (pending []obstacle, err error) 
 		w.stalls[o.subject] = s
 		message := o.subject + " is stalled: " + o.reason
 		switch elapsed := time.Since(s.since); {
-		case o.isNew && elapsed >= w.plan.StallThreshold:
-			return nil, errs.New(errs.Invalid, "service %s cannot become ready, because %s", w.plan.hello.Service, message).
-				With("reason", "stalled")
+		case o.isNew && elapsed >= w.plan.StallThreshold, o.failing != nil && elapsed >= failingConstraintLimit:
+			lines := append([]string{message}, w.plan.withdrawConstraints(ctx, all)...)
+			return nil, errs.New(errs.Invalid, "service %s cannot become ready, because %s",
+				w.plan.hello.Service, strings.Join(lines, "\n")).With("reason", "stalled")
 		case !o.isNew && elapsed >= min(existingStallLimit, w.plan.StallThreshold):
 			w.warnings = append(w.warnings, message)
 		default:
@@ -183,10 +190,16 @@ func (w *buildWait) constraints(ctx context.Context) (all []obstacle) {
 		case constraint.Violated:
 			w.warnings = append(w.warnings, name+": existing entities share a value; see gesta unique describe "+d.Name)
 		default:
-			all = append(all, obstacle{
+			own := p.ownConstraint(d.Name)
+			o := obstacle{
 				subject: name, reason: cmp.Or(status.Reason, fmt.Sprintf("%d entities are checked", status.CheckedEntities)),
-				isStalled: status.Reason != "", progress: float64(status.CheckedEntities), isNew: r.Version().Change > p.version,
-			})
+				isStalled: status.Reason != "", progress: float64(status.CheckedEntities),
+				isNew: own != nil && own.Pending != "",
+			}
+			if o.isNew && own.Change == r.Version().Change && status.FailedEntities > 0 {
+				o.failing, o.failedKeys = &r, status.FailedKeys
+			}
+			all = append(all, o)
 		}
 	}
 	return all

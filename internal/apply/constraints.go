@@ -46,11 +46,15 @@ func (*uniqueChecker) delete(ctx context.Context, d *deletion) error { return d.
 // commands. It warns if none of them claims a value, because has() hides a misspelled field.
 func (uc *uniqueChecker) tryConstraints(ctx context.Context, p *plan) error {
 	var problems resource.Problems
+	limit := sampledEntities
+	if p.started { // a refusal, unlike a withdrawal, does not affect the running builds
+		limit = evidenceEvents
+	}
 	for c, u := range modified[*resource.Unique](p) {
 		if p.force || p.refold || c.Action == resource.Renamed {
 			continue
 		}
-		sample, err := uc.trySet(ctx, u.Topic, constraint.NewSet(c.New))
+		sample, err := uc.trySet(ctx, u.Topic, constraint.NewSet(c.New), limit)
 		if err != nil {
 			problems.Add(c.Problem("", "%s. The commands of an existing entity would fail; pass --force to apply it anyway",
 				errs.As(err).Message))
@@ -68,7 +72,7 @@ type claimSample struct{ entities, values int }
 // trySet evaluates constraints on the entities that have changed last. It skips those whose states are unavailable,
 // which the backfill reports.
 func (uc *uniqueChecker) trySet(
-	ctx context.Context, topic string, set *constraint.Set,
+	ctx context.Context, topic string, set *constraint.Set, limit int,
 ) (sample claimSample, failure error) {
 	if uc.stateAfter == nil || !uc.entities.handlerEvidence(topic).certain {
 		return sample, nil
@@ -94,7 +98,7 @@ func (uc *uniqueChecker) trySet(
 			sample.entities++
 			sample.values += len(claims.Values)
 		}
-		return len(seen) == sampledEntities
+		return len(seen) == limit
 	})
 	return sample, failure
 }

@@ -50,9 +50,20 @@ type Version struct {
 	Actor  string    `json:"actor,omitempty"`
 	// Service is the service whose start has applied the version, if any.
 	Service string `json:"service,omitempty"`
+	// Pending is empty unless the version can be withdrawn.
+	Pending Pending `json:"pending,omitempty"`
 	// Spec is the Declaration's Spec. Parse decodes it.
 	Spec json.RawMessage `json:"spec"`
 }
+
+// Pending marks a version of a unique constraint that a start has applied, until a build becomes ready with it.
+type Pending string
+
+// The values of Pending, which are stored.
+const (
+	PendingCreation Pending = "creation"
+	PendingChange   Pending = "change"
+)
 
 // Version returns the current version.
 func (r *Resource) Version() *Version { return &r.Versions[len(r.Versions)-1] }

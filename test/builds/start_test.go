@@ -174,7 +174,7 @@ func TestExistingTopicKeepsItsWriters(t *testing.T) {
 	}
 }
 
-func TestOnlyNewStallsFailAStart(t *testing.T) {
+func TestStalledNewViewFailsAStart(t *testing.T) {
 	onNode(t, func(t *testing.T, n *testcluster.Node) {
 		p := first().start(t, n)
 		must(t, p.change("ann", "a"))
@@ -184,13 +184,6 @@ func TestOnlyNewStallsFailAStart(t *testing.T) {
 		must(t, web.apply(nil))
 		expectError(t, web.awaitReady(), errs.Invalid, "view users")
 		expectMessage(t, web.waits, "view users")
-
-		b := first("{kind: unique, name: number, topic: user, value: int(state.email)}")
-		p = b.connect(t, n)
-		must(t, p.apply(nil))
-		p.attach()
-		expectError(t, p.awaitReady(), errs.Invalid, "unique number is stalled")
-		expectMessage(t, b.start(t, n).warnings, "unique number is stalled")
 	})
 }
 

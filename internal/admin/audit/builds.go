@@ -32,3 +32,11 @@ func (l *Log) StartBuild(
 		return result, nil
 	})
 }
+
+// WithdrawConstraint is like Run for the step of Builds.StartBuild that withdraws a unique constraint.
+func (l *Log) WithdrawConstraint(ctx context.Context, service, name string, withdraw func() error) error {
+	op := Operation{Name: "Builds.StartBuild", Describe: func() (string, Fields) {
+		return service, Fields{"withdrawn": resource.KindUnique + "/" + name}
+	}}
+	return l.Run(ctx, admin.CallerOf(ctx), op, func() (Fields, error) { return Fields{}, withdraw() })
+}

@@ -50,6 +50,7 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	require(c.Access != nil && c.Access.Rotate != nil, feature.Requires(FeatureViews, "rotating a token"))
 	require(c.EnableCompression, feature.Requires(FeatureDeployments, "compressing segments"))
 	require(c.ViewUse != nil, feature.Requires(feature.DeclaredTypes, "a build's own view"))
+	require(c.ConstraintOutcome != nil, resource.StartedBuilds)
 	if c.ApplyResources != nil {
 		require(c.ApplyResources.Service != "", resource.StartedBuilds)
 		for _, item := range c.ApplyResources.Items {

@@ -145,6 +145,7 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 		return resource.Effect{}, err
 	}
 	version := resource.Version{Change: s.ResourceVersion, Time: a.Time, Actor: a.Actor, Service: a.Service, Spec: d.Spec}
+	version.Pending = pendingOf(d, a, known)
 	if !known {
 		created := resource.Resource{
 			Kind: d.Kind, Name: d.Name, ID: s.newResourceID(d.Name, a.Salt), Versions: []resource.Version{version},

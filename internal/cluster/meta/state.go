@@ -81,7 +81,8 @@ type command struct {
 	Access         *authz.Change       `json:"access,omitempty"`
 	Timers         *timersChange       `json:"timers,omitempty"`
 
-	ViewUse []resource.ViewUseChange `json:"view_use,omitempty"`
+	ViewUse           []resource.ViewUseChange `json:"view_use,omitempty"`
+	ConstraintOutcome *constraintOutcome       `json:"constraint_outcome,omitempty"`
 }
 
 // state is the result of applying all commands. It is immutable: apply returns a new one, so readers need no lock.
@@ -179,6 +180,8 @@ func (s *state) apply(index uint64, payload []byte) (next *state, rejection, err
 		rejection = next.changeAccess(c.Access)
 	case c.ViewUse != nil:
 		rejection = next.changeViewUse(c.ViewUse)
+	case c.ConstraintOutcome != nil:
+		rejection = next.applyConstraintOutcome(c.ConstraintOutcome)
 	case c.Timers != nil:
 		next.Timers.change(c.Timers)
 	default:
