@@ -278,3 +278,9 @@ func TestSamples(t *testing.T) {
 		}
 	}
 }
+
+func TestEqualDecimalsMayDifferAsText(t *testing.T) {
+	c := deployment{candidate: shop}.catalog(t)
+	expect(t, c, OperandType, `value data.net == data.tax`, `value "0" != data.net`)
+	expect(t, c, "", `value double(data.net) == double("0")`, `value data.net != ""`, `value data.big == "1"`)
+}

@@ -42,6 +42,16 @@ func (v value) isNumericText() bool {
 	})
 }
 
+// holdsNumber reports whether a string is a number, by its type or as a literal.
+func (v value) holdsNumber() bool {
+	return v.isNumericText() || numericText().MatchString(v.literal().Text)
+}
+
+func (t term) isDecimal() bool {
+	_, format := t.typ.Class()
+	return format == declared.Decimal
+}
+
 // isTimeText reports whether the value may be a string that holds a time.
 func (v value) isTimeText() bool {
 	return slices.ContainsFunc(v, func(t term) bool {
@@ -131,6 +141,13 @@ func (e *evaluation) compare(n *filter.Syntax, a, b value) {
 		e.mismatch(operator, a, b, "compares %s with %s, which are never equal")
 		return
 	}
+	if areStrings(a, b) && a.holdsNumber() && b.holdsNumber() && slices.ContainsFunc(either(a, b), term.isDecimal) {
+		// It does not set misusesText, because the digits in a sample may be an ID.
+		e.mismatches = append(e.mismatches, Finding{
+			Type: OperandType, Cause: fmt.Sprintf("compares %s and %s as text, in which 1.0 differs from 1.00", a, b),
+			Remedy: fmt.Sprintf("write %s %s %s", converted(a, "double"), operator, converted(b, "double")),
+		})
+	}
 	e.recordComparisons(n, a, literalsOf(n.Args[1]))
 	e.recordComparisons(n, b, literalsOf(n.Args[0]))
 }
@@ -195,8 +212,7 @@ func (e *evaluation) timeArithmetic(n *filter.Syntax, a, b value) value {
 
 // join checks the concatenation of two strings.
 func (e *evaluation) join(a, b value) value {
-	holdsNumber := func(v value) bool { return v.isNumericText() || numericText().MatchString(v.literal().Text) }
-	if holdsNumber(a) && holdsNumber(b) && conversionFor(a, b) != "" {
+	if a.holdsNumber() && b.holdsNumber() && conversionFor(a, b) != "" {
 		e.mismatch("+", a, b, "joins %s and %s as text instead of adding them")
 		return unknown
 	}
