@@ -33,6 +33,19 @@ var (
 	}
 )
 
+// isSQLiteValue reports whether the expression belongs to a column of a SQLite sink that is not part of the key.
+func (s *site) isSQLiteValue() bool { return strings.HasPrefix(s.field, "to.sqlite.columns.") }
+
+// sinkType returns a sink's equivalent of the type of a view's column, or "" if the default is the best. SQLite has no
+// decimal type. Its default keeps a string as text, whereas real converts it, and rejects one that would lose digits.
+func (s *site) sinkType(sink, columnType string) string {
+	returnsText := func(e *evaluation) bool { return e.result.isNumericText() }
+	if columnType == "decimal" && s.isSQLiteValue() && slices.ContainsFunc(s.evaluations, returnsText) {
+		return "real"
+	}
+	return sinkTypes[sink][columnType]
+}
+
 // sinkColumnUse returns the use of a sink's column with a SQL type.
 func sinkColumnUse(to *resource.To, sqlType string) use {
 	u := use{role: asSinkColumn, sink: to.Kind()}

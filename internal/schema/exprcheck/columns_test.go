@@ -177,3 +177,11 @@ func TestCorrectApplicationsHaveNoFindings(t *testing.T) {
 		}
 	}
 }
+
+func TestSQLiteComparesDecimalsAsNumbers(t *testing.T) {
+	c := deployment{candidate: shop}.catalog(t)
+	const sink = "sub to: {sqlite: {file: a.db, table: a, upsert: {id: data.tax}, columns: "
+	expectColumns(t, c, map[string]string{sink + "[by, net]}}": "text,real"})
+	expect(t, c, UntypedColumn+"?", sink+"{a: data.net}}}", sink+"{a: data.at}}}")
+	expect(t, c, "", sink+"{a: {value: data.net, type: real}, b: timestamp(data.at)}}}")
+}

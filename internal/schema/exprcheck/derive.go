@@ -182,5 +182,5 @@ func (x *derivation) sinkColumnType(sink, parent, name string) string {
 	if parent == "upsert" && columnType == "text" { // the sink chooses a length and a collation that suit a key
 		return ""
 	}
-	return sinkTypes[sink][columnType]
+	return s.sinkType(sink, columnType)
 }

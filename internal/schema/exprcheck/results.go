@@ -144,7 +144,13 @@ func (a *analysis) checkUntypedColumn(s *site) {
 	columnType, _ := s.columnType()
 	name := columnType
 	if s.use.sink != "" {
-		name = sinkTypes[s.use.sink][columnType]
+		name = s.sinkType(s.use.sink, columnType)
+	}
+	remedy := "set type: " + name
+	if columnType == "timestamp" && s.isSQLiteValue() {
+		remedy = "convert it with timestamp(), which stores it in UTC"
+	} else if name == "" {
+		return
 	}
 	for _, e := range s.typedEvaluations() {
 		isCopy := strings.HasPrefix(e.result.path(), "data.after.") || strings.HasPrefix(e.result.path(), "data.key.")
@@ -153,7 +159,7 @@ func (a *analysis) checkUntypedColumn(s *site) {
 		}
 		isText := conversionFor(e.result) != ""
 		isInexact := columnType == "decimal" && s.use.role == asViewColumn && e.result.class() == declared.Number
-		if name == "" || !isText && !isInexact {
+		if !isText && !isInexact {
 			continue
 		}
 		effect := "is compared and sorted as text"
@@ -161,7 +167,7 @@ func (a *analysis) checkUntypedColumn(s *site) {
 			effect = "may lose digits"
 		}
 		a.report(s.field, e.topic.name, Finding{
-			Type: UntypedColumn, misusesText: isText, Remedy: "set type: " + name,
+			Type: UntypedColumn, misusesText: isText, Remedy: remedy,
 			Cause: fmt.Sprintf("has no type, so %s %s", e.result, effect),
 		})
 		return
