@@ -179,7 +179,11 @@ func (p *buildPlan) checkFindings(ctx context.Context) error {
 		if f.Fails && f.Kind == resource.KindUnique {
 			p.checkOtherConstraint(&f)
 		}
-		p.findings = append(p.findings, f.Message())
+		if f.IsAmbiguous {
+			p.notices = append(p.notices, f.Message())
+		} else {
+			p.findings = append(p.findings, f.Message())
+		}
 	}
 	if p.dryRun || len(p.refusingFindings()) == 0 {
 		return nil

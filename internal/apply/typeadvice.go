@@ -91,9 +91,10 @@ func (tc *typeChecker) OwnerConflict(entry resource.OwnedTopic) string {
 		return ""
 	}
 	d := &resource.Declaration{Kind: resource.KindOwnership, Body: &resource.Ownership{Topics: []resource.OwnedTopic{entry}}}
-	findings := tc.typesWith(nil, nil, false).Check(d)
-	if len(findings) == 0 || !findings[0].Fails {
-		return ""
+	for _, f := range tc.typesWith(nil, nil, false).Check(d) {
+		if f.Fails || f.IsAmbiguous {
+			return f.Cause
+		}
 	}
-	return findings[0].Cause
+	return ""
 }

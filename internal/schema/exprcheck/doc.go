@@ -7,7 +7,8 @@
 // each expression has found in all of its inputs:
 //
 //  1. Every path exists in some input (paths.go).
-//  2. Every version of an event or state has equally many of the paths (versions.go).
+//  2. Every version of an event or state has equally many of the paths (versions.go), and a path that a version
+//     loses has a replacement (renames.go).
 //  3. Types fit their operators (operands.go), enums (enums.go) and columns (results.go).
 //
 // A finding that fails refuses a build, so whatever is opaque or undeclared never causes one.

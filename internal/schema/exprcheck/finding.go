@@ -7,6 +7,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/evolution"
 )
 
 // The types of findings, which docs/reference/expressions.md describes.
@@ -21,6 +22,7 @@ const (
 	ResultType           = "result_type"
 	FieldRetyped         = "field_retyped"
 	UntypedColumn        = "untyped_column"
+	Unchecked            = evolution.FindingUnchecked
 )
 
 // maxFindings limits the findings of one resource and topic, which appear in notes, logs and statuses.
@@ -40,6 +42,8 @@ type Finding struct {
 	// IsLoss is set if a constraint or an ownership loses, in the candidate, a field that it finds in a running build.
 	// That fails the rehearsal of any program.
 	IsLoss bool
+	// IsAmbiguous is set if the types do not show whether an expression reads the new name of a field.
+	IsAmbiguous bool
 
 	// misusesText is set if a string that holds a number or a time is treated as text.
 	misusesText bool
@@ -86,6 +90,7 @@ func (a *analysis) check() []Finding {
 	for _, s := range a.sites {
 		a.checkPaths(s)
 		a.checkVersions(s)
+		a.checkRenames(s)
 		a.checkEnums(s)
 		a.checkOperands(s)
 		a.checkResults(s)

@@ -2,6 +2,7 @@ package exprcheck
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -24,7 +25,12 @@ type member struct {
 }
 
 // families groups the evaluations of an expression. The versions of an event are apart if the expression tells them apart.
-func (s *site) families() (all []family) {
+func (s *site) families() []family {
+	return s.familiesBy(func(e *evaluation) string { return e.versionTests(s.syntax) })
+}
+
+// familiesBy is like families, but separates the versions of an event for which tests returns different results.
+func (s *site) familiesBy(tests func(*evaluation) string) (all []family) {
 	type key struct {
 		topic                  *topic
 		variable, event, tests string
@@ -44,7 +50,7 @@ func (s *site) families() (all []family) {
 	}
 	for _, e := range s.evaluations {
 		if e.event != nil {
-			add(key{e.topic, "data", e.topic.canonical(e.event.name), e.versionTests(s.syntax), e.state}, e)
+			add(key{e.topic, "data", e.topic.canonical(e.event.name), tests(e), e.state}, e)
 		}
 		if e.state != nil {
 			add(key{topic: e.topic, variable: "state", other: e.event}, e)
@@ -103,24 +109,28 @@ func (f family) countFields() {
 	}
 }
 
-// missing returns the read of a field that other declares and m does not.
-func (m *member) missing(other *member) (missed, found read, exists bool) {
-	for _, r := range m.reads {
-		if r.variable != m.variable || r.presence >= declared.Dynamic {
-			continue
-		}
-		for _, o := range other.reads {
-			if o.node == r.node && o.presence == declared.Listed {
-				return r, o, true
+// missing yields the reads in m and in other of each field that only other declares.
+func (m *member) missing(other *member) iter.Seq2[read, read] {
+	return func(yield func(missed, found read) bool) {
+		for _, r := range m.reads {
+			if r.variable != m.variable || r.presence >= declared.Dynamic {
+				continue
+			}
+			at := slices.IndexFunc(other.reads, func(o read) bool { return o.node == r.node && o.presence == declared.Listed })
+			if at >= 0 && !yield(r, other.reads[at]) {
+				return
 			}
 		}
 	}
-	return read{}, read{}, false
+}
+
+// isProtected reports whether the resource's findings can be losses.
+func (a *analysis) isProtected() bool {
+	return a.resource.Kind == resource.KindUnique || a.resource.Kind == resource.KindOwnership
 }
 
 // checkVersions reports the versions in which an expression finds fewer fields than in another.
 func (a *analysis) checkVersions(s *site) {
-	isProtected := a.resource.Kind == resource.KindUnique || a.resource.Kind == resource.KindOwnership
 	for _, f := range s.families() {
 		f.countFields()
 		var worst Finding
@@ -128,19 +138,15 @@ func (a *analysis) checkVersions(s *site) {
 			if m.found >= other.found {
 				continue
 			}
-			isLoss := isProtected && f.isLoss(m, other)
+			isLoss := a.isProtected() && f.isLoss(m, other)
 			isWorse := !worst.Fails || isLoss && !worst.IsLoss
-			if !isWorse {
+			if !isWorse || f.isWidened(m, other.found) {
 				continue
 			}
-			missed, found, exists := m.missing(other)
-			if !exists || f.isWidened(m, other.found) {
-				continue
-			}
-			worst = Finding{
-				Type: VersionNotCovered, Fails: true, IsLoss: isLoss, Remedy: coverageRemedy(s, m, other, missed, found),
-				Cause: fmt.Sprintf("reads %s, which %s has and %s lacks",
-					found.path, other.in.describe(m.in), m.in.describe(other.in)),
+			for missed, found := range m.missing(other) {
+				worst = notCovered(s, m, other, missed, found)
+				worst.IsLoss = isLoss
+				break
 			}
 		}
 		if worst.Fails {
@@ -172,21 +178,34 @@ func (f family) isLoss(m, other *member) bool {
 	return m.variable == "state" || other.in.version <= m.in.version && !slices.ContainsFunc(f, isBetween)
 }
 
+// notCovered returns the finding for a field that m lacks.
+func notCovered(s *site, m, richer *member, missed, found read) Finding {
+	return Finding{
+		Type: VersionNotCovered, Fails: true, Remedy: coverageRemedy(s, m, richer, missed, found),
+		Cause: fmt.Sprintf("reads %s, which %s has and %s lacks", found.path, richer.in.describe(m.in), m.in.describe(richer.in)),
+	}
+}
+
+// addedFields returns the names that an object has only in the version in which a read has missed its field.
+func addedFields(missed, found read) []string {
+	return slices.DeleteFunc(applicationFields(missed.parent.typ), func(name string) bool {
+		_, presence := found.parent.typ.Field(name)
+		return presence == declared.Listed
+	})
+}
+
 // coverageRemedy explains how an expression can cover the version in which it has missed a field.
 func coverageRemedy(s *site, m, richer *member, missed, found read) string {
 	if slices.Contains(m.in.unset, missed.name) {
 		return "set " + missed.name + " in the schema's migration"
 	}
 	other := "OTHER_NAME"
-	candidates := slices.DeleteFunc(applicationFields(missed.parent.typ), func(name string) bool {
-		_, presence := found.parent.typ.Field(name)
-		return presence == declared.Listed
-	})
+	candidates := addedFields(missed, found)
 	if len(candidates) == 1 {
 		other = candidates[0]
 	}
-	both := fmt.Sprintf("has(%s) ? %[1]s : %s", missed.path, resource.Expression(missed.parent.path).Member(other))
-	if s.use.role == asOwners {
+	both := fmt.Sprintf("'has(%s) ? %[1]s : %s'", missed.path, resource.Expression(missed.parent.path).Member(other))
+	if s.use.role == asOwners && len(candidates) <= 1 { // otherwise a list is ambiguous
 		both = fmt.Sprintf("[%s, %s]", missed.path, resource.Expression(missed.parent.path).Member(other))
 	}
 	remedy := "if the field was renamed, read both names, as in " + both
@@ -196,7 +215,7 @@ func coverageRemedy(s *site, m, richer *member, missed, found read) string {
 	if m.in.isSameVersion(richer.in) { // no test can distinguish them
 		return remedy + "; otherwise keep the field, or stop reading it"
 	}
-	return fmt.Sprintf("%s; if the difference is intended, test the version, as in schema_version == %d ? null : %s",
+	return fmt.Sprintf("%s; if the difference is intended, test the version, as in schema_version == %d ? null : %s (quoted in YAML)",
 		remedy, m.in.version, missed.path)
 }
 

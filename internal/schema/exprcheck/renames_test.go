@@ -1,0 +1,31 @@
+package exprcheck
+
+import "testing"
+
+func TestAnAddedFieldDoesNotHideARename(t *testing.T) {
+	const first = "Saved 0: {by: string}"
+	c := deployment{running: first, candidate: first + ", Saved 1: {author: string, editor: string}"}.catalog(t)
+	const editor = `'schema_version == 0 ? null : data.editor'`
+	expect(t, c, VersionNotCovered+"!", `owners data.by, `+editor)
+	expect(t, c, VersionNotCovered, `value data.by + data.editor`)
+	expect(t, c, "unchecked?", `owners data.by, data.editor`)
+	expect(t, c, "", `owners data.by, data.author, `+editor, `owners 'has(data.by) ? data.by : data.author'`,
+		`value has(data.author) ? data.author : data.by`, `value has(data.by) || has(data.author)`,
+		`value has(data.by) && schema_version == 0`, `owners 'schema_version == 1 ? null : data.by', `+editor)
+
+	c = deployment{running: "state 1: {email: string}", candidate: "state 2: {login: string, realm: string}"}.catalog(t)
+	const realm = `has(state.realm) ? state.realm : ""`
+	expect(t, c, VersionNotCovered+"!", `unique value: '[state.realm, state.email]'`,
+		`unique value: '[`+realm+`, has(state.email) ? state.email : null]'`)
+	expect(t, c, "", `unique value: 'has(state.email) ? state.email : state.login'`)
+}
+
+func TestUnrelatedFieldsDoNotObscureARename(t *testing.T) {
+	for _, later := range []string{
+		"Saved 1: {author: string, n: integer, at: date-time, note~: string}",
+		"Saved 1: {author: string}, Saved 2: {author: string, title: string}",
+	} {
+		c := deployment{candidate: "Saved 0: {by: string, text: string}, " + later}.catalog(t)
+		expect(t, c, "", `owners data.by, data.author`)
+	}
+}
