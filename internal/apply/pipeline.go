@@ -85,7 +85,7 @@ func newPipeline(o *Options, entities entityFinder) pipeline {
 	}
 	captured := capturedTables{checkers: all, log: o.Log, definitions: o.Definitions}
 	types := &typeNotes{
-		typeChecker: p.typeChecker, log: o.Log, access: o.Access, entities: entities, stateAfter: o.StateAfter,
+		typeChecker: p.typeChecker, log: o.Log, access: o.Access, stateAfter: o.StateAfter,
 	}
 	p.checks = []check{
 		p.permissions.authorizeReplaced,

@@ -31,7 +31,6 @@ type typeNotes struct {
 	*typeChecker
 	log        LogReader
 	access     Authorizer
-	entities   entityFinder
 	stateAfter stateFunc // may be nil
 }
 
@@ -140,7 +139,8 @@ func (tn *typeNotes) sampleEvents(ctx context.Context, spec event.ReadSpec, sche
 // sampleStates returns the states of the entities that have changed last. It stops at the first that is unavailable.
 func (tn *typeNotes) sampleStates(ctx context.Context, spec event.ReadSpec) map[string][][]byte {
 	topic := string(spec.Topic)
-	if tn.stateAfter == nil || !tn.entities.handlerEvidence(topic).certain {
+	hasHandler := tn.attached != nil && len(tn.attached.Builds(topic)) > 0 // otherwise stateAfter waits for one
+	if tn.stateAfter == nil || !hasHandler {
 		return nil
 	}
 	samples := map[string][][]byte{}
