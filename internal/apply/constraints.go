@@ -56,8 +56,11 @@ func (uc *uniqueChecker) tryConstraints(ctx context.Context, p *plan) error {
 		}
 		sample, err := uc.trySet(ctx, u.Topic, constraint.NewSet(c.New), limit)
 		if err != nil {
-			problems.Add(c.Problem("", "%s. The commands of an existing entity would fail; pass --force to apply it anyway",
-				errs.As(err).Message))
+			remedy := "pass --force to apply it anyway"
+			if p.started {
+				remedy = "a constraint must also accept the states of the previous build"
+			}
+			problems.Add(c.Problem("", "%s. The commands of an existing entity would fail; %s", errs.As(err).Message, remedy))
 		} else if sample.entities > 0 && sample.values == 0 {
 			c.note("warning: none of the latest entities claims a value; " +
 				"compare the field names in value and where with the output of gesta state")
