@@ -32,7 +32,7 @@ var (
 	expressionKinds = []string{
 		resource.KindUnique, resource.KindOwnership, resource.KindView, resource.KindSubscription, resource.KindSource,
 	}
-	describingKinds = []string{resource.KindSchema, resource.KindDescriptors}
+	describingKinds = []string{resource.KindSchema, resource.KindDescriptors, resource.KindSource}
 )
 
 // storedResources returns the resources of some kinds that remain as they are if pending is applied.
@@ -69,6 +69,10 @@ func (tc *typeChecker) typesWith(pending []*resource.Declaration, kinds []*declt
 			of(body.Topic).Schemas = append(of(body.Topic).Schemas, body)
 		case *resource.Descriptors:
 			of(d.Name).Descriptors = body
+		case *resource.Source:
+			if body.Events != nil {
+				of(body.Topic).Derivations = append(of(body.Topic).Derivations, d)
+			}
 		}
 	}
 	records, _, _ := tc.store.Resources(resource.KindTypes)
@@ -214,11 +218,9 @@ func (tc *typeChecker) sharedReaders(pending []*resource.Declaration) []*resourc
 // findingsOn returns the findings of some resources that concern one topic.
 func findingsOn(types *exprcheck.Catalog, topic string, all []*resource.Declaration) (findings []exprcheck.Finding) {
 	for _, d := range all {
-		if exprcheck.Reads(d, topic) {
-			findings = append(findings, types.Check(d)...)
-		}
+		findings = append(findings, types.CheckAgainst(d, topic)...)
 	}
-	return slices.DeleteFunc(findings, func(f exprcheck.Finding) bool { return f.Topic != topic })
+	return findings
 }
 
 // CheckExpressions checks the stored resources against a build that does not use start. Only a loss fails it.

@@ -217,3 +217,13 @@ func TestMigrationMustNotBreakTheViewOfARunningBuild(t *testing.T) {
 		})
 	}
 }
+
+func TestRenamedFieldIsFollowedIntoADerivedTopic(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := newTypedItems(t)
+		s.attach(itemKindWith("email", "by"))
+		s.apply("{kind: source, name: copies, topic: copy, events: {topic: item}}")
+		s.apply("{kind: ownership, name: person, topics: [{topic: copy, owners: [data.by]}]}")
+		s.wantText(s.failures(itemKindWith("email", "by", "author")), "ownership person")
+	})
+}

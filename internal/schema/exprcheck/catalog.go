@@ -20,6 +20,8 @@ type Sources struct {
 	Record      []byte
 	Schemas     []*resource.EventSchema
 	Descriptors *resource.Descriptors
+	// Derivations has the sources that derive the topic from others.
+	Derivations []*resource.Declaration
 
 	onlyCandidate bool
 }
@@ -72,7 +74,8 @@ func (c *Catalog) topic(name string) *topic {
 		record = &evolution.Record{}
 	}
 	t.addInputs(record)
-	c.topics[name] = t
+	c.topics[name] = t // first, because sources that are not validated yet may form a cycle
+	c.inherit(t)
 	return t
 }
 

@@ -131,6 +131,8 @@ func (e *evaluation) variable(n *filter.Syntax) value {
 		result[0].literal = filter.Result{Kind: filter.Text, Text: e.topic.name}
 	case n.Name == "type" && e.event != nil && e.event.name != "":
 		result[0].literal = filter.Result{Kind: filter.Text, Text: e.event.name}
+	case n.Name == "schema_version" && e.event != nil && e.event.lineage.isReshaped:
+		result[0].literal = filter.Result{Kind: filter.Number, Text: "0"}
 	case n.Name == "schema_version" && e.event != nil && e.event.hasVersion:
 		result[0].literal = filter.Result{Kind: filter.Number, Text: strconv.FormatUint(uint64(e.event.version), 10)}
 	}

@@ -94,6 +94,7 @@ func (a *analysis) check() []Finding {
 		a.checkEnums(s)
 		a.checkOperands(s)
 		a.checkResults(s)
+		a.checkComputedEvents(s)
 	}
 	slices.SortStableFunc(a.findings, func(x, y Finding) int {
 		return cmp.Or(y.severity()-x.severity(), cmp.Compare(x.Field, y.Field))
@@ -123,5 +124,5 @@ func (a *analysis) report(field, topic string, f Finding) {
 // reportFor adds a finding that one evaluation has revealed. It fails unless the types are only assumed.
 func (a *analysis) reportFor(s *site, e *evaluation, f Finding) {
 	f.Fails = !e.isAssumed()
-	a.report(s.field, e.topic.name, f)
+	a.report(s.field, e.declaringTopic(), f)
 }

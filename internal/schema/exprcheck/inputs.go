@@ -43,6 +43,7 @@ type input struct {
 	// unset has the required fields of typ that the migrations of an event do not provide, and dropped the paths that
 	// they remove.
 	unset, dropped []string
+	lineage        lineage
 }
 
 func (in *input) isSameVersion(other *input) bool {
@@ -51,7 +52,7 @@ func (in *input) isSameVersion(other *input) bool {
 
 // describe names the input in a message that also names another one.
 func (in *input) describe(other *input) string {
-	text := fmt.Sprintf("%s version %d", cmp.Or(in.name, "state"), in.version)
+	text := fmt.Sprintf("%s version %d", cmp.Or(in.lineage.event, in.name, "state"), in.version)
 	if in.isSameVersion(other) {
 		text += " (" + in.source + ")"
 	}
@@ -68,6 +69,8 @@ type topic struct {
 	events, states []*input
 	// unlisted stands for the events of all other types. It is nil if there can be none.
 	unlisted *input
+	// uncheckedFrom has the kinds of a started candidate from which sources compute events of unknown types.
+	uncheckedFrom []string
 }
 
 // addInputs lists the topic's inputs, starting with those of the candidate.

@@ -30,7 +30,8 @@ func (l *lookup) add(e *evaluation, r read) {
 	case r.presence >= declared.Dynamic:
 		l.exists = true
 	default:
-		l.mayExist = l.mayExist || in.isAssumed || r.presence == declared.Unlisted
+		isInherited := in.lineage.topic != "" // an earlier definition of the source may have written the field
+		l.mayExist = l.mayExist || in.isAssumed || isInherited || r.presence == declared.Unlisted
 		l.missed = r
 		l.topics = append(l.topics, e.topic.name)
 		l.parents = append(l.parents, r.parent.typ)

@@ -292,15 +292,16 @@ func (d *delivery) readStatements(prefix string, statements map[string]resource.
 	}
 }
 
-func (a *analysis) readDerivedTopic(s *resource.EventsSource) {
+// readDerivedTopic returns the events that the source writes.
+func (a *analysis) readDerivedTopic(s *resource.EventsSource) (outputs []*input) {
 	topics := a.catalog.topicsOf(a.resource, s.Patterns())
 	for _, d := range a.eventsOf(topics, s.Types, s.Schema == resource.SchemaStored) {
 		if d.split("events.split") && d.mayPass("events.where") {
 			d.evaluate("events.key", use{})
-			d.evaluate("events.type", use{})
-			d.evaluate("events.data", use{})
+			outputs = append(outputs, d.derivedEvent(s))
 		}
 	}
+	return outputs
 }
 
 func (a *analysis) readConstraint(u *resource.Unique) {

@@ -29,11 +29,11 @@ func (a *analysis) checkRenames(s *site) {
 			}
 		}
 		isReported := slices.ContainsFunc(a.findings, func(other Finding) bool {
-			isSame := other.Type == VersionNotCovered && other.Field == s.field && other.Topic == f[0].topic.name
+			isSame := other.Type == VersionNotCovered && other.Field == s.field && other.Topic == f[0].declaringTopic()
 			return isSame && other.severity() >= worst.severity()
 		})
 		if worst.Type != "" && !isReported {
-			a.report(s.field, f[0].topic.name, worst)
+			a.report(s.field, f[0].declaringTopic(), worst)
 		}
 	}
 }

@@ -35,6 +35,7 @@ func (s *site) familiesBy(tests func(*evaluation) string) (all []family) {
 		topic                  *topic
 		variable, event, tests string
 		other                  *input
+		lineage                lineage
 	}
 	indexes := map[key]int{}
 	add := func(k key, e *evaluation) {
@@ -50,7 +51,7 @@ func (s *site) familiesBy(tests func(*evaluation) string) (all []family) {
 	}
 	for _, e := range s.evaluations {
 		if e.event != nil {
-			add(key{e.topic, "data", e.topic.canonical(e.event.name), tests(e), e.state}, e)
+			add(key{e.topic, "data", e.topic.canonical(e.event.name), tests(e), e.state, e.event.lineage}, e)
 		}
 		if e.state != nil {
 			add(key{topic: e.topic, variable: "state", other: e.event}, e)
@@ -144,13 +145,17 @@ func (a *analysis) checkVersions(s *site) {
 				continue
 			}
 			for missed, found := range m.missing(other) {
+				isAddition := m.in.version < other.in.version && len(addedFields(missed, found)) == 0
+				if isAddition && m.in.lineage.isReshaped { // no test of the version could mark it as intended
+					continue
+				}
 				worst = notCovered(s, m, other, missed, found)
 				worst.IsLoss = isLoss
 				break
 			}
 		}
 		if worst.Fails {
-			a.report(s.field, f[0].topic.name, worst)
+			a.report(s.field, f[0].declaringTopic(), worst)
 		}
 	}
 }
@@ -158,7 +163,7 @@ func (a *analysis) checkVersions(s *site) {
 // isWidened reports whether m's event version also has a type with more optional fields, in which the expression finds
 // enough. That does not excuse an old program's candidate, which may have removed the fields permanently.
 func (f family) isWidened(m *member, enough int) bool {
-	mayRemoveFields := m.in.origin == fromCandidate && !m.topic.Candidate.Started
+	mayRemoveFields := m.in.origin == fromCandidate && !m.catalog.sources[m.declaringTopic()].Candidate.Started
 	if m.variable != "data" || mayRemoveFields || len(m.in.unset) > 0 {
 		return false
 	}
@@ -212,7 +217,7 @@ func coverageRemedy(s *site, m, richer *member, missed, found read) string {
 	if m.variable == "state" {
 		return remedy + "; otherwise use two deployments: add a field before reading it, and stop reading it before removing it"
 	}
-	if m.in.isSameVersion(richer.in) { // no test can distinguish them
+	if m.in.isSameVersion(richer.in) || m.in.lineage.isReshaped { // no test can distinguish them
 		return remedy + "; otherwise keep the field, or stop reading it"
 	}
 	return fmt.Sprintf("%s; if the difference is intended, test the version, as in schema_version == %d ? null : %s (quoted in YAML)",
