@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 )
 
 // maxInherited limits the inputs of a derived topic, which could otherwise multiply with each level of sources.
@@ -23,6 +24,11 @@ func (d *delivery) declaringTopic() string {
 		return d.event.lineage.topic
 	}
 	return d.topic.name
+}
+
+// candidate returns the build that declares an input whose origin is fromCandidate.
+func (d *delivery) candidate() *declared.Build {
+	return d.catalog.sources[d.declaringTopic()].Candidate
 }
 
 // inherit adds the events that sources copy to a topic, unless the topic declares them itself. It remains open to unlisted

@@ -76,6 +76,30 @@ func (a *analysis) checkEventNames(topics []*topic, mentions map[string]string) 
 	}
 }
 
+// checkNewEvents reports the event types that a started candidate introduces, and in which an ownership's entry finds no
+// owner. That is correct only if another event of each stream names the owner.
+func (a *analysis) checkNewEvents(s *site) {
+	if s == nil {
+		return
+	}
+	isDeployed := func(e *evaluation) bool { return e.event.origin == fromRunning || e.event.origin == fromRecord }
+	if !slices.ContainsFunc(s.evaluations, isDeployed) {
+		return
+	}
+	isCovered := map[string]bool{}
+	for _, e := range s.evaluations {
+		isCovered[e.event.name] = isCovered[e.event.name] || isDeployed(e) || len(e.result.elements()) > 0
+	}
+	for _, e := range s.evaluations {
+		if e.event.origin == fromCandidate && e.candidate().Started && !isCovered[e.event.name] {
+			a.report(s.field, e.declaringTopic(), Finding{
+				Type: Ignored, IsAmbiguous: true, Cause: "finds no owner in the new event " + e.event.name,
+				Remedy: "if it can be the only event of a stream that names its owner, add that field to the owners",
+			})
+		}
+	}
+}
+
 // Ignores reports whether a resource that reads a topic skips all events of one type, because it selects others.
 func Ignores(d *resource.Declaration, topicName, eventType string) bool {
 	t := &topic{name: topicName}

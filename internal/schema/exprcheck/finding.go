@@ -23,6 +23,7 @@ const (
 	FieldRetyped         = "field_retyped"
 	UntypedColumn        = "untyped_column"
 	Unchecked            = evolution.FindingUnchecked
+	Ignored              = evolution.FindingIgnored
 )
 
 // maxFindings limits the findings of one resource and topic, which appear in notes, logs and statuses.
@@ -42,7 +43,7 @@ type Finding struct {
 	// IsLoss is set if a constraint or an ownership loses, in the candidate, a field that it finds in a running build.
 	// That fails the rehearsal of any program.
 	IsLoss bool
-	// IsAmbiguous is set if the types do not show whether an expression reads the new name of a field.
+	// IsAmbiguous is set if the types do not show whether an expression needs a field that it does not read.
 	IsAmbiguous bool
 
 	// misusesText is set if a string that holds a number or a time is treated as text.

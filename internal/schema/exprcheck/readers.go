@@ -74,7 +74,11 @@ func (c *Catalog) analyze(d *resource.Declaration) *analysis {
 		a.readConstraint(body)
 	case *resource.Ownership:
 		for i, entry := range body.Topics {
-			a.readOwnedTopic(fmt.Sprintf("topics[%d].owners", i), a.catalog.topic(entry.Topic))
+			field := fmt.Sprintf("topics[%d].owners", i)
+			a.readOwnedTopic(field, a.catalog.topic(entry.Topic))
+			if entry.TagPrefix == "" {
+				a.checkNewEvents(a.byField[field])
+			}
 		}
 	case *resource.EventSchema:
 		a.readMigrations(body)

@@ -29,3 +29,15 @@ func TestUnrelatedFieldsDoNotObscureARename(t *testing.T) {
 		expect(t, c, "", `owners data.by, data.author`)
 	}
 }
+
+func TestNewEventWithoutAnOwner(t *testing.T) {
+	const first, both = "Saved: {by: string}, Closed: {}", "Saved: {by: string}, Closed: {}, Imported: {author: string}"
+	c := deployment{recorded: first, candidate: both}.catalog(t)
+	expect(t, c, "ignored?", `owners data.by`)
+	expect(t, c, "", `owners data.by, data.author`, `owners key`)
+	for _, d := range []deployment{
+		{candidate: both}, {recorded: both, candidate: both}, {running: first, candidate: both, isOld: true},
+	} {
+		expect(t, d.catalog(t), "", `owners data.by`)
+	}
+}

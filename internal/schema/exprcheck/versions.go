@@ -163,7 +163,7 @@ func (a *analysis) checkVersions(s *site) {
 // isWidened reports whether m's event version also has a type with more optional fields, in which the expression finds
 // enough. That does not excuse an old program's candidate, which may have removed the fields permanently.
 func (f family) isWidened(m *member, enough int) bool {
-	mayRemoveFields := m.in.origin == fromCandidate && !m.catalog.sources[m.declaringTopic()].Candidate.Started
+	mayRemoveFields := m.in.origin == fromCandidate && !m.candidate().Started
 	if m.variable != "data" || mayRemoveFields || len(m.in.unset) > 0 {
 		return false
 	}
