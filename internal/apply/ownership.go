@@ -3,8 +3,10 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -45,6 +47,11 @@ func (oc *ownershipChecker) checkOwnerships(ctx context.Context, p *plan) error 
 			}
 			if !known[t.Topic] {
 				c.note(missingTopicNote(t.Topic, known))
+				nearest := suggest.DidYouMean(t.Topic, slices.Sorted(maps.Keys(known)))
+				if p.started && nearest != "" { // any other name may belong to a service that starts later
+					problems.Add(c.Problem("topics", "lists topic %s, which does not exist; correct the name, "+
+						"or create the topic first%s", t.Topic, nearest))
+				}
 			}
 			notes, err := oc.tryOwners(ctx, t, p.after.schemaView())
 			if err != nil {
