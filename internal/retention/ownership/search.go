@@ -138,8 +138,8 @@ func (s *Service) Try(ctx context.Context, t resource.OwnedTopic, schemas event.
 	}
 	try := func(name string, m *matcher) {
 		if s.missesSample(ctx, t.Topic, m) {
-			notes = append(notes, fmt.Sprintf("warning: %s names no owner in the latest events of topic %s; check its spelling",
-				name, t.Topic))
+			notes = append(notes, fmt.Sprintf("warning: %s names no owner in the latest events of topic %s; "+
+				"unless the field is new, check its spelling", name, t.Topic))
 		}
 	}
 	for _, x := range all.values {
