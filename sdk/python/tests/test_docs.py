@@ -68,6 +68,16 @@ def test_quickstart(tmp_path):
             check_quickstart(node, tmp_path)
 
 
+def test_quickstart_tests_catch_a_value_that_start_refuses(node, tmp_path):
+    save_quickstart(tmp_path)
+    edit(tmp_path / "test_app.py", "node.addr", f"node.addr, timeout={TIMEOUT}")
+    program = "import test_app; test_app.test_sales()"
+    python(node, "-B", "-c", program, cwd=tmp_path)
+    edit(tmp_path / "tickets.py", " at: datetime\n", " at: datetime\n    fee: object = Decimal(1)\n")
+    with pytest.raises(AssertionError, match=r"cannot store .*data\.fee"):
+        python(node, "-B", "-c", program, cwd=tmp_path)
+
+
 def test_quickstart_with_refolding(tmp_path):
     save_quickstart(tmp_path)
     with gestadb.testing.server("--refold") as node:

@@ -11,7 +11,8 @@ import { eventually, run, start } from "./support.js";
 
 const page = readFileSync("../../docs/getting-started/typescript.md", "utf8");
 const output = /```text\n(.*?)```/s.exec(page)[1];
-const app = ["--import", resolve("test/long-timeout.js"), "app.js"];
+const longTimeout = ["--import", resolve("test/long-timeout.js")];
+const app = [...longTimeout, "app.js"];
 
 const renamedField = (text) => text.replaceAll(" sold:", " soldAt:");
 const renamedColumn = (text) => text.replace(" sold]", " sold: state.soldAt]");
@@ -20,7 +21,8 @@ const newVersion = (text) => text.replace("stateVersion: 1", "stateVersion: 2");
 /** Writes the tutorial's files with some edits, and returns the options that run a program among them. */
 function project(node, ...edits) {
   const cwd = `build/tutorial-${edits.map(({ name }) => name).join("-")}`;
-  const compiled = ["app.js", "serve.js", "tickets.js"].map((name) => [name, readFileSync(`build/docs/getting-started/${name}`, "utf8")]);
+  const programs = ["app.js", "app.test.js", "serve.js", "tickets.js"];
+  const compiled = programs.map((name) => [name, readFileSync(`build/docs/getting-started/${name}`, "utf8")]);
   mkdirSync(cwd, { recursive: true });
   for (const [name, text] of [...compiled, ["resources.yaml", /```yaml\n(.*?)```/s.exec(page)[1]]]) {
     writeFileSync(`${cwd}/${name}`, edits.reduce((edited, edit) => edit(edited), text));
@@ -29,6 +31,8 @@ function project(node, ...edits) {
 }
 
 test("the tutorial's test passes", () => run(process.execPath, ["build/docs/getting-started/tickets.test.js"]));
+
+test("its application test passes on its own node", () => run(process.execPath, [...longTimeout, "app.test.js"], project({ address: "" })));
 
 test("during development, a type changes without a new version", async (t) => {
   const node = await server({ args: ["--refold"] });
