@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -203,6 +204,7 @@ def test_invalid_arguments(function: Callable[..., object]) -> None:
         ("kinds", ["counter"]),
         ("kinds", [counter(), counter()]),
         ("resources", "resources.yaml"),
+        ("resources", Path(__file__).parent),
         ("start_timeout", 0),
     ]:
         with fails("invalid", field=field):

@@ -54,6 +54,8 @@ class Build:
         timeout: float | None,
     ) -> None:
         entities = _check_kinds(kinds)
+        if isinstance(resources, os.PathLike) and os.path.isdir(resources):
+            raise invalid("resources", f"{os.fspath(resources)} is a directory; pass one YAML file with all resources")
         check_seconds("start_timeout", timeout)
         if timeout is not None and not timeout > 0:
             raise invalid("start_timeout", f"start_timeout must be a positive number of seconds, got {timeout}")
