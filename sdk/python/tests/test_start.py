@@ -12,8 +12,8 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
-from gestadb import Event, GestaError, dbapi, start_async
-from gestadb.testing import Server
+from gestadb import Event, GestaError, dbapi, start, start_async
+from gestadb.testing import Server, server
 
 from builds import Build, Deposit
 from shared import TIMEOUT, fails, python, run
@@ -177,6 +177,16 @@ def test_constraint_reports_a_field_that_an_old_program_lacks(node: Server, name
         db.apply(f"{{kind: topic, name: {name}, writers: handler}}")
         db.apply(f"{{kind: unique, name: {name}, topic: {name}, value: state.address}}")
         assert "address" in db.constraint(name).warnings[0]
+
+
+def test_refolding_explains_an_unreadable_event(caplog: pytest.LogCaptureFixture) -> None:
+    with server("--refold") as node, node.client(TIMEOUT) as writer:
+        build = Build(node.addr, "edited", 1)
+        writer.append(build.name, "ann", Event("Deposited", {"address": "private", "amount": "1"}))
+        explained = pytest.raises(GestaError, match=r"data\.email.*Deposited version 0.*default")
+        with start(build.name, [build.kind], addrs=node.addr, timeout=TIMEOUT) as db, explained:
+            db.state(build.kind, "ann")
+    assert "data.email" in caplog.text and "private" not in caplog.text
 
 
 FORKING = """

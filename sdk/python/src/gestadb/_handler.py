@@ -185,8 +185,21 @@ class _Session:
             if event.type == TOMBSTONE:
                 self.state = clone(entity.initial())
             elif not entity._ignores(event):
-                self.state = entity._fold(self.state, entity._read_event(event))
+                self.state = entity._fold(self.state, _read_stored(entity, event))
             self.revision = recorded.revision
+
+
+def _read_stored(entity: AnyEntity, event: event_pb2.Event) -> Any:
+    try:
+        return entity._read_event(event)
+    except GestaError as e:
+        if (event.type, event.schema_version) not in entity._events:
+            raise
+        remedy = (
+            f"the class of {event.type} version {event.schema_version} must read its stored events: give a new field a "
+            "default, or make the change in a new version of the event"
+        )
+        raise GestaError(e.code, f"{e.message}; {remedy}", e.details) from None  # the cause would log the event's data
 
 
 @dataclass(slots=True)
