@@ -189,6 +189,20 @@ def test_refolding_explains_an_unreadable_event(caplog: pytest.LogCaptureFixture
     assert "data.email" in caplog.text and "private" not in caplog.text
 
 
+UNCLOSED = """
+import atexit, sys, threading
+atexit.register(lambda: print("gestadb-handler" in [thread.name for thread in threading.enumerate()]))
+import builds
+atexit.register(lambda: print(build.deposit(db).revision))
+build = builds.Build(None, sys.argv[1], 1)
+db = build.start()
+"""
+
+
+def test_unclosed_client_drains_after_the_exit_hooks_of_the_application(node: Server, name: str) -> None:
+    assert python(node, "-c", UNCLOSED, name, cwd=HERE).split() == ["1", "False"]
+
+
 FORKING = """
 import multiprocessing, sys, threading, builds
 from gestadb import _transports

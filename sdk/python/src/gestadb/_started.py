@@ -1,5 +1,6 @@
 """`start` for threads."""
 
+import atexit
 import contextlib
 import math
 import os
@@ -75,6 +76,7 @@ class StartedClient(Client):
     def _start(self) -> None:
         build = self._build
         self._handler = contextlib.ExitStack()
+        self._serving_pid = os.getpid()
         self._calls: dict[int, _BuildCall] = {}  # by process ID
         try:
             _open_clients.add(self)
@@ -151,6 +153,14 @@ class _BuildCall:
                 for frame in frames:
                     policy.responded()
                     self._build.received(frame)
+
+
+@atexit.register  # at import, so that it runs after the hooks of the application, which may send commands
+def _drain_at_exit() -> None:
+    """Detach the handlers of unclosed clients, which would receive commands after their threads have stopped."""
+    for client in _open_clients.copy():
+        if client._serving_pid == os.getpid():
+            client._handler.close()
 
 
 def _before_fork() -> None:
