@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -248,6 +249,10 @@ func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) 
 			m.State, m.Reason = stateReady, ""
 		}
 	})
+	missing, lacksHandler := errors.AsType[missingVersionError](err)
+	if lacksHandler && resource.IsStartedView(view.Name) { // normal during a start, and the view cannot be edited
+		err = fmt.Errorf("it needs states from a handler with state version %d", missing.version)
+	}
 	if err != nil {
 		m.State, m.Reason = stateStalled, err.Error()
 	} else if p, ok := r.o.Health.Reported(health.ViewStalled, view.Name); ok {
