@@ -3,15 +3,39 @@ package apply
 import (
 	"bytes"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // A constraint that cannot be evaluated for an entity fails its commands in every build. Only the backfill tries all
 // entities, so the version that a start applies stays pending until a build becomes ready with it.
+
+// checkConstraintTopics rejects a constraint whose topic will not exist. The meta group would only ask for its resource.
+func (p *buildPlan) checkConstraintTopics(context.Context) error {
+	topics := map[string]bool{}
+	for _, k := range p.kinds() {
+		topics[k.Name] = true
+	}
+	for _, d := range p.resources {
+		for _, name := range d.DeclaredTopics() {
+			topics[name] = true
+		}
+	}
+	var problems resource.Problems
+	for _, d := range p.changed {
+		u, isConstraint := d.Body.(*resource.Unique)
+		if isConstraint && !topics[u.Topic] && p.Cluster.ShardsOf(u.Topic) == nil {
+			problems.Add(d.Problem("topic", "is %s, which does not exist; name one of the build's kinds%s",
+				u.Topic, suggest.DidYouMean(u.Topic, slices.Sorted(maps.Keys(topics)))))
+		}
+	}
+	return problems.Err()
+}
 
 // ownConstraint returns the stored version of a constraint that has the build's definition, or nil.
 func (p *buildPlan) ownConstraint(name string) *resource.Version {

@@ -71,6 +71,7 @@ func (p *buildPlan) prepare(ctx context.Context) error {
 		p.selectChanges,
 		p.findAbandoned,
 		p.checkFindings,
+		p.checkConstraintTopics,
 		p.checkViews,
 		p.checkHandlers,
 		p.validateChanges, // last, because it contacts external systems

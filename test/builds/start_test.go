@@ -58,6 +58,7 @@ func TestRefusalsChangeNothing(t *testing.T) {
 			{second(nickView).withState(2, "nick"), errs.Invalid, "unique email"},
 			{second(nickView, "{kind: unique, name: nick, topic: user, value: state.nick}"), errs.Invalid, "unique nick"},
 			{second(nickView, "{kind: veiw}"), errs.Invalid, "app.yaml:3"},
+			{first("{kind: unique, name: email, topic: users, value: key}"), errs.Invalid, "did you mean user?"},
 			{second(pinned), errs.Invalid, "remove state_version"},
 			{second(nickView, "{kind: topic, name: user, keep: {state: user/1}}"), errs.Unsupported, "compacted"},
 			{second().withState(2, strings.Repeat("n", 64<<10)), errs.Invalid, "the schema of the state"},
@@ -183,7 +184,7 @@ func TestStalledNewViewFailsAStart(t *testing.T) {
 		web := second(nickView).asWebTier().connect(t, n)
 		must(t, web.apply(nil))
 		expectError(t, web.awaitReady(), errs.Invalid, "view users")
-		expectMessage(t, web.waits, "view users")
+		expectMessage(t, web.waits, "needs states from a handler with state version 2")
 	})
 }
 
