@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // This file decides which state version each table uses, and which tables a view needs while handlers come and go. See
@@ -327,8 +328,9 @@ func (s *tableSet) stateProblems(states States, t *table) (all []health.Problem)
 	if errors.As(t.cause(), &missing) && !slices.Contains(attached, missing.version) {
 		all = append(all, health.Problem{
 			Code: health.NoFittingBuild, Subject: t.plan.topic, Remedy: missingVersionRemedy,
-			Cause:     fmt.Sprintf("view %s waits for state version %d, which no attached build writes", t.def.Name, missing.version),
-			Transient: len(attached) == 0, // the handler may be restarting
+			Cause: fmt.Sprintf("view %s waits for state version %d, which no attached build writes", t.def.Name, missing.version),
+			// The handler may be restarting, or the view's build has stopped and the next survey will find it unused.
+			Transient: len(attached) == 0 || resource.IsStartedView(t.def.Name),
 		})
 	}
 	if t.progress.StaleSnapshots && (len(attached) == 0 || slices.Contains(attached, t.version())) {
