@@ -3,9 +3,11 @@ package apply
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -68,7 +70,7 @@ func (p *buildPlan) complete(
 	return completed, nil
 }
 
-// pinView pins a view of the build's states to their version. It returns any other resource as it is.
+// pinView adds the versions of the build's states or events to a view of them. It returns any other resource as it is.
 func (p *buildPlan) pinView(d *resource.Declaration) (*resource.Declaration, error) {
 	if !isView(d) {
 		return d, nil
@@ -78,14 +80,44 @@ func (p *buildPlan) pinView(d *resource.Declaration) (*resource.Declaration, err
 	}
 	v := d.Body.(*resource.View)
 	k := p.kind(v.Topic)
-	if k == nil || !v.WithState {
+	if k == nil {
 		return d, nil
+	}
+	if !v.WithState {
+		return resource.EditSpec(d, func(v *resource.View) { v.EventVersions = highestVersions(k, v.EventTypes()) })
 	}
 	if v.StateVersion != nil && *v.StateVersion != k.Version {
 		return nil, resource.Problems{d.Problem("state_version", "of view %s is %d, but the build has version %d; "+
 			"remove state_version, which start sets", d.Name, *v.StateVersion, k.Version)}.Err()
 	}
 	return resource.EditSpec(d, func(v *resource.View) { v.StateVersion = &k.Version })
+}
+
+// highestVersions returns View.EventVersions for a view of some of a kind's events, or of all if types is nil. It lists
+// no version 0, so that a new event does not rebuild the view.
+func highestVersions(k *entity.KindConfig, types []string) map[string]uint32 {
+	if k.Events == nil { // the kind accepts any event
+		return nil
+	}
+	highest := map[string]uint32{resource.OtherTypes: 0}
+	add := func(name string, versions []uint32) {
+		isRead := types == nil || slices.Contains(types, name)
+		for _, version := range versions {
+			if isRead && version > highest[name] {
+				highest[name] = version
+			}
+		}
+	}
+	for name, e := range k.Events {
+		add(name, e.Versions)
+	}
+	for name, versions := range k.Ignored {
+		if len(versions) == 0 {
+			versions = []uint32{math.MaxInt32}
+		}
+		add(name, versions)
+	}
+	return highest
 }
 
 // reserveTopic makes `writers: handler` the default for the topic of one of the build's kinds, unless that would lock

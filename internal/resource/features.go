@@ -106,5 +106,6 @@ func (i *Issuer) computesAudience() bool { return i.Audience != "" }
 
 func (b *Backup) trustsPrivateCA() bool { return b.To.S3 != nil && b.To.S3.CA != "" }
 
-func (v *View) pinsStateVersion() bool { return v.StateVersion != nil }
-func (v *View) isExtended() bool       { return len(v.Rules) > 0 || v.Captured || v.History }
+func (v *View) pinsStateVersion() bool    { return v.StateVersion != nil }
+func (v *View) limitsEventVersions() bool { return len(v.EventVersions) > 0 }
+func (v *View) isExtended() bool          { return len(v.Rules) > 0 || v.Captured || v.History }

@@ -203,6 +203,7 @@ var viewKind = &Kind{
 		{stateVersions, when((*View).pinsStateVersion)},
 		{feature.Requires(feature.Deployments, "a view with rules, captured or history"), when((*View).isExtended)},
 		{feature.Requires(feature.DeclaredTypes, "a build's own view"), (*Declaration).isStartedView},
+		{feature.Requires(feature.DeclaredTypes, "a view with event_versions"), when((*View).limitsEventVersions)},
 	},
 	reads:          method((*View).reads),
 	environment:    method((*View).environment),

@@ -26,6 +26,9 @@ type View struct {
 	// snapshot nor a handler provides that version. Default: the highest attached version, which the view keeps while
 	// any handler writes it.
 	StateVersion *uint32 `json:"state_version,omitempty" max:"2147483647"`
+	// EventVersions maps event types to the highest version that the expressions are written for, and `*` to that of all
+	// other types. Queries warn once the view has read a higher one. `start` sets it. Default: no limit.
+	EventVersions map[string]uint32 `json:"event_versions,omitempty"`
 	// Split is an expression that returns a list. Each element becomes a row, and a new list replaces the stream's
 	// rows. The element is available to columns and delete as item, and its position as index. The view has the
 	// additional column item_index.
@@ -112,6 +115,8 @@ const (
 	SearchSuffix = "_search"
 	// HistorySuffix turns the name of a view into that of its history table.
 	HistorySuffix = "_history"
+	// OtherTypes is the key of View.EventVersions that applies to the unlisted types.
+	OtherTypes = "*"
 
 	// maxViewColumns and maxViewIndexes keep the cost of writing a row bounded.
 	maxViewColumns = 500
@@ -203,6 +208,9 @@ func (v *View) check(report reportFunc) {
 	}
 	if v.WithState && v.PerEvent {
 		report("per_event", stateOnly+"remove one of the two")
+	}
+	if v.WithState && v.limitsEventVersions() {
+		report("event_versions", stateOnly+"use state_version")
 	}
 	if v.PerEvent && v.Split != "" {
 		report("split", "cannot be combined with per_event; keep the list in a json column and expand it in queries with json_each")

@@ -31,6 +31,7 @@ type plan struct {
 	withState, perEvent bool
 	schemas             event.SchemaView
 	types               [][]byte
+	eventVersions       map[string]uint32
 	// columns lists the built-in columns, then those that values computes, then _error.
 	columns  []Column
 	builtins int
@@ -97,6 +98,7 @@ var (
 func compile(d *definition, schemas event.SchemaView) (p *plan, err error) {
 	v := &d.Spec
 	p = &plan{topic: v.Topic, withState: v.WithState, perEvent: v.PerEvent, schemas: schemas, types: toBytes(v.Types)}
+	p.eventVersions = v.EventVersions
 	for _, name := range v.BuiltinColumns() {
 		p.columns = append(p.columns, Column{name, builtinTypes[name]})
 	}
@@ -220,6 +222,8 @@ type observations struct {
 	Fields []presence `json:"fields"`
 	// Unmatched counts the events that were skipped because where failed.
 	Unmatched uint64 `json:"unmatched"`
+	// HasUnknownVersion is set once an event has exceeded the view's event_versions.
+	HasUnknownVersion bool `json:"unknown_version,omitempty"`
 	stateOrigins
 }
 
@@ -231,6 +235,7 @@ func (o *observations) add(more *observations) {
 		o.Fields[i] = max(o.Fields[i], p)
 	}
 	o.Unmatched += more.Unmatched
+	o.HasUnknownVersion = o.HasUnknownVersion || more.HasUnknownVersion
 	o.merge(&more.stateOrigins)
 }
 
@@ -322,6 +327,22 @@ func (m *mapper) setEvent(r *record) {
 	_, m.failure = m.schemas.Latest(r.encoded, &m.view)
 	m.view.JSON = m.toJSON
 	m.scope.Set(&m.view, nil)
+	if m.isUnknownVersion(&r.View) && m.isUnknownVersion(&m.view) {
+		m.HasUnknownVersion = true
+	}
+}
+
+// isUnknownVersion reports whether an event has a higher version than the expressions are written for.
+func (p *plan) isUnknownVersion(e *eventwire.View) bool {
+	if p.eventVersions == nil {
+		return false
+	}
+	highest, isLimited := p.eventVersions[string(e.Type)]
+	if !isLimited {
+		highest, isLimited = p.eventVersions[resource.OtherTypes]
+	}
+	version, _, _ := eventwire.ViewPayload(e.Event)
+	return isLimited && version > highest
 }
 
 // mapState sets c to the rows of the state after an event, or of the failure to compute that state.

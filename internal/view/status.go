@@ -91,6 +91,11 @@ func (t *table) warnings() (all []Warning) {
 		all = append(all, Warningf(WarnSkippedEvents,
 			"view %s: where failed for %d of the events, which were skipped", name, p.Unmatched))
 	}
+	if p.HasUnknownVersion {
+		all = append(all, Warningf(WarnUnmigratedEvents,
+			"view %s has read a version of an event that its build does not declare, so rows may lack values; "+
+				"deploy a build that declares it", name))
+	}
 	if resource.IsStartedView(t.def.Name) { // the start has checked its fields, and an optional one may never have been set
 		return all
 	}
