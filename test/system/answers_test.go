@@ -142,25 +142,32 @@ func (s *system) checkViews() error {
 		where term.value is not null and ratings_search match search_terms(term.value)`
 	const count = "select key, count(*) from events where topic = 'review' and type in ('Posted', 'Edited') group by key"
 	err := errors.Join(
-		s.checkQuery(client.Query{SQL: "select key, person, notes, reminded from orders"}, s.orderRows()),
-		s.checkQuery(client.Query{SQL: "select key, author, note, stars from ratings"}, ratings),
-		s.checkQuery(client.Query{SQL: search, Params: []any{string(terms)}}, matches),
-		s.checkQuery(client.Query{SQL: count}, counts),
+		s.checkQuery(s.readers, client.Query{SQL: "select key, person, notes, reminded from orders"}, s.orderRows()),
+		s.checkQuery(s.readers, client.Query{SQL: "select key, author, note, stars from ratings"}, ratings),
+		s.checkQuery(s.readers, client.Query{SQL: search, Params: []any{string(terms)}}, matches),
+		s.checkQuery(s.readers, client.Query{SQL: count}, counts),
+		s.checkSharedTables(),
 	)
 	for _, build := range s.model.Config.Builds {
-		err = errors.Join(err, s.checkQuery(customersQuery(build), s.customerRows(s.model.Step)))
+		running := s.builds[build]
+		err = errors.Join(err, s.checkQuery(running.readers, running.customersQuery(), s.customerRows(s.model.Step)))
 	}
 	return err
 }
 
-func customersQuery(build int) client.Query {
-	return client.Query{SQL: "select key, email, note, payments from " + customersViewName(build)}
+func (b runningBuild) customersQuery() client.Query {
+	return client.Query{SQL: "select key, email, note, payments from " + b.customersView}
+}
+
+// buildOfStep alternates between the running builds.
+func (s *system) buildOfStep(step int) runningBuild {
+	builds := s.model.Config.Builds
+	return s.builds[builds[step%len(builds)]]
 }
 
 // pastQuery returns the query for the customers after a step.
 func (s *system) pastQuery(step int) client.Query {
-	builds := s.model.Config.Builds
-	q := customersQuery(builds[step%len(builds)])
+	q := s.buildOfStep(step).customersQuery()
 	q.At = "time:" + s.times[step].Format(time.RFC3339Nano)
 	return q
 }
@@ -169,7 +176,7 @@ func (s *system) pastQuery(step int) client.Query {
 func (s *system) checkHistory() (err error) {
 	past := s.model.Past
 	for _, step := range []int{past[max(len(past)-2, 0)], past[len(past)/2]} {
-		err = errors.Join(err, s.checkQuery(s.pastQuery(step), s.customerRows(step)))
+		err = errors.Join(err, s.checkQuery(s.buildOfStep(step).readers, s.pastQuery(step), s.customerRows(step)))
 	}
 	return err
 }
@@ -181,7 +188,7 @@ func (s *system) checkDiscardedHistory() error {
 		return nil
 	}
 	q := s.pastQuery(previous)
-	result, err := s.shop.Query(s.t.Context(), q)
+	result, err := s.buildOfStep(previous).readers[0].Query(s.t.Context(), q)
 	if err == nil && len(result.Warnings) == 0 {
 		return fmt.Errorf("a query at %s returned %v without a warning", q.At, result.Rows)
 	}
@@ -189,8 +196,8 @@ func (s *system) checkDiscardedHistory() error {
 }
 
 // checkQuery compares a query's result on every node. A warning that the model expects excuses a result, but must end.
-func (s *system) checkQuery(q client.Query, want []string) error {
-	for _, db := range s.readers {
+func (s *system) checkQuery(readers []*client.Client, q client.Query, want []string) error {
+	for _, db := range readers {
 		var result *client.QueryResult
 		s.await("lasting warning", func() (err error) {
 			result, err = db.Query(s.t.Context(), q)
@@ -277,8 +284,12 @@ func (s *system) derivedNotes(topic string) (notes []string) {
 	return notes
 }
 
+func (s *system) openSink(name string) (*sql.DB, error) {
+	return sql.Open("sqlite", "file:"+filepath.Join(sinkDir(s.cluster.Node(sinkNode)), name+".db")+"?mode=ro")
+}
+
 func (s *system) sinkNotes(name string) ([]string, error) {
-	db, err := sql.Open("sqlite", "file:"+filepath.Join(sinkDir(s.cluster.Node(sinkNode)), name+".db")+"?mode=ro")
+	db, err := s.openSink(name)
 	if err != nil {
 		return nil, err
 	}

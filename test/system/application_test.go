@@ -133,23 +133,35 @@ func foldOrder(o order, event any) order {
 	return o
 }
 
+func shopService(build int) client.Service {
+	kinds := []client.Kind{customerKind(build), orderKind()}
+	return client.Service{Name: "shop", Build: strconv.Itoa(build), Logger: quiet, Kinds: kinds}
+}
+
+// runningBuild is a build whose handlers are attached.
+type runningBuild struct {
+	stop          func()
+	readers       []*client.Client // each queries the build's views on one node
+	customersView string
+}
+
 // serve starts a build's handlers, unless they are running.
 func (s *system) serve(build int) {
-	if s.builds[build] != nil {
+	if _, isRunning := s.builds[build]; isRunning {
 		return
 	}
-	db := s.connect(s.shopToken, s.cluster.Running()...)
-	stop, err := db.StartServing(s.t.Context(), client.Service{
-		Name: "shop", Build: strconv.Itoa(build), Logger: quiet,
-		Kinds: []client.Kind{customerKind(build), orderKind()},
-	})
+	if s.model.Config.Started {
+		s.builds[build] = s.startBuild(build)
+		return
+	}
+	stop, err := s.connect(s.shopToken, s.cluster.Running()...).StartServing(s.t.Context(), shopService(build))
 	s.must(err)
-	s.builds[build] = stop
+	s.builds[build] = runningBuild{stop: stop, readers: s.readers, customersView: customersViewName(build)}
 }
 
 // retire stops a build's handlers.
 func (s *system) retire(build int) {
-	s.builds[build]()
+	s.builds[build].stop()
 	delete(s.builds, build)
 }
 

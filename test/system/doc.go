@@ -12,4 +12,7 @@
 //	an invariant             invariants_test.go
 //	a scenario that failed   testdata/regressions.txt
 //	a known fault            exceptions_test.go
+//
+// TestRollouts, in the files rollout*_test.go, uses the same cluster and model for package typedshop, whose types change
+// from build to build.
 package system

@@ -51,7 +51,7 @@ type system struct {
 	admin, shop, analyst    *client.Client
 	readers                 []*client.Client // each reaches only one node
 	clients                 []*client.Client // all that are open
-	builds                  map[int]func()   // stops each running build
+	builds                  map[int]runningBuild
 
 	applied  []string          // the resources that the cluster has
 	policies map[string]string // the retention policies, by topic
@@ -63,10 +63,19 @@ type system struct {
 
 // start starts a cluster and the application.
 func start(t *testing.T, shape shape) *system {
+	s := startCluster(t, shape)
+	s.applyChanges()
+	s.startApplication()
+	s.awaitRecovery()
+	return s
+}
+
+// startCluster starts a cluster that has the users' tokens, and no resources.
+func startCluster(t *testing.T, shape shape) *system {
 	s := &system{
 		t: t, shape: shape, model: model.New(),
 		cluster: testcluster.New(t, nodeNames[:shape.nodes]...), ca: testkit.NewCA(t), store: memstore.New(nil),
-		builds: map[int]func(){}, times: map[int]time.Time{}, points: map[int]restorePoint{},
+		builds: map[int]runningBuild{}, times: map[int]time.Time{}, points: map[int]restorePoint{},
 		completed: map[receiptID]receipt{},
 	}
 	for _, n := range s.cluster.Nodes() {
@@ -80,9 +89,6 @@ func start(t *testing.T, shape shape) *system {
 	}
 	s.shopToken = s.createToken("shop")
 	s.analystToken = s.createToken("analyst")
-	s.applyChanges()
-	s.startApplication()
-	s.awaitRecovery()
 	return s
 }
 
@@ -130,6 +136,12 @@ func sinkDir(n *testcluster.Node) string { return filepath.Join(n.Config.Data, "
 
 // connect returns a client that reaches only the given nodes.
 func (s *system) connect(token string, nodes ...*testcluster.Node) *client.Client {
+	db := testcluster.NewClient(s.t, s.clientOptions(token, nodes))
+	s.clients = append(s.clients, db)
+	return db
+}
+
+func (s *system) clientOptions(token string, nodes []*testcluster.Node) client.Options {
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, n.Config.GRPC)
@@ -141,9 +153,7 @@ func (s *system) connect(token string, nodes ...*testcluster.Node) *client.Clien
 		}
 		return dial(ctx, addr)
 	}
-	db := testcluster.NewClient(s.t, client.Options{Addrs: addrs, Token: token, Dial: dialListed, Logger: quiet})
-	s.clients = append(s.clients, db)
-	return db
+	return client.Options{Addrs: addrs, Token: token, Dial: dialListed, Logger: quiet, Timeout: testkit.Timeout}
 }
 
 // startApplication connects all users to the running nodes, and starts the model's builds.

@@ -35,12 +35,15 @@ func randomScenario(seed uint64) scenario {
 	add(step{"point"})
 	// Each seed omits a third of the operations, so that the others interact more often.
 	enabled := slices.DeleteFunc(slices.Clone(operations), func(op operation) bool {
-		return op.name != "post" && random.IntN(3) == 0
+		return op.name != "post" && op.weight > 0 && random.IntN(3) == 0
 	})
 	for len(sc.steps) < randomSteps {
 		add(randomStep(random, enabled))
 	}
 	add(step{"pass-deadlines"})
+	if seed%3 != 0 { // before or after the first restore point
+		sc.steps = slices.Insert(sc.steps, random.IntN(initialCalls+3), step{"adopt-start"})
+	}
 	return sc
 }
 

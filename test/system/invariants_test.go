@@ -94,14 +94,16 @@ func (s *system) checkBackup() error {
 	return nil
 }
 
-// checkProblems checks that the cluster reports no problem, except for what the operator has paused.
+// checkProblems checks that the cluster reports no problem, except for what the operator has paused or defeated.
 func (s *system) checkProblems() error {
 	problems, err := s.admin.Problems(s.t.Context())
+	isDefeated := s.model.Config.DefeatsOwnership(s.model.Config.OwnerFields)
 	for _, p := range problems {
 		pausedBackup := p.Subject == backupName && s.model.Backup.PausedAt > 0
 		pausedCopy := s.model.Copies[p.Subject] != nil && s.model.Lagging
 		gap := p.Code == "backup_gap" && s.model.Backup.MayHaveGap
-		if !pausedBackup && !pausedCopy && !gap {
+		lostOwner := p.Code == "expression_mismatch" && p.Subject == model.Reviews && isDefeated
+		if !pausedBackup && !pausedCopy && !gap && !lostOwner {
 			err = errors.Join(err, fmt.Errorf("unexpected problem %+v", p))
 		}
 	}

@@ -226,6 +226,12 @@ var changes = []operation{
 		run:     func(s *system, _ args) { s.deploy() },
 	},
 	{
+		name:    "adopt-start", // randomScenario adds it to two thirds of the seeds
+		allowed: func(m *model.Model, _ args) bool { return !m.Config.Started },
+		expect:  func(m *model.Model, _ args) { m.Config.Started = true },
+		run:     func(s *system, _ args) { s.adoptStart() },
+	},
+	{
 		name: "rebuild-views", weight: 1,
 		expect: func(m *model.Model, _ args) { m.RebuildsViews = true },
 		run:    func(s *system, _ args) { s.rebuildViews() },

@@ -47,7 +47,7 @@ func (s *system) compact() {
 
 func (s *system) migrate() {
 	notes := s.applyChanges()
-	if slices.Equal(s.model.Config.OwnerFields, []string{"by"}) {
+	if s.model.Config.DefeatsOwnership(s.model.Config.OwnerFields) {
 		s.requireOwnershipNote(notes)
 	}
 }
@@ -89,10 +89,13 @@ func (s *system) deploy() {
 	s.apply(s.resources()...)
 	s.applied = s.resources()
 	for build := range s.builds {
-		if !slices.Contains(s.model.Config.Builds, build) {
-			s.must(s.admin.DeleteResource(s.t.Context(), "view", customersViewName(build)))
-			s.retire(build)
+		if slices.Contains(s.model.Config.Builds, build) {
+			continue
 		}
+		if !s.model.Config.Started {
+			s.must(s.admin.DeleteResource(s.t.Context(), "view", customersViewName(build)))
+		}
+		s.retire(build)
 	}
 	s.awaitRecovery()
 }
@@ -114,7 +117,7 @@ func (s *system) changeAccess() {
 }
 
 func (s *system) rebuildViews() {
-	for _, name := range []string{"orders", "ratings", customersViewName(s.model.Config.Builds[0])} {
+	for _, name := range []string{"orders", "ratings", s.builds[s.model.Config.Builds[0]].customersView} {
 		s.must(s.admin.RebuildView(s.t.Context(), name))
 	}
 }

@@ -140,7 +140,8 @@ func (s *system) checkHolders(got receipt, want *model.Receipt) error {
 		case "backup", "removed_node", "file": // they are named whatever the topic
 			continue
 		case "view":
-			place = viewTopics[h.Name]
+			plainName, _, _ := strings.Cut(h.Name, "@")
+			place = viewTopics[plainName]
 		}
 		if !s.model.MayName(want, place) {
 			return fmt.Errorf("the receipt for %s names %+v", want.Request.Subject(), h)

@@ -36,12 +36,15 @@ var copyPrefixes = map[string]string{model.Feed: "feed:", model.Archive: "archiv
 // viewTopics has the topic of each view.
 var viewTopics = map[string]string{
 	"orders": model.Orders, "ratings": model.Reviews, "customers_v1": model.Customers, "customers_v2": model.Customers,
+	"customers": model.Customers, "remarks": model.Reviews,
 }
+
+const backupResource = `{kind: backup, name: offsite, every: 2s, to: {s3: {bucket: shop}}}`
 
 var fixedResources = []string{
 	`{kind: audit, name: main, topic: audit, callers: [customer, order, review]}`,
-	`{kind: backup, name: offsite, every: 2s, to: {s3: {bucket: shop}}}`,
-	`{kind: access, name: shop, subjects: ["token:shop"], actions: [read, append, execute, serve],
+	backupResource,
+	`{kind: access, name: shop, subjects: ["token:shop"], actions: [read, append, execute, serve, manage_views],
 	  topics: [customer, order, review, feed, archive, digest, "filler-*"]}`,
 	`{kind: topic, name: customer, writers: handler}`,
 	`{kind: view, name: orders, topic: order, with_state: true, state_version: 1, indexes: [[person]],
@@ -66,7 +69,9 @@ func (s *system) resources() []string {
 		ratingsView(config),
 	}
 	for _, build := range config.Builds {
-		all = append(all, customersView(build))
+		if !config.Started {
+			all = append(all, customersView(build))
+		}
 	}
 	for shard := 1; shard <= s.shape.shards; shard++ {
 		all = append(all, fmt.Sprintf(`{kind: topic, name: filler-%d, shards: [%[1]d]}`, shard))

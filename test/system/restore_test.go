@@ -74,6 +74,18 @@ func (s *system) loseCluster() {
 // restore follows the runbook to restore the point that the model has restored. Unless crashAfter is 0, the first start
 // loses power after that number of changes to the disk.
 func (s *system) restore(byTime bool, crashAfter int) {
+	s.restoreFirstNode(byTime, crashAfter)
+	// The erasures must be in effect for the first client, while everything is paused.
+	s.report("restored events", s.checkEvents())
+	s.report("restored copies", s.checkErasedCopies())
+	s.checkReceiptsDuringStep()
+
+	s.joinOtherNodes()
+	s.resumeAll()
+	s.rebuildSinks()
+}
+
+func (s *system) restoreFirstNode(byTime bool, crashAfter int) {
 	s.loseCluster()
 	s.cluster = testcluster.New(s.t)
 	first := s.cluster.Add(nodeNames[0])
@@ -86,11 +98,9 @@ func (s *system) restore(byTime bool, crashAfter int) {
 	first.Start()
 	s.applied = s.resources()
 	s.startApplication()
-	// The erasures must be in effect for the first client, while everything is paused.
-	s.report("restored events", s.checkEvents())
-	s.report("restored copies", s.checkErasedCopies())
-	s.checkReceiptsDuringStep()
+}
 
+func (s *system) joinOtherNodes() {
 	if s.shape.nodes > 1 {
 		for _, name := range nodeNames[1:] {
 			s.join(name)
@@ -98,8 +108,6 @@ func (s *system) restore(byTime bool, crashAfter int) {
 		s.awaitVoters()
 		s.startApplication()
 	}
-	s.resumeAll()
-	s.rebuildSinks()
 }
 
 // download restores a point into a data directory.

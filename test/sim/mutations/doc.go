@@ -9,5 +9,6 @@
 // and a dedicated test that must fail instead. Every test run checks that each source excerpt occurs exactly once,
 // which keeps the list in step with the code.
 //
-// The mutations in [System] break the rules of restores, receipts and auditing. They run test/system instead.
+// The mutations in [System] break the rules of restores, receipts and auditing, and those in [Rollouts] the rules of
+// declared types and started builds. They run test/system instead.
 package mutations

@@ -34,7 +34,7 @@ const (
 
 // TestListMatchesSource checks that each mutation's excerpt occurs exactly once.
 func TestListMatchesSource(t *testing.T) {
-	for _, m := range slices.Concat(List, Reads, Kafka, System) {
+	for _, m := range slices.Concat(List, Reads, Kafka, System, Rollouts) {
 		b, err := os.ReadFile(filepath.Join(root, m.File))
 		if err != nil {
 			t.Fatal(err)
@@ -54,7 +54,7 @@ func TestMutations(t *testing.T) {
 		t.Skip("it is run by make mutate")
 	}
 	wanted := regexp.MustCompile(*only)
-	for _, m := range slices.Concat(List, Reads, Kafka, System) {
+	for _, m := range slices.Concat(List, Reads, Kafka, System, Rollouts) {
 		if !wanted.MatchString(m.Rule) {
 			continue
 		}
@@ -99,7 +99,31 @@ func (m *Mutation) try(t *testing.T) (how string, err error) {
 	if slices.Contains(System, *m) {
 		return runScenarios(dir, overlay)
 	}
+	if slices.Contains(Rollouts, *m) {
+		return runRollouts(dir, overlay)
+	}
 	return m.runSimulations(dir, overlay)
+}
+
+// runRollouts runs seeds of the test of rollouts until one fails.
+func runRollouts(dir, overlay string) (string, error) {
+	binary, err := buildTest(dir, overlay, "./test/system")
+	if err != nil {
+		return "", err
+	}
+	return findViolation(dir, binary, "-test.failfast", "-test.run=^TestRollouts$", "-rollout-nodes=1", "-rollouts=150")
+}
+
+// findViolation runs a command that tests package system, and describes the check that fails, if one does.
+func findViolation(dir, program string, args ...string) (string, error) {
+	out, err := runIn(dir, 30*time.Minute, program, args...)
+	if violation := firstLine(out, "violation of"); violation != "" {
+		return firstLine(out, "    --- FAIL") + " " + violation, nil
+	}
+	if err != nil {
+		return "", fmt.Errorf("%w\n%s", err, out)
+	}
+	return "", nil
 }
 
 // runScenarios alternates between the seeds and the life-cycle sequences of the whole-system test. It omits the fixed
@@ -110,14 +134,11 @@ func runScenarios(dir, overlay string) (string, error) {
 		return "", err
 	}
 	for round := range scenarioRounds {
-		out, err := runIn(dir, 30*time.Minute, "env", fmt.Sprint("TEST_SEED=", 1+round*seedsPerRound), binary,
+		violation, err := findViolation(dir, "env", fmt.Sprint("TEST_SEED=", 1+round*seedsPerRound), binary,
 			"-test.failfast", "-test.run=^Test(Seeds|LifeCycles)$", "-shrink=0",
 			fmt.Sprint("-seeds=", seedsPerRound), fmt.Sprintf("-part=%d/200", 1+round))
-		if violation := firstLine(out, "violation of"); violation != "" {
-			return firstLine(out, "    --- FAIL") + " " + violation, nil
-		}
-		if err != nil {
-			return "", fmt.Errorf("%w\n%s", err, out)
+		if violation != "" || err != nil {
+			return violation, err
 		}
 	}
 	return "", nil

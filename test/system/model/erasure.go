@@ -223,6 +223,9 @@ func (m *Model) expectGaps(topic string, fields []string, receipt *Receipt) {
 	case CertainLoss:
 		receipt.require(unsearched)
 	}
+	if topic == Reviews && m.Config.DefeatsOwnership(fields) {
+		receipt.require(Warning{Code: "expression_mismatch", About: about})
+	}
 	lackOwner := func(events []Event, fields ...string) bool {
 		return len(events) > 0 && !slices.ContainsFunc(events, func(e Event) bool { return m.isNamedBy(e, fields...) })
 	}

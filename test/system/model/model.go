@@ -62,6 +62,8 @@ type State struct {
 type Config struct {
 	// Builds lists the running builds, oldest first.
 	Builds []int
+	// Started is set once the builds use the SDK's Start, and have their own views.
+	Started bool
 	// Migrated is set once the reviews' field "by" has been renamed to "author".
 	Migrated bool
 	// OwnerFields lists the fields of a review that the ownership reads.

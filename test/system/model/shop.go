@@ -86,6 +86,11 @@ func (c *Config) AuthorField() string {
 	return "by"
 }
 
+// DefeatsOwnership reports whether the migration has renamed the only field that an ownership reads.
+func (c *Config) DefeatsOwnership(fields []string) bool {
+	return c.Migrated && slices.Equal(fields, []string{"by"})
+}
+
 // Continue appends an event that has data of the stream's last writer, but does not name that person.
 func (m *Model) Continue(topic, key, eventType string) {
 	events := m.Events(topic, key)
