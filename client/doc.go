@@ -1,7 +1,14 @@
 // Package client is the Go client for Gesta. It appends and reads events, sends commands to entities, and manages
-// topics and other resources. With [Entity] and [Client.Serve], a program can also act as the handler for entities.
+// topics and other resources. An application calls [Start] with its entities and resources:
 //
-//	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7070"}, Strict: true})
+//	service := client.Service{Name: "bank", Kinds: []client.Kind{accounts}}
+//	db, err := client.Start(ctx, client.Options{}, service, client.WithResources(yaml))
+//	…
+//	outcome, err := accounts.Send(ctx, db, "ann", Deposit{Amount: 10}, "")
+//
+// A program that only appends and reads events calls [New], whose client connects on first use:
+//
+//	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7070"}})
 //	…
 //	res, err := c.Append(ctx, client.Append{
 //		Topic: "orders", Key: "42", Expect: client.Revision(3),
@@ -9,7 +16,7 @@
 //	})
 //
 // A Client is safe for concurrent use and should be shared, because it batches the appends of all goroutines on one
-// stream. It connects on first use.
+// stream.
 //
 // # Errors and retries
 //
@@ -45,7 +52,7 @@
 // # Entities
 //
 // An [Entity] consists of two pure functions, Decide and Fold, over your own types, plus settings for the server.
-// [Client.Serve] attaches it to a server, which streams batches of commands along with any state that the process
+// [Start] attaches it to a server, which streams batches of commands along with any state that the process
 // lacks, and receives the decisions. A decision has no side effects: its events, reply or rejection are only data until
 // the server has stored them. [Client.Execute] sends a command. An entity is identified by its kind, which is also the
 // topic of its events, and its key.
@@ -56,7 +63,7 @@
 // # Values
 //
 // If a value will not be read back identically, the package warns once with the path of the field, and without the
-// value. With [Options.Strict] or [Entity.Strict], which new programs should set, it refuses the value instead: a call
+// value. With [Start], [Options.Strict] or [Entity.Strict], it refuses the value instead: a call
 // fails with [CodeInvalid] and the detail "field", and a decision fails with [CodeInternal] before anything is stored.
 // A value without a JSON encoding, such as NaN, and an event that could not be decoded again are always refused.
 //
@@ -94,7 +101,10 @@
 //
 // # Deployments
 //
-// A handler declares the fields of each command, so that the server can choose a build that drops none. They come from
+// A handler declares the types of its state, commands and events, as docs/reference/go.md describes. The server uses
+// them to route calls during a rollout, to rehearse a build, and to check resources.
+//
+// It also lists the fields of each command, so that the server can choose a build that drops none. They come from
 // the Protobuf descriptor, or from the struct as encoding/json reads it. An interface, or a nested type with its own
 // unmarshaler, accepts any value. A command that has its own unmarshaler declares no fields, and the handler warns of it.
 // See [Command.Strict], [Entity.Strict] and [Entity.AllowUnreadable].

@@ -90,7 +90,7 @@ type Entity[S, C, E any] struct {
 	Concurrency, Queue, EntityQueue uint32
 
 	// Strict refuses a value that would not be read back identically, and a command with a field that no attached build
-	// declares, instead of warning. [Options.Strict] and [Service.Strict] have the same effect.
+	// declares, instead of warning. [Start], [Options.Strict] and [Service.Strict] have the same effect.
 	Strict bool
 	// AllowUnreadable lets this build attach although it cannot read some stored events, as after a rollback. Only the
 	// entities with such events fail.

@@ -14,7 +14,7 @@ import (
 )
 
 func open() *client.Client {
-	c, err := client.New(client.Options{Addrs: []string{client.DefaultAddr}, Strict: true})
+	c, err := client.New(client.Options{Addrs: []string{client.DefaultAddr}})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func open() *client.Client {
 
 func Example() {
 	ctx := context.Background()
-	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7070"}, Strict: true})
+	c, err := client.New(client.Options{Addrs: []string{"127.0.0.1:7070"}})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -42,6 +42,39 @@ func Example() {
 		}
 		fmt.Println(e.Revision, e.Type, string(e.Data))
 	}
+}
+
+// This example serves an entity, sends it a command, and queries a view of its states.
+func ExampleStart() {
+	type Money struct {
+		Cents int64 `json:"cents"`
+	}
+	accounts := &client.Entity[Money, Money, Money]{
+		Kind: "account", StateVersion: 1,
+		Commands: client.Commands[Money]{"Deposit": {}},
+		Events:   client.Events[Money]{"Deposited": {0: {}}},
+		Decide: func(_, deposit Money, _ *client.About) (client.Decision[Money], error) {
+			return client.Decision[Money]{Events: []Money{deposit}}, nil
+		},
+		Fold: func(balance, deposit Money) Money { return Money{balance.Cents + deposit.Cents} },
+	}
+	const view = "{kind: view, name: balances, topic: account, with_state: true, columns: [cents]}"
+
+	ctx := context.Background()
+	service := client.Service{Name: "bank", Kinds: []client.Kind{accounts}}
+	db, err := client.Start(ctx, client.Options{}, service, client.WithResources(view))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer db.Close()
+	if _, err := accounts.Send(ctx, db, "ann", Money{100}, ""); err != nil {
+		log.Fatal(err)
+	}
+	result, err := db.Query(ctx, client.Query{SQL: "select key, cents from balances"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(result.Rows)
 }
 
 // This example uses optimistic concurrency control: it appends at the revision that it read, and retries after a

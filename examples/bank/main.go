@@ -31,6 +31,7 @@ const usage = `usage: bank serve
        bank release  ACCOUNT HOLD
        bank close    ACCOUNT
        bank audit    ACCOUNT [POINT]
+       bank balances
        bank totals   [follow]`
 
 func main() {
@@ -42,42 +43,52 @@ func main() {
 	}
 }
 
+const resources = `{kind: view, name: balances, topic: account, with_state: true, columns: [owner, balance]}`
+
+var (
+	service = client.Service{Name: "bank", Build: "v1", Kinds: []client.Kind{account.Entity}}
+	options = client.Options{Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))}
+)
+
 func run(ctx context.Context, args []string, out io.Writer) error {
-	var addrs []string
-	if a := os.Getenv("GESTA_ADDR"); a != "" {
-		addrs = strings.Split(a, ",")
+	if len(args) == 0 {
+		return errors.New(usage)
 	}
-	c, err := client.New(client.Options{Addrs: addrs, Strict: true})
+	var action func(*client.Client) error
+	switch name, rest := args[0], args[1:]; {
+	case name == "serve" && len(rest) == 0:
+		return serve(ctx)
+	case name == "transfer" && len(rest) == 4:
+		action = func(c *client.Client) error { return transfer(ctx, c, rest[0], rest[1], rest[2], rest[3], out) }
+	case name == "audit" && (len(rest) == 1 || len(rest) == 2):
+		action = func(c *client.Client) error { return audit(ctx, c, rest, out) }
+	case name == "balances" && len(rest) == 0:
+		action = func(c *client.Client) error { return balances(ctx, c, out) }
+	case name == "totals" && len(rest) < 2:
+		action = func(c *client.Client) error { return totals(ctx, c, len(rest) == 1 && rest[0] == "follow", out) }
+	default:
+		command, id, err := parse(name, rest)
+		if err != nil {
+			return err
+		}
+		action = func(c *client.Client) error { return send(ctx, c, rest[0], command, id, out) }
+	}
+	c, err := client.Start(ctx, options, service, client.WithResources(resources), client.WithoutServing())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if len(args) == 0 {
-		return errors.New(usage)
-	}
-	rest := args[1:]
-	switch {
-	case args[0] == "serve" && len(rest) == 0:
-		return serve(ctx, c)
-	case args[0] == "transfer" && len(rest) == 4:
-		return transfer(ctx, c, rest[0], rest[1], rest[2], rest[3], out)
-	case args[0] == "audit" && (len(rest) == 1 || len(rest) == 2):
-		return audit(ctx, c, rest, out)
-	case args[0] == "totals" && len(rest) < 2:
-		return totals(ctx, c, len(rest) == 1 && rest[0] == "follow", out)
-	}
-	command, id, err := parse(args[0], rest)
-	if err != nil {
-		return err
-	}
-	return send(ctx, c, rest[0], command, id, out)
+	return action(c)
 }
 
 // serve runs the account handler until it is interrupted.
-func serve(ctx context.Context, c *client.Client) error {
-	return c.Serve(ctx, client.Service{
-		Name: "bank", Build: "v1", Kinds: []client.Kind{account.Entity}, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
-	})
+func serve(ctx context.Context) error {
+	c, err := client.Start(ctx, options, service, client.WithResources(resources))
+	if err != nil {
+		return err
+	}
+	<-ctx.Done()
+	return c.Close()
 }
 
 // parse builds a command from arguments. Deposits and withdrawals take an ID, so that they can be retried after a lost
@@ -188,6 +199,18 @@ func audit(ctx context.Context, c *client.Client, args []string, out io.Writer) 
 		return err
 	}
 	fmt.Fprintf(out, "%s at revision %d: balance %d, limit %d, %d holds, available %d\n", a.Owner, revision, a.Balance, a.Limit, len(a.Holds), a.Available())
+	return nil
+}
+
+// balances prints the rows of the view.
+func balances(ctx context.Context, c *client.Client, out io.Writer) error {
+	result, err := c.Query(ctx, client.Query{SQL: "select owner, balance from balances order by key"})
+	if err != nil {
+		return err
+	}
+	for _, row := range result.Rows {
+		fmt.Fprintln(out, row...)
+	}
 	return nil
 }
 

@@ -23,8 +23,7 @@ type (
 )
 
 var poll = &client.Entity[Count, Vote, Voted]{
-	Kind:   "poll",
-	Strict: true,
+	Kind: "poll",
 	Decide: func(c Count, v Vote, _ *client.About) (client.Decision[Voted], error) {
 		if v.By == "" {
 			return client.Decision[Voted]{}, client.Reject("nobody", "a voter name is required")
@@ -51,7 +50,7 @@ func main() {
 }
 
 func run(ctx context.Context, data string, votes []string, out io.Writer) (err error) {
-	n, err := gesta.Open(ctx, gesta.Options{Data: data, Strict: true})
+	n, err := gesta.Open(ctx, gesta.Options{Data: data})
 	if err != nil {
 		return err
 	}
@@ -60,11 +59,12 @@ func run(ctx context.Context, data string, votes []string, out io.Writer) (err e
 			err = closed
 		}
 	}()
-	if err := n.Handle(ctx, client.Service{Name: "poll", Kinds: []client.Kind{poll}}); err != nil {
+	db, err := n.Start(ctx, client.Service{Name: "poll", Kinds: []client.Kind{poll}})
+	if err != nil {
 		return err
 	}
 	for _, name := range votes {
-		got, err := poll.Send(ctx, n.Client(), name, Vote{By: "me"}, "")
+		got, err := poll.Send(ctx, db, name, Vote{By: "me"}, "")
 		if err != nil {
 			return err
 		}

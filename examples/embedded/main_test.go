@@ -22,10 +22,11 @@ func TestRuns(t *testing.T) {
 // The entity can also be tested with a gestatest node.
 func TestVote(t *testing.T) {
 	n := gestatest.Open(t)
-	if err := n.Handle(t.Context(), client.Service{Name: "poll", Kinds: []client.Kind{poll}}); err != nil {
+	db, err := n.Start(t.Context(), client.Service{Name: "poll", Kinds: []client.Kind{poll}})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := poll.Send(t.Context(), n.Client(), "tea", Vote{}, ""); client.CodeOf(err) != client.CodeRejected {
+	if _, err := poll.Send(t.Context(), db, "tea", Vote{}, ""); client.CodeOf(err) != client.CodeRejected {
 		t.Errorf("a vote without a name: %v", err)
 	}
 }

@@ -46,7 +46,6 @@ type Wallet struct {
 // Wallets keeps each balance at or above zero.
 var Wallets = &client.Entity[Wallet, any, any]{
 	Kind:     "wallet",
-	Strict:   true,
 	Sends:    []string{"order"},
 	Commands: client.Commands[any]{"Add": Add{}, "Charge": Charge{}},
 	Events:   client.Events[any]{"Added": {0: Add{}}},
@@ -101,7 +100,6 @@ type Order struct {
 // Orders is a saga that charges a wallet, gives up after 15 minutes, and refunds a late charge.
 var Orders = &client.Entity[Order, any, any]{
 	Kind:     "order",
-	Strict:   true,
 	Sends:    []string{"wallet", "order"},
 	Commands: client.Commands[any]{"Place": Place{}, "Charged": Charged{}, "ChargeFailed": ChargeFailed{}, "Expire": Expire{}},
 	Events:   client.Events[any]{"Placed": {0: Place{}}, "Ended": {0: Ended{}}},
@@ -157,7 +155,6 @@ type Member struct {
 // Members has no code for unique addresses; see MemberResources.
 var Members = &client.Entity[Member, SetEmail, any]{
 	Kind:     "member",
-	Strict:   true,
 	Commands: client.Commands[SetEmail]{"SetEmail": SetEmail{}},
 	Decide: func(_ Member, c SetEmail, _ *client.About) (decision, error) {
 		return emit(EmailSet(c))
@@ -175,10 +172,6 @@ var Members = &client.Entity[Member, SetEmail, any]{
 
 // MemberResources keeps addresses unique, and declares which streams belong to a member.
 const MemberResources = `
-kind: topic
-name: member
-writers: handler
----
 kind: unique
 name: member-email
 topic: member

@@ -53,8 +53,7 @@ func TestOldEventIsRead(t *testing.T) {
 		When(SetEmail{"b@example.com"}).Then(EmailSet{"b@example.com"})
 }
 
-const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, state_version: 1,
-  columns: {balance: state.balance}}
+const resources = `{kind: view, name: wallets, topic: wallet, with_state: true, columns: [balance]}
 ---
 {kind: subscription, name: statements, topic: wallet, from: start}`
 
@@ -64,9 +63,8 @@ func TestRecipesOnANode(t *testing.T) {
 	var consumer sync.WaitGroup
 	defer consumer.Wait()
 	defer cancel()
-	want(t, n.Handle(ctx, client.Service{Name: "recipes", Kinds: []client.Kind{Wallets, Orders, Members}}), nil)
-	db := n.Client()
-	_, err := db.EnsureResources(ctx, resources)
+	service := client.Service{Name: "recipes", Kinds: []client.Kind{Wallets, Orders, Members}}
+	db, err := n.Start(ctx, service, client.WithResources(resources), client.WithResources(MemberResources))
 	want(t, err, nil)
 	var delivered atomic.Bool
 	consumer.Go(func() {
@@ -88,8 +86,6 @@ func TestRecipesOnANode(t *testing.T) {
 	want(t, err, nil)
 	want(t, bob.Balance, 30)
 
-	_, err = db.EnsureResources(ctx, MemberResources)
-	want(t, err, nil)
 	want(t, ChangeEmail(ctx, db, "ann", "a@example.com"), nil)
 	want(t, outcome(ChangeEmail(ctx, db, "bob", "A@example.com")), "not_unique")
 	receipt, err := Forget(ctx, db, "ann")

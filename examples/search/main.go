@@ -62,7 +62,7 @@ func serve(ctx context.Context, db *sql.DB) error {
 	if a := os.Getenv("GESTA_ADDR"); a != "" {
 		addrs = strings.Split(a, ",")
 	}
-	c, err := client.New(client.Options{Addrs: addrs, Strict: true})
+	c, err := client.New(client.Options{Addrs: addrs})
 	if err != nil {
 		return err
 	}

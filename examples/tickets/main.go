@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 
 	"github.com/gesta-db/gesta/client"
@@ -21,7 +20,7 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := run(ctx, os.Args[1:]); err != nil {
+	if err := run(ctx, os.Args[1:]); err != nil && !errors.Is(err, context.Canceled) {
 		fmt.Fprintln(os.Stderr, "tickets:", err)
 		os.Exit(1)
 	}
@@ -31,14 +30,11 @@ func run(ctx context.Context, args []string) error {
 	if len(args) != 1 || args[0] != "serve" {
 		return errors.New("usage: tickets serve")
 	}
-	var addrs []string
-	if a := os.Getenv("GESTA_ADDR"); a != "" {
-		addrs = strings.Split(a, ",")
-	}
-	c, err := client.New(client.Options{Addrs: addrs, Strict: true})
+	options := client.Options{Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))}
+	c, err := client.Start(ctx, options, client.Service{Name: "tickets", Kinds: shop.Kinds})
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	return c.Serve(ctx, client.Service{Name: "tickets", Kinds: shop.Kinds, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+	<-ctx.Done()
+	return c.Close()
 }

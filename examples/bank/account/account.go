@@ -109,7 +109,6 @@ type Decision = client.Decision[Event]
 // Entity defines the account for the server.
 var Entity = &client.Entity[Account, Command, Event]{
 	Kind:   Kind,
-	Strict: true,
 	Decide: func(a Account, c Command, _ *client.About) (Decision, error) { return c.decide(a) },
 	Fold:   fold,
 	Commands: client.Commands[Command]{

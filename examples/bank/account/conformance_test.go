@@ -2,6 +2,7 @@ package account
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
@@ -15,14 +16,13 @@ func TestConformance(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.Close()
-	c, err := client.New(client.Options{Addrs: []string{server.Addr()}, Strict: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
 	ctx, stop := context.WithCancel(t.Context())
 	served := make(chan error, 1)
-	go func() { served <- c.Serve(ctx, client.Service{Name: "bank", Kinds: []client.Kind{Entity}}) }()
+	go func() { // with this server, Start attaches the handler and then waits
+		service := client.Service{Name: "bank", Kinds: []client.Kind{Entity}}
+		_, err := client.Start(ctx, client.Options{Addrs: []string{server.Addr()}}, service)
+		served <- err
+	}()
 	scripts, err := conformance.Scripts()
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func TestConformance(t *testing.T) {
 		}
 	}
 	stop()
-	if err := <-served; err != nil {
-		t.Error(err)
+	if err := <-served; !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want Start to end with its context", err)
 	}
 }

@@ -40,7 +40,6 @@ type (
 // Accounts defines the kind "account".
 var Accounts = &client.Entity[Account, any, any]{
 	Kind:     "account",
-	Strict:   true,
 	Sends:    []string{"address"},
 	Decide:   Account.decide,
 	Fold:     Account.fold,

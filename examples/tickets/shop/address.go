@@ -35,7 +35,6 @@ type (
 // Addresses defines the kind "address".
 var Addresses = &client.Entity[Address, any, any]{
 	Kind:     "address",
-	Strict:   true,
 	Sends:    []string{"account"},
 	Decide:   Address.decide,
 	Fold:     Address.fold,

@@ -75,7 +75,6 @@ type (
 // Orders defines the kind "order".
 var Orders = &client.Entity[Order, any, any]{
 	Kind:   "order",
-	Strict: true,
 	Sends:  []string{"show", "wallet", "order"},
 	Decide: Order.decide,
 	Fold:   Order.fold,

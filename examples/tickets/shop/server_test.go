@@ -77,8 +77,8 @@ func TestWorldMatchesServer(t *testing.T) {
 		t.Skip("runs a server")
 	}
 	n, w := gestatest.Open(t), entitytest.NewWorld(t)
-	c := n.Client()
-	if err := n.Handle(t.Context(), client.Service{Name: "tickets", Kinds: Kinds}); err != nil {
+	c, err := n.Start(t.Context(), client.Service{Name: "tickets", Kinds: Kinds})
+	if err != nil {
 		t.Fatal(err)
 	}
 	orders := twin[Order]{entitytest.Add(w, Orders), t, Orders, c}

@@ -43,7 +43,6 @@ type (
 // Shows defines the kind "show".
 var Shows = &client.Entity[Show, any, any]{
 	Kind:     "show",
-	Strict:   true,
 	Sends:    []string{"order"},
 	Decide:   Show.decide,
 	Fold:     Show.fold,

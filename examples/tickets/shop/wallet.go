@@ -35,7 +35,6 @@ type (
 // Wallets defines the kind "wallet".
 var Wallets = &client.Entity[Wallet, any, any]{
 	Kind:     "wallet",
-	Strict:   true,
 	Sends:    []string{"order"},
 	Decide:   Wallet.decide,
 	Fold:     Wallet.fold,
