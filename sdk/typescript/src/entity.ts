@@ -28,9 +28,13 @@ export interface Entity<State = unknown, C = unknown, E = unknown, Reply = unkno
 /** An entity kind of any type. */
 export type AnyEntity = Pick<Entity, "kind" | "~types">;
 
-/** Carries the reason why `start` does not accept a kind, for the compiler. It has no value at run time. */
-export interface Startable<Reason = never> {
-  readonly "~startError"?: Reason;
+/**
+ * Carries the reasons why `start` does not accept a kind, for the compiler. It has no value at run time. The reasons are
+ * optional keys beside a common one, so that kinds with different reasons remain assignable to each other. `none`
+ * keeps the type of an array from being reduced to that of its acceptable kinds.
+ */
+export interface Startable<Reason extends string = never> {
+  readonly "~startError"?: { [K in "common" | ([Reason] extends [never] ? "none" : Reason)]?: K extends Reason ? true : never };
 }
 
 /** Defines an entity kind. Throws `invalid` for a mistake in the definition. */

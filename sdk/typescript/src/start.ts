@@ -5,7 +5,7 @@ import { create } from "@bufbuild/protobuf";
 import { BuildCall } from "./build-call.js";
 import { Client } from "./client.js";
 import { checkArray, checkFlag, checkMembers, checkString } from "./codec.js";
-import type { AnyEntity, Startable } from "./entity.js";
+import type { AnyEntity } from "./entity.js";
 import { type BuildDeclaration, BuildDeclarationSchema } from "./gen/gesta/v1/builds_pb.js";
 import { checkTimeout, type ClientOptions, connectionOptions } from "./options.js";
 import { interruption } from "./retry.js";
@@ -16,7 +16,7 @@ import { onAbort, sleep } from "./time.js";
 
 export interface StartOptions extends Omit<ClientOptions, "strict">, ServeOptions {
   /** The entity kinds of this build. The array may be empty. */
-  kinds: readonly (AnyEntity & Startable)[];
+  kinds: readonly (AnyEntity & { "~startError"?: Record<string, undefined> })[];
   /** The views, constraints and other resources of this build, as YAML text. */
   resources?: string | undefined;
   /** False for a process that only calls and queries, such as a web tier. */

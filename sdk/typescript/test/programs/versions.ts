@@ -20,6 +20,10 @@ const annotated = entity({ ...base, decide: (): Decision<typeof events> => ({}) 
 const omitted = entity({ ...base, decide: () => ({ events: [{ type: "Several" }] }) });
 const mixed = entity({ ...base, decide: (n) => (n ? {} : { events: [{ type: "Several", version: 0 }, { type: "Several" }] }) });
 
+// Without `start`, an omitted version does not make a kind's type incompatible.
+const explicit = entity({ ...base, decide: () => ({ events: [{ type: "Several", version: 0 }] }) });
+export const exchanged: [typeof explicit, typeof omitted] = [omitted, explicit];
+
 export async function check(db: Client) {
   await start({ service: "s", kinds: [named, silent, annotated] });
   await db.serve([omitted, mixed], { service: "s" });
