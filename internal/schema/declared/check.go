@@ -29,7 +29,7 @@ func (t *Type) Check(data []byte) Fit {
 }
 
 // Undeclared returns the sorted paths of the first fields in a JSON document that the type does not list, even if it
-// keeps them. The key of a map appears as *.
+// keeps them or reads them under another name, which expressions do not. The key of a map appears as *.
 func (t *Type) Undeclared(data []byte) []string {
 	c := checker{collects: true}
 	c.document(t, data)
@@ -113,6 +113,9 @@ func (c *checker) object(v *Variant, object []byte, path string) (fit Fit) {
 			return fit
 		case listed && v.wire != "" && classOf(value) == Null: // ProtoJSON's unset field
 		case listed:
+			if c.collects && v.wire == "" && v.Fields[at].Name != string(name) {
+				c.collect(join(path, string(name)))
+			}
 			present[at] = true
 			fit = max(fit, c.child(v.Fields[at].Type, value, path, v.Fields[at].Name))
 		case v.isMap():

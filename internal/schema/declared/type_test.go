@@ -45,8 +45,8 @@ func TestPaths(t *testing.T) {
 	parsed := mustParse(t, order)
 	const data = `{"key":1,"x":1,"open":{"y":1},"prices":{"eur":{"tax":1}},"payment":{"tip":1,"type":"cash"}}`
 	for want, got := range map[string]any{
-		"[{id true} {items[].extra false}]":   parsed.Unchecked(),
-		"[open.y payment.tip prices.*.tax x]": parsed.Undeclared([]byte(data)),
+		"[{id true} {items[].extra false}]":       parsed.Unchecked(),
+		"[key open.y payment.tip prices.*.tax x]": parsed.Undeclared([]byte(data)),
 
 		`[at id key total open.* open.a\.b payment.number payment.type items[].extra items[].sku prices.*.net]`: parsed.fieldPaths().Paths,
 	} {
