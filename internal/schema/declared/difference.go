@@ -18,6 +18,8 @@ const (
 	OtherType
 	// OutOfBounds is a number or a length beyond the reader's bounds.
 	OutOfBounds
+	// Cleared is a Protobuf field that the writer sets, and that the reader sees as unset.
+	Cleared
 	// TooComplex means that the comparison is incomplete, so there may be other differences.
 	TooComplex
 )
@@ -26,13 +28,13 @@ const (
 type Difference struct {
 	Path   string
 	Reason Reason
-	// Optional is set for an UnknownField that the writer does not require.
+	// Optional is set for an UnknownField that the writer does not require, unless it extends a known oneof.
 	Optional bool
 	// Added is set in a result of Changes if the writer is the next type, rather than the old one.
 	Added bool
 
 	values string // a noun phrase for the values at Path; empty for the field as a whole
-	other  string // the reader's name, if the reason is Renamed
+	other  string // for Renamed, the reader's name; for Cleared, another member of the reader's oneof
 }
 
 // Unreadable reports whether the reader rejects the values, as opposed to ignoring a part of them.
@@ -52,6 +54,8 @@ func (d Difference) String() string {
 		return "a type that is too complex to compare"
 	case d.Reason == MissingField:
 		return "data without the field " + d.Path
+	case d.Reason == Cleared && d.other != "":
+		return "the field " + d.Path + " together with " + d.other
 	case d.values == "":
 		return "the field " + d.Path
 	case d.Reason == UnknownValue || d.Reason == Renamed:

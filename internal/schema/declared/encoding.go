@@ -48,9 +48,11 @@ type encodedVariant struct {
 }
 
 type encodedField struct {
-	Name     string  `json:"name"`
-	Type     indexes `json:"type"`
-	Required bool    `json:"required,omitempty"`
+	Name         string  `json:"name"`
+	Type         indexes `json:"type"`
+	Required     bool    `json:"required,omitempty"`
+	Oneof        int32   `json:"oneof,omitempty"`
+	OmitsDefault bool    `json:"omits_default,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
@@ -170,7 +172,7 @@ func (e *encoder) encodeVariant(v *Variant) encodedVariant {
 		Aliases: v.aliases, IgnoreCase: v.ignoreCase, Wire: v.wire, Numbers: v.numbers,
 	}
 	for _, f := range v.Fields {
-		encoded.Fields = append(encoded.Fields, encodedField{f.Name, e.encode(f.Type), f.Required})
+		encoded.Fields = append(encoded.Fields, encodedField{f.Name, e.encode(f.Type), f.Required, f.oneof, f.omitsDefault})
 	}
 	for _, t := range v.Prefix {
 		encoded.Prefix = append(encoded.Prefix, e.encode(t))
@@ -194,7 +196,7 @@ func newDecoder(table []encodedVariant) *decoder {
 			aliases: e.Aliases, ignoreCase: e.IgnoreCase, wire: e.Wire, numbers: e.Numbers,
 		}
 		for _, f := range e.Fields {
-			v.Fields = append(v.Fields, Field{f.Name, d.decode(f.Type), f.Required})
+			v.Fields = append(v.Fields, Field{f.Name, d.decode(f.Type), f.Required, f.Oneof, f.OmitsDefault})
 		}
 		for _, t := range e.Prefix {
 			v.Prefix = append(v.Prefix, d.decode(t))

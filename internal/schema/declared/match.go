@@ -178,6 +178,10 @@ func (c *comparison) matchObject(w, r *Variant) (m match) {
 		return m
 	}
 	counterparts := pairFields(w, r)
+	knownOneofs := map[int32]bool{}
+	for i := range counterparts {
+		knownOneofs[w.Fields[i].oneof] = w.Fields[i].oneof != 0
+	}
 	written := make([]*Field, len(r.Fields))
 	for i, f := range w.Fields {
 		switch at, listed := counterparts[i]; {
@@ -190,9 +194,10 @@ func (c *comparison) matchObject(w, r *Variant) (m match) {
 		case r.isMap():
 			m.children = append(m.children, c.edges(f.Name, f.Type, r.Values)...)
 		default:
-			m.add(Difference{Path: f.Name, Reason: UnknownField, Optional: !f.Required})
+			m.add(Difference{Path: f.Name, Reason: UnknownField, Optional: !f.Required && !knownOneofs[f.oneof]})
 		}
 	}
+	m.comparePresence(written, r.Fields)
 	for i, f := range r.Fields {
 		if f.Required && (written[i] == nil || !written[i].Required) {
 			m.add(Difference{Path: f.Name, Reason: MissingField})
@@ -208,6 +213,24 @@ func (c *comparison) matchObject(w, r *Variant) (m match) {
 		m.add(Difference{Path: valuesStep, Reason: UnknownField})
 	}
 	return m
+}
+
+// comparePresence adds a difference for each Protobuf field that the reader may clear. written has the writer's
+// counterpart of each field in read, or nil.
+func (m *match) comparePresence(written []*Field, read []Field) {
+	firstMembers := map[int32]*Field{} // by the reader's oneof
+	for i, r := range read {
+		switch w, first := written[i], firstMembers[r.oneof]; {
+		case w == nil:
+		case r.omitsDefault && !w.omitsDefault:
+			m.add(Difference{Path: w.Name, Reason: Cleared, values: "an explicit default value"})
+		case r.oneof == 0:
+		case first == nil:
+			firstMembers[r.oneof] = w
+		case w.oneof == 0 || w.oneof != first.oneof:
+			m.add(Difference{Path: w.Name, Reason: Cleared, other: first.Name})
+		}
+	}
 }
 
 // pairFields maps the indexes of w's fields to those of r's: by number in a message, and otherwise by name.

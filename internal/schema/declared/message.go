@@ -1,6 +1,7 @@
 package declared
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -107,15 +108,30 @@ func (c converter) message(m protoreflect.MessageDescriptor) *Variant {
 	slices.SortStableFunc(fields, func(a, b protoreflect.FieldDescriptor) int {
 		return strings.Compare(a.JSONName(), b.JSONName())
 	})
+	oneofs := lowestNumbers(fields)
 	for i, f := range fields {
-		required := f.Cardinality() == protoreflect.Required
-		v.Fields = append(v.Fields, Field{Name: f.JSONName(), Type: typeOf(c.field(f)), Required: required})
+		v.Fields = append(v.Fields, Field{
+			Name: f.JSONName(), Type: typeOf(c.field(f)), Required: f.Cardinality() == protoreflect.Required,
+			oneof: oneofs[f.ContainingOneof()], omitsDefault: !f.HasPresence(),
+		})
 		v.numbers[int32(f.Number())] = i
 		if f.TextName() != f.JSONName() {
 			v.aliases[f.TextName()] = f.JSONName()
 		}
 	}
 	return v
+}
+
+// lowestNumbers returns the lowest field number of each declared oneof, which identifies it regardless of its name.
+func lowestNumbers(fields []protoreflect.FieldDescriptor) map[protoreflect.OneofDescriptor]int32 {
+	lowest := map[protoreflect.OneofDescriptor]int32{}
+	for _, f := range fields {
+		oneof, number := f.ContainingOneof(), int32(f.Number())
+		if oneof != nil && !oneof.IsSynthetic() {
+			lowest[oneof] = min(cmp.Or(lowest[oneof], number), number)
+		}
+	}
+	return lowest
 }
 
 func (c converter) field(f protoreflect.FieldDescriptor) *Variant {

@@ -68,3 +68,27 @@ func TestMessageChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagePresence(t *testing.T) {
+	message := func(fields string) *Type {
+		return stored(t, FromMessage(compile(t, `syntax = "proto3"; message M {} message Order { `+fields+` }`).Descriptor()))
+	}
+	const a, b = "M a = 1;", "M b = 2;"
+	for _, c := range []struct{ old, next, want string }{
+		{a + b, "oneof x {" + a + b + "}", "no longer allows the field b together with a"},
+		{"oneof x {" + a + b + "}", "oneof x {" + a + "} oneof y {" + b + "}", "allows the field b together with a"},
+		{"oneof x {" + a + b + "}", "oneof y {" + b + a + "}", ""},
+		{a, "oneof x {" + a + "}", ""},
+		{"int32 n = 1;", "optional int32 n = 1;", "allows an explicit default value as n"},
+	} {
+		if got := describeChanges(message(c.old), message(c.next)); got != c.want {
+			t.Errorf("%s to %s: got %q, want %q", c.old, c.next, got, c.want)
+		}
+	}
+	for next, want := range map[string]bool{"oneof x {" + a + b + "}": false, "oneof x {" + a + "} oneof y {" + b + "}": true} {
+		got := Unaccepted(message(next), message("oneof x {"+a+"}"))
+		if len(got) != 1 || got[0].Optional != want {
+			t.Errorf("%s: got %#v, want a field with Optional = %t", next, got, want)
+		}
+	}
+}

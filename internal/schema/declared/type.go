@@ -75,6 +75,9 @@ type Field struct {
 	Name     string
 	Type     *Type
 	Required bool
+
+	oneof        int32 // the lowest number in the Protobuf oneof to which it belongs, or 0
+	omitsDefault bool  // it is a Protobuf field without presence
 }
 
 // opaque is the type about which nothing is known.
