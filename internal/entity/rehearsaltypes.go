@@ -99,12 +99,13 @@ func (c *typeComparison) compareStates(running *profile, name string) {
 }
 
 // changesFields reports whether a field is added, removed, renamed or retyped, and not merely widened or narrowed.
+// A new name for a Protobuf number does not count, because it changes no snapshot.
 func changesFields(changes []declared.Difference) bool {
 	return slices.ContainsFunc(changes, func(d declared.Difference) bool {
 		isReverse := func(o declared.Difference) bool {
 			return o.Path == d.Path && o.Reason == d.Reason && o.Added != d.Added
 		}
-		return evolution.ConcernsName(d) || d.Reason == declared.OtherType && slices.ContainsFunc(changes, isReverse)
+		return d.Reason == declared.UnknownField || d.Reason == declared.OtherType && slices.ContainsFunc(changes, isReverse)
 	})
 }
 
