@@ -38,6 +38,11 @@ const (
 	oneStage  = `"stage":{"enum":["draft"]}`
 	twoStages = `"stage":{"enum":["draft","live"]}`
 	noteField = `"note":{"type":"string"}`
+
+	// A build with oneMember reads the second member as the first.
+	cardMember = `{"properties":{"card":{"type":"string"}}}`
+	oneMember  = `"by":` + cardMember
+	twoMembers = `"by":{"anyOf":[` + cardMember + `,{"properties":{"iban":{"type":"string"}},"required":["iban"]}]}`
 )
 
 func closedObject(properties string) string {
@@ -191,6 +196,7 @@ func TestRehearsalOfDeclaredTypes(t *testing.T) {
 		{"new event field and version", build{}, build{version: 1, saved: noteField}, "ignored", ""},
 		{"wider event", build{saved: oneStage}, build{saved: twoStages}, "", "new_event!"},
 		{"narrower event", build{saved: twoStages}, build{saved: oneStage}, "old_event", "event_type! old_event!"},
+		{"new member of a union", build{saved: oneMember}, build{version: 1, saved: twoMembers}, "", "new_event!"},
 		{"new event", build{}, build{edit: addArchived}, "", "new_event!"},
 		{"removed event", build{edit: addArchived}, build{}, "old_event", "old_event!"},
 		{"formerly ignored event", build{edit: ignoreArchived}, build{edit: addArchived}, "", "state_type!"},

@@ -56,6 +56,12 @@ func (p *profile) declaredKind() *declared.Kind {
 	return k
 }
 
+// isMisread reports whether a difference in an event keeps another build from reading it correctly. For a started build,
+// that includes a new member of a union, which the reader would mistake for a member that it knows.
+func (p *profile) isMisread(d declared.Difference) bool {
+	return d.Unreadable() || (p.Started && d.Reason == declared.UnknownField && !d.Optional)
+}
+
 // unreadableValues describes the values that writer may store and reader cannot read, in the versions of the events and
 // of the state that both declare. That includes the fields that reader would drop from a snapshot.
 func unreadableValues(reader, writer *profile) (values []string) {
@@ -65,7 +71,7 @@ func unreadableValues(reader, writer *profile) (values []string) {
 	for name, versions := range writer.Types.Events {
 		for version, written := range versions {
 			for _, d := range declared.Unaccepted(written, reader.Types.Events[name][version]) {
-				if d.Unreadable() {
+				if writer.isMisread(d) {
 					values = append(values, fmt.Sprintf("%s in %s version %d", d, name, version))
 				}
 			}

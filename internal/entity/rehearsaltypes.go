@@ -141,7 +141,7 @@ func (c *typeComparison) unreadableEvents(reader, writer *profile, readerName st
 				continue
 			default:
 				all := declared.Unaccepted(writer.declaredKind().Events[v.typ][v.version], reader.declaredKind().Events[v.typ][v.version])
-				values := evolution.Select(c.certain(what, all), declared.Difference.Unreadable)
+				values := evolution.Select(c.certain(what, all), c.candidate.isMisread)
 				if values == nil {
 					continue
 				}
