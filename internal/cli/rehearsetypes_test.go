@@ -195,7 +195,7 @@ func TestRehearsalOfDeclaredTypes(t *testing.T) {
 		{"new event field", build{}, build{saved: noteField}, "ignored", "state_type!"},
 		{"new event field and version", build{}, build{version: 1, saved: noteField}, "ignored", ""},
 		{"wider event", build{saved: oneStage}, build{saved: twoStages}, "", "new_event!"},
-		{"narrower event", build{saved: twoStages}, build{saved: oneStage}, "old_event", "event_type! old_event!"},
+		{"narrower event", build{saved: twoStages}, build{saved: oneStage}, "old_event", "event_type!"},
 		{"new member of a union", build{saved: oneMember}, build{version: 1, saved: twoMembers}, "", "new_event!"},
 		{"new event", build{}, build{edit: addArchived}, "", "new_event!"},
 		{"removed event", build{edit: addArchived}, build{}, "old_event", "old_event!"},

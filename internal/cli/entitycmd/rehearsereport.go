@@ -246,8 +246,20 @@ func (r *rehearsalReport) groupOf(f finding) *finding {
 	return group
 }
 
+// postponeEventWaivers removes the findings that suggest waiving an event, while start would refuse the type of one.
+// No waiver helps then, and the required edit changes which are needed.
+func (r *rehearsalReport) postponeEventWaivers() {
+	if !slices.ContainsFunc(r.Findings, func(f *finding) bool { return f.Type == evolution.FindingEventType }) {
+		return
+	}
+	r.Findings = slices.DeleteFunc(r.Findings, func(f *finding) bool {
+		return f.Type == evolution.FindingNewEvent || f.Type == evolution.FindingOldEvent
+	})
+}
+
 // finish orders the findings and sets the result. err is the error that stopped the rehearsal, if any.
 func (r *rehearsalReport) finish(err error) {
+	r.postponeEventWaivers()
 	for _, f := range r.Findings {
 		f.Fails = f.fails()
 	}

@@ -105,8 +105,8 @@ func (r *Record) checkSlot(s slot, q Request) *gestav1.BuildFinding {
 		next := r.freeVersion(s.Event, q)
 		return &gestav1.BuildFinding{
 			Type: FindingEventType, Fails: true,
-			Subject: fmt.Sprintf("%s no longer accepts %s, which an earlier build may have stored",
-				s, Summarize(lost, declared.Difference.String)),
+			Subject: fmt.Sprintf("an earlier build may have stored %s, but in this one, it %s",
+				s, Summarize(lost, declared.Difference.Change)),
 			Remedy: fmt.Sprintf("restore version %d, and declare the new type as version %d of %s", s.Version, next, s.Event),
 		}
 	}
