@@ -122,6 +122,13 @@ func (r *Record) checkSlot(s slot, q Request) *gestav1.BuildFinding {
 			Remedy: fmt.Sprintf("set the state version to %d", r.freeVersion("", q)),
 		}
 	}
+	if s.isState() && r.wasRolledBack(s, q.Running) {
+		return &gestav1.BuildFinding{
+			Type:    FindingUnchecked,
+			Subject: "a build with " + s.String() + " was rolled back, and this one would use its tables and snapshots",
+			Remedy:  fmt.Sprintf("if fold has changed since, use state version %d", r.freeVersion("", q)),
+		}
+	}
 	if r.lacksType(s, q.Kind) {
 		return &gestav1.BuildFinding{Type: FindingUnchecked, Subject: "the earlier type of " + s.String() + " is not recorded"}
 	}
@@ -157,6 +164,12 @@ func (r *Record) changesWithinStateVersion(s slot, k *declared.Kind) []declared.
 		}
 	}
 	return nil
+}
+
+// wasRolledBack reports whether a state version is recorded, although all running builds have lower ones.
+func (r *Record) wasRolledBack(s slot, running []declared.Build) bool {
+	hasReached := func(b declared.Build) bool { return b.Kind.StateVersion >= s.Version }
+	return r.newest(s) != nil && len(running) > 0 && !slices.ContainsFunc(running, hasReached)
 }
 
 // lacksType reports whether a build's type should have been compared with one that was pruned or never declared.

@@ -115,6 +115,16 @@ func TestRunningBuildsCountAsRecorded(t *testing.T) {
 	s.expect(Request{Kind: build(5, "a b", "a")}, "known")
 }
 
+func TestAStateVersionThatWasRolledBackIsUnchecked(t *testing.T) {
+	s := &store{T: t}
+	first, second := build(1, "a", "a"), build(2, "a", "a")
+	s.expect(Request{Kind: second, Running: []declared.Build{{Kind: first}}}, "new")
+	s.expect(Request{Kind: second, Running: []declared.Build{{Kind: first}, {Kind: second}}}, "known")
+	s.expect(Request{Kind: first, Running: []declared.Build{{Kind: second}}}, "known")
+	s.expect(Request{Kind: second, Running: []declared.Build{{Kind: first}}},
+		"known; unchecked if fold has changed since, use state version 3")
+}
+
 func TestRefoldReplacesConflictingTypes(t *testing.T) {
 	s := &store{T: t}
 	first := build(1, "a", "a")
