@@ -98,18 +98,23 @@ func (c Class) includes(other Class) bool { return c == other || (c == Number &&
 
 var (
 	decimalText = regexp.MustCompile(`^[-+]?(\d+(\.\d*)?|\.\d+)([eE][-+]?\d+)?$`)
-	integerText = regexp.MustCompile(`^-?\d+$`)
 	uuidText    = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
 )
+
+func isDigits(text []byte) bool {
+	return len(text) > 0 && !slices.ContainsFunc(text, func(c byte) bool { return c < '0' || c > '9' })
+}
 
 // hasFormat reports whether a string has a format. Formats whose syntax differs among the SDKs accept any string.
 func hasFormat(text []byte, format string) bool {
 	var err error
 	switch format {
 	case Decimal:
-		return decimalText.Match(text)
+		whole, fraction, hasPoint := bytes.Cut(text, []byte("."))
+		isPlain := isDigits(whole) && (!hasPoint || isDigits(fraction)) // much faster than the expression
+		return isPlain || decimalText.Match(text)
 	case Int64, Uint64:
-		return integerText.Match(text)
+		return isDigits(bytes.TrimPrefix(text, []byte("-")))
 	case "uuid":
 		return uuidText.Match(text)
 	case DateTime:
