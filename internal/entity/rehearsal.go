@@ -101,6 +101,7 @@ func (d *Dispatcher) CheckBuild(ctx context.Context, q *gestav1.CheckBuildReques
 
 // refusal returns the reason why Attach would refuse a build, or "".
 func (d *Dispatcher) refusal(ctx context.Context, k *KindConfig, h *Hello) (string, error) {
+	k.AllowUnreadable = k.AllowUnreadable || d.cfg.Refold
 	err := d.checkCompaction(k, h)
 	if err == nil {
 		err = d.checkReadable(ctx, k, h)

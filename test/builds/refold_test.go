@@ -1,0 +1,27 @@
+package builds
+
+import (
+	"testing"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/test/testcluster"
+)
+
+func TestCheckBuildRefusesUnreadableEventsUnlessRefolding(t *testing.T) {
+	for _, refold := range []bool{false, true} {
+		testcluster.Run(t, func(t *testing.T) {
+			n := testcluster.NewNode(t, testcluster.DefaultConfig(t), nodeOptions...)
+			n.Config.Refold = refold
+			n.Start()
+			must(t, first().start(t, n).change("ann", "a"))
+			renamed := first()
+			renamed.event = "Edited"
+			q := &gestav1.CheckBuildRequest{Kind: "user", Declaration: renamed.declaration().Kinds[0]}
+			r, err := n.Client().CheckBuild(t.Context(), q)
+			must(t, err)
+			if (r.Refusal == "") != refold {
+				t.Errorf("refold: %t, but the refusal is %q", refold, r.Refusal)
+			}
+		})
+	}
+}
