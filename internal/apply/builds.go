@@ -81,6 +81,8 @@ func (b *Builds) CheckStart(
 		}
 	case err != nil:
 		return nil, err
+	default:
+		p.notices = append(p.notices, p.uncheckedFindings()...)
 	}
 	return &gestav1.CheckStartResponse{Findings: slices.Concat(p.findings, p.notices)}, nil
 }
