@@ -308,7 +308,11 @@ func (r *rehearsalReport) print(a *command.App, asJSON bool) error {
 	for _, limit := range r.RollbackLimits {
 		row("rollback", 0, limit)
 	}
-	if len(r.RollbackLimits) == 0 && r.Kind != "" {
+	switch {
+	case len(r.RollbackLimits) > 0 || r.Kind == "":
+	case r.Result == resultFailed && len(r.RunningVersions) > 0: // the candidate may itself be a rollback
+		row("rollback", 0, r.Rollback+" to the running build, but do not deploy this candidate")
+	default:
 		row("rollback", 0, r.Rollback)
 	}
 	_, err := fmt.Fprintln(a.Out, strings.Join(lines, "\n"))
