@@ -60,6 +60,11 @@ func (d *Dispatcher) CheckBuild(ctx context.Context, q *gestav1.CheckBuildReques
 	scanCtx, cancel := context.WithTimeout(ctx, checkScanTime)
 	defer cancel()
 	r.Refusal, err = d.refusal(scanCtx, k, &Hello{Service: q.Service, Build: q.Build})
+	var stored []eventVersion
+	if k.Started && err == nil {
+		readsNothing := &KindConfig{Name: k.Name, Events: map[string]EventType{}}
+		stored, _, err = d.findUnreadable(scanCtx, readsNothing)
+	}
 	if k.Started && errs.CodeOf(err) == errs.NotFound {
 		err = nil // the start creates the topic
 	}
@@ -80,7 +85,7 @@ func (d *Dispatcher) CheckBuild(ctx context.Context, q *gestav1.CheckBuildReques
 		return nil, err
 	}
 	r.Pending = append(r.Pending, pending...)
-	c := &typeComparison{candidate: candidate, migrations: k.migrations, refold: d.cfg.Refold}
+	c := &typeComparison{candidate: candidate, migrations: k.migrations, refold: d.cfg.Refold, stored: stored}
 	if k.Started || k.Types.IsTyped() {
 		c.compareWith(f)
 		c.checkResources(f, d.cfg.Resources)

@@ -20,7 +20,9 @@ type typeComparison struct {
 	candidate  *profile
 	migrations func() Migrations
 	refold     bool
-	findings   []*gestav1.BuildFinding
+	// stored lists the event versions that handlers have written. It is set only for a started candidate.
+	stored   []eventVersion
+	findings []*gestav1.BuildFinding
 }
 
 // compareWith compares the candidate with all attached builds.
@@ -113,14 +115,17 @@ func changesFields(changes []declared.Difference) bool {
 func (c *typeComparison) compareEvents(running *profile, name string) {
 	for event, what := range c.unreadableEvents(c.candidate, running, "the candidate") {
 		subject := fmt.Sprintf("the candidate cannot read %s, which %s may write", what, name)
-		c.addWaivable(evolution.FindingOldEvent, event, subject, "keep declaring it, or check that it is not emitted")
+		c.addWaivable(evolution.FindingOldEvent, event.typ, subject, "keep declaring it, or check that it is not emitted")
 	}
 	if !c.candidate.Started {
 		return // the rollback limits and the ignored fields describe the rest
 	}
 	for event, what := range c.unreadableEvents(running, c.candidate, name) {
-		const remedy = "postpone emitting it to the next deployment"
-		c.addWaivable(evolution.FindingNewEvent, event, name+" cannot read "+what, remedy)
+		remedy := "postpone emitting it to the next deployment"
+		if slices.Contains(running.unreadable(c.stored, c.migrations), event) {
+			remedy = "it is already stored, so accept that a rollback is limited"
+		}
+		c.addWaivable(evolution.FindingNewEvent, event.typ, name+" cannot read "+what, remedy)
 	}
 	if c.sharesSnapshots(running) {
 		c.checkIgnored(c.candidate, running, "the candidate")
@@ -128,10 +133,10 @@ func (c *typeComparison) compareEvents(running *profile, name string) {
 	}
 }
 
-// unreadableEvents yields the name of each event that writer may write and reader cannot read, with a description.
-func (c *typeComparison) unreadableEvents(reader, writer *profile, readerName string) iter.Seq2[string, string] {
+// unreadableEvents yields each event version that writer may write and reader cannot read, with a description.
+func (c *typeComparison) unreadableEvents(reader, writer *profile, readerName string) iter.Seq2[eventVersion, string] {
 	conf := KindConfig{Name: reader.Kind, Events: reader.Events, Ignored: reader.Ignored, migrations: c.migrations}
-	return func(yield func(string, string) bool) {
+	return func(yield func(eventVersion, string) bool) {
 		for _, v := range writer.eventVersions() {
 			what := formatVersions([]eventVersion{v})
 			switch {
@@ -147,7 +152,7 @@ func (c *typeComparison) unreadableEvents(reader, writer *profile, readerName st
 				}
 				what = evolution.Summarize(values, declared.Difference.String) + " in " + what
 			}
-			if !yield(v.typ, what) {
+			if !yield(v, what) {
 				return
 			}
 		}

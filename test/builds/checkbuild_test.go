@@ -1,6 +1,7 @@
 package builds
 
 import (
+	"fmt"
 	"testing"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -24,4 +25,25 @@ func TestCheckBuildRefusesUnreadableEventsUnlessRefolding(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCheckBuildDoesNotAskToPostponeAStoredEvent(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		newer := first()
+		newer.event = "Edited"
+		expectRemedy := func(want string) {
+			t.Helper()
+			q := &gestav1.CheckBuildRequest{Kind: "user", Declaration: newer.declaration().Kinds[0], Started: true}
+			r, err := n.Client().CheckBuild(t.Context(), q)
+			must(t, err)
+			expectMessage(t, []string{fmt.Sprint(r.Findings)}, want)
+		}
+		p := first().start(t, n)
+		expectRemedy("postpone emitting it")
+		newer.start(t, n)
+		for key := range 32 { // some belong to the newer build
+			must(t, p.change(fmt.Sprint(key), "a"))
+		}
+		expectRemedy("already stored")
+	})
 }
