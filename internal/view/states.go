@@ -259,7 +259,7 @@ func (s stateSource) withoutData(err error) error {
 	lacksHandler := errors.Is(err, errNoHandler) || reason == "no_handler" || reason == entity.ReasonNoFittingBuild
 	switch {
 	case lacksHandler && s.pinned:
-		return missingVersionError{*s.version}
+		return missingVersionError{version: *s.version, started: s.started}
 	case lacksHandler:
 		return errNoHandler
 	case reason == "":

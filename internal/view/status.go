@@ -255,7 +255,7 @@ func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) 
 		}
 	})
 	missing, lacksHandler := errors.AsType[missingVersionError](err)
-	if lacksHandler && resource.IsStartedView(view.Name) { // normal during a start, and the view cannot be edited
+	if lacksHandler && missing.started { // this is normal during a start, so it needs no remedy
 		err = fmt.Errorf("it needs states from a handler with state version %d", missing.version)
 	}
 	if err != nil {

@@ -120,6 +120,8 @@ type stateSource struct {
 	fromEvents bool
 	legacy     bool // see entity.Deployment.HasLegacyNodes
 	unmarked   bool // see entity.Deployment.HasUnmarkedStates
+	// started is set for a build's own view.
+	started bool
 }
 
 func (t *table) stateSource(states States) stateSource {
@@ -128,6 +130,7 @@ func (t *table) stateSource(states States) stateSource {
 	source := stateSource{version: preferredVersion(t, attached), profiles: d.Profiles, pinned: t.def.Spec.StateVersion != nil}
 	source.legacy = d.HasLegacyNodes
 	source.unmarked = d.HasUnmarkedStates
+	source.started = resource.IsStartedView(t.def.Name)
 	if source.pinned || t.def.Successor {
 		version := t.version()
 		source.version = &version
@@ -327,7 +330,7 @@ func (s *tableSet) stateProblems(states States, t *table) (all []health.Problem)
 	var missing missingVersionError
 	if errors.As(t.cause(), &missing) && !slices.Contains(attached, missing.version) {
 		all = append(all, health.Problem{
-			Code: health.NoFittingBuild, Subject: t.plan.topic, Remedy: missingVersionRemedy,
+			Code: health.NoFittingBuild, Subject: t.plan.topic, Remedy: missing.remedy(),
 			Cause: fmt.Sprintf("view %s waits for state version %d, which no attached build writes", t.def.Name, missing.version),
 			// The handler may be restarting, or the view's build has stopped and the next survey will find it unused.
 			Transient: len(attached) == 0 || resource.IsStartedView(t.def.Name),
@@ -348,12 +351,20 @@ func (s *tableSet) stateProblems(states States, t *table) (all []health.Problem)
 }
 
 // missingVersionError is the cause while a pinned view needs a state that no attached handler can compute.
-type missingVersionError struct{ version uint32 }
+type missingVersionError struct {
+	version uint32
+	started bool // the view is a build's own, which cannot be edited
+}
 
-const missingVersionRemedy = "start a build that writes it, change the view's state_version, or delete the view"
+func (e missingVersionError) remedy() string {
+	if e.started {
+		return "start that build's handlers, or replace its processes that only query, such as a web tier"
+	}
+	return "start a build that writes it, change the view's state_version, or delete the view"
+}
 
 func (e missingVersionError) Error() string {
-	return fmt.Sprintf("no attached build writes state version %d (no_fitting_build); %s", e.version, missingVersionRemedy)
+	return fmt.Sprintf("no attached build writes state version %d (no_fitting_build); %s", e.version, e.remedy())
 }
 
 // listVersions formats at least two versions for a message.
