@@ -13,14 +13,19 @@ import (
 
 // CheckAttach returns the error with which Attach would refuse one of a handler's kinds, if the topic had the given
 // migrations and compaction policy. It changes nothing.
+//
+// Unlike Attach, it does not count a build that has recently left as restarting, because a rollback looks the same.
 func (d *Dispatcher) CheckAttach(ctx context.Context, h *Hello, k KindConfig, m Migrations, policy Compaction) error {
 	k.migrations = func() Migrations { return m }
 	k.AllowUnreadable = k.AllowUnreadable || d.cfg.Refold
 	if err := policy.check(&k, h); err != nil {
 		return err
 	}
-	if err := d.checkReadable(ctx, &k, h); errs.CodeOf(err) != errs.NotFound { // Attach would create the topic
+	if err := d.checkReadable(ctx, &k, h); err != nil && errs.CodeOf(err) != errs.NotFound { // Attach creates the topic
 		return err
+	}
+	if k.unreadable != "" && !k.AllowUnreadable && !d.core.directory.isAttached(newProfile(&k)) {
+		return errUnreadableEvents(&k, h, k.unreadable)
 	}
 	return nil
 }

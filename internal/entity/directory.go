@@ -122,12 +122,16 @@ func (d *directory) publish(now time.Time, edit func(next *fleets)) {
 	close(old.changed)
 }
 
+// isAttached reports whether a process has the same profile, apart from its types. It is safe for concurrent use.
+func (d *directory) isAttached(p *profile) bool {
+	return slices.ContainsFunc(d.fleet(p.Kind).profiles, func(other *profile) bool { return other.untypedID() == p.untypedID() })
+}
+
 // isRestart reports whether a build that cannot read some stored events is an old replica in a rollout: its profile
 // was attached recently, and another attached build reads those events. It is safe for concurrent use.
 func (d *directory) isRestart(p *profile, missing []eventVersion, now time.Time) bool {
 	f := d.fleet(p.Kind)
-	isAttached := slices.ContainsFunc(f.profiles, func(other *profile) bool { return other.untypedID() == p.untypedID() })
-	if !isAttached && now.Sub(d.current.Load().departed[p.untypedID()]) >= restartWindow {
+	if !d.isAttached(p) && now.Sub(d.current.Load().departed[p.untypedID()]) >= restartWindow {
 		return false
 	}
 	return slices.ContainsFunc(f.profiles, func(other *profile) bool {

@@ -109,6 +109,10 @@ func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello)
 		k.unreadable = unreadable
 		return nil
 	}
+	return errUnreadableEvents(k, h, unreadable)
+}
+
+func errUnreadableEvents(k *KindConfig, h *Hello, unreadable string) error {
 	return errs.New(errs.Unsupported, "entity kind %s has events that the handler (build %q of %s) cannot read: %s; declare their versions and handle them in fold, add them to the ignored events, or run a build that reads them; to roll back and let the entities with such events fail, set the kind option allow_unreadable", k.Name, h.Build, h.Service, unreadable).
 		With("kind", k.Name).With("unreadable", unreadable)
 }

@@ -31,6 +31,7 @@ type build struct {
 	version        uint32
 	fields         []string
 	resources      []string
+	formerEvent    string // an event that it only reads
 	sends          []string
 	webTier        bool
 	token          string
@@ -80,6 +81,9 @@ func (b build) declaration() *gestav1.BuildDeclaration {
 		State:    &gestav1.StateType{Name: "user", Version: b.version, Schema: objectSchema(b.fields...)},
 		Commands: []*gestav1.CommandType{{Name: "Change", Schema: objectSchema("email")}},
 		Events:   []*gestav1.EventType{{Name: b.event, Schemas: map[uint32]string{0: objectSchema("email")}}},
+	}
+	if b.formerEvent != "" {
+		kind.Events = append(kind.Events, &gestav1.EventType{Name: b.formerEvent, Schemas: kind.Events[0].Schemas})
 	}
 	return &gestav1.BuildDeclaration{
 		Service: b.service, Build: fmt.Sprint(b.version), Serves: !b.webTier, Kinds: []*gestav1.EntityKind{kind},

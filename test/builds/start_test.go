@@ -284,3 +284,19 @@ func TestStartWithinAnEmbeddingProgram(t *testing.T) {
 		p.expectDuplicate("bob", "a")
 	})
 }
+
+func TestRollbackPastAStoredEventIsRefused(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		next := second()
+		next.event, next.formerEvent = "Moved", "Changed"
+		old := first().start(t, n)
+		p := next.start(t, n)
+		old.kill()
+		n.Await("the old build has left", func() bool { return len(n.Gateway().Deployment("user").StateVersions) == 1 })
+		must(t, p.change("ann", "a"))
+		expectRefusal(t, n, first(), errs.Unsupported, "allow_unreadable")
+
+		old.resume(n) // a replica that was only disconnected
+		first().start(t, n)
+	})
+}
