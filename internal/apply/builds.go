@@ -34,6 +34,7 @@ type Cluster interface {
 	// DroppedTopics returns the deleted topics whose events have not been removed yet.
 	DroppedTopics() map[string][]uint32
 	CheckFeatureLevel(level uint32, what string) error
+	RebuildView(ctx context.Context, name string) error
 	ConfirmConstraint(ctx context.Context, name string, change uint64) error
 	WithdrawConstraint(ctx context.Context, name string, change uint64) error
 }
@@ -113,6 +114,9 @@ func (b *Builds) start(
 		return p.explainRefusal(err)
 	}
 	if err != nil {
+		return err
+	}
+	if err := p.rebuildRolledBackViews(ctx); err != nil { // before the hold, which marks them as used
 		return err
 	}
 	tables := p.tables()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -46,4 +47,39 @@ func checkSearchNames(problems *resource.Problems, d *resource.Declaration, view
 				column, owner))
 		}
 	}
+}
+
+// rebuildRolledBackViews rebuilds the unused tables of a state version that was rolled back. The build may correct the
+// fold that has computed their rows.
+func (p *buildPlan) rebuildRolledBackViews(ctx context.Context) error {
+	if p.resumed != nil || p.Refold {
+		return nil
+	}
+	for _, d := range p.resources {
+		stored, _ := p.server.store.Resource(d.Kind, d.Name)
+		wasUsed := len(stored.Use.Services) > 0
+		if !wasUsed || !stored.IsUnusedView() || !p.raisesStateVersion(d) {
+			continue
+		}
+		err := p.Cluster.RebuildView(ctx, d.Name)
+		if err != nil && errs.CodeOf(err) != errs.NotFound { // Hold.Record reports a deletion
+			return err
+		}
+	}
+	return nil
+}
+
+// raisesStateVersion reports whether a view has a higher state version than the handlers and its definitions in use.
+func (p *buildPlan) raisesStateVersion(d *resource.Declaration) bool {
+	v := d.Body.(*resource.View)
+	if v.StateVersion == nil {
+		return false
+	}
+	inUse := slices.Clone(p.Runtime.Deployment(v.Topic).StateVersions)
+	for _, r := range p.definitionsOf(d.Name) {
+		if other, err := r.View(); err == nil && other.StateVersion != nil && !r.IsUnusedView() {
+			inUse = append(inUse, *other.StateVersion)
+		}
+	}
+	return len(inUse) == 0 || *v.StateVersion > slices.Max(inUse)
 }

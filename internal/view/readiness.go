@@ -38,6 +38,7 @@ func (s *Store) Progress(ctx context.Context, views []string) []*gestav1.ViewSta
 
 // localProgress returns the state of some views on this node. One that it does not know yet is building.
 func (s *Store) localProgress(ctx context.Context, views []string) (*gestav1.ListViewsResponse, error) {
+	_ = refreshMeta(ctx, s.o.Meta) // a start may have requested a rebuild; without a quorum, it fails later
 	list := &gestav1.ListViewsResponse{}
 	var built []*table
 	statuses := map[*table]*gestav1.ViewStatus{}

@@ -75,3 +75,28 @@ func TestWebTierRevivesADefinitionThatRevealsNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestCorrectedBuildDoesNotServeTheFaultyTable(t *testing.T) {
+	onCluster(t, func(t *testing.T, c *testcluster.Cluster) {
+		n := c.Node("n1")
+		old := first(emailView).start(t, n)
+		must(t, old.change("ann", "a"))
+		faulty := second(emailView)
+		faulty.suffix = "x"
+		p := faulty.start(t, n)
+		p.expectRows(n, fresh, "email:ax")
+		p.kill()
+		awaitUnused(n, p.tables)
+		p = second(emailView).start(t, n)
+		for _, member := range c.Running() {
+			p.expectRows(member, stale, "email:a")
+		}
+
+		old.kill()
+		awaitUnused(n, old.tables)
+		old.start(t, n)
+		if view, _ := n.Host().Meta().Resource("view", old.tables); view.Timeline != "" {
+			t.Error("a rollback has rebuilt its table")
+		}
+	})
+}
