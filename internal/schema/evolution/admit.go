@@ -125,7 +125,7 @@ func (r *Record) checkSlot(s slot, q Request) *gestav1.BuildFinding {
 	if s.isState() && r.wasRolledBack(s, q.Running) {
 		return &gestav1.BuildFinding{
 			Type:    FindingUnchecked,
-			Subject: "a build with " + s.String() + " was rolled back, and this one would use its tables and snapshots",
+			Subject: "a build with " + s.String() + " was rolled back, and this one would use its snapshots",
 			Remedy:  fmt.Sprintf("if fold has changed since, use state version %d", r.freeVersion("", q)),
 		}
 	}
