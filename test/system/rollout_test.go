@@ -142,6 +142,7 @@ func (r *rollout) deployCarelessly(next *typedshop.Build, waivers []string) {
 	previous := r.current()
 	r.reads.mayFail = true
 	r.commands.mayFail = slices.Contains(waivers, removedCommand) // otherwise the new build fits them all
+	r.disruptions = [][]func(){rollingOut: {r.restartNewestProcess}}
 	r.must(r.replace(next, nil))
 	r.erasePerson()
 	r.commands.mayFail = true

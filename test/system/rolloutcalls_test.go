@@ -29,11 +29,15 @@ func (r *rollout) makeCalls(b *typedshop.Build) {
 	keys := slices.Sorted(maps.Keys(r.model.Orders()))
 	for _, name := range slices.Repeat(r.updates, ordersPerRound) {
 		if b.Kinds[model.Orders].Commands[name] != nil && len(keys) > 0 {
-			key := keys[r.random.IntN(len(keys))]
-			r.call(func() { r.model.Continue(model.Orders, key, typedshop.EventOf[name]) },
-				r.encode(b, model.Orders, key, name, typedshop.Facts{}))
+			r.update(b, keys[r.random.IntN(len(keys))], name)
 		}
 	}
+}
+
+// update sends a command to an existing order.
+func (r *rollout) update(b *typedshop.Build, key, command string) {
+	r.call(func() { r.model.Continue(model.Orders, key, typedshop.EventOf[command]) },
+		r.encode(b, model.Orders, key, command, typedshop.Facts{}))
 }
 
 // register has each person try every phone number, so that the constraint must reject some.

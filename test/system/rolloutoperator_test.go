@@ -3,6 +3,7 @@ package system
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"google.golang.org/grpc/metadata"
@@ -119,6 +120,20 @@ func (r *rollout) restartOldestProcess() {
 	r.must(r.launch(b))
 	slices.Reverse(r.running) // its build is still the older one
 	r.exercise()
+}
+
+// restartNewestProcess makes the server place the new build's orders again, with only their stored events to go by.
+func (r *rollout) restartNewestProcess() {
+	p := r.running[len(r.running)-1]
+	for range 3 { // so that some of the keys prefer the other process
+		r.makeCalls(p.Build)
+	}
+	r.stopProcess(p)
+	r.must(r.launch(p.Build))
+	for _, key := range slices.Sorted(maps.Keys(r.model.Orders())) {
+		r.update(r.current(), key, "Amend")
+	}
+	r.checkAnswers()
 }
 
 func (r *rollout) crashNode() {
