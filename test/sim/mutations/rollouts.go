@@ -23,14 +23,14 @@ var Rollouts = []Mutation{
 	{
 		Rule: "rollout: a running build need not read the new events",
 		File: "internal/entity/rehearsaltypes.go",
-		Old:  `c.addWaivable(evolution.FindingNewEvent, event, name+" cannot read "+what, remedy)`,
-		New:  `if false { c.addWaivable(evolution.FindingNewEvent, event, name+" cannot read "+what, remedy) }`,
+		Old:  `c.addWaivable(evolution.FindingNewEvent, event.typ, name+" cannot read "+what, remedy)`,
+		New:  `if false { c.addWaivable(evolution.FindingNewEvent, event.typ, name+" cannot read "+what, remedy) }`,
 	},
 	{
 		Rule: "rollout: the candidate need not read the old events",
 		File: "internal/entity/rehearsaltypes.go",
-		Old:  `c.addWaivable(evolution.FindingOldEvent, event, subject, "keep declaring it, or check that it is not emitted")`,
-		New:  `if false { c.addWaivable(evolution.FindingOldEvent, event, subject, "keep declaring it, or check that it is not emitted") }`,
+		Old:  `c.addWaivable(evolution.FindingOldEvent, event.typ, subject, "keep declaring it, or check that it is not emitted")`,
+		New:  `if false { c.addWaivable(evolution.FindingOldEvent, event.typ, subject, "keep declaring it, or check that it is not emitted") }`,
 	},
 	{
 		Rule: "rollout: commands may narrow",
