@@ -39,7 +39,9 @@ func (s *site) isSQLiteValue() bool { return strings.HasPrefix(s.field, "to.sqli
 // sinkType returns a sink's equivalent of the type of a view's column, or "" if the default is the best. SQLite has no
 // decimal type. Its default keeps a string as text, whereas real converts it, and rejects one that would lose digits.
 func (s *site) sinkType(sink, columnType string) string {
-	returnsText := func(e *evaluation) bool { return e.result.isNumericText() }
+	returnsText := func(e *evaluation) bool { // real would reject most values of a uint64
+		return e.result.isNumericText() && slices.ContainsFunc(e.result, term.isDecimal)
+	}
 	if columnType == "decimal" && s.isSQLiteValue() && slices.ContainsFunc(s.evaluations, returnsText) {
 		return "real"
 	}

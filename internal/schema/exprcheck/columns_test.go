@@ -185,3 +185,9 @@ func TestSQLiteComparesDecimalsAsNumbers(t *testing.T) {
 	expect(t, c, UntypedColumn+"?", sink+"{a: data.net}}}", sink+"{a: data.at}}}")
 	expect(t, c, "", sink+"{a: {value: data.net, type: real}, b: timestamp(data.at)}}}")
 }
+
+func TestSQLiteKeepsTheDigitsOfAnUnsignedID(t *testing.T) {
+	c := deployment{candidate: "Saved: {by: string, serial: uint64}"}.catalog(t)
+	const sink = "sub to: {sqlite: {file: a.db, table: a, upsert: {id: key}, columns: [by, serial]}}"
+	expectColumns(t, c, map[string]string{sink: "text,"})
+}
