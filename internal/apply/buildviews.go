@@ -70,16 +70,28 @@ func (p *buildPlan) rebuildRolledBackViews(ctx context.Context) error {
 }
 
 // raisesStateVersion reports whether a view has a higher state version than the handlers and its definitions in use.
+// If there are neither, it is compared with the service's other views of the topic.
 func (p *buildPlan) raisesStateVersion(d *resource.Declaration) bool {
 	v := d.Body.(*resource.View)
 	if v.StateVersion == nil {
 		return false
 	}
-	inUse := slices.Clone(p.Runtime.Deployment(v.Topic).StateVersions)
-	for _, r := range p.definitionsOf(d.Name) {
-		if other, err := r.View(); err == nil && other.StateVersion != nil && !r.IsUnusedView() {
-			inUse = append(inUse, *other.StateVersion)
-		}
+	inUse := slices.Concat(p.Runtime.Deployment(v.Topic).StateVersions, usedStateVersions(p.definitionsOf(d.Name), v.Topic))
+	if len(inUse) == 0 {
+		all, _, _ := p.server.store.Resources(resource.KindView)
+		isForeign := func(r resource.Resource) bool { return r.Use.Services[p.hello.Service] < resource.UseStopped }
+		inUse = usedStateVersions(slices.DeleteFunc(slices.Clone(all), isForeign), v.Topic)
 	}
 	return len(inUse) == 0 || *v.StateVersion > slices.Max(inUse)
+}
+
+// usedStateVersions returns the pinned state versions of those views that read a topic and are in use.
+func usedStateVersions(views []resource.Resource, topic string) (versions []uint32) {
+	for _, r := range views {
+		v, err := r.View()
+		if err == nil && v.Topic == topic && v.StateVersion != nil && !r.IsUnusedView() {
+			versions = append(versions, *v.StateVersion)
+		}
+	}
+	return versions
 }

@@ -100,3 +100,17 @@ func TestCorrectedBuildDoesNotServeTheFaultyTable(t *testing.T) {
 		}
 	})
 }
+
+func TestRestartWithAWebTierRebuildsNothing(t *testing.T) {
+	onNode(t, func(t *testing.T, n *testcluster.Node) {
+		p := first(emailView).start(t, n)
+		must(t, p.change("ann", "a"))
+		first(strings.Replace(emailView, "users", "members", 1)).asWebTier().start(t, n)
+		stop(p, n)
+		awaitUnused(n, p.tables)
+		first(emailView).start(t, n)
+		if view, _ := n.Host().Meta().Resource("view", p.tables); view.Timeline != "" {
+			t.Error("a restart has rebuilt its table")
+		}
+	})
+}
