@@ -67,6 +67,7 @@ func (p *buildPlan) findReplaced(d *resource.Declaration) *earlierDefinition {
 }
 
 // describeSkipped returns the finding for a replaced definition. It fails a rehearsal if a rollback is the remedy.
+// The subject must start with the kind and the name, by which the CLI identifies the resource.
 func (p *buildPlan) describeSkipped(ctx context.Context, old *earlierDefinition) *gestav1.BuildFinding {
 	name := describeResource(old.Kind, old.Name)
 	f := &gestav1.BuildFinding{Type: findingSkipped}

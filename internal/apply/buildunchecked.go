@@ -30,7 +30,7 @@ func (p *buildPlan) uncheckedFindings() (findings []*gestav1.BuildFinding) {
 			}
 		}
 	}
-	return slices.Concat(findings, p.uncheckedMigrations(), p.uncheckedEnforcement())
+	return slices.Concat(findings, p.uncheckedMigrations(), p.uncheckedEnforcement(), p.uncheckedConstraints())
 }
 
 func newUnchecked(kind, subject, remedy string) *gestav1.BuildFinding {
@@ -65,6 +65,18 @@ func uncheckedActions(k *decltypes.Kind, running decltypes.Build) (findings []*g
 		}
 		subject := fmt.Sprintf("timers or actions may send %s, which the running %s does not accept", what, running.Name)
 		findings = append(findings, newUnchecked(k.Name, subject, remedy))
+	}
+	return findings
+}
+
+// uncheckedConstraints reports the changed constraints on the topics whose entities a rehearsal does not fold.
+func (p *buildPlan) uncheckedConstraints() (findings []*gestav1.BuildFinding) {
+	for _, d := range p.changed {
+		u, isConstraint := d.Body.(*resource.Unique)
+		if isConstraint && p.kind(u.Topic) == nil {
+			subject := fmt.Sprintf("unique %s is tried only on the latest entities of %s", d.Name, u.Topic)
+			findings = append(findings, newUnchecked("", subject, "declare it in the build that serves them"))
+		}
 	}
 	return findings
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -25,11 +26,12 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// typedBuild is a build of the kind item whose state is always empty, so that only its types cause findings.
+// typedBuild is a build of the kind item whose state is constant, so that folding causes no findings.
 type typedBuild struct {
 	started, webTier   bool
 	version            uint32
 	state, save, saved string // the properties of the state, the command Save and the event Saved
+	data               string // the state, which is empty by default
 	resources          string
 	edit               func(*gestav1.EntityKind)
 }
@@ -110,7 +112,8 @@ func (b typedBuild) run(ctx context.Context, conn *grpc.ClientConn) error {
 		var frame *gestav1.ServerFrame
 		frame, err = stream.Recv()
 		for _, t := range frame.GetTasks() {
-			state := &gestav1.EntityState{Type: "item", Version: b.version, Data: []byte("{}"), Revision: t.Revision}
+			data := []byte(cmp.Or(b.data, "{}"))
+			state := &gestav1.EntityState{Type: "item", Version: b.version, Data: data, Revision: t.Revision}
 			err = stream.Send(&gestav1.HandlerFrame{Results: []*gestav1.Result{{TaskId: t.Id, Revision: t.Revision, State: state}}})
 		}
 	}

@@ -45,6 +45,9 @@ func TestRehearsalListsWhatItCannotCheck(t *testing.T) {
 		expect("", second(observed))
 		expect("schema changed may reject", first(enforced))
 		expect("migrations of schema changed", first(migrated))
+		expect("", first(exactEmail))
+		apply(t, n, "{kind: topic, name: guest, writers: handler}")
+		expect("only on the latest entities", first("{kind: unique, name: guest, topic: guest, value: key}"))
 
 		apply(t, n, enforced)
 		expect("", first(enforced))

@@ -160,7 +160,7 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 	if err != nil {
 		return err
 	}
-	starts := &startChecks{byService: map[string][]*gestav1.BuildFinding{}}
+	starts := newStartChecks()
 	byResult := map[string][]string{}
 	for i := 0; i < len(kinds); i++ {
 		kind := kinds[i]
@@ -176,6 +176,7 @@ func (c *entitiesRehearseCmd) rehearse(ctx context.Context, a *command.App, serv
 		}
 		_, isDeclared := starts.byService[r.hello.Service]
 		r.isStarted = isDeclared && r.hello.Started
+		r.constraints = starts.constraints[kind]
 		report := newRehearsalReport(kind, c.ShowValues)
 		report.waivers = c.AllowChange
 		report.addFindings(starts.take(r.hello.Service, kind))

@@ -90,12 +90,13 @@ func (r *kindRehearsal) compare(ctx context.Context, result *entityResult, store
 	}
 	if served := first.ServedState; served != nil {
 		result.compared = true
-		result.findings = r.changes(served, replayed)
+		result.findings = r.changes(served, r.asJSON(replayed))
 		if len(result.findings) > 0 && r.writes(served) {
 			return nil // the snapshot would differ for the same reason
 		}
 	}
-	for d := range differences(loaded, replayed) {
+	result.findings = append(result.findings, r.checkConstraints(result.key, loaded, first.ServedState)...)
+	for d := range differences(r.asJSON(loaded), r.asJSON(replayed)) {
 		remedy := fmt.Sprintf("correct or remove the conversion from state version %d", snapshot.GetVersion())
 		if r.writes(snapshot) {
 			remedy = fmt.Sprintf("another fold stored state version %d, so use a new version", snapshot.GetVersion())
@@ -172,10 +173,12 @@ func (r *kindRehearsal) load(ctx context.Context, q *gestav1.LoadRequest) (*gest
 }
 
 // replay returns the state that the candidate computes from all events up to a revision.
-func (r *kindRehearsal) replay(ctx context.Context, key string, revision uint64, stored *storedCheck) (event.Payload, error) {
+func (r *kindRehearsal) replay(
+	ctx context.Context, key string, revision uint64, stored *storedCheck,
+) (*gestav1.EntityState, error) {
 	first, err := r.load(ctx, &gestav1.LoadRequest{Key: key, Revision: revision, FromEvents: true})
 	if err != nil {
-		return event.Payload{}, err
+		return nil, err
 	}
 	return r.state(ctx, first, true, stored)
 }
@@ -183,24 +186,24 @@ func (r *kindRehearsal) replay(ctx context.Context, key string, revision uint64,
 // state returns the state that the candidate computes for a task, or a foldError that names the cause of its failure.
 func (r *kindRehearsal) state(
 	ctx context.Context, first *gestav1.LoadResponse, fromEvents bool, stored *storedCheck,
-) (event.Payload, error) {
+) (*gestav1.EntityState, error) {
 	folded, err := r.fold(ctx, first, stored.inspect)
 	switch {
 	case err != nil:
-		return event.Payload{}, err
+		return nil, err
 	case folded.Failure != nil:
-		return event.Payload{}, r.locateFailure(ctx, first.Task, fromEvents, folded.Failure)
+		return nil, r.locateFailure(ctx, first.Task, fromEvents, folded.Failure)
 	case folded.State == nil:
-		return event.Payload{}, &foldError{finding{
+		return nil, &foldError{finding{
 			Type: findingUnloadable, Subject: "the candidate returned no state", Remedy: "return it if want_state is set",
 		}}
 	case !r.writes(folded.State):
-		return event.Payload{}, &foldError{finding{
+		return nil, &foldError{finding{
 			Type: findingUnloadable, Subject: fmt.Sprintf("the candidate returned state version %d", folded.State.Version),
 			Remedy: "declare the version that it returns",
 		}}
 	}
-	return r.asJSON(folded.State), nil
+	return folded.State, nil
 }
 
 // fold sends the candidate the task that starts with first, and passes each part to sent.

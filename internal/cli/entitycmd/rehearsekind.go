@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/constraint"
 	"github.com/gesta-db/gesta/internal/entity/statediff"
 	"github.com/gesta-db/gesta/internal/schema"
 	"github.com/gesta-db/gesta/internal/schema/declared"
@@ -42,6 +43,8 @@ type kindRehearsal struct {
 	allowed   []statediff.Path
 	running   *client.ServedKind // nil if the kind had no handler when the command started
 	isStarted bool               // the candidate uses start, and CheckStart has checked it
+
+	constraints []*constraint.Set
 
 	// Set by run before it checks the first entity.
 	declaration *gestav1.EntityKind

@@ -28,6 +28,8 @@ const (
 	findingUnloadable = "unloadable"
 	findingChanged    = "changed"
 	findingSnapshot   = "snapshot"
+	findingConstraint = "constraint"
+	findingSkipped    = "skipped"
 	findingPending    = evolution.FindingPending
 	findingRemoved    = evolution.FindingRemoved
 	findingIgnored    = evolution.FindingIgnored
@@ -38,8 +40,10 @@ const (
 )
 
 var (
-	failingTypes = []string{findingRefused, findingUnreadable, findingUnloadable, findingChanged, findingSnapshot}
-	reportOrder  = slices.Concat(failingTypes, []string{
+	failingTypes = []string{
+		findingRefused, findingUnreadable, findingUnloadable, findingChanged, findingSnapshot, findingConstraint,
+	}
+	reportOrder = slices.Concat(failingTypes, []string{
 		findingPending, findingRemoved, findingIgnored, findingNew, findingAllowed, findingUncompared, findingUnchecked,
 	})
 )

@@ -8,12 +8,18 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/constraint"
 )
 
 // startChecks holds the findings of Builds.CheckStart until a report includes them.
 type startChecks struct {
-	checked   int                                // the number of declarations
-	byService map[string][]*gestav1.BuildFinding // has an entry for each started service
+	checked     int                                // the number of declarations
+	byService   map[string][]*gestav1.BuildFinding // has an entry for each started service
+	constraints map[string][]*constraint.Set       // by topic, with one constraint each
+}
+
+func newStartChecks() *startChecks {
+	return &startChecks{byService: map[string][]*gestav1.BuildFinding{}, constraints: map[string][]*constraint.Set{}}
 }
 
 // update checks the builds that the candidate has started since the last call.
@@ -21,6 +27,9 @@ func (s *startChecks) update(ctx context.Context, server *client.Client, build c
 	for _, d := range build.Declarations()[s.checked:] {
 		findings, err := checkStart(ctx, server, d)
 		if err != nil {
+			return err
+		}
+		if err := s.addConstraints(d, findings); err != nil {
 			return err
 		}
 		s.byService[d.Service] = append(s.byService[d.Service], findings...)
