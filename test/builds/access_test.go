@@ -27,7 +27,7 @@ func enforce(t *testing.T, n *testcluster.Node) map[string]string {
 		tokens[role] = token.Secret
 		apply(t, n, fmt.Sprintf("{kind: access, name: %s, subjects: ['token:%[1]s'], %s}", role, rule))
 	}
-	_, err := n.Client().CloseAccess(t.Context(), time.Minute, true)
+	_, err := n.Client().EnableAccessControl(t.Context(), time.Minute, true)
 	must(t, err)
 	return tokens
 }
