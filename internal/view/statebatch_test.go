@@ -169,8 +169,9 @@ func TestMissesAreBatched(t *testing.T) {
 				c.wantEverywhere("select key from balances where _error like '%unlucky%'", "7")
 				batches, singles := c.requests.batches.Load(), c.requests.singles.Load()
 				const retries = 2 // each node computes the failed row once more
-				isNear := func(got, want int64) bool { return want <= got && got <= want+retries }
-				if !isNear(batches, test.batches) || !isNear(singles, test.singles) {
+				const samples = 5 // the apply reads these states singly, and may run on a follower
+				isNear := func(got, want, extra int64) bool { return want <= got && got <= want+extra }
+				if !isNear(batches, test.batches, retries) || !isNear(singles, test.singles, retries+samples) {
 					t.Errorf("%d batches and %d single requests, want %+v", batches, singles, test)
 				}
 			})
