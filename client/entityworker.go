@@ -44,9 +44,10 @@ type entityWorker[S, C, E any] struct {
 	*model[S, C, E]
 	cache  *cache
 	copies map[string]*entityCopy[S] // guarded by the cache's lock
-	warned *atomic.Bool              // whether a missing snapshot has been logged
+	warned atomic.Bool               // whether a missing snapshot has been logged
 	// checked limits warnOfOmittedFields to the first task.
-	checked *sync.Once
+	checked sync.Once
+	origin  *entityWorker[S, C, E] // nil unless this worker is a fork
 }
 
 // scratch is the reusable working memory of one runner.
@@ -97,7 +98,7 @@ func (ew *entityWorker[S, C, E]) recoverPanic(w *scratch, h *entityCopy[S], wher
 
 // begin implements kindWorker.
 func (ew *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error) {
-	ew.checked.Do(func() { ew.warnOfOmittedFields(w) })
+	ew.primary().checked.Do(func() { ew.warnOfOmittedFields(w) })
 	h := ew.acquire(t)
 	if h == nil {
 		return nil, nil
@@ -126,7 +127,7 @@ func (ew *entityWorker[S, C, E]) warnOfOmittedFields(w *scratch) {
 
 // warnNoSnapshot logs, once for each attachment, that a state is not stored.
 func (ew *entityWorker[S, C, E]) warnNoSnapshot(w *scratch, reason error) {
-	if w.logger != nil && !ew.warned.Swap(true) {
+	if w.logger != nil && !ew.primary().warned.Swap(true) {
 		warningLogger(w.logger).Warn("entity snapshots are not stored, so loading replays more events", "kind", ew.Kind, "reason", reason)
 	}
 }

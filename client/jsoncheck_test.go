@@ -15,7 +15,6 @@ import (
 	"reflect"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -305,7 +304,7 @@ func TestMissingSnapshotsAreLoggedByDefault(t *testing.T) {
 	defer log.SetOutput(log.Writer())
 	log.SetOutput(&logged)
 	m, _ := keeper(func(s int, _ secretAdded) int { return s }).modelOf()
-	worker := &entityWorker[int, add, secretAdded]{model: m, warned: new(atomic.Bool)}
+	worker := &entityWorker[int, add, secretAdded]{model: m}
 	worker.warnNoSnapshot(&scratch{logger: Service{}.withDefaults().Logger}, errors.New("the reason"))
 	if !strings.Contains(logged.String(), "the reason") {
 		t.Errorf("got %q", &logged)

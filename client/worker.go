@@ -1,9 +1,8 @@
 package client
 
 import (
+	"cmp"
 	"fmt"
-	"sync"
-	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -42,17 +41,18 @@ func (d *Entity[S, C, E]) bind(c *cache) (kindWorker, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &entityWorker[S, C, E]{
-		model: m, cache: c, copies: map[string]*entityCopy[S]{}, warned: new(atomic.Bool), checked: new(sync.Once),
-	}, nil
+	return &entityWorker[S, C, E]{model: m, cache: c, copies: map[string]*entityCopy[S]{}}, nil
 }
 
 // fork implements kindWorker.
 func (ew *entityWorker[S, C, E]) fork() kindWorker {
 	return &entityWorker[S, C, E]{
-		model: ew.model, cache: ew.cache, copies: map[string]*entityCopy[S]{}, warned: ew.warned, checked: ew.checked,
+		model: ew.model, cache: ew.cache, copies: map[string]*entityCopy[S]{}, origin: ew.primary(),
 	}
 }
+
+// primary returns the worker that records the logged warnings for itself and its forks.
+func (ew *entityWorker[S, C, E]) primary() *entityWorker[S, C, E] { return cmp.Or(ew.origin, ew) }
 
 // worker executes the tasks of frames and produces results. It is independent of the connection.
 type worker struct {
