@@ -33,7 +33,7 @@ func kindWithSchema(schema string) *gestav1.EntityKind {
 	}
 }
 
-// store gives every entity one event and, unless state is empty, a snapshot.
+// store writes one event for every entity and, unless state is empty, a snapshot.
 func (s *harness) store(data, state string) {
 	stored := eventwire.AppendEvent(nil, &eventwire.Event{ID: "e", Type: "E", Data: []byte(data)})
 	s.events = [][]byte{eventwire.AppendRecorded(nil, stored, 1, 1, []byte("k"), nil, 0)}

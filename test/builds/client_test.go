@@ -234,11 +234,11 @@ func TestClientStartsRace(t *testing.T) {
 	onCluster(t, func(t *testing.T, c *testcluster.Cluster) {
 		running := newProgram(t, c.Node("n1").Addr(), usersV1, emailView).start(t)
 		setEmail(t, running, "ann", "a")
-		rival := usersOf(2, func(u userV1) map[string]string { return map[string]string{"nick": "nick:" + u.Email} })
+		conflicting := usersOf(2, func(u userV1) map[string]string { return map[string]string{"nick": "nick:" + u.Email} })
 		codes := make([]client.Code, 4)
 		underLoad(t, running, func() {
 			var starts sync.WaitGroup
-			for i, kind := range []client.Kind{usersV2, usersV2, rival, rival} {
+			for i, kind := range []client.Kind{usersV2, usersV2, conflicting, conflicting} {
 				starts.Go(func() {
 					db, err := newProgram(t, c.Running()[i%3].Addr(), kind, nickView).tryStart(t.Context(), t)
 					codes[i] = client.CodeOf(err)

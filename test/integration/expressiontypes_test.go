@@ -64,7 +64,7 @@ func itemKindWith(stateField string, eventFields ...string) *gestav1.EntityKind 
 	return &gestav1.EntityKind{Name: "item", State: state, Events: []*gestav1.EventType{saved}}
 }
 
-// attach attaches a handler that answers no tasks, and waits for warnings that contain some texts.
+// attach attaches a handler that answers no tasks, and waits for warnings that contain the given strings.
 func (s *typedItems) attach(k *gestav1.EntityKind, wanted ...string) {
 	s.t.Helper()
 	stream, err := gestav1.NewRuntimeClient(testcluster.DialGRPC(s.t, s.node.Addr())).Attach(testcluster.Context(s.t))
