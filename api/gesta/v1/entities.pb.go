@@ -1133,7 +1133,11 @@ type StateResponse struct {
 	// The same as state.revision.
 	Revision uint64 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	// The position of the last event included in the state.
-	Position      string `protobuf:"bytes,3,opt,name=position,proto3" json:"position,omitempty"`
+	Position string `protobuf:"bytes,3,opt,name=position,proto3" json:"position,omitempty"`
+	// Why the state may differ from the one that the entity had at the requested time.
+	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// A stable code for each entry of `warnings`, in the same order, as in QueryResponse.
+	WarningCodes  []string `protobuf:"bytes,5,rep,name=warning_codes,json=warningCodes,proto3" json:"warning_codes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1187,6 +1191,20 @@ func (x *StateResponse) GetPosition() string {
 		return x.Position
 	}
 	return ""
+}
+
+func (x *StateResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *StateResponse) GetWarningCodes() []string {
+	if x != nil {
+		return x.WarningCodes
+	}
+	return nil
 }
 
 // DeleteRequest requests the deletion of an entity.
@@ -1427,11 +1445,13 @@ const file_gesta_v1_entities_proto_rawDesc = "" +
 	"fromEvents\x12(\n" +
 	"\rstate_version\x18\a \x01(\rH\x01R\fstateVersion\x88\x01\x01B\b\n" +
 	"\x06momentB\x10\n" +
-	"\x0e_state_version\"t\n" +
+	"\x0e_state_version\"\xb5\x01\n" +
 	"\rStateResponse\x12+\n" +
 	"\x05state\x18\x01 \x01(\v2\x15.gesta.v1.EntityStateR\x05state\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1a\n" +
-	"\bposition\x18\x03 \x01(\tR\bposition\"\x8d\x02\n" +
+	"\bposition\x18\x03 \x01(\tR\bposition\x12\x1a\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\x12#\n" +
+	"\rwarning_codes\x18\x05 \x03(\tR\fwarningCodes\"\x8d\x02\n" +
 	"\rDeleteRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x0e\n" +

@@ -1510,6 +1510,132 @@ func (x *EventTypeCount) GetLastRecordedTime() *timestamppb.Timestamp {
 	return nil
 }
 
+type RecordImportRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topics that the import writes.
+	Topics []string `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
+	// The earliest original time of the events so far. If it is unset, the times are unknown.
+	Since *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`
+	// Identifies the import, so that the end of one does not end another. Up to 64 bytes.
+	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// The import has written its last event.
+	Finished bool `protobuf:"varint,4,opt,name=finished,proto3" json:"finished,omitempty"`
+	// As in AppendRequest.
+	NoCreate      bool `protobuf:"varint,5,opt,name=no_create,json=noCreate,proto3" json:"no_create,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordImportRequest) Reset() {
+	*x = RecordImportRequest{}
+	mi := &file_gesta_v1_topics_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordImportRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordImportRequest) ProtoMessage() {}
+
+func (x *RecordImportRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_topics_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordImportRequest.ProtoReflect.Descriptor instead.
+func (*RecordImportRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *RecordImportRequest) GetTopics() []string {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+func (x *RecordImportRequest) GetSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Since
+	}
+	return nil
+}
+
+func (x *RecordImportRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *RecordImportRequest) GetFinished() bool {
+	if x != nil {
+		return x.Finished
+	}
+	return false
+}
+
+func (x *RecordImportRequest) GetNoCreate() bool {
+	if x != nil {
+		return x.NoCreate
+	}
+	return false
+}
+
+type RecordImportResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How long the record covers further writes, from the start of the call.
+	ValidFor      *durationpb.Duration `protobuf:"bytes,1,opt,name=valid_for,json=validFor,proto3" json:"valid_for,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordImportResponse) Reset() {
+	*x = RecordImportResponse{}
+	mi := &file_gesta_v1_topics_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordImportResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordImportResponse) ProtoMessage() {}
+
+func (x *RecordImportResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_topics_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordImportResponse.ProtoReflect.Descriptor instead.
+func (*RecordImportResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *RecordImportResponse) GetValidFor() *durationpb.Duration {
+	if x != nil {
+		return x.ValidFor
+	}
+	return nil
+}
+
 var File_gesta_v1_topics_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_topics_proto_rawDesc = "" +
@@ -1615,7 +1741,15 @@ const file_gesta_v1_topics_proto_rawDesc = "" +
 	"\x0eEventTypeCount\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x16\n" +
 	"\x06events\x18\x02 \x01(\rR\x06events\x12H\n" +
-	"\x12last_recorded_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x10lastRecordedTime2\xe2\x04\n" +
+	"\x12last_recorded_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x10lastRecordedTime\"\xa8\x01\n" +
+	"\x13RecordImportRequest\x12\x16\n" +
+	"\x06topics\x18\x01 \x03(\tR\x06topics\x120\n" +
+	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x1a\n" +
+	"\bfinished\x18\x04 \x01(\bR\bfinished\x12\x1b\n" +
+	"\tno_create\x18\x05 \x01(\bR\bnoCreate\"N\n" +
+	"\x14RecordImportResponse\x126\n" +
+	"\tvalid_for\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\bvalidFor2\xb1\x05\n" +
 	"\x06Topics\x12J\n" +
 	"\vCreateTopic\x12\x1c.gesta.v1.CreateTopicRequest\x1a\x1d.gesta.v1.CreateTopicResponse\x12G\n" +
 	"\n" +
@@ -1625,7 +1759,8 @@ const file_gesta_v1_topics_proto_rawDesc = "" +
 	"\x0fResumeRetention\x12 .gesta.v1.ResumeRetentionRequest\x1a!.gesta.v1.ResumeRetentionResponse\x12J\n" +
 	"\vListStreams\x12\x1c.gesta.v1.ListStreamsRequest\x1a\x1d.gesta.v1.ListStreamsResponse\x12;\n" +
 	"\x06Counts\x12\x17.gesta.v1.CountsRequest\x1a\x18.gesta.v1.CountsResponse\x12S\n" +
-	"\x0eListEventTypes\x12\x1f.gesta.v1.ListEventTypesRequest\x1a .gesta.v1.ListEventTypesResponseBU\n" +
+	"\x0eListEventTypes\x12\x1f.gesta.v1.ListEventTypesRequest\x1a .gesta.v1.ListEventTypesResponse\x12M\n" +
+	"\fRecordImport\x12\x1d.gesta.v1.RecordImportRequest\x1a\x1e.gesta.v1.RecordImportResponseBU\n" +
 	"\x14io.github.gestadb.v1B\vTopicsProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
 
 var (
@@ -1640,7 +1775,7 @@ func file_gesta_v1_topics_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_topics_proto_rawDescData
 }
 
-var file_gesta_v1_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_gesta_v1_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_gesta_v1_topics_proto_goTypes = []any{
 	(*Topic)(nil),                   // 0: gesta.v1.Topic
 	(*TopicActivity)(nil),           // 1: gesta.v1.TopicActivity
@@ -1665,53 +1800,59 @@ var file_gesta_v1_topics_proto_goTypes = []any{
 	(*ListEventTypesRequest)(nil),   // 20: gesta.v1.ListEventTypesRequest
 	(*ListEventTypesResponse)(nil),  // 21: gesta.v1.ListEventTypesResponse
 	(*EventTypeCount)(nil),          // 22: gesta.v1.EventTypeCount
-	(*timestamppb.Timestamp)(nil),   // 23: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 24: google.protobuf.Duration
+	(*RecordImportRequest)(nil),     // 23: gesta.v1.RecordImportRequest
+	(*RecordImportResponse)(nil),    // 24: gesta.v1.RecordImportResponse
+	(*timestamppb.Timestamp)(nil),   // 25: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 26: google.protobuf.Duration
 }
 var file_gesta_v1_topics_proto_depIdxs = []int32{
-	23, // 0: gesta.v1.Topic.created:type_name -> google.protobuf.Timestamp
+	25, // 0: gesta.v1.Topic.created:type_name -> google.protobuf.Timestamp
 	2,  // 1: gesta.v1.Topic.keep:type_name -> gesta.v1.TopicKeep
 	1,  // 2: gesta.v1.Topic.activity:type_name -> gesta.v1.TopicActivity
-	23, // 3: gesta.v1.TopicKeep.from:type_name -> google.protobuf.Timestamp
+	25, // 3: gesta.v1.TopicKeep.from:type_name -> google.protobuf.Timestamp
 	5,  // 4: gesta.v1.TopicKeep.shards:type_name -> gesta.v1.ShardKeep
-	23, // 5: gesta.v1.ShardKeep.trimmed:type_name -> google.protobuf.Timestamp
-	23, // 6: gesta.v1.ShardKeep.oldest:type_name -> google.protobuf.Timestamp
-	23, // 7: gesta.v1.ShardKeep.clock_jumped:type_name -> google.protobuf.Timestamp
+	25, // 5: gesta.v1.ShardKeep.trimmed:type_name -> google.protobuf.Timestamp
+	25, // 6: gesta.v1.ShardKeep.oldest:type_name -> google.protobuf.Timestamp
+	25, // 7: gesta.v1.ShardKeep.clock_jumped:type_name -> google.protobuf.Timestamp
 	6,  // 8: gesta.v1.ShardKeep.holders:type_name -> gesta.v1.KeepHolder
-	23, // 9: gesta.v1.ShardKeep.clock_trusted:type_name -> google.protobuf.Timestamp
-	23, // 10: gesta.v1.KeepHolder.since:type_name -> google.protobuf.Timestamp
-	23, // 11: gesta.v1.KeepHolder.until:type_name -> google.protobuf.Timestamp
+	25, // 9: gesta.v1.ShardKeep.clock_trusted:type_name -> google.protobuf.Timestamp
+	25, // 10: gesta.v1.KeepHolder.since:type_name -> google.protobuf.Timestamp
+	25, // 11: gesta.v1.KeepHolder.until:type_name -> google.protobuf.Timestamp
 	0,  // 12: gesta.v1.CreateTopicResponse.topic:type_name -> gesta.v1.Topic
 	0,  // 13: gesta.v1.ListTopicsResponse.topics:type_name -> gesta.v1.Topic
 	0,  // 14: gesta.v1.GetTopicResponse.topic:type_name -> gesta.v1.Topic
-	23, // 15: gesta.v1.Stream.recorded_time:type_name -> google.protobuf.Timestamp
+	25, // 15: gesta.v1.Stream.recorded_time:type_name -> google.protobuf.Timestamp
 	16, // 16: gesta.v1.ListStreamsResponse.streams:type_name -> gesta.v1.Stream
-	23, // 17: gesta.v1.CountsResponse.from:type_name -> google.protobuf.Timestamp
-	23, // 18: gesta.v1.CountsResponse.to:type_name -> google.protobuf.Timestamp
-	24, // 19: gesta.v1.CountsResponse.width:type_name -> google.protobuf.Duration
+	25, // 17: gesta.v1.CountsResponse.from:type_name -> google.protobuf.Timestamp
+	25, // 18: gesta.v1.CountsResponse.to:type_name -> google.protobuf.Timestamp
+	26, // 19: gesta.v1.CountsResponse.width:type_name -> google.protobuf.Duration
 	22, // 20: gesta.v1.ListEventTypesResponse.types:type_name -> gesta.v1.EventTypeCount
-	23, // 21: gesta.v1.EventTypeCount.last_recorded_time:type_name -> google.protobuf.Timestamp
-	7,  // 22: gesta.v1.Topics.CreateTopic:input_type -> gesta.v1.CreateTopicRequest
-	9,  // 23: gesta.v1.Topics.ListTopics:input_type -> gesta.v1.ListTopicsRequest
-	11, // 24: gesta.v1.Topics.GetTopic:input_type -> gesta.v1.GetTopicRequest
-	13, // 25: gesta.v1.Topics.DeleteTopic:input_type -> gesta.v1.DeleteTopicRequest
-	3,  // 26: gesta.v1.Topics.ResumeRetention:input_type -> gesta.v1.ResumeRetentionRequest
-	15, // 27: gesta.v1.Topics.ListStreams:input_type -> gesta.v1.ListStreamsRequest
-	18, // 28: gesta.v1.Topics.Counts:input_type -> gesta.v1.CountsRequest
-	20, // 29: gesta.v1.Topics.ListEventTypes:input_type -> gesta.v1.ListEventTypesRequest
-	8,  // 30: gesta.v1.Topics.CreateTopic:output_type -> gesta.v1.CreateTopicResponse
-	10, // 31: gesta.v1.Topics.ListTopics:output_type -> gesta.v1.ListTopicsResponse
-	12, // 32: gesta.v1.Topics.GetTopic:output_type -> gesta.v1.GetTopicResponse
-	14, // 33: gesta.v1.Topics.DeleteTopic:output_type -> gesta.v1.DeleteTopicResponse
-	4,  // 34: gesta.v1.Topics.ResumeRetention:output_type -> gesta.v1.ResumeRetentionResponse
-	17, // 35: gesta.v1.Topics.ListStreams:output_type -> gesta.v1.ListStreamsResponse
-	19, // 36: gesta.v1.Topics.Counts:output_type -> gesta.v1.CountsResponse
-	21, // 37: gesta.v1.Topics.ListEventTypes:output_type -> gesta.v1.ListEventTypesResponse
-	30, // [30:38] is the sub-list for method output_type
-	22, // [22:30] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	25, // 21: gesta.v1.EventTypeCount.last_recorded_time:type_name -> google.protobuf.Timestamp
+	25, // 22: gesta.v1.RecordImportRequest.since:type_name -> google.protobuf.Timestamp
+	26, // 23: gesta.v1.RecordImportResponse.valid_for:type_name -> google.protobuf.Duration
+	7,  // 24: gesta.v1.Topics.CreateTopic:input_type -> gesta.v1.CreateTopicRequest
+	9,  // 25: gesta.v1.Topics.ListTopics:input_type -> gesta.v1.ListTopicsRequest
+	11, // 26: gesta.v1.Topics.GetTopic:input_type -> gesta.v1.GetTopicRequest
+	13, // 27: gesta.v1.Topics.DeleteTopic:input_type -> gesta.v1.DeleteTopicRequest
+	3,  // 28: gesta.v1.Topics.ResumeRetention:input_type -> gesta.v1.ResumeRetentionRequest
+	15, // 29: gesta.v1.Topics.ListStreams:input_type -> gesta.v1.ListStreamsRequest
+	18, // 30: gesta.v1.Topics.Counts:input_type -> gesta.v1.CountsRequest
+	20, // 31: gesta.v1.Topics.ListEventTypes:input_type -> gesta.v1.ListEventTypesRequest
+	23, // 32: gesta.v1.Topics.RecordImport:input_type -> gesta.v1.RecordImportRequest
+	8,  // 33: gesta.v1.Topics.CreateTopic:output_type -> gesta.v1.CreateTopicResponse
+	10, // 34: gesta.v1.Topics.ListTopics:output_type -> gesta.v1.ListTopicsResponse
+	12, // 35: gesta.v1.Topics.GetTopic:output_type -> gesta.v1.GetTopicResponse
+	14, // 36: gesta.v1.Topics.DeleteTopic:output_type -> gesta.v1.DeleteTopicResponse
+	4,  // 37: gesta.v1.Topics.ResumeRetention:output_type -> gesta.v1.ResumeRetentionResponse
+	17, // 38: gesta.v1.Topics.ListStreams:output_type -> gesta.v1.ListStreamsResponse
+	19, // 39: gesta.v1.Topics.Counts:output_type -> gesta.v1.CountsResponse
+	21, // 40: gesta.v1.Topics.ListEventTypes:output_type -> gesta.v1.ListEventTypesResponse
+	24, // 41: gesta.v1.Topics.RecordImport:output_type -> gesta.v1.RecordImportResponse
+	33, // [33:42] is the sub-list for method output_type
+	24, // [24:33] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_topics_proto_init() }
@@ -1726,7 +1867,7 @@ func file_gesta_v1_topics_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_topics_proto_rawDesc), len(file_gesta_v1_topics_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -27,6 +27,7 @@ const (
 	Topics_ListStreams_FullMethodName     = "/gesta.v1.Topics/ListStreams"
 	Topics_Counts_FullMethodName          = "/gesta.v1.Topics/Counts"
 	Topics_ListEventTypes_FullMethodName  = "/gesta.v1.Topics/ListEventTypes"
+	Topics_RecordImport_FullMethodName    = "/gesta.v1.Topics/RecordImport"
 )
 
 // TopicsClient is the client API for Topics service.
@@ -51,6 +52,10 @@ type TopicsClient interface {
 	Counts(ctx context.Context, in *CountsRequest, opts ...grpc.CallOption) (*CountsResponse, error)
 	// ListEventTypes lists the types of a topic's newest events.
 	ListEventTypes(ctx context.Context, in *ListEventTypesRequest, opts ...grpc.CallOption) (*ListEventTypesResponse, error)
+	// RecordImport records that topics are receiving events that happened elsewhere, so that reads of their past warn
+	// until the end of the import. Call it before the first write, and again before `valid_for` has passed. It needs the
+	// permission to write the topics.
+	RecordImport(ctx context.Context, in *RecordImportRequest, opts ...grpc.CallOption) (*RecordImportResponse, error)
 }
 
 type topicsClient struct {
@@ -141,6 +146,16 @@ func (c *topicsClient) ListEventTypes(ctx context.Context, in *ListEventTypesReq
 	return out, nil
 }
 
+func (c *topicsClient) RecordImport(ctx context.Context, in *RecordImportRequest, opts ...grpc.CallOption) (*RecordImportResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RecordImportResponse)
+	err := c.cc.Invoke(ctx, Topics_RecordImport_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // TopicsServer is the server API for Topics service.
 // All implementations must embed UnimplementedTopicsServer
 // for forward compatibility.
@@ -163,6 +178,10 @@ type TopicsServer interface {
 	Counts(context.Context, *CountsRequest) (*CountsResponse, error)
 	// ListEventTypes lists the types of a topic's newest events.
 	ListEventTypes(context.Context, *ListEventTypesRequest) (*ListEventTypesResponse, error)
+	// RecordImport records that topics are receiving events that happened elsewhere, so that reads of their past warn
+	// until the end of the import. Call it before the first write, and again before `valid_for` has passed. It needs the
+	// permission to write the topics.
+	RecordImport(context.Context, *RecordImportRequest) (*RecordImportResponse, error)
 	mustEmbedUnimplementedTopicsServer()
 }
 
@@ -196,6 +215,9 @@ func (UnimplementedTopicsServer) Counts(context.Context, *CountsRequest) (*Count
 }
 func (UnimplementedTopicsServer) ListEventTypes(context.Context, *ListEventTypesRequest) (*ListEventTypesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListEventTypes not implemented")
+}
+func (UnimplementedTopicsServer) RecordImport(context.Context, *RecordImportRequest) (*RecordImportResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RecordImport not implemented")
 }
 func (UnimplementedTopicsServer) mustEmbedUnimplementedTopicsServer() {}
 func (UnimplementedTopicsServer) testEmbeddedByValue()                {}
@@ -362,6 +384,24 @@ func _Topics_ListEventTypes_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Topics_RecordImport_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RecordImportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(TopicsServer).RecordImport(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Topics_RecordImport_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(TopicsServer).RecordImport(ctx, req.(*RecordImportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Topics_ServiceDesc is the grpc.ServiceDesc for Topics service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -400,6 +440,10 @@ var Topics_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListEventTypes",
 			Handler:    _Topics_ListEventTypes_Handler,
+		},
+		{
+			MethodName: "RecordImport",
+			Handler:    _Topics_RecordImport_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

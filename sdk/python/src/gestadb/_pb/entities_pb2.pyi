@@ -194,14 +194,18 @@ class StateRequest(_message.Message):
     def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., revision: _Optional[int] = ..., at: _Optional[str] = ..., as_json: bool = ..., from_events: bool = ..., state_version: _Optional[int] = ...) -> None: ...
 
 class StateResponse(_message.Message):
-    __slots__ = ("state", "revision", "position")
+    __slots__ = ("state", "revision", "position", "warnings", "warning_codes")
     STATE_FIELD_NUMBER: _ClassVar[int]
     REVISION_FIELD_NUMBER: _ClassVar[int]
     POSITION_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
+    WARNING_CODES_FIELD_NUMBER: _ClassVar[int]
     state: EntityState
     revision: int
     position: str
-    def __init__(self, state: _Optional[_Union[EntityState, _Mapping]] = ..., revision: _Optional[int] = ..., position: _Optional[str] = ...) -> None: ...
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    warning_codes: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, state: _Optional[_Union[EntityState, _Mapping]] = ..., revision: _Optional[int] = ..., position: _Optional[str] = ..., warnings: _Optional[_Iterable[str]] = ..., warning_codes: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class DeleteRequest(_message.Message):
     __slots__ = ("kind", "key", "id", "expected_revision", "metadata")
