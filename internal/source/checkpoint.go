@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 )
 
 // RewriteCheckpoint appends a full copy of the checkpoint stored under key, so that retention can delete the earlier
@@ -43,4 +44,10 @@ func LoadCheckpoint(ctx context.Context, log streamReader, source string) (Check
 		return nil, err
 	}
 	return s.at.connectorState(), nil
+}
+
+// LoadHeartbeat returns the heartbeat in a source's checkpoint, or the zero value if there is no checkpoint.
+func LoadHeartbeat(ctx context.Context, log streamReader, sourceID string) (coverage.Heartbeat, error) {
+	s, err := loadCheckpoint(ctx, log, checkpointKey(sourceID))
+	return s.at.coreState().Heartbeat, err
 }

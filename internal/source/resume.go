@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/event/coverage"
 )
 
 // coreMember is the name of the checkpoint member that belongs to the core rather than to the Connector.
@@ -13,8 +15,7 @@ const coreMember = "gesta"
 
 // coreState is the value of coreMember.
 type coreState struct {
-	// Writer is the ID of the worker that wrote last.
-	Writer string `json:"writer,omitempty"`
+	coverage.Heartbeat
 	// Resyncs lists the times of recent automatic resyncs.
 	Resyncs []time.Time `json:"resyncs,omitempty"`
 }

@@ -5,6 +5,16 @@
 // The records are events of the system topic event.Tables, under keys that start with @ and therefore name no topic.
 // Each repeats the whole state of its stream, because a trim copies only the newest one.
 //
+//	key                        contents
+//	@removals                  the term up to which the causes of removals are recorded
+//	@removals/TOPIC            the causes of a topic's removals
+//	@spans/source/ID           the spans of all of a source's tables, such as an outage
+//	@spans/capture/TOPIC/ID    the spans and collations of the table that a source captures into a topic
+//	@spans/import/TOPIC        the spans of imports
+//
+// A record lists its stream's open spans and the latest closed ones, and has one span that encloses all earlier ones. An
+// [Index] that has read every record knows each span exactly. After a trim, it reports the enclosing span instead.
+//
 // Earlier releases keep the records, so they need no feature level. Those releases decode the newest event of each
 // stream as a table definition, whatever its type. The payload therefore has one member, which no definition has.
 package coverage
@@ -50,6 +60,28 @@ type Record struct {
 	Removals map[Cause]uint64 `json:"removals,omitempty"`
 	// Unread has the readers that were behind when a topic was deleted.
 	Unread []Unread `json:"unread,omitempty"`
+
+	// Spans has the open spans, the Initial span and the latest closed spans. Earlier encloses all others.
+	Spans   []Span `json:"spans,omitempty"`
+	Earlier *Span  `json:"earlier,omitempty"`
+	// LastSpan is the highest Span.Number that the stream has used.
+	LastSpan uint64 `json:"last_span,omitempty"`
+	// Source is the name of the source that wrote the record.
+	Source string `json:"source,omitempty"`
+	// Since is when the source took over the topic, in Unix nanoseconds.
+	Since int64 `json:"since,omitempty"`
+	// Resolved is a copy of Heartbeat.Resolved, which outlives the checkpoint of a deleted source.
+	Resolved int64 `json:"resolved,omitempty"`
+	// Collations has the columns of a PostgreSQL table that do not use the database's default collation, which is
+	// deterministic. It is nil if they are unknown.
+	Collations map[string]Collation `json:"collations,omitzero"`
+}
+
+// Collation is the collation of a PostgreSQL column.
+type Collation struct {
+	Name string `json:"name"`
+	// Nondeterministic is set if strings with different bytes can be equal.
+	Nondeterministic bool `json:"nondeterministic,omitempty"`
 }
 
 // Unread is the range of offsets in which a subscription or a source may have missed a topic's events.

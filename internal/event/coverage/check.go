@@ -1,0 +1,170 @@
+package coverage
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+)
+
+// Point is what a query reads in one shard.
+type Point struct {
+	// Time is the requested time, the recorded time of a requested position, or the reader's clock for the present.
+	Time time.Time
+	// Offset is the position up to which the answer includes the topic's events. It may be 0 for a requested time.
+	Offset uint64
+	// Present is set for a query of the current state.
+	Present bool
+}
+
+// Uncovered explains why the log does not cover a point.
+type Uncovered struct {
+	// Span contains the point. If several do, it is the one that best explains the others.
+	Span
+	// Source is the name of the source that captured the topic at that point, if it is known.
+	Source string
+	// Before and After are the nearest covered times. Each is zero if there is none.
+	Before, After time.Time
+}
+
+// precedence lists the reasons from the least to the most significant.
+var precedence = []Reason{Transaction, Behind, Snapshot, NotFollowed, Gap, Unrecorded, Initial}
+
+// contains reports whether a point is in the span. The present does not depend on clocks, which can differ.
+func (s Span) contains(p Point) bool {
+	if p.Present {
+		return s.IsOpen() || p.Offset < s.UntilOffset
+	}
+	at := nanoseconds(p.Time)
+	return at >= s.From && (s.IsOpen() || at < s.Until || p.Offset != 0 && p.Offset < s.UntilOffset)
+}
+
+// nanoseconds is like Time.UnixNano, but limits the result to the range of spans.
+func nanoseconds(t time.Time) int64 { return max(int64(t.Sub(time.Unix(0, 0))), 0) }
+
+// Check returns why a point is not covered, or nil if it is in none of the spans.
+func Check(spans []Span, p Point) *Uncovered {
+	u := find(p, stream{Record: Record{Spans: spans}})
+	if u != nil {
+		u.setNearest(slices.Clone(spans), p)
+	}
+	return u
+}
+
+// CheckImports is like Check for the imports into a topic. They never affect the present.
+func (x *Index) CheckImports(topic string, p Point) *Uncovered {
+	s := x.streams[ImportKey(topic)]
+	return Check(slices.Concat(s.earlier, s.Spans), p)
+}
+
+// CheckCapture is like Check for the table that is captured into a topic. A topic without records is Unrecorded.
+//
+// heartbeats holds those of Sources(topic), by ID. The index must have all records up to the commits that wrote them.
+func (x *Index) CheckCapture(topic string, heartbeats map[string]Heartbeat, p Point) *Uncovered {
+	captures := x.captures(topic, heartbeats)
+	if len(captures) == 0 {
+		return &Uncovered{Span: Span{Reason: Unrecorded}}
+	}
+	i := len(captures) - 1
+	for i > 0 && !p.Present && nanoseconds(p.Time) < captures[i].table.Since {
+		i--
+	}
+	c := &captures[i]
+	var lapse stream
+	if c.heartbeat.hasLapsed(p) {
+		lapse.Spans = []Span{c.heartbeat.Lapse()}
+	}
+	u := find(p, c.table, c.source, lapse)
+	if u != nil {
+		u.Source = c.table.Source
+		u.setNearest(spansOf(captures), p)
+	}
+	return u
+}
+
+// hasLapsed reports whether the heartbeat fails to vouch for a point.
+func (h Heartbeat) hasLapsed(p Point) bool {
+	lapse := h.Lapse()
+	clockWentBack := time.UnixMilli(h.Resolved).Sub(p.Time) > Window
+	return nanoseconds(p.Time) >= lapse.From || p.Present && (lapse.Reason == Unrecorded || clockWentBack)
+}
+
+// capture is what one source has recorded about a topic.
+type capture struct {
+	table, source stream
+	heartbeat     Heartbeat
+}
+
+// captures returns the captures of a topic since it was last created, oldest first.
+func (x *Index) captures(topic string, heartbeats map[string]Heartbeat) (all []capture) {
+	for _, id := range x.sources[topic] {
+		c := capture{x.streams[CaptureKey(topic, id)], x.streams[SourceKey(id)], heartbeats[id]}
+		c.heartbeat.Resolved = cmp.Or(c.heartbeat.Resolved, c.source.Resolved)
+		if slices.ContainsFunc(c.table.Spans, func(s Span) bool { return s.Reason == Initial }) {
+			all = nil
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// spansOf returns the spans of successive captures, each limited to the time in which its source had the topic.
+func spansOf(captures []capture) (all []Span) {
+	for i, c := range captures {
+		lapse := []Span{c.heartbeat.Lapse()}
+		for _, s := range slices.Concat(c.table.earlier, c.table.Spans, c.source.earlier, c.source.Spans, lapse) {
+			if i > 0 {
+				s.From = max(s.From, c.table.Since)
+			}
+			if i+1 < len(captures) {
+				s.Until = min(s.end(), captures[i+1].table.Since)
+			}
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// end returns Until, or the highest time for an open span.
+func (s Span) end() int64 { return cmp.Or(s.Until, math.MaxInt64) }
+
+// find returns the most significant span that contains a point. For a recent point, it examines only the newest records.
+func find(p Point, streams ...stream) (u *Uncovered) {
+	examine := func(spans []Span) {
+		for _, s := range spans {
+			if s.contains(p) && (u == nil || slices.Index(precedence, s.Reason) > slices.Index(precedence, u.Reason)) {
+				u = &Uncovered{Span: s}
+			}
+		}
+	}
+	for i := range streams {
+		s := &streams[i]
+		examine(s.Spans)
+		if s.Earlier != nil && s.Earlier.contains(p) {
+			examine(s.earlier)
+		}
+	}
+	return u
+}
+
+// setNearest sets Before and After to the times around the run of adjoining spans that contains p. It reorders spans.
+func (u *Uncovered) setNearest(spans []Span, p Point) {
+	at := max(min(nanoseconds(p.Time), u.end()-1), u.From) // p can be in u because of its offset alone
+	slices.SortFunc(spans, func(a, b Span) int { return cmp.Compare(a.From, b.From) })
+	var from, until int64
+	for _, s := range spans {
+		if s.From > until {
+			if s.From > at {
+				break
+			}
+			from = s.From
+		}
+		until = max(until, s.From, s.end())
+	}
+	if from > 0 {
+		u.Before = time.Unix(0, from-1).UTC()
+	}
+	if until < math.MaxInt64 {
+		u.After = time.Unix(0, until).UTC()
+	}
+}
