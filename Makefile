@@ -43,7 +43,7 @@ endif
 # Releases and benchmarks are fully optimized. All other targets share one set of packages that compile about twice as
 # fast: without the profile or DWARF, and with inlining only where the tests measure allocations or spend their time.
 # docs/decisions/0035-build-optimizations.md explains the flags.
-PROFILED  := release bench bench-compare bench-console
+PROFILED  := release bench bench-compare bench-growth bench-console
 OPTIMIZED := $(PROFILED) pgo test-release deploy release-test
 INLINED   := std google.golang.org/protobuf/... google.golang.org/grpc/... go.etcd.io/raft/... \
   $(patsubst %,github.com/gesta-db/gesta/%/...,api $(addprefix internal/,base event seglog index replica shard))
@@ -77,7 +77,7 @@ BUF_VERSION := 1.57.2
 .PHONY: help build demo library test test-all test-long stress test-race test-race-all test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
 .PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit test-packed test-sdk-matrix test-upgrades test-openapi test-release deploy vulnerabilities soak generate
-.PHONY: baseline release release-test test-bench bench bench-compare pgo mutate fuzz soak-hostile clean
+.PHONY: baseline release release-test test-bench bench bench-compare bench-growth pgo mutate fuzz soak-hostile clean
 .PHONY: test-system test-system-long soak-system
 .NOTPARALLEL:
 
@@ -277,6 +277,10 @@ bench-console: build ## measure the console's time to the first rows, and its he
 bench-compare: ## compare the main paths with the last release; fails if one is over 10 % slower (ARGS='-base REV -only REGEXP')
 	go build -o bin/bench/ ./bench/compare
 	@bin/bench/compare $(ARGS)
+
+bench-growth: build ## measure routine operations at two sizes, or a large installation (ARGS=-installation); needs Linux
+	go build -o bin/bench/ ./bench/growth
+	@bin/bench/growth $(ARGS)
 
 pgo: ## record the profile for profile-guided optimization from a mixed workload
 	go run ./bench/profile cmd/gesta/default.pgo

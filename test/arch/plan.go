@@ -406,6 +406,7 @@ var plan = map[string][]string{
 	"bench/cosbench": {"internal/compat/chiefofstate/cospb"},  // load generator for Chief of State servers
 
 	"bench/viewbench":      {"client", "internal/view/sqlite"}, // load generator for views and SQL
+	"bench/growth":         {"client"},                         // measures how costs depend on the stored data
 	"bench/floor":          {},                                 // a minimal gRPC server, as a baseline
 	"bench/callbench":      {"client", "bench/floor"},          // load generator for single callers and replicated setups
 	"bench/readbench":      {"client", "bench/floor"},          // load generator for stream reads
@@ -445,7 +446,7 @@ var restrictedImports = map[string][]string{
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "internal/cli/eventcmd", "internal/cli/servecmd"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/datadir", "internal/cli/resourcecmd", "internal/resource", "internal/server/http", "internal/server/apidocs", "internal/base/text/yamltext", "internal/compat/..."},
-	"net/http":                      {"client", "client/conformance", "test/testkit", "internal/entity/handler/webhook", "internal/server/http", "internal/server/apidocs", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "test/testcluster", "bench/profile", "internal/compat/...", "test/apps/shop"},
+	"net/http":                      {"client", "client/conformance", "test/testkit", "internal/entity/handler/webhook", "internal/server/http", "internal/server/apidocs", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "test/testcluster", "bench/profile", "bench/growth", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/connector/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
