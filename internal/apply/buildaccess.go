@@ -159,7 +159,7 @@ func revealsNoMore(view, other *resource.Resource) bool {
 func rowSelection(v resource.View) resource.View {
 	v.Columns, v.StateVersion, v.Indexes, v.Search = nil, nil, nil, nil
 	v.EventVersions = nil
-	v.History = false
+	v.History, v.KeepUnchanged = false, false
 	return v
 }
 

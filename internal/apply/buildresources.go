@@ -44,6 +44,10 @@ func (p *buildPlan) complete(
 		return nil, err
 	}
 	for i, d := range all {
+		d, err = keepUnchangedItems(d)
+		if err != nil {
+			return nil, err
+		}
 		all[i], err = p.pinView(d)
 		if err != nil {
 			return nil, err
@@ -68,6 +72,14 @@ func (p *buildPlan) complete(
 		completed = append(completed, d)
 	}
 	return completed, nil
+}
+
+// keepUnchangedItems makes keep_unchanged the default for the history of a list. It returns any other resource as it is.
+func keepUnchangedItems(d *resource.Declaration) (*resource.Declaration, error) {
+	if !isView(d) || !d.Body.(*resource.View).HasListHistory() || d.HasField("keep_unchanged") {
+		return d, nil
+	}
+	return resource.EditSpec(d, func(v *resource.View) { v.KeepUnchanged = true })
 }
 
 // pinView adds the versions of the build's states or events to a view of them. It returns any other resource as it is.

@@ -204,6 +204,7 @@ var viewKind = &Kind{
 		{feature.Requires(feature.Deployments, "a view with rules, captured or history"), when((*View).isExtended)},
 		{feature.Requires(feature.DeclaredTypes, "a build's own view"), (*Declaration).isStartedView},
 		{feature.Requires(feature.DeclaredTypes, "a view with event_versions"), when((*View).limitsEventVersions)},
+		{feature.Requires(feature.DeclaredTypes, "a view with keep_unchanged"), when((*View).keepsUnchanged)},
 	},
 	reads:          method((*View).reads),
 	environment:    method((*View).environment),

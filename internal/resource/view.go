@@ -51,6 +51,10 @@ type View struct {
 	Delete Expression `json:"delete,omitempty"`
 	// History keeps every version of every row in the table NAME_history, so that queries can read the past.
 	History bool `json:"history,omitempty"`
+	// KeepUnchanged makes an item keep its row and its version while it has the same values at the same item_index. Its
+	// revision and recorded are then those of the event that last changed it. It requires split and history.
+	// Default: true with `start`, and otherwise false.
+	KeepUnchanged bool `json:"keep_unchanged,omitempty"`
 	// Indexes lists the indexes, each as a list of columns, for example [[member], [due, title]].
 	Indexes [][]string `json:"indexes,omitempty"`
 	// Search lists the columns of a full-text index, which ignores case and accents. Queries read it as the table
@@ -146,6 +150,9 @@ func ViewTopic(kind string, spec []byte) string {
 // reads reports whether the view reads a topic.
 func (v *View) reads(topic string) bool { return v.Topic == topic }
 
+// HasListHistory reports whether the view keeps the versions of a list's items.
+func (v *View) HasListHistory() bool { return v.Split != "" && v.History }
+
 // EventTypes returns the event types that the view reads, or nil if it reads all.
 func (v *View) EventTypes() []string {
 	types := slices.Clone(v.Types)
@@ -214,6 +221,9 @@ func (v *View) check(report reportFunc) {
 	}
 	if v.PerEvent && v.Split != "" {
 		report("split", "cannot be combined with per_event; keep the list in a json column and expand it in queries with json_each")
+	}
+	if v.KeepUnchanged && !v.HasListHistory() {
+		report("keep_unchanged", "requires split and history: true; add them, or remove keep_unchanged")
 	}
 	v.checkColumns(report)
 	v.checkRules(report)

@@ -142,6 +142,12 @@ func (t *table) writeChanges(f *file, shard uint32, changes []change) error {
 	deleteStream := "delete from " + t.name() + " where key = ?"
 	for i := range changes {
 		c := &changes[i]
+		if t.def.Spec.KeepUnchanged && c.clear && !c.purge {
+			if err := t.replaceItems(f, versions, c); err != nil {
+				return err
+			}
+			continue
+		}
 		if c.clear {
 			if err := f.exec(deleteStream, c.key); err != nil {
 				return err
@@ -171,8 +177,8 @@ func (t *table) upsert(missing string) string {
 	p := t.plan
 	// Without the alias, a view named excluded would hide the new row.
 	sql := "insert into " + t.name() + ` as "@row" values (?` + strings.Repeat(", ?", len(p.columns)-1) + ")"
-	if p.folds() {
-		sql += " on conflict (key) do update set " + replaceColumns(p.columns)
+	if p.folds() || t.def.Spec.KeepUnchanged {
+		sql += " on conflict (" + quoteAll(p.primaryKey()) + ") do update set " + replaceColumns(p.columns)
 	} else if !p.perEvent && p.split == nil {
 		sql += " on conflict (key) do update set revision = excluded.revision, recorded = excluded.recorded"
 		resolved := map[string]any{"delete": nil}
