@@ -280,6 +280,7 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	u.mapped = newMapper(m.plan)
 	changes, err := r.mapRecords(ctx, m, u.mapped, records, budget)
 	if len(changes) > 0 {
+		u.only = changes
 		u.write = func(f *file) error {
 			if err := m.writeChanges(f, r.shard, changes); err != nil {
 				return err

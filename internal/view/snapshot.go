@@ -103,6 +103,8 @@ type Request struct {
 	Stale bool
 	// Running is set for a live query that has had a result. It is warned of a stalled view instead of waiting for it.
 	Running bool
+	// Key, if not nil, is the only key that a live query reads. Snapshot.WaitChange then ignores the others.
+	Key *KeyWatch
 	// Begin starts the read transaction. Nothing is committed while it runs.
 	Begin func(*Catalog) error
 	// Interrupt ends the query with an error. It must not block.
@@ -125,7 +127,8 @@ type Snapshot struct {
 	store     *Store
 	tables    []*table
 	marks     map[uint32]feed.Mark // what the tables must reach
-	changes   uint64               // the sum of the tables' changes
+	changes   uint64               // see countChanges
+	key       *KeyWatch            // see Request.Key
 	published uint64               // see tableSet.published
 	probes    uint64               // see findings.count
 	stale     bool
@@ -272,8 +275,9 @@ func (n *Snapshot) begin(r *Request, v *verdict) error {
 				signal(l.runner.wake)
 			}
 		}
-		n.changes += t.changes
 	}
+	n.key = r.Key
+	n.changes = n.countChanges()
 	n.Position = positionOf(n.tables...)
 	n.store.readers.add(&n.reader)
 	return nil
@@ -301,6 +305,9 @@ func (n *Snapshot) Release() { n.store.readers.remove(&n.reader) }
 
 // WaitChange waits until HasChanged would return true. It notices new rows at once, and new warnings after the next probe.
 func (n *Snapshot) WaitChange(ctx context.Context) error {
+	if n.key != nil {
+		return n.waitKeyChange(ctx)
+	}
 	s := n.store
 	for probes := n.probes; ; {
 		err := s.tables.await(ctx, func() func() error {
@@ -327,11 +334,8 @@ func (n *Snapshot) HasChanged() (changed bool) {
 
 // hasOtherRows reports whether the tables have been written or the catalog has changed. The caller holds the read lock.
 func (n *Snapshot) hasOtherRows() bool {
-	changes := uint64(0)
-	for _, t := range n.tables {
-		changes += t.changes
-	}
-	return changes != n.changes || n.store.Catalog() != n.Catalog
+	isUnwatched := n.key != nil && n.key.queries == 0 // a shared result has outlived the query that computed it
+	return isUnwatched || n.countChanges() != n.changes || n.store.Catalog() != n.Catalog
 }
 
 // Precedes reports whether the snapshot has an earlier state of the store than another.

@@ -40,6 +40,7 @@ type table struct {
 
 	// tableSet.mu guards these fields.
 	progress progress
+	watched  watchedTable
 	changes  uint64 // counts the transactions that have written to the table
 	foreign  bool   // the table was built from another history of a shard
 	usage    usage

@@ -12,6 +12,8 @@ import (
 type tableSet struct {
 	catalog atomic.Pointer[Catalog] // replaced under the write lock
 	stopped <-chan struct{}
+	// onPublish is called by publish under the write lock. It is set before the first call.
+	onPublish func()
 	// resourcesChanged is closed when Catalog.started may be outdated. It is replaced under the write lock.
 	resourcesChanged atomic.Pointer[<-chan struct{}]
 
@@ -20,6 +22,7 @@ type tableSet struct {
 	mu        sync.RWMutex
 	changed   chan struct{} // closed and replaced by publish
 	published uint64        // counts the calls of publish
+	watches   keyWatches
 
 	// Only the reconciler changes these fields, so it reads them without the lock.
 	file    *file    // nil while there are no views
@@ -28,7 +31,8 @@ type tableSet struct {
 }
 
 func newTableSet(stopped <-chan struct{}) *tableSet {
-	s := &tableSet{stopped: stopped, changed: make(chan struct{})}
+	s := &tableSet{stopped: stopped, onPublish: func() {}, changed: make(chan struct{})}
+	s.watches = keyWatches{byKey: map[string]*KeyWatch{}, general: make(chan struct{})}
 	s.catalog.Store(&Catalog{})
 	return s
 }
@@ -54,8 +58,8 @@ func (s *tableSet) publish(change func()) {
 	defer s.mu.Unlock()
 	change()
 	s.published++
-	close(s.changed)
-	s.changed = make(chan struct{})
+	wakeAll(&s.changed)
+	s.onPublish()
 }
 
 // transact runs write in a transaction. It then commits and calls apply in one step, so that no query sees one without

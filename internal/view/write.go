@@ -20,6 +20,8 @@ type update struct {
 	write func(*file) error
 	// advance changes the cursor of the runner's shard.
 	advance func(*cursor)
+	// only lists the changes if write affects no other streams than theirs.
+	only []change
 	// mapped is the mapper of the written rows, if there are any.
 	mapped *mapper
 	// removes is set if write deletes removed data.
@@ -80,6 +82,7 @@ func (w *writer) commit(shard uint32, updates ...*update) error {
 			u.applyTo(&u.t.progress, shard)
 			if u.write != nil {
 				u.t.changes++
+				w.tables.watches.record(u)
 			}
 			f.residue = f.residue || u.removes
 		}

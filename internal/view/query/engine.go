@@ -93,6 +93,8 @@ type request struct {
 	strict  bool
 	running bool // the live query has had a result
 	isLong  bool // the query has an element in the semaphore long
+
+	lookup *keyLookup // nil unless the query is live and reads one key
 }
 
 func (q *request) mayRead(topic string) bool {

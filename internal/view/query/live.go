@@ -60,6 +60,7 @@ func (q *request) runLive(ctx context.Context, send func(*gestav1.QueryResponse)
 		return err
 	}
 	defer q.leave(g)
+	defer q.unwatchKey()
 	joined := time.Now()
 	// The first execution is not shared, because it has the caller's consistency, errors and now().
 	result := q.runOnce(ctx)

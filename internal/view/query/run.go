@@ -128,10 +128,13 @@ func (x *execution) begin(ctx context.Context) (err error) {
 		x.conn, err = x.pool.get(ctx, noViews)
 		return err
 	}
+	if x.follow && !x.running && x.lookup == nil {
+		x.watchKey()
+	}
 	// A query that waits has no connection, so that a view that is building does not delay other queries.
 	r := view.Request{
 		Views: x.statement.names, After: x.after, At: x.past, Stale: x.stale, Running: x.running, Interrupt: x.cancel,
-		Current: x.statement.restricted,
+		Current: x.statement.restricted, Key: x.keyWatch(),
 	}
 	r.Begin = func(c *view.Catalog) error {
 		if c != x.catalog {

@@ -1,0 +1,151 @@
+package view
+
+import (
+	"context"
+	"slices"
+)
+
+// A live query that reads one key is not woken by the commits that write other keys, so the cost of a commit does not
+// grow with the number of such queries. All of them are woken by whatever may affect any key: a write that does not
+// list its keys, a new catalog, other warnings, or a probe. Each then checks whether it must run again.
+
+// KeyWatch counts the commits that write a key while live queries read it. tableSet.mu guards its fields.
+type KeyWatch struct {
+	key     string
+	queries int
+	writes  map[string]uint64 // by the stored name of the view
+	written chan struct{}     // closed and replaced when writes changes, or queries becomes 0
+}
+
+// keyWatches has the watches of all keys. tableSet.mu guards its fields.
+type keyWatches struct {
+	byKey map[string]*KeyWatch
+	// general is closed and replaced after a change that may affect any key.
+	general chan struct{}
+	// catalog and probes are what notifyKeyWatches has last seen.
+	catalog *Catalog
+	probes  uint64
+}
+
+// watchedTable is what the watches need to know about a table.
+type watchedTable struct {
+	// keyed counts those of table.changes that have affected only the keys that they list.
+	keyed uint64
+	// valueKinds is the last result of table.valueKinds.
+	valueKinds [3]int
+	// The remaining fields are what notifyKeyWatches has last seen.
+	changes, unkeyed uint64
+	warnings         []Warning
+}
+
+// WatchKey returns the watch of a key, for Request.Key. The caller must pass it to UnwatchKey.
+func (s *Store) WatchKey(key string) (w *KeyWatch) {
+	s.tables.update(func() {
+		byKey := s.tables.watches.byKey
+		if byKey[key] == nil {
+			byKey[key] = &KeyWatch{key: key, writes: map[string]uint64{}, written: make(chan struct{})}
+		}
+		w = byKey[key]
+		w.queries++
+		s.notifyKeyWatches() // it sees nothing while there are no watches
+	})
+	return w
+}
+
+// UnwatchKey undoes WatchKey.
+func (s *Store) UnwatchKey(w *KeyWatch) {
+	s.tables.update(func() {
+		w.queries--
+		if w.queries == 0 {
+			delete(s.tables.watches.byKey, w.key)
+			wakeAll(&w.written)
+		}
+	})
+}
+
+// record notes the keys of a committed update. The caller holds the write lock.
+func (ws *keyWatches) record(u *update) {
+	t := u.t
+	previous := t.watched.valueKinds
+	t.watched.valueKinds = t.valueKinds()
+	if len(u.only) == 0 || t.watched.valueKinds != previous {
+		return
+	}
+	t.watched.keyed++
+	for i := range u.only {
+		if w := ws.byKey[u.only[i].key]; w != nil {
+			w.writes[t.def.Name]++
+			wakeAll(&w.written)
+		}
+	}
+}
+
+// valueKinds changes when a column without a type receives a new kind of value, which affects comparisons in all rows.
+func (t *table) valueKinds() [3]int {
+	withInt64, withText := t.int64Columns()
+	return [3]int{len(t.textColumns()), len(withInt64), len(withText)}
+}
+
+// notifyKeyWatches wakes all live queries by key if more than single keys has changed since the last call. The caller
+// holds the write lock.
+func (s *Store) notifyKeyWatches() {
+	ws := &s.tables.watches
+	if len(ws.byKey) == 0 {
+		return
+	}
+	isGeneral := ws.catalog != s.Catalog() || ws.probes != s.prober.findings.count
+	ws.catalog, ws.probes = s.Catalog(), s.prober.findings.count
+	for _, t := range s.tables.all {
+		seen := &t.watched
+		if !t.def.Serving || (!isGeneral && seen.changes == t.changes) {
+			continue
+		}
+		alone := &Snapshot{store: s, tables: []*table{t}, stale: true}
+		warnings := alone.assess(true, noDifferences).warnings
+		unkeyed := t.changes - seen.keyed
+		isGeneral = isGeneral || unkeyed != seen.unkeyed || !slices.Equal(warnings, seen.warnings)
+		seen.changes, seen.unkeyed, seen.warnings = t.changes, unkeyed, warnings
+	}
+	if isGeneral {
+		wakeAll(&ws.general)
+	}
+}
+
+// countChanges counts the transactions that may have changed the rows that the query reads. The caller holds the read
+// lock.
+func (n *Snapshot) countChanges() (changes uint64) {
+	for _, t := range n.tables {
+		if n.key == nil {
+			changes += t.changes
+		} else {
+			changes += t.changes - t.watched.keyed + n.key.writes[t.def.Name]
+		}
+	}
+	return changes
+}
+
+// waitKeyChange implements WaitChange for a query by key.
+func (n *Snapshot) waitKeyChange(ctx context.Context) error {
+	s := n.store
+	for {
+		var written, general <-chan struct{}
+		s.tables.inspect(func() { written, general = n.key.written, s.tables.watches.general })
+		if n.HasChanged() {
+			return nil
+		}
+		select {
+		case <-written:
+		case <-general:
+		case <-s.stopped:
+			return errClosed
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// wakeAll closes a channel and replaces it.
+func wakeAll(c *chan struct{}) {
+	close(*c)
+	*c = make(chan struct{})
+}
