@@ -122,7 +122,9 @@ func (rm *replicaManager) startReplica(number uint32, allowRepair bool) error {
 	scrubs := shard.NewScrubber(rm.repairer.scrubOptions(&o), s)
 	scrubber.Store(scrubs)
 	rm.life.running.Go(func() { scrubs.Run(ctx) })
-	rm.replicas.add(number, &hostedShard{s, scrubs, stop})
+	hosted := &hostedShard{Shard: s, scrubber: scrubs, stop: stop}
+	rm.replicas.trackLearner(ctx, hosted)
+	rm.replicas.add(number, hosted)
 	return nil
 }
 

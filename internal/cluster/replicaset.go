@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -34,6 +35,7 @@ type hostedShard struct {
 	*shard.Shard
 	scrubber *shard.Scrubber
 	stop     context.CancelFunc
+	copying  atomic.Bool // see trackLearner
 }
 
 // openRetryInterval is the delay before retrying a replica that failed to open. Peers that can repair it, or disk

@@ -35,9 +35,9 @@ func (s shards) Shards() []uint32 {
 	return numbers
 }
 
-// Replica returns the local replica of a shard, or nil if there is none.
+// Replica returns the local replica of a shard, or nil if there is none or it is still copying the log.
 func (s shards) Replica(number uint32) router.Replica {
-	if l := s.Local(number); l != nil {
+	if l := s.Readable(number); l != nil {
 		return l
 	}
 	return nil

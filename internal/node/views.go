@@ -172,9 +172,9 @@ func (n *Node) checkViewSpace() error {
 	return nil
 }
 
-// runningReplica returns the local replica of a shard if it is running.
+// runningReplica returns the local replica of a shard if it is running and has copied the log.
 func (e *engine) runningReplica(shard uint32) feed.Replica {
-	if l := e.host.Local(shard); l != nil && l.Running() {
+	if l := e.host.Readable(shard); l != nil && l.Running() {
 		return l
 	}
 	return nil
