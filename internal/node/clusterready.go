@@ -9,8 +9,8 @@ func (n *Node) clusterReady() (bool, []string) {
 	ok, reasons := host.Ready()
 	if ok {
 		reasons = slices.Concat(reasons, host.StaleRulesWarning(), host.Meta().PauseWarnings())
-		if n.starting.gateway.Load() != nil { // n.backups may not be set earlier
-			reasons = append(reasons, n.backups.Warnings()...)
+		if n.starting.gateway.Load() != nil { // n.backups and n.views may not be set earlier
+			reasons = slices.Concat(reasons, n.backups.Warnings(), n.viewBuildNotes())
 		}
 		return ok, reasons
 	}

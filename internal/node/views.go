@@ -35,6 +35,7 @@ type ViewHost struct {
 	States     entityStates
 	CheckSpace func() error
 	Peers      peer.Broadcaster
+	QueryPeers *queryPeers
 	Mux        *peer.Mux
 	Health     *health.Registry
 	Logger     *slog.Logger
@@ -51,6 +52,8 @@ type ViewService interface {
 	// Progress returns the state of some views, by their stored names, on each node, without their sizes and lag. A
 	// ready view has caught up with the log. The views of a node that does not answer are stalled.
 	Progress(ctx context.Context, views []string) []*gestav1.ViewStatus
+	// BuildNotes describes the views that this node cannot serve until it has built them. It does not block.
+	BuildNotes() []string
 	Close()
 }
 
@@ -82,6 +85,7 @@ func (n *Node) startViews(o *options) (err error) {
 		Gateway: n.gateway, Router: e.router, Meta: e.host.Meta(), Topic: e.shards.Topic, Feed: removals,
 		Schemas: func() event.SchemaView { return e.schemas.View() }, States: states, CheckSpace: n.checkViewSpace,
 		Peers: e.callOthers, Mux: &e.mux, Health: n.health, Logger: n.log.With("part", "views"),
+		QueryPeers: &queryPeers{engine: e, authn: n.authn},
 		AuthorizeRebuild: func(ctx context.Context, topic string) error {
 			return n.access.AuthorizeView(admin.CallerOf(ctx), authz.RebuildViews, topic)
 		},
@@ -139,6 +143,14 @@ func (n *Node) closeViews() {
 	if n.views != nil {
 		n.views.Close()
 	}
+}
+
+// viewBuildNotes returns the notes about views for this node's status.
+func (n *Node) viewBuildNotes() []string {
+	if n.views == nil {
+		return nil
+	}
+	return n.views.BuildNotes()
 }
 
 // erasedInViews reports which removals the files of this node's views reflect.

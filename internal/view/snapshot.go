@@ -105,6 +105,9 @@ type Request struct {
 	Running bool
 	// Key, if not nil, is the only key that a live query reads. Snapshot.WaitChange then ignores the others.
 	Key *KeyWatch
+	// BeforeWait, if not nil, is called repeatedly while the query waits for a view, and can end it with an error. It must
+	// not block. stalled is set if the last attempt to advance that view has failed.
+	BeforeWait func(stalled bool) error
 	// Begin starts the read transaction. Nothing is committed while it runs.
 	Begin func(*Catalog) error
 	// Interrupt ends the query with an error. It must not block.
@@ -173,6 +176,12 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 				return nil
 			}
 			n.hurry(&v)
+			if r.BeforeWait != nil {
+				err = r.BeforeWait(v.waitFor.cause() != nil)
+			}
+			if err != nil {
+				return nil
+			}
 			if !waited && !r.Stale {
 				waited = true
 				s.waiters.add(n)

@@ -96,8 +96,7 @@ type Store struct {
 func Open(o Options) *Store {
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Store{o: &o, stop: stop, stopped: make(chan struct{})}
-	s.tables = newTableSet(s.stopped)
-	s.tables.onPublish = s.notifyKeyWatches
+	s.tables = newTableSet(s.stopped, s.notifyKeyWatches)
 	s.dir = &directory{o: s.o}
 	s.readers = &readers{open: map[*reader]struct{}{}}
 	s.waiters = &waiters{}

@@ -25,6 +25,8 @@ type table struct {
 	history bool
 	// lastAttach is Deployment.LastAttach when the table was created, or 0 if it was loaded from the file.
 	lastAttach uint64
+	// building is the fraction of the build that is complete, or nil once the table is built.
+	building atomic.Pointer[float64]
 	// onlyText is parallel to plan.columns; see Table.HasOnlyText.
 	onlyText []atomic.Bool
 	// newestLayout is what the runner of a captured view has last read about the source's table.

@@ -12,7 +12,7 @@ import (
 type tableSet struct {
 	catalog atomic.Pointer[Catalog] // replaced under the write lock
 	stopped <-chan struct{}
-	// onPublish is called by publish under the write lock. It is set before the first call.
+	// onPublish is called by publish under the write lock.
 	onPublish func()
 	// resourcesChanged is closed when Catalog.started may be outdated. It is replaced under the write lock.
 	resourcesChanged atomic.Pointer[<-chan struct{}]
@@ -30,8 +30,8 @@ type tableSet struct {
 	outcome outcome
 }
 
-func newTableSet(stopped <-chan struct{}) *tableSet {
-	s := &tableSet{stopped: stopped, onPublish: func() {}, changed: make(chan struct{})}
+func newTableSet(stopped <-chan struct{}, onPublish func()) *tableSet {
+	s := &tableSet{stopped: stopped, onPublish: onPublish, changed: make(chan struct{})}
 	s.watches = keyWatches{byKey: map[string]*KeyWatch{}, general: make(chan struct{})}
 	s.catalog.Store(&Catalog{})
 	return s
@@ -111,6 +111,7 @@ func (s *tableSet) replace(f *file, tables []*table) {
 		catalog.Path = f.path
 	}
 	for _, t := range tables {
+		t.updateBuildProgress()
 		if d := &t.def; d.Serving {
 			catalog.Tables[d.Name] = &Table{
 				Name: d.plainName(), Stored: d.Name, Topic: t.plan.topic, Columns: t.plan.columns,

@@ -80,6 +80,7 @@ func (w *writer) commit(shard uint32, updates ...*update) error {
 	apply := func() {
 		for _, u := range updates {
 			u.applyTo(&u.t.progress, shard)
+			u.t.updateBuildProgress()
 			if u.write != nil {
 				u.t.changes++
 				w.tables.watches.record(u)

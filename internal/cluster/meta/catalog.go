@@ -170,6 +170,9 @@ func (c *catalog) Resource(kind, name string) (resource.Resource, bool) {
 // calls it.
 func (c *catalog) ResourceVersion() uint64 { return c.state.Load().ResourceVersion }
 
+// ResourcesIndex returns the last entry applied locally that has changed the resources or the access-control state.
+func (c *catalog) ResourcesIndex() uint64 { return c.state.Load().ResourcesIndex }
+
 // Plan returns the effects that an application would have on the current resources.
 func (c *catalog) Plan(a resource.ChangeSet) ([]resource.Effect, uint64, error) {
 	s := *c.state.Load()

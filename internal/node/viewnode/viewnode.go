@@ -20,7 +20,9 @@ func Start(h *node.ViewHost) (node.ViewService, error) {
 	server.ServePeers(h.Mux)
 	queries := query.New(query.Options{
 		Views: store, Gateway: h.Gateway, Log: h.Router, Feed: h.Feed, Topic: h.Topic, Meta: h.Meta, TempDir: h.Dir,
+		Cluster: h.QueryPeers,
 	})
+	queries.ServePeers(h.Mux)
 	h.Gateway.SetQueryEngine(queries)
 	return &Service{store, queries}, nil
 }

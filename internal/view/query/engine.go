@@ -3,7 +3,7 @@
 // A query is compiled (statement.go), waits for its views without holding a connection, and then runs in a read transaction
 // on a pooled connection (run.go). Only identical live queries share results (shared.go). SQLite's authorizer decides what a
 // statement may do, and errors come from a schema that has only the caller's views (access.go).
-// limits.go lists what bounds a query.
+// limits.go lists what bounds a query. While this node builds a view, another node answers for it (forward.go).
 package query
 
 import (
@@ -41,6 +41,7 @@ type Options struct {
 		Resource(kind, name string) (resource.Resource, bool)
 		Refresh(context.Context) error
 	}
+	Cluster Cluster
 	// TempDir is the directory of temporary files. It is created when the first one is needed.
 	TempDir string
 	// Limits defaults to DefaultLimits.
@@ -53,6 +54,12 @@ type Engine struct {
 	pool *pool
 	// turns, long and live are semaphores for the fields of Limits with the same names.
 	turns, long, live chan struct{}
+	// relaying is the semaphore for large results from other nodes, and forwards counts the attempts to get any result.
+	relaying chan struct{}
+	forwards atomic.Uint64
+	// open is canceled by Close. It ends the queries of other nodes.
+	open context.Context
+	stop context.CancelFunc
 
 	mu         sync.RWMutex
 	statements map[statementKey]*statement
@@ -70,13 +77,18 @@ func New(o Options) *Engine {
 	e := &Engine{
 		Options: o, statements: map[statementKey]*statement{}, groups: map[groupKey]*liveGroup{},
 		turns: make(chan struct{}, o.Limits.Turns), long: make(chan struct{}, o.Limits.Long), live: make(chan struct{}, o.Limits.Live),
+		relaying: make(chan struct{}, o.Limits.Long),
 	}
+	e.open, e.stop = context.WithCancel(context.Background())
 	e.pool = newPool(e)
 	return e
 }
 
 // Close waits for the running queries, whose callers must have canceled them, and closes all connections.
-func (e *Engine) Close() { e.pool.close() }
+func (e *Engine) Close() {
+	e.stop()
+	e.pool.close()
+}
 
 // request is a validated query.
 type request struct {
@@ -94,7 +106,8 @@ type request struct {
 	running bool // the live query has had a result
 	isLong  bool // the query has an element in the semaphore long
 
-	lookup *keyLookup // nil unless the query is live and reads one key
+	lookup     *keyLookup // nil unless the query is live and reads one key
+	forwarding forwarding
 }
 
 func (q *request) mayRead(topic string) bool {
@@ -102,30 +115,41 @@ func (q *request) mayRead(topic string) bool {
 }
 
 // Query implements gateway.QueryEngine.
-func (e *Engine) Query(ctx context.Context, caller gateway.Caller, in *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) (err error) {
-	q := &request{
-		Engine: e, caller: caller, sql: in.GetSql(), tables: in.GetTables(), params: in.GetParams(),
-		stale: in.GetStale(), follow: in.GetFollow(), typed: in.GetTyped(), strict: in.GetStrict(),
-	}
-	if q.at, err = parseAt(ctx, in); err != nil {
+func (e *Engine) Query(ctx context.Context, caller gateway.Caller, in *gestav1.QueryRequest, send func(*gestav1.QueryResponse) error) error {
+	q, err := e.newRequest(ctx, caller, in)
+	if err != nil {
 		return err
-	}
-	switch {
-	case len(q.sql) > maxStatementBytes:
-		return errLimit("query_statement", "the statement has %d bytes, and the limit is %d; pass long values as parameters", len(q.sql), maxStatementBytes)
-	case in.GetAfter() == "":
-	case q.stale:
-		return errs.New(errs.Invalid, "after cannot be combined with stale").With("field", "after")
-	default:
-		if q.after, err = position.ParseList(in.GetAfter()); err != nil {
-			return errs.New(errs.Invalid, "after: %w", err).With("field", "after")
-		}
 	}
 	if q.follow {
 		return q.runLive(ctx, send)
 	}
+	if isForwardable(in) {
+		q.forwarding.request = in
+	}
 	_, err = q.run(ctx, send)
 	return err
+}
+
+func (e *Engine) newRequest(ctx context.Context, caller gateway.Caller, in *gestav1.QueryRequest) (q *request, err error) {
+	q = &request{
+		Engine: e, caller: caller, sql: in.GetSql(), tables: in.GetTables(), params: in.GetParams(),
+		stale: in.GetStale(), follow: in.GetFollow(), typed: in.GetTyped(), strict: in.GetStrict(),
+	}
+	if q.at, err = parseAt(ctx, in); err != nil {
+		return nil, err
+	}
+	switch {
+	case len(q.sql) > maxStatementBytes:
+		return nil, errLimit("query_statement", "the statement has %d bytes, and the limit is %d; pass long values as parameters", len(q.sql), maxStatementBytes)
+	case in.GetAfter() == "":
+	case q.stale:
+		return nil, errs.New(errs.Invalid, "after cannot be combined with stale").With("field", "after")
+	default:
+		if q.after, err = position.ParseList(in.GetAfter()); err != nil {
+			return nil, errs.New(errs.Invalid, "after: %w", err).With("field", "after")
+		}
+	}
+	return q, nil
 }
 
 // errRestart means that the schema changed before a query returned anything.
@@ -139,6 +163,13 @@ func (q *request) run(ctx context.Context, send func(*gestav1.QueryResponse) err
 	for {
 		x := &execution{request: q, catalog: q.Views.Catalog(), send: send}
 		err := x.execute(ctx, wait)
+		if errors.Is(err, errUnbuilt) && !q.forwarding.fromPeer {
+			if result := q.forward(ctx, wait); result != nil {
+				q.endLong()
+				return x, q.relay(ctx, result, send)
+			}
+			continue
+		}
 		if errors.Is(err, errQueue) {
 			if err = q.waitToBecomeLong(wait); err == nil {
 				continue

@@ -179,9 +179,13 @@ func (q *request) waitToBecomeLong(ctx context.Context) error {
 		q.isLong = true
 		return nil
 	case <-ctx.Done():
-		return errs.New(errs.Busy, "this node is already running %d queries that are slow or have large results, a fixed limit; retry later, or use another node", q.Limits.Long).
-			With("limit", "query_concurrency")
+		return q.errTooManyLong()
 	}
+}
+
+func (e *Engine) errTooManyLong() error {
+	return errs.New(errs.Busy, "this node is already running %d queries that are slow or have large results, a fixed limit; "+
+		"retry later, or use another node", e.Limits.Long).With("limit", "query_concurrency")
 }
 
 func (q *request) endLong() {

@@ -52,6 +52,9 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	if err := x.compile(wait); err != nil {
 		return err
 	}
+	if err := x.checkBuilt(); err != nil {
+		return err
+	}
 	args, err := arguments(x.statement.parameters, x.params, argument)
 	if err != nil {
 		return err
@@ -134,7 +137,7 @@ func (x *execution) begin(ctx context.Context) (err error) {
 	// A query that waits has no connection, so that a view that is building does not delay other queries.
 	r := view.Request{
 		Views: x.statement.names, After: x.after, At: x.past, Stale: x.stale, Running: x.running, Interrupt: x.cancel,
-		Current: x.statement.restricted, Key: x.keyWatch(),
+		Current: x.statement.restricted, Key: x.keyWatch(), BeforeWait: x.beforeWait,
 	}
 	r.Begin = func(c *view.Catalog) error {
 		if c != x.catalog {

@@ -157,6 +157,9 @@ func (x *execution) resolve(ctx context.Context, err error) error {
 	if !errors.As(err, &missing) {
 		return err
 	}
+	if x.mayGiveUp() && x.Views.LacksTable(x.catalog, missing.name) {
+		return errUnbuilt
+	}
 	if x.stale {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, refreshTimeout)

@@ -1,0 +1,54 @@
+package view
+
+import (
+	"fmt"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// IsBuilt and BuildNotes take no lock, because each commit of a build holds the write lock for long.
+
+// updateBuildProgress copies the progress of the table's build to t.building. The caller holds the write lock.
+func (t *table) updateBuildProgress() {
+	if t.built() {
+		t.building.Store(nil)
+		return
+	}
+	fraction := t.fraction()
+	t.building.Store(&fraction)
+}
+
+// IsBuilt reports whether the table has reached the end of every shard at least once.
+func (t *Table) IsBuilt() bool { return t.t.building.Load() == nil }
+
+// LacksTable reports whether a view that defines a table or column has no table in a catalog.
+func (s *Store) LacksTable(c *Catalog, name string) bool {
+	views, _, _ := s.o.Meta.Resources(resource.KindView)
+	for i := range views {
+		if c.Tables[views[i].Name] != nil {
+			continue
+		}
+		spec, err := views[i].View()
+		if err == nil && (&definition{Name: views[i].Name, Spec: *spec}).defines(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// BuildNotes implements node.ViewService.
+func (s *Store) BuildNotes() []string {
+	catalog := s.Catalog()
+	views, progress := 0, 0.0
+	for _, t := range catalog.Tables {
+		if fraction := t.t.building.Load(); fraction != nil && t.HistoryOf == nil && !catalog.IsIdle(t.Stored) {
+			views++
+			progress += *fraction
+		}
+	}
+	if views == 0 {
+		return nil
+	}
+	percent := int(100*progress) / views
+	return []string{fmt.Sprintf("this node is building %d of its views (%d%%); see gesta views list", views, percent)}
+}

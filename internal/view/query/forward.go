@@ -1,0 +1,206 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/peer"
+	"github.com/gesta-db/gesta/internal/view"
+)
+
+// A query that reads a view which this node has not built is sent to the other nodes in turn, until one answers it. That
+// node authorizes and runs the whole statement, so it reads all views at one position. It never forwards the query again.
+// If no node can answer, the query waits for the build, and asks again at intervals.
+//
+// The query's own error is part of the response. An error of the call means only that the peer cannot answer, for example
+// because it has not built a view either, or runs an earlier release.
+
+const (
+	// maxForwardedBytes limits a forwarded result, which is sent as one message.
+	maxForwardedBytes = 4 * limits.MiB
+	// forwardInterval is how long a query waits for the build before it asks the other nodes again.
+	forwardInterval = 500 * time.Millisecond
+	// finalWait is the time before its deadline in which a query only waits, so that its error names the build.
+	finalWait = 2 * time.Second
+)
+
+// Cluster connects an Engine to those of the other nodes.
+type Cluster interface {
+	// Connected returns the other nodes that are reachable.
+	Connected() []peer.Sender
+	// RulesIndex identifies the resources and the access control state that this node has.
+	RulesIndex() uint64
+	// AwaitRules waits until this node enforces at least the state that another node's RulesIndex identifies.
+	AwaitRules(ctx context.Context, index uint64) error
+}
+
+var methodForward = peer.NewMethod[forwardedQuery, forwardedResult]("views/query")
+
+var (
+	errUnbuilt       = errs.New(errs.Unavailable, "this node has not built a view of the query, or that view is stalled")
+	errForwardedSize = errs.New(errs.TooLarge, "the result is too large to be forwarded")
+)
+
+// forwarding is a query's part in forwarding.
+type forwarding struct {
+	// request is what to forward. It is nil if the query must be answered on this node.
+	request *gestav1.QueryRequest
+	// notBefore is when the other nodes may be asked again.
+	notBefore time.Time
+	// fromPeer is set if another node has forwarded the query.
+	fromPeer bool
+}
+
+// isForwardable reports whether another node may answer a query. A stale one asks for what this node has.
+func isForwardable(in *gestav1.QueryRequest) bool { return !in.GetStale() && !in.GetFollow() }
+
+// mayGiveUp reports whether another node is to answer the query if this one lacks a view.
+func (q *request) mayGiveUp() bool {
+	f := &q.forwarding
+	return f.fromPeer || (f.request != nil && !time.Now().Before(f.notBefore) && len(q.Cluster.Connected()) > 0)
+}
+
+// checkBuilt returns errUnbuilt if the query is not to wait for the build of one of its views.
+func (x *execution) checkBuilt() error {
+	isBuilding := func(t *view.Table) bool { return !t.IsBuilt() }
+	if slices.ContainsFunc(x.statement.views, isBuilding) && x.mayGiveUp() {
+		return errUnbuilt
+	}
+	return nil
+}
+
+// beforeWait implements view.Request.BeforeWait.
+func (x *execution) beforeWait(stalled bool) error {
+	if stalled && x.forwarding.fromPeer {
+		return errUnbuilt
+	}
+	return x.checkBuilt()
+}
+
+// forward returns the answer of another node, or nil if there is none.
+func (q *request) forward(ctx, wait context.Context) *forwardedResult {
+	f := &q.forwarding
+	encoded, err := proto.Marshal(f.request)
+	if err != nil { // it has invalid UTF-8, which only this node can receive
+		f.request = nil
+		return nil
+	}
+	forwarded := forwardedQuery{Request: encoded, Caller: forwardedCallerOf(q.caller), Rules: q.Cluster.RulesIndex()}
+	ctx, cancel := context.WithTimeout(ctx, 2*q.Limits.Time+finalWait) // beyond the peer's limits to wait and to run
+	defer cancel()
+	peers := q.Cluster.Connected()
+	first := q.forwards.Add(1) // spreads the load
+	for i := range uint64(len(peers)) {
+		result, err := methodForward.Send(ctx, peers[(first+i)%uint64(len(peers))], forwarded)
+		if err == nil {
+			return &result
+		}
+		if errs.CodeOf(err) == errs.TooLarge {
+			f.request = nil
+			return nil
+		}
+	}
+	f.notBefore = time.Now().Add(forwardInterval)
+	if deadline, _ := wait.Deadline(); deadline.Sub(f.notBefore) < finalWait {
+		f.request = nil
+	}
+	return nil
+}
+
+// relay passes another node's answer to the caller.
+func (q *request) relay(ctx context.Context, result *forwardedResult, send func(*gestav1.QueryResponse) error) error {
+	if result.Failure != nil {
+		return result.Failure.err()
+	}
+	if len(result.Parts) > 1 { // a client that stops reading keeps them in memory
+		select {
+		case q.relaying <- struct{}{}:
+			defer func() { <-q.relaying }()
+		default:
+			return q.errTooManyLong()
+		}
+	}
+	for _, encoded := range result.Parts {
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		part := &gestav1.QueryResponse{}
+		if err := proto.Unmarshal(encoded, part); err != nil {
+			return errs.New(errs.Internal, "cannot decode the result from another node: %w", err)
+		}
+		if err := send(part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ServePeers registers the handler for the queries that other nodes forward.
+func (e *Engine) ServePeers(mux *peer.Mux) { methodForward.Handle(mux, e.answerPeer) }
+
+func (e *Engine) answerPeer(ctx context.Context, in forwardedQuery) (result forwardedResult, err error) {
+	request := &gestav1.QueryRequest{}
+	if err := proto.Unmarshal(in.Request, request); err != nil {
+		return result, err
+	}
+	if hasNewerOption := len(request.ProtoReflect().GetUnknown()) > 0; hasNewerOption || !isForwardable(request) {
+		return result, errs.New(errs.Unsupported, "this node does not support an option of the forwarded query")
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(e.open, cancel)()
+	// Otherwise, a new token could be refused here, or a rule that the forwarding node has deleted could still apply.
+	refresh, cancelRefresh := context.WithTimeout(ctx, refreshTimeout)
+	defer cancelRefresh()
+	if err := e.Cluster.AwaitRules(refresh, in.Rules); err != nil {
+		return result, err
+	}
+	result.Parts, err = e.runForPeer(ctx, in.Caller.caller(), request)
+	if err == nil || ctx.Err() != nil || concernsThisNode(err) {
+		return result, err
+	}
+	return forwardedResult{Failure: forwardedErrorOf(err)}, nil
+}
+
+// runForPeer authorizes and runs a forwarded query, and returns the parts of its result.
+func (e *Engine) runForPeer(ctx context.Context, caller gateway.Caller, in *gestav1.QueryRequest) (parts [][]byte, err error) {
+	if err := e.Gateway.Allow(caller, authz.Discover, nil); err != nil {
+		return nil, err
+	}
+	q, err := e.newRequest(ctx, caller, in)
+	if err != nil {
+		return nil, err
+	}
+	q.forwarding.fromPeer = true
+	size := 0
+	_, err = q.run(ctx, func(part *gestav1.QueryResponse) error {
+		size += proto.Size(part)
+		if size > maxForwardedBytes {
+			return errForwardedSize
+		}
+		encoded, err := proto.Marshal(part)
+		parts = append(parts, encoded)
+		return err
+	})
+	return parts, err
+}
+
+// concernsThisNode reports whether a query that has failed here may succeed on another node.
+func concernsThisNode(err error) bool {
+	switch e := errs.As(err); e.Code {
+	case errs.Busy, errs.NoLeader, errs.NoSpace:
+		return true
+	case errs.Unavailable:
+		return errors.Is(err, errUnbuilt) || e.Details["reason"] == "draining"
+	}
+	return errors.Is(err, errForwardedSize)
+}
