@@ -95,6 +95,7 @@ func TestReadYourWritesThroughLeaderChanges(t *testing.T) {
 			t.Errorf("the new view has %d rows", got)
 		}
 
+		members[2].node.Settle() // another node may have answered while this one was building the view
 		members[0].node.Crash()
 		members[1].node.Crash()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

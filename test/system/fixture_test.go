@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -52,6 +53,9 @@ type system struct {
 	readers                 []*client.Client // each reaches only one node
 	clients                 []*client.Client // all that are open
 	builds                  map[int]runningBuild
+	live                    *liveLookup // nil until it is first checked
+
+	pausedViews atomic.Value // the name of the node whose views must not advance
 
 	applied  []string          // the resources that the cluster has
 	policies map[string]string // the retention policies, by topic
@@ -122,7 +126,7 @@ func (s *system) resetConnectors(n *testcluster.Node) {
 	files := &sqlite.Files{Dir: sinkDir(n)}
 	store := s.store
 	n.Options = []node.Option{
-		node.WithViews(viewnode.Start),
+		node.WithViews(s.pausable(viewnode.Start)),
 		node.WithS3(func(*resource.BackupS3) (objects.Store, error) { return store, nil }),
 		node.WithSinkResidue(files.Residue),
 		node.WithSink("sqlite", func(spec *resource.Subscription) (subscription.OpenedSink, error) {
@@ -172,6 +176,7 @@ func (s *system) startApplication() {
 }
 
 func (s *system) stopApplication() {
+	s.stopLiveLookup()
 	for build := range s.builds {
 		s.retire(build)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/test/system/model"
 )
 
-// invariants are checked after every step. Only the copies and the receipts may take time to become right.
+// invariants are checked after every step. Only copies, live queries and the receipts may take time to become right.
 var invariants = []struct {
 	name  string
 	check func(*system) error
@@ -25,6 +25,7 @@ var invariants = []struct {
 	{"access", (*system).checkAccess},
 	{"audit", (*system).checkAudit},
 	{"copies", func(s *system) error { return eventually(s.checkCopies) }},
+	{"live query", func(s *system) error { return eventually(s.checkLiveLookup) }},
 	{"backup gap", (*system).checkBackup},
 	{"problems", (*system).checkProblems},
 }

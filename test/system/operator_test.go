@@ -190,7 +190,7 @@ func (s *system) eraseOwnerWithout(person, node string) {
 func (s *system) replaceNode(name string) {
 	s.cluster.Crash(name)
 	s.await("node removal", func() error { return s.admin.RemoveNode(s.t.Context(), name) })
-	s.join(name)
+	s.joinAndLookUp(name)
 	s.awaitVoters()
 	s.startApplication()
 	s.awaitBackup()

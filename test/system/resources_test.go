@@ -36,7 +36,7 @@ var copyPrefixes = map[string]string{model.Feed: "feed:", model.Archive: "archiv
 // viewTopics has the topic of each view.
 var viewTopics = map[string]string{
 	"orders": model.Orders, "ratings": model.Reviews, "customers_v1": model.Customers, "customers_v2": model.Customers,
-	"customers": model.Customers, "remarks": model.Reviews,
+	"customers": model.Customers, "remarks": model.Reviews, "details": model.Customers,
 }
 
 const backupResource = `{kind: backup, name: offsite, every: 2s, to: {s3: {bucket: shop}}}`

@@ -16,6 +16,9 @@ const startedViews = `
 ---
 {kind: view, name: orders, topic: order, with_state: true, columns: [buyer: state.by, notes, reminded]}
 ---
+{kind: view, name: details, topic: customer, types: [Registered], history: true, split: "[data.email, data.note]",
+  columns: {detail: {value: item, type: text}}}
+---
 {kind: view, name: remarks, topic: review, columns: {note: {value: data.note, type: text}}}`
 
 // startBuild starts a build's handlers, and for each node a process that only queries.
@@ -68,5 +71,6 @@ func (s *system) checkSharedTables() error {
 	return errors.Join(
 		s.checkQuery(readers, client.Query{SQL: "select key, buyer, notes, reminded from orders"}, s.orderRows()),
 		s.checkQuery(readers, client.Query{SQL: "select key, note from remarks"}, remarks),
+		s.checkQuery(readers, client.Query{SQL: "select key, detail from details_history"}, s.detailVersions()),
 	)
 }
