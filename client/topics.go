@@ -166,6 +166,15 @@ func (c *Client) ResumeRetention(ctx context.Context, name string) (resumed []st
 	return r.GetTopics(), err
 }
 
+// RecordImport records that topics are receiving events that happened elsewhere, so that reads of their past warn. Call
+// it before the first write, again before the response's ValidFor has passed, and with Finished after the last write.
+// Errors: CodeUnsupported from a server before 0.6.
+func (c *Client) RecordImport(ctx context.Context, q *gestav1.RecordImportRequest) (*gestav1.RecordImportResponse, error) {
+	return unary(ctx, c, idempotentCall, func(ctx context.Context, conn Conn) (*gestav1.RecordImportResponse, error) {
+		return gestav1.NewTopicsClient(conn).RecordImport(ctx, q)
+	})
+}
+
 // Topics yields the topics whose names begin with prefix, sorted by name. It stops after yielding an error.
 func (c *Client) Topics(ctx context.Context, prefix string) iter.Seq2[Topic, error] {
 	return func(yield func(Topic, error) bool) {

@@ -37,6 +37,8 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Topics_ListStreams_FullMethodName, permission: authz.Read, topic: "topic"},
 	{rpc: gestav1.Topics_Counts_FullMethodName, permission: authz.Read, topic: "topic", http: "GET /v1/topics/{topic}/counts"},
 	{rpc: gestav1.Topics_ListEventTypes_FullMethodName, permission: authz.Read, topic: "topic", http: "GET /v1/topics/{topic}/types"},
+	// The server checks Append for each topic.
+	{rpc: gestav1.Topics_RecordImport_FullMethodName, permission: authz.Discover},
 	{rpc: gestav1.Erasures_DeleteStream_FullMethodName, permission: authz.Erase, topic: "topic", http: "POST /v1/topics/{topic}/delete-stream"},
 	{rpc: gestav1.Erasures_DeleteTopic_FullMethodName, permission: authz.Admin, topic: "topic", http: "POST /v1/topics/{topic}/delete"},
 	{rpc: gestav1.Erasures_Erase_FullMethodName, permission: authz.Erase, topic: "topic", http: "POST /v1/topics/{topic}/erasures"},

@@ -75,7 +75,9 @@ func (o journalFixture) run(ctx context.Context, args ...string) outcome {
 
 // TestImportJournal imports a journal and compares it row by row with the server's log.
 func TestImportJournal(t *testing.T) {
-	o, addr := newJournalFixture(t), testServer(t)
+	o, n := newJournalFixture(t), newTestNode(t)
+	n.Start()
+	addr := n.Addr()
 	if err := o.Populate(t.Context(), 20, 30); err != nil {
 		t.Fatal(err)
 	}
@@ -104,6 +106,7 @@ func TestImportJournal(t *testing.T) {
 		t.Errorf("%+v", total)
 	}
 	o.compare(t, c, total.Events)
+	n.ExpectImportRecorded(chiefofstate.Topic)
 	if again := o.run(t.Context(), "import-journal", "--addr", addr); again.code != 0 || !strings.Contains(again.err,
 		"0 of them new") {
 		t.Errorf("a second time: %+v", again)

@@ -21,6 +21,7 @@ func (g *Gateway) Admin() *admin.Servers { return &g.admin }
 func (g *Gateway) registerAdminServers(o *Options) {
 	gestav1.RegisterTopicsServer(&g.admin, topicsServer{
 		topics: &g.topicManager, log: o.Log, auth: o.Authorizer, limits: o.Limits, clock: o.Clock, retention: o.Retention,
+		nodes: g.entityRouter.nodes,
 	})
 	gestav1.RegisterCursorsServer(&g.admin, cursorsServer{
 		cursors: o.Cursors, catalog: o.Topics, log: o.Log, admission: &g.admission, auth: o.Authorizer,

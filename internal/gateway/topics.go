@@ -30,6 +30,7 @@ type topicsServer struct {
 	auth      Authorizer
 	limits    *limits.Limits
 	clock     clock.Clock
+	nodes     Nodes                                                            // may be nil
 	retention func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep // see Options.Retention
 }
 

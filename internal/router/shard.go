@@ -165,6 +165,12 @@ func (s *Shard) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 	return o, digest, false, err
 }
 
+// RemoteLeader returns the replica ID of the shard's leader, if that is known to be another node.
+func (s *Shard) RemoteLeader() (leader uint64, isRemote bool) {
+	leader = s.r.o.Cluster.Leader(s.number)
+	return leader, leader != 0 && leader != s.r.o.Self
+}
+
 // Status returns this node's view of the shard.
 func (s *Shard) Status() *gestav1.ShardStatus { return s.r.o.Cluster.Status(s.number) }
 

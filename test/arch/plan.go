@@ -90,8 +90,9 @@ var plan = map[string][]string{
 	// authz makes access decisions, independently of rule storage and authentication.
 	"internal/authz": {},
 	// admin defines the admin API calls, independently of their servers and callers.
-	"internal/admin":       {"internal/authz", "internal/event"},
-	"internal/admin/audit": {"internal/admin", "internal/authz", "internal/event", "internal/resource"},
+	"internal/admin":            {"internal/authz", "internal/event"},
+	"internal/admin/importspan": {},
+	"internal/admin/audit":      {"internal/admin", "internal/authz", "internal/event", "internal/resource"},
 	// converts Protobuf messages to JSON; independent of events
 	"internal/schema": {"internal/filter/int64mark"},
 	// int64mark identifies the 64-bit integers in the JSON form of a Protobuf state.
@@ -132,7 +133,7 @@ var plan = map[string][]string{
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {"internal/schema/declared", "internal/entity/statebatch", "internal/entity/statediff", "internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/schema"},
+	"internal/gateway": {"internal/event/coverage", "internal/schema/declared", "internal/entity/statebatch", "internal/entity/statediff", "internal/authz", "internal/router", "internal/admin", "internal/admin/audit", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/schema"},
 
 	// healthadmin collects the problems of all members.
 	"internal/node/healthadmin": {"internal/admin"},
@@ -246,7 +247,7 @@ var plan = map[string][]string{
 
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {
-		"internal/compat/...", "internal/admin/audit", "internal/server/apidocs", "internal/schema", "internal/filter/jsonpath",
+		"internal/compat/...", "internal/admin/audit", "internal/admin/importspan", "internal/server/apidocs", "internal/schema", "internal/filter/jsonpath",
 		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/event/logscan", "internal/subscription", "internal/resource", "internal/connector/kafka", "internal/connector/mysql", "internal/base/redact"},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
@@ -323,16 +324,16 @@ var plan = map[string][]string{
 	// localcluster runs the binary and uses only its public interfaces.
 	"internal/cli/localcluster": {"client"},
 	"internal/cli/display":      {},
-	"internal/cli/command":      {"client", "internal/cli/display", "internal/auth/authn"},
+	"internal/cli/command":      {"internal/admin/importspan", "client", "internal/cli/display", "internal/auth/authn"},
 	"internal/cli/accesscmd":    {"client", "internal/cli/command", "internal/cli/display", "internal/resource"},
 	"internal/cli/backupcmd": {"client", "internal/cli/command", "internal/cli/display", "internal/backup", "internal/backup/objects", "internal/backup/objects/s3",
 		"internal/backup/repository", "internal/backup/restore", "internal/event", "internal/inspect", "internal/node", "internal/datadir", "internal/resource", "internal/base/redact"},
 	"internal/cli/benchcmd":    {".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"},
 	"internal/cli/clustercmd":  {"client", "internal/cli/command", "internal/cli/display", "internal/event/action"},
-	"internal/cli/compatcmd":   {"client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"},
+	"internal/cli/compatcmd":   {"internal/admin/importspan", "client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"},
 	"internal/cli/entitycmd":   {"internal/entity/statediff", "client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook", "internal/cli/candidate", "internal/entity", "internal/event", "internal/schema", "internal/schema/declared", "internal/schema/evolution", "internal/constraint", "internal/resource"},
 	"internal/cli/eventcmd":    {"client", "internal/cli/command", "internal/cli/display", "internal/cli/importcmd", "internal/resource"},
-	"internal/cli/importcmd":   {"client", "internal/cli/command", "internal/cli/display", "internal/cli/tabular", "internal/resource", "internal/schema"},
+	"internal/cli/importcmd":   {"internal/admin/importspan", "client", "internal/cli/command", "internal/cli/display", "internal/cli/tabular", "internal/resource", "internal/schema"},
 	"internal/cli/resourcecmd": {"client", "internal/cli/command", "internal/cli/display", "internal/authz", "internal/resource", "internal/schema", "internal/schema/registry"},
 	"internal/cli/sqlcmd":      {"client", "internal/cli/command", "internal/cli/display"},
 	"internal/cli/servecmd": {"client", "internal/cli/command", "internal/cli/display", "internal/cli/backupcmd", "internal/cli/clustercmd",
@@ -349,7 +350,7 @@ var plan = map[string][]string{
 		"internal/backup", "internal/backup/repository", "internal/backup/objects/memstore"},
 	"test/sim/simnet":    {}, // simulated network; independent of the nodes
 	"test/sim/whole":     {"test/sim", "test/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/base/vfs/crashfs"},
-	"test/testcluster":   {"client", "internal/node", "internal/cluster", "internal/cluster/meta", "internal/shard", "internal/seglog", "test/testkit"},
+	"test/testcluster":   {"internal/event", "internal/event/logscan", "internal/event/coverage", "client", "internal/node", "internal/cluster", "internal/cluster/meta", "internal/shard", "internal/seglog", "test/testkit"},
 	"test/sim/mutations": {},
 	"test/arch":          {},
 	"test/doctest":       {}, // documentation tests; use only public interfaces

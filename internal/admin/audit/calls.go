@@ -85,6 +85,8 @@ var exemptCalls = []string{
 	gestav1.Subscriptions_VerifySubscription_FullMethodName,
 	gestav1.Backups_VerifyBackup_FullMethodName,
 	gestav1.Access_CheckAccess_FullMethodName,
+	// A part of appending, which an import repeats every few seconds.
+	gestav1.Topics_RecordImport_FullMethodName,
 	// The progress of readers.
 	gestav1.Cursors_GetCursor_FullMethodName,
 	gestav1.Cursors_SetCursor_FullMethodName,

@@ -1,14 +1,18 @@
 package compatcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"iter"
+	"slices"
 	"strconv"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/admin/importspan"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
@@ -17,7 +21,11 @@ import (
 
 // entityLog is the destination of a Chief of State import. It implements journal.Log on the server's topic for Chief of
 // State entities.
-type entityLog struct{ server *client.Client }
+type entityLog struct {
+	server  *client.Client
+	span    *importspan.Recorder
+	spanErr error // also fails all later appends, which must not overtake the failed one
+}
 
 // Newest implements journal.Log.
 func (l *entityLog) Newest(ctx context.Context) (entity string, revision uint64, ours bool, err error) {
@@ -57,10 +65,17 @@ func (l *entityLog) Append(ctx context.Context, rows []*journal.Row) (wait func(
 		a.States = append(a.States, client.EntityState{Type: state.Type, ContentType: state.ContentType,
 			Data: state.Data})
 	}
+	earliest := slices.MinFunc(a.Events, func(x, y client.Event) int { return x.Time.Compare(y.Time) }).Time
+	if l.spanErr == nil {
+		l.spanErr = l.span.BeforeWrite(ctx, earliest)
+	}
+	if l.spanErr != nil {
+		return func() error { return l.spanErr }
+	}
 	sent := l.server.Start(ctx, []client.Append{a})
 	return func() error {
 		_, err := sent.Wait(ctx)
-		return err
+		return cmp.Or(err, l.span.AfterWrite(ctx, earliest, command.ImportOutcome(err)))
 	}
 }
 

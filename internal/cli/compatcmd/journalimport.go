@@ -93,7 +93,8 @@ func (c *ImportJournalCmd) Run(a *command.App) error {
 	case err != nil:
 		return command.WithHint(err, "if these sessions belong to another program, add --is-stopped")
 	}
-	i := &journalImport{app: a, from: from, server: server, to: &entityLog{server: server}, command: c}
+	to := &entityLog{server: server, span: command.NewImportRecorder(server, chiefofstate.Topic)}
+	i := &journalImport{app: a, from: from, server: server, to: to, command: c}
 	i.total.DryRun = c.DryRun
 	i.progress = command.StartProgress(a.Env, "checking", "events")
 	err = i.run(settings)
@@ -183,7 +184,9 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	if err := i.mark(ctx, journal.TypeImportBegan); err != nil {
 		return err
 	}
-	if i.total.New, err = next.Import(ctx, i.step("importing")); err != nil {
+	i.total.New, err = next.Import(ctx, i.step("importing"))
+	i.to.span.Close(ctx)
+	if err != nil {
 		return err
 	}
 	if err := i.compare(ctx, plan); err != nil {

@@ -1,7 +1,6 @@
 package importcmd
 
 import (
-	"context"
 	"io"
 	"time"
 
@@ -67,7 +66,7 @@ func Events(a *command.App, server *client.Client, topic, name string, r io.Read
 	if err != nil {
 		return Totals{}, err
 	}
-	return (&importer{app: a, server: server, source: from, topic: topic, key: key, silent: true}).run()
+	return (&importer{app: a, server: server, source: from, topic: topic, key: key}).run()
 }
 
 // Run executes the command.
@@ -100,9 +99,12 @@ func (c *ImportCmd) Run(a *command.App) error {
 	}
 	defer server.Close()
 	m.server = server
-	if m.hadEvents, err = hasEvents(a.Ctx, server, c.Topic); err != nil {
+	topic, err := server.Topic(a.Ctx, c.Topic)
+	m.createsTopic = client.CodeOf(err) == client.CodeNotFound
+	if err != nil && !m.createsTopic {
 		return err
 	}
+	m.hadEvents = topic.Events > 0
 	if err := c.checkDefaultKey(m); err != nil {
 		return err
 	}
@@ -190,15 +192,6 @@ func (c *ImportCmd) checkDefaultKey(m *importer) error {
 	}
 	m.app.Note("warning: without --key-from, all events get the empty key; pass --key-from data.FIELD or --key-from none")
 	return nil
-}
-
-// hasEvents reports whether a topic exists and is not empty.
-func hasEvents(ctx context.Context, server *client.Client, topic string) (bool, error) {
-	t, err := server.Topic(ctx, topic)
-	if client.CodeOf(err) == client.CodeNotFound {
-		return false, nil
-	}
-	return t.Events > 0, err
 }
 
 // noteImported prints the summary of an import.

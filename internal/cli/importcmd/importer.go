@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/admin/importspan"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/longlock"
@@ -36,10 +37,11 @@ type importer struct {
 	skip           bool     // continue after an invalid line
 	noCreate       bool
 	hadEvents      bool // the topic had events, possibly outside the deduplication window
-	silent         bool // do not report created topics
+	createsTopic   bool // the topic did not exist, and its creation is still to be reported; used by collect
 
 	defaultLimits   limits.Limits // a server's default limits
 	progress        *command.Progress
+	span            *importspan.Recorder
 	window          *window
 	ahead           chan parsedLine
 	streams         *streamCache // existing events of short streams
@@ -54,7 +56,8 @@ type importer struct {
 	halt            context.CancelCauseFunc
 	inFlightCtx     context.Context // outlives ctx, so that in-flight appends can complete
 
-	awaitingLookup atomic.Bool // feed is waiting for the lookup of the next event
+	awaitingLookup atomic.Bool  // feed is waiting for the lookup of the next event
+	recording      atomic.Int32 // the calls of span that are in progress
 
 	mu    sync.Mutex
 	total Totals
@@ -67,8 +70,9 @@ type sentLine struct {
 	revision  uint64 // the revision that the event should get, or 0
 	noSubject bool
 	key       string
-	erasure   bool   // the event is the tombstone of an erasure, and its stream may have earlier events
-	known     string // the event's ID if the lookup found it
+	erasure   bool      // the event is the tombstone of an erasure, and its stream may have earlier events
+	known     string    // the event's ID if the lookup found it
+	time      time.Time // the event's original time
 	pending   *client.Pending
 }
 
@@ -106,6 +110,9 @@ func (im *importer) run() (Totals, error) {
 	im.streams = newStreamCache(im.server, im.topic)
 	im.counts = newTally(tallyMemory)
 	defer im.counts.close()
+	im.span = command.NewImportRecorder(im.server, im.topic)
+	im.span.NoCreate = im.noCreate
+	defer im.span.Close(im.app.Ctx)
 	im.ctx, im.halt = context.WithCancelCause(im.app.Ctx)
 	defer im.halt(nil)
 	var cancel context.CancelFunc
@@ -133,8 +140,8 @@ func (im *importer) run() (Totals, error) {
 // stallNoticeDelay is how long the server must be unresponsive before the user is notified.
 const stallNoticeDelay = 3 * time.Second
 
-// watchStalls prints one notice per outage while the import is blocked on a lookup. The client itself reports blocked
-// appends.
+// watchStalls prints one notice per outage while the import is blocked on a lookup or on its span. The client itself
+// reports blocked appends.
 func (im *importer) watchStalls() {
 	tick := time.NewTicker(stallNoticeDelay / 4)
 	defer tick.Stop()
@@ -148,7 +155,7 @@ func (im *importer) watchStalls() {
 		im.mu.Lock()
 		done := im.total.New + im.total.Known + im.total.Skipped
 		im.mu.Unlock()
-		switch waits := im.awaitingLookup.Load() && !im.window.busy(); {
+		switch waits := im.awaitingLookup.Load() && !im.window.busy() || im.recording.Load() > 0; {
 		case !waits || done != last:
 			since, notified, last = time.Now(), false, done
 		case !notified && time.Since(since) >= stallNoticeDelay:
@@ -280,11 +287,12 @@ func (im *importer) send(l *parsedLine) error {
 	}
 	im.sending.Lock()
 	defer im.sending.Unlock()
-	if err := im.ctx.Err(); err != nil {
+	if err := im.prepareWrite(l, known); err != nil {
 		im.window.release()
 		return err
 	}
 	line := sentLine{number: l.number, fraction: l.fraction, revision: l.revision, noSubject: l.noSubject}
+	line.time = l.event.Time
 	if known {
 		line.known = l.event.ID
 	}
@@ -293,6 +301,28 @@ func (im *importer) send(l *parsedLine) error {
 	line.pending = im.start(l, expect, options)
 	im.sent <- line
 	return nil
+}
+
+// prepareWrite returns an error if the import has stopped. Otherwise, it makes the import's span cover a new event.
+func (im *importer) prepareWrite(l *parsedLine, known bool) error {
+	if err := im.ctx.Err(); err != nil || known {
+		return err
+	}
+	im.recording.Add(1)
+	defer im.recording.Add(-1)
+	if err := im.span.BeforeWrite(im.ctx, l.event.Time); err != nil {
+		return fmt.Errorf("line %d of %s: %w", l.number, im.source.name, err)
+	}
+	return nil
+}
+
+// completeWrite reports the result of a new event's append to the import's span.
+func (im *importer) completeWrite(line sentLine, result error) {
+	im.recording.Add(1)
+	defer im.recording.Add(-1)
+	if err := im.span.AfterWrite(im.inFlightCtx, line.time, command.ImportOutcome(result)); err != nil {
+		im.halt(err)
+	}
 }
 
 // options returns the options for one append. recreate allows it to append to a deleted stream.
@@ -343,6 +373,9 @@ func (im *importer) collectRest() {
 func (im *importer) outcome(line sentLine) {
 	defer im.window.release()
 	result, err := line.pending.Wait(im.inFlightCtx)
+	if line.known == "" {
+		im.completeWrite(line, err)
+	}
 	if err != nil {
 		if client.CodeOf(err) == client.CodeConflict && line.known != "" {
 			err = contentMismatchError(line.known)
@@ -354,10 +387,9 @@ func (im *importer) outcome(line sentLine) {
 		im.handleRejection(line.number, err)
 		return
 	}
-	if !im.silent {
-		for _, topic := range result.CreatedTopics {
-			im.app.NoteAbove(im.progress, "created topic %s", topic)
-		}
+	if im.createsTopic {
+		im.createsTopic = false
+		im.app.NoteAbove(im.progress, "created topic %s", im.topic)
 	}
 	if line.erasure && len(result.Streams) > 0 {
 		im.warnIfNotErased(line, result.Streams[0].FirstRevision)

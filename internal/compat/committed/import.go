@@ -148,9 +148,11 @@ func importCommits(r *request) (any, error) {
 		reason := cmp.Or(status.Obstacle, "it has imported other commits")
 		return nil, newProblem(http.StatusConflict, "import_conflict", "the server cannot import the batch, because %s", reason)
 	}
+	span := r.newImportSpan(typesOf(c, pending))
+	defer span.Close(r.ctx)
 	for _, commit := range pending {
 		progress = progress.With(commit)
-		err := r.importCommit(c, commit, progress)
+		err := span.write(r.ctx, func() error { return r.importCommit(c, commit, progress) })
 		if isConcurrentChange(err) {
 			return nil, errs.New(errs.Busy, "an earlier request is still importing; retry")
 		}

@@ -216,6 +216,7 @@ func TestInterruptionAtEveryStep(t *testing.T) {
 			if (err != nil) != interrupted {
 				t.Fatalf("step %d: got %v", step, err)
 			}
+			f.node.ExpectImportRecorded("fee", "note")
 			if interrupted { // a killed process does not save its state
 				_ = os.Remove(filepath.Join(f.WorkDir, stateFile))
 				must(t, os.CopyFS(f.WorkDir, os.DirFS(atKill)))
@@ -253,6 +254,7 @@ func TestLostResponsesAndCrashOfTarget(t *testing.T) {
 			if q.Method == http.MethodPost && q.URL.Path == "/v1/import" {
 				f.node.Crash()
 				f.node.Start()
+				f.node.ExpectImportRecorded("fee", "note")
 			}
 			return os.ErrDeadlineExceeded
 		}))
