@@ -110,7 +110,8 @@ var plan = map[string][]string{
 	"internal/filter/jsonpath": {},
 	"internal/filter":          {"internal/filter/int64mark"}, // evaluates event filters; independent of the log
 
-	"internal/view/sqlite": {}, // SQLite connections for views and queries
+	"internal/view/pages":  {},                      // checksums and clears the pages of the views
+	"internal/view/sqlite": {"internal/view/pages"}, // SQLite connections for views and queries
 
 	// An object store holds a backup. The binary passes the S3 store to the node.
 	"internal/backup/objects":             {},
@@ -215,7 +216,7 @@ var plan = map[string][]string{
 	// view maintains the tables of views. The node links only the feed; viewnode adds the rest, which links SQLite.
 	"internal/view/feed": {"internal/event"},
 	"internal/view": {"internal/entity/statebatch", "internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource",
-		"internal/retention", "internal/router"},
+		"internal/retention", "internal/router", "internal/view/pages"},
 	"internal/apply/viewuse": {"internal/resource"}, // records the use of started views, and deletes unused ones
 	"internal/view/typing":   {"internal/view/sqlite"},
 	"internal/view/query":    {"internal/retention", "internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"},
@@ -327,7 +328,7 @@ var plan = map[string][]string{
 	"internal/cli/command":      {"internal/admin/importspan", "client", "internal/cli/display", "internal/auth/authn"},
 	"internal/cli/accesscmd":    {"client", "internal/cli/command", "internal/cli/display", "internal/resource"},
 	"internal/cli/backupcmd": {"client", "internal/cli/command", "internal/cli/display", "internal/backup", "internal/backup/objects", "internal/backup/objects/s3",
-		"internal/backup/repository", "internal/backup/restore", "internal/event", "internal/inspect", "internal/node", "internal/datadir", "internal/resource", "internal/base/redact"},
+		"internal/backup/repository", "internal/backup/restore", "internal/event", "internal/inspect", "internal/node", "internal/datadir", "internal/resource", "internal/base/redact", "internal/view/pages"},
 	"internal/cli/benchcmd":    {".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"},
 	"internal/cli/clustercmd":  {"client", "internal/cli/command", "internal/cli/display", "internal/event/action"},
 	"internal/cli/compatcmd":   {"internal/admin/importspan", "client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"},
