@@ -136,6 +136,7 @@ const (
 	ViewStopped Code = "view_stopped"
 	ViewStalled Code = "view_stalled"
 	ViewWarning Code = "view_warning"
+	ViewCorrupt Code = "view_corrupt"
 )
 
 const freeSpaceRemedy = "enlarge the volume or free space on it; never delete files in the data directory; " +
@@ -217,6 +218,7 @@ var catalog = map[Code]Definition{
 	UniqueViolated: warning("unique", "change, delete or erase the entities that gesta unique describe SUBJECT lists"),
 	UniqueStalled:  failure("unique", "start a handler, or correct the constraint or the entities; see gesta unique describe SUBJECT"),
 
+	ViewCorrupt: advice(1, "node", "check the disk of node SUBJECT; gesta views list shows the progress of the rebuild"),
 	ViewStopped: failure("view", "correct the view's definition and apply it again"),
 	ViewStalled: failure("view", "correct the cause; the view resumes automatically"),
 	ViewWarning: warning("view", "correct the view's definition or the data; see gesta views describe SUBJECT"),

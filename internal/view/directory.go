@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/gesta-db/gesta/internal/health"
+	"github.com/gesta-db/gesta/internal/view/pages"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -20,6 +22,8 @@ type directory struct {
 	o *Options
 	// clean is set while the directory is known to contain no files other than the open one.
 	clean atomic.Bool
+	// corruption describes the last file that was corrupt.
+	corruption atomic.Pointer[health.Problem]
 }
 
 // open opens a database, or creates it if create is set.
@@ -28,7 +32,7 @@ func (d *directory) open(ctx context.Context, path string, create bool) (f *file
 	if err != nil {
 		return nil, err
 	}
-	f = &file{path: path, conn: conn, statements: map[string]*sqlite.Stmt{}}
+	f = &file{path: path, conn: conn, pages: conn.Pages(), statements: map[string]*sqlite.Stmt{}}
 	identity := fmt.Sprint(format, " ", d.o.Cluster())
 	if err = conn.Exec(settings); err == nil && create {
 		err = f.transact(func() error {
@@ -51,6 +55,9 @@ func (d *directory) open(ctx context.Context, path string, create bool) (f *file
 	}
 	if err == nil {
 		f.info, err = os.Stat(path)
+	}
+	if err == nil {
+		f.raw.File, err = os.OpenFile(path, os.O_RDWR, 0)
 	}
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
@@ -93,7 +100,7 @@ func (d *directory) openExisting(ctx context.Context) (*file, []*table) {
 			}
 			f.close()
 		}
-		d.o.Logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", path, "error", err)
+		d.reportUnusable(path, err)
 	}
 	return nil, nil
 }
@@ -109,7 +116,8 @@ func (d *directory) removeStrays(open *file) error {
 	}
 	for _, e := range entries {
 		path := filepath.Join(d.o.Dir, e.Name())
-		if !e.IsDir() && (open == nil || !strings.HasPrefix(path, open.path)) {
+		isOpen := open != nil && (strings.HasPrefix(path, open.path) || path == pages.SumsPath(open.path))
+		if !e.IsDir() && !isOpen {
 			err = errors.Join(err, os.Remove(path))
 		}
 	}
@@ -132,9 +140,12 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 		t.progress.Corrected = false
 		t.progress.Int64Text = false
 		t.progress.ZoneNames = false
+		t.progress.Base = nil
+		t.progress.Cleared = nil
 		err = json.Unmarshal(row.Column(2).Bytes(), &t.progress)
 		t.inferVersions()
 		t.loadInt64Columns()
+		t.loadCounts()
 		return err
 	})
 	if err != nil {

@@ -2,13 +2,16 @@ package view
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"sync"
 	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/view/pages"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -20,7 +23,7 @@ const (
 	checkpointBytes = 16 << 20
 
 	// With synchronous = normal, only checkpoints sync. A power failure can lose commits, but their positions are lost
-	// with them. See wipe.go for secure_delete and max_page_count.
+	// with them. See wipe.go for secure_delete, and package pages for page_size and max_page_count.
 	settings = `pragma page_size = 4096; pragma journal_mode = wal; pragma synchronous = normal; pragma secure_delete = on;
 		pragma max_page_count = 33554431; pragma wal_autocheckpoint = 0; pragma journal_size_limit = 8388608;
 		pragma cache_size = -32768`
@@ -36,10 +39,11 @@ func isUnusable(err error) bool {
 
 // file is the open database, with the goroutines that write to it.
 type file struct {
-	path string
-	info fs.FileInfo
-	// raw is opened by releaseSpace. It outlives the connection, because closing it releases SQLite's locks.
-	raw *os.File
+	path  string
+	info  fs.FileInfo
+	pages *pages.Layer
+	// raw outlives the connection, because closing it releases SQLite's locks.
+	raw rawFile
 	// spawn runs a goroutine until the file is closed.
 	spawn   func(func(context.Context))
 	cancel  context.CancelFunc
@@ -49,6 +53,11 @@ type file struct {
 	// tables whose data may. tableSet.mu guards both.
 	residue bool
 	dropped []retention.ViewProgress
+	// discarding is set while a hidden table that receives no deletions is being emptied. No wipe completes meanwhile.
+	// tableSet.mu guards it.
+	discarding bool
+	// erasureWaits is set while the receipt of an erasure waits for a wipe.
+	erasureWaits atomic.Bool
 	// savedWipe is the record of the last wipe. Once the file is installed, only the wiper uses it.
 	savedWipe []wipedLane
 	// upgrading is set until the first attempt to replace the full-text indexes of an earlier release has ended. tableSet.mu
@@ -67,13 +76,14 @@ func (f *file) close() {
 	f.cancel()
 	f.running.Wait()
 	_ = f.conn.Close() // the file is either about to be deleted, or recovered when it is opened
-	if f.raw != nil {
-		_ = f.raw.Close() // nothing was written
-	}
+	_ = f.raw.Close()  // what matters has been synced
 }
 
 // check returns the reason why the file must be replaced, or nil.
 func (f *file) check() error {
+	if err := f.pages.Corruption(); err != nil {
+		return fmt.Errorf("%w: %w", sqlite.ErrCorrupt, err)
+	}
 	if damage := f.damage.Load(); damage != nil {
 		return *damage
 	}
@@ -103,14 +113,33 @@ func (f *file) transact(write, commit func() error) (err error) {
 		return err
 	}
 	if f.logBytes() > checkpointBytes {
-		if err := f.exec("pragma wal_checkpoint(passive)"); isUnusable(err) { // after other errors, the next commit retries
-			f.damage.Store(&err)
-		}
+		f.checkpoint()
 	}
 	return nil
 }
 
 func (f *file) commit() error { return f.exec("commit") }
+
+// checkpoint copies the part of the write-ahead log that no reader prevents. The caller holds f.mu.
+func (f *file) checkpoint() {
+	if err := f.exec("pragma wal_checkpoint(passive)"); isUnusable(err) { // after other errors, the next commit retries
+		f.damage.Store(&err)
+	}
+}
+
+// setProgress changes one field of a table's stored progress. The caller holds f.mu.
+func (f *file) setProgress(t *table, field string, value any) error {
+	encoded, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	const sql = `update "@tables" set progress = json_set(progress, ?, json(?)) where id = ?`
+	return f.exec(sql, "$."+field, string(encoded), t.id)
+}
+
+// pinnedLogBytes returns the size of the commits that no checkpoint has copied. Above checkpointBytes, the cause is a
+// reader.
+func (f *file) pinnedLogBytes() int64 { return f.pages.UncopiedBytes() }
 
 // logBytes returns the size of the write-ahead log.
 func (f *file) logBytes() int64 {

@@ -417,9 +417,21 @@ func (o *oracle) check(m *member) {
 				if checked && !slices.Equal(got[name], want[name]) {
 					o.t.Fatalf("view %s on %s:\n got %q\nwant %q", name, m.Name, got[name], want[name])
 				}
+				if checked {
+					o.checkRowCount(m, name)
+				}
 			}
 		}
 	}
+}
+
+// checkRowCount compares the rows of a view with the number in its status. Retention may change both meanwhile.
+func (o *oracle) checkRowCount(m *member, name string) {
+	o.Await("the status has the number of rows in "+name, func() bool {
+		rows, _, _ := m.query(o.t.Context(), view.Request{Views: []string{name}, Stale: true}, "select 1 from "+name)
+		all, _, _ := o.db.Views(o.t.Context(), name)
+		return slices.ContainsFunc(all, func(s client.ViewStatus) bool { return s.Node == m.Name && s.Rows == uint64(len(rows)) })
+	})
 }
 
 type modelRow struct {

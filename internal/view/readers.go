@@ -1,8 +1,13 @@
 package view
 
-import "sync"
+import (
+	"context"
+	"sync"
 
-// readers holds the open read transactions, so that they can be ended when they delay a wipe or the file is closed.
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// readers holds the open read transactions, so that they can be ended when they delay an erasure or the file is closed.
 type readers struct {
 	mu   sync.Mutex
 	open map[*reader]struct{}
@@ -21,6 +26,22 @@ func (rs *readers) remove(r *reader) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	delete(rs.open, r)
+}
+
+// read calls visit with a new connection to a file. It can be interrupted like a query.
+func (rs *readers) read(ctx context.Context, f *file, visit func(*sqlite.Conn) error) error {
+	conn, err := sqlite.OpenReadOnly(f.path)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	conn.InterruptOn(ctx.Done())
+	r := &reader{interrupt: cancel}
+	rs.add(r)
+	defer rs.remove(r)
+	return visit(conn)
 }
 
 func (rs *readers) interrupt(cause error) {

@@ -101,7 +101,7 @@ func (r *reconciler) reconcile(ctx context.Context, views []resource.Resource) e
 		r.closeFile(errReplaced)
 	} else if f != nil {
 		if cause := f.check(); cause != nil {
-			r.o.Logger.Warn("cannot use the file of the views; rebuilding them from the log", "file", f.path, "error", cause)
+			r.dir.reportUnusable(f.path, cause)
 			r.closeFile(errReplaced)
 		}
 	}
@@ -217,7 +217,8 @@ func (r *reconciler) install(f *file, tables []*table) {
 		r.tables.replace(f, tables)
 		r.scheduler.startNewTables()
 	})
-	f.spawn(wiper{logger: r.o.Logger, tables: r.tables, readers: r.readers, file: f}.run)
+	f.spawn(func(ctx context.Context) { f.adoptPages(ctx, r.o.Logger) })
+	f.spawn((&wiper{o: r.o, tables: r.tables, readers: r.readers, file: f}).run)
 	f.spawn(analyzer{logger: r.o.Logger, tables: r.tables, readers: r.readers, file: f}.run)
 	f.spawn(searchUpgrade{o: r.o, tables: r.tables, file: f, loaded: tables}.run)
 	f.spawn(r.prober.run)

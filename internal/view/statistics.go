@@ -70,37 +70,51 @@ func (t *Table) Nulls(column int) Nulls {
 	return SomeNulls
 }
 
-// tableCounts is the result of counting a table. The field nulls is parallel to its columns.
+// tableCounts is the result of counting a table.
 type tableCounts struct {
-	indexCounts
-	nulls []Nulls
+	Indexes indexCounts `json:"indexes"`
+	Nulls   []Nulls     `json:"nulls"` // parallel to the columns
+	// Writes is the value of progress.Growth.Writes when the count began.
+	Writes int64 `json:"writes"`
+}
+
+// loadCounts restores the counts of an earlier run, unless the indexes have changed since.
+func (t *table) loadCounts() {
+	counts := t.progress.Counts
+	indexes := t.indexes(ofRows, t.def.Spec.Indexes)
+	if t.history {
+		indexes = append(indexes, t.indexes(ofHistory, t.def.Spec.Indexes)...)
+	}
+	isUncounted := func(x index) bool { return counts.Indexes[unquote(x.name)] == nil }
+	if len(counts.Nulls) == len(t.plan.columns) && !slices.ContainsFunc(indexes, isUncounted) {
+		t.statistics.counted = counts
+	}
 }
 
 // statistics is the state of a table's counts. file.mu guards all fields but published.
 type statistics struct {
-	counted     tableCounts // zero if the table has not been counted since it was opened or altered
+	counted     tableCounts // zero if the table has not been counted since it was created or altered
 	saved       tableCounts
 	published   atomic.Pointer[[]Nulls] // the nulls that were last saved
-	written     int64                   // the rows that have changed since the last count
-	seen        int64                   // written at the previous check
+	seen        int64                   // progress.Growth.Writes at the previous check
 	alterations int
 }
 
-func (s *statistics) isCounted() bool { return s.counted.indexCounts != nil }
+func (s *statistics) isCounted() bool { return s.counted.Indexes != nil }
 
 // hasChanged reports whether the counts must be saved.
 func (s *statistics) hasChanged() bool {
-	return s.isCounted() && !(s.counted.resembles(s.saved.indexCounts) && slices.Equal(s.counted.nulls, s.saved.nulls))
+	return s.isCounted() && !(s.counted.Indexes.resembles(s.saved.Indexes) && slices.Equal(s.counted.Nulls, s.saved.Nulls))
 }
 
 // isDue reports whether the table must be counted: after writes to half of its rows, or to a tenth once they pause. The
 // cost of counting is thus proportional to that of the writes.
-func (s *statistics) isDue() bool {
-	threshold := s.counted.rows() / 2
-	if s.written == s.seen {
-		threshold = s.counted.rows() / 10
+func (s *statistics) isDue(writes int64) bool {
+	threshold := s.counted.Indexes.rows() / 2
+	if writes == s.seen {
+		threshold = s.counted.Indexes.rows() / 10
 	}
-	return !s.isCounted() || s.written > max(threshold, minPlannedRows/10)
+	return !s.isCounted() || writes-s.counted.Writes > max(threshold, minPlannedRows/10)
 }
 
 // analyzer keeps the planner's statistics of one file up to date. Its state is in table.statistics.
@@ -135,43 +149,51 @@ func (a analyzer) countIfDue(ctx context.Context, t *table) error {
 	f := a.file
 	f.mu.Lock()
 	stats := t.statistics
-	due := !t.dropped && stats.isDue()
-	written := stats.written
-	stats.seen = written
+	var writes int64
+	a.tables.inspect(func() { writes = t.progress.Growth.Writes })
+	due := !t.dropped && stats.isDue(writes)
+	stats.seen = writes
 	alterations := stats.alterations
 	def := t.def
 	f.mu.Unlock()
 	if !due {
 		return nil
 	}
-	counts, err := a.countTable(ctx, t, &def)
+	var counts tableCounts
+	var base *size
+	err := a.readers.read(ctx, f, func(conn *sqlite.Conn) (err error) {
+		if counts, err = t.count(conn, &def); err == nil {
+			base, err = t.measureBase(conn, &def)
+		}
+		return err
+	})
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if t.dropped || stats.alterations != alterations { // the name or the indexes have changed meanwhile
 		return nil
 	}
+	if err != nil {
+		return err
+	}
+	counts.Writes = writes
 	stats.counted = counts
-	stats.written -= written
-	return err
+	a.tables.update(func() {
+		t.progress.Counts = counts
+		t.progress.Base = base
+	})
+	return f.transact(func() error {
+		if err := f.setProgress(t, "base", base); err != nil {
+			return err
+		}
+		return f.setProgress(t, "counts", counts)
+	}, f.commit)
 }
 
-// countTable counts a table and its history under a definition. Like a query, it is ended if it delays an erasure.
-func (a analyzer) countTable(ctx context.Context, t *table, d *definition) (tableCounts, error) {
-	conn, err := sqlite.OpenReadOnly(a.file.path)
-	if err != nil {
-		return tableCounts{}, err
-	}
-	defer conn.Close()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	conn.InterruptOn(ctx.Done())
-	counting := &reader{interrupt: cancel}
-	a.readers.add(counting)
-	defer a.readers.remove(counting)
-
+// count counts a table and its history under a definition.
+func (t *table) count(conn *sqlite.Conn, d *definition) (tableCounts, error) {
 	name, _ := t.names(d)
 	indexes := indexCounts{}
-	err = indexes.count(conn, name, t.indexes(ofRows, d.Spec.Indexes))
+	err := indexes.count(conn, name, t.indexes(ofRows, d.Spec.Indexes))
 	if err == nil && t.history {
 		err = indexes.count(conn, t.historyName(d), t.indexes(ofHistory, d.Spec.Indexes))
 	}
@@ -182,7 +204,7 @@ func (a analyzer) countTable(ctx context.Context, t *table, d *definition) (tabl
 	if err != nil {
 		return tableCounts{}, err
 	}
-	return tableCounts{indexes, nulls}, nil
+	return tableCounts{Indexes: indexes, Nulls: nulls}, nil
 }
 
 func countNulls(conn *sqlite.Conn, table string, columns []Column) ([]Nulls, error) {
@@ -268,12 +290,12 @@ func (a analyzer) save(tables []*table) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	changed := slices.DeleteFunc(tables, func(t *table) bool { return t.dropped || !t.statistics.hasChanged() })
-	isLarge := func(t *table) bool { return t.statistics.counted.rows() >= minPlannedRows }
+	isLarge := func(t *table) bool { return t.statistics.counted.Indexes.rows() >= minPlannedRows }
 	if len(changed) == 0 || (!f.hasStatistics && !slices.ContainsFunc(changed, isLarge)) {
 		return nil
 	}
 	for _, t := range changed { // before the new catalog, which recompiles the statements
-		nulls := t.statistics.counted.nulls
+		nulls := t.statistics.counted.Nulls
 		t.statistics.published.Store(&nulls)
 	}
 	err := a.tables.transact(f, func() error { return f.writeStatistics(changed) }, a.tables.renewCatalog)
@@ -298,7 +320,7 @@ func (f *file) writeStatistics(tables []*table) error {
 		if err != nil {
 			return err
 		}
-		for index, counts := range t.statistics.counted.indexCounts {
+		for index, counts := range t.statistics.counted.Indexes {
 			list := strings.Trim(fmt.Sprint(counts), "[]")
 			err := f.exec("insert into sqlite_stat1 select tbl_name, name, ? from sqlite_schema where name = ?", list, index)
 			if err != nil {

@@ -9,13 +9,11 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // The values of ViewStatus.State.
@@ -110,15 +108,16 @@ func (t *table) warnings() (all []Warning) {
 
 // reporter describes the views for the health registry and the Views service.
 type reporter struct {
-	o      *Options
-	tables *tableSet
+	o       *Options
+	tables  *tableSet
+	readers *readers
 
 	problems atomic.Pointer[[]health.Problem]
 	writing  *health.Progress // a runner writes to the file, or waits to
 }
 
-func newReporter(o *Options, tables *tableSet) *reporter {
-	r := &reporter{o: o, tables: tables, writing: o.Health.NewProgress()}
+func newReporter(o *Options, tables *tableSet, readers *readers) *reporter {
+	r := &reporter{o: o, tables: tables, readers: readers, writing: o.Health.NewProgress()}
 	r.problems.Store(new([]health.Problem))
 	return r
 }
@@ -285,54 +284,4 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource) *gestav1
 		m.Position = reached.String()
 	}
 	return m
-}
-
-// usage is the measured size of a table.
-type usage struct {
-	rows, bytes, errors uint64
-	errorKeys           []string
-	changes             uint64    // table.changes at the time
-	expires             time.Time // it is reused until then, even if the table changes
-}
-
-// measure returns the size of a table. That takes a scan, so it reuses an earlier result for ten times the duration of the
-// scan, and also if the table cannot be read.
-func (r *reporter) measure(ctx context.Context, t *table) usage {
-	var last, u usage
-	var name, history, path string
-	r.tables.inspect(func() {
-		if last, u.changes = t.usage, t.changes; r.tables.file != nil && slices.Contains(r.tables.all, t) {
-			name, path = t.def.Name, r.tables.file.path
-			history = unquote(t.historyName(&t.def))
-		}
-	})
-	if path == "" || !last.expires.IsZero() && (last.changes == u.changes || time.Now().Before(last.expires)) {
-		return last
-	}
-	conn, err := sqlite.Open(path)
-	if err != nil {
-		return last
-	}
-	defer conn.Close()
-	conn.InterruptOn(ctx.Done())
-	began := time.Now()
-	err = conn.Query(fmt.Sprintf(`select (select count(*) from %[1]s), (select count(*) from %[1]s where _error is not null),
-		(select sum((select pgsize from dbstat where name = o.name and aggregate = true)) from sqlite_schema o
-			where tbl_name in (?1, ?2) or tbl_name in (?1 || '_search_data', ?1 || '_search_idx', ?1 || '_search_content', ?1 || '_search_docsize')
-				or tbl_name glob '@%[2]d *')`, sqlite.Quote(name), t.id), func(row *sqlite.Stmt) error {
-		u.rows, u.errors, u.bytes = uint64(row.Column(0).Int()), uint64(row.Column(1).Int()), uint64(row.Column(2).Int())
-		return nil
-	}, name, history)
-	if err == nil && u.errors > 0 {
-		u.errorKeys, err = readErrorKeys(conn, name)
-	}
-	if err != nil {
-		return last
-	}
-	if took := time.Since(began); took > 100*time.Millisecond {
-		began = began.Add(10 * took)
-	}
-	u.expires = began
-	r.tables.update(func() { t.usage = u })
-	return u
 }

@@ -103,13 +103,15 @@ func Open(o Options) *Store {
 	s.refresher = &refresher{meta: o.Meta, wake: make(chan struct{}, 1), stopped: s.stopped}
 	s.comparer = &comparer{o: s.o, tables: s.tables, refresher: s.refresher}
 	s.prober = &prober{feed: o.Feed, tables: s.tables, refresher: s.refresher}
-	s.reporter = newReporter(s.o, s.tables)
+	s.reporter = newReporter(s.o, s.tables, s.readers)
 	s.reconciler = &reconciler{
 		o: s.o, tables: s.tables, dir: s.dir, readers: s.readers, waiters: s.waiters,
 		comparer: s.comparer, prober: s.prober, reporter: s.reporter, wake: make(chan struct{}, 1),
 	}
 	s.reconciler.resume(ctx) // at once, because stale queries must not wait for a quorum
-	unregister := o.Health.Register(s.reporter.healthCheck)
+	unregister := o.Health.Register(func() []health.Problem {
+		return append(s.reporter.healthCheck(), s.dir.healthCheck()...)
+	})
 	go func() {
 		defer close(s.stopped)
 		defer unregister()

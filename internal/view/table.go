@@ -61,6 +61,8 @@ type lane struct {
 	end    uint64 // the shard's last offset when the build last advanced
 	cause  error  // why the last attempt to advance failed
 	wiped  uint64 // the file contains nothing that the removals up to this one have removed
+	// cleared is like wiped, for the records of the full-text index.
+	cleared uint64
 	// started is set once the table may have data from the shard.
 	started bool
 	// history is that of the log to which wiped refers.
@@ -134,6 +136,16 @@ type progress struct {
 	Int64Columns []string `json:"int64_columns,omitempty"`
 	// StateTextColumns names the columns that may receive such integers, and have held text.
 	StateTextColumns []string `json:"state_text_columns,omitempty"`
+	// The size of the table is Base plus Growth. An earlier release drops these and the following fields when it
+	// writes the table, so they are never outdated. Base is then nil until the table has been measured.
+	Base   *size  `json:"base,omitempty"`
+	Growth growth `json:"growth,omitzero"`
+	// Counts has the analyzer's last result.
+	Counts tableCounts `json:"counts,omitzero"`
+	// Removals counts the transactions that have deleted removed data. Cleared is its value when the last complete pass
+	// of clearSearch began, or nil if that is unknown.
+	Removals int64  `json:"removals,omitempty"`
+	Cleared  *int64 `json:"cleared,omitempty"`
 	observations
 }
 
@@ -170,6 +182,8 @@ func newTable(o *Options, id int64, d definition) (*table, error) {
 	t.progress.Corrected = true
 	t.progress.Int64Text = true
 	t.progress.ZoneNames = true
+	t.progress.Base = new(emptySize)
+	t.progress.Cleared = new(int64)
 	t.newestLayout.Store(d.Layout)
 	t.onlyText = make([]atomic.Bool, len(p.columns))
 	for i, c := range p.columns {

@@ -1,7 +1,6 @@
 package view
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -75,7 +74,5 @@ func (t *table) findTextColumns(f *file) ([]int, error) {
 	if err != nil {
 		return nil, err
 	}
-	encoded, _ := json.Marshal(columns) // cannot fail
-	const save = `update "@tables" set progress = json_set(progress, '$.text_columns', json(?)) where id = ?`
-	return columns, f.exec(save, string(encoded), t.id)
+	return columns, f.setProgress(t, "text_columns", columns)
 }

@@ -1,10 +1,9 @@
 package view
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
-	"log/slog"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
@@ -12,93 +11,196 @@ import (
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
-// secure_delete overwrites deleted rows and freed pages. Copies of them remain in two places: the write-ahead log, and the
-// unallocated space of pages from which the rows were once moved by a rebalancing. A wipe clears both. Unlike VACUUM, it
-// needs no disk space and blocks the writer only briefly.
+// secure_delete overwrites deleted rows and freed pages, and the page layer clears the unallocated space from which a
+// rebalancing once moved them. Copies remain in the write-ahead log and in the records of full-text indexes. A wipe
+// truncates the log after every removal, if readers allow it. Only for an erasure does it end those readers, and clear
+// the full-text indexes.
 
 const (
 	wipeInterval = 250 * time.Millisecond
-	// wipePauseFactor times the duration of a wipe is the pause after it, because a wipe reads the whole file.
+	// wipePauseFactor times the duration of a step is the pause before it is repeated.
 	wipePauseFactor = 10
 	// pagesPerCommit limits how long a wipe delays a query that waits for the writer.
 	pagesPerCommit = 64
 	// checkpointWait is how long one attempt to truncate the log blocks the writer.
 	checkpointWait = 50 * time.Millisecond
-	// readerTimeout is how long overlapping queries may prevent the truncation before they are ended.
+	// truncationRetryInterval is the pause after readers have prevented a truncation that is not urgent.
+	truncationRetryInterval = 5 * time.Second
+	// readerTimeout is how long overlapping queries may prevent an urgent truncation before they are ended.
 	readerTimeout = 35 * time.Second
-	// maxLogBytes is the size from which the log is truncated even without an erasure.
+	// maxLogBytes is the size from which the truncation is urgent even without an erasure.
 	maxLogBytes = 256 << 20
 )
 
 // wiper clears one file after removals, and advances lane.wiped.
 type wiper struct {
-	logger  *slog.Logger
+	o       *Options
 	tables  *tableSet
 	readers *readers
 	file    *file
+
+	erasures *dueErasures
+	// nextSearch is the earliest time to clear full-text indexes, and nextTruncation that of a truncation that is not
+	// urgent.
+	nextSearch, nextTruncation time.Time
+	// blockedSince is since when readers have prevented an urgent truncation, or zero.
+	blockedSince time.Time
 }
 
 // wipeScope is what a wipe covers: everything that was deleted before it began.
 type wipeScope struct {
 	residue bool
 	drops   int // a prefix of file.dropped
-	tables  []*table
 	purged  map[*lane]uint64
 	record  []wipedLane
 }
 
-func (w wiper) run(ctx context.Context) {
-	f := w.file
-	for pause := wipeInterval; retry.Sleep(ctx, pause) == nil; {
-		scope := w.begin()
-		var err error
-		pause = wipeInterval
-		if scope.residue {
-			began := time.Now()
-			for i := 0; i < len(scope.tables) && err == nil; i++ {
-				err = f.clearSearch(scope.tables[i])
-			}
-			if err == nil {
-				err = f.clearUnallocated()
-			}
-			pause = max(pause, wipePauseFactor*time.Since(began))
-		}
-		if err == nil && (scope.residue || f.logBytes() > maxLogBytes) {
-			err = w.truncateLog(ctx)
-		}
+func (w *wiper) run(ctx context.Context) {
+	w.erasures = loadDueErasures(w.o, w.file)
+	for ctx.Err() == nil {
+		err := errors.Join(w.clearSearches(w.findErasures(ctx)), w.wipe(ctx), w.limitLog())
 		if err != nil && ctx.Err() == nil {
-			w.logger.Error("cannot clear deleted data from the file of the views; retrying", "file", f.path, "error", err)
+			w.o.Logger.Error("cannot clear deleted data from the file of the views; retrying",
+				"file", w.file.path, "error", err)
 		}
-		if err == nil { // a full disk must not keep an erasure from completing
-			if err := f.saveWipe(scope.record); err != nil && ctx.Err() == nil {
-				w.logger.Warn("cannot record which erasures the views have applied; a restart will confirm them again",
-					"file", f.path, "error", err)
-			}
-		}
-		w.finish(scope, err)
-		if err == nil && scope.drops > 0 {
-			if err := f.releaseSpace(ctx); err != nil && ctx.Err() == nil {
-				w.logger.Warn("cannot return the disk space of dropped views; other views will reuse it",
-					"file", f.path, "error", err)
-			}
-		}
+		_ = retry.Sleep(ctx, wipeInterval)
 	}
 }
 
-// begin returns the scope of the next wipe. A later deletion sets file.residue again.
-func (w wiper) begin() (scope wipeScope) {
+// isSearchCleared reports whether the table has had no removal since the last pass of clearSearch.
+func (p *progress) isSearchCleared() bool { return p.Cleared != nil && *p.Cleared == p.Removals }
+
+// findErasures sets file.erasureWaits, and returns the tables whose full-text indexes an erasure waits for.
+func (w *wiper) findErasures(ctx context.Context) (tables []*table) {
+	var unwiped []retention.ViewProgress
+	uncleared := map[*table][]retention.ViewProgress{}
+	w.tables.inspect(func() {
+		unwiped = slices.Clone(w.file.dropped)
+		for _, t := range w.tables.all {
+			for _, p := range t.erased(t.def.Name) {
+				purged := t.progress.Cursors[p.Shard].Purged
+				if p.UpTo < purged {
+					unwiped = append(unwiped, p)
+				}
+				p.UpTo = t.clearedUpTo(p.Shard)
+				if p.UpTo < purged {
+					uncleared[t] = append(uncleared[t], p)
+				}
+			}
+		}
+	})
+	clear(w.erasures.updated)
+	delaysReceipt := func(p retention.ViewProgress) bool { return w.erasures.waitFor(ctx, p) }
+	w.file.erasureWaits.Store(slices.ContainsFunc(unwiped, delaysReceipt))
+	for t, lanes := range uncleared {
+		if slices.ContainsFunc(lanes, delaysReceipt) {
+			tables = append(tables, t)
+		}
+	}
+	return tables
+}
+
+// clearedUpTo returns the last removal of a shard whose data has left the table's rows and its full-text index. The
+// caller holds tableSet.mu.
+func (t *table) clearedUpTo(shard uint32) uint64 {
+	l := t.lanes[shard]
+	if t.progress.isSearchCleared() {
+		return max(l.wiped, l.cleared, t.progress.Cursors[shard].Purged)
+	}
+	return max(l.wiped, l.cleared)
+}
+
+// clearSearches clears the full-text indexes of tables. That reads them entirely, so it is followed by a pause.
+func (w *wiper) clearSearches(tables []*table) (err error) {
+	began := time.Now()
+	if began.Before(w.nextSearch) {
+		return nil
+	}
+	for _, t := range tables {
+		err = errors.Join(err, w.clearSearch(t))
+	}
+	w.nextSearch = time.Now().Add(wipePauseFactor * time.Since(began))
+	return err
+}
+
+// clearSearch clears the full-text index of a table, if it has one, and advances lane.cleared.
+func (w *wiper) clearSearch(t *table) error {
+	f := w.file
+	var before progress
+	f.mu.Lock()
+	alterations := t.statistics.alterations
+	w.tables.inspect(func() { before = t.progress.clone() })
+	f.mu.Unlock()
+	if err := f.clearSearch(t); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t.dropped || t.statistics.alterations != alterations { // the index may have been replaced during the pass
+		return nil
+	}
+	w.tables.update(func() {
+		f.residue = true
+		t.progress.Cleared = new(before.Removals)
+		for shard, l := range t.lanes {
+			l.cleared = before.Cursors[shard].Purged
+		}
+	})
+	return f.setProgress(t, "cleared", before.Removals)
+}
+
+// wipe truncates the log if it may have deleted data, and records which removals the file then reflects.
+func (w *wiper) wipe(ctx context.Context) error {
+	f := w.file
+	scope := w.begin()
+	if scope == nil {
+		return nil
+	}
+	if scope.residue {
+		truncated, err := w.truncateLog(f.erasureWaits.Load())
+		if !truncated {
+			w.tables.update(func() { f.residue = true })
+			return err
+		}
+	}
+	// A full disk must not keep an erasure from completing.
+	if err := f.saveWipe(scope.record); err != nil && ctx.Err() == nil {
+		w.o.Logger.Warn("cannot record which erasures the views have applied; a restart will confirm them again",
+			"file", f.path, "error", err)
+	}
+	w.tables.update(func() {
+		f.dropped = f.dropped[scope.drops:]
+		for l, removal := range scope.purged {
+			l.wiped = removal
+		}
+	})
+	if scope.drops == 0 {
+		return nil
+	}
+	if err := f.releaseSpace(ctx); err != nil && ctx.Err() == nil {
+		w.o.Logger.Warn("cannot return the disk space of dropped views; other views will reuse it",
+			"file", f.path, "error", err)
+	}
+	return nil
+}
+
+// begin returns the scope of the next wipe, or nil if none can be complete yet. A later deletion sets file.residue again.
+func (w *wiper) begin() (scope *wipeScope) {
 	f := w.file
 	w.tables.update(func() {
-		scope = wipeScope{residue: f.residue, drops: len(f.dropped), tables: w.tables.all, purged: map[*lane]uint64{}}
+		if f.discarding || f.pages.Pending() > 0 || w.tables.file != f {
+			return
+		}
+		scope = &wipeScope{residue: f.residue, drops: len(f.dropped), purged: map[*lane]uint64{}}
 		f.residue = false
-		for _, t := range scope.tables {
+		for _, t := range w.tables.all {
 			for _, shard := range t.shards {
 				l := t.lanes[shard]
 				if !l.started {
 					continue
 				}
 				if !t.foreign {
-					scope.purged[l] = max(l.wiped, t.progress.Cursors[shard].Purged)
+					scope.purged[l] = t.clearedUpTo(shard)
 				}
 				scope.record = append(scope.record, wipedLane{t.plan.topic, shard, l.history, scope.purged[l]})
 			}
@@ -107,95 +209,50 @@ func (w wiper) begin() (scope wipeScope) {
 	return scope
 }
 
-// finish records that a scope has been wiped, or has the wipe repeated after an error.
-func (w wiper) finish(scope wipeScope, err error) {
+// limitLog shortens a log that readers have kept from being reused.
+func (w *wiper) limitLog() error {
 	f := w.file
-	w.tables.update(func() {
-		if err != nil {
-			f.residue = true
-			return
-		}
-		f.dropped = f.dropped[scope.drops:]
-		for l, removal := range scope.purged {
-			l.wiped = removal
-		}
-	})
-}
-
-// clearUnallocated zeroes the unallocated space of all b-tree pages.
-func (f *file) clearUnallocated() error {
-	// Page 1 holds only the header and the schema.
-	for page, more := 2, true; more; {
+	if f.logBytes() > maxLogBytes {
+		_, err := w.truncateLog(true)
+		return err
+	}
+	if !f.erasureWaits.Load() {
+		w.blockedSince = time.Time{}
+	}
+	if f.pinnedLogBytes() > checkpointBytes { // no commit may follow the end of those readers
 		f.mu.Lock()
-		err := f.transact(func() (err error) {
-			for end := page + pagesPerCommit; more && err == nil && page < end; page++ {
-				more, err = f.clearPage(page)
-			}
-			return err
-		}, f.commit)
-		f.mu.Unlock()
-		if err != nil {
-			return err
-		}
+		defer f.mu.Unlock()
+		f.checkpoint()
 	}
 	return nil
 }
 
-func (f *file) clearPage(number int) (exists bool, err error) {
-	var cleared []byte
-	err = f.query("select data from sqlite_dbpage where pgno = ?", func(row *sqlite.Stmt) error {
-		page := row.Column(0).Bytes()
-		exists = true
-		if gap := unallocated(page); bytes.Count(gap, []byte{0}) < len(gap) {
-			cleared = bytes.Clone(page)
-			clear(unallocated(cleared))
-		}
-		return nil
-	}, number)
-	if err == nil && cleared != nil {
-		err = f.exec("update sqlite_dbpage set data = ? where pgno = ?", cleared, number)
+// truncateLog makes at most one attempt to copy the write-ahead log into the file and to empty it.
+func (w *wiper) truncateLog(urgent bool) (truncated bool, err error) {
+	if !urgent && time.Now().Before(w.nextTruncation) {
+		return false, nil
 	}
-	return exists, err
-}
-
-// unallocated returns the space between the cell pointers and the cells of a b-tree page, or nil for another page. Other pages
-// start with a page number, whose first byte is below 2 because of max_page_count.
-func unallocated(page []byte) []byte {
-	header := 8
-	switch page[0] {
-	case 0x02, 0x05: // interior
-		header = 12
-	case 0x0a, 0x0d: // leaf
-	default:
-		return nil
-	}
-	start, end := header+2*int(binary.BigEndian.Uint16(page[3:])), int(binary.BigEndian.Uint16(page[5:]))
-	if start > end || end > len(page) {
-		return nil
-	}
-	return page[start:end]
-}
-
-// truncateLog copies the write-ahead log into the file and empties it, as soon as no query reads from it.
-func (w wiper) truncateLog(ctx context.Context) error {
 	f := w.file
-	for began := time.Now(); ; {
-		f.mu.Lock()
-		busy, err := f.integer("pragma wal_checkpoint(truncate)")
-		f.mu.Unlock()
-		if isUnusable(err) {
-			f.damage.Store(&err)
-		}
-		if err != nil || busy == 0 {
-			return err
-		}
-		if time.Since(began) > readerTimeout {
-			w.readers.interrupt(errOverdue)
-		}
-		if err := retry.Sleep(ctx, wipeInterval); err != nil {
-			return err
-		}
+	f.mu.Lock()
+	began := time.Now()
+	err = f.conn.TruncateLog()
+	f.mu.Unlock()
+	if isUnusable(err) {
+		f.damage.Store(new(err))
 	}
+	if !errors.Is(err, sqlite.ErrBusy) {
+		w.nextTruncation = time.Now().Add(wipePauseFactor * time.Since(began))
+		w.blockedSince = time.Time{}
+		return err == nil, err
+	}
+	w.nextTruncation = time.Now().Add(truncationRetryInterval)
+	if urgent && w.blockedSince.IsZero() {
+		w.blockedSince = began
+	}
+	if urgent && time.Since(w.blockedSince) > readerTimeout {
+		w.readers.interrupt(errOverdue)
+	}
+	return false, nil
 }
 
 // Erased reports which removals this node's files reflect.

@@ -27,7 +27,8 @@ type update struct {
 	// removes is set if write deletes removed data.
 	removes bool
 
-	errors int64 // the new value of progress.Errors, if write is set
+	errors int64  // the new value of progress.Errors, if write is set
+	growth growth // the effect of write
 }
 
 // saveProgress is the write of an update that changes no rows, but must outlast a restart.
@@ -44,6 +45,10 @@ func (u *update) applyTo(p *progress, shard uint32) {
 	}
 	if u.write != nil {
 		p.Errors = u.errors
+	}
+	p.Growth.add(u.growth)
+	if u.removes {
+		p.Removals++
 	}
 }
 
@@ -115,12 +120,7 @@ func (w *writer) write(shard uint32, u *update) (err error) {
 	if u.write == nil || t.dropped {
 		return nil
 	}
-	before := f.conn.TotalChanges()
-	if err := u.write(f); err != nil {
-		return err
-	}
-	t.statistics.written += f.conn.TotalChanges() - before
-	if err := t.indexChanges(f); err != nil {
+	if u.growth, err = t.writeRows(f, u.write); err != nil {
 		return err
 	}
 	var p progress

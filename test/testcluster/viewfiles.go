@@ -5,11 +5,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing/synctest"
 )
 
 // SQLite bypasses the disk's undo log. The views sync their files only in checkpoints, so the durable state is the
-// database and those frames of its write-ahead log that a checkpoint has begun to copy.
+// database, its checksums, and those frames of its write-ahead log that a checkpoint has begun to copy.
 
 // The layout of SQLite's write-ahead log (-wal) and its index (-shm).
 const (
@@ -31,7 +32,10 @@ func (n *Node) captureViews() (revert func() error) {
 		database, databaseErr := os.ReadFile(path)
 		wal, walErr := os.ReadFile(path + "-wal")
 		shm, shmErr := os.ReadFile(path + "-shm")
-		err = errors.Join(err, databaseErr, walErr, shmErr)
+		sumsPath := strings.TrimSuffix(path, ".db") + ".sums"
+		sums, sumsErr := os.ReadFile(sumsPath)
+		err = errors.Join(err, databaseErr, walErr, shmErr, sumsErr)
+		durable[sumsPath] = sums
 		durable[path] = database
 		durable[path+"-wal"] = syncedFrames(wal, shm)
 		durable[path+"-shm"] = nil

@@ -17,6 +17,8 @@ import (
 
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
+
+	"github.com/gesta-db/gesta/internal/view/pages"
 )
 
 const (
@@ -38,6 +40,10 @@ type Conn struct {
 	tls     *libc.TLS
 	db      uintptr
 	scratch uintptr
+
+	database *database // nil for a database in memory
+	pages    *pages.Conn
+	counting rowCount
 
 	done     <-chan struct{}
 	progress func()
@@ -92,23 +98,33 @@ const Memory = ":memory:"
 
 // Open opens the database file at path for reading and writing, and creates it if it is missing.
 func Open(path string) (*Conn, error) {
-	return open(path, lib.SQLITE_OPEN_READWRITE|lib.SQLITE_OPEN_CREATE, 0, nil)
+	return open(path, lib.SQLITE_OPEN_READWRITE|lib.SQLITE_OPEN_CREATE, nil)
 }
 
 // OpenReadOnly opens an existing database file for reading.
-func OpenReadOnly(path string) (*Conn, error) { return open(path, lib.SQLITE_OPEN_READONLY, 0, nil) }
+func OpenReadOnly(path string) (*Conn, error) { return open(path, lib.SQLITE_OPEN_READONLY, nil) }
 
-func open(path string, flags int32, vfs uintptr, box *sandbox) (*Conn, error) {
-	c := &Conn{tls: libc.NewTLS(), objects: map[uintptr]any{}, sandbox: box}
+func open(path string, flags int32, box *sandbox) (*Conn, error) {
+	c := &Conn{objects: map[uintptr]any{}, sandbox: box}
+	if path != Memory {
+		d, err := acquireDatabase(path)
+		if err != nil {
+			return nil, err
+		}
+		c.database = d
+		c.pages = d.layer.Connect()
+	}
+	c.tls = libc.NewTLS()
 	updateConns(func(m map[*libc.TLS]*Conn) { m[c.tls] = c })
 	c.scratch = c.tls.Alloc(scratchBytes)
 	name, free := c.cString(path)
 	defer free()
-	rc := lib.Xsqlite3_open_v2(c.tls, name, c.scratch, flags|lib.SQLITE_OPEN_NOMUTEX|lib.SQLITE_OPEN_EXRESCODE, vfs)
+	rc := lib.Xsqlite3_open_v2(c.tls, name, c.scratch, flags|lib.SQLITE_OPEN_NOMUTEX|lib.SQLITE_OPEN_EXRESCODE, registerVFS())
 	c.db = *at[uintptr](c.scratch)
 	err := c.check(rc)
 	if err == nil {
 		c.SetBusyTimeout(busyTimeout)
+		lib.Xsqlite3_limit(c.tls, c.db, lib.SQLITE_LIMIT_ATTACHED, 0) // the page layer covers one database
 		lib.Xsqlite3_progress_handler(c.tls, c.db, progressInterval, callback(onProgress), 0)
 		// Without this, a misspelled column in double quotes would be a string.
 		err = errors.Join(c.configure(lib.SQLITE_DBCONFIG_DQS_DML, 0), c.registerFunctions(), c.registerTokenizer())
@@ -138,6 +154,9 @@ func (c *Conn) Close() error {
 	c.tls.Free(scratchBytes)
 	c.tls.Close()
 	c.tls = nil
+	if c.database != nil {
+		err = errors.Join(err, c.database.release())
+	}
 	return err
 }
 

@@ -56,12 +56,11 @@ func OpenSandbox(path string, limits Limits) (*Conn, error) {
 	if path == Memory {
 		flags = lib.SQLITE_OPEN_READWRITE
 	}
-	c, err := open(path, flags, sandboxVFS(), &sandbox{Limits: limits})
+	c, err := open(path, flags, &sandbox{Limits: limits})
 	if err != nil {
 		return nil, err
 	}
 	lib.Xsqlite3_limit(c.tls, c.db, lib.SQLITE_LIMIT_LENGTH, limits.ValueBytes)
-	lib.Xsqlite3_limit(c.tls, c.db, lib.SQLITE_LIMIT_ATTACHED, 0)
 	// Remove dbstat and sqlite_dbpage, among others. SQLite adds json_each and json_tree on demand.
 	fts5, free := c.cString("fts5")
 	defer free()

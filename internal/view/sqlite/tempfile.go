@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"sync"
 	"sync/atomic"
 	"unsafe"
 
@@ -22,36 +21,16 @@ type tempFile struct {
 // sandboxSpilled is the size of all temporary files.
 var sandboxSpilled atomic.Int64
 
-// These variables are global so that their addresses are stable.
-var (
-	tempVFS     lib.Tsqlite3_vfs
-	tempMethods lib.Tsqlite3_io_methods
-	tempVFSName = [...]byte{'s', 'a', 'n', 'd', 'b', 'o', 'x', 0}
-)
+// tempMethods is global so that its address is stable.
+var tempMethods = lib.Tsqlite3_io_methods{
+	FiVersion: 1, FxClose: callback(onTempClose), FxRead: callback(onTempRead), FxWrite: callback(onTempWrite),
+	FxTruncate: callback(onTempTruncate), FxFileSize: callback(onTempSize), FxFileControl: callback(onTempControl),
+	FxSync: callback(onTempIgnore), FxLock: callback(onTempIgnore), FxUnlock: callback(onTempIgnore),
+	FxDeviceCharacteristics: callback(succeed),
+}
 
-// sandboxVFS returns the name of a file system that differs from the default one in its temporary files.
-var sandboxVFS = sync.OnceValue(func() uintptr {
-	tls := libc.NewTLS()
-	defer tls.Close()
-	tempMethods = lib.Tsqlite3_io_methods{
-		FiVersion: 1, FxClose: callback(onTempClose), FxRead: callback(onTempRead), FxWrite: callback(onTempWrite),
-		FxTruncate: callback(onTempTruncate), FxFileSize: callback(onTempSize), FxFileControl: callback(onTempControl),
-		FxSync: callback(onTempIgnore), FxLock: callback(onTempIgnore), FxUnlock: callback(onTempIgnore),
-		FxDeviceCharacteristics: callback(succeed),
-	}
-	tempVFS = *at[lib.Tsqlite3_vfs](lib.Xsqlite3_vfs_find(tls, 0))
-	tempVFS.FzName, tempVFS.FxOpen = uintptr(unsafe.Pointer(&tempVFSName)), callback(onOpen)
-	lib.Xsqlite3_vfs_register(tls, uintptr(unsafe.Pointer(&tempVFS)), 0)
-	return tempVFS.FzName
-})
-
-func onOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr) int32 {
-	if name != 0 {
-		vfs := lib.Xsqlite3_vfs_find(tls, 0)
-		open := &at[lib.Tsqlite3_vfs](vfs).FxOpen
-		return (*(*func(*libc.TLS, uintptr, uintptr, uintptr, int32, uintptr) int32)(unsafe.Pointer(open)))(tls, vfs, name, file, flags, outFlags)
-	}
-	c := connOf(tls)
+// openTemp opens a temporary file for a sandboxed connection.
+func (c *Conn) openTemp(file uintptr, flags int32, outFlags uintptr) int32 {
 	at[lib.Tsqlite3_file](file).FpMethods = 0
 	f, err := c.sandbox.CreateTemp()
 	if err != nil {
