@@ -20,9 +20,9 @@ type CheckCmd struct {
 
 // Help returns the detailed help for gesta check.
 func (CheckCmd) Help() string {
-	return `Verifies every checksum, offset and revision, and the index, without modifying anything. Corruption is reported by file and offset,
-and the exit code is 1. A final batch that was torn by a power failure is also reported, but is not corruption: the server truncates
-it at the next start.`
+	return `Verifies every checksum, offset and revision, the index and the views, without modifying anything. Corruption is reported by file
+and offset, and the exit code is 1. A final batch that was torn by a power failure is also reported, but is not corruption: the
+server truncates it at the next start.`
 }
 
 // Run executes the command.
@@ -41,6 +41,9 @@ func (c *CheckCmd) Run(a *command.App) error {
 	}})
 	elapsed := p.Finish()
 	if err != nil {
+		return err
+	}
+	if err := checkViews(a, &report); err != nil {
 		return err
 	}
 	if unknown != nil {
