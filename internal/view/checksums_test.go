@@ -92,11 +92,11 @@ func TestPagesTouchedDoNotGrowWithTheFile(t *testing.T) {
 			c.apply("{kind: view, name: searched, topic: u, search: [text], " + listed + "}")
 			for i := range streams {
 				var items []string
-				for item := range 100 {
-					items = append(items, fmt.Sprintf(`"%dw%d%s"`, i, item, strings.Repeat("x", 400)))
+				for item := range 500 {
+					items = append(items, fmt.Sprintf(`"%dw%d%s"`, i, item, strings.Repeat("x", 40)))
 				}
 				c.put("t", fmt.Sprint(i), "Set", "["+strings.Join(items, ",")+"]")
-				c.put("u", fmt.Sprint(i), "Set", "["+strings.Join(items, ",")+"]")
+				c.put("u", fmt.Sprint(i), "Set", "["+strings.Join(items[:100], ",")+"]")
 			}
 			for _, topic := range []string{"t", "u"} {
 				c.put(topic, "one", "Set", `["one"]`)
@@ -113,7 +113,7 @@ func TestPagesTouchedDoNotGrowWithTheFile(t *testing.T) {
 			c.awaitReady()
 			touched["a restart"] = n.pagesTouched()
 			c.eraseCompletely("t", "one")
-			c.wantRowCount("v", 100*streams)
+			c.wantRowCount("v", 500*streams)
 			touched["an erasure"] = n.pagesTouched() - touched["a restart"]
 		})
 		return touched
@@ -121,7 +121,7 @@ func TestPagesTouchedDoNotGrowWithTheFile(t *testing.T) {
 	small := measure(2)
 	for operation, large := range measure(20) {
 		t.Logf("%s touches %d and %d pages", operation, small[operation], large)
-		if large > small[operation]*3/2+10 { // only the larger file has sqlite_stat1
+		if large > small[operation]*3/2 {
 			t.Errorf("the cost of %s grows with the file", operation)
 		}
 	}
@@ -138,6 +138,8 @@ func TestSearchIsClearedOnlyForAnErasure(t *testing.T) {
 				words = append(words, fmt.Sprintf("%02dsecret%d%d", word%30, i, word))
 			}
 			c.put("t", key, "Set", fmt.Sprintf("%q", strings.Join(words, " ")))
+			c.put("other", key, "Set", "1")
+			c.eraseCompletely("other", key) // which seals the segment, so that it can expire
 		}
 		n.want("v", "select count(*) from v", "2")
 		n.editFile("insert into v_search (v_search) values ('optimize')")

@@ -131,7 +131,7 @@ func (a analyzer) run(ctx context.Context) {
 		a.tables.inspect(func() {
 			tables = slices.DeleteFunc(slices.Clone(a.tables.all), func(t *table) bool { return !t.built() })
 		})
-		var err error
+		err := a.measureLegacyTables(ctx)
 		for i := 0; i < len(tables) && err == nil; i++ {
 			err = a.countIfDue(ctx, tables[i])
 		}
@@ -159,12 +159,12 @@ func (a analyzer) countIfDue(ctx context.Context, t *table) error {
 	if !due {
 		return nil
 	}
+	if err := a.measure(ctx, t); err != nil {
+		return err
+	}
 	var counts tableCounts
-	var base *size
 	err := a.readers.read(ctx, f, func(conn *sqlite.Conn) (err error) {
-		if counts, err = t.count(conn, &def); err == nil {
-			base, err = t.measureBase(conn, &def)
-		}
+		counts, err = t.count(conn, &def)
 		return err
 	})
 	f.mu.Lock()
@@ -177,16 +177,8 @@ func (a analyzer) countIfDue(ctx context.Context, t *table) error {
 	}
 	counts.Writes = writes
 	stats.counted = counts
-	a.tables.update(func() {
-		t.progress.Counts = counts
-		t.progress.Base = base
-	})
-	return f.transact(func() error {
-		if err := f.setProgress(t, "base", base); err != nil {
-			return err
-		}
-		return f.setProgress(t, "counts", counts)
-	}, f.commit)
+	a.tables.update(func() { t.progress.Counts = counts })
+	return f.setProgress(t, "counts", counts)
 }
 
 // count counts a table and its history under a definition.

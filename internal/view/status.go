@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
@@ -111,13 +112,14 @@ type reporter struct {
 	o       *Options
 	tables  *tableSet
 	readers *readers
+	started time.Time
 
 	problems atomic.Pointer[[]health.Problem]
 	writing  *health.Progress // a runner writes to the file, or waits to
 }
 
 func newReporter(o *Options, tables *tableSet, readers *readers) *reporter {
-	r := &reporter{o: o, tables: tables, readers: readers, writing: o.Health.NewProgress()}
+	r := &reporter{o: o, tables: tables, readers: readers, started: time.Now(), writing: o.Health.NewProgress()}
 	r.problems.Store(new([]health.Problem))
 	return r
 }
@@ -270,8 +272,7 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource) *gestav1
 	if serving == nil {
 		return m
 	}
-	u := r.measure(ctx, serving)
-	m.Rows, m.SizeBytes, m.ErrorRows = u.rows, u.bytes, u.errors
+	r.addUsage(ctx, m, serving)
 	var reached position.List
 	r.tables.inspect(func() { reached = positionOf(serving) })
 	for _, p := range reached {

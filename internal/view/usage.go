@@ -2,15 +2,27 @@ package view
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/view/pages"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // The writer keeps the size of each table in its progress, so that the status needs no scan. The number of rows is
 // exact. The bytes miss new indexes and the pages that FTS5 writes at a commit, until the analyzer measures them.
+
+const (
+	// measureWait is how long after the start the status waits for the sizes of an earlier release's tables.
+	measureWait = 5 * time.Second
+	// errorCountTimeout limits the count of the rows with errors. If it takes over slowErrorCount, its result is reused
+	// for ten times as long.
+	errorCountTimeout = time.Second
+	slowErrorCount    = 100 * time.Millisecond
+)
 
 // size is the size of a table, or a change of it.
 type size struct {
@@ -83,57 +95,96 @@ func (t *table) measureBase(conn *sqlite.Conn, d *definition) (*size, error) {
 	return base, err
 }
 
-// usage is the size of a table, as its status reports it.
-type usage struct {
-	rows, bytes, errors uint64
-	errorKeys           []string
-	changes             uint64 // table.changes when the errors were counted
+// measure scans a table, and saves its size.
+func (a analyzer) measure(ctx context.Context, t *table) error {
+	f := a.file
+	f.mu.Lock()
+	def := t.def
+	alterations := t.statistics.alterations
+	f.mu.Unlock()
+	var base *size
+	err := a.readers.read(ctx, f, func(conn *sqlite.Conn) (err error) {
+		base, err = t.measureBase(conn, &def)
+		return err
+	})
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t.dropped || t.statistics.alterations != alterations { // another table may have had the name
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	a.tables.update(func() { t.progress.Base = base })
+	return f.setProgress(t, "base", base)
 }
 
-// measure returns the size of a table, or the last result if it cannot be read. It reads only the rows with errors,
-// unless the table is from an earlier release and has not been measured yet.
-func (r *reporter) measure(ctx context.Context, t *table) usage {
+// measureLegacyTables measures the tables that an earlier release has written.
+func (a analyzer) measureLegacyTables(ctx context.Context) (err error) {
+	var tables []*table
+	a.tables.inspect(func() {
+		tables = slices.DeleteFunc(slices.Clone(a.tables.all), func(t *table) bool { return t.progress.Base != nil })
+	})
+	for _, t := range tables {
+		err = errors.Join(err, a.measure(ctx, t))
+		a.tables.publish(func() {}) // the status may be waiting
+	}
+	return err
+}
+
+// usage describes the rows of a table that have errors.
+type usage struct {
+	errors    uint64
+	errorKeys []string
+	changes   uint64    // table.changes at the time
+	expires   time.Time // it is reused until then, even if the table changes
+}
+
+// addUsage adds the size of a table to its status. It reads only the rows with errors.
+func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *table) {
+	wait, cancel := context.WithDeadline(ctx, r.started.Add(measureWait))
+	defer cancel()
+	err := r.tables.await(wait, func() func() error {
+		p := &t.progress
+		if p.Base == nil {
+			return wait.Err
+		}
+		m.Rows = uint64(p.Base.Rows + p.Growth.Rows)
+		m.SizeBytes = uint64(max(p.Base.Bytes+p.Growth.Bytes, emptySize.Bytes))
+		return nil
+	})
+	if err != nil {
+		m.Warnings = append(m.Warnings, "its rows and size are reported as 0 until this node has counted them")
+	}
+	m.ErrorRows = r.countErrors(ctx, t)
+}
+
+// countErrors returns the number of rows with errors, and updates table.usage. If they cannot be read, the number is at
+// most maxCountedErrors.
+func (r *reporter) countErrors(ctx context.Context, t *table) uint64 {
 	var last, u usage
-	var p progress
-	var def definition
+	var name string
 	var f *file
 	r.tables.inspect(func() {
 		last = t.usage
-		u.changes = t.changes
-		p = t.progress
-		def = t.def
-		if slices.Contains(r.tables.all, t) {
-			f = r.tables.file
-		}
+		u = usage{errors: uint64(t.progress.Errors), changes: t.changes}
+		name = unquote(t.name())
+		f = r.tables.file
 	})
-	if f == nil {
-		return last
-	}
-	if u.changes == last.changes {
-		u = last
-	}
-	var err error
-	if p.Base == nil {
-		err = r.readers.read(ctx, f, func(conn *sqlite.Conn) (err error) {
-			p.Base, err = t.measureBase(conn, &def)
-			return err
-		})
-	}
-	if err == nil && p.Errors > 0 && u.errors == 0 {
-		err = r.readers.read(ctx, f, func(conn *sqlite.Conn) error { return u.readErrors(conn, def.Name) })
-	}
-	if err != nil {
-		return last
-	}
-	u.rows = uint64(p.Base.Rows + p.Growth.Rows)
-	u.bytes = uint64(max(p.Base.Bytes+p.Growth.Bytes, emptySize.Bytes))
-	r.tables.update(func() {
-		t.usage = u
-		if t.progress.Base == nil && t.def.Name == def.Name && t.def.Serving == def.Serving {
-			t.progress.Base = p.Base
+	began := time.Now()
+	if u.errors > 0 && f != nil {
+		if last.errorKeys != nil && last.changes == u.changes || began.Before(last.expires) {
+			return last.errors
 		}
-	})
-	return u
+		ctx, cancel := context.WithTimeout(ctx, errorCountTimeout)
+		defer cancel()
+		_ = r.readers.read(ctx, f, func(conn *sqlite.Conn) error { return u.readErrors(conn, name) })
+	}
+	if took := time.Since(began); took > slowErrorCount && u.errors >= maxCountedErrors {
+		u.expires = began.Add(10 * took)
+	}
+	r.tables.update(func() { t.usage = u })
+	return u.errors
 }
 
 func (u *usage) readErrors(conn *sqlite.Conn, table string) error {

@@ -91,7 +91,9 @@ func (l *lifeCycle) run(afterFailure func(error)) {
 	step(writer.TruncateLog)
 	l.durable = len(l.states) - 1
 	l.wiped = true
-	step(func() error { return writer.Pages().Release(t.Context(), database, func(_, _ int64) error { return nil }) })
+	step(func() error {
+		return writer.Pages().Release(t.Context(), database, func(_, _ int64) error { return nil })
+	})
 	exec("update t set text = 'c' where id = 3")
 	checkpoint()
 }
