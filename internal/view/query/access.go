@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -210,11 +211,6 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 	if sizePattern.MatchString(e.Message) {
 		hint = sizeHint
 	}
-	message := e.Message
-	if hint != "" {
-		message, _, _ = strings.Cut(message, " - should this be ")
-	}
-	err := errInvalid("%.1000s%s", message, hint)
 	offset := e.Offset
 	switch {
 	case offset >= 0:
@@ -223,6 +219,12 @@ func (x *execution) describeMistake(c *conn, s *statement, e *sqlite.Error) erro
 	case name != "":
 		offset = offsetOfName(x.sql, word)
 	}
+	hint = cmp.Or(foreignSyntaxHint(x.sql, offset), hint)
+	message := e.Message
+	if hint != "" {
+		message, _, _ = strings.Cut(message, " - should this be ")
+	}
+	err := errInvalid("%.1000s%s", message, hint)
 	if offset >= 0 {
 		err = err.With("sql_offset", strconv.Itoa(offset))
 	}
