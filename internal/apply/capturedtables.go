@@ -33,6 +33,7 @@ func (ct capturedTables) check(ctx context.Context, p *plan) error {
 		}
 		problems = append(problems, k.checkCaptured(c, own)...)
 	}
+	noteDialect(p)
 	return problems.Err()
 }
 

@@ -16,6 +16,19 @@ func (*viewChecker) checkCaptured(c *change, tables func() []*tabledef.Table) re
 	return capturedViewProblems(c.Declaration, v, definitions)
 }
 
+const dialectNote = "captured views are queried in SQLite's dialect, with its own LIKE and order of text and NULLs; " +
+	"other differences from the source database cause the warning source_type"
+
+// noteDialect adds dialectNote to the first captured view that a plan creates or changes.
+func noteDialect(p *plan) {
+	for c, v := range declared[*resource.View](p) {
+		if v.Captured && !c.isUnchanged() {
+			c.note(dialectNote)
+			return
+		}
+	}
+}
+
 // capturedViewProblems returns the mistakes in a captured view that the definitions of its topic reveal. Without any, the
 // source has yet to start.
 func capturedViewProblems(d *resource.Declaration, v *resource.View, definitions []*tabledef.Table) (all resource.Problems) {

@@ -77,6 +77,7 @@ func (r *reconciler) assignTable(t *table, want definition, version *uint32, ser
 		next.StateVersion = serving.def.StateVersion // that of the last handlers, if none is attached
 	}
 	next.Name = want.Name
+	next.Layout = want.Layout // it produces the same rows
 	next.Serving = false
 	next.Successor = false
 	if version != nil {

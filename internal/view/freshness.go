@@ -50,6 +50,8 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			v.waitFor, v.obstacle = t, "its new definition is being built"
 		case t.foreign || (n.marks != nil && !t.isValid(s.o)):
 			v.waitFor, v.obstacle = t, "its table is being replaced"
+		case v.exact && t.newestLayout.Load().lacksSourceTypes():
+			v.waitFor, v.obstacle = t, "the types of its columns are being read after an upgrade"
 		case v.exact && s.tables.file.upgrading && len(t.def.Spec.Search) > 0:
 			v.waitFor, v.obstacle = t, "the full-text indexes are being rebuilt after an upgrade"
 		}
@@ -65,7 +67,8 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		v.warnings = append(v.warnings, t.warnings()...)
 		v.warnings = append(v.warnings, s.tables.stateWarnings(s.o.States, t)...)
 		layout := t.newestLayout.Load()
-		if difference != unchanged || !t.def.Layout.equal(layout) || t.hasLegacyRows() || t.needsRepair(s.o.States) {
+		hasOldLayout := !t.def.Layout.equal(layout) || layout.lacksSourceTypes()
+		if difference != unchanged || hasOldLayout || t.hasLegacyRows() || t.needsRepair(s.o.States) {
 			v.warn(WarnOutdatedDefinition,
 				"view %[1]s still has its previous definition or schema on this node; see gesta views wait %[1]s", name)
 		}

@@ -160,7 +160,7 @@ func (c *Catalog) addHistory(v *Table) {
 	}
 	v.History = &Table{
 		Name: v.Name + resource.HistorySuffix, Stored: v.Stored + resource.HistorySuffix, Topic: v.Topic,
-		Columns: slices.Concat(v.Columns, versionColumns), Indexes: v.Indexes, HistoryOf: v, t: v.t,
+		Columns: slices.Concat(v.Columns, versionColumns), Indexes: v.Indexes, HistoryOf: v, t: v.t, layout: v.layout,
 	}
 	c.Tables[v.History.Stored] = v.History
 }

@@ -61,7 +61,12 @@ func (t *table) indexes(of indexedTable, configured [][]string) []index {
 	}
 	for _, columns := range configured {
 		name := t.internal(prefix + "(" + strings.Join(columns, ", ") + ")")
-		all = append(all, index{name: name, terms: quoteEach(columns), versioned: versioned})
+		var terms []string
+		for _, entry := range columns {
+			column, collate := t.indexedColumn(entry)
+			terms = append(terms, sqlite.Quote(column)+collate)
+		}
+		all = append(all, index{name: name, terms: terms, versioned: versioned})
 	}
 	return all
 }

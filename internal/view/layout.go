@@ -28,6 +28,10 @@ type layout struct {
 	// Offset is that of the newest definition that the layout reflects.
 	Offset  uint64         `json:"offset"`
 	Columns []sourceColumn `json:"columns"`
+	// Engine, Key and Types, which is parallel to Columns, do not affect the rows. Release 0.5 drops them.
+	Engine tabledef.Engine `json:"engine,omitempty"`
+	Key    []string        `json:"key,omitempty"`
+	Types  []tabledef.Type `json:"types,omitempty"`
 	// Source is the name of the source that wrote that definition.
 	Source string `json:"source"`
 	// Caveat describes why the rows may differ from the table's, or is empty.
@@ -91,7 +95,8 @@ func (s *tableSet) expandCaptured(o *Options, d *definition) {
 	v := &d.Spec
 	columns := map[string]resource.ViewColumn{}
 	maps.Copy(columns, v.Columns)
-	for i, name := range d.Layout.namesIn(v) {
+	names := d.Layout.namesIn(v)
+	for i, name := range names {
 		columns[name] = resource.ViewColumn{Type: d.Layout.Columns[i].Type}
 	}
 	if len(columns) > 0 {
@@ -103,6 +108,7 @@ func (s *tableSet) expandCaptured(o *Options, d *definition) {
 		return !exists && !slices.Contains(v.BuiltinColumns(), name)
 	}
 	v.Indexes = slices.DeleteFunc(v.Indexes, func(index []string) bool { return slices.ContainsFunc(index, isGone) })
+	v.Indexes = d.Layout.indexes(v.Indexes, names)
 	v.Search = slices.DeleteFunc(v.Search, isGone)
 	if len(v.Indexes) == 0 { // as after decoding
 		v.Indexes = nil
@@ -233,7 +239,7 @@ func layoutOf(versions []tableVersion) (*layout, error) {
 		return nil, err
 	}
 	newest := versions[len(versions)-1]
-	l := &layout{Offset: newest.offset, Source: newest.Source}
+	l := &layout{Offset: newest.offset, Source: newest.Source, Engine: newest.Engine, Key: newest.Key}
 	if newest.Dropped {
 		l.Caveat = "table " + newest.QualifiedName() + " was dropped or renamed, and the view has its last rows"
 	} else if newest.Incomplete {
@@ -249,6 +255,7 @@ func layoutOf(versions []tableVersion) (*layout, error) {
 			columnType = "decimal"
 		}
 		l.Columns = append(l.Columns, sourceColumn{c.Name, c.Type.Kind, columnType, changesOf(c, versions)})
+		l.Types = append(l.Types, c.Type)
 	}
 	return l, nil
 }

@@ -163,6 +163,11 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 	if m.Removal < end.Removal {
 		return false, r.applyRemovals(ctx, m, end)
 	}
+	if m.newestLayout.Load().lacksSourceTypes() && !m.Dirty {
+		if err := r.loadSourceTypes(ctx, m); err != nil {
+			return false, err
+		}
+	}
 	if m.Dirty {
 		err = r.recompute(ctx, m)
 	} else {

@@ -45,7 +45,8 @@ type Table struct {
 	// History is the view's history table, if it has one. HistoryOf is the view to which a history table belongs.
 	History, HistoryOf *Table
 
-	t *table
+	t      *table
+	layout *layout // nil unless the view is captured
 }
 
 // PrimaryKey returns the columns that identify a row.

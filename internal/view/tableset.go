@@ -115,7 +115,7 @@ func (s *tableSet) replace(f *file, tables []*table) {
 		if d := &t.def; d.Serving {
 			catalog.Tables[d.Name] = &Table{
 				Name: d.plainName(), Stored: d.Name, Topic: t.plan.topic, Columns: t.plan.columns,
-				Search: d.Spec.Search, Indexes: d.Spec.Indexes, t: t,
+				Search: d.Spec.Search, Indexes: t.indexedColumns(), t: t, layout: d.Layout,
 			}
 			catalog.addHistory(catalog.Tables[d.Name])
 		}

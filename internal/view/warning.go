@@ -34,6 +34,7 @@ const (
 	WarnLocalTime            WarningCode = "local_time"
 	WarnUnindexedJoin        WarningCode = "unindexed_join"
 	WarnUntypedStatement     WarningCode = "untyped_statement"
+	WarnSourceType           WarningCode = "source_type"
 )
 
 // Warningf returns a warning with a formatted message.

@@ -215,10 +215,10 @@ var plan = map[string][]string{
 
 	// view maintains the tables of views. The node links only the feed; viewnode adds the rest, which links SQLite.
 	"internal/view/feed": {"internal/event"},
-	"internal/view": {"internal/entity/statebatch", "internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource",
+	"internal/view": {"internal/entity/statebatch", "internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/view/typing", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router", "internal/view/pages"},
 	"internal/apply/viewuse": {"internal/resource"}, // records the use of started views, and deletes unused ones
-	"internal/view/typing":   {"internal/view/sqlite"},
+	"internal/view/typing":   {"internal/event/tabledef", "internal/view/sqlite"},
 	"internal/view/query":    {"internal/retention", "internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"},
 	"internal/node/viewnode": {"internal/node", "internal/view", "internal/view/query"},
 	"views":                  {".", "internal/node/viewnode"}, // views for an embedded node

@@ -305,5 +305,6 @@ func (x *execution) warnings() (warnings []view.Warning) {
 			"decimal arithmetic used a value that is not a number, which counts as its leading digits or as 0"))
 	}
 	warnings = append(warnings, x.statement.warnings...)
+	warnings = append(warnings, x.failedChecks()...)
 	return append(warnings, x.events.warnings()...)
 }

@@ -47,6 +47,9 @@ type statement struct {
 	warnings []view.Warning
 	// untypedColumns lists the columns without a type, with what sql assumes about their values.
 	untypedColumns []viewColumn
+	// sourceTypes is what sql assumes about the captured views, and checks is typing.Statement.Checks.
+	sourceTypes []view.SourceTypes
+	checks      []string
 }
 
 type viewColumn struct {
@@ -61,8 +64,11 @@ func viewColumnOf(t *view.Table, index int) viewColumn {
 	return viewColumn{t, index, t.HasOnlyText(index), hasInt64, onlyNumbers}
 }
 
-// isOutdated reports whether the statement must be compiled again, because a column has received a new kind of value.
+// isOutdated reports whether the statement must be compiled again, because a column has a new type or kind of value.
 func (s *statement) isOutdated() bool {
+	if slices.ContainsFunc(s.sourceTypes, view.SourceTypes.IsOutdated) {
+		return true
+	}
 	return slices.ContainsFunc(s.untypedColumns, func(c viewColumn) bool {
 		return c != viewColumnOf(c.table, c.index)
 	})

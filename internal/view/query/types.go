@@ -29,7 +29,7 @@ func (x *execution) addTypes() error {
 	if err != nil {
 		return err
 	}
-	options := typing.Options{Table: x.describeTable, Replace: x.pastRows, Parameters: types, Zeros: zeros, Typed: x.typed}
+	options := typing.Options{Table: x.describeWithSource, Replace: x.pastRows, Parameters: types, Zeros: zeros, Typed: x.typed}
 	edited, err := typing.Rewrite(x.sql, options)
 	var refusal *typing.Refusal
 	switch {
@@ -80,6 +80,7 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 			column.Type = c.Declared.Name()
 		}
 	}
+	s.addDifferences(edited)
 	for _, reason := range edited.Misread {
 		s.warn(view.WarnMisreadExpression, reason)
 	}
@@ -114,7 +115,7 @@ func isInferred(t typing.Type) bool {
 	return t == typing.Decimal || t == typing.Timestamp || t == typing.Boolean
 }
 
-// describeTable implements typing.Options.Table.
+// describeTable returns the columns of a table or a table-valued function.
 func (x *execution) describeTable(name string) (columns []typing.TableColumn, err error) {
 	add := func(name, columnType string, indexed bool, key typing.Key) {
 		c := typing.TableColumn{Name: name, Type: typing.TypeNamed(columnType), Indexed: indexed}

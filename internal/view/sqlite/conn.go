@@ -60,9 +60,11 @@ type Conn struct {
 	nonNumeric bool      // see NonNumeric
 	lenient    bool      // see SetLenient
 	misread    string    // see Misread
-	zones      map[string]*time.Location
-	times      timeOrder
-	compiling  compileLimit
+	// failedChecks has a bit for each number; see FailedCheck.
+	failedChecks uint64
+	zones        map[string]*time.Location
+	times        timeOrder
+	compiling    compileLimit
 
 	cursorAt uintptr // the address of cursor
 	cursor   Cursor  // the cursor that was used last

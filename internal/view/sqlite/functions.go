@@ -58,6 +58,7 @@ var functions = [...]function{
 	{InternalPrefix + "modifier", 1, checkModifier, false},
 	{InternalPrefix + "boolean", 1, toBoolean, false},
 	{InternalPrefix + "timestamp", 1, toTimestamp, false},
+	{ConformFunction, 3, conform, false},
 	{PastFunction, 1, pastOffset, false},
 }
 

@@ -27,12 +27,23 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	isTime := slices.Contains([]string{"date", "timestamp", "timestamptz", "datetime"}, name)
 	alternative := castAlternatives[name]
 	if (x.typ.isNumber() && (isTime || alternative != "")) || (x.typ == Null && alternative != "") {
+		r.use(opDate, x)
 		return r.compose(e, traits{typ: x.typ, affinity: true}, x) // SQLite returns the value unchanged
 	}
 	if alternative != "" {
 		r.misread(e.Span, "there is no cast to %s; use %s", name, alternative)
 	}
 	v := r.compose(e, traits{typ: affinityOf(fold(target.Name)), affinity: true}, x)
+	switch {
+	case isTime:
+		r.use(opDate, x)
+	case v.typ == Text && x.isPadded():
+		v.origin = x.as(castFixedText)
+	case v.typ == Unknown:
+		r.use(opText, x)
+	case v.typ != Text:
+		r.use(opNumberCast, x)
+	}
 	switch {
 	case name == "date":
 		v = v.replace(dateText, "date("+x.plain().sql+")")

@@ -40,6 +40,11 @@ func compare(values []value, equality bool) {
 				values[i] = v.replace(Unknown, call("numeric", v.sql))
 			}
 		}
+	case written == "" && slices.ContainsFunc(values, value.isPadded):
+		collation = comparePadded(values)
+		if equality {
+			compareKeys(values)
+		}
 	case equality:
 		compareKeys(values)
 	}
@@ -135,10 +140,10 @@ func compareDecimals(values []value, equality bool) (collation string) {
 func compareTimeTexts(values []value) (collation string) {
 	isDate := func(v value) bool {
 		text, ok := v.stringLiteral()
-		return v.typ == dateText || (ok && len(text) <= len(time.DateOnly))
+		return v.typ == dateText || (v.typ == Text && v.sourceType.isDate()) || (ok && len(text) <= len(time.DateOnly))
 	}
 	c, ok := searchedColumn(values, Text, Unknown)
-	if (ok && c.affinity) || every(values, isDate) {
+	if (ok && c.affinity && !c.sourceType.isDate()) || every(values, isDate) {
 		return ""
 	}
 	return sqlite.TimeOrText
@@ -237,7 +242,7 @@ func negated(operator string, not bool) string {
 }
 
 // compareFields returns the edited operands of a comparison; see compare.
-func (r *rewriter) compareFields(equality bool, rows ...row) []value {
+func (r *rewriter) compareFields(operator string, rows ...row) []value {
 	if slices.ContainsFunc(rows, func(o row) bool { return len(o.fields) != len(rows[0].fields) }) {
 		r.fail(errWidth)
 		return nil
@@ -251,7 +256,11 @@ func (r *rewriter) compareFields(equality bool, rows ...row) []value {
 			r.result.MixesZones = true
 		}
 		r.checkDateCast(values)
-		compare(values, equality)
+		r.compareSources(operator, values)
+		compare(values, isEquality(operator))
+		if operator == "in" && len(rows[0].fields) > 1 {
+			collateOnRight(rows[0].fields[field], values)
+		}
 		for i, o := range rows {
 			o.fields[field] = values[i]
 		}
@@ -288,7 +297,7 @@ func (r *rewriter) in(e *ast.InExpr, s *scope) value {
 		}
 		return r.comparison(e, s, negated("in", e.Not), rows...)
 	}
-	return r.compose(e, condition, r.compareFields(true, rows...)...)
+	return r.compose(e, condition, r.compareFields(negated("in", e.Not), rows...)...)
 }
 
 // checkList checks x in (?) for a list parameter, which the author may take for its items.
@@ -305,7 +314,7 @@ func (r *rewriter) checkList(x, list value) {
 
 // tableRow returns the right operand of "x in table".
 func (r *rewriter) tableRow(e *ast.InExpr, s *scope, left row) row {
-	table := r.splice(ast.Span{Start: e.Table.Pos(), Stop: e.End()}, editsOf(r.plainExprs(s, e.Args...))...)
+	table := r.splice(ast.Span{Start: e.Table.Pos(), Stop: e.End()}, editsOf(r.plainExprs(s, opJSON, e.Args...))...)
 	table.sql = "select * from " + table.sql
 	columns := slices.DeleteFunc(r.table(e.Table, s.inside()).columns, func(c *column) bool { return c.hidden })
 	inner := subqueryRow(withOtherForms(left, relation{table, columns}))

@@ -28,7 +28,7 @@ func (r *rewriter) expr(e ast.Expr, s *scope) value {
 	case *ast.BindParam:
 		return r.parameter(e)
 	case *ast.Ident, *ast.QualifiedRef:
-		return r.reference(e, s)
+		return r.named(r.reference(e, s))
 	case *ast.ParenExpr:
 		v := r.expr(e.X, s)
 		v.edit = r.splice(e.Span, v.edit)
@@ -46,7 +46,7 @@ func (r *rewriter) expr(e ast.Expr, s *scope) value {
 	case *ast.NullCheckExpr:
 		return r.compose(e, condition, r.expr(e.X, s))
 	case *ast.LikeExpr:
-		return r.compose(e, condition, r.plainExprs(s, e.X, e.Y, e.Escape)...)
+		return r.like(e, s)
 	case *ast.CaseExpr:
 		return r.caseExpr(e, s)
 	case *ast.CastExpr:
@@ -76,8 +76,13 @@ func (r *rewriter) exprs(s *scope, list ...ast.Expr) []value {
 	return values
 }
 
-func (r *rewriter) plainExprs(s *scope, list ...ast.Expr) []value {
+// truth edits an expression that is used as a condition.
+func (r *rewriter) truth(e ast.Expr, s *scope) value { return r.plainExprs(s, opArithmetic, e)[0] }
+
+// plainExprs edits the operands of an operation that SQLite performs itself.
+func (r *rewriter) plainExprs(s *scope, op operation, list ...ast.Expr) []value {
 	values := r.exprs(s, list...)
+	r.use(op, values...)
 	convert(values, Unknown)
 	return values
 }
@@ -100,6 +105,7 @@ var literalTypes = map[ast.LiteralKind]Type{
 func (r *rewriter) literal(e *ast.Literal) value {
 	v := r.compose(e, traits{typ: literalTypes[e.Kind]})
 	v.literal = e
+	v.supplied = true
 	written := strings.ReplaceAll(e.Raw, "_", "")
 	if digits, ok := sqlite.Decimal(written); ok {
 		if _, err := strconv.ParseInt(written, 10, 64); err != nil {
@@ -112,6 +118,9 @@ func (r *rewriter) literal(e *ast.Literal) value {
 
 func (r *rewriter) unary(e *ast.UnaryExpr, s *scope) value {
 	x := r.expr(e.X, s)
+	if e.Op != ast.OpPlus {
+		r.use(opArithmetic, x)
+	}
 	switch e.Op {
 	case ast.OpNot:
 		return r.compose(e, condition, x.plain())
@@ -140,13 +149,24 @@ func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
 	case ast.OpAnd, ast.OpOr:
 		result = Boolean
 	case ast.OpConcat:
-		result = Text
+		operands := r.plainExprs(s, opText, e.X, e.Y)
+		return r.compose(e, traits{typ: Text, origin: textOrigin(operands)}, operands...)
 	case ast.OpPtr:
-		result = JSON
+		operands := r.plainExprs(s, opJSON, e.X, e.Y)
+		return r.compose(e, traits{typ: JSON, origin: operands[0].fragment()}, operands...)
 	case ast.OpPtr2:
-		result = Unknown
+		operands := r.plainExprs(s, opJSON, e.X, e.Y)
+		return r.compose(e, traits{origin: operands[0].member()}, operands...)
 	}
-	return r.compose(e, traits{typ: result}, r.plainExprs(s, e.X, e.Y)...)
+	return r.compose(e, traits{typ: result}, r.plainExprs(s, opArithmetic, e.X, e.Y)...)
+}
+
+func (r *rewriter) like(e *ast.LikeExpr, s *scope) value {
+	op := opLike
+	if fold(e.Op.Name) == "match" { // a full-text search has no counterpart in the source database
+		op = opNone
+	}
+	return r.compose(e, condition, append(r.plainExprs(s, op, e.X), r.plainExprs(s, opText, e.Y, e.Escape)...)...)
 }
 
 // operand returns v as an argument of an exact function, which converts numbers itself.
@@ -159,6 +179,7 @@ func (v value) canBeExact() bool {
 }
 
 func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
+	r.use(opArithmetic, x, y)
 	subtractsDates := operator == "-" && (x.typ == dateText || y.typ == dateText) && x.isDate() && y.isDate()
 	switch {
 	case subtractsDates && r.Typed:
@@ -179,6 +200,10 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 		v.sql = call(operator, x.operand(), y.operand())
 	case x.fits(Integer) && y.fits(Integer):
 		v.typ = Integer
+		v.origin = integerOrigin(x, y)
+		if operator == "/" {
+			r.use(opIntegerDivision, v)
+		}
 	case x.canBeExact() && y.canBeExact() && !mayTruncate:
 		// In total * (1 - 0.07), the factor must not pass through floating point.
 		if isReal {
@@ -209,7 +234,9 @@ func (r *rewriter) checkNotTime(v value) {
 
 func (r *rewriter) is(e *ast.IsExpr, s *scope) value {
 	switch fold(r.original(spanOf(unparen(e.Y))).sql) {
-	case "null", "true", "false":
+	case "true", "false":
+		return r.compose(e, condition, r.truth(e.X, s))
+	case "null":
 		return r.compose(e, condition, r.expr(e.X, s).plain())
 	}
 	return r.comparison(e, s, negated("is", e.Not != e.Distinct), r.rows(s, e.X, e.Y)...)
@@ -225,11 +252,11 @@ func (r *rewriter) caseExpr(e *ast.CaseExpr, s *scope) value {
 	if e.Else != nil {
 		results = append(results, r.expr(e.Else, s))
 	}
-	t := choose(results)
+	t := r.choose(results)
 	if e.Operand == nil {
-		return r.compose(e, t, append(r.plainExprs(s, tests...), results...)...)
+		return r.compose(e, t, append(r.plainExprs(s, opArithmetic, tests...), results...)...)
 	}
-	return r.compose(e, t, append(r.compareFields(true, r.rows(s, tests...)...), results...)...)
+	return r.compose(e, t, append(r.compareFields("=", r.rows(s, tests...)...), results...)...)
 }
 
 func (r *rewriter) collate(e *ast.CollateExpr, s *scope) value {

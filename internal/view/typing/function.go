@@ -39,15 +39,16 @@ var exactFunctions = []string{"sum", "total", "avg", "abs", "round", "floor", "c
 func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	name := fold(e.Name.Name)
 	args := r.exprs(s, e.Args...)
-	parts := []value{{edit: r.expr(e.Filter, s).plain().edit}}
+	parts := []value{{edit: r.truth(e.Filter, s).edit}}
 	for _, term := range e.OrderBy {
-		parts = append(parts, r.expr(term.Expr, s).ordered())
+		parts = append(parts, r.orderedFor(opSort, r.expr(term.Expr, s)))
 	}
 	if e.Over != nil {
 		parts = append(parts, value{edit: r.window(e.Over, s)})
 	}
+	derived := r.useArguments(name, args)
 	r.checkModifiers(name, args)
-	t := traits{typ: resultTypes[name], local: name == "at_zone"}
+	t := traits{typ: resultTypes[name], local: name == "at_zone", origin: derived}
 	if t.typ == Timestamp {
 		t.declared = Timestamp
 	}
@@ -59,7 +60,7 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		r.checkNotTime(args[0])
 		t = traits{typ: Decimal, declared: Decimal, stored: true}
 	case name == "min", name == "max":
-		t = extreme(e, args)
+		t = r.extreme(e, args)
 	case slices.Contains(exactFunctions, name):
 		r.checkNotTime(args[0])
 		if args[0].typ == Decimal || (name == "mod" && anyIs(args, Decimal)) {
@@ -69,12 +70,16 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 			t.typ = Integer
 		}
 	default:
-		t = passOn(name, args, t)
+		t = r.passOn(name, args, t)
 	}
 	if e.Distinct && len(args) > 0 {
-		args[0] = args[0].ordered()
+		args[0] = r.orderedFor(opEquality, args[0])
 	}
-	return r.compose(e, t, append(args, parts...)...)
+	v := r.compose(e, t, append(args, parts...)...)
+	if passesPadding(name, args) {
+		return r.checkUnpadded(v, args[0])
+	}
+	return v
 }
 
 // returnsArgument reports whether a function may return argument i of n unchanged.
@@ -91,7 +96,7 @@ func returnsArgument(name string, i, n int) bool {
 }
 
 // passOn converts the arguments of a function. It returns the traits of those that the function returns, or else t.
-func passOn(name string, args []value, t traits) traits {
+func (r *rewriter) passOn(name string, args []value, t traits) traits {
 	var returned []value
 	var indexes []int
 	for i, v := range args {
@@ -103,7 +108,7 @@ func passOn(name string, args []value, t traits) traits {
 		}
 	}
 	if len(returned) > 0 {
-		t = choose(returned)
+		t = r.choose(returned)
 	}
 	for i, at := range indexes {
 		args[at] = returned[i]
@@ -112,8 +117,8 @@ func passOn(name string, args []value, t traits) traits {
 }
 
 // extreme converts the arguments of min or max, which compare by the first collation that they find.
-func extreme(e *ast.FuncCall, args []value) traits {
-	t := choose(args)
+func (r *rewriter) extreme(e *ast.FuncCall, args []value) traits {
+	t := r.choose(args)
 	_, inParentheses := e.Args[0].(*ast.ParenExpr)
 	c := args[0].column
 	ofColumn := len(args) == 1 && c != nil && c.source.isTable && !inParentheses && !e.Distinct
@@ -129,10 +134,16 @@ func extreme(e *ast.FuncCall, args []value) traits {
 func (r *rewriter) nullif(e *ast.FuncCall, args []value) value {
 	r.checkDateCast(args)
 	first := args[0]
+	r.compareSources("=", args)
+	if first.typ.isTime() && args[0].sql != first.sql { // it is returned, so it cannot be converted to a date
+		args[0] = first.withCollation(sqlite.TimeOrText)
+	}
 	if first.typ == Boolean {
 		compareBooleans(args)
+	} else if first.sourceType != nil && first.typ.isNumber() && args[1].typ == Text { // nullif applies no affinity
+		args[1] = args[1].replace(Unknown, call("numeric", args[1].sql))
 	}
-	v := r.compose(e, extreme(e, args), args...)
+	v := r.compose(e, r.extreme(e, args), args...)
 	if first.typ != Decimal {
 		v = v.plain()
 	}

@@ -48,7 +48,7 @@ func (r *rewriter) filter(clause ast.Expr, s *scope, right []*source) (edits []e
 			edits = append(edits, r.equality(eq, s, f).edit)
 			continue
 		}
-		edited := r.expr(term, s).plain().edit
+		edited := r.truth(term, s).edit
 		if len(s.sources) > 1 && r.isRareNullTest(term, s) {
 			edited.sql = "unlikely(" + edited.sql + ")"
 		}
@@ -94,7 +94,7 @@ func (r *rewriter) equality(e *ast.BinaryExpr, s *scope, f *filter) value {
 	x, y := r.row(e.X, s), r.row(e.Y, s)
 	if len(x.fields) == 1 && len(y.fields) == 1 {
 		if sql := r.joinColumns(x.fields[0], y.fields[0], f); sql != "" {
-			return value{edit: edit{e.Span, sql}, traits: condition}
+			return value{edit: edit{e.Span, sql}, traits: condition, spreads: x.fields[0].isPadded() || y.fields[0].isPadded()}
 		}
 	}
 	return r.comparison(e, s, "=", x, y)
@@ -104,6 +104,14 @@ func (r *rewriter) equality(e *ast.BinaryExpr, s *scope, f *filter) value {
 func (r *rewriter) joinColumns(x, y value, f *filter) string {
 	if x.column == nil || y.column == nil {
 		return ""
+	}
+	operands := []value{x, y}
+	r.compareSources("=", operands)
+	if operands[0].sql != x.sql || operands[1].sql != y.sql {
+		return ""
+	}
+	if x.isPadded() || y.isPadded() {
+		return joinPadded(x, y, f)
 	}
 	if x.typ == Unknown {
 		x, y = y, x
@@ -176,11 +184,13 @@ func (r *rewriter) joinByName(ref *ast.TableRef, left, right []*source) []edit {
 		f.unindexed = innerSide(ref, right)
 	}
 	explicit := slices.ContainsFunc(pairs, func(p [2]*column) bool {
-		return p[0].typ != p[1].typ || p[0].shared != nil || (p[0].typ.hasCollation() && joins(ref, ast.JoinRight))
+		return p[0].convertsOperand(p[1]) || p[1].convertsOperand(p[0]) || p[0].typ != p[1].typ ||
+			p[0].shared != nil || (p[0].typ.hasCollation() && joins(ref, ast.JoinRight))
 	})
 	var terms []string
 	for _, p := range pairs {
 		p[1].merged = true
+		r.checkJoinByName(ref, p[0].unqualified(), p[1].unqualified())
 		if explicit {
 			terms = append(terms, r.equate(ref, p[0], p[1], f))
 		}
@@ -196,6 +206,20 @@ func (r *rewriter) joinByName(ref *ast.TableRef, left, right []*source) []edit {
 	return []edit{{ref.Join.Span, strings.Join(append(words, "join"), " ")}, on}
 }
 
+// convertsOperand reports whether the source type of c requires more than SQLite's own comparison with another column.
+func (c *column) convertsOperand(other *column) bool {
+	return c.sourceType.IsPadded() || (c.sourceType != nil && c.sourceType.form != sqlite.AnyForm && other.supplied)
+}
+
+// checkJoinByName checks two columns that USING or NATURAL equates.
+func (r *rewriter) checkJoinByName(ref *ast.TableRef, left, right value) {
+	if joins(ref, ast.JoinNatural) && (left.builtin || right.builtin) {
+		r.differs("NATURAL JOIN also compares the built-in columns of a captured view, such as key and revision; " +
+			"list the table's columns in USING, with key_ for its own key")
+	}
+	r.compareSources("=", []value{r.named(left), r.named(right)})
+}
+
 // equate returns the condition for a column of USING, and records what its unqualified name means.
 func (r *rewriter) equate(ref *ast.TableRef, left, right *column, f *filter) string {
 	operands := []value{left.qualified(), right.qualified()}
@@ -206,7 +230,7 @@ func (r *rewriter) equate(ref *ast.TableRef, left, right *column, f *filter) str
 	switch {
 	case joins(ref, ast.JoinLeft) && joins(ref, ast.JoinRight):
 		both := slices.Clone(operands)
-		shared = value{traits: choose(both)}
+		shared = value{traits: r.choose(both)}
 		shared.sql = "coalesce(" + both[0].sql + ", " + both[1].sql + ")"
 	case joins(ref, ast.JoinRight):
 		shared = operands[1]
@@ -219,6 +243,7 @@ func (r *rewriter) equate(ref *ast.TableRef, left, right *column, f *filter) str
 		return sql
 	}
 	r.checkDateCast(operands)
+	r.compareSources("=", operands)
 	compare(operands, true)
 	return operands[0].sql + " = " + operands[1].sql
 }

@@ -22,6 +22,10 @@ func (r *rewriter) orderBy(term ast.Expr, cores []*core) edit {
 	e := uncollate(term)
 	for _, c := range cores {
 		i := r.outputIndex(e, c, len(cores) > 1)
+		if i >= 0 && e == unparen(term) {
+			r.use(opSort, c.outputs[i].value)
+			r.named(c.outputs[i].value)
+		}
 		switch {
 		case i < 0:
 			continue
@@ -35,7 +39,17 @@ func (r *rewriter) orderBy(term ast.Expr, cores []*core) edit {
 	if len(cores) > 1 {
 		return edit{} // SQLite finds the column, unless it has been edited
 	}
-	return r.expr(term, &cores[0].scope).ordered().edit
+	return r.orderedFor(opSort, r.expr(term, &cores[0].scope)).edit
+}
+
+// groupBy edits a term of GROUP BY.
+func (r *rewriter) groupBy(term ast.Expr, c *core) edit {
+	if _, isLiteral := unparen(term).(*ast.Literal); isLiteral {
+		if i := r.outputIndex(unparen(term), c, false); i >= 0 {
+			r.use(opEquality, c.outputs[i].inferred)
+		}
+	}
+	return r.orderedFor(opEquality, r.expr(term, &c.scope)).edit
 }
 
 // outputIndex returns the result column that a term of ORDER BY names, or -1.
@@ -115,7 +129,7 @@ func (r *rewriter) window(w *ast.WindowDef, s *scope) edit {
 		s.ranged[fold(w.Base.Name)] = true
 	}
 	for _, e := range w.Partition {
-		edits = append(edits, r.expr(e, s).ordered().edit)
+		edits = append(edits, r.orderedFor(opEquality, r.expr(e, s)).edit)
 	}
 	for _, term := range w.OrderBy {
 		v := r.expr(term.Expr, s)
@@ -127,9 +141,10 @@ func (r *rewriter) window(w *ast.WindowDef, s *scope) edit {
 			r.misread(v.span, "RANGE with an offset cannot order by a decimal; order by cast(x as real)")
 		}
 		if ranged {
+			r.use(opArithmetic, v)
 			v = v.plain()
 		}
-		edits = append(edits, v.ordered().edit)
+		edits = append(edits, r.orderedFor(opSort, v).edit)
 	}
 	return r.splice(w.Span, edits...)
 }

@@ -19,6 +19,7 @@ func (r *rewriter) parameter(e *ast.BindParam) value {
 			v = castParameter(v, target)
 		}
 	}
+	v.supplied = true
 	return v
 }
 

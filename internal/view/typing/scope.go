@@ -167,6 +167,9 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 		t := traits{typ: c.Type, stored: c.Type == Decimal, affinity: true, indexed: c.Indexed, onlyText: c.OnlyText, key: c.Key}
 		t.hasInt64 = c.HasInt64
 		t.onlyNumbers = c.OnlyNumbers
+		if from := c.Captured; from != (Captured{}) {
+			t.origin = origin{sourceType: from.Type, label: src.name + "." + c.Name, hides: from.Hides, builtin: from.Builtin}
+		}
 		src.columns = append(src.columns, &column{
 			traits: t, name: c.Name, folded: fold(c.Name), source: src, hidden: c.Hidden,
 			fewNulls: c.FewNulls, mostlyNulls: c.MostlyNulls,
@@ -201,7 +204,9 @@ func (r *rewriter) from(refs []*ast.TableRef, c *core) {
 		if ref.List != nil {
 			r.from(ref.List, c)
 		} else {
-			c.sources = append(c.sources, r.source(ref, c.environment))
+			src := r.source(ref, c.environment)
+			r.traceItems(src, &c.scope)
+			c.sources = append(c.sources, src)
 		}
 		added := c.sources[before:]
 		if ref.List != nil && ref.Alias != nil {

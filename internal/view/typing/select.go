@@ -75,6 +75,7 @@ func (r *rewriter) query(q *ast.SelectStmt, env environment, self *commonTable) 
 	if r.err != nil {
 		return relation{}
 	}
+	r.checkDuplicates(q, cores)
 	// SQLite declares the types of a statement's first SELECT, but those of a subquery's last.
 	declaring := cores[len(cores)-1]
 	if q == r.root {
@@ -95,6 +96,18 @@ func (r *rewriter) query(q *ast.SelectStmt, env environment, self *commonTable) 
 	return relation{r.splice(q.Span, edits...), columns}
 }
 
+// checkDuplicates checks the columns that DISTINCT or a compound operator compares.
+func (r *rewriter) checkDuplicates(q *ast.SelectStmt, cores []*core) {
+	isSet := slices.ContainsFunc(q.Ops, func(op ast.CompoundOp) bool { return !op.All })
+	for _, c := range cores {
+		if isSet || (c.node != nil && c.node.Distinct == ast.DistinctDistinct) {
+			for _, o := range c.outputs {
+				r.use(opEquality, o.inferred)
+			}
+		}
+	}
+}
+
 func (r *rewriter) valuesRow(list []ast.Expr, env environment) *core {
 	c := &core{scope: scope{environment: env}}
 	for i, v := range r.exprs(&c.scope, list...) {
@@ -110,7 +123,9 @@ func (r *rewriter) selectList(q *ast.SelectQuery, env environment) *core {
 	for _, node := range q.Columns {
 		star, ok := node.Expr.(*ast.Star)
 		if !ok {
-			c.outputs = append(c.outputs, &output{inferred: r.expr(node.Expr, &c.scope), name: r.nameOf(node), node: node})
+			v := r.expr(node.Expr, &c.scope)
+			r.checkSubscript(node, v)
+			c.outputs = append(c.outputs, &output{inferred: v, name: r.nameOf(node), node: node})
 			continue
 		}
 		table := ""
@@ -166,14 +181,20 @@ func (r *rewriter) unite(cores []*core) (columns []*column) {
 			values[j] = c.outputs[i].inferred
 		}
 		col := &column{traits: o.inferred.traits, name: o.name, collation: o.inferred.collation}
-		if !every(values, func(v value) bool { return v.traits == col.traits }) {
+		common := col.origin
+		if !every(values, func(v value) bool { return v.origin == common }) {
+			common = r.combine(values)
+		}
+		if !every(values, func(v value) bool { return v.withoutOrigin() == col.withoutOrigin() }) {
 			col.traits = convert(values, commonType(values))
 			col.affinity = every(values, func(v value) bool { return v.affinity })
 			col.onlyText = every(values, func(v value) bool { return v.onlyText || v.typ == Text || v.typ == Null })
 		}
+		col.origin = common
 		col.indexed = col.indexed && len(cores) == 1 && first.keepsIndexes()
 		for j, c := range cores {
 			v := values[j]
+			v.origin = common
 			if v.typ != col.typ && v.declared == Unknown {
 				v.typ = col.typ // the other cores have text that does not fit this one's collation
 			}
@@ -207,16 +228,16 @@ func (r *rewriter) clauses(c *core, compound []*core) (edits []edit) {
 		}
 	}
 	for _, src := range c.sources {
-		src.edits = append(src.edits, editsOf(r.plainExprs(s, src.ref.Args...))...)
+		src.edits = append(src.edits, editsOf(r.plainExprs(s, opJSON, src.ref.Args...))...)
 	}
 	for _, j := range c.joins {
 		edits = append(edits, r.filter(j.on, s, j.right)...)
 	}
 	edits = append(edits, r.filter(q.Where, s, nil)...)
 	for _, e := range q.GroupBy {
-		edits = append(edits, r.expr(e, s).ordered().edit)
+		edits = append(edits, r.groupBy(e, c))
 	}
-	edits = append(edits, r.expr(q.Having, s).plain().edit)
+	edits = append(edits, r.truth(q.Having, s).edit)
 	for _, term := range q.OrderBy {
 		edits = append(edits, r.orderBy(term.Expr, compound))
 	}
@@ -224,7 +245,7 @@ func (r *rewriter) clauses(c *core, compound []*core) (edits []edit) {
 		edits = append(edits, r.window(w, s))
 	}
 	if q.Limit != nil {
-		edits = append(edits, editsOf(r.plainExprs(s, q.Limit.Count, q.Limit.Offset))...)
+		edits = append(edits, editsOf(r.plainExprs(s, opArithmetic, q.Limit.Count, q.Limit.Offset))...)
 	}
 	edits = append(edits, r.outputEdits(c)...)
 	for _, src := range c.sources {
@@ -251,6 +272,7 @@ func (o *output) alias() value {
 		v.typ = o.inferred.typ
 		v.stored = false
 	}
+	v.origin = o.inferred.origin
 	return v
 }
 

@@ -9,6 +9,9 @@
 //   - Every decimal or timestamp column of a subquery has its collation.
 //   - Parameters keep their numbers.
 //
+// A value from a captured table also carries its SourceType. An operation on it either agrees with the source database, or
+// is reported in Statement.Differences or Statement.Checks.
+//
 // The package does no I/O and decides nothing about access. Its caller compiles and authorizes both statements.
 package typing
 
@@ -53,6 +56,16 @@ type TableColumn struct {
 	OnlyNumbers bool
 	// FewNulls and MostlyNulls are estimates, which affect only the plan.
 	FewNulls, MostlyNulls bool
+	Captured              Captured
+}
+
+// Captured describes a column of a captured view. It is zero for other tables.
+type Captured struct {
+	Type *SourceType
+	// Builtin means that the view has the column, but its table does not.
+	Builtin bool
+	// Hides is the name in the view of the table's column that would otherwise have this one's name.
+	Hides string
 }
 
 // Key describes how a column of stream keys can be searched.
@@ -87,6 +100,9 @@ type Statement struct {
 	ComparesDateWithNumber bool
 	// Misread describes the expressions that Options.Typed would refuse. They keep their meaning in SQLite.
 	Misread []string
+	// Differences describes the operations on captured columns that may differ from the source database. Checks describes
+	// those that do only if sqlite.Conn.FailedCheck reports their index.
+	Differences, Checks []string
 }
 
 // Column describes a column of a result.

@@ -26,8 +26,7 @@ func (r *rewriter) comparison(e ast.Expr, s *scope, operator string, rows ...row
 	for _, o := range rows {
 		operands = append(operands, o.fields...)
 	}
-	equality := slices.Contains([]string{"=", "is", "in"}, strings.TrimPrefix(operator, "not "))
-	v := r.compose(e, condition, r.compareFields(equality, rows...)...)
+	v := r.compose(e, condition, r.compareFields(operator, rows...)...)
 	if r.err != nil || len(operands) != len(rows) || v.collation != "" {
 		return v
 	}
@@ -36,7 +35,7 @@ func (r *rewriter) comparison(e ast.Expr, s *scope, operator string, rows ...row
 		v.spreads = true
 		return v
 	}
-	if !s.filtering {
+	if !s.filtering || slices.ContainsFunc(operands, value.isPadded) {
 		return v
 	}
 	at := 0
@@ -185,7 +184,7 @@ func withOtherForms(left row, rows relation) relation {
 		}
 		from += " cross join (select 0 as second union all select 1) as " + name
 		list = append(list, fmt.Sprintf("iif(%s.second, %s, %s)", name, forms[1], forms[0]))
-		columns[i] = &column{traits: traits{onlyText: left.fields[i].typ == Text}}
+		columns[i] = &column{traits: traits{onlyText: left.fields[i].typ == Text, origin: c.origin}}
 	}
 	if slices.Equal(list, names) {
 		return rows

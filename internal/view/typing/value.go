@@ -78,11 +78,19 @@ type traits struct {
 	key      Key
 	// onlyNumbers is set for a column with hasInt64 that has never held text.
 	onlyNumbers bool
+	origin
+}
+
+func (t traits) withoutOrigin() traits {
+	t.origin = origin{}
+	return t
 }
 
 // ofValue returns the traits of an expression that returns the same value, but is not a column or a cast.
 func (t traits) ofValue() traits {
-	return traits{typ: t.typ, computed: t.computed, stored: t.stored, dateCast: t.dateCast, hasInt64: t.hasInt64}
+	return traits{
+		typ: t.typ, computed: t.computed, stored: t.stored, dateCast: t.dateCast, hasInt64: t.hasInt64, origin: t.origin,
+	}
 }
 
 // value is an edited expression.
@@ -95,6 +103,8 @@ type value struct {
 	parameter bool
 	// exact is SQL for the value as a decimal, if it is a numeric literal or arithmetic; see canBeExact.
 	exact string
+	// unchecked is SQL for the value without the check of checkUnpadded, if it has one.
+	unchecked string
 	// collated means that the expression has the collation of its type.
 	collated bool
 	// spreads means that it contains a COLLATE for a type, which SQLite applies to all enclosing expressions too.
@@ -152,6 +162,8 @@ func (v value) withCollation(name string) value {
 // ordered returns v with the collation by which it must be sorted and grouped.
 func (v value) ordered() value {
 	switch {
+	case v.isPadded() && !v.typ.hasCollation():
+		v = v.withCollation(PaddedCollation)
 	case v.collated:
 		return v
 	case v.typ == Decimal && v.labeled:
@@ -244,8 +256,8 @@ func convert(values []value, t Type) traits {
 	return common
 }
 
-// choose converts the alternatives of CASE or a function such as coalesce, and returns the traits of the result.
-func choose(values []value) traits {
+// commonTraits implements rewriter.choose, except for the origin.
+func commonTraits(values []value) traits {
 	if slices.ContainsFunc(values, func(v value) bool { return v.stored }) {
 		return convert(values, Decimal) // even coalesce(total, 'none') must not compare its numbers as text
 	}

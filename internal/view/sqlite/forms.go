@@ -1,0 +1,123 @@
+package sqlite
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Form is the spelling that a value must have to be compared with a captured column. The source database parses the
+// value, whereas SQLite compares it as it is. Parameters and computed values are known only while a statement runs, so
+// the function ConformFunction converts and checks them.
+type Form int
+
+// ConformFunction takes a value, a Form and the number of a check, which must be less than MaxChecks. It returns the
+// converted value. If that does not have the form, Conn.FailedCheck reports the check.
+const (
+	ConformFunction = InternalPrefix + "conform"
+	MaxChecks       = 64
+)
+
+// The forms.
+const (
+	AnyForm Form = iota
+	// DateForm is a date or a time. Midnight becomes its date, and other times sort between that and the next date.
+	DateForm
+	// SameDateForm is like DateForm, but the date must be the same in UTC. MidnightForm also requires midnight.
+	SameDateForm
+	MidnightForm
+	// UTCForm is anything but a time in another zone.
+	UTCForm
+	// ClockForm is a time of day as PostgreSQL writes it.
+	ClockForm
+	UUIDForm
+	// BytesForm is text such as \x00ff, to which a blob is converted.
+	BytesForm
+	// StringForm is anything but the text of a JSON number, boolean, null, array or object.
+	StringForm
+	// UnpaddedForm is text without trailing spaces.
+	UnpaddedForm
+	// Float32Form is a number that single precision represents and prints exactly.
+	Float32Form
+	// YearForm is a year that is not abbreviated.
+	YearForm
+)
+
+var (
+	datePrefix = regexp.MustCompile(`^(\d{4}(-\d\d){0,2}|-?infinity)$`)
+	zoneOffset = regexp.MustCompile(`:[\d.]+[-+][0:]*[1-9]`)
+	clockText  = regexp.MustCompile(`^\d\d:[0-5]\d:[0-5]\d(\.\d{0,5}[1-9])?$`)
+	uuidText   = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+	bytesText  = regexp.MustCompile(`^\\x([0-9a-f]{2})*$`)
+)
+
+// Convert returns the text to compare with, and reports whether the comparison agrees with the source database.
+func (f Form) Convert(text string) (converted string, ok bool) {
+	switch f {
+	case DateForm, SameDateForm, MidnightForm:
+		return f.convertDate(text)
+	case UTCForm:
+		return text, !zoneOffset.MatchString(text)
+	case ClockForm:
+		return text, clockText.MatchString(text)
+	case UUIDForm:
+		return text, uuidText.MatchString(text)
+	case BytesForm:
+		return text, bytesText.MatchString(text)
+	case StringForm:
+		return text, strings.HasPrefix(text, `"`) || !json.Valid([]byte(text))
+	case UnpaddedForm:
+		return text, !strings.HasSuffix(text, " ")
+	case Float32Form:
+		n, err := strconv.ParseFloat(text, 64)
+		printsExactly := strconv.FormatFloat(n, 'e', -1, 32) == strconv.FormatFloat(n, 'e', -1, 64)
+		return text, err == nil && float64(float32(n)) == n && printsExactly
+	case YearForm:
+		n, err := strconv.ParseFloat(text, 64)
+		return text, err == nil && n >= 100
+	}
+	return text, true
+}
+
+func (f Form) convertDate(text string) (converted string, ok bool) {
+	const date = len(time.DateOnly)
+	if len(text) <= date {
+		return text, datePrefix.MatchString(text)
+	}
+	t, valid := ParseTimeOperand(text)
+	if !valid {
+		return text, false
+	}
+	converted, isMidnight := strings.CutSuffix(Timestamp(t), "T00:00:00.000000000Z")
+	isSameDate := converted[:date] == text[:date]
+	return converted, f == DateForm || (isSameDate && (isMidnight || f == SameDateForm))
+}
+
+// conform implements ConformFunction.
+func conform(r Result, args arguments) {
+	v := args.at(0)
+	form := Form(args.at(1).Int())
+	kind := v.Kind()
+	r.value(v) // before reading the text of a number changes the value
+	switch {
+	case kind == Blob && form == BytesForm:
+		r.Text(`\x` + hex.EncodeToString(v.Bytes()))
+		return
+	case kind != Text && form == StringForm:
+		return
+	}
+	text := borrow(v.Bytes())
+	converted, ok := form.Convert(text)
+	if converted != text {
+		r.Text(converted)
+	}
+	if !ok || kind == Blob {
+		r.c.failedChecks |= 1 << uint(args.at(2).Int())
+	}
+}
+
+// FailedCheck reports whether the latest statement has passed a value of another form to a call of ConformFunction.
+func (c *Conn) FailedCheck(number int) bool { return c.failedChecks&(1<<number) != 0 }

@@ -1,0 +1,200 @@
+package typing
+
+import (
+	"fmt"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+)
+
+// origin traces a value to a column of a captured table. It never affects the type of a result.
+type origin struct {
+	sourceType *SourceType
+	// label names the column in warnings.
+	label string
+	// hides is TableColumn.Hides, until the statement names the column.
+	hides string
+	// builtin is set for a column that a captured view has, but not its table.
+	builtin bool
+	// supplied is set for a literal, a parameter or an item of json_each.
+	supplied bool
+}
+
+// as returns the origin of a value that is computed from one with o.
+func (o origin) as(t *SourceType) origin {
+	if t == nil {
+		return origin{}
+	}
+	return origin{sourceType: t, label: o.label}
+}
+
+// member returns the origin of a value that is extracted from JSON.
+func (o origin) member() origin {
+	if o.sourceType == nil || o.sourceType == documentValue {
+		return o.as(o.sourceType)
+	}
+	return o.as(o.sourceType.element)
+}
+
+// fragment returns the origin of JSON that is computed from a value.
+func (o origin) fragment() origin {
+	if o.member().sourceType == nil {
+		return origin{}
+	}
+	return o.as(document)
+}
+
+// warning returns the message for a use of the value that may differ from the source database.
+func (o origin) warning(use string) string { return o.warningWith(use, o.sourceType.advice) }
+
+func (o origin) warningWith(use, advice string) string {
+	return fmt.Sprintf("%s is %s, so %s may differ from the source database; %s",
+		o.label, o.sourceType.description, use, advice)
+}
+
+// commonOrigin returns the origin of an expression that returns one of several values, which is the least understood one.
+func commonOrigin(values []value) (common origin) {
+	understood := func(t *SourceType) int {
+		if t == nil {
+			return bits.UintSize
+		}
+		return bits.OnesCount(uint(t.understood))
+	}
+	for _, v := range values {
+		if understood(v.sourceType) < understood(common.sourceType) {
+			common = v.as(v.sourceType)
+		}
+	}
+	common.supplied = every(values, func(v value) bool { return v.supplied })
+	return common
+}
+
+// textOrigin returns the origin of text that is computed from several values.
+func textOrigin(values []value) origin {
+	common := commonOrigin(slices.DeleteFunc(slices.Clone(values), func(v value) bool {
+		return v.sourceType == nil || !v.sourceType.hasCollation
+	}))
+	return common.as(common.sourceType)
+}
+
+// integerOrigin returns the origin of a number that is computed from several values.
+func integerOrigin(values ...value) (o origin) {
+	for _, v := range values {
+		if v.sourceType == postgresBigint {
+			o = v.as(postgresBigint)
+		}
+		if v.typ == Integer && !v.sourceType.understands(opIntegerDivision) {
+			return v.as(mysqlInteger)
+		}
+	}
+	return o
+}
+
+// maxDifferences limits the length of Statement.Differences.
+const maxDifferences = 16
+
+func (r *rewriter) differs(message string) {
+	if len(r.result.Differences) < maxDifferences && !slices.Contains(r.result.Differences, message) {
+		r.result.Differences = append(r.result.Differences, message)
+	}
+}
+
+// use warns of each value whose source type does not understand an operation. Every expression calls it for its operands.
+func (r *rewriter) use(op operation, values ...value) {
+	for _, v := range values {
+		switch {
+		case v.sourceType.understands(op):
+		case op == opDate:
+			r.differs(v.warningWith("using it as a time", "write cast(x as text) to let SQLite parse it"))
+		default:
+			r.differs(v.warning(op.String()))
+		}
+	}
+}
+
+// String describes an operation in a warning.
+func (op operation) String() string {
+	switch op {
+	case opEquality:
+		return "comparing or grouping it"
+	case opRange, opSort:
+		return "its order"
+	case opNumberComparison, opArithmetic, opNumberCast:
+		return "using it as a number"
+	case opIntegerDivision:
+		return "dividing it"
+	case opLike, opTrim, opText:
+		return "using it as text"
+	}
+	return "passing it to this function"
+}
+
+// orderedFor returns v with the collation by which it is sorted or grouped.
+func (r *rewriter) orderedFor(op operation, v value) value {
+	r.use(op, v)
+	return v.ordered()
+}
+
+// choose converts the alternatives of CASE or a function such as coalesce, and returns the traits of the result.
+func (r *rewriter) choose(values []value) traits {
+	common := r.combine(values)
+	t := commonTraits(values)
+	t.origin = common
+	return t
+}
+
+// combine returns commonOrigin, and warns if the source database would convert one of the values to the type of another.
+func (r *rewriter) combine(values []value) origin {
+	common := commonOrigin(values)
+	for _, v := range values {
+		if v.sourceType == nil {
+			continue
+		}
+		if v.sourceType.padded != common.sourceType.padded || needsConversion(v.sourceType, common.sourceType) {
+			r.differs(common.warning("combining it with " + v.label))
+		}
+	}
+	return common
+}
+
+// named warns if a statement names a column that hides one of the captured table.
+func (r *rewriter) named(v value) value {
+	if v.hides != "" {
+		r.differs(fmt.Sprintf("%s is not the captured table's column of that name; write %s for that", v.label, v.hides))
+	}
+	v.hides = ""
+	v.builtin = false
+	return v
+}
+
+// checkSubscript warns of tags[1] in a select list, which SQLite takes for a column and its alias.
+func (r *rewriter) checkSubscript(node *ast.ResultColumn, v value) {
+	isSubscript := node.Alias != nil && !node.HasAs && strings.HasPrefix(node.Alias.Raw, "[")
+	if isSubscript && v.sourceType != nil && (v.sourceType.element != nil || node.Alias.Pos() == node.Expr.End()) {
+		r.differs(v.warning("a subscript, which SQLite takes for an alias,"))
+	}
+}
+
+// traceItems sets the origin of the values that json_each and similar functions return.
+func (r *rewriter) traceItems(src *source, s *scope) {
+	if len(src.ref.Args) == 0 || !strings.HasPrefix(fold(src.ref.Name.Name.Name), "json") {
+		return
+	}
+	var items origin
+	ast.Walk(src.ref.Args[0], func(n ast.Node) bool {
+		e, _ := n.(ast.Expr)
+		c, _ := r.resolve(e, s)
+		if c != nil && items.sourceType == nil {
+			items = c.member()
+		}
+		return c == nil && r.spend(nameWork)
+	})
+	items.supplied = items.sourceType == nil
+	for _, c := range src.columns {
+		if c.folded == "value" || c.folded == "atom" {
+			c.origin = items
+		}
+	}
+}

@@ -1,0 +1,115 @@
+package typing
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// functionOperations has the way in which each function uses its arguments. An unlisted one may use them in any way.
+var functionOperations = func() map[string]operation {
+	operations := map[string]operation{}
+	for op, names := range map[operation]string{
+		opNone: "count typeof nullif json_array json_object json_group_array json_group_object json_quote",
+		opSort: "min max",
+		opArithmetic: "sum total avg decimal_sum abs round floor ceil ceiling trunc mod sign pow power sqrt exp ln log " +
+			"log2 log10 sin cos tan asin acos atan atan2 sinh cosh tanh asinh acosh atanh degrees radians char iif if " +
+			"lag lead nth_value ntile",
+		opText: "length octet_length lower upper trim ltrim rtrim substr substring printf format concat concat_ws " +
+			"group_concat string_agg hex unhex quote unicode like glob search_terms",
+		opText | opEquality: "instr replace",
+		opDate:              "date time datetime julianday unixepoch strftime timediff at_zone from_zone",
+		opJSON: "json json_extract json_type json_valid json_array_length json_insert json_replace json_set json_remove " +
+			"json_patch json_pretty json_error_position has_tag",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			operations[name] = op
+		}
+	}
+	return operations
+}()
+
+// textVariant returns the name of the function for JSON text that corresponds to one for JSONB.
+func textVariant(function string) string { return strings.Replace(function, "jsonb", "json", 1) }
+
+// trimsSpaces reports whether a call removes the trailing spaces of its first argument.
+func trimsSpaces(function string, args []value) bool {
+	if function != "rtrim" && function != "trim" {
+		return false
+	}
+	isSpace := func(v value) bool {
+		text, _ := v.stringLiteral()
+		return text == " "
+	}
+	return len(args) > 0 && every(args[1:], isSpace)
+}
+
+// isUnixEpoch reports whether v is the modifier with which a date function takes a number.
+func isUnixEpoch(v value) bool {
+	text, _ := v.stringLiteral()
+	return fold(text) == "unixepoch"
+}
+
+// passesPadding reports whether a call with char(n) has PostgreSQL's result, unless that ends with a space.
+func passesPadding(function string, args []value) bool {
+	return len(args) > 0 && args[0].sourceType == fixedText &&
+		slices.Contains([]string{"substr", "substring", "lower", "upper"}, function)
+}
+
+// useArguments checks the captured values among the arguments of a function, and returns the origin of a result that is
+// not one of them.
+func (r *rewriter) useArguments(function string, args []value) origin {
+	if len(args) == 0 {
+		return origin{}
+	}
+	function = textVariant(function)
+	op, listed := functionOperations[function]
+	switch {
+	case !listed:
+		op = opAll
+	case op == opDate && slices.ContainsFunc(args, isUnixEpoch):
+		op = opNumberCast
+	case trimsSpaces(function, args):
+		op = opTrim
+		args[0].sql = cmp.Or(args[0].unchecked, args[0].sql)
+	case passesPadding(function, args):
+		op = opTrim
+	}
+	for i, v := range args {
+		if !returnsArgument(function, i, len(args)) {
+			r.use(op, v)
+		}
+	}
+	switch {
+	case function == "has_tag":
+		r.checkTag(args[0])
+	case function == "json_extract":
+		return args[0].member()
+	case op == opJSON && resultTypes[function] == JSON:
+		return args[0].fragment()
+	case function == "sum" && args[0].sourceType == postgresBigint:
+		return args[0].as(mysqlInteger)
+	case op == opArithmetic:
+		return integerOrigin(args...)
+	case op&opString != 0 && resultTypes[function] == Text:
+		return textOrigin(args)
+	}
+	return origin{}
+}
+
+// checkTag warns if has_tag, which compares exact strings, searches an array of other values.
+func (r *rewriter) checkTag(list value) {
+	exact := []*SourceType{nil, documentValue, postgresText, postgresVarchar, exactEnum}
+	if !slices.Contains(exact, list.member().sourceType) {
+		r.differs(list.warning("has_tag"))
+	}
+}
+
+// checkUnpadded returns the result of a call for which passesPadding is true. The statement warns if it has padding.
+func (r *rewriter) checkUnpadded(result, argument value) value {
+	checked := r.conform(result, sqlite.UnpaddedForm, argument.warning(opText.String()))
+	checked.unchecked = result.sql
+	return checked
+}
