@@ -136,7 +136,11 @@ func (s *subject) run(ctx context.Context, o operation) (wait time.Duration, err
 	if o.alone {
 		start := time.Now()
 		err := o.run(ctx, s)
-		return time.Since(start), err
+		wait = time.Since(start)
+		if err != nil || o.busy {
+			return wait, err
+		}
+		return wait, s.settle(ctx)
 	}
 	t := newTraffic()
 	t.add(ctx, probeInterval, func(ctx context.Context) error { return s.useCart(ctx, 0) })

@@ -37,9 +37,10 @@ type dataSet struct {
 type operation struct {
 	name               string
 	before, run, after action
-	// alone is set if the operation stops the node, or runs while the node is busy. No unrelated query runs beside it,
-	// and the measurement ends when run returns.
+	// alone is set if no unrelated query runs beside the operation. Its own duration is the wait.
 	alone bool
+	// busy is set if the node has other work, so the measurement ends when run returns.
+	busy bool
 }
 
 func dataSets(rows int) []dataSet {
@@ -53,11 +54,11 @@ func dataSets(rows int) []dataSet {
 			{name: "add search", run: defineAccounts(", search: [name]"), after: plain},
 			{name: "drop a view", run: dropView("accounts"), after: plain},
 			{name: "add checksums", before: removeChecksums, run: eraseLastRow},
-			{name: "query a new node", before: join, run: queryJoined, after: leave, alone: true},
+			{name: "query a new node", before: join, run: queryJoined, after: leave, alone: true, busy: true},
 		}},
 		{"events", rows, storePositions, []operation{{name: "expire one segment", run: expireSegment}}},
 		{"segments", touchedSegments, storeOrders, []operation{{name: "erase 100 streams, scheduled", run: eraseOrders}}},
-		{"live queries", 100, watchCarts, []operation{{name: "change an unwatched key", run: changeUnwatched}}},
+		{"live queries", 100, watchCarts, []operation{{name: "change an unwatched key", run: changeUnwatched, alone: true}}},
 		{"items", 500, storeTeam, []operation{{name: "append an item", run: addMember}}},
 		{"views", 10, storeViews, []operation{{name: "create a view", run: createView, after: dropView("added")}}},
 		{"hours", 24, setTimer, []operation{{name: "list a timer", run: listTimer}}},
@@ -111,10 +112,7 @@ func restartAndAttach(ctx context.Context, s *subject) error {
 	if err := s.start(ctx, s.node); err != nil {
 		return err
 	}
-	if err := attach(ctx, s); err != nil {
-		return err
-	}
-	return s.settle(ctx)
+	return attach(ctx, s)
 }
 
 func addIndex(ctx context.Context, s *subject) error {

@@ -56,7 +56,7 @@ func (n *node) counter(file, name string) (value int64, err error) {
 	return value, err
 }
 
-// settle waits until the node uses less than a twentieth of a core, so that a measurement includes deferred work.
+// settle waits until the node uses less than a fifth of a core, so that a measurement includes deferred work.
 func (n *node) settle(ctx context.Context) error {
 	const interval = 500 * time.Millisecond
 	return until(ctx, func() (bool, error) {
@@ -66,6 +66,6 @@ func (n *node) settle(ctx context.Context) error {
 		}
 		time.Sleep(interval)
 		after, err := n.usage()
-		return after.minus(before).CPU < interval/20, err
+		return after.minus(before).CPU < interval/5, err
 	})
 }
