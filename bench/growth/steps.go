@@ -95,7 +95,9 @@ func (in *installation) deploySecondBuild(ctx context.Context) error {
 
 // deploy starts a build with a unique constraint and a view of states, and then stops the previous build.
 func (in *installation) deploy(ctx context.Context, build, columns string) error {
-	resources := fmt.Sprintf(`{kind: unique, name: email, topic: account, value: state.email}
+	resources := fmt.Sprintf(`{kind: topic, name: account, writers: handler}
+---
+{kind: unique, name: email, topic: account, value: state.email}
 ---
 {kind: view, name: balances, topic: account, with_state: true, columns: [%s]}`, columns)
 	app, err := client.Start(ctx, in.first.options(), service(build), client.WithResources(resources))
