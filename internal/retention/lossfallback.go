@@ -5,32 +5,24 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// Releases up to 0.5 do not record why they remove events. This file infers that, and the next leader stores the result.
+// Releases up to 0.5 do not record why they remove events. Package fallback infers that, and the next leader stores the
+// result.
 
 // needsFallback reports whether an earlier release may have removed events since the causes were last recorded.
 func (s *ShardLosses) needsFallback() bool {
 	return len(s.Topics) > 0 && (s.term == 0 || s.term > s.record.Term)
 }
 
-// infer returns the highest offset of a topic that a policy may have removed without a record, or 0. Only deletions and
-// erasures in a topic without any known policy rule that out.
+// infer returns the highest offset of a topic that a policy may have removed without a record, or 0.
 func (s *ShardLosses) infer(removed event.TopicRemoval) (uint64, error) {
-	if !s.needsFallback() || removed.Offset <= removed.DeletedUpTo {
+	if !s.needsFallback() {
 		return 0, nil
 	}
-	if removed.ExpiredUpTo > removed.DeletedUpTo || s.hadPolicy(removed.Topic) {
-		return removed.Offset, nil
-	}
-	for _, separator := range []string{"/", ":"} { // see event.Erasure.Name
-		found, _, err := s.log.Streams([]byte(event.Erasures), []byte(removed.Topic+separator), nil, false, 1)
-		if err != nil || len(found) > 0 {
-			return 0, err
-		}
-	}
-	return removed.Offset, nil
+	return fallback.RemovedByPolicy(s.log, removed, s.hadPolicy(removed.Topic))
 }
 
 func (s *ShardLosses) hadPolicy(topic string) bool {

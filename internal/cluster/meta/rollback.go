@@ -1,8 +1,11 @@
 package meta
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+
+	"github.com/gesta-db/gesta/internal/event/fallback"
 )
 
 // KeepsRollback reports whether the cluster was created by a release without a feature level, and has not adopted that
@@ -36,11 +39,5 @@ func (s *state) keepsRollback(level uint32) bool {
 // record nor preserve it. The result is then a lower bound, which can cause an extra warning but never omits one.
 func (s *state) createdLevel() uint32 {
 	first := s.Shards[firstShard]
-	switch {
-	case first.CreatedLevel != 0:
-		return first.CreatedLevel
-	case first.CompressByDefault:
-		return FeatureDeployments
-	}
-	return FeatureCluster
+	return cmp.Or(first.CreatedLevel, fallback.CreatedLevel(first.CompressByDefault))
 }
