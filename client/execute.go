@@ -184,6 +184,10 @@ type StateResult struct {
 	EntityState
 	// Position is the position of the last event that the state includes.
 	Position string `json:"position"`
+	// Warnings describes why a past state may differ from the one that the entity had at the requested time, as it can
+	// before an import. The client also logs each warning once. WarningCodes has a stable code for each.
+	Warnings     []string `json:"warnings,omitempty"`
+	WarningCodes []string `json:"warning_codes,omitempty"`
 }
 
 // State returns the current or a past state of an entity, as folded by the attached handler.
@@ -201,7 +205,11 @@ func (c *Client) State(ctx context.Context, kind, key string, opts ...StateOptio
 	if err != nil {
 		return StateResult{}, err
 	}
-	return StateResult{EntityState: stateOf(m.GetState()), Position: m.GetPosition()}, nil
+	c.logWarnings(ctx, "", m.GetWarnings(), m.GetWarningCodes())
+	return StateResult{
+		EntityState: stateOf(m.GetState()), Position: m.GetPosition(),
+		Warnings: m.GetWarnings(), WarningCodes: m.GetWarningCodes(),
+	}, nil
 }
 
 // Deletion is a request to delete an entity. Its fields have the same meaning as in [Command].

@@ -5,7 +5,7 @@ import contextlib
 
 import pytest
 from gestadb import Client, dbapi
-from gestadb._pb import erasures_pb2, owners_pb2
+from gestadb._pb import entities_pb2, erasures_pb2, owners_pb2
 from gestadb._warning_log import CAPACITY, WarningLog
 from gestadb.testing import Server
 
@@ -61,6 +61,15 @@ def test_receipts(caplog: pytest.LogCaptureFixture) -> None:
             data = owners_pb2.GetOwnerErasureResponse(erasure=found).SerializeToString()
             assert db._owner_erasure("person", owner, None)._parse(data).warning_codes == ("b",)
     assert caplog.messages == ["backup (a)", "search (b)", "search (b)"]
+
+
+def test_past_states(caplog: pytest.LogCaptureFixture) -> None:
+    response = entities_pb2.StateResponse(state={"data": b"{}"}, warnings=["imported"], warning_codes=["a"])
+    with Client("127.0.0.1:1") as db:  # it only decodes
+        for key in ("ann", "bob"):
+            result = db._state("account", key, "-1h", False, None)._parse(response.SerializeToString())
+            assert (result.warnings, result.warning_codes) == (("imported",), ("a",))
+    assert caplog.messages == ["imported (a)"]
 
 
 def test_counts_are_ignored_and_memory_is_bounded(caplog: pytest.LogCaptureFixture) -> None:

@@ -159,6 +159,10 @@ export interface StateResult<State = unknown> {
   state: State;
   revision: number;
   position: string;
+  /** Why a past state may differ from the one that the entity had at the requested time. Absent if there is no warning. */
+  warnings?: string[];
+  /** A stable code for each warning, such as `past_not_covered`. */
+  warningCodes?: string[];
 }
 
 /** The limit on an encoded request. It exceeds the server's own limits, whose errors are more specific. */
@@ -417,8 +421,10 @@ export class Client {
       ...(typeof at === "number" && { moment: { case: "revision" as const, value: BigInt(checkInteger(at, "at")) } }),
       ...(typeof at !== "number" && at !== undefined && { moment: { case: "at" as const, value: startingPoint(at, "at") } }),
     };
-    const { state, revision, position } = await this.#call(Entities.method.state, request, options);
-    return { state: state && stateOf(entity, state), revision: toNumber(revision, "revision"), position };
+    const { state, revision, position, warnings, warningCodes } = await this.#call(Entities.method.state, request, options);
+    this.#cluster.warnings.report({ warnings, warningCodes });
+    const result = { state: state && stateOf(entity, state), revision: toNumber(revision, "revision"), position };
+    return warnings.length > 0 ? { ...result, warnings, warningCodes } : result;
   }
 
   /** Returns the request field that asks for a state in the version of a definition. */

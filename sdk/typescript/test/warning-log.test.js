@@ -4,13 +4,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { Statements } from "../dist/adapter.js";
+import { Entities } from "../dist/gen/gesta/v1/entities_pb.js";
 import { Erasures } from "../dist/gen/gesta/v1/erasures_pb.js";
 import { Owners } from "../dist/gen/gesta/v1/owners_pb.js";
 import { Queries } from "../dist/gen/gesta/v1/queries_pb.js";
 import { WarningLog } from "../dist/warning-log.js";
 import { connect, fakeServer, memoryLogger } from "./support.js";
 
-test("queries, live queries, adapters and receipts log a warning once, whatever its counts", async (t) => {
+test("queries, live queries, adapters, states and receipts log a warning once, whatever its counts", async (t) => {
   let round;
   const warned = (about) => ({ warnings: [`${about} has ${round} problems`], warningCodes: ["code"] });
   const query = ({ sql }, stream) => {
@@ -20,6 +21,7 @@ test("queries, live queries, adapters and receipts log a warning once, whatever 
   const { address } = await fakeServer(
     t,
     [Queries.method.query, query],
+    [Entities.method.state, () => warned("past")],
     [Erasures.method.erase, () => ({ erasures: [warned("backup")] })],
     [Owners.method.eraseOwner, ({ owner }) => ({ erasure: { owner, ...warned("search") } })],
   );
@@ -31,11 +33,12 @@ test("queries, live queries, adapters and receipts log a warning once, whatever 
     await live.next();
     await live.return();
     await new Statements(db, {}).run("view3", [], "text");
+    assert.deepEqual((await db.state("t", "k", { at: "-1h" })).warningCodes, ["code"]);
     const { warnings, warningCodes } = await db.erase("t", "k");
     assert.deepEqual({ warnings, warningCodes }, warned("backup"));
     for (const owner of ["ann", "bob"]) assert.deepEqual((await db.eraseOwner("person", owner)).warningCodes, ["code"]);
   }
-  const expected = ["view1", "view2", "view3", "backup", "search", "search"];
+  const expected = ["view1", "view2", "view3", "past", "backup", "search", "search"];
   assert.deepEqual(logger.lines, expected.map((about) => `${about} has 2 problems (code)`));
 });
 

@@ -345,7 +345,9 @@ class BaseClient(ABC, Generic[R]):
 
         def parse(response: bytes) -> StateResult[Any]:
             found = entities_pb2.StateResponse.FromString(response)
-            return StateResult(_state_decoder(entity)(snapshot_of(found.state)), found.revision, found.position)
+            self._warnings.report(found.warnings, found.warning_codes)
+            state = _state_decoder(entity)(snapshot_of(found.state))
+            return StateResult(state, found.revision, found.position, tuple(found.warnings), tuple(found.warning_codes))
 
         data = request.SerializeToString()
         call = Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Entities/State", data, parse)

@@ -241,6 +241,10 @@ class StateResult(Generic[S]):
     state: S
     revision: int
     position: str
+    warnings: tuple[str, ...] = ()
+    """Why a past state may differ from the one that the entity had at the requested time. Each is also logged once."""
+    warning_codes: tuple[str, ...] = ()
+    """A stable code for each warning, such as `past_not_covered`."""
 
 
 class Outcome(Written, Generic[S]):

@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 
 /**
  * Builds the calls to entities, so that each reaches a build that fits it.
@@ -33,6 +34,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class EntityCalls {
     private static final long OLDER_NODE_INTERVAL = SECONDS.toNanos(10);
+    private static final WarningLog WARNINGS = new WarningLog(LoggerFactory.getLogger(EntityCalls.class));
 
     private final List<Worker> workers;
     private volatile long omitUntil = System.nanoTime();
@@ -116,8 +118,11 @@ final class EntityCalls {
         if (isRouting()) {
             query.states.version().ifPresent(request::setStateVersion);
         }
-        Function<StateResponse, StateResult<S>> parser = response -> new StateResult<>(
-                query.states.decode().apply(response.getState()), response.getRevision(), response.getPosition());
+        Function<StateResponse, StateResult<S>> parser = response -> {
+            WARNINGS.report("", response.getWarningsList(), response.getWarningCodesList());
+            S state = query.states.decode().apply(response.getState());
+            return new StateResult<>(state, response.getRevision(), response.getPosition());
+        };
         return Call.of(Effect.READ, method, request.build(), parser).withFallback(this::forOlderNode);
     }
 

@@ -168,7 +168,7 @@ public final class GestaClient implements AutoCloseable {
         return state(entity.state(key));
     }
 
-    /** Returns an entity's current or past state. */
+    /** Returns an entity's current or past state. It logs a warning about a time that the log does not cover. */
     public <S> StateResult<S> state(StateQuery<S> query) {
         return await(entities.state(query));
     }

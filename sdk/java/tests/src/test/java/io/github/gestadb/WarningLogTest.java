@@ -6,6 +6,7 @@ import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import io.github.gestadb.test.GestaExtension;
+import io.github.gestadb.v1.StateResponse;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -58,6 +59,15 @@ class WarningLogTest {
                     List.of("b"), OwnerErasure.of(owner.setOwner(name).build()).warningCodes());
         }
         assertEquals(List.of("backup (a)", "search (b)", "search (b)"), lines());
+    }
+
+    @Test
+    void logsTheWarningOfAPastState() {
+        var response = StateResponse.newBuilder().setRevision(1);
+        response.addWarnings("imported").addWarningCodes("a");
+        var call = new EntityCalls(List.of()).state(StateQuery.of("account", "ann"));
+        assertEquals(1, call.parser().apply(response.build()).revision());
+        assertEquals(List.of("imported (a)"), lines());
     }
 
     @Test
