@@ -60,7 +60,7 @@ type ViewStatus struct {
 	View  string `json:"view"`
 	Node  string `json:"node"`
 	Topic string `json:"topic"`
-	// State is building, ready or stalled. Reason explains why the view is not ready.
+	// State is building, ready or stalled. Reason explains why the view is not ready, or may differ from its captured table.
 	State     string `json:"state"`
 	Reason    string `json:"reason,omitempty"`
 	Rows      uint64 `json:"rows"`

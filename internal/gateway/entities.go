@@ -69,6 +69,9 @@ type EntityOptions struct {
 	// ShardEnd returns the end of a shard's log, after a read barrier unless stale is set. Batches of states require it.
 	ShardEnd func(ctx context.Context, shard uint32, stale bool) (statebatch.Mark, error)
 
+	// CheckPast returns why the log does not cover an entity at a time, or "". If it is nil, no time is checked.
+	CheckPast func(ctx context.Context, kind, key string, t time.Time) (warning string, err error)
+
 	// ClockShift returns the value for entity.Call.ClockShift. It is nil without a test clock.
 	ClockShift func() time.Duration
 
@@ -88,6 +91,8 @@ type entityService struct {
 	limits     *limits.Limits
 	clock      clock.Clock
 	identity   Identity
+
+	checkPast func(ctx context.Context, kind, key string, t time.Time) (string, error) // may be nil
 
 	enableActions func(ctx context.Context, kinds []string) error // may be nil
 	// enableTransactions holds EntityOptions.EnableTransactions until that has succeeded.

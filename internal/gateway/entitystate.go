@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -26,6 +27,9 @@ type StateQuery struct {
 	// Exact requires StateVersion, which must not be nil. Unless a build of that version can read the entity, the query
 	// fails at once with entity.ReasonNoFittingBuild or entity.ReasonUnreadable.
 	Exact bool
+
+	// State sets Warnings and their codes if the log does not cover the time in At.
+	Warnings, WarningCodes []string
 }
 
 // call returns a call for one attempt of the query.
@@ -49,8 +53,36 @@ func (q *StateQuery) checkVersion(s *event.State) error {
 // State returns an entity's current state, or its state at a revision or starting point.
 func (es *entityService) State(ctx context.Context, caller Caller, q *StateQuery) (entity.Outcome, error) {
 	o, err := es.state(ctx, caller, q)
+	err = es.explainPast(ctx, q, err)
 	es.router.listener.requestDone(ctx, RequestState, q.Kind, err)
 	return o, err
+}
+
+// explainPast adds a warning to the outcome of a query for a time that the log does not cover. The absence of the entity
+// is an answer too, so that error gets the warning in its message.
+func (es *entityService) explainPast(ctx context.Context, q *StateQuery, outcome error) error {
+	asksForTime := q.Revision == 0 && (q.At.Kind == event.AtTime || q.At.Kind == event.Ago)
+	code := errs.CodeOf(outcome)
+	isAnswer := outcome == nil || code == errs.NotFound || code == errs.Gone
+	if es.checkPast == nil || !asksForTime || !isAnswer {
+		return outcome
+	}
+	at := q.At.Time
+	if q.At.Kind == event.Ago {
+		at = es.clock.Now().Add(-q.At.Ago)
+	}
+	warning, err := es.checkPast(ctx, q.Kind, q.Key, at)
+	switch {
+	case err != nil:
+		return err
+	case warning == "":
+		return outcome
+	case outcome != nil:
+		return errs.As(fmt.Errorf("%w; however, %s", outcome, warning))
+	}
+	q.Warnings = []string{warning}
+	q.WarningCodes = []string{"past_not_covered"}
+	return nil
 }
 
 // state is State without notifying the listener. Views and subscriptions report their own stalls.

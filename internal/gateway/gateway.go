@@ -122,6 +122,7 @@ func New(o Options) *Gateway {
 		admission: &g.admission, auth: o.Authorizer, limits: o.Limits, clock: o.Clock, identity: o.Identity,
 	}
 	if o.Entities != nil {
+		g.checkPast = o.Entities.CheckPast
 		g.enableActions = o.Entities.EnableActions
 		if enable := o.Entities.EnableTransactions; enable != nil {
 			g.enableTransactions.Store(&enable)

@@ -29,6 +29,7 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/source/backed"
+	"github.com/gesta-db/gesta/internal/view/coveragelog"
 )
 
 // engine holds the components behind the gateway: this node's part of the cluster, and its connections to other nodes.
@@ -42,6 +43,7 @@ type engine struct {
 	schemas *registry.Registry
 
 	constraints *constraint.Service
+	coverage    *coveragelog.Log
 	backups     atomic.Pointer[backup.Server] // nil until the node has started them
 }
 
@@ -108,6 +110,7 @@ func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, opts *option
 	e.shards = shards{e.host}
 	e.backed = e.newBackedTopics(c, opts)
 	e.router = router.New(e.routerOptions(c, m, opts))
+	e.coverage = &coveragelog.Log{Router: e.router, Feed: e.newFeed(), Placement: e.placementOf, Clock: opts.clock}
 	return e, nil
 }
 

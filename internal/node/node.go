@@ -280,6 +280,7 @@ func (n *Node) openGateway(o *options) {
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Compaction: n.policies.Compaction,
 			Refold:     n.config.Refold,
+			CheckPast:  n.engine.coverage.CheckState,
 			Migrations: func() entity.Migrations { return n.engine.schemas.View() },
 			PendingCommands: func(ctx context.Context, kind string, wanted func(string) bool) ([]string, error) {
 				return n.commands.Pending(ctx, kind, wanted)

@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
@@ -31,6 +32,7 @@ type ViewHost struct {
 	Meta       *meta.Meta
 	Topic      func(name []byte) (router.Topic, bool)
 	Feed       *feed.Feed
+	Coverage   *coveragelog.Log
 	Schemas    func() event.SchemaView
 	States     entityStates
 	CheckSpace func() error
@@ -85,7 +87,7 @@ func (n *Node) startViews(o *options) (err error) {
 		Gateway: n.gateway, Router: e.router, Meta: e.host.Meta(), Topic: e.shards.Topic, Feed: removals,
 		Schemas: func() event.SchemaView { return e.schemas.View() }, States: states, CheckSpace: n.checkViewSpace,
 		Peers: e.callOthers, Mux: &e.mux, Health: n.health, Logger: n.log.With("part", "views"),
-		QueryPeers: &queryPeers{engine: e, authn: n.authn},
+		QueryPeers: &queryPeers{engine: e, authn: n.authn}, Coverage: e.coverage,
 		AuthorizeRebuild: func(ctx context.Context, topic string) error {
 			return n.access.AuthorizeView(admin.CallerOf(ctx), authz.RebuildViews, topic)
 		},
@@ -112,6 +114,8 @@ func (n *Node) trackViewUse() {
 func (e *engine) losses() retention.Losses {
 	return retention.Losses{Router: e.router, Resources: e.host.Meta().Resource, Removed: e.newFeed().Removed}
 }
+
+func (e *engine) placementOf(shard uint32) (meta.Shard, bool) { return e.host.Meta().Shard(shard) }
 
 func (e *engine) newFeed() *feed.Feed {
 	return &feed.Feed{Local: e.runningReplica, Others: e.replicaSenders}

@@ -22,7 +22,7 @@ func TestCapturedRowsFollowColumnsThroughSchemaChanges(t *testing.T) {
 		for i := range columns {
 			columns[i].Type.Kind = tabledef.Text
 		}
-		return tableVersion{&tabledef.Table{Key: []string{"id"}, Columns: columns}, offset}
+		return tableVersion{Table: &tabledef.Table{Key: []string{"id"}, Columns: columns}, offset: offset}
 	}
 	type column = tabledef.Column
 	l, err := layoutOf([]tableVersion{

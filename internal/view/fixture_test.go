@@ -116,6 +116,7 @@ func (m *member) openViews(h *node.ViewHost) (node.ViewService, error) {
 	m.store = view.Open(view.Options{
 		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed, Schemas: h.Schemas,
 		States: countedStates{h.States, m}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
+		Coverage: h.Coverage,
 	})
 	gestav1.RegisterViewsServer(h.Gateway.Admin(), view.Server{Store: m.store, AuthorizeRebuild: h.AuthorizeRebuild, MayRead: h.MayRead})
 	view.Server{Store: m.store}.ServePeers(h.Mux)

@@ -11,6 +11,7 @@ import (
 //	Behind                            wait, then fail     stale: accept; live: wait
 //	Stalled, or a leader is missing   wait, then fail     warn
 //	Outdated definition or states     warn                warn
+//	Not covered by its source         warn                warn
 //	Outdated, and in Request.Current  wait, then fail     wait, then fail
 //	Deleted                           wait for the drop   wait for the drop
 //
@@ -43,6 +44,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 	for _, t := range n.tables {
 		name := t.def.plainName()
 		difference := definitions.differences[t]
+		source := t.currentCaveat(s.o.Meta, n.marks)
 		switch {
 		case difference == deleted:
 			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
@@ -54,6 +56,8 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			v.waitFor, v.obstacle = t, "the types of its columns are being read after an upgrade"
 		case v.exact && s.tables.file.upgrading && len(t.def.Spec.Search) > 0:
 			v.waitFor, v.obstacle = t, "the full-text indexes are being rebuilt after an upgrade"
+		case v.exact && source.unread && t.cause() == nil:
+			v.waitFor, v.obstacle = t, "the state of its source is being read"
 		}
 		for shard, l := range t.lanes {
 			if n.isBehind(t, shard, v.exact) {
@@ -75,8 +79,8 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		if !t.built() || (!v.exact && t.mayLackRows()) {
 			v.warn(WarnViewIncomplete, "view %s is incomplete: %s", name, t.reason())
 		}
-		if caveat := t.sourceCaveat(s.o.Meta); caveat != "" {
-			v.warn(WarnViewIncomplete, "view %s may differ from its table: %s", name, caveat)
+		if source.text != "" && !n.past { // see CheckCapturedPast
+			v.warnings = append(v.warnings, differsFromTable(name, source.text))
 		}
 		if !tolerant {
 			continue

@@ -36,6 +36,8 @@ type layout struct {
 	Source string `json:"source"`
 	// Caveat describes why the rows may differ from the table's, or is empty.
 	Caveat string `json:"caveat,omitempty"`
+	// Origins lists the columns that were added later, or whose type has changed.
+	Origins []columnOrigin `json:"origins,omitempty"`
 }
 
 // sourceColumn is a column of a captured table.
@@ -135,15 +137,13 @@ type definitionLog struct {
 	versions []tableVersion
 	end      position.Position
 	problem  error // why the view cannot follow the table
-	// checkpoint is how far the updates of a source's checkpoint have been read.
-	sourceID   string
-	checkpoint position.Position
 }
 
-// tableVersion is a definition and the offset of its event.
+// tableVersion is a definition, with the offset and the recorded time of its event.
 type tableVersion struct {
 	*tabledef.Table
-	offset uint64
+	offset   uint64
+	recorded int64
 }
 
 // followDefinitions reads the definitions of a captured table up to at least an offset, and requests a reconciliation if its
@@ -221,7 +221,7 @@ func (l *definitionLog) add(next event.Batch) error {
 			if err := json.Unmarshal(document, t); err != nil {
 				return fmt.Errorf("the table definition at offset %d is malformed: %w", e.Offset, err)
 			}
-			versions = append(versions, tableVersion{t, e.Offset})
+			versions = append(versions, tableVersion{t, e.Offset, e.RecordedTime.UnixNano()})
 		}
 	}
 	l.versions = versions
@@ -240,6 +240,7 @@ func layoutOf(versions []tableVersion) (*layout, error) {
 	}
 	newest := versions[len(versions)-1]
 	l := &layout{Offset: newest.offset, Source: newest.Source, Engine: newest.Engine, Key: newest.Key}
+	l.Origins = originsOf(versions)
 	if newest.Dropped {
 		l.Caveat = "table " + newest.QualifiedName() + " was dropped or renamed, and the view has its last rows"
 	} else if newest.Incomplete {

@@ -131,6 +131,9 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 			others = append(others, m)
 		}
 	}
+	if err := r.watchSources(ctx, members); err != nil {
+		return false, err
+	}
 	switch {
 	case !r.shared:
 		return r.stepAlone(ctx, members[0], end)
@@ -252,7 +255,7 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 		if err := r.followDefinitions(ctx, m.table, b.end.Offset); err != nil {
 			return nil, err
 		}
-		if err := r.followSnapshots(ctx, m); err != nil {
+		if err := r.o.Coverage.Shard(r.shard).FollowCapture(ctx, m.plan.topic, b.end); err != nil {
 			return nil, err
 		}
 	}
@@ -262,7 +265,7 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 			records = append(records, e)
 		}
 	}
-	initial, err := r.followInitialSnapshot(ctx, m, records)
+	initial, err := r.inferInitialSnapshot(ctx, m, records)
 	if err != nil {
 		return nil, err
 	}

@@ -137,6 +137,7 @@ type Snapshot struct {
 	probes    uint64               // see findings.count
 	stale     bool
 	current   []string // see Request.Current
+	past      bool     // the request has At
 	// unconfirmed is set if the meta group has not confirmed the definitions in time.
 	unconfirmed bool
 	reader      reader
@@ -164,6 +165,7 @@ func (s *Store) Snapshot(ctx context.Context, r Request) (*Snapshot, error) {
 			return nil, err
 		}
 		n.marks = targets
+		n.past = r.At != nil
 		definitions := s.comparer.compare(len(n.current) > 0)
 		began, waited := false, false
 		failed := s.tables.await(ctx, func() (cause func() error) {

@@ -1,16 +1,18 @@
 package view
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"math"
 
-	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/view/coveragelog"
+	"github.com/gesta-db/gesta/internal/view/feed"
 )
+
+// A runner reads what a source has recorded about a captured table before it advances the table, so a query of the present
+// is checked in memory.
 
 // sourceOf returns the source that captures a table into a topic. name is the one that it had in the table's definition.
 func sourceOf(meta Meta, name, topic string) (resource.Resource, bool) {
@@ -26,78 +28,78 @@ func sourceOf(meta Meta, name, topic string) (resource.Resource, bool) {
 	return resource.Resource{}, false
 }
 
-// followSnapshots updates table.snapshotUntil. It loads the source's checkpoint only after an update that may concern it.
-func (r *runner) followSnapshots(ctx context.Context, m member) error {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	log := &m.lanes[r.shard].definitions
-	capturing, exists := sourceOf(r.o.Meta, log.versions[len(log.versions)-1].Source, m.plan.topic)
-	if !exists {
+// caveat is why a captured view may differ from its table, or the zero value.
+type caveat struct {
+	text string
+	// unread is set if the runner has yet to find out.
+	unread bool
+}
+
+// sourceCaveat returns the caveat of the table at an offset. isEnd is set if that is known to be the end of the log.
+func (t *table) sourceCaveat(meta Meta, offset uint64, isEnd bool) caveat {
+	l := t.newestLayout.Load()
+	if l == nil || t.coverage == nil {
+		return caveat{}
+	}
+	r, exists := sourceOf(meta, l.Source, t.plan.topic)
+	u := t.coverage.CheckPresent(t.plan.topic, offset, isEnd)
+	c := caveat{unread: u != nil && u.Reason == coveragelog.Unread}
+	switch {
+	case l.Caveat != "":
+		c.text = l.Caveat
+	case !exists:
+		c.text = fmt.Sprintf("source %s has been deleted", l.Source)
+	case r.Paused:
+		c.text = fmt.Sprintf("source %[1]s is paused; run gesta sources resume %[1]s", r.Name)
+	case u != nil:
+		u.Source = cmp.Or(u.Source, r.Name)
+		c.text = coveragelog.Explain(u, false)
+		return c
+	}
+	c.text = coveragelog.WithNearestTimes(c.text, u)
+	return c
+}
+
+// currentCaveat returns the caveat of the rows that the table has. marks holds what a query has waited for. The caller
+// holds the read lock.
+func (t *table) currentCaveat(meta Meta, marks map[uint32]feed.Mark) caveat {
+	if t.coverage == nil {
+		return caveat{}
+	}
+	shard := t.shards[0]
+	isEnd := marks[shard].History != 0 // the mark of Request.After has only an offset
+	return t.sourceCaveat(meta, t.progress.Cursors[shard].Offset, isEnd)
+}
+
+// differsFromTable returns the warning for a captured view.
+func differsFromTable(view, cause string) Warning {
+	return Warningf(WarnViewIncomplete, "view %s may differ from its table: %s", view, cause)
+}
+
+// watchSources notifies the queries of captured tables whose caveat has changed. A runner polls, so this is also the timer
+// for a source that has stopped writing. A timely heartbeat changes nothing.
+func (r *runner) watchSources(ctx context.Context, members []member) error {
+	end := position.Position{Shard: r.shard, History: r.mark.History, Offset: r.mark.Offset}
+	var updates []*update
+	for _, m := range members {
+		if m.coverage == nil || m.shards[0] != r.shard {
+			continue
+		}
+		l := m.lanes[r.shard]
+		if err := m.coverage.FollowCapture(ctx, m.plan.topic, end); err != nil {
+			return err
+		}
+		current := m.sourceCaveat(r.o.Meta, m.Offset, false)
+		switch {
+		case l.caveat == nil:
+			updates = append(updates, &update{t: m.table})
+		case *l.caveat != current:
+			updates = append(updates, &update{t: m.table, write: saveProgress})
+		}
+		l.caveat = &current
+	}
+	if len(updates) == 0 {
 		return nil
 	}
-	spec := source.CheckpointUpdates(capturing.ID)
-	spec.ReportEnd = true
-	spec.From = event.Point{Kind: event.AtPosition, Position: log.checkpoint}
-	changed := capturing.ID != log.sourceID
-	if changed {
-		spec.From = event.Point{Kind: event.End}
-	}
-	end := log.checkpoint
-	for next, err := range logscan.Batches(ctx, r.readerSince(0), spec) {
-		if errs.CodeOf(err) == errs.Trimmed {
-			log.sourceID = ""
-			return r.followSnapshots(ctx, m)
-		}
-		if err != nil {
-			return err
-		}
-		changed = changed || source.MayChangeSnapshots(next.Events)
-		end = next.Position
-	}
-	if changed {
-		if err := r.checkSnapshot(ctx, m, capturing.ID); err != nil {
-			return err
-		}
-	}
-	log.sourceID = capturing.ID
-	log.checkpoint = end
-	return nil
-}
-
-// checkSnapshot sets table.snapshotUntil from the source's current checkpoint, which can be ahead of the table.
-func (r *runner) checkSnapshot(ctx context.Context, m member, sourceID string) error {
-	pending, err := source.HasPendingSnapshot(ctx, r.log, sourceID, m.plan.topic)
-	switch {
-	case err != nil:
-		return err
-	case pending:
-		m.snapshotUntil.Store(math.MaxUint64)
-	case !m.Built || m.snapshotUntil.Load() == math.MaxUint64:
-		end, err := r.o.Feed.End(ctx, r.shard, false)
-		if err != nil {
-			return err
-		}
-		m.snapshotUntil.Store(end.Offset)
-	}
-	return nil
-}
-
-// sourceCaveat describes why a captured view may differ from its table although it has processed the log, or returns "".
-// The caller holds the read lock.
-func (t *table) sourceCaveat(meta Meta) string {
-	l := t.newestLayout.Load()
-	if l == nil || len(t.shards) == 0 {
-		return ""
-	}
-	switch r, exists := sourceOf(meta, l.Source, t.plan.topic); {
-	case l.Caveat != "":
-		return l.Caveat
-	case !exists:
-		return fmt.Sprintf("source %s has been deleted", l.Source)
-	case r.Paused:
-		return fmt.Sprintf("source %[1]s is paused; run gesta sources resume %[1]s", r.Name)
-	case t.progress.Cursors[t.shards[0]].Offset < t.snapshotUntil.Load():
-		return fmt.Sprintf("source %s has not finished a snapshot of the table", r.Name)
-	}
-	return ""
+	return r.commit(updates...)
 }

@@ -274,7 +274,15 @@ func (r *reporter) status(ctx context.Context, view *resource.Resource) *gestav1
 	}
 	r.addUsage(ctx, m, serving)
 	var reached position.List
-	r.tables.inspect(func() { reached = positionOf(serving) })
+	var source caveat
+	r.tables.inspect(func() {
+		reached = positionOf(serving)
+		source = serving.currentCaveat(r.o.Meta, nil)
+	})
+	if source.text != "" { // the state and the lag concern only the log
+		m.Reason = cmp.Or(m.Reason, source.text)
+		m.Warnings = append(m.Warnings, differsFromTable(resource.PlainViewName(view.Name), source.text).Message)
+	}
 	for _, p := range reached {
 		end, err := r.o.Feed.End(ctx, p.Shard, true)
 		if err == nil {

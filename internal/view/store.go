@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
 
@@ -63,10 +64,11 @@ type Options struct {
 	Meta    Meta
 	Router  *router.Router
 	// Topic looks up a topic in memory.
-	Topic   func(name []byte) (router.Topic, bool)
-	Feed    *feed.Feed
-	Schemas func() event.SchemaView
-	States  States
+	Topic    func(name []byte) (router.Topic, bool)
+	Feed     *feed.Feed
+	Coverage *coveragelog.Log
+	Schemas  func() event.SchemaView
+	States   States
 	// CheckSpace returns an error while views must not grow, so that the log keeps the remaining disk space.
 	CheckSpace func() error
 	Peers      peer.Broadcaster
@@ -124,6 +126,9 @@ func Open(o Options) *Store {
 	}()
 	return s
 }
+
+// Coverage returns what a shard's log covers.
+func (s *Store) Coverage(shard uint32) *coveragelog.Shard { return s.o.Coverage.Shard(shard) }
 
 // Close stops maintaining the views and closes the file.
 func (s *Store) Close() {

@@ -9,8 +9,10 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -31,10 +33,10 @@ type table struct {
 	onlyText []atomic.Bool
 	// newestLayout is what the runner of a captured view has last read about the source's table.
 	newestLayout atomic.Pointer[layout]
-	// isCaptured is set once a query has found that the table has all rows of the initial snapshot.
+	// coverage is that of the shard to which a source writes the captured table. It is nil for other views.
+	coverage *coveragelog.Shard
+	// isCaptured is set once a query has found that the table has all rows of an unrecorded initial snapshot.
 	isCaptured atomic.Bool
-	// snapshotUntil is an offset by which the source's latest snapshot had ended. It is the maximum while one is pending.
-	snapshotUntil atomic.Uint64
 
 	// Reconciliation changes these fields while it holds both file.mu and tableSet.mu, so either suffices to read them.
 	def     definition
@@ -71,6 +73,7 @@ type lane struct {
 	// Only the lane's runner uses these fields.
 	retries     retryPass
 	definitions definitionLog
+	caveat      *caveat // the last that watchSources has found, or nil
 }
 
 // definition is the stored description of a table.
@@ -162,7 +165,7 @@ type cursor struct {
 	// Built is set once the table has reached the end of the shard.
 	Built bool `json:"built"`
 	// Initial is set for the history of a captured table.
-	Initial initialSnapshot `json:"initial,omitzero"`
+	Initial fallback.InitialSnapshot `json:"initial,omitzero"`
 }
 
 func (p progress) clone() progress {
@@ -185,6 +188,9 @@ func newTable(o *Options, id int64, d definition) (*table, error) {
 	t.progress.Base = new(emptySize)
 	t.progress.Cleared = new(int64)
 	t.newestLayout.Store(d.Layout)
+	if p.captured && len(t.shards) > 0 {
+		t.coverage = o.Coverage.Shard(t.shards[0])
+	}
 	t.onlyText = make([]atomic.Bool, len(p.columns))
 	for i, c := range p.columns {
 		t.onlyText[i].Store(c.Type == "")

@@ -14,6 +14,7 @@ type WarningCode string
 // The warnings about data.
 const (
 	WarnViewIncomplete     WarningCode = "view_incomplete"
+	WarnPastNotCovered     WarningCode = "past_not_covered"
 	WarnViewStalled        WarningCode = "view_stalled"
 	WarnNoLeader           WarningCode = "no_leader"
 	WarnOutdatedDefinition WarningCode = "outdated_definition"

@@ -85,6 +85,8 @@ var plan = map[string][]string{
 	"internal/event/claim": {"internal/event", "internal/event/action"},
 	// coverage defines the records of what the log does not cover.
 	"internal/event/coverage": {"internal/event"},
+	// fallback infers what earlier releases did not record.
+	"internal/event/fallback": {"internal/event", "internal/event/coverage", "internal/event/logscan"},
 	// action defines the stored form of the commands and timers that decisions produce.
 	"internal/event/action": {"internal/event"},
 	// authz makes access decisions, independently of rule storage and authentication.
@@ -123,7 +125,7 @@ var plan = map[string][]string{
 
 	"internal/replica":      {"internal/seglog"},
 	"internal/shard":        {"internal/event/claim", "internal/event/action", "internal/replica", "internal/seglog", "internal/index", "internal/event"},
-	"internal/cluster/meta": {"internal/event/action", "internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"},
+	"internal/cluster/meta": {"internal/event/fallback", "internal/event/action", "internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"},
 	"internal/cluster":      {"internal/shard", "internal/cluster/meta", "internal/replica", "internal/event"},
 	// The router reaches the cluster and its replicas through small interfaces.
 	"internal/router":  {"internal/event", "internal/event/logscan"},
@@ -213,20 +215,23 @@ var plan = map[string][]string{
 	"internal/backup/restore": {"internal/backup/repository", "internal/datadir", "internal/inspect",
 		"internal/cluster/meta", "internal/shard", "internal/replica", "internal/seglog", "internal/index", "internal/event", "internal/resource"},
 
+	// coveragelog checks queries against the records of what the log does not cover.
+	"internal/view/coveragelog": {"internal/cluster/meta", "internal/event", "internal/event/coverage", "internal/event/fallback",
+		"internal/event/logscan", "internal/router", "internal/source", "internal/view/feed"},
 	// view maintains the tables of views. The node links only the feed; viewnode adds the rest, which links SQLite.
 	"internal/view/feed": {"internal/event"},
-	"internal/view": {"internal/entity/statebatch", "internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/view/typing", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource",
+	"internal/view": {"internal/view/coveragelog", "internal/event/coverage", "internal/event/fallback", "internal/entity/statebatch", "internal/filter/int64mark", "internal/source", "internal/event/tabledef", "internal/view/feed", "internal/view/sqlite", "internal/view/typing", "internal/entity", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource",
 		"internal/retention", "internal/router", "internal/view/pages"},
 	"internal/apply/viewuse": {"internal/resource"}, // records the use of started views, and deletes unused ones
 	"internal/view/typing":   {"internal/event/tabledef", "internal/view/sqlite"},
-	"internal/view/query":    {"internal/retention", "internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"},
+	"internal/view/query":    {"internal/view/coveragelog", "internal/event/coverage", "internal/retention", "internal/view", "internal/view/feed", "internal/resource", "internal/view/sqlite", "internal/view/typing", "internal/authz", "internal/event", "internal/gateway", "internal/router"},
 	"internal/node/viewnode": {"internal/node", "internal/view", "internal/view/query"},
 	"views":                  {".", "internal/node/viewnode"}, // views for an embedded node
 
 	// ownership finds the streams of an owner, and has retention erase them.
 	"internal/retention/ownership": {"internal/datadir", "internal/retention", "internal/admin", "internal/authz", "internal/cluster/meta", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/router"},
 	// retention deletes expired events. It operates on the segments of the leader's replica.
-	"internal/retention": {"internal/event/coverage", "internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/event/logscan", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"},
+	"internal/retention": {"internal/event/fallback", "internal/event/coverage", "internal/event/claim", "internal/event/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/event/logscan", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"},
 	// holders finds the features that need, or have copies of, the events to delete.
 	"internal/retention/holders": {"internal/event/action", "internal/subscription", "internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/event/logscan", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"},
 
@@ -317,7 +322,7 @@ var plan = map[string][]string{
 	"internal/node": {"internal/schema/declared", "internal/entity/statebatch", "internal/node/healthadmin", "internal/admin/audit", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/constraint", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
-		"internal/apply/viewuse", "internal/view/feed", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/retention/ownership", "internal/source/placement", "internal/subscription/remotelog"},
+		"internal/apply/viewuse", "internal/view/feed", "internal/view/coveragelog", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/retention/ownership", "internal/source/placement", "internal/subscription/remotelog"},
 	"internal/cli/bench":     {"client"},
 	"internal/cli/demo":      {"client"},
 	"internal/cli/tabular":   {},

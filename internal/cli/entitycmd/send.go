@@ -244,6 +244,9 @@ type stateJSON struct {
 	Revision uint64       `json:"revision"`
 	Position string       `json:"position"`
 	State    *payloadJSON `json:"state"`
+
+	Warnings     []string `json:"warnings,omitempty"`
+	WarningCodes []string `json:"warning_codes,omitempty"`
 }
 
 // Run executes the command.
@@ -269,8 +272,13 @@ func (c *StateCmd) Run(a *command.App) error {
 		return err
 	}
 	noteOtherVersion(a, &s.EntityState, c.StateVersion)
+	for _, warning := range s.Warnings {
+		a.Note("warning: %s", warning)
+	}
 	if c.JSON() {
-		return a.PrintJSON(stateJSON{of.Topic, of.Key, s.Revision, s.Position, statePayload(s.EntityState)})
+		return a.PrintJSON(stateJSON{
+			of.Topic, of.Key, s.Revision, s.Position, statePayload(s.EntityState), s.Warnings, s.WarningCodes,
+		})
 	}
 	t := display.NewTable(a.Out, c.Width(a.Env), display.Column{Title: "revision", Right: true}, display.Column{Title: "state", Min: 20})
 	if err := t.Row(display.Number(s.Revision), valueText(s.ContentType, s.Data)); err != nil {

@@ -14,6 +14,7 @@ func Start(h *node.ViewHost) (node.ViewService, error) {
 	store := view.Open(view.Options{
 		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed,
 		Schemas: h.Schemas, States: h.States, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
+		Coverage: h.Coverage,
 	})
 	server := view.Server{Store: store, AuthorizeRebuild: h.AuthorizeRebuild, MayRead: h.MayRead}
 	gestav1.RegisterViewsServer(h.Gateway.Admin(), server)

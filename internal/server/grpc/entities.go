@@ -85,7 +85,10 @@ func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*ge
 	if err != nil {
 		return nil, err
 	}
-	return &gestav1.StateResponse{State: stateMessage(&o), Revision: o.Revision, Position: o.Position.String()}, nil
+	return &gestav1.StateResponse{
+		State: stateMessage(&o), Revision: o.Revision, Position: o.Position.String(),
+		Warnings: query.Warnings, WarningCodes: query.WarningCodes,
+	}, nil
 }
 
 func (e entitiesServer) Delete(ctx context.Context, q *gestav1.DeleteRequest) (*gestav1.DeleteResponse, error) {

@@ -231,6 +231,9 @@ type stateResponse struct {
 	Revision uint64       `json:"revision"`
 	Position string       `json:"position,omitempty"`
 	State    *payloadJSON `json:"state"`
+
+	Warnings     []string `json:"warnings,omitempty"`
+	WarningCodes []string `json:"warning_codes,omitempty"`
 }
 
 // entityState returns an entity's current state, or its state at the given revision or point.
@@ -259,7 +262,10 @@ func (srv *Server) entityState(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	a := stateResponse{Kind: req.Kind, Key: req.Key, Revision: o.Revision, State: stateOf(o.State)}
+	a := stateResponse{
+		Kind: req.Kind, Key: req.Key, Revision: o.Revision, State: stateOf(o.State),
+		Warnings: req.Warnings, WarningCodes: req.WarningCodes,
+	}
 	if o.Position.Shard != 0 {
 		a.Position = o.Position.String()
 	}

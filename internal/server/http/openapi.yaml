@@ -1517,6 +1517,11 @@ components:
         revision: {type: integer, minimum: 1, description: 'The revision of the last event included in the state.'}
         position: {$ref: '#/components/schemas/Position'}
         state: {$ref: '#/components/schemas/Value'}
+        warnings:
+          type: array
+          items: {type: string}
+          description: Why the state may differ from the one that the entity had at the requested time.
+        warning_codes: {type: array, items: {type: string}, description: 'A stable code for each warning.'}
     TextMatch:
       type: object
       description: An occurrence of the text that was searched for. The escapes of JSON strings are resolved.

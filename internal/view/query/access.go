@@ -68,6 +68,7 @@ func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 		stmt, err := x.prepareOriginal(x.conn, func(a sqlite.Access) error {
 			if t := x.scope.Owner(a.Table); t != nil && x.mayQuery(t) {
 				s.addView(t)
+				s.addRead(t, a.Column)
 				return nil
 			}
 			s.addAccess(a)
@@ -86,6 +87,7 @@ func (x *execution) prepareAuthorized(s *statement) (*sqlite.Stmt, error) {
 	if err := x.checkInVisibleSchema(s); err != nil {
 		return nil, err
 	}
+	s.addJoinedReads()
 	x.statement = s
 	return x.prepareOriginal(x.conn, x.authorizeCompiled)
 }
@@ -114,6 +116,7 @@ func (x *execution) checkInVisibleSchema(s *statement) error {
 	for {
 		stmt, err := x.prepareOriginal(c, func(a sqlite.Access) error {
 			s.addAccess(a)
+			s.addRead(x.scope.Owner(a.Table), a.Column)
 			if a.Table != "" && a.Column == "" && !isRewritten(a.Table) || slices.Contains(s.views, x.scope.Owner(a.Table)) {
 				return nil
 			}

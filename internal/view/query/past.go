@@ -124,7 +124,7 @@ func (x *execution) checkOnlyPast() error {
 	return context.Cause(x.ctx)
 }
 
-// locateViews sets x.past to the query's position in the shards of its views, and checks that they were complete there.
+// locateViews sets x.past to the query's position in the shards of its views.
 func (x *execution) locateViews(ctx context.Context) error {
 	var shards []uint32
 	for _, v := range x.statement.views {
@@ -142,14 +142,6 @@ func (x *execution) locateViews(ctx context.Context) error {
 			return err
 		}
 		x.past = append(x.past, p)
-	}
-	for _, v := range x.statement.views {
-		if v.HistoryOf != nil {
-			continue
-		}
-		if err := x.Views.CheckPast(ctx, v, x.past); err != nil {
-			return err
-		}
 	}
 	return nil
 }
@@ -257,7 +249,7 @@ func (x *execution) checkVersions() error {
 			return err
 		}
 		if failed {
-			x.versionWarnings = append(x.versionWarnings, view.Warningf(view.WarnRowErrors,
+			x.pastWarnings = append(x.pastWarnings, view.Warningf(view.WarnRowErrors,
 				"view %s: past rows lack a value that could not be computed or has been erased; see the column _error", t.HistoryOf.Name))
 		}
 	}

@@ -35,9 +35,9 @@ type execution struct {
 	maskKey   string         // of stmt, which is not masked until it runs
 	snapshot  *view.Snapshot // nil if the statement reads no view
 	events    eventSource
-	// past is the position that at has in the shards of the views, and versionWarnings describes their history.
-	past            position.List
-	versionWarnings []view.Warning
+	// past is the position that at has in the shards of the views, and pastWarnings describes the past that is read.
+	past         position.List
+	pastWarnings []view.Warning
 
 	turnStart time.Time
 	busy      time.Duration
@@ -73,6 +73,9 @@ func (x *execution) execute(ctx, wait context.Context) (err error) {
 	defer x.limitTime().Stop()
 	if err := x.checkMissingTopics(); err != nil {
 		return err
+	}
+	if err := x.checkViewCoverage(); err != nil {
+		return x.convertError(err)
 	}
 	x.conn.attach(x)
 	x.conn.SetLenient(!x.typed)
@@ -291,7 +294,7 @@ func (x *execution) warnings() (warnings []view.Warning) {
 	if x.at != nil { // the errors of the current rows do not concern it
 		warnings = slices.DeleteFunc(slices.Clone(warnings), func(w view.Warning) bool { return w.Code == view.WarnRowErrors })
 	}
-	warnings = append(warnings, x.versionWarnings...)
+	warnings = append(warnings, x.pastWarnings...)
 	if kind := x.conn.Mismatch(); kind != "" {
 		example := map[string]string{"timestamp": "'2026-03-01T09:00:00Z'", "decimal": "'12.50'"}[kind]
 		warnings = append(warnings, view.Warningf(view.WarnMismatchedComparison,

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/view"
 )
 
@@ -26,6 +27,9 @@ type eventSource struct {
 
 	// lost holds, for a query of the past, the removals of each shard.
 	lost map[uint32]*retention.ShardLosses
+	// checked has the parts whose past has been checked, and uncovered counts those with a warning.
+	checked   map[topicShard]bool
+	uncovered int
 
 	permitted map[string]bool // by topic
 	openReads int
@@ -109,6 +113,9 @@ func (x *execution) scans(s *selection) (scans []*scan, err error) {
 				add(shard, event.ScopeTopic, name)
 			}
 		}
+	}
+	if len(scans) == 0 {
+		return nil, x.checkLog("table", eventsName, router.FirstShard)
 	}
 	return scans, nil
 }
@@ -223,6 +230,9 @@ func (s *scan) nextBatch() (event.Batch, error) {
 // open starts a read of the remaining offsets. Only the first read has a limit.
 func (s *scan) open() (err error) {
 	if s.end, err = s.x.endOf(s.spec.Shard); err != nil {
+		return err
+	}
+	if err := s.checkCoverage(); err != nil {
 		return err
 	}
 	if s.offsets.high = min(s.offsets.high, int64(s.end.Offset)); s.offsets.low > s.offsets.high {

@@ -38,6 +38,9 @@ type statement struct {
 	restricted []string // the stored names of the restricted views; see restricted.go
 	events     bool
 	counts     bool // the statement calls count
+	// reads has the columns of views that the statement uses. With joinsNaturally, it may use any.
+	reads          map[columnRead]bool
+	joinsNaturally bool
 	// dependsOnUse means that the choice of a started view, or the permission to read it, depends on the running builds.
 	dependsOnUse bool
 	// countsByType means that a count depends on the types of events, so that they must be migrated.

@@ -12,7 +12,8 @@ func TestEveryWarningHasAStrictOutcome(t *testing.T) {
 	fails := map[string]bool{
 		"mismatched_comparison": true, "non_numeric_operand": true,
 
-		"view_incomplete": false, "view_stalled": false, "no_leader": false, "outdated_definition": false,
+		"past_not_covered": false,
+		"view_incomplete":  false, "view_stalled": false, "no_leader": false, "outdated_definition": false,
 		"row_errors": false, "skipped_events": false, "missing_field": false, "mixed_state_versions": false,
 		"stale_snapshots": false, "unmigrated_events": false, "unconverted_data": false, "misread_expression": false,
 		"local_time": false, "unindexed_join": false, "untyped_statement": false, "source_type": false,

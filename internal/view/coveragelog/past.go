@@ -1,0 +1,264 @@
+package coveragelog
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/event/fallback"
+	"github.com/gesta-db/gesta/internal/router"
+)
+
+// Point is what a query of the past reads in one shard.
+type Point struct {
+	position.Position
+	// Time is the requested time, or zero if the query has requested the position.
+	Time time.Time
+}
+
+// knownEnd returns the end of the log without a read barrier. Spans are recorded after they begin, so a check of the past
+// needs all records, and its caller must have passed a barrier.
+func (s *Shard) knownEnd(ctx context.Context) (position.Position, error) {
+	end, err := s.log.Feed.End(ctx, s.number, true)
+	return position.Position{Shard: s.number, History: end.History, Offset: end.Offset}, err
+}
+
+// Refresh reads the records up to the end of the log as a replica has it.
+func (s *Shard) Refresh(ctx context.Context) error {
+	end, err := s.knownEnd(ctx)
+	if err != nil {
+		return err
+	}
+	return s.followRecords(ctx, end)
+}
+
+// checkExactly returns the result of a check of the index. It reads the earlier records only to confirm a finding.
+func (s *Shard) checkExactly(ctx context.Context, check func() *coverage.Uncovered) (u *coverage.Uncovered, _ error) {
+	s.inspect(func() { u = check() })
+	if u == nil {
+		return nil, nil
+	}
+	if err := s.completeRecords(ctx); err != nil {
+		return nil, err
+	}
+	s.inspect(func() { u = check() })
+	return u, nil
+}
+
+// CheckTopic returns why the log may lack the events that a topic had at a point, or nil. Call Refresh first.
+func (s *Shard) CheckTopic(ctx context.Context, topic string, at Point) (*coverage.Uncovered, error) {
+	if at.Time.IsZero() {
+		return s.checkImportedPosition(ctx, topic, at.Position)
+	}
+	lost, err := s.lostSpans(ctx)
+	if err != nil {
+		return nil, err
+	}
+	spans, err := s.inferImport(ctx, topic, at.Time)
+	if err != nil {
+		return nil, err
+	}
+	spans = append(spans, lost...)
+	check := func(t time.Time) *coverage.Uncovered {
+		if u := s.index.CheckImports(topic, coverage.Point{Time: t}); u != nil {
+			return u
+		}
+		return coverage.Check(spans, coverage.Point{Time: t})
+	}
+	return s.checkExactly(ctx, func() *coverage.Uncovered { return checkWithNeighbors(check, at.Time) })
+}
+
+// checkWithNeighbors returns the result of a check, with nearest times that pass it too.
+func checkWithNeighbors(check func(time.Time) *coverage.Uncovered, t time.Time) *coverage.Uncovered {
+	u := check(t)
+	for earlier := u; earlier != nil; earlier = check(u.Before) {
+		u.Before = earlier.Before
+		if u.Before.IsZero() {
+			break
+		}
+	}
+	for later := u; later != nil; later = check(u.After) {
+		u.After = later.After
+		if u.After.IsZero() {
+			break
+		}
+	}
+	return u
+}
+
+// checkImportedPosition implements CheckTopic for a position. One that a recovery has lost is invalid anyway.
+func (s *Shard) checkImportedPosition(ctx context.Context, topic string, at position.Position) (*coverage.Uncovered, error) {
+	if !s.hasImports(topic) {
+		return nil, nil
+	}
+	p, err := s.pointAt(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	return s.checkExactly(ctx, func() *coverage.Uncovered { return s.index.CheckImports(topic, p) })
+}
+
+func (s *Shard) hasImports(topic string) (found bool) {
+	s.inspect(func() { found = s.index.HasImports(topic) })
+	return found
+}
+
+// inferImport returns the span of an import that an earlier release has made, unless it ended before a time.
+func (s *Shard) inferImport(ctx context.Context, topic string, t time.Time) ([]coverage.Span, error) {
+	var isCaptured bool
+	s.inspect(func() { isCaptured = len(s.index.Sources(topic)) > 0 })
+	if isCaptured { // the times of its events come from the database's clock
+		return nil, nil
+	}
+	if until, known := s.inferredUntil.Load(topic); known && t.UnixNano() >= until.(int64) {
+		return nil, nil
+	}
+	span, hasEvents, err := fallback.Import(ctx, s.read, topic)
+	if hasEvents {
+		s.inferredUntil.Store(topic, span.Until)
+	}
+	if span.Until == 0 {
+		return nil, err
+	}
+	return []coverage.Span{span}, nil
+}
+
+// CheckLog is like CheckTopic for a time, but considers only what applies to all topics. It needs no Refresh.
+func (s *Shard) CheckLog(ctx context.Context, t time.Time) (*coverage.Uncovered, error) {
+	spans, err := s.lostSpans(ctx)
+	return coverage.Check(spans, coverage.Point{Time: t}), err
+}
+
+// lostSpans returns the time before the cluster's log began, followed by the times that recoveries have discarded.
+func (s *Shard) lostSpans(ctx context.Context) ([]coverage.Span, error) {
+	placement, _ := s.log.Placement(s.number)
+	spans, err := s.spansBefore(ctx, placement.Created)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range placement.Forks {
+		if f.Forked == 0 {
+			at := position.Position{Shard: s.number, History: placement.History, Offset: f.Offset}
+			f.Recorded, f.Forked, err = fallback.ForkTimes(ctx, s.read, at)
+			if err != nil {
+				return nil, err
+			}
+		}
+		if f.Offset == 0 { // a shard that was recreated empty has the time of its new first entry
+			f.Recorded = max(placement.Created.UnixNano()-1, 0)
+		}
+		spans = append(spans, coverage.Span{Reason: forked, From: f.Recorded + 1, Until: f.Forked})
+	}
+	return spans, nil
+}
+
+// spansBefore returns the spans before the shard's creation. A later shard inherits those of the first, because its
+// topics may have existed in a discarded history.
+func (s *Shard) spansBefore(ctx context.Context, created time.Time) (spans []coverage.Span, _ error) {
+	if created.IsZero() {
+		return nil, nil
+	}
+	if s.number == router.FirstShard {
+		return []coverage.Span{{Reason: beforeStart, Until: created.UnixNano()}}, nil
+	}
+	inherited, err := s.log.Shard(router.FirstShard).lostSpans(ctx)
+	for _, span := range inherited {
+		if span.From < created.UnixNano() {
+			span.Until = cmp.Or(span.Until, created.UnixNano())
+			spans = append(spans, span)
+		}
+	}
+	return spans, err
+}
+
+// CheckRecordedTimes returns a reason why a topic's recorded times do not describe its whole past since the log began, or
+// nil.
+func (s *Shard) CheckRecordedTimes(ctx context.Context, topic string) (*coverage.Uncovered, error) {
+	if err := s.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	inferred, err := s.inferImport(ctx, topic, time.Unix(0, 0))
+	if err != nil {
+		return nil, err
+	}
+	if len(inferred) > 0 || s.hasImports(topic) {
+		return uncovered(coverage.Imported), nil
+	}
+	spans, err := s.lostSpans(ctx)
+	if err != nil || len(spans) == 0 || spans[len(spans)-1].Reason != forked {
+		return nil, err
+	}
+	last := spans[len(spans)-1:]
+	return coverage.Check(last, coverage.Point{Time: time.Unix(0, last[0].From)}), nil
+}
+
+// CheckCapture returns why a captured table at a point may not be a state that its database had then, or nil.
+func (s *Shard) CheckCapture(ctx context.Context, topic string, at Point) (*coverage.Uncovered, error) {
+	end, err := s.knownEnd(ctx)
+	if err == nil {
+		err = s.FollowCapture(ctx, topic, end)
+	}
+	p := coverage.Point{Time: at.Time}
+	if err == nil && at.Time.IsZero() {
+		p, err = s.pointAt(ctx, at.Position)
+	}
+	if err != nil {
+		return nil, err
+	}
+	u, err := s.checkExactly(ctx, func() *coverage.Uncovered {
+		beats := map[string]coverage.Heartbeat{}
+		for _, id := range s.index.Sources(topic) {
+			h := s.heartbeats[id]
+			beats[id] = h.newest().Heartbeat
+		}
+		return s.index.CheckCapture(topic, beats, p)
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case u == nil && at.Time.IsZero():
+		return s.checkWholeCommit(ctx, at.Position)
+	case u != nil && u.Reason == coverage.Initial:
+		return s.checkInitialRows(ctx, topic, at.Position, u)
+	}
+	return u, nil
+}
+
+// checkInitialRows reports a position after the last row of the initial snapshot as part of an ordinary snapshot. The
+// source records the end a moment later, and programs that have seen all rows must not be refused.
+func (s *Shard) checkInitialRows(
+	ctx context.Context, topic string, at position.Position, u *coverage.Uncovered,
+) (*coverage.Uncovered, error) {
+	if u.IsOpen() {
+		return u, nil
+	}
+	end := event.Point{Kind: event.AtTime, Time: time.Unix(0, u.Until)}
+	last, err := s.lastEvent(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), From: end})
+	if last != nil && last.Offset <= at.Offset {
+		u.Reason = coverage.Snapshot
+	}
+	return u, err
+}
+
+// CheckState returns the warning for an entity's state at a time, or "". The caller has read the entity's stream.
+func (l *Log) CheckState(ctx context.Context, kind, key string, t time.Time) (string, error) {
+	topic, exists, err := l.Router.Topic(ctx, []byte(kind))
+	if err != nil {
+		return "", err
+	}
+	s := l.Shard(router.FirstShard)
+	if exists {
+		s = l.Shard(topic.ShardOf([]byte(key)))
+	}
+	if err := s.Refresh(ctx); err != nil {
+		return "", err
+	}
+	u, err := s.CheckTopic(ctx, kind, Point{Time: t})
+	if err != nil || u == nil {
+		return "", err
+	}
+	return ExplainPast("topic "+kind, u), nil
+}
