@@ -172,29 +172,6 @@ func (s *system) pastQuery(step int) client.Query {
 	return q
 }
 
-// checkHistory queries a recent and an older moment.
-func (s *system) checkHistory() (err error) {
-	past := s.model.Past
-	for _, step := range []int{past[max(len(past)-2, 0)], past[len(past)/2]} {
-		err = errors.Join(err, s.checkQuery(s.buildOfStep(step).readers, s.pastQuery(step), s.customerRows(step)))
-	}
-	return err
-}
-
-// checkDiscardedHistory checks that a query fails or warns for a time whose events the last step has discarded.
-func (s *system) checkDiscardedHistory() error {
-	previous := s.model.Step - 1
-	if previous == s.model.Backup.Restored.Step || slices.Contains(s.model.Past, previous) {
-		return nil
-	}
-	q := s.pastQuery(previous)
-	result, err := s.buildOfStep(previous).readers[0].Query(s.t.Context(), q)
-	if err == nil && len(result.Warnings) == 0 {
-		return fmt.Errorf("a query at %s returned %v without a warning", q.At, result.Rows)
-	}
-	return nil
-}
-
 // checkQuery compares a query's result on every node. A warning that the model expects excuses a result, but must end.
 func (s *system) checkQuery(readers []*client.Client, q client.Query, want []string) error {
 	for _, db := range readers {
@@ -202,11 +179,13 @@ func (s *system) checkQuery(readers []*client.Client, q client.Query, want []str
 		s.await("lasting warning", func() (err error) {
 			result, err = db.Query(s.t.Context(), q)
 			s.must(err)
-			if len(result.Warnings) == 0 {
+			isOfCoverage := func(code string) bool { return q.At != "" && code == pastNotCovered } // see checkCoverage
+			codes := slices.DeleteFunc(slices.Clone(result.WarningCodes), isOfCoverage)
+			if len(codes) == 0 {
 				return nil
 			}
 			err = fmt.Errorf("%s: %v %q", q.SQL, result.WarningCodes, result.Warnings)
-			if slices.ContainsFunc(result.WarningCodes, s.isUnexpectedWarning) {
+			if slices.ContainsFunc(codes, s.isUnexpectedWarning) {
 				s.report("query warning", err)
 			}
 			return err

@@ -6,13 +6,7 @@ import (
 )
 
 // exceptions lists the known faults of the product. All scenarios ignore their checks.
-var exceptions = []struct{ fault, check, scenario string }{
-	{
-		fault:    "a query of a time between a restore's point and the restore returns the point's state without a warning",
-		check:    "discarded history",
-		scenario: "nodes=1 shards=1: point; register ann a@example.com",
-	},
-}
+var exceptions = []struct{ fault, check, scenario string }{}
 
 func exceptedChecks() string {
 	var checks []string

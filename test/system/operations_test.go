@@ -27,7 +27,7 @@ type operation struct {
 // There are few values, so that operations often concern the same ones.
 var (
 	people     = []string{"ann", "bob"}
-	emails     = []string{"a@example.com", "b@example.com", "c@example.com"}
+	emails     = []string{"a@example.com", "b@example.com", model.ImportedEmail}
 	orderKeys  = []string{"o-1", "o-2"}
 	reviewKeys = []string{"r-1", "r-2", "r-3"}
 	streams    = []string{"customer/ann", "customer/bob", "order/o-1", "order/o-2", "review/r-1", "review/r-2", "review/r-3"}
@@ -42,9 +42,7 @@ var applicationCalls = []operation{
 	{
 		name: "register", params: [][]string{people, emails}, weight: 6,
 		expect: func(m *model.Model, a args) { m.Register(a[0], a[1]) },
-		run: func(s *system, a args) {
-			s.send(model.Customers, a[0], "Register", payload{Email: a[1], Note: s.note()})
-		},
+		run:    func(s *system, a args) { s.register(a[0], a[1]) },
 	},
 	{
 		name: "close", params: [][]string{people}, weight: 1,

@@ -93,7 +93,7 @@ func (s *system) take(st step) {
 	}
 	s.t.Logf("step %d at %s: %s", s.model.Step, time.Now().UTC().Format("15:04:05.000"), st)
 	st.operation().run(s, st.args())
-	s.times[s.model.Step] = time.Now()
+	s.recordTime()
 	s.checkInvariants()
 }
 

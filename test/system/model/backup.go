@@ -50,6 +50,7 @@ func (m *Model) DeleteOldTimelines() {
 // then resumes everything and rebuilds the sinks.
 func (m *Model) Restore(p Point) {
 	m.State = deepCopy(p.State)
+	m.addIdleSteps(p)
 	m.Requests = slices.DeleteFunc(m.Requests, func(r *Request) bool { return !m.Backup.Has(r.Step) })
 	m.Backup = Backup{Points: m.Backup.Points, Timeline: m.Backup.Timeline + 1, HasOldTimelines: true, Restored: p}
 	for _, topic := range Topics {

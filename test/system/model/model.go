@@ -5,7 +5,7 @@
 // number also identifies its note.
 //
 // shop.go has the application's calls and answers, lifecycle.go deletion and retention, copies.go the derived topics
-// and sinks, erasure.go the erasure requests, and backup.go the restores.
+// and sinks, erasure.go the erasure requests, backup.go the restores, and past.go the times that the log does not cover.
 package model
 
 import "encoding/json"
@@ -56,6 +56,12 @@ type State struct {
 	Audit []string
 	// Past lists the steps that have led to this state.
 	Past []int
+	// LastCustomerWrite is the last step that has written an event of a customer.
+	LastCustomerWrite int
+	// Imports lists the steps that have imported a customer who had registered elsewhere after the previous step.
+	Imports []int
+	// Idle lists the steps between the last event of a customer and a restored point.
+	Idle []int
 }
 
 // Config holds the variable parts of the resources and the deployment.

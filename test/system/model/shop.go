@@ -31,6 +31,9 @@ func (e Event) HasNote() bool { return e.Type != "Paid" && e.Type != "Closed" }
 
 func (m *Model) write(topic, key string, e Event) {
 	e.Step = m.Step
+	if topic == Customers {
+		m.LastCustomerWrite = m.Step
+	}
 	if e.HasNote() {
 		m.Notes[m.Step] = Note{Person: e.Person, Topic: topic, Key: key}
 	}
@@ -50,6 +53,9 @@ func (m *Model) Register(person, email string) {
 		}
 	}
 	m.write(Customers, person, Event{Type: "Registered", Person: person, Email: email})
+	if email == ImportedEmail {
+		m.Imports = append(m.Imports, m.Step)
+	}
 }
 
 // IsCustomer reports whether a data subject is registered.
