@@ -3,7 +3,6 @@ package source
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/event"
@@ -23,7 +22,7 @@ func RewriteCheckpoint(ctx context.Context, log interface {
 		return err
 	}
 	name := strings.ToLower(rand.Text()[:13])
-	if err := s.at.apply(fmt.Appendf(nil, `{%q:{"writer":%q}}`, coreMember, name)); err != nil {
+	if err := s.at.apply(s.at.writerPatch(name)); err != nil {
 		return err
 	}
 	whole := s.at.encode()

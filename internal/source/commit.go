@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 )
 
 // TypeRefused is the type of the placeholder event that replaces an event that could not be written.
@@ -99,7 +100,11 @@ func (b *commitBuilder) build(w *Write) (*event.Commit, error) {
 	if err := b.addDefinitions(c, w.Tables); err != nil {
 		return nil, err
 	}
+	for _, r := range w.records {
+		c.With(coverage.NewCommit(r.key, r.Record))
+	}
 	if len(w.Events) == 0 {
+		c.AlreadyStored = w.internal
 		return c, nil
 	}
 	events, err := b.eventCommit(w.Events, w.RegenerateIDs)

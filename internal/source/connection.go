@@ -12,6 +12,7 @@ type connection struct {
 	Feed
 	cancel context.CancelFunc
 	ended  chan struct{}
+	syncs  chan struct{} // holds the pending Actions.Sync
 }
 
 // connect opens a feed at the given checkpoint and starts reading it.
@@ -24,10 +25,14 @@ func (w *worker) connect(ctx context.Context, at Checkpoint) {
 		if w.core.Opened(time.Now(), err); err != nil {
 			return
 		}
-		c := &connection{Feed: feed, ended: make(chan struct{})}
+		c := &connection{Feed: feed, ended: make(chan struct{}), syncs: make(chan struct{}, 1)}
 		ctx, c.cancel = context.WithCancel(ctx)
 		w.feed = c
 		w.publishFeed(feed)
+		if covering, ok := feed.(CoverageFeed); ok && w.core.recorder != nil {
+			w.core.Describe(covering)
+			w.spawn(func() { w.serveHeartbeats(ctx, c, covering) })
+		}
 		go func() {
 			defer close(c.ended)
 			defer errs.Contain(ctx)

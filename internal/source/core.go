@@ -19,6 +19,7 @@ import (
 type Core struct {
 	settings Settings
 	writerID string
+	recorder *recorder // nil unless the source captures tables
 
 	loaded, loading bool   // whether the stored checkpoint has been loaded, or is being loaded
 	revision        uint64 // revision of the checkpoint stream once all queued writes are committed
@@ -44,6 +45,7 @@ type Core struct {
 	openedAt       time.Time // when the latest feed was opened
 	mustClose      bool      // the feed must be closed
 	committed      []*Write  // committed writes not yet reported to the observer
+	receivedBatch  uint64    // number of the feed's latest batch
 	committedBatch uint64    // committedBatch of the feed's latest committed batch
 	confirmed      uint64    // number of the latest batch that was confirmed to the feed
 
@@ -61,6 +63,8 @@ type Settings struct {
 	Resync bool
 	// Observed makes the core keep committed writes until TakeCommitted is called.
 	Observed bool
+	// SourceID and Name are set if the source captures tables, and therefore records its coverage.
+	SourceID, Name string
 }
 
 // feedState is the lifecycle state of a Core's feed.
@@ -97,6 +101,10 @@ type Write struct {
 	returned, done bool // whether the append has returned, and whether it is committed
 	resumes        bool // the write stores a resume patch
 	positioned     bool // hasPosition of the resulting checkpoint
+
+	records  []keyedRecord
+	internal bool // the write stores only records or a heartbeat, and does not count as progress
+	opens    bool // it opens a span
 }
 
 // Actions lists the operations that the caller of Next must perform.
@@ -106,6 +114,8 @@ type Actions struct {
 	// Open, if not nil, is the checkpoint at which to open a feed. Close asks for the feed to be closed.
 	Open  Checkpoint
 	Close bool
+	// Sync asks for a call of CoverageFeed.Sync.
+	Sync bool
 	// AcceptBatches reports whether the core can accept more batches.
 	AcceptBatches bool
 	// Write lists commits to append in order, without waiting for one to finish before submitting the next.
@@ -131,7 +141,13 @@ const (
 )
 
 // NewCore returns a Core. writerID must be unique among all workers.
-func NewCore(set Settings, writerID string) *Core { return &Core{settings: set, writerID: writerID} }
+func NewCore(set Settings, writerID string) *Core {
+	c := &Core{settings: set, writerID: writerID}
+	if set.SourceID != "" {
+		c.recorder = &recorder{sourceID: set.SourceID, name: set.Name}
+	}
+	return c
+}
 
 // Next returns the actions to perform now.
 func (c *Core) Next(now time.Time) (do Actions) {
@@ -145,6 +161,7 @@ func (c *Core) Next(now time.Time) (do Actions) {
 		}
 		return do
 	}
+	c.stepCoverage(now, &do)
 	switch c.feed {
 	case feedOpen:
 		if c.mustClose || c.resume.pending() {
@@ -179,6 +196,7 @@ func (c *Core) reopen(now time.Time, do *Actions) (wake time.Time) {
 	default:
 		c.discardUnwritten()
 		c.feed, c.mustClose, c.committedBatch, c.confirmed = feedOpening, false, 0, 0
+		c.receivedBatch = 0
 		do.Open = c.checkpoint.connectorState()
 	}
 	return wake
@@ -191,20 +209,21 @@ func (c *Core) Loaded(now time.Time, s storedCheckpoint, err error) {
 		c.backOff(now, err)
 		return
 	}
-	if c.mustReload = false; !c.loaded || !c.reconcile(s.at, s.revision) {
+	if c.mustReload = false; !c.loaded || !c.reconcile(now, s) {
 		c.dropWrites()
 		c.loaded, c.mustClose = true, true
 		c.revision, c.changes = s.revision, s.changes
 		c.positioned = s.at.hasPosition()
+		c.adoptCoverage(now, s)
 		c.adopt(s.at)
 	}
 }
 
 // reconcile determines from the stored checkpoint which writes were committed, and queues the others to be sent again.
 // It returns false if another worker has written.
-func (c *Core) reconcile(stored document, revision uint64) bool {
-	first := c.revision - uint64(len(c.writes))
-	if revision < first || revision > first && (stored.writer() != c.writerID || revision > c.revision) {
+func (c *Core) reconcile(now time.Time, s storedCheckpoint) bool {
+	first, revision := c.committedRevision(), s.revision
+	if revision < first || revision > first && (s.at.writer() != c.writerID || revision > c.revision) {
 		return false
 	}
 	for i, w := range c.writes {
@@ -212,8 +231,11 @@ func (c *Core) reconcile(stored document, revision uint64) bool {
 			w.returned, w.done = true, true
 		}
 	}
+	if c.recorder != nil && revision > first { // the offsets of those writes are unknown
+		c.recorder.lastChange = s.end
+	}
 	c.sent = int(revision - first)
-	c.dropDone()
+	c.dropDone(now)
 	return true
 }
 
@@ -222,7 +244,7 @@ func (c *Core) adopt(stored document) {
 	c.checkpoint, c.written, c.advanced = stored, nil, false
 	if stored.writer() != c.writerID {
 		c.written = stored.clone()
-		_ = c.checkpoint.apply([]byte(`{"` + coreMember + `":{"writer":"` + c.writerID + `"}}`))
+		_ = c.checkpoint.apply(stored.writerPatch(c.writerID))
 	}
 }
 
@@ -238,7 +260,7 @@ func (c *Core) discardUnwritten() {
 func (c *Core) WriteDone(now time.Time, w *Write, err error) {
 	if w.returned = true; err == nil {
 		w.done = true
-		c.dropDone()
+		c.dropDone(now)
 		return
 	}
 	if c.mustReload = true; !w.amend(err) {
@@ -282,7 +304,7 @@ func (w *Write) amend(err error) bool {
 }
 
 // dropDone removes the committed writes from the front of the queue.
-func (c *Core) dropDone() {
+func (c *Core) dropDone(now time.Time) {
 	for len(c.writes) > 0 && c.writes[0].done {
 		w := c.writes[0]
 		c.writes[0] = nil
@@ -292,7 +314,11 @@ func (c *Core) dropDone() {
 		if c.settings.Observed {
 			c.committed = append(c.committed, w)
 		}
-		c.upstreamBackoff, c.logBackoff, c.logErr = 0, 0, nil
+		c.recordCommit(now, w)
+		c.logBackoff, c.logErr = 0, nil
+		if !w.internal {
+			c.upstreamBackoff = 0
+		}
 		if w.resumes {
 			c.resume.written()
 		}
@@ -320,7 +346,7 @@ func (c *Core) Opened(now time.Time, err error) {
 
 // FeedFailed reports that the feed failed and will return no more batches.
 func (c *Core) FeedFailed(now time.Time, err error) {
-	if c.feed == feedOpen && !c.mustClose {
+	if c.isStreaming() {
 		c.mustClose = true
 		c.fail(now, err)
 	}
@@ -332,13 +358,19 @@ func (c *Core) Closed() { c.feed = feedClosed }
 // Received passes a batch to the core. A batch that arrives while the feed is closing is dropped; the next feed
 // delivers it again.
 func (c *Core) Received(now time.Time, b Batch) {
-	if c.feed != feedOpen || c.mustClose {
+	if !c.isStreaming() {
 		return
 	}
+	endsSpans, err := c.recordBatch(now, &b)
+	if err != nil {
+		c.FeedFailed(now, err)
+		return
+	}
+	c.receivedBatch = b.Number
 	if !b.NotBefore.IsZero() {
 		c.notBefore = max(c.notBefore, b.NotBefore.UnixNano())
 	}
-	write := len(b.Events) > 0 || len(b.Tables) > 0 || b.ForceCheckpoint
+	write := len(b.Events) > 0 || len(b.Tables) > 0 || b.ForceCheckpoint || endsSpans
 	if !write {
 		if c.advanced = true; c.written == nil {
 			c.written = c.checkpoint.clone()
@@ -360,11 +392,12 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 	if len(w.Patch) == 0 {
 		w.Patch = []byte("{}")
 	}
+	w.Patch = c.withHeartbeat(w.Patch)
 	if c.changes++; c.revision == 0 || c.changes >= max(fullInterval, c.fullBytes/fullBytesPerPatch) {
 		w.Full, c.changes = c.checkpoint.encode(), 0
 		c.fullBytes = len(w.Full)
 	}
-	w.Expect, w.notBefore = c.revision, c.notBefore
+	w.Expect, w.notBefore = c.revision, max(w.notBefore, c.notBefore)
 	w.positioned = c.checkpoint.hasPosition()
 	c.revision++
 	w.size = len(w.Patch) + len(w.Full) + sizeOf(w.Events) + definitionsSize(w.Tables)
@@ -374,9 +407,10 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 // FinalWrites returns the writes to submit when the worker stops, including any checkpoint progress made without
 // events.
 func (c *Core) FinalWrites() []*Write {
-	if c.advanced && !c.mustReload && c.feed == feedOpen && !c.mustClose {
+	if c.advanced && !c.mustReload && c.isStreaming() {
 		c.enqueue(&Write{}, nil)
 	}
+	c.recordStop()
 	if c.mustReload || c.sent == len(c.writes) {
 		return nil
 	}

@@ -59,30 +59,41 @@ func (c *definitionCache) load(ctx context.Context, log streamReader, s *resourc
 		return nil, err
 	}
 	var all []*tabledef.Table
-	for after := []byte(nil); ; {
-		heads, more, err := log.Streams(topic, []byte(prefix), after, after != nil, listPageSize)
+	err := forEachTablesStream(log, prefix, func(head event.StreamHead) error {
+		if strings.HasPrefix(string(head.Key), coverage.KeyPrefix) {
+			return nil
+		}
+		t, err := c.get(ctx, log, head)
 		if err != nil {
-			return nil, err
+			return fmt.Errorf("cannot read the table definition %q: %w", head.Key, err)
+		}
+		if t == nil {
+			return nil
+		}
+		if len(topics.Shards(t.Topic)) == 0 {
+			orphan := *t
+			orphan.Source, t = "", &orphan
+		}
+		all = append(all, t)
+		return nil
+	})
+	return all, err
+}
+
+// forEachTablesStream calls visit for the streams of event.Tables whose keys have a prefix, until it fails.
+func forEachTablesStream(log streamReader, prefix string, visit func(event.StreamHead) error) error {
+	for after := []byte(nil); ; {
+		heads, more, err := log.Streams([]byte(event.Tables), []byte(prefix), after, after != nil, listPageSize)
+		if err != nil {
+			return err
 		}
 		for _, head := range heads {
-			if strings.HasPrefix(string(head.Key), coverage.KeyPrefix) {
-				continue
+			if err := visit(head); err != nil {
+				return err
 			}
-			t, err := c.get(ctx, log, head)
-			if err != nil {
-				return nil, fmt.Errorf("cannot read the table definition %q: %w", head.Key, err)
-			}
-			if t == nil {
-				continue
-			}
-			if len(topics.Shards(t.Topic)) == 0 {
-				orphan := *t
-				orphan.Source, t = "", &orphan
-			}
-			all = append(all, t)
 		}
 		if !more || len(heads) == 0 {
-			return all, nil
+			return nil
 		}
 		after = heads[len(heads)-1].Key
 	}
@@ -96,6 +107,16 @@ func LoadDefinitions(ctx context.Context, log streamReader, s *resource.Source, 
 
 // loadDefinition returns the definition at the head of a stream, or nil if the log no longer has it.
 func loadDefinition(ctx context.Context, log StreamLoader, head event.StreamHead) (*tabledef.Table, error) {
+	data, err := loadNewest(ctx, log, head)
+	if data == nil {
+		return nil, err
+	}
+	t := &tabledef.Table{}
+	return t, json.Unmarshal(data, t)
+}
+
+// loadNewest returns the data at the head of a stream of event.Tables, or nil if the log no longer has it.
+func loadNewest(ctx context.Context, log StreamLoader, head event.StreamHead) ([]byte, error) {
 	l, err := log.Load(ctx, event.LoadSpec{Topic: []byte(event.Tables), Key: head.Key, After: head.Revision - 1, MaxRevision: head.Revision, MaxBytes: 1})
 	if errs.CodeOf(err) == errs.Trimmed { // an older release does not carry definitions forward
 		return nil, nil
@@ -107,8 +128,7 @@ func loadDefinition(ctx context.Context, log StreamLoader, head event.StreamHead
 	if err := eventwire.DecodeRecorded(l.Events[len(l.Events)-1], &e); err != nil {
 		return nil, err
 	}
-	t := &tabledef.Table{}
-	return t, json.Unmarshal(e.Data, t)
+	return e.Data, nil
 }
 
 // addDefinitions appends table definitions to c. Several versions of one table share a stream, in order.

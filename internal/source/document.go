@@ -42,6 +42,29 @@ func (d document) apply(patch []byte) error {
 	return nil
 }
 
+// object returns a member that is an object, or nil.
+func (d document) object(name string) document {
+	inner, _ := d[name].(document)
+	return inner
+}
+
+// has reports whether a member has the given JSON text.
+func (d document) has(name, text string) bool {
+	value, _ := d[name].(json.RawMessage)
+	return string(value) == text
+}
+
+// only returns a shallow copy with the named members.
+func (d document) only(names ...string) document {
+	some := document{}
+	for _, name := range names {
+		if value, exists := d[name]; exists {
+			some[name] = value
+		}
+	}
+	return some
+}
+
 // clone returns a deep copy.
 func (d document) clone() document {
 	c := maps.Clone(d)

@@ -23,6 +23,7 @@ type storedCheckpoint struct {
 	at       document
 	revision uint64
 	changes  int // number of patches since the last full checkpoint
+	storedCoverage
 }
 
 // loadCheckpoint rebuilds a checkpoint by applying the patches in its stream. An empty stream yields an empty document.

@@ -114,12 +114,16 @@ func (w *worker) drain(ctx context.Context, name string) error {
 	if err != nil {
 		return errs.New(errs.Unavailable, "source %s lost its connection before it was drained: %w", name, err)
 	}
-	return w.await(ctx, func() (bool, error) {
+	err = w.await(ctx, func() (bool, error) {
 		if w.feed == nil || w.feed.Feed != feed {
 			return false, errs.New(errs.Unavailable, "source %s lost its connection before it was drained; retry", name)
 		}
 		return w.core.CommittedBatch() >= number, nil
 	})
+	if err != nil {
+		return err
+	}
+	return w.awaitHeartbeat(ctx, feed)
 }
 
 // awaitNextFeed waits until a feed has been replaced, or the source has stopped.
@@ -175,7 +179,7 @@ func writeResumePatch(ctx context.Context, log Log, key, mode string, lim *limit
 	writerID := strings.ToLower(rand.Text()[:13])
 	patch := document{coreMember: document{}}
 	if err = patch.apply([]byte(mode)); err == nil {
-		err = patch.apply([]byte(`{"` + coreMember + `":{"writer":"` + writerID + `"}}`))
+		err = patch.apply(s.at.writerPatch(writerID))
 	}
 	if err != nil {
 		return err

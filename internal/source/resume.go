@@ -16,6 +16,8 @@ const coreMember = "gesta"
 // coreState is the value of coreMember.
 type coreState struct {
 	coverage.Heartbeat
+	// Checked is the SyncPoint.Checked of the last heartbeat, in Unix milliseconds.
+	Checked int64 `json:"checked,omitempty"`
 	// Resyncs lists the times of recent automatic resyncs.
 	Resyncs []time.Time `json:"resyncs,omitempty"`
 }
@@ -30,6 +32,17 @@ func (d document) coreState() (o coreState) {
 
 // writer returns the ID of the worker that wrote the checkpoint last.
 func (d document) writer() string { return d.coreState().Writer }
+
+// writerPatch returns the patch with which a writer takes over the checkpoint. If an earlier release has written last,
+// the mismatch with the recorder remains until a heartbeat has recorded that span.
+func (d document) writerPatch(id string) []byte {
+	next := coverage.Heartbeat{Writer: id}
+	if state := d.coreState(); state.Recorder != "" && state.Recorder == state.Writer {
+		next.Recorder = id
+	}
+	patch, _ := json.Marshal(map[string]coverage.Heartbeat{coreMember: next}) // cannot fail
+	return patch
+}
 
 // connectorState returns the members that belong to the Connector. It is empty if there is no checkpoint yet.
 func (d document) connectorState() Checkpoint {
@@ -91,6 +104,7 @@ func (c *Core) fail(now time.Time, err error) {
 		c.reopenAt, c.upstreamBackoff = now.Add(c.upstreamBackoff), min(max(2*c.upstreamBackoff, initialLogBackoff), maxUpstreamBackoff)
 		return
 	}
+	c.recordFailure(err)
 	c.upstreamErr, c.lastErr, c.lastErrAt = err, err, now
 	c.upstreamBackoff = min(max(2*c.upstreamBackoff, initialUpstreamBackoff), maxUpstreamBackoff)
 	if c.settings.Observed {

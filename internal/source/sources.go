@@ -81,6 +81,8 @@ type Topics interface {
 type Sources struct {
 	opts Options
 	all  supervisor.Group[sourceKey, source, *sourceRunner]
+
+	viewed viewCache
 }
 
 // sourceKey identifies a source on one shard.
@@ -158,6 +160,7 @@ func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
 func (m *Sources) WaitApplied(ctx context.Context) {
 	_, change, _ := m.opts.Resources("")
 	m.all.Sync(ctx, change)
+	m.publishHeartbeats(ctx)
 }
 
 // waitStarted waits up to timeout until this node's sources reflect all resource changes that it has seen, because a
@@ -252,13 +255,16 @@ func (m *Sources) runWorker(ctx context.Context, r *sourceRunner, logger *slog.L
 	if s.backing != nil {
 		build.forBackedTopic()
 	}
+	settings := Settings{Resync: s.spec.ResyncsOnGap(), Observed: s.backing != nil}
 	if s.spec.CapturesTables() {
+		settings.SourceID, settings.Name = s.id, s.name
 		build.forTables()
 		build.byLastEvent = len(s.spec.Committed) > 0
 	}
 	// Each Kafka offset is ingested only once, and producers may reuse an ID, so IDs are not deduplicated.
 	build.verbatim = build.verbatim || s.spec.Kafka != nil
-	w := newWorker(connector, log, NewCore(Settings{Resync: s.spec.ResyncsOnGap(), Observed: s.backing != nil}, writerID), build, logger)
+	w := newWorker(connector, log, NewCore(settings, writerID), build, logger)
+	w.viewedTopics = m.viewedTopics
 	w.ensureTopic = func(ctx context.Context, topic string) error {
 		return m.opts.Topics.Ensure(ctx, topic, shard, !s.multiShard)
 	}

@@ -23,6 +23,7 @@ type worker struct {
 	ensured         map[string]bool // topics for which ensureTopic has succeeded
 	observer        Observer        // nil unless the topic is Kafka-backed
 	hasDecisionData *bool           // whether earlier terms stored decision notes; nil until looked up
+	viewedTopics    func() []string // returns the topics of the captured views
 	logger          *slog.Logger
 
 	supervised context.Context // set by run; identifies the source to errs.Contain and errs.Escalate
@@ -182,6 +183,9 @@ func (w *worker) step(ctx context.Context) time.Time {
 	if do.Open != nil {
 		w.spawn(func() { w.connect(ctx, do.Open) })
 	}
+	if do.Sync {
+		w.feed.syncs <- struct{}{}
+	}
 	if do.Close {
 		feed := w.feed
 		w.feed = nil
@@ -221,6 +225,9 @@ func (w *worker) allowReads(take bool) {
 // load reads the checkpoint from the log and reports it to the core.
 func (w *worker) load(ctx context.Context) {
 	s, err := loadCheckpoint(ctx, w.log, w.builder.key)
+	if id := w.core.settings.SourceID; err == nil && id != "" {
+		s.storedCoverage, err = loadCoverage(ctx, w.log, id)
+	}
 	w.post(func() { w.core.Loaded(time.Now(), s, err) })
 }
 
@@ -304,6 +311,9 @@ func (w *worker) ensure(ctx context.Context, topic []byte) error {
 
 // recordStats counts a committed write.
 func (w *worker) recordStats(done *Write) {
+	if done.internal {
+		return
+	}
 	refused := uint64(0)
 	for _, s := range done.Built.(*event.Commit).Streams[1:] {
 		for i := range s.Events {
@@ -334,6 +344,7 @@ func (w *worker) finish(ctx context.Context) {
 		select {
 		case <-w.mailbox.wake:
 			w.processMailbox()
+			w.write(ctx, w.core.FinalWrites()) // closes the spans that those writes have ended
 		case <-timer.C:
 			return
 		}

@@ -11,7 +11,7 @@ import (
 type Point struct {
 	// Time is the requested time, the recorded time of a requested position, or the reader's clock for the present.
 	Time time.Time
-	// Offset is the position up to which the answer includes the topic's events. It may be 0 for a requested time.
+	// Offset is the position up to which the answer includes the topic's events, or 0 if that is unknown.
 	Offset uint64
 	// Present is set for a query of the current state.
 	Present bool
@@ -36,7 +36,12 @@ func (s Span) contains(p Point) bool {
 		return s.IsOpen() || p.Offset < s.UntilOffset
 	}
 	at := nanoseconds(p.Time)
-	return at >= s.From && (s.IsOpen() || at < s.Until || p.Offset != 0 && p.Offset < s.UntilOffset)
+	precedesEnd := at < s.Until || s.IsOpen()
+	if p.Offset != 0 && s.UntilOffset != 0 {
+		// A summary can enclose spans that have no offset.
+		precedesEnd = p.Offset < s.UntilOffset || precedesEnd && s.Reason == Summarized
+	}
+	return at >= s.From && precedesEnd
 }
 
 // nanoseconds is like Time.UnixNano, but limits the result to the range of spans.

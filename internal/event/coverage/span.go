@@ -45,7 +45,7 @@ type Span struct {
 	From int64 `json:"from,omitempty"`
 	// Until is the first time after the span, or 0 while it is open.
 	Until int64 `json:"until,omitempty"`
-	// UntilOffset is the first position after the span, or 0. It separates commits that share a recorded time.
+	// UntilOffset is the first position after the span, or 0. It takes precedence over Until, which is slightly later.
 	UntilOffset uint64 `json:"until_offset,omitempty"`
 	// Import identifies the import that extends an Imported span.
 	Import string `json:"import,omitempty"`

@@ -69,6 +69,9 @@ func keyRelation(of *cdc.Relation, key []string) *cdc.Relation {
 // finishSnapshot records in the checkpoint that a table's snapshot is complete. It first deletes the rows that are in
 // the log but no longer in the table, because they were deleted while the source was not capturing.
 func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableState, of *cdc.Relation) error {
+	if err := s.awaitTransaction(ctx); err != nil {
+		return err
+	}
 	if since := s.snapshotStarts[name]; since != 0 && of != nil && s.streams.Keyed(of) != nil {
 		err := s.streams.Flush(ctx)
 		s.merger.mu.Lock()

@@ -29,6 +29,7 @@ type merger struct {
 	unfinished bool
 	// streaming reports that the stream is within a transaction that it has not emitted yet.
 	streaming bool
+	count     uint64   // number of transactions that it has emitted
 	barrier   *barrier // nil unless a table without a key is being read
 
 	newest   time.Time              // commit time of the latest transaction
@@ -117,6 +118,7 @@ func (m *merger) forget() {
 func (m *merger) markEmitted(g gtid, at time.Time) {
 	m.mu.Lock()
 	m.emitted.add(g)
+	m.count++
 	m.newest, m.unfinished, m.streaming = at, false, false
 	m.mu.Unlock()
 	cdc.Signal(m.progressed)
@@ -177,6 +179,13 @@ func (m *merger) position() gtids {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.emitted.clone()
+}
+
+// progress returns the fields streaming and count.
+func (m *merger) progress() (streaming bool, count uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.streaming, m.count
 }
 
 // finished reports whether every transaction that changed a table's state has been emitted.

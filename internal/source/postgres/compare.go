@@ -14,6 +14,7 @@ import (
 // checkSchema compares the tables with the catalog when that is due. Under a pattern, it looks for new and dropped
 // tables at every call.
 func (w *watcher) checkSchema(ctx context.Context) error {
+	start := time.Now()
 	due, candidates := time.Since(w.compared) >= w.connector.tablesInterval, ""
 	if w.connector.hasPatterns() {
 		all, err := w.sql.query(ctx, candidatesDigestSQL)
@@ -33,6 +34,7 @@ func (w *watcher) checkSchema(ctx context.Context) error {
 		if err := w.compare(ctx); err != nil {
 			return err
 		}
+		w.checked.Store(&start)
 	}
 	if w.requested.Load() == 0 { // the snapshotter requests the first definitions
 		return nil

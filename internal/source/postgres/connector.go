@@ -139,7 +139,10 @@ func (c *Connector) Open(ctx context.Context, at source.Checkpoint) (source.Feed
 	f := &feed{
 		connector: c, checkpoint: p, types: typeCache{}, queue: cdc.NewQueue(), pollNow: make(chan chan struct{}), closed: make(chan struct{}),
 		id: c.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36),
+
+		watcherTasks: make(chan func(context.Context, session) error),
 	}
+	f.checked.Store(new(time.Now()))
 	if err = f.open(ctx); err != nil {
 		more := f.protectOnce(ctx)
 		f.sql.disconnect()

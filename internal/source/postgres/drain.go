@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -40,16 +41,26 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 // awaitWALEnd waits until the stream has passed the current end of the WAL and no snapshot is in progress. It returns
 // the number of the latest batch.
 func (f *feed) awaitWALEnd(ctx context.Context, sql session) (number uint64, err error) {
-	var end LSN
+	end, err := flushedLSN(ctx, sql)
+	if err != nil {
+		return 0, f.connector.classify(err)
+	}
+	return f.awaitStream(ctx, func() bool { return f.state.Status().Phase == "streaming" && LSN(f.passed.Load()) >= end })
+}
+
+// flushedLSN returns the end of the WAL that the server can stream.
+func flushedLSN(ctx context.Context, sql session) (end LSN, err error) {
 	all, err := sql.query(ctx, "select pg_current_wal_flush_lsn()")
 	if err == nil {
 		err = end.UnmarshalText([]byte(all[0][0]))
 	}
-	if err != nil {
-		return 0, f.connector.classify(err)
-	}
+	return end, err
+}
+
+// awaitStream requests keepalives until a condition on the stream is met. It returns the number of the latest batch.
+func (f *feed) awaitStream(ctx context.Context, condition func() bool) (number uint64, err error) {
 	return f.queue.Await(ctx, func() bool {
-		passed := f.state.Status().Phase == "streaming" && LSN(f.passed.Load()) >= end
+		passed := condition()
 		if st := f.stream.Load(); !passed && st != nil {
 			_ = st.status(true) // an error also ends the stream, and with it the queue
 		}
@@ -59,6 +70,7 @@ func (f *feed) awaitWALEnd(ctx context.Context, sql session) (number uint64, err
 
 // checkTables runs the watcher's comparisons at once.
 func (f *feed) checkTables(ctx context.Context, sql session) error {
+	start := time.Now()
 	now, err := f.selectTables(ctx, sql)
 	if err != nil {
 		return err
@@ -68,6 +80,9 @@ func (f *feed) checkTables(ctx context.Context, sql session) error {
 	}
 	if err = (&watcher{feed: f, sql: sql}).compareStates(ctx); err != nil {
 		return err
+	}
+	if !f.connector.publications.userManaged { // otherwise, checkPublished is missing
+		f.checked.Store(&start)
 	}
 	return f.catalog.refresh(ctx, sql, f.names()...)
 }

@@ -56,6 +56,11 @@ type feed struct {
 	// uncaptured is the most recent range of WAL that is known to contain no captured change.
 	uncaptured atomic.Pointer[walRange]
 
+	covered      map[string]coveredTable   // by table name
+	reached      atomic.Uint64             // position up to which all transactions are queued
+	checked      atomic.Pointer[time.Time] // see source.SyncPoint.Checked
+	watcherTasks chan func(context.Context, session) error
+
 	cancel context.CancelCauseFunc
 	ended  sync.WaitGroup
 	closed chan struct{} // closed after the queue has ended
@@ -182,7 +187,15 @@ func (l *streamListener) message(b []byte) error {
 	if err := l.save(); err != nil {
 		return err
 	}
-	return l.assembler.handle(b)
+	return l.publishPosition(l.assembler.handle(b))
+}
+
+// publishPosition updates feed.reached, unless the assembler has failed with err. It returns err.
+func (l *streamListener) publishPosition(err error) error {
+	if err == nil && !l.assembler.open {
+		l.feed.reached.Store(uint64(l.assembler.at))
+	}
+	return err
 }
 
 // idle handles a keepalive. It writes the checkpoint at once if the server awaits a confirmation or a Drain call is
@@ -205,7 +218,7 @@ func (l *streamListener) idle(end LSN, replyRequested bool) error {
 	if !l.assembler.open {
 		l.feed.uncaptured.Store(&walRange{from: l.assembler.written, to: l.assembler.at})
 	}
-	return err
+	return l.publishPosition(err)
 }
 
 // notice turns the warning about a missing publication into a gap. PostgreSQL 18 and later send this warning; earlier

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/event/coverage"
 )
 
 // layout describes a table's published columns and its key as they are in the catalog. It is immutable.
@@ -19,6 +21,8 @@ type layout struct {
 	unpublished bool
 	// missingKey names a key column that is not published.
 	missingKey string
+	// collations is the value of coverage.Record.Collations.
+	collations map[string]coverage.Collation
 }
 
 // missingValue is a SQL expression for the default that column a had when it was added to table t, after an equals sign.
@@ -32,8 +36,9 @@ const layoutsSQL = `with found as materialized (select w.place, t.oid, t.relkind
 		from json_array_elements($1::json) with ordinality w(name, place) join pg_namespace n on n.nspname = w.name->>0
 		join pg_class t on t.relnamespace = n.oid and t.relname = w.name->>1 and t.relkind in ('r', 'p'))
 	select t.place - 1, t.oid, t.relreplident, t.keys, a.attnum, a.attname, a.atttypid, a.atttypmod, a.attnotnull, a.attgenerated,
-		` + missingValue + `
-	from found t join pg_attribute a on a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped order by t.place, a.attnum`
+		` + missingValue + `, o.collname, o.collisdeterministic
+	from found t join pg_attribute a on a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped
+	left join pg_collation o on o.oid = a.attcollation and o.collprovider <> 'd' order by t.place, a.attnum`
 
 // readLayouts returns the layout of each of the given tables that exists. It must run in a REPEATABLE READ transaction.
 func (f *feed) readLayouts(ctx context.Context, sql session, names []tableName) (map[tableName]*layout, error) {
@@ -61,6 +66,7 @@ func (f *feed) readLayouts(ctx context.Context, sql session, names []tableName) 
 	for name, found := range columns {
 		filter, published := filters[name]
 		l := &layout{where: filter.where, unpublished: filters != nil && !published}
+		l.collations = map[string]coverage.Collation{}
 		if l.key, err = f.chooseKey(name, found[0][1], found[0][3]); err != nil {
 			return nil, err
 		}
@@ -83,6 +89,9 @@ func (l *layout) add(row []string, types typeCatalog, sent bool) {
 	c.Key, c.NotNull, c.Number = slices.Contains(l.key, attnum), row[8] == "t", attnum
 	if text, found := strings.CutPrefix(row[10], "="); found {
 		c.Initial = []byte(text)
+	}
+	if row[11] != "" {
+		l.collations[storedName(c.Name)] = coverage.Collation{Name: storedName(row[11]), Nondeterministic: row[12] == "f"}
 	}
 	if sent {
 		l.rel.Columns, l.types = append(l.rel.Columns, c), append(l.types, ref)

@@ -37,6 +37,9 @@ func (f *feed) open(ctx context.Context) error {
 		return err
 	}
 	f.warnings = append(f.warnings, f.identityWarnings()...)
+	if err := f.openCoverage(ctx); err != nil {
+		return err
+	}
 	return f.catalog.open(ctx, f)
 }
 

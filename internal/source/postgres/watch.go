@@ -48,10 +48,17 @@ func (f *feed) watch(ctx context.Context) error {
 			return err
 		}
 		f.state.ExpectPoll(f.connector.watchInterval)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
+		for due := false; !due; {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-tick.C:
+				due = true
+			case task := <-f.watcherTasks:
+				if err := task(ctx, sql); err != nil {
+					return err
+				}
+			}
 		}
 	}
 }
