@@ -80,6 +80,21 @@ func (b *commitBuilder) newID() string {
 	return string(strconv.AppendUint(append(room[:0], b.prefix...), b.ids, 36))
 }
 
+// checkpointID returns the ID of the checkpoint update in the write with the given serial number.
+func (b *commitBuilder) checkpointID(serial uint64) []byte {
+	return strconv.AppendUint(append(make([]byte, 0, 32), b.prefix...), serial, 36)
+}
+
+// chain returns the built commit of a write that is about to be submitted, with the condition of Write.follows.
+func (b *commitBuilder) chain(w *Write) *event.Commit {
+	c := w.Built.(*event.Commit)
+	c.Streams[0].ExpectedID = nil
+	if w.follows {
+		c.Streams[0].ExpectedID = b.checkpointID(w.serial - 1)
+	}
+	return c
+}
+
 const (
 	checkpointPatchType = "cursor.moved"
 	checkpointFullType  = "cursor"
@@ -88,7 +103,7 @@ const (
 
 // build returns the commit for w, which contains the checkpoint update, the table definitions and the events.
 func (b *commitBuilder) build(w *Write) (*event.Commit, error) {
-	moved := event.Event{ID: b.newID(), Type: checkpointPatchType, ContentType: contentTypeJSON, Data: w.Patch}
+	moved := event.Event{ID: string(b.checkpointID(w.serial)), Type: checkpointPatchType, ContentType: contentTypeJSON, Data: w.Patch}
 	var whole *event.State
 	if w.Full != nil {
 		whole = &event.State{Version: 1}

@@ -12,8 +12,8 @@ import (
 // Core is the deterministic state machine of one source's worker during one leader term. It performs no I/O: the caller
 // passes in the time and the results of earlier actions, and Next returns the actions to perform.
 //
-// Batches are written in order, with many appends in flight. Each append expects the revision that the previous one
-// gives the checkpoint stream, so every append after a failed one also fails. Once all of them have an outcome, the
+// Batches are written in order, with many appends in flight. Each append expects the event that the previous one
+// adds to the checkpoint stream, so every append after a failed one also fails. Once all of them have an outcome, the
 // core reloads the checkpoint to learn which were committed, and resends the others. If another worker has written in
 // the meantime, the feed is reopened from that worker's checkpoint.
 type Core struct {
@@ -34,6 +34,7 @@ type Core struct {
 	notBefore           int64 // the latest Batch.NotBefore, in Unix nanoseconds
 
 	writes     []*Write      // writes not yet known to be committed, in order
+	serial     uint64        // number of writes that have been queued
 	sent       int           // number of writes that have been returned by Next
 	bytes      int           // total size of writes
 	mustReload bool          // a write failed, so the checkpoint must be reloaded
@@ -101,6 +102,11 @@ type Write struct {
 	returned, done bool // whether the append has returned, and whether it is committed
 	resumes        bool // the write stores a resume patch
 	positioned     bool // hasPosition of the resulting checkpoint
+
+	// serial identifies the write within its worker. follows is set if it must directly follow the previous one. Expect
+	// alone would admit it after one event of another writer, which makes the previous write fail.
+	serial  uint64
+	follows bool
 
 	records  []keyedRecord
 	internal bool // the write stores only records or a heartbeat, and does not count as progress
@@ -236,6 +242,9 @@ func (c *Core) reconcile(now time.Time, s storedCheckpoint) bool {
 	}
 	c.sent = int(revision - first)
 	c.dropDone(now)
+	if len(c.writes) > 0 { // the index does not retain the ID of its predecessor forever
+		c.writes[0].follows = false
+	}
 	return true
 }
 
@@ -400,6 +409,8 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 	w.Expect, w.notBefore = c.revision, max(w.notBefore, c.notBefore)
 	w.positioned = c.checkpoint.hasPosition()
 	c.revision++
+	c.serial++
+	w.serial, w.follows = c.serial, len(c.writes) > 0
 	w.size = len(w.Patch) + len(w.Full) + sizeOf(w.Events) + definitionsSize(w.Tables)
 	c.writes, c.bytes = append(c.writes, w), c.bytes+w.size
 }

@@ -244,7 +244,7 @@ func (w *worker) write(ctx context.Context, all []*Write) {
 			w.post(func() {}) // triggers another step
 			break
 		}
-		calls = append(calls, &event.Call{Commit: one.Built.(*event.Commit), Done: w.done, User: one})
+		calls = append(calls, &event.Call{Commit: w.builder.chain(one), Done: w.done, User: one})
 	}
 	if len(calls) > 0 {
 		w.log.Submit(calls)
