@@ -195,7 +195,7 @@ func (c *Core) reopen(now time.Time, do *Actions) (wake time.Time) {
 	case c.resume.pending():
 		c.discardUnwritten()
 		if c.checkpoint.apply(c.resume.patch()) == nil {
-			c.enqueue(&Write{resumes: true}, nil)
+			c.enqueue(&Write{resumes: true}, c.resume.patch())
 		}
 	case now.Before(c.reopenAt):
 		return c.reopenAt
