@@ -111,11 +111,16 @@ func (c *Core) recordBatch(now time.Time, b *Batch) (mustWrite bool, err error) 
 	}
 	c.writeCoverage(false)
 	for id, revision := range r.untilRevision {
-		if revision == nextRevision {
+		if id.reason == coverage.NotFollowed {
+			// A snapshot's span continues it, so it needs no offset. It must close before that snapshot ends, or a new
+			// worker would not know that there was one.
+			r.close(id, now, 0)
+			delete(r.untilRevision, id)
+		} else if revision == nextRevision {
 			r.untilRevision[id] = c.revision + 1
 		}
 	}
-	return len(r.untilRevision)+len(r.untilHeartbeat) > 0, nil
+	return len(r.changed)+len(r.untilRevision)+len(r.untilHeartbeat) > 0, nil
 }
 
 // recordFailure opens the span of a gap.

@@ -150,11 +150,12 @@ func (r *recorder) examineTable(name string, t TableCoverage, at moment) {
 	} else if isNew {
 		r.open(spanID{key, coverage.Unrecorded}, 0)
 	}
+	hasSnapshot := t.NeedsSnapshot || r.atOpen.object("tables").object(name).has("unread", "true")
 	var reason coverage.Reason
 	switch {
 	case t.NeedsSnapshot && isActive(coverage.Initial):
 		reason = coverage.Initial
-	case t.NotStreamed, skipped, !t.NeedsSnapshot && isActive(coverage.NotFollowed):
+	case t.NotStreamed, skipped, !hasSnapshot && isActive(coverage.NotFollowed):
 		reason = coverage.NotFollowed
 	case t.NeedsSnapshot && (isActive(coverage.Gap) || r.isOpen(r.sourceSpan(coverage.Gap))):
 		reason = coverage.Gap
