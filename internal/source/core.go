@@ -144,6 +144,8 @@ const (
 	// fullInterval is the number of patches after which a full checkpoint is written. A large checkpoint is written
 	// less often, so that it costs at most fullBytesPerPatch for each commit.
 	fullInterval, fullBytesPerPatch = 100, 64
+	// fullBytesPerHeartbeat replaces fullBytesPerPatch while a source is idle, to keep it below 5 MB a day.
+	fullBytesPerHeartbeat = 8
 )
 
 // NewCore returns a Core. writerID must be unique among all workers.
@@ -402,7 +404,11 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 		w.Patch = []byte("{}")
 	}
 	w.Patch = c.withHeartbeat(w.Patch)
-	if c.changes++; c.revision == 0 || c.changes >= max(fullInterval, c.fullBytes/fullBytesPerPatch) {
+	fullBytesPerWrite := fullBytesPerPatch
+	if w.internal {
+		fullBytesPerWrite = fullBytesPerHeartbeat
+	}
+	if c.changes++; c.revision == 0 || c.changes >= max(fullInterval, c.fullBytes/fullBytesPerWrite) {
 		w.Full, c.changes = c.checkpoint.encode(), 0
 		c.fullBytes = len(w.Full)
 	}
