@@ -157,3 +157,8 @@ func (vc *viewChecker) authorizeExposed(ctx context.Context, p *plan) error {
 	}
 	return nil
 }
+
+// affectsWorkers is true for a captured view, because an idle source writes its heartbeats only for such views.
+func (*viewChecker) affectsWorkers(c *change) bool {
+	return !c.isUnchanged() && c.Body.(*resource.View).Captured
+}
