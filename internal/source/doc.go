@@ -29,4 +29,7 @@
 //   - Each upstream transaction becomes one commit. An oversized transaction is split into ordered, labeled parts.
 //   - A position is confirmed upstream only after its checkpoint is committed.
 //   - If upstream changes are missing, the source stops and reports the gap. It never restarts silently.
+//   - A source that captures tables records the times at which the log holds no recent state of them; see package
+//     coverage. recorder.go derives those spans from the checkpoint, heartbeat.go detects lag, and spans.go orders
+//     their commits so that every prefix of the log is safe.
 package source
