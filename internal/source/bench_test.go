@@ -29,3 +29,31 @@ func BenchmarkBuild(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed())/float64(b.N*len(w.Events)), "ns/event")
 }
+
+// BenchmarkTransaction passes single-row transactions through the core, with and without coverage.
+func BenchmarkTransaction(b *testing.B) {
+	for name, settings := range map[string]Settings{"plain": {}, "recording": {SourceID: "id"}} {
+		b.Run(name, func(b *testing.B) {
+			lim, now := limits.Default(), time.Now()
+			build, core := newCommitBuilder("id", "shop", "shop", &lim, "me"), NewCore(settings, "me")
+			core.Loaded(now, storedCheckpoint{at: document{}}, nil)
+			core.Next(now)
+			core.Opened(now, nil)
+			if core.recorder != nil {
+				core.Describe(&coverageSim{})
+			}
+			batch := Batch{
+				Events: []Event{{Topic: "items", Key: "1", Type: "RowUpdated", Data: make([]byte, 256)}},
+				Patch:  []byte(`{"at":"16/B374D848"}`),
+			}
+			b.ReportAllocs()
+			for b.Loop() {
+				batch.Number++
+				core.Received(now, batch)
+				w := core.Next(now).Write[0]
+				_, err := build.build(w)
+				core.WriteDone(now, w, err)
+			}
+		})
+	}
+}

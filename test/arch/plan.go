@@ -356,7 +356,7 @@ var plan = map[string][]string{
 		"internal/backup", "internal/backup/repository", "internal/backup/objects/memstore"},
 	"test/sim/simnet":    {}, // simulated network; independent of the nodes
 	"test/sim/whole":     {"test/sim", "test/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/base/vfs/crashfs"},
-	"test/testcluster":   {"internal/event", "internal/event/logscan", "internal/event/coverage", "client", "internal/node", "internal/cluster", "internal/cluster/meta", "internal/shard", "internal/seglog", "test/testkit"},
+	"test/testcluster":   {"client", "internal/event", "internal/event/coverage", "internal/event/logscan", "internal/resource", "internal/source", "internal/node", "internal/cluster", "internal/cluster/meta", "internal/shard", "internal/seglog", "test/testkit"},
 	"test/sim/mutations": {},
 	"test/arch":          {},
 	"test/doctest":       {}, // documentation tests; use only public interfaces

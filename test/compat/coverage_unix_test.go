@@ -57,6 +57,7 @@ func TestRollbackWithCoverageRecords(t *testing.T) {
 		if got, want := recordedCauses(t, n, "beats"), "[compaction inferred trim]"; got != want {
 			t.Errorf("the causes for beats are %s, want %s", got, want)
 		}
+		expectTrimmedSpans(t, n)
 		n.Stop()
 
 		upgraded := serve(t, current(t), data)
@@ -90,6 +91,7 @@ func writeCoverageRecords(t *testing.T, data string) string {
 		n.Await("the causes are "+step.causes, func() bool { return recordedCauses(t, n, "beats") == step.causes })
 	}
 	db.apply("{kind: topic, name: beats}")
+	writeSpans(t, n)
 	segments, err := filepath.Glob(filepath.Join(data, "shards", "0001", "*.seg"))
 	must(t, err)
 	db.seal()
@@ -119,11 +121,11 @@ func mirrorEveryTopic(t *testing.T, addr, data, url string) {
 	expectRows(t, openSQLite(t, filepath.Dir(data)), "select id from items order by id", "1", "2")
 }
 
-func startCoveredNode(t *testing.T, data string) *testcluster.Node {
+func startCoveredNode(t *testing.T, data string, options ...node.Option) *testcluster.Node {
 	config := testcluster.DefaultConfig(t)
 	config.Data = data
 	config.Limits = node.DefaultConfig().Limits
-	n := testcluster.NewNode(t, config)
+	n := testcluster.NewNode(t, config, options...)
 	n.Start()
 	return n
 }
