@@ -264,7 +264,8 @@ func (p *buildPlan) checkHandlers(ctx context.Context) error {
 
 // validateChanges runs the checks of an ordinary apply.
 func (p *buildPlan) validateChanges(ctx context.Context) (err error) {
-	if len(p.changed)+len(p.records) == 0 {
+	adopted := itemsOf(p.adoptedSinks(), false)
+	if len(p.changed)+len(p.records)+len(adopted) == 0 {
 		return nil
 	}
 	p.validated, err = p.server.validate(ctx, p.changed, applyOptions{
@@ -275,6 +276,7 @@ func (p *buildPlan) validateChanges(ctx context.Context) (err error) {
 		return err
 	}
 	p.validated.changeSet.Service = p.hello.Service
+	p.validated.changeSet.Items = append(p.validated.changeSet.Items, adopted...)
 	for _, c := range p.validated.changes {
 		for _, note := range c.result.Notes {
 			p.note(describeResource(c.Kind, c.Name) + ": " + strings.TrimPrefix(note, "warning: "))

@@ -104,6 +104,7 @@ func newPipeline(o *Options, entities entityFinder) pipeline {
 		advice(audits.noteCallerTopics),
 		advice(subscriptions.noteKafkaLoops),
 		advice(subscriptions.noteRedisPrefixes),
+		advice(subscriptions.noteKeptValues),
 		advice(subscriptions.noteParkedStreams),
 		access.checkAccessRules,
 		p.connectivity.checkAll,

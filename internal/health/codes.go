@@ -74,6 +74,7 @@ const (
 	SubscriptionPaused       Code = "subscription_paused"
 	SubscriptionFilterFailed Code = "subscription_filter_failed"
 	SubscriptionRolledBack   Code = "subscription_rolled_back"
+	SubscriptionValueKept    Code = "subscription_value_kept"
 	SourceStopped            Code = "source_stopped"
 	SourceStalled            Code = "source_stalled"
 	SourceBehind             Code = "source_behind"
@@ -170,6 +171,7 @@ var catalog = map[Code]Definition{
 	SubscriptionParked:       warning("subscription", "correct the cause, then run gesta subscriptions replay SUBJECT"),
 	SubscriptionPaused:       warning("subscription", "run gesta subscriptions resume SUBJECT"),
 	SubscriptionFilterFailed: warning("subscription", "correct the filter, then restart the subscription from before the skipped events, which delivers all later events again"),
+	SubscriptionValueKept:    advice(1, "subscription", "declare the field, let its column be cleared, or remove it from the subscription; then run gesta subscriptions rebuild SUBJECT"),
 	SubscriptionRolledBack:   advice(0, "subscription", "run gesta subscriptions rebuild SUBJECT"),
 	SourceStopped:            failure("source", "correct the cause, then run gesta sources resume SUBJECT"),
 	SourceStalled:            failure("source", "correct the cause; ingestion resumes automatically"),

@@ -73,6 +73,7 @@ func (n *Node) startSubscriptions(o *options) {
 		JSON:    n.engine.schemas.Data, SchemaView: func() event.SchemaView { return n.engine.schemas.View() },
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.WaitApplied(ctx) },
 		LoginMonitor:     o.loginMonitor,
+		StateType:        (&stateTypes{node: n}).lookUp,
 		OutputStates:     outputStates,
 		States:           n.states, Commands: openEntitySink, Cluster: func() string { return event.OriginalCluster(n.dataDir.Identity().ClusterID) },
 	})

@@ -38,6 +38,8 @@ type Resource struct {
 	Timeline string `json:"timeline,omitempty"`
 	// Retention records when a topic's retention policy takes effect.
 	Retention *RetentionState `json:"keeping,omitempty"`
+	// Started is set once the start of a build has declared the subscription. Later versions keep it.
+	Started bool `json:"started,omitempty"`
 	// Use records the services of a started view.
 	Use ViewUse `json:"use,omitzero"`
 }
@@ -140,6 +142,8 @@ type Item struct {
 	Scopes []Scope `json:"scopes,omitempty"`
 	// Paused creates a new resource in the paused state.
 	Paused bool `json:"paused,omitempty"`
+	// Started sets Resource.Started, as ChangeSet.Service does. It is for the rebuild of such a subscription.
+	Started bool `json:"started,omitempty"`
 	// Recreate restarts the resource with a new ID, because its checkpoints do not apply to the new definition.
 	Recreate bool `json:"anew,omitempty"`
 	// SkipGracePeriod skips the grace period of a topic's retention policy.

@@ -20,6 +20,8 @@ type Event struct {
 	Cluster string
 	// State is the entity's state after the event, if the subscription requests it. It is nil after a deletion.
 	State *event.State
+	// StateCopy is set together with State if the sink must hold the current state. Its values are comparable.
+	StateCopy StateCopy
 	// Restart is the time of the last restart, or of the last history change that precedes the event in the log, in
 	// Unix milliseconds. A sink can discard stale deliveries by tracking the highest pair of restart and revision.
 	Restart int64

@@ -174,7 +174,7 @@ var plan = map[string][]string{
 	// consumer implements consumer groups, independently of lanes and the log.
 	"internal/subscription/consumer": {"internal/subscription"},
 	// runner runs the lanes of a node.
-	"internal/subscription/runner": {"internal/entity/statebatch", "internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/event/action", "internal/resource", "internal/event", "internal/event/logscan"},
+	"internal/subscription/runner": {"internal/schema/declared", "internal/entity/statebatch", "internal/filter", "internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/event/action", "internal/resource", "internal/event", "internal/event/logscan"},
 	// subscriptionadmin serves the Subscriptions service.
 	"internal/subscription/subscriptionadmin": {"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/subscription/runner", "internal/event/action", "internal/resource", "internal/event"},
 	// test fixtures
@@ -282,7 +282,7 @@ var plan = map[string][]string{
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
 	"internal/connector/sqltext": {"internal/event/tabledef"},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
-	"internal/subscription/sink/sqlsink/sqlsinktest": {"internal/event/tabledef", "internal/subscription", "internal/resource"},
+	"internal/subscription/sink/sqlsink/sqlsinktest": {"internal/event", "internal/event/tabledef", "internal/subscription", "internal/resource"},
 	// sqlsink is the sink for any SQL database. It links no driver.
 	"internal/subscription/sink/sqlsink": {"internal/filter/jsonpath", "internal/event/tabledef", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable"},
 	"internal/source/postgres":           {"internal/event/coverage", "internal/connector/postgres", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"},
@@ -319,7 +319,7 @@ var plan = map[string][]string{
 	"internal/cluster/discovery/kubernetes": {},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {"internal/schema/declared", "internal/entity/statebatch", "internal/node/healthadmin", "internal/admin/audit", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
+	"internal/node": {"internal/schema/evolution", "internal/schema/declared", "internal/entity/statebatch", "internal/node/healthadmin", "internal/admin/audit", "internal/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/server/transport", "internal/cluster", "internal/node/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/event/action", "internal/action/actionadmin", "internal/apply", "internal/constraint", "internal/entity/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects",
 		"internal/apply/viewuse", "internal/view/feed", "internal/view/coveragelog", "internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/retention/ownership", "internal/source/placement", "internal/subscription/remotelog"},

@@ -34,6 +34,7 @@ type build struct {
 	formerEvent    string // an event that it only reads
 	sends          []string
 	webTier        bool
+	omitsEmpty     bool // an empty address removes the fields
 	token          string
 	suffix         string        // of each field's value
 	delay          time.Duration // of each task, in virtual time
@@ -97,7 +98,9 @@ func (b build) fold(event []byte) *gestav1.EntityState {
 	_ = json.Unmarshal(event, &e) // the initial state has no event
 	state := map[string]string{}
 	for _, name := range b.fields {
-		state[name] = name + ":" + e.Email + b.suffix
+		if e.Email != "" || !b.omitsEmpty {
+			state[name] = name + ":" + e.Email + b.suffix
+		}
 	}
 	data, _ := json.Marshal(state)
 	return &gestav1.EntityState{Type: "user", Version: b.version, ContentType: "application/json", Data: data}

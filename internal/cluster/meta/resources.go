@@ -146,10 +146,11 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 	}
 	version := resource.Version{Change: s.ResourceVersion, Time: a.Time, Actor: a.Actor, Service: a.Service, Spec: d.Spec}
 	version.Pending = pendingOf(d, a, known)
+	isStarted := d.Kind == resource.KindSubscription && (was.Started || d.Started || a.Service != "")
 	if !known {
 		created := resource.Resource{
 			Kind: d.Kind, Name: d.Name, ID: s.newResourceID(d.Name, a.Salt), Versions: []resource.Version{version},
-			From: d.From, Scopes: d.Scopes, Shard: shard, Paused: d.Paused,
+			From: d.From, Scopes: d.Scopes, Shard: shard, Paused: d.Paused, Started: isStarted,
 		}
 		created.UpdateRetention(nil, a.Time, d.SkipGracePeriod)
 		s.setResource(created)
@@ -173,7 +174,8 @@ func (s *state) put(d *resource.Item, a *resource.ChangeSet) (resource.Effect, e
 	if action == resource.Changed || d.SkipGracePeriod {
 		now.UpdateRetention(&was, a.Time, d.SkipGracePeriod)
 	}
-	if action == resource.Unchanged && now.Retention != was.Retention {
+	now.Started = isStarted
+	if action == resource.Unchanged && (now.Retention != was.Retention || now.Started != was.Started) {
 		action = resource.Changed
 	}
 	s.setResource(now)

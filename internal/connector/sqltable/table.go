@@ -56,6 +56,8 @@ type Column struct {
 	Generated bool
 	// Identity is set if an insert can set the value but an update cannot.
 	Identity bool
+	// AutoIncrement is set if only an insert can generate the default.
+	AutoIncrement bool
 	// Document, Array and Number are set if the column stores JSON documents, PostgreSQL arrays or numbers.
 	Document, Array, Number bool
 	// Labels is not nil if the type, or its element type, is a PostgreSQL enum.

@@ -172,7 +172,7 @@ func dropKeyClause(t *mirror.Table) string {
 func (d *dialect) dropKey(ctx context.Context, s *sink.Session, t *mirror.Table) error {
 	clauses := []string{dropKeyClause(t)}
 	for _, name := range t.Key {
-		if mysqltable.TypeOf(t.ColumnFold(name)).AutoIncrement { // the server requires an index on it
+		if t.ColumnFold(name).AutoIncrement { // the server requires an index on it
 			clauses = append(clauses, "add index ("+mysqltable.Quote(name)+")")
 		}
 	}

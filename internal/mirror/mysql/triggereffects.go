@@ -129,7 +129,7 @@ func (w *write) effect(t *mirror.Table, source func(string) *mirror.Column) *eff
 	}
 	for _, c := range t.Columns {
 		value, given := values[c]
-		if e.inserts && mysqltable.TypeOf(c).AutoIncrement && (!given || len(value) == 1 && value[0].Is("null", "default", "0")) {
+		if e.inserts && c.AutoIncrement && (!given || len(value) == 1 && value[0].Is("null", "default", "0")) {
 			e.sequence = c
 			return e
 		}

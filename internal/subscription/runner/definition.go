@@ -19,6 +19,7 @@ type definition struct {
 	version   uint64
 	appliedAt time.Time
 	appliedBy string
+	started   bool // see resource.Resource.Started
 	// plannedVersion is the resource version at which the lane was planned. It also counts the changes of other
 	// resources.
 	plannedVersion uint64
@@ -51,7 +52,7 @@ func (s definition) forLane(lane int) definition {
 // canKeepWorker reports whether a worker that was started for s can continue to run for o.
 func (s *definition) canKeepWorker(o *definition) bool {
 	return s.version == o.version && s.schemaFingerprint == o.schemaFingerprint && s.paused == o.paused && s.policySuspended == o.policySuspended &&
-		s.secretVersion == o.secretVersion
+		s.secretVersion == o.secretVersion && s.started == o.started
 }
 
 // lanes returns the number of lanes per shard: the configured number for each scope.
@@ -132,7 +133,7 @@ func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []defin
 func parseDefinition(r *resource.Resource) (s definition, err error) {
 	s = definition{
 		name: r.Name, id: r.ID, version: r.Version().Change, appliedAt: r.Version().Time, paused: r.Paused, autoPaused: r.AutoPaused,
-		pausedLanes: r.PausedLanes, policySuspended: r.RetryForever, appliedBy: r.Version().Actor,
+		pausedLanes: r.PausedLanes, policySuspended: r.RetryForever, appliedBy: r.Version().Actor, started: r.Started,
 	}
 	if s.spec, err = r.Subscription(); err == nil {
 		err = s.parseScopes(r)
@@ -278,6 +279,7 @@ func (m *Subscriptions) newPipeline(s *definition, lane subscription.Lane) (pipe
 	}
 	if s.spec.WithState {
 		pipeline.State = statesIn(m.opts.statesFor(s.spec.To), s.spec.StateVersion)
+		pipeline.copier = newStateCopier(&m.opts, s)
 	}
 	if s.spec.To.ChiefOfState != nil {
 		pipeline.State = eachState(storedSnapshot)

@@ -86,6 +86,9 @@ func (m *Subscriptions) HealthCheck() health.Check {
 				all = append(all, about(r.name(), p))
 			}
 			all = append(all, m.stateVersionProblems(r)...)
+			if w, _ := r.Worker(); w != nil {
+				all = append(all, w.pipeline.copier.problems()...)
+			}
 		}
 		return all
 	}

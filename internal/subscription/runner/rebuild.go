@@ -135,7 +135,7 @@ func RebuildOf(live *resource.Resource) resource.ChangeSet {
 	return resource.ChangeSet{Actor: "rebuild", Salt: strings.ToLower(rand.Text()[:8]), Items: []resource.Item{
 		{
 			Kind: live.Kind, Name: live.Name + subscription.RebuildSuffix, Spec: live.Version().Spec,
-			From: live.From, Scopes: live.Scopes,
+			From: live.From, Scopes: live.Scopes, Started: live.Started,
 		},
 	}}
 }
@@ -181,7 +181,8 @@ func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *wo
 	switch {
 	case !exists || rebuild.ID != r.sub.id: // the lane is about to stop
 		return nil
-	case !declared || len(rebuild.Versions) > 1 || !bytes.Equal(rebuild.Version().Spec, live.Version().Spec) || r.sub.outdated(&rebuild) || state == subscription.Ahead:
+	case !declared || len(rebuild.Versions) > 1 || !bytes.Equal(rebuild.Version().Spec, live.Version().Spec) || r.sub.outdated(&rebuild) || state == subscription.Ahead,
+		rebuild.Started != live.Started:
 		return m.restartRebuild(context.WithoutCancel(ctx), table, &rebuild, &live, declared)
 	case live.Paused || len(live.PausedLanes) > 0:
 		return errs.New(errs.Conflict, "subscription %s is paused: resume it so that the rebuild can finish", name)

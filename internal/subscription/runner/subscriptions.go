@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/schema/declared"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/consumer"
 	"github.com/gesta-db/gesta/internal/subscription/lane"
@@ -71,6 +72,8 @@ type Options struct {
 	// States provides the states for subscriptions that set with_state, as expressions read them. OutputStates provides
 	// them as in JSON output, for sinks that pass them on. The two differ only for Protobuf.
 	States, OutputStates States
+	// StateType returns the declared type of a state version, or nil if it is unknown.
+	StateType func(kind string, version uint32) *declared.Type
 	// Commands opens the sink that sends events as commands to entities. id is the subscription's permanent ID,
 	// and log is the value that was passed to Lead.
 	Commands func(id, name string, s *resource.Subscription, log Log) (subscription.Sink, error)

@@ -53,6 +53,7 @@ type Pipeline struct {
 	migrator *migrator                    // nil if events are delivered as stored
 	migrate  migrateFunc                  // replaces migrator; may be nil
 	guard    *replayGuard                 // nil if replays need no check
+	copier   *stateCopier                 // nil unless the sink must hold the current states
 	totals   *totals                      // the subscription's counters
 	memory   *memoryBudget                // the node's budget
 	// copiesOnly reports whether all rows of the sink's table come from a topic. It is nil if the sink deletes no rows.
@@ -386,6 +387,7 @@ func (w *worker) deliver(ctx context.Context, d *lane.Delivery) error {
 	if err := w.addStates(ctx, events, d.MinSnapshotVersions); err != nil {
 		return err
 	}
+	w.pipeline.copier.annotate(events)
 	d.StateVersions = stateVersionsOf(events)
 	d.HandlerVersions = w.handlerVersionsOf(events)
 	for i := range events {

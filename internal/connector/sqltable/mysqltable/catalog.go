@@ -123,12 +123,13 @@ func parseColumns(t *sqltable.Table, rows [][]string) {
 		typ := newType(row[1])
 		typ.Collation = row[2]
 		typ.notNull = row[3] == "NO"
-		typ.AutoIncrement = strings.Contains(row[6], "auto_increment")
+		autoIncrement := strings.Contains(row[6], "auto_increment")
 		typ.Invisible = strings.Contains(row[6], "invisible")
 		t.Columns = append(t.Columns, &sqltable.Column{
 			Name: row[0], Quoted: Quote(row[0]), Type: row[1], Comment: row[7], Detail: typ,
-			NotNull: typ.notNull, Required: typ.notNull && row[4] == "1" && !typ.AutoIncrement, Generated: row[5] != "",
+			NotNull: typ.notNull, Required: typ.notNull && row[4] == "1" && !autoIncrement, Generated: row[5] != "",
 			Document: typ.kind == tabledef.JSON, Number: typ.IsInteger() || typ.kind == tabledef.Decimal,
+			AutoIncrement: autoIncrement,
 		})
 	}
 }

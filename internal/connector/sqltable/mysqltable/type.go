@@ -8,7 +8,7 @@ import (
 // Type holds the rules for the values of a column. It is the Detail of a sqltable.Column.
 type Type struct {
 	*SQLType
-	AutoIncrement, Invisible bool
+	Invisible bool
 	// CheckedJSON is set if the column has the constraint json_valid(column), which implements MariaDB's json type.
 	CheckedJSON bool
 	// Collated marks a copy of the column whose strings need not be compared exactly.

@@ -55,7 +55,7 @@ func Describe(ctx context.Context, query Query, name sqltable.Name) (*sqltable.T
 		"where type <> 'index' and tbl_name = " + Literal(name.Table) + " collate nocase)"
 	rows, err := query(ctx, `select name, type, "notnull", dflt_value is null and hidden = 0, hidden > 1, pk,
 		(select strict from pragma_table_list(?1)), `+version+`,
-		exists (select 1 from sqlite_schema where type = 'trigger' and tbl_name = ?1 collate nocase)
+		exists (select 1 from sqlite_schema where type = 'trigger' and tbl_name = ?1 collate nocase), dflt_value
 		from pragma_table_xinfo(?1) where hidden <> 1`, name.Table)
 	if err != nil || len(rows) == 0 {
 		return nil, err
@@ -68,7 +68,7 @@ func Describe(ctx context.Context, query Query, name sqltable.Name) (*sqltable.T
 	for _, row := range rows {
 		declared := strings.ToLower(row[1])
 		notNull := row[2] == "1"
-		typ := &Type{Affinity: AffinityOf(cmp.Or(declared, "blob")), key: row[5] != "0"}
+		typ := &Type{Affinity: AffinityOf(cmp.Or(declared, "blob")), key: row[5] != "0", defaultValue: defaultOf(row[9])}
 		typ.converts = typ.Affinity != Text && typ.Affinity != Blob && !(declared == "any" && detail.StrictTypes)
 		typ.JSONNull = notNull && (declared == "json" || declared == "jsonb")
 		t.Columns = append(t.Columns, &sqltable.Column{
@@ -83,6 +83,17 @@ func Describe(ctx context.Context, query Query, name sqltable.Name) (*sqltable.T
 		t.Key = append(t.Key, key[strconv.Itoa(i+1)])
 	}
 	return t, describeIndexes(ctx, query, t)
+}
+
+// defaultOf converts a DEFAULT clause to an expression. In such a clause, a name stands for a string.
+func defaultOf(clause string) string {
+	tokens := sqllex.SQLite.Scan(clause)
+	first := tokens.At(0)
+	isKeyword := first.Is("null", "true", "false", "current_date", "current_time", "current_timestamp")
+	if len(tokens) == 1 && first.IsName() && !isKeyword && strings.IndexAny(first.Raw, "0123456789") != 0 {
+		return Literal(first.Text)
+	}
+	return "(" + cmp.Or(clause, "null") + "\n)" // the newline terminates a trailing comment
 }
 
 func describeIndexes(ctx context.Context, query Query, t *sqltable.Table) error {

@@ -22,6 +22,8 @@ type Type struct {
 	converts bool
 	// key is set if the column is part of the primary key.
 	key bool
+	// defaultValue is the expression for the value of a new row.
+	defaultValue string
 }
 
 // TypeOf returns the rules for a column, which are those of the type any if the table lacks it.

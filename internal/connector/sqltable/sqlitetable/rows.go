@@ -75,9 +75,14 @@ func (r *Rows) Upsert(set []*sqltable.Column) string {
 	return r.Insert() + " on conflict (" + sqltable.List(r.Columns[:r.Keys]) + ") do " + action
 }
 
-// Update returns the statement that assigns the columns outside the key. If there are none, it changes no value.
-func (r *Rows) Update() string {
-	set := cmp.Or(sqltable.Join(r.Columns[r.Keys:], "{} = ?", ", "), sqltable.Join(r.Columns[:r.Keys], "{} = {}", ", "))
+// Update returns the statement that assigns the columns outside the key, and restores the defaults of those in reset. If
+// there are none, it changes no value.
+func (r *Rows) Update(reset ...*sqltable.Column) string {
+	assignments := []string{sqltable.Join(r.Columns[r.Keys:], "{} = ?", ", ")}
+	for _, c := range reset {
+		assignments = append(assignments, c.Quoted+" = "+TypeOf(c).defaultValue)
+	}
+	set := cmp.Or(sqltable.JoinAssignments(assignments...), sqltable.Join(r.Columns[:r.Keys], "{} = {}", ", "))
 	return "update" + r.policy() + " " + r.Table.Quoted + " set " + set + r.Where()
 }
 

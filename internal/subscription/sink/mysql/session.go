@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/connector/login"
 	"github.com/gesta-db/gesta/internal/connector/sqltable/mysqltable"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // Session is a connection that runs one transaction at a time. It accepts multi-statement queries.
@@ -169,6 +170,12 @@ func (s *Session) Query(ctx context.Context, statements string) (all []Result, e
 		all = append(all, r)
 	}
 	return all, found.Err()
+}
+
+// RollbackToSavepoint implements sqlsink.Session.
+func (s *Session) RollbackToSavepoint(ctx context.Context) error {
+	s.Script = Script{Limit: s.Script.Limit}
+	return s.Run(ctx, "rollback to savepoint "+sqlsink.Savepoint)
 }
 
 // Rollback discards the queued statements and rolls back any open transaction.

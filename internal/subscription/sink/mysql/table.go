@@ -20,7 +20,7 @@ const MaxNameLength = 64
 // syntax holds the rules of MySQL and MariaDB. A merge compares bytes, because collations treat some different strings
 // as equal.
 var syntax = &sqlsink.Syntax{
-	Dialect: sqllex.MySQL, MaxName: MaxNameLength, FoldsCase: true, Denied: []string{"1044", "1142"},
+	Dialect: sqllex.MySQL, MaxName: MaxNameLength, FoldsCase: true, Denied: []string{"1044", "1142", "1143"},
 	Forbids: func(name string) bool { return strings.HasSuffix(name, " ") },
 	Text:    mysqltable.Text, Bytes: "x'%x'", Hex: "hex(%s)", IgnoreDuplicate: "on duplicate key update lane = lane", Mark: "mark",
 	Delete: "delete t from %s as t", Update: "update %s as t join %s as n on %s set %s where %s",

@@ -73,3 +73,14 @@ func TestDeletedVersionsAreDumpedByName(t *testing.T) {
 		on conflict (table_oid, key) do update set version = excluded.version`)
 	db.Expect("select table_oid::text, version from gesta_deleted", "orders | 7")
 }
+
+func TestStateCopyKeepsReferencedItems(t *testing.T) {
+	db := suiteDatabase(t)
+	w, copier := db.StateWorker(sqlsinktest.StateItems, "items")
+	w.Write(event{"", "a", `{"items": ["x"]}`}, event{"", "b", `{"items": ["x"]}`})
+	db.Exec("create table uses (id text, item text, foreign key (id, item) references items initially deferred)",
+		"insert into uses values ('a', 'x')")
+	w.Write(event{"", "a", `{}`}, event{"", "b", `{}`})
+	db.Expect("select id from items", "a")
+	copier.ExpectKept(t, "split")
+}

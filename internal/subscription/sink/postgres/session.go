@@ -192,6 +192,13 @@ func (s *Session) Commit(ctx context.Context) error {
 	return nil
 }
 
+// RollbackToSavepoint implements sqlsink.Session.
+func (s *Session) RollbackToSavepoint(ctx context.Context) error {
+	s.queued = nil
+	_, err := s.Run(ctx, Query{SQL: "rollback to savepoint " + sqlsink.Savepoint})
+	return err
+}
+
 // Rollback discards the queued statements and rolls back any open transaction.
 func (s *Session) Rollback() {
 	s.queued = nil

@@ -20,6 +20,7 @@ var syntax = &sqlsink.Syntax{
 	Lock: "select pg_advisory_xact_lock(hashtextextended(%s, 0))", Mark: "table_oid", MarkIsOID: true,
 	Delete: "delete from %s as t", Update: "update %[1]s as t set %[4]s from %[2]s as n where %[3]s and (%[5]s)",
 	Overriding: "overriding system value", Assign: "{} = n.{}", Differs: "t.{}::text is distinct from n.{}::text", ShowKey: "t.{}",
+	CheckImmediately: []string{"set constraints all immediate"},
 }
 
 // inSchemaOf returns the quoted name of a table in the same schema as another.

@@ -101,7 +101,7 @@ func tryOpen(t testing.TB, url, mapping string, config *tls.Config) (*Sink, erro
 	t.Helper()
 	to := new(resource.Redis)
 	must(t, json.Unmarshal([]byte("{"+mapping+"}"), to))
-	s, err := Open(&resource.Subscription{To: &resource.To{Redis: to}}, url, config, nil)
+	s, err := Open(&resource.Subscription{To: &resource.To{Redis: to}, WithState: true}, url, config, nil)
 	if err == nil {
 		t.Cleanup(s.Close)
 	}

@@ -126,12 +126,20 @@ func (s *Sink) Commit(ctx context.Context, lane subscription.Lane, known subscri
 	}
 	t := s.fence(lane, known)
 	t.require(lockKey(lane.Subscription), "", "", errLocked)
-	if err := s.writeEvents(ctx, t, lane, events); err != nil {
+	batch, err := s.plan.Touches(lane, events)
+	if err != nil {
+		return err
+	}
+	if err := s.writeBatch(ctx, t, batch); err != nil {
 		return err
 	}
 	row := subscription.Row{Counter: known.Counter + 1, Cursor: next, Paused: known.Paused}
 	t.write("HSET", s.checkpoints, laneField(lane), encodeRow(row))
-	return s.run(ctx, t)
+	if err := s.run(ctx, t); err != nil {
+		return err
+	}
+	batch.ReportKept()
+	return nil
 }
 
 // Pause sets or clears the row's pause flag.

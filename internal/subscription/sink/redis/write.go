@@ -17,12 +17,8 @@ import (
 // errChanged is the result of a transaction that depends on a value that has changed since it was read.
 var errChanged = &subscription.Failure{Fault: subscription.FaultTransient, Message: "a key was modified concurrently"}
 
-// writeEvents adds the net effect of events on each key to a transaction.
-func (s *Sink) writeEvents(ctx context.Context, t *transaction, lane subscription.Lane, events []subscription.Event) error {
-	batch, err := s.plan.Touches(lane, events)
-	if err != nil {
-		return err
-	}
+// writeBatch adds the net effect of a batch on each key to a transaction.
+func (s *Sink) writeBatch(ctx context.Context, t *transaction, batch *sqlsink.Batch) error {
 	prefix := s.shadow + s.prefix
 	keys, err := batch.Key(func(_ int, key filter.Result) (string, error) { return prefix + sqltable.Integer(key), nil })
 	if err != nil {
@@ -39,17 +35,20 @@ func (s *Sink) writeEvents(ctx context.Context, t *transaction, lane subscriptio
 	}
 	changes = slices.DeleteFunc(changes, func(c *sqlsink.Change) bool { return !c.Write })
 	if s.json {
-		return s.writeObjects(ctx, t, batch.Columns, changes)
+		return s.writeObjects(ctx, t, batch, changes)
 	}
-	writeHashes(t, batch.Columns, changes)
-	return nil
+	return s.writeHashes(ctx, t, batch, changes)
 }
 
-// writeHashes sets the fields that have a value, and deletes those that are null.
-func writeHashes(t *transaction, columns []string, changes []*sqlsink.Change) {
-	names := redigo.Args{}.AddFlat(columns) // converted once for all keys
+// writeHashes sets the fields that have a value, and deletes those that are null or cleared.
+func (s *Sink) writeHashes(ctx context.Context, t *transaction, b *sqlsink.Batch, changes []*sqlsink.Change) error {
+	stored, err := s.readFieldNames(ctx, b, changes)
+	if err != nil {
+		return err
+	}
+	names := redigo.Args{}.AddFlat(b.Columns) // converted once for all keys
 	var set, unset []any
-	for _, c := range changes {
+	for n, c := range changes {
 		set, unset = set[:0], unset[:0]
 		for i, value := range c.Values {
 			switch value.Kind {
@@ -60,6 +59,9 @@ func writeHashes(t *transaction, columns []string, changes []*sqlsink.Change) {
 				set = append(set, names[i], value.Text)
 			}
 		}
+		for _, name := range clearedFields(b, c, stored[n]) {
+			unset = append(unset, name)
+		}
 		if len(set) > 0 {
 			t.write("HSET", c.Key[0], set...)
 		}
@@ -67,11 +69,12 @@ func writeHashes(t *transaction, columns []string, changes []*sqlsink.Change) {
 			t.write("HDEL", c.Key[0], unset...)
 		}
 	}
+	return nil
 }
 
 // writeObjects stores each key as a JSON object, with its members sorted by name. Objects are merged here, because
 // Lua would round their numbers.
-func (s *Sink) writeObjects(ctx context.Context, t *transaction, columns []string, changes []*sqlsink.Change) error {
+func (s *Sink) writeObjects(ctx context.Context, t *transaction, b *sqlsink.Batch, changes []*sqlsink.Change) error {
 	stored, err := s.readObjects(ctx, t, changes)
 	if err != nil {
 		return err
@@ -88,8 +91,15 @@ func (s *Sink) writeObjects(ctx context.Context, t *transaction, columns []strin
 		}
 		for i, value := range c.Values {
 			if value.Kind != filter.None {
-				members[columns[i]] = value
+				members[b.Columns[i]] = value
 			}
+		}
+		candidates := b.Columns
+		if b.ClearsMembers() {
+			candidates = slices.Collect(maps.Keys(members))
+		}
+		for _, name := range b.Cleared(c, candidates) {
+			delete(members, name)
 		}
 		text := []byte{'{'}
 		for i, name := range slices.Sorted(maps.Keys(members)) {

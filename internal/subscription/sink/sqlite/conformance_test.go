@@ -42,3 +42,26 @@ func TestRebuildKeepsTriggers(t *testing.T) {
 	r.Switch()
 	db.Expect("select total from audit", "1")
 }
+
+const stateCopy = `{"table": "t", "upsert": {"id": "key"}, "columns": "state"}`
+
+func TestStateCopyRestoresEveryFormOfDefault(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Exec(`create table t (id text primary key check (id <> ''), a default id, b default "a", c default -1.5,
+		d default true, e default (1 + 2), f default 0x10, g default '?')`)
+	w, _ := db.StateWorker(stateCopy, "t")
+	w.Write(event{"", "old", `{"a": 9, "b": 9, "c": 9, "d": 9, "e": 9, "f": 9, "g": 9}`})
+	w.Write(event{"", "old", `{}`}, event{"", "new", `{}`})
+	db.Expect("select distinct a, b, c, d, e, f, g from t", "id | a | -1.5 | 1 | 3 | 16 | ?")
+}
+
+func TestStateCopySurvivesARollbackByATrigger(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Exec("create table t (id text primary key, a, b)",
+		"create trigger guard before update on t when new.a is null begin select raise(rollback, 'no'); end")
+	w, copier := db.StateWorker(stateCopy, "t")
+	w.Write(event{"", "k", `{"a": 1}`})
+	w.Write(event{"", "k", `{"b": 2}`})
+	db.Expect("select a, b from t", "1 | 2")
+	copier.ExpectKept(t, "a")
+}

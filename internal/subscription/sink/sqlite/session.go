@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // Session uses the file's only connection. It holds the connection from Begin until Rollback or Release, so that no
@@ -57,6 +59,11 @@ func (s *Session) Commit(ctx context.Context) error {
 	tx := s.Tx
 	s.Tx = nil
 	return commitFailure(tx.Commit())
+}
+
+// RollbackToSavepoint implements sqlsink.Session.
+func (s *Session) RollbackToSavepoint(ctx context.Context) error {
+	return s.Exec(ctx, "rollback to savepoint "+sqlsink.Savepoint)
 }
 
 // Rollback rolls back any open transaction, and frees the connection for other sessions.

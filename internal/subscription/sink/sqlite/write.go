@@ -155,7 +155,7 @@ func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 // upsert returns the statements that write a shape. Their arguments are the values followed by the key.
 func (w *writer) upsert(s *sqlsink.Shape) (update, insert string) {
 	r := &sqlitetable.Rows{Table: &w.Table.Table, Columns: s.Fields, Keys: len(w.Keys)}
-	return r.Update(), r.Upsert(slices.Concat(s.Others(), s.Reset))
+	return r.Update(s.Reset...), r.Upsert(slices.Concat(s.Others(), s.Reset))
 }
 
 // put updates a row if it exists and inserts it otherwise.
@@ -166,7 +166,7 @@ func (w *writer) put(ctx context.Context, s *sqlsink.Shape, c *sqlsink.Change, u
 			return sqlsink.ValueFailure(f, err)
 		}
 	}
-	if args = append(args, anyOf(c.Key)...); s.UpdateFirst && len(s.Reset) == 0 { // only an insert can supply a default
+	if args = append(args, anyOf(c.Key)...); s.UpdateFirst {
 		result, err := w.run(ctx, update, args...)
 		if err != nil {
 			return err

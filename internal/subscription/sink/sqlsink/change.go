@@ -25,6 +25,11 @@ type Change struct {
 	Version *Version
 	// Event is the index of the last event that was applied.
 	Event int
+
+	// last is the newest of the touches that were merged into Values. Each links to the previous one.
+	last *Touch
+	// reset lists the columns that get their defaults, regardless of Values.
+	reset []*Field
 }
 
 // MapKey encodes a row key as an unambiguous map key.
@@ -100,8 +105,11 @@ func (c *Change) merge(t *Touch) {
 	c.Event = t.Event
 	if t.Delete {
 		c.Clear, c.Write, c.Values = true, false, nil
+		c.last = nil
 		return
 	}
+	t.previous = c.last
+	c.last = t
 	c.Write = true
 	if c.Values == nil {
 		c.Values = slices.Clone(t.Values)

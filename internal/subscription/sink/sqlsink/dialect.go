@@ -61,6 +61,8 @@ type Session interface {
 	Exec(ctx context.Context, statements ...string) error
 	// Select sends the queued statements, and returns the rows of a query as text. NULL becomes "".
 	Select(ctx context.Context, query string) ([][]string, error)
+	// RollbackToSavepoint discards the queued statements, and undoes those that were sent after Savepoint.
+	RollbackToSavepoint(ctx context.Context) error
 }
 
 // Checkpoints accesses the table gesta_cursors, which has one row per lane.

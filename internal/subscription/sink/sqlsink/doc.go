@@ -22,6 +22,7 @@
 //     changes yields the same table as applying the events one by one.
 //   - A column keeps its value if the event has none for it or lists it in data.unchanged. A null writes NULL, or
 //     the JSON value null if a JSON column does not accept NULL.
+//   - In a copy of states, the column of a missing field gets its default, or is reported; see clearing.go and resets.go.
 //   - A created column that copies a captured column has that column's type, and follows its changes; see copy.go.
 //   - With a version column, an event with a lower version than the row has no effect. In a tie, the later event wins.
 //   - With split, a list replaces the rows of its parent; see split.go.

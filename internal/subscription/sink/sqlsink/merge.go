@@ -118,7 +118,7 @@ func (s *Sink[S]) switchOver(ctx context.Context, c S, p progress) (done bool, e
 			all = append(all, t.EnsureLanes(lane), t.update(row.Cursor, s.syntax.Text(label), id)+t.WhereLane(lane))
 		}
 	}
-	if s.plan.replacesFields() {
+	if s.plan.replacesFields() || s.plan.hasStateMembers() {
 		names, err := s.recordedColumns(ctx, c, p.Rebuilt)
 		if err != nil {
 			return false, err

@@ -12,7 +12,8 @@ import (
 )
 
 // If the columns are derived from event fields, only the events show which of them the subscription writes. A rebuild,
-// and a plan with split, record each name in a row of gesta_cursors, outside of all shards, and preserve the other columns.
+// a plan with split and a copy of states record each name in a row of gesta_cursors, outside of all shards, and preserve
+// the other columns.
 const recordedColumn = "/column/"
 
 // replacesFields reports whether a row loses the fields of its earlier item that the current one lacks.
@@ -38,6 +39,16 @@ func (s *Sink[S]) recordedColumns(ctx context.Context, c S, sub string) (names [
 	rows, err := c.Select(ctx, "select distinct subscription from "+s.cursors.cursors+s.whereRecordedColumns(sub))
 	for _, row := range rows {
 		names = append(names, strings.TrimPrefix(row[0], sub+recordedColumn))
+	}
+	return names, err
+}
+
+// recordNewColumns records the columns of a batch if one of them is new, and returns the names that were recorded before.
+func (s *Sink[S]) recordNewColumns(ctx context.Context, c S, w *Work) ([]string, error) {
+	names, err := s.recordedColumns(ctx, c, w.Lane.Subscription)
+	isNew := func(name string) bool { return !slices.Contains(names, name) }
+	if err == nil && slices.ContainsFunc(w.Batch.Columns, isNew) {
+		err = c.Exec(ctx, s.recordColumns(w.Lane, w.Batch.Columns))
 	}
 	return names, err
 }

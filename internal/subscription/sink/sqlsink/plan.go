@@ -39,6 +39,8 @@ type Plan struct {
 	delete     *filter.Value
 	unchanged  *filter.Value
 	statements map[string][]*Statement
+
+	fieldsAbsence *filter.Absence // nil unless fields reads the state
 }
 
 // Column is a column whose value is computed from the event.
@@ -55,6 +57,8 @@ type Column struct {
 	value   source
 	perItem bool   // value depends on the item of a split event
 	copies  string // the captured column that value returns unchanged, or ""
+
+	absence *filter.Absence // nil unless value reads the state
 }
 
 // Compile compiles a table mapping. at is the path of its field, such as to.postgres, and errors start with the path of
@@ -77,6 +81,7 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 		p.stream, p.entities = streamColumns(p.Keys), keyedByEntity(t)
 		p.Columns = c.columns("columns", t.Columns.Each)
 		p.fields = c.value("columns", t.Columns.Members)
+		p.fieldsAbsence = p.fields.Absence()
 		p.copiesRow = strings.TrimSpace(string(t.Columns.Members)) == "data.after"
 		p.delete = c.condition("delete", t.Delete)
 		if p.split != nil {
@@ -175,6 +180,7 @@ func (c *compiler) column(field, name string, from resource.Column) Column {
 	switch v := c.value(field+"."+name, from.Value); {
 	case v != nil:
 		column.Kind, column.Integer = v.Kind()
+		column.absence = v.Absence()
 		column.value, column.Document = expression{v}, strings.TrimSpace(v.String()) == "data"
 	case c.err == nil:
 		c.errorf(field+"."+name, "has no expression; specify one, for example data.%s", name)

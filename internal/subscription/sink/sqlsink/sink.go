@@ -147,14 +147,25 @@ func (s *Sink[S]) Commit(ctx context.Context, lane subscription.Lane, known subs
 	if known.Lost {
 		s.known.Store(nil)
 	}
-	attempt := func(c S) error {
-		w := &Work{Lane: lane, Events: len(events)}
+	attemptWork := func(c S, w *Work) error {
 		write := func(beforeWrite func() error) error { return s.commit(ctx, c, known, next, events, w, beforeWrite) }
 		err := write(func() error { return nil })
 		if err != nil {
 			err = s.retryOnCycle(ctx, c, w.Batch, err, write)
 		}
 		return s.diagnose(ctx, c, w, s.dialect.Failure(err))
+	}
+	attempt := func(c S) error {
+		for mode := resetAll; ; mode++ {
+			w := &Work{Lane: lane, Events: len(events), resets: mode}
+			err := attemptWork(c, w)
+			if err == nil && w.mapped != nil {
+				w.mapped.ReportKept()
+			}
+			if mode == resetNone || !w.hasResets || !s.isRejection(err) {
+				return err
+			}
+		}
 	}
 	if err = s.WithConn(ctx, attempt); err == errAltered {
 		err = s.WithConn(ctx, attempt)

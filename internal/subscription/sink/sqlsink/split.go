@@ -27,7 +27,8 @@ const (
 
 // split is the compiled form of the field split.
 type split struct {
-	list *filter.Value
+	list    *filter.Value
+	absence *filter.Absence // nil unless list reads the state
 	// parentKeys is the number of key columns that identify the parent. They come first in Plan.Keys.
 	parentKeys int
 	// deletesItems is set if the delete condition depends on the item.
@@ -38,6 +39,8 @@ type split struct {
 type itemList struct {
 	event  int
 	parent []filter.Result
+	// isCleared is set if the list is empty because the state lacks it.
+	isCleared bool
 }
 
 // beginSplit compiles the list expression, if there is one, and makes item and index available to later expressions.
@@ -46,6 +49,7 @@ func (c *compiler) beginSplit(p *Plan, list resource.Expression, withState bool)
 		return
 	}
 	p.split = &split{list: c.value("split", list)}
+	p.split.absence = p.split.list.Absence()
 	if c.err == nil {
 		if kind, _ := p.split.list.Kind(); kind != filter.None && kind != filter.JSON {
 			c.errorf("split", "must return a list, for example data.items")
@@ -140,13 +144,14 @@ func (m *splitMapping) addList(event int) error {
 		return MappingFailure("", err)
 	}
 	if list.Kind == filter.None {
+		m.addMissingList(event)
 		return nil
 	}
 	parent, err := m.key(m.Keys[:m.split.parentKeys])
 	if err != nil {
 		return err
 	}
-	m.batch.lists = append(m.batch.lists, itemList{event, parent})
+	m.batch.lists = append(m.batch.lists, itemList{event: event, parent: parent})
 	var shared []filter.Result
 	for index := range m.split.list.Items(&m.scope, list) {
 		if index == maxItems {
@@ -163,6 +168,32 @@ func (m *splitMapping) addList(event int) error {
 		}
 	}
 	return nil
+}
+
+// addMissingList adds an empty list if the current event clears the list, and identifies its parent.
+func (m *splitMapping) addMissingList(event int) {
+	if !m.batch.clearing.clearsValue(m.event, splitColumn, m.split.absence) {
+		return
+	}
+	parent, err := m.key(m.Keys[:m.split.parentKeys])
+	if err == nil {
+		m.batch.lists = append(m.batch.lists, itemList{event: event, parent: parent, isCleared: true})
+	}
+}
+
+// withholdClearedLists removes the cleared lists, and returns the keys of the parents whose last list is one of them.
+func (b *Batch) withholdClearedLists(encode keyEncoder) [][]string {
+	parents := map[string][]string{}
+	for _, list := range b.lists {
+		parent, ok := encodeKey(list.parent, encode)
+		if ok && list.isCleared {
+			parents[MapKey(parent)] = parent
+		} else if ok {
+			delete(parents, MapKey(parent))
+		}
+	}
+	b.lists = slices.DeleteFunc(b.lists, func(list itemList) bool { return list.isCleared })
+	return slices.SortedFunc(maps.Values(parents), slices.Compare)
 }
 
 // sharedValues returns the values of the configured columns that are the same for all items.

@@ -35,6 +35,8 @@ type Syntax struct {
 	IgnoreDuplicate string
 	// Lock is the format of a statement that takes a named lock until the transaction ends, or "".
 	Lock string
+	// CheckImmediately has the statements that end the deferral of constraints for the rest of a transaction.
+	CheckImmediately []string
 	// Mark is the column that identifies a table in gesta_cursors and gesta_deleted. If MarkIsOID is not set, the
 	// latter prefixes it with the table's name.
 	Mark      string

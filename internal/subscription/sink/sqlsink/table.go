@@ -128,11 +128,15 @@ func (r *Rows) Shapes(changes []*Change) (deleted [][]string, shapes []*Shape) {
 		if !c.Write {
 			continue
 		}
-		at, reset = at[:0], reset[:0]
+		at, reset = at[:0], append(reset[:0], c.reset...)
+		name = name[:len(r.Columns)]
 		clear(name)
+		for _, f := range c.reset {
+			name = append(name, f.Quoted...)
+		}
 		for i, v := range c.Values {
 			switch f := r.Columns[i]; {
-			case r.omits(f, v.Kind):
+			case r.omits(f, v.Kind), slices.Contains(c.reset, f):
 			case v != removedField || f.Required: // without a default, the database rejects the NULL
 				at, name[i] = append(at, i), 'v'
 			case f.Detail != nil && !f.Generated && !f.Identity:

@@ -28,6 +28,9 @@ type Batch struct {
 	events  []subscription.Event
 	// assumed is the kind of a column without values. It is set only to check a plan before there are events.
 	assumed filter.Kind
+
+	clearing  clearing
+	positions map[string]int // of the names in Columns; set by Cleared
 }
 
 // Touch is the effect of one event on a row.
@@ -40,6 +43,8 @@ type Touch struct {
 	StreamDeleted bool
 	// Values is parallel to Batch.Columns. A value that is missing or of kind None leaves the column unchanged.
 	Values []filter.Result
+
+	previous *Touch // see Change.last
 }
 
 // source computes a column's value.
@@ -75,7 +80,7 @@ var errNoVersion = errors.New("the row version must be a number or a time")
 
 // Touches maps events to their effects on rows. An error is a *subscription.Failure.
 func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Batch, error) {
-	b := &Batch{Columns: p.ColumnNames()}
+	b := &Batch{Columns: p.ColumnNames(), clearing: newClearing(p, events)}
 	b.findOrigins(p, events)
 	fill := p.touchEach
 	if p.split != nil {
@@ -313,10 +318,7 @@ func (m *mapping) appendFields(values []filter.Result) ([]filter.Result, error) 
 
 // omitUnchanged clears the values that the event lists in data.unchanged, by column name or by source field.
 func (m *mapping) omitUnchanged(values []filter.Result) error {
-	if m.unchanged == nil || !m.scope.DataContains(`"unchanged"`) {
-		return nil
-	}
-	names, err := m.unchanged.Eval(&m.scope)
+	names, err := m.unchangedNames(&m.scope)
 	if err != nil {
 		return MappingFailure("", err)
 	}
@@ -328,6 +330,14 @@ func (m *mapping) omitUnchanged(values []filter.Result) error {
 		}
 	}
 	return nil
+}
+
+// unchangedNames returns the event's data.unchanged.
+func (p *Plan) unchangedNames(s *filter.Scope) (filter.Result, error) {
+	if p.unchanged == nil || !s.DataContains(`"unchanged"`) {
+		return filter.Result{}, nil
+	}
+	return p.unchanged.Eval(s)
 }
 
 func (c *Column) last() string {

@@ -19,6 +19,12 @@ type Work struct {
 	Calls []Call
 	// Table is the description of the target that the work relies on. It is nil if there is nothing to write.
 	Table *Table
+
+	// mapped is like Batch, but may be empty.
+	mapped *Batch
+	resets resetMode
+	// hasResets is set if the next mode would write something else.
+	hasResets bool
 }
 
 func (s *Sink[S]) mapEvents(w *Work, events []subscription.Event) (err error) {
@@ -29,6 +35,7 @@ func (s *Sink[S]) mapEvents(w *Work, events []subscription.Event) (err error) {
 		return nil
 	}
 	b, err := s.plan.Touches(w.Lane, events)
+	w.mapped = b
 	if err != nil || b.Empty() {
 		return err
 	}
@@ -56,6 +63,12 @@ func (s *Sink[S]) write(ctx context.Context, c S, w *Work) error {
 	}
 	if s.plan.replacesFields() {
 		if r.replaced, err = s.ownColumns(ctx, c, w); err != nil {
+			return err
+		}
+	}
+	if len(w.Batch.clearing.copies) > 0 {
+		to, err = s.newResetWriter(ctx, c, w, r, to)
+		if err != nil {
 			return err
 		}
 	}

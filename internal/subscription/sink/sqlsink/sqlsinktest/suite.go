@@ -77,6 +77,10 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"StatementsOfShardsAreSerial", testStatementsOfShardsAreSerial},
 		{"CatchAllStatement", testCatchAllStatement},
 		{"RemovedFieldsOfEntities", testRemovedFieldsOfEntities},
+		{"StateCopyEqualsNewRow", testStateCopyEqualsNewRow},
+		{"StateCopyReportsKeptValues", testStateCopyReportsKeptValues},
+		{"StateCopyKeepsValuesOfEvents", testStateCopyKeepsValuesOfEvents},
+		{"StateCopyOfList", testStateCopyOfList},
 		{"VerifyAndList", testVerifyAndList},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, fresh(t)) })
