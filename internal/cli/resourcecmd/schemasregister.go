@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"path/filepath"
-	"strings"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -16,31 +15,41 @@ import (
 type schemasRegisterCmd struct {
 	command.Remote     `embed:""`
 	command.OutputFlag `embed:""`
-	Force              bool   `name:"force" help:"Replace the registered set even if a message is missing or has changed incompatibly."`
-	Topic              string `arg:"" name:"topic" help:"Topic or entity kind."`
-	File               string `arg:"" name:"file" help:"A descriptor set, as from \"buf build -o app.binpb\", or a .proto file."`
+	Force              bool     `name:"force" help:"Replace the registered set even if a message is missing or has changed incompatibly."`
+	Topic              string   `arg:"" name:"topic" help:"Topic or entity kind."`
+	Files              []string `arg:"" name:"file" sep:"none" help:"Descriptor sets, as from \"buf build -o app.binpb\", or .proto files."`
 }
 
 // Help returns the detailed help for gesta schemas register.
 func (schemasRegisterCmd) Help() string {
 	return `The topic's Protobuf events and states then appear as JSON in reads, views, SQL and sinks. This command applies a resource of
-the kind descriptors. Run it again whenever the messages change; the topic's views are then rebuilt.
+the kind descriptors. Run it again whenever the messages change; the topic's views are then rebuilt. Each run replaces the
+registered messages, so list all files together.
 
-Example:
+Examples:
 
-    gesta schemas register chief-of-state app.binpb`
+    gesta schemas register chief-of-state app.binpb
+    gesta schemas register chief-of-state events.proto state.proto`
 }
 
 func (c *schemasRegisterCmd) Run(a *command.App) error {
-	field := "descriptors"
-	if strings.EqualFold(filepath.Ext(c.File), ".proto") {
-		field = "proto"
-	}
-	file, err := filepath.Abs(c.File) // so that imports are also found above the working directory
+	file, err := filepath.Abs(c.Files[0]) // so that imports are also found above the working directory
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(map[string]string{"kind": resource.KindDescriptors, "name": c.Topic, field: "@" + filepath.Base(file)})
+	spec := map[string]any{"kind": resource.KindDescriptors, "name": c.Topic}
+	switch {
+	case len(c.Files) > 1:
+		spec["descriptors"], err = mergeDescriptors(a.Ctx, c.Files)
+	case isProtoFile(file):
+		spec["proto"] = "@" + filepath.Base(file)
+	default:
+		spec["descriptors"] = "@" + filepath.Base(file)
+	}
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(spec)
 	if err != nil {
 		return err
 	}
