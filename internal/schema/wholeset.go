@@ -3,6 +3,7 @@ package schema
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
@@ -32,4 +33,19 @@ func (s *Set) Pruned() ([]byte, error) {
 		pruned.File = append(pruned.File, selected.filter(file))
 	}
 	return proto.MarshalOptions{Deterministic: true}.Marshal(pruned)
+}
+
+// JSONNames returns the JSON names of the fields that have a name in either form, ignoring case and underscores.
+func (s *Set) JSONNames(name string) (names []string) {
+	matches := func(other string) bool {
+		return strings.EqualFold(strings.ReplaceAll(other, "_", ""), strings.ReplaceAll(name, "_", ""))
+	}
+	for _, m := range s.declarations().messages {
+		for i := range m.Fields().Len() {
+			if f := m.Fields().Get(i); matches(string(f.Name())) || matches(f.JSONName()) {
+				names = append(names, f.JSONName())
+			}
+		}
+	}
+	return names
 }

@@ -338,7 +338,7 @@ var plan = map[string][]string{
 	"internal/cli/clustercmd":  {"client", "internal/cli/command", "internal/cli/display", "internal/event/action"},
 	"internal/cli/compatcmd":   {"internal/admin/importspan", "client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"},
 	"internal/cli/entitycmd":   {"internal/entity/statediff", "client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook", "internal/cli/candidate", "internal/entity", "internal/event", "internal/schema", "internal/schema/declared", "internal/schema/evolution", "internal/constraint", "internal/resource"},
-	"internal/cli/eventcmd":    {"client", "internal/cli/command", "internal/cli/display", "internal/cli/importcmd", "internal/resource"},
+	"internal/cli/eventcmd":    {"client", "internal/cli/command", "internal/cli/display", "internal/cli/importcmd", "internal/resource", "internal/filter", "internal/schema"},
 	"internal/cli/importcmd":   {"internal/admin/importspan", "client", "internal/cli/command", "internal/cli/display", "internal/cli/tabular", "internal/resource", "internal/schema"},
 	"internal/cli/resourcecmd": {"client", "internal/cli/command", "internal/cli/display", "internal/authz", "internal/resource", "internal/schema", "internal/schema/registry"},
 	"internal/cli/sqlcmd":      {"client", "internal/cli/command", "internal/cli/display"},

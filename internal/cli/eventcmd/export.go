@@ -43,6 +43,7 @@ func (c *ExportCmd) Run(a *command.App) error {
 	if err != nil {
 		return a.TopicHint(server, c.Topic, err)
 	}
+	spelling := c.checkSpelling(a, server, c.Topic)
 	expected := topic.Events
 	filter := c.filterFlags.String()
 	if c.From != "" || filter != "" {
@@ -61,6 +62,7 @@ func (c *ExportCmd) Run(a *command.App) error {
 	a.Note("%s: %s exported; %s, %s", c.Topic, display.Count(uint64(n), "event"), display.SecondsText(elapsed), display.Rate(n, elapsed))
 	if err == nil && n == 0 && filter != "" && topic.Events > 0 {
 		a.Note("none of the %s matches %s", display.Count(topic.Events, "event"), filter)
+		spelling.explainEmptyResult()
 	}
 	return err
 }

@@ -71,6 +71,11 @@ func (c *ReadCmd) Run(a *command.App) error {
 			return err
 		}
 	}
+	topic := from.Topic
+	if c.Shard > 0 {
+		topic = ""
+	}
+	r.spelling = c.checkSpelling(a, server, topic)
 	err = r.run()
 	if flushed := r.printer.flush(); err == nil {
 		err = flushed

@@ -23,6 +23,8 @@ type readRun struct {
 	name    string
 	printer *eventPrinter
 	cursor  *cursorTracker // nil without --cursor
+
+	spelling *spellingCheck
 }
 
 // spansShards reports whether the read covers several shards, in which case offsets are shown with their shard.
@@ -99,6 +101,7 @@ func (r *readRun) page(o client.ReadOptions) error {
 		case errors.Is(err, io.EOF):
 			if n == 0 {
 				r.Note("%s", r.emptyMessage(o))
+				r.spelling.explainEmptyResult()
 			}
 			return command.JoinErrors(r.noteLast(r.headNote(events)), r.saveCursor(events))
 		case err != nil:
@@ -240,6 +243,7 @@ func (r *readRun) tail() (string, error) {
 		if !r.cmd.Follow {
 			r.Note("%s", r.emptyMessage(client.ReadOptions{Backwards: true}))
 		}
+		r.spelling.explainEmptyResult()
 		return "start", r.noteLast(newest.head)
 	}
 	slices.Reverse(newest.events)
