@@ -39,3 +39,11 @@ func (cb *commitBuilder) errIncomplete() error {
 	return errs.New(errs.TooLarge, "the command's events and the snapshot after each event do not fit in one commit (commit_bytes is %d, state_bytes is %d)",
 		cb.cfg.Limits.CommitBytes, cb.cfg.Limits.StateBytes).With("limit", "commit_bytes")
 }
+
+// ReasonFoldsOnce is the reason of the error for a request to replay events to a FoldsOnce handler.
+const ReasonFoldsOnce = "folds_once"
+
+func errFoldsOnce(kind string) error {
+	return errs.New(errs.Invalid, "the handler of %s receives each event only once, so a state cannot be recomputed from "+
+		"events; read the state that is stored with each event instead", kind).With("reason", ReasonFoldsOnce)
+}

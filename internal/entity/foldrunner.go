@@ -116,6 +116,8 @@ func (fr *foldRunner) start(f *fold) {
 		fr.end(f, nil, err)
 	case f.awaitsHandler:
 		f.kind.folds = append(f.kind.folds, f)
+	case b.foldsOnce && f.call.FromEvents && !f.call.Background:
+		fr.end(f, nil, errFoldsOnce(f.call.Kind))
 	case fr.joinOrLead(f, b):
 	case !fr.admitSuspect(f, b):
 	case !b.hasCapacity() && f.call.Background && f.call.Follows:

@@ -2,12 +2,14 @@ package entitycmd
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/schema"
 )
@@ -42,6 +44,7 @@ Each entity gets one of these results:
     other version    the snapshot has a different state version than the handler
     no state         the entity has no snapshot yet
     events are gone  the events were deleted, so only the snapshot remains
+    not replayed     the current state is readable, and the handler never receives old events, as in Chief of State
 
 Protobuf maps can be encoded in any order. If the state has one, register its message with "gesta schemas register" first.
 
@@ -58,6 +61,7 @@ const (
 	stateOtherVersion = "other version"
 	stateNone         = "no state"
 	stateOnlySnapshot = "events are gone"
+	stateNotReplayed  = "not replayed"
 )
 
 // verifyJSON is the JSON output for one entity of gesta entities verify.
@@ -126,7 +130,14 @@ func verifyEntity(a *command.App, server *client.Client, kind, key string, descr
 	v.Revision = stored.Revision
 	snapshot := event.Payload{ContentType: stored.State.ContentType, Type: stored.State.Type, Data: stored.State.Data}
 	made, err := server.State(a.Ctx, kind, key, client.AtRevision(stored.Revision), client.FromEvents())
+	remote, isRemote := errors.AsType[*client.Error](err)
 	switch {
+	case isRemote && remote.Details["reason"] == entity.ReasonFoldsOnce:
+		v.Result = stateNotReplayed
+		_, err = server.State(a.Ctx, kind, key) // fails if the newest event lacks a readable state
+		if client.CodeOf(err) != client.CodeGone {
+			return v, err
+		}
 	case client.CodeOf(err) == client.CodeTrimmed:
 		v.Result = stateOnlySnapshot
 	case err != nil:
