@@ -40,17 +40,18 @@ type listenerSpec struct {
 	setting      string // the setting that holds the address
 	stage        stage
 	newServer    func(*Node) Server
-	abortMessage string // logged if requests are aborted at shutdown; may be empty
+	abortMessage string       // logged if requests are aborted at shutdown; may be empty
+	port         *DelayedPort // nil if the port opens immediately
 }
 
 // builtinListeners returns the listeners that every node supports. A new listener needs an entry in this list and a
 // setting for its address.
 func builtinListeners() []listenerSpec {
 	return []listenerSpec{
-		{"grpc", "grpc", stageClients, (*Node).newGRPCServer, "canceled in-flight gRPC requests"},
-		{"http", "http", stageClients, (*Node).newHTTPServer, "canceled in-flight HTTP requests"},
-		{"peer", "peer_listen", stagePeers, (*Node).newPeerServer, ""},
-		{"admin", "admin", stageAlways, (*Node).newProfileServer, ""},
+		{"grpc", "grpc", stageClients, (*Node).newGRPCServer, "canceled in-flight gRPC requests", nil},
+		{"http", "http", stageClients, (*Node).newHTTPServer, "canceled in-flight HTTP requests", nil},
+		{"peer", "peer_listen", stagePeers, (*Node).newPeerServer, "", nil},
+		{"admin", "admin", stageAlways, (*Node).newProfileServer, "", nil},
 	}
 }
 
@@ -88,7 +89,7 @@ type listeners []*listener
 // nothing.
 func listen(on Network, at []address) (all listeners, err error) {
 	for _, a := range at {
-		l, err := listenOn(on, a.setting, a.addr)
+		l, err := a.listen(on)
 		if err != nil {
 			all.release()
 			return nil, err
@@ -96,6 +97,13 @@ func listen(on Network, at []address) (all listeners, err error) {
 		all = append(all, &listener{address: a, Listener: l})
 	}
 	return all, nil
+}
+
+func (a address) listen(on Network) (net.Listener, error) {
+	if a.port != nil {
+		return a.port, a.port.prepare(on, a)
+	}
+	return listenOn(on, a.setting, a.addr)
 }
 
 // byName returns the listener with the given name, or nil if there is none.

@@ -186,11 +186,18 @@ type ExtraServer struct {
 	New  func(*Components) Server
 	// Setting is the name of the setting that controls the address, for use in errors. It defaults to Name.
 	Setting string
+	// Port, if set, keeps the port closed, and the node from being ready, until the server opens it.
+	Port *DelayedPort
 }
 
 // WithServer adds a client-facing listener. It is subject to the same address and TLS checks as gRPC and HTTP.
 func WithServer(d ExtraServer) Option {
-	return func(o *options) { o.extraServers = append(o.extraServers, d) }
+	return func(o *options) {
+		o.extraServers = append(o.extraServers, d)
+		if d.Port != nil {
+			o.checks = append(o.checks, d.Port.check)
+		}
+	}
 }
 
 // Workers is called once the node is serving, and returns a function to run on the leader of each shard. See
@@ -220,6 +227,7 @@ func (o *options) addresses() (all []address) {
 	for _, d := range o.extraServers {
 		e := listenerSpec{name: d.Name, setting: cmp.Or(d.Setting, d.Name), stage: stageClients, abortMessage: "canceled in-flight " + d.Name + " requests"}
 		e.newServer = func(n *Node) Server { return d.New(n.components) }
+		e.port = d.Port
 		all = append(all, address{e, d.Addr})
 	}
 	return all

@@ -37,11 +37,12 @@ func (c *bkesCmd) Run(a *command.App) error {
 	log := config.NewLogger(a.Err)
 	LogPlaintext(log, "BKES", s.Addr)
 	topic := bkes.New(&s, log)
+	port := node.NewDelayedPort(log)
 	return c.Serve(a, config, log, node.WithCheck(topic.Check),
-		node.WithServer(node.ExtraServer{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, New: func(p *node.Components) node.Server {
+		node.WithServer(node.ExtraServer{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, Port: port, New: func(p *node.Components) node.Server {
 			plain := p.RPC()
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			return topic.NewServer(plain)
+			return topic.NewServer(plain, port)
 		}}))
 }
 

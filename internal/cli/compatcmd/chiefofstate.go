@@ -118,10 +118,11 @@ func (c *ChiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 		if addr == "" {
 			return
 		}
-		options = append(options, node.WithServer(node.ExtraServer{Name: name, Setting: setting, Addr: addr, New: func(p *node.Components) node.Server {
+		port := node.NewDelayedPort(log)
+		options = append(options, node.WithServer(node.ExtraServer{Name: name, Setting: setting, Addr: addr, Port: port, New: func(p *node.Components) node.Server {
 			plain := *p
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			return gw.Delay(newServer(&plain))
+			return gw.Delay(newServer(&plain), port.Open)
 		}}))
 	}
 	add("chief-of-state", "COS_PORT", s.GRPC, func(p *node.Components) readiness.Server {

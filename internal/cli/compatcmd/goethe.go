@@ -39,11 +39,14 @@ func (c *GoetheCmd) Run(a *command.App) error {
 	log := config.NewLogger(a.Err)
 	LogPlaintext(log, "Goethe", s.GRPC)
 	m := goethe.NewMetrics(config.Web.MetricsPrivate)
+	port := node.NewDelayedPort(log)
 	return c.Serve(a, config, log,
-		node.WithServer(node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Components) node.Server {
+		node.WithServer(node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, Port: port, New: func(p *node.Components) node.Server {
 			plain := p.RPC()
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			return goethe.New(plain, m, c.SharedConsumers...)
+			server := goethe.New(plain, m, c.SharedConsumers...)
+			server.OpenPort = port.Open
+			return server
 		}}),
 		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Setting: "PROMETHEUS_PORT", Addr: s.Metrics, New: func(*node.Components) node.Server { return m }}))
 }

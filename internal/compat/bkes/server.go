@@ -2,16 +2,13 @@ package bkes
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
-	"syscall"
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/base/limits"
-	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/server/rpc"
@@ -40,11 +37,19 @@ type Server struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	tasks   sync.WaitGroup
+	port    Port
+}
+
+// Port is a listener that is closed until the topic has caught up, which shows clients and probes that the server is
+// not ready.
+type Port interface {
+	Open()
+	Addr() net.Addr
 }
 
 // NewServer returns the topic's server, which has not been started. Call it only once.
-func (t *Topic) NewServer(o rpc.Options) *Server {
-	d := &Server{Server: rpc.New(o), Topic: t, limits: o.Limits}
+func (t *Topic) NewServer(o rpc.Options, port Port) *Server {
+	d := &Server{Server: rpc.New(o), Topic: t, limits: o.Limits, port: port}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	bkespb.RegisterBkesServer(d, &service{server: d})
 	return d
@@ -62,42 +67,10 @@ func (d *Server) Open(g *gateway.Gateway) {
 	d.tasks.Go(func() {
 		if d.load(d.ctx) == nil {
 			close(d.loaded)
+			d.port.Open()
+			d.log.Info("topic loaded; port is open", "topic", d.settings.Topic, "addr", d.port.Addr().String())
 		}
 	})
-}
-
-// Serve accepts connections once the topic has caught up. Until then the port is closed, which signals to clients and
-// probes that the server is not ready.
-func (d *Server) Serve(l net.Listener) error {
-	at := l.Addr().String()
-	if err := l.Close(); err != nil {
-		return err
-	}
-	select {
-	case <-d.loaded:
-	case <-d.ctx.Done():
-		return nil
-	}
-	l, err := d.listen(at)
-	if err != nil || l == nil {
-		return err
-	}
-	d.log.Info("topic loaded; port is open", "topic", d.settings.Topic, "addr", at)
-	return d.Server.Serve(l)
-}
-
-// listen binds the address again. It retries, because another connection may be using the port temporarily.
-func (d *Server) listen(at string) (net.Listener, error) {
-	for {
-		l, err := net.Listen("tcp", at)
-		if !errors.Is(err, syscall.EADDRINUSE) {
-			return l, err
-		}
-		d.log.Warn("another process bound the port while the topic was loading; stop that process", "addr", at)
-		if retry.Sleep(d.ctx, retryInterval) != nil {
-			return nil, nil
-		}
-	}
 }
 
 // Check returns the readiness check, which explains why the port is not open yet.

@@ -4,12 +4,14 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/compat/goethe/goethepb"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -26,6 +28,9 @@ const (
 // Server serves the Goethe API.
 type Server struct {
 	*rpc.Server
+	// OpenPort, if set, is called once the server can serve.
+	OpenPort func()
+
 	limits      *limits.Limits
 	metrics     *Metrics
 	shared      []string     // names of the consumers whose instances share their events; * stands for all
@@ -55,6 +60,29 @@ func (d *Server) Open(g *gateway.Gateway) {
 	d.tasks.Go(func() { d.checkpoints.run(ctx) })
 	d.metrics.open(g)
 	d.Server.Open(g)
+	if d.OpenPort != nil {
+		d.openPortWhenJoined(ctx, g)
+	}
+}
+
+// openPortWhenJoined calls OpenPort once the node has caught up with its cluster. A single node does not wait.
+func (d *Server) openPortWhenJoined(ctx context.Context, g *gateway.Gateway) {
+	hasJoined := func() bool {
+		_, checks := g.Ready()
+		return slices.ContainsFunc(checks, func(c gateway.Check) bool { return c.Name == "cluster" && c.OK })
+	}
+	if hasJoined() {
+		d.OpenPort()
+		return
+	}
+	d.tasks.Go(func() {
+		for !hasJoined() {
+			if retry.Sleep(ctx, retryInterval) != nil {
+				return
+			}
+		}
+		d.OpenPort()
+	})
 }
 
 // Close waits for in-flight calls and saves all checkpoints.

@@ -17,14 +17,17 @@ type Server interface {
 // delayedServer wraps a server that opens later than its node.
 type delayedServer struct {
 	Server
-	gate *ImportGate
-	done chan struct{} // closed when Open's goroutine exits; nil until Open is called
+	gate     *ImportGate
+	openPort func()
+	done     chan struct{} // closed when Open's goroutine exits; nil until Open is called
 }
 
-// Delay wraps a server so that it opens only when no events are missing. Call it before the node starts.
-func (p *ImportGate) Delay(d Server) Server {
+// Delay wraps a server so that it opens only when no events are missing. Call it before the node starts. openPort
+// is called then, and also while the gate waits for an operator, so that clients receive the reason.
+func (p *ImportGate) Delay(d Server, openPort func()) Server {
+	p.ports = append(p.ports, openPort)
 	p.pending.Add(1)
-	return &delayedServer{Server: d, gate: p}
+	return &delayedServer{Server: d, gate: p, openPort: openPort}
 }
 
 // Open returns immediately, and opens the wrapped server once no events are missing.
@@ -36,6 +39,7 @@ func (h *delayedServer) Open(g *gateway.Gateway) {
 		select {
 		case <-h.gate.open:
 			h.Server.Open(g)
+			h.openPort()
 			if h.gate.pending.Add(-1) == 0 {
 				h.gate.opts.Logger.Info("serving Chief of State clients")
 			}

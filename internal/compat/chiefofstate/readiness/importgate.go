@@ -40,9 +40,12 @@ type ImportGate struct {
 	reason       atomic.Pointer[string] // why the servers are waiting
 	pending      atomic.Int64           // number of delayed servers that have not opened yet
 	open         chan struct{}          // closed when the servers may open
+	ports        []func()               // each opens the port of a delayed server
 	lastQuery    time.Time              // time of the last journal query
 	lastLogged   string
 	lastLoggedAt time.Time
+	// awaitsImport is set once the reason concerns the journal, as opposed to the start of the cluster.
+	awaitsImport bool
 
 	once    sync.Once
 	ctx     context.Context // canceled when the first server closes
@@ -85,6 +88,11 @@ func (p *ImportGate) poll(ctx context.Context, g *gateway.Gateway) {
 			return
 		}
 		p.reason.Store(&reason)
+		if p.awaitsImport {
+			for _, open := range p.ports {
+				open()
+			}
+		}
 		if ctx.Err() == nil && (reason != p.lastLogged || time.Since(p.lastLoggedAt) >= logInterval) {
 			p.lastLogged, p.lastLoggedAt = reason, time.Now()
 			p.opts.Logger.Warn("Chief of State API is not available yet", "reason", reason)
@@ -106,6 +114,7 @@ func (p *ImportGate) waitReason(ctx context.Context, g *gateway.Gateway) string 
 		return "cannot check for an import in progress: " + err.Error()
 	}
 	if mark != "" && mark != p.opts.EndMarker {
+		p.awaitsImport = true
 		return "a journal import is incomplete; wait for it, or run gesta import-journal again to resume it"
 	}
 	last, err := latestType(ctx, g, topicSpec(chiefofstate.Topic))
@@ -115,6 +124,7 @@ func (p *ImportGate) waitReason(ctx context.Context, g *gateway.Gateway) string 
 	if last != "" || p.opts.Journal == nil {
 		return ""
 	}
+	p.awaitsImport = true
 	return p.checkJournal(ctx)
 }
 

@@ -58,7 +58,7 @@ func start(t *testing.T, dir string, j *fakeJournal) (*testcluster.Node, *Import
 	t.Helper()
 	p := NewImportGate(GateOptions{MarkerTopic: markerTopic, EndMarker: ended, Journal: j.check, Logger: slog.New(slog.DiscardHandler)})
 	d := fakeServer{make(chan struct{}), make(chan struct{})}
-	held := p.Delay(d)
+	held := p.Delay(d, func() {})
 	n := testcluster.NewNode(t, testcluster.DefaultConfig(t), node.WithCheck(p.Check))
 	n.Config.Data = dir
 	n.AddServer("held", func(*node.Components) node.Server { return held })
