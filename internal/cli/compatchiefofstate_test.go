@@ -24,6 +24,8 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // awaitListening waits until the log contains the given message. It returns the Chief of State address and Gesta's own.
@@ -198,4 +200,29 @@ func TestLargeMessagesPass(t *testing.T) {
 			t.Fatalf("%d. %s: revision %d, a state of %d bytes, %v", i+1, what, resp.GetMeta().GetRevisionNumber(), len(resp.GetState().GetValue()), err)
 		}
 	}
+}
+
+func TestChiefOfStateVerifiesAndAnnouncesCompaction(t *testing.T) {
+	addr := testkit.FreeAddr(t)
+	testcluster.ServeGRPC(t, addr, func(s *grpc.Server) { cospb.RegisterWriteSideHandlerServiceServer(s, largeHandler{}) })
+	_, port, _ := net.SplitHostPort(addr)
+	client, own := startAsChiefOfState(t, "serving Chief of State clients", "COS_WRITE_SIDE_HOST=127.0.0.1",
+		"COS_WRITE_SIDE_PORT="+port, "COS_JOURNAL_LOGICAL_DELETION=true", "COS_COMMAND_HANDLER_TIMEOUT=60")
+	q := &cospb.ProcessCommandRequest{EntityId: "a", Command: &anypb.Any{TypeUrl: "test/Small"}}
+	if _, err := client.ProcessCommand(t.Context(), q); err != nil {
+		t.Fatal(err)
+	}
+	succeed := func(args ...string) string {
+		var output strings.Builder
+		if code := Run(t.Context(), append(args, "--addr", own), testEnvironment(t, nil, &output, &output)); code != 0 {
+			t.Fatalf("%q exits with %d: %s", args, code, &output)
+		}
+		return output.String()
+	}
+	if got := succeed("entities", "verify", chiefofstate.Topic); !strings.Contains(got, "not replayed") {
+		t.Errorf("verify prints %q", got)
+	}
+	testkit.Eventually(t, "the status announces the compaction", func() bool {
+		return strings.Contains(succeed("status", "-o", "json"), "COS_JOURNAL_LOGICAL_DELETION")
+	})
 }

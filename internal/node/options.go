@@ -86,6 +86,8 @@ type options struct {
 	views ViewEngine
 	// console holds the web console's files. If it is nil, the node serves no console.
 	console fs.FS
+
+	compactionNotice *compactionNotice // may be nil
 }
 
 // WithConsole makes the node serve the web console's files at /console/.

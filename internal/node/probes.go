@@ -30,6 +30,9 @@ func (n *Node) startProbes(ctx context.Context, o *options) {
 		return n.resourceProbes(o, all), changed
 	}))
 	n.startLoginProbes(ctx, o)
+	if o.compactionNotice != nil {
+		o.compactionNotice.start(ctx, n)
+	}
 }
 
 // dataProbes returns the probes of the data directory.

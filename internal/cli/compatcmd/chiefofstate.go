@@ -114,6 +114,10 @@ func (c *ChiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 		node.WithCheck(gw.Check), node.WithSink("chief_of_state", reads.Sinks(s.Keepalive)),
 		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Components) node.Server { return readiness.NewProbes(p.Starting) }}),
 	}
+	if s.Compaction.RetainedEvents() > 0 {
+		const remedy = "to keep the whole journal, unset COS_JOURNAL_LOGICAL_DELETION and restart"
+		options = append(options, node.WithCompactionNotice(chiefofstate.Topic, remedy))
+	}
 	add := func(name, setting, addr string, newServer func(*node.Components) readiness.Server) {
 		if addr == "" {
 			return

@@ -1,6 +1,7 @@
 package readside
 
 import (
+	"slices"
 	"testing"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -57,5 +58,33 @@ func TestCompactionIsApplied(t *testing.T) {
 		d.settings.Compaction.SnapshotsDisabled = true
 		d.start(reads)
 		testkit.Eventually(t, "the topic keeps everything", func() bool { return keep() == nil })
+	})
+}
+
+func TestCompactionIsAnnouncedUntilItDeletes(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		d := deploy(t, 1)
+		isAnnounced := func() bool {
+			_, checks := d.node.Gateway().Ready()
+			return slices.ContainsFunc(checks, func(c gateway.Check) bool { return c.Name == "compaction" && c.Reason != "" })
+		}
+		d.send("a", "x")
+		if isAnnounced() {
+			t.Error("a compaction is announced without a policy")
+		}
+		compact := func() {
+			const policy = "{kind: topic, name: chief-of-state, keep: {state: " + snapshotType + ", after: 0s}}"
+			q := &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(policy)}}, Now: true}
+			if _, err := gestav1.NewResourcesClient(d.node.Connect()).ApplyResources(t.Context(), q); err != nil {
+				t.Fatal(err)
+			}
+		}
+		compact()
+		d.node.Await("the compaction is announced", isAnnounced)
+		for range 20 {
+			d.send("a", "x")
+		}
+		compact()
+		d.node.Await("the announcement has ended", func() bool { return !isAnnounced() })
 	})
 }

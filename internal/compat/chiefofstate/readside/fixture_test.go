@@ -151,7 +151,7 @@ func (d *deployment) start(all ...Definition) {
 		log: log, dialer: testcluster.Dialer{Test: d.t},
 	}
 	sinks := map[string]subscription.Factory{"chief_of_state": reads.Sinks(chiefofstate.Keepalive{})}
-	d.node.Options = []node.Option{node.WithSinks(sinks)}
+	d.node.Options = []node.Option{node.WithSinks(sinks), node.WithCompactionNotice(chiefofstate.Topic, "")}
 	if _, isBenchmark := d.t.(*testing.B); isBenchmark {
 		d.node.Options = append(d.node.Options, node.WithFS(vfs.OS())) // real syncs
 	}
