@@ -13,6 +13,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/view/pages"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // notes is a data directory with a view, which two releases take turns to serve.
@@ -48,10 +49,16 @@ func (n *notes) wantStreams(p *process, streams int) {
 	t.Helper()
 	want := streams * notesPerStream
 	got := gesta(t, p.grpc, "", "sql", "select count(distinct text) || ' notes' from notes", "-o", "json")
-	status, _, err := dial(t, p.grpc).Views(t.Context(), "notes")
-	if err != nil || !strings.Contains(got, fmt.Sprintf(`"%d notes"`, want)) || status[0].Rows != uint64(want) {
-		t.Fatalf("in turn %d, got %s and %+v, %v; want %d rows", n.turn, got, status, err, want)
+	if !strings.Contains(got, fmt.Sprintf(`"%d notes"`, want)) {
+		t.Fatalf("in turn %d, got %s, want %d rows", n.turn, got, want)
 	}
+	ctx, cancel := context.WithTimeout(t.Context(), 5*testTimeout)
+	defer cancel()
+	c := dial(t, p.grpc)
+	until(t, ctx, "the status has the number of rows", func() bool { // release 0.5 may reuse an earlier count
+		status, _, err := c.Views(ctx, "notes")
+		return err == nil && status[0].Rows == uint64(want)
+	})
 }
 
 func (n *notes) add(p *process, word string) {
@@ -112,16 +119,20 @@ func TestViewChecksumsSurviveRollback(t *testing.T) {
 		prepare func(*notes)
 		// stale is set if the checksums return, as after a power failure that loses their deletion.
 		stale bool
+		inCI  bool
 	}{
 		"being created":       {end: kill, prepare: func(n *notes) { must(n.t, os.Truncate(pages.SumsPath(n.database()), 0)) }},
-		"incomplete":          {end: kill, prepare: (*notes).adoptSomePages},
+		"incomplete":          {end: kill, prepare: (*notes).adoptSomePages, inCI: true},
 		"complete":            {end: stop},
 		"stale after a stop":  {end: stop, stale: true},
-		"stale after a crash": {end: kill, stale: true},
+		"stale after a crash": {end: kill, stale: true, inCI: true},
 	}
 	forEachReleaseThat(t, release.hasViews, func(t *testing.T, r release) {
 		for name, stage := range stages {
 			t.Run(name, func(t *testing.T) {
+				if !stage.inCI {
+					testkit.Long(t, "starts four servers")
+				}
 				t.Parallel()
 				n, p := newNotes(t, r.binary(t))
 				stage.end(p, t)

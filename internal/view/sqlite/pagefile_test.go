@@ -87,6 +87,7 @@ func (l *lifeCycle) run(afterFailure func(error)) {
 	checkpoint()
 	exec("begin; update t set text = text || text where id < 9; update t set text = 'b' || text where id < 9; commit")
 	checkpoint()
+	exec("update t set text = 'another secret' where id = 100")
 	exec("delete from t where id in (-1, 100)")
 	step(writer.TruncateLog)
 	l.durable = len(l.states) - 1
@@ -127,7 +128,7 @@ func TestCrashAtEveryWrite(t *testing.T) {
 	l.before = func() error {
 		l.Reseed(seed + uint64(len(crashes)))
 		disks := []*crashfs.FS{l.Clone().Crash()} // each unsynced write is kept, lost or torn
-		if testkit.IsLong() {
+		if l.wiped || testkit.IsLong() {
 			disks = append(disks, l.Clone().CrashKeepAll(), l.Clone().CrashKeepSynced())
 		}
 		for _, disk := range disks {
