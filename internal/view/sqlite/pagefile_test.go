@@ -284,3 +284,25 @@ func TestErasedBytesDoNotReturnFromTheCache(t *testing.T) {
 		t.Error("the files contain erased data")
 	}
 }
+
+// BenchmarkUncachedLookup reads each page of a lookup from the file, as the first query after a commit does.
+func BenchmarkUncachedLookup(b *testing.B) {
+	const rows = 20_000
+	path := filepath.Join(b.TempDir(), "v.db")
+	writer := openPaged(b, path)
+	fillRows(b, writer, rows)
+	noError(b, writer.TruncateLog())
+	for _, verified := range []bool{true, false} {
+		b.Run(fmt.Sprint("verified=", verified), func(b *testing.B) {
+			c := openPaged(b, path)
+			if !verified {
+				bypassLayer(c)
+			}
+			lookup, err := c.Prepare("select id from t where text = (select text from t where id = ?)")
+			noError(b, err)
+			for b.Loop() {
+				noError(b, lookup.Exec(rand.Int64N(rows)))
+			}
+		})
+	}
+}
