@@ -104,7 +104,8 @@ func (s *system) checkProblems() error {
 		pausedCopy := s.model.Copies[p.Subject] != nil && s.model.Lagging
 		gap := p.Code == "backup_gap" && s.model.Backup.MayHaveGap
 		lostOwner := p.Code == "expression_mismatch" && p.Subject == model.Reviews && isDefeated
-		if !pausedBackup && !pausedCopy && !gap && !lostOwner {
+		corrupted := p.Code == "view_corrupt" && s.model.CorruptedViews
+		if !corrupted && !pausedBackup && !pausedCopy && !gap && !lostOwner {
 			err = errors.Join(err, fmt.Errorf("unexpected problem %+v", p))
 		}
 	}

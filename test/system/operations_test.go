@@ -282,6 +282,14 @@ var faults = []operation{
 		run:    func(s *system, _ args) { s.crash() },
 	},
 	{
+		name: "corrupt-views", params: [][]string{corruptions}, weight: 2,
+		expect: func(m *model.Model, _ args) {
+			m.RebuildsViews = true
+			m.CorruptedViews = true
+		},
+		run: func(s *system, a args) { s.corruptViews(a[0]) },
+	},
+	{
 		name: "erase-owner-and-crash", params: [][]string{people}, weight: 1,
 		expect: func(m *model.Model, a args) {
 			m.EraseOwner(a[0], true)

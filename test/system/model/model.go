@@ -33,6 +33,8 @@ type Model struct {
 	Requests []*Request
 	// AnalystMayQuery is part of the access control, which a restore does not rewind.
 	AnalystMayQuery bool
+	// CorruptedViews is set if a node may report that its views were corrupt.
+	CorruptedViews bool
 }
 
 // State is the part of the model that a restore rewinds.
