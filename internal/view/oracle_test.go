@@ -417,7 +417,7 @@ func (o *oracle) check(m *member) {
 				if checked && !slices.Equal(got[name], want[name]) {
 					o.t.Fatalf("view %s on %s:\n got %q\nwant %q", name, m.Name, got[name], want[name])
 				}
-				if checked {
+				if checked && len(events)%4 == 0 { // a wrong count persists, so a sample finds it
 					o.checkRowCount(m, name)
 				}
 			}

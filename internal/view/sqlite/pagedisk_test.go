@@ -57,9 +57,9 @@ func (files image) contains(text string) bool {
 	return bytes.Contains(files["v.db"], []byte(text)) || bytes.Contains(files["v.db-wal"], []byte(text))
 }
 
-// fillRows inserts rows in random order, so that pages are rebalanced. The texts of even IDs contain "secret".
+// fillRows inserts rows in random order, so that pages are rebalanced. The rows with even IDs contain "secret".
 func fillRows(t testing.TB, c *Conn, count int) {
-	noError(t, c.Exec("begin; create table t (id integer primary key, text); create index texts on t (text)"))
+	noError(t, c.Exec("begin; create table t (id integer primary key, text); create index by_text on t (text)"))
 	random := rand.New(rand.NewPCG(1, 1))
 	for _, id := range random.Perm(count) {
 		word := []string{"secret", "public"}[id%2]
@@ -89,7 +89,7 @@ func openPaged(t testing.TB, path string) *Conn {
 	return c
 }
 
-// readRows returns the texts of all rows, from both the table and its index.
+// readRows returns the values of all rows, from both the table and its index.
 func readRows(c *Conn) (string, error) {
 	var all strings.Builder
 	err := c.Query("select text from t order by id; select text from t order by text", func(row *Stmt) error {
