@@ -105,6 +105,12 @@ func (b *builder) as(token, tables string) *build {
 	return caller
 }
 
+// loseViews makes the node replace the file of its views, and pauses the rebuild.
+func (b *builder) loseViews() {
+	b.paused.Store(true)
+	check(b.t, os.Rename(filepath.Join(b.node.Config.Data, "views"), filepath.Join(b.t.TempDir(), "lost")))
+}
+
 func (b *builder) isBuilding() bool {
 	s := must(b.node.PinnedClient().Status(b.t.Context()))(b.t)
 	return strings.Contains(fmt.Sprint(s.Reasons), "building")
@@ -200,8 +206,7 @@ func TestNodeForwardsOnlyDuringBuilds(t *testing.T) {
 		second.finishBuild()
 		wantForwarded(0)
 
-		second.paused.Store(true)
-		check(t, os.RemoveAll(filepath.Join(second.node.Config.Data, "views")))
+		second.loseViews()
 		wantForwarded(5)
 		second.finishBuild()
 		wantForwarded(0)
@@ -331,8 +336,7 @@ func TestPeerWithOlderRulesDoesNotAnswer(t *testing.T) {
 		second := c.join(n)
 		second.finishBuild()
 		must(first.EnableAccessControl(t.Context(), 0, true))(t)
-		first.paused.Store(true)
-		check(t, os.RemoveAll(filepath.Join(first.node.Config.Data, "views")))
+		first.loseViews()
 		c.Settle()
 		const salaries = "select '' || count(*) from loans, events where topic like 'sal%'"
 		reader.want("1", salaries)

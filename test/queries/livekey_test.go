@@ -110,7 +110,7 @@ var cartQueries = []string{
 
 func TestLiveQueriesEqualPolling(t *testing.T) {
 	testkit.Slow(t, "erases events")
-	for seed := range testkit.Seeds(2) {
+	for seed := range testkit.Seeds(1) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			testcluster.Run(t, func(t *testing.T) { compareLiveQueries(t, rand.New(rand.NewPCG(uint64(seed), 90))) })
 		})

@@ -110,6 +110,7 @@ func TestProtobufStatesAcrossNodes(t *testing.T) {
 	f.apply(descriptors("tab", "package gesta.v1; message EntityState {}"))
 	f.apply("{kind: view, name: tabs, topic: tab, with_state: true, columns: " +
 		`{n: state.revision, nine: 'state.revision == "9"'}}`)
+	c.Settle() // each node must answer from its own table
 	for _, n := range c.Running() {
 		(&fixture{n.PinnedClient(), t, n}).want("9,integer,true;1000,integer,false", "select n, typeof(n), nine from tabs order by n")
 	}

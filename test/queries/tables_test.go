@@ -81,6 +81,7 @@ func TestObservedTypesNeedNoQuorum(t *testing.T) {
 		f.apply("{kind: view, name: v, topic: t, columns: {a: data.a}}")
 		f.put("t", "k", `{"a": 1}`)
 		f.want("1", "select a from v")
+		c.Settle() // another node may have answered while this one was building the view
 		c.Crash("n2", "n3")
 		f.wantObserved("v.a:integer")
 	})

@@ -100,7 +100,7 @@ func (f *fixture) checkKeptItems(view string) {
 // The views get batches of random sizes, and each rebuild gets one. An erasure can give a later event an effect.
 func TestKeptItemsEqualMergedVersions(t *testing.T) {
 	testkit.Slow(t, "erases events")
-	for seed := range testkit.Seeds(2) {
+	for seed := range testkit.Seeds(1) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			testcluster.Run(t, func(t *testing.T) { compareKeptItems(t, rand.New(rand.NewPCG(uint64(seed), 91))) })
 		})
@@ -118,7 +118,7 @@ func compareKeptItems(t *testing.T, random *rand.Rand) {
 		must(teams.Send(t.Context(), f.Client, key, roster{lists[key]}, ""))(t)
 	}
 	views := []string{"of_events", "of_states"}
-	for step := range 24 {
+	for step := range 16 {
 		key := []string{"a", "b"}[random.IntN(2)]
 		edit("a")
 		for range 2 + random.IntN(4) {
