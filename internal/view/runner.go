@@ -220,6 +220,9 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 	if err != nil {
 		return false, err
 	}
+	if b.last && !oldest.Built && b.end.Offset < end.Offset { // the end has come from another replica
+		return false, errors.New("the replica has not caught up with its leader yet")
+	}
 	if err := r.endAtCommit(ctx, b, end.Removal); err != nil {
 		return false, err
 	}

@@ -17,10 +17,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/node/viewnode"
+	"github.com/gesta-db/gesta/internal/view/feed"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -326,7 +328,7 @@ func TestNodeAnswersWhileItCopiesTheLog(t *testing.T) {
 func TestPeerWithOlderRulesDoesNotAnswer(t *testing.T) {
 	runGrowing(t, func(t *testing.T, c *growingCluster) {
 		first := c.first
-		position := first.put("salary", "ann", "{}")
+		written := first.put("salary", "ann", "{}")
 		first.apply(strings.Replace(readerRule, "[loan]", "[loan, salary]", 1))
 		reader := first.as(must(first.CreateToken(t.Context(), "reader", 0))(t).Secret, "")
 		lagging, catchUp := context.WithCancel(t.Context())
@@ -344,11 +346,43 @@ func TestPeerWithOlderRulesDoesNotAnswer(t *testing.T) {
 		first.apply(readerRule + "\n---\n" + strings.Replace(readerRule, "name: reader", "name: blocked-rule", 1))
 		before := second.received.Load()
 		// With after, the query itself does not wait for the peer's metadata.
-		waiting := reader.open(&gestav1.QueryRequest{Sql: salaries, After: position})
+		waiting := reader.open(&gestav1.QueryRequest{Sql: salaries, After: written})
 		c.Await("the peer has declined", func() bool { return second.received.Load() > before+1 })
 		catchUp()
 		if got := firstText(must(waiting.Recv())(t)); got != "0" {
 			t.Errorf("after the revocation, the reader sees %s salaries, want 0", got)
 		}
+	})
+}
+
+// aheadOfReads reports an end of the log that reads may not have reached, as a leader does for a new replica.
+type aheadOfReads struct {
+	feed.Replica
+	end *atomic.Uint64
+}
+
+func (r aheadOfReads) End(ctx context.Context, stale bool) (position.Position, uint64, error) {
+	end, removal, err := r.Replica.End(ctx, stale)
+	end.Offset = max(end.Offset, r.end.Load())
+	return end, removal, err
+}
+
+func TestBuildDoesNotEndOnLaggingReplica(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		var end atomic.Uint64
+		end.Store(1000)
+		b := &builder{fixture: start(t, node.WithViews(func(h *node.ViewHost) (node.ViewService, error) {
+			local := h.Feed.Local
+			h.Feed.Local = func(shard uint32) feed.Replica { return aheadOfReads{local(shard), &end} }
+			return viewnode.Start(h)
+		}))}
+		b.put("loan", "l-1", `{"title": "Emma"}`)
+		b.apply(loansView)
+		b.node.Settle()
+		if !b.isBuilding() {
+			t.Error("the build has ended before the end of the leader's log")
+		}
+		end.Store(0)
+		b.as("", "").want("Emma", titleOfLoan)
 	})
 }
