@@ -6,6 +6,9 @@ import "github.com/gesta-db/gesta/internal/resource"
 type assignment struct {
 	t   *table
 	def definition
+	// isNew is set if the table is not in the file yet.
+	isNew bool
+	indexPlan
 }
 
 // definitionOf returns the definition that a new build of a view would have. It performs no I/O. The caller must not hold
@@ -53,7 +56,7 @@ func (r *reconciler) assignRoles(want definition) (all []assignment, err error) 
 		old := serving.def
 		old.Name = want.Name
 		old.Superseded = !serving.computes(&want)
-		all = append(all, assignment{serving, old})
+		all = append(all, assignment{t: serving, def: old})
 	}
 	all = append(all, current)
 	if chosen.successor == nil && chosen.successorVersion == nil {
@@ -83,18 +86,15 @@ func (r *reconciler) assignTable(t *table, want definition, version *uint32, ser
 	if version != nil {
 		next.StateVersion = *version
 	}
-	if r.o.CheckSpace() == nil {
-		next.Spec = want.Spec // only the indexes can differ
-	}
+	next.Spec = want.Spec // only the indexes can differ
 	if t != nil {
-		return assignment{t, next}, nil
+		return assignment{t: t, def: next}, nil
 	}
 	next.FromEvents = needsFold(&next, serving) && !r.o.States.Refolds() // a node that refolds uses no snapshots anyway
-	t, err := newTable(r.o, r.tables.file.lastID+1, next)
+	t, err := newTable(r.o, r.tables.file.lastID.Add(1), next)
 	if err != nil {
 		return assignment{}, err
 	}
-	r.tables.file.lastID++
 	t.lastAttach = r.o.States.Deployment(want.Spec.Topic).LastAttach
-	return assignment{t, next}, nil
+	return assignment{t: t, def: next, isNew: true}, nil
 }

@@ -84,6 +84,9 @@ func (m *comparer) compare(strict bool) *comparison {
 // differenceOf compares what determines the results of queries, which indexes and rebuilds do not.
 func differenceOf(have, want definition) difference {
 	want.Spec.Indexes = have.Spec.Indexes
+	if len(have.Spec.Search) == 0 { // a statement that needs the new full-text table waits for it in Resolve
+		want.Spec.Search = have.Spec.Search
+	}
 	switch {
 	case have.Resource != want.Resource:
 		return deleted

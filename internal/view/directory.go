@@ -131,8 +131,13 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 		if err := json.Unmarshal(row.Column(1).Bytes(), &d); err != nil {
 			return err
 		}
-		f.lastID = row.Column(0).Int()
-		t, err := newTable(o, f.lastID, d)
+		id := row.Column(0).Int()
+		f.lastID.Store(id)
+		if d.Resource == "" {
+			f.discarded = append(f.discarded, &hiddenTable{id: id, def: d})
+			return nil
+		}
+		t, err := newTable(o, id, d)
 		if err != nil {
 			return err
 		}
@@ -152,16 +157,13 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 		return nil, err
 	}
 	for _, t := range tables {
-		if err := t.loadZoneNames(f); err != nil {
+		if err := errors.Join(t.loadZoneNames(f), t.findOutdatedIndexes(f)); err != nil {
 			return nil, err
 		}
 	}
-	for _, t := range tables { // earlier releases lacked both, and results do not depend on them
+	for _, t := range tables { // earlier releases lacked the text columns, and results do not depend on them
 		if err := t.loadTextColumns(f); err != nil {
 			o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
-		}
-		if err := f.createIndexes(t.name(), t.indexes(ofRows, nil)); err != nil {
-			o.Logger.Warn("cannot index the numeric keys of a view; retrying at the next start", "view", t.def.Name, "error", err)
 		}
 	}
 	return tables, nil

@@ -53,21 +53,18 @@ type file struct {
 	// tables whose data may. tableSet.mu guards both.
 	residue bool
 	dropped []retention.ViewProgress
-	// discarding is set while a hidden table that receives no deletions is being emptied. No wipe completes meanwhile.
-	// tableSet.mu guards it.
-	discarding bool
+	// discarded lists the hidden tables that remain to be dropped. They receive no deletions, so no wipe completes
+	// meanwhile. tableSet.mu guards it.
+	discarded []*hiddenTable
 	// erasureWaits is set while the receipt of an erasure waits for a wipe.
 	erasureWaits atomic.Bool
 	// savedWipe is the record of the last wipe. Once the file is installed, only the wiper uses it.
 	savedWipe []wipedLane
-	// upgrading is set until the first attempt to replace the full-text indexes of an earlier release has ended. tableSet.mu
-	// guards it.
-	upgrading bool
+	lastID    atomic.Int64 // the highest ID in @tables
 
 	mu         sync.Mutex // guards the connection; it is locked before tableSet.mu
 	conn       *sqlite.Conn
 	statements map[string]*sqlite.Stmt
-	lastID     int64 // the highest table ID; only reconciliation uses it
 	// hasStatistics is set once the table sqlite_stat1 exists.
 	hasStatistics bool
 }

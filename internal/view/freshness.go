@@ -54,7 +54,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 			v.waitFor, v.obstacle = t, "its table is being replaced"
 		case v.exact && t.newestLayout.Load().lacksSourceTypes():
 			v.waitFor, v.obstacle = t, "the types of its columns are being read after an upgrade"
-		case v.exact && s.tables.file.upgrading && len(t.def.Spec.Search) > 0:
+		case v.exact && s.isConvertingSearch(t):
 			v.waitFor, v.obstacle = t, "the full-text indexes are being rebuilt after an upgrade"
 		case v.exact && source.unread && t.cause() == nil:
 			v.waitFor, v.obstacle = t, "the state of its source is being read"

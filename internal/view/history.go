@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
@@ -46,38 +45,6 @@ func hideCollidingHistories(all []assignment) {
 		d := &all[i].def
 		d.HistoryHidden = d.Spec.History && serving[d.Name+resource.HistorySuffix]
 	}
-}
-
-// createHistory creates the history table under its internal name, without the configured indexes.
-func (t *table) createHistory(f *file) error {
-	if !t.history {
-		return nil
-	}
-	name := t.internal(resource.HistorySuffix)
-	columns := DeclareColumns(slices.Concat(t.plan.columns, versionColumns))
-	if err := f.conn.Exec("create table " + name + " (" + columns + ")"); err != nil {
-		return err
-	}
-	return f.createIndexes(name, t.indexes(ofHistory, nil))
-}
-
-// alterHistory changes the name and the indexes of the history table from one definition to another.
-func (t *table) alterHistory(f *file, from, to *definition) error {
-	if !t.history {
-		return nil
-	}
-	was := t.historyName(from)
-	name := t.historyName(to)
-	var ddl []string
-	if was != name {
-		ddl = append(ddl, "alter table "+was+" rename to "+name)
-	}
-	indexes := replaceIndexes(name, t.indexes(ofHistory, from.Spec.Indexes), t.indexes(ofHistory, to.Spec.Indexes))
-	ddl = append(ddl, indexes...)
-	if err := f.conn.Exec(strings.Join(ddl, ";")); err != nil {
-		return err
-	}
-	return t.resetStatistics(f, was, name)
 }
 
 // versionWriter records a batch of changes in a table's history. A version that the batch itself ends is written complete,
@@ -145,14 +112,6 @@ func (w *versionWriter) write(i int) error {
 // time returns the stored form of the change's recorded time.
 func (c *change) time() string { return sqlite.Timestamp(time.Unix(0, c.recorded)) }
 
-// deleteRows deletes the rows that match a condition, and all their versions.
-func (t *table) deleteRows(f *file, condition string, args ...any) error {
-	if err := f.exec("delete from "+t.name()+" where "+condition, args...); err != nil || !t.history {
-		return err
-	}
-	return f.exec("delete from "+t.historyName(&t.def)+" where "+condition, args...)
-}
-
 // addHistory adds the history table of a view to the catalog, if it has one.
 func (c *Catalog) addHistory(v *Table) {
 	if !v.t.history || v.t.def.HistoryHidden {
@@ -195,4 +154,12 @@ func (t *Table) ErrorCheck(past bool) string {
 	}
 	return fmt.Sprintf("select count(*) = %[1]d or max(valid) is true from (select %[2]s as valid %[3]s limit %[1]d)",
 		maxCountedErrors, t.validAt(), failed)
+}
+
+// deleteRows deletes the rows that match a condition, and all their versions.
+func (t *table) deleteRows(f *file, condition string, args ...any) error {
+	if err := f.exec("delete from "+t.name()+" where "+condition, args...); err != nil || !t.history {
+		return err
+	}
+	return f.exec("delete from "+t.historyName(&t.def)+" where "+condition, args...)
 }

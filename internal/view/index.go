@@ -1,7 +1,6 @@
 package view
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/view/sqlite"
@@ -16,7 +15,7 @@ type index struct {
 	versioned bool // the columns of validity follow the terms
 }
 
-// create returns the statement that adds the index to the table with a quoted name, unless it exists. Earlier releases
+// create returns the statement that adds the index to the table with a quoted name. Earlier releases
 // parse the stored text after a rollback, so its spacing must not change.
 func (x index) create(table string) string {
 	kind := "index"
@@ -27,7 +26,7 @@ func (x index) create(table string) string {
 	if x.versioned {
 		terms += ", " + validity
 	}
-	return "create " + kind + " if not exists " + x.name + " on " + table + " (" + terms + ")" + x.where()
+	return "create " + kind + " " + x.name + " on " + table + " (" + terms + ")" + x.where()
 }
 
 func (x index) where() string {
@@ -69,26 +68,4 @@ func (t *table) indexes(of indexedTable, configured [][]string) []index {
 		all = append(all, index{name: name, terms: terms, versioned: versioned})
 	}
 	return all
-}
-
-// replaceIndexes returns the statements that change the indexes of the table with a quoted name.
-func replaceIndexes(table string, from, to []index) (ddl []string) {
-	for _, x := range from {
-		if !slices.ContainsFunc(to, x.hasSameName) {
-			ddl = append(ddl, "drop index "+x.name)
-		}
-	}
-	for _, x := range to {
-		if !slices.ContainsFunc(from, x.hasSameName) {
-			ddl = append(ddl, x.create(table))
-		}
-	}
-	return ddl
-}
-
-func (x index) hasSameName(other index) bool { return x.name == other.name }
-
-// createIndexes adds the missing indexes to the table with a quoted name.
-func (f *file) createIndexes(table string, indexes []index) error {
-	return f.conn.Exec(strings.Join(replaceIndexes(table, nil, indexes), ";"))
 }

@@ -28,6 +28,7 @@ func TestExistingViewGetsTheIndexOfNumericKeys(t *testing.T) {
 		c.must(err)
 		c.must(errors.Join(db.Exec("drop index "+index), db.Close()))
 		n.Start()
+		c.awaitReady()
 		n.want("v", sql, "007")
 		if n.store.Catalog().Path != path {
 			t.Error("the view was rebuilt")

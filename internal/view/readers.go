@@ -35,13 +35,20 @@ func (rs *readers) read(ctx context.Context, f *file, visit func(*sqlite.Conn) e
 		return err
 	}
 	defer conn.Close()
+	defer rs.track(ctx, conn)()
+	return visit(conn)
+}
+
+// track lets a connection be interrupted like a query, until release is called.
+func (rs *readers) track(ctx context.Context, conn *sqlite.Conn) (release func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	conn.InterruptOn(ctx.Done())
 	r := &reader{interrupt: cancel}
 	rs.add(r)
-	defer rs.remove(r)
-	return visit(conn)
+	return func() {
+		rs.remove(r)
+		cancel(nil)
+	}
 }
 
 func (rs *readers) interrupt(cause error) {

@@ -34,6 +34,8 @@ type reconciler struct {
 	wake      chan struct{}
 	requested atomic.Uint64 // counts the calls of request
 	scheduler *scheduler    // that of the open file
+	// These channels wake the indexer and the dropper of the open file.
+	wakeIndexer, wakeDropper chan struct{}
 }
 
 // outcome is the result of the last reconciliation.
@@ -137,7 +139,11 @@ func (r *reconciler) migrate(all []assignment) error {
 	tables := make([]*table, len(all))
 	var changed []assignment
 	for i, a := range all {
-		if tables[i] = a.t; !slices.Contains(r.tables.all, a.t) || !reflect.DeepEqual(a.def, a.t.def) {
+		tables[i] = a.t
+		if err := r.planIndexes(&a); err != nil {
+			return err
+		}
+		if a.isNew || a.changes(a.t) || !reflect.DeepEqual(a.def, a.t.def) {
 			changed = append(changed, a)
 		}
 	}
@@ -148,10 +154,16 @@ func (r *reconciler) migrate(all []assignment) error {
 	f := r.tables.file
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.closeStatements()
-	return r.tables.transact(f, func() error { return r.changeSchema(dropped, changed) }, func() {
+	c := f.newSchemaChange(r.o)
+	return r.tables.transact(f, func() error { return c.migrate(dropped, changed) }, func() {
 		for _, a := range changed {
+			if a.discards(a.t) {
+				f.dropped = append(f.dropped, a.t.erased("")...)
+				f.residue = true
+			}
 			a.t.def = a.def
+			a.t.builds = a.builds
+			a.t.outdated = without(a.t.outdated, a.removed)
 			a.t.changes++
 			clear(a.t.upserts)
 		}
@@ -160,39 +172,12 @@ func (r *reconciler) migrate(all []assignment) error {
 			f.dropped = append(f.dropped, t.erased("")...)
 		}
 		f.residue = f.residue || len(dropped) > 0
+		f.discarded = slices.Concat(f.discarded, c.discarded)
 		r.tables.replace(f, tables)
 		r.scheduler.startNewTables()
+		signal(r.wakeIndexer)
+		signal(r.wakeDropper)
 	})
-}
-
-// changeSchema runs the statements of migrate. Each changed table passes through its internal name, because its new name
-// may still belong to another.
-func (r *reconciler) changeSchema(dropped []*table, changed []assignment) error {
-	f := r.tables.file
-	for _, t := range dropped {
-		if err := t.drop(f); err != nil {
-			return err
-		}
-	}
-	hidden := make([]definition, len(changed))
-	for i, a := range changed {
-		var err error
-		if slices.Contains(r.tables.all, a.t) {
-			hidden[i].Spec = a.t.def.Spec
-			err = a.t.alter(f, &a.t.def, &hidden[i])
-		} else {
-			err = a.t.create(f)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for i, a := range changed {
-		if err := a.t.alter(f, &hidden[i], &a.def); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // resume installs the file of an earlier run, if there is a usable one, and deletes all others.
@@ -213,15 +198,20 @@ func (r *reconciler) install(f *file, tables []*table) {
 		writer: &writer{tables: r.tables, file: f, writing: r.reporter.writing},
 	}
 	r.tables.publish(func() {
-		f.upgrading = len(tables) > 0
 		r.tables.replace(f, tables)
 		r.scheduler.startNewTables()
 	})
 	f.spawn(func(ctx context.Context) { f.adoptPages(ctx, r.o.Logger) })
 	f.spawn((&wiper{o: r.o, tables: r.tables, readers: r.readers, file: f}).run)
 	f.spawn(analyzer{logger: r.o.Logger, tables: r.tables, readers: r.readers, file: f}.run)
-	f.spawn(searchUpgrade{o: r.o, tables: r.tables, file: f, loaded: tables}.run)
+	r.wakeIndexer, r.wakeDropper = make(chan struct{}, 1), make(chan struct{}, 1)
+	f.spawn(indexer{batcher: r.newBatcher(r.wakeIndexer), readers: r.readers, reconcile: r.wake}.run)
+	f.spawn(dropper{r.newBatcher(r.wakeDropper)}.run)
 	f.spawn(r.prober.run)
+}
+
+func (r *reconciler) newBatcher(wake chan struct{}) *batcher {
+	return &batcher{o: r.o, tables: r.tables, waiters: r.waiters, file: r.tables.file, wake: wake}
 }
 
 // closeFile closes the open file, if there is one, and ends the queries that read it.

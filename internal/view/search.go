@@ -2,13 +2,10 @@ package view
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"fmt"
-	"strings"
-	"time"
+	"slices"
 
-	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
@@ -20,64 +17,31 @@ const (
 	markTokenizer   = `update "@file" set identity = replace(identity, '` + tokenizerSuffix + `', '') || '` + tokenizerSuffix + `'`
 )
 
-// searchUpgrade replaces the full-text indexes that an earlier release built with SQLite's own tokenizer. It reads only the
-// rows, so it needs no handler. After a failure, the old indexes serve queries until a retry succeeds.
-type searchUpgrade struct {
-	o      *Options
-	tables *tableSet
-	file   *file
-	loaded []*table // the tables that the file had when it was opened
-}
-
-func (u searchUpgrade) run(ctx context.Context) {
-	f := u.file
-	backoff := retry.Backoff{Min: time.Second, Max: time.Minute}
-	for ctx.Err() == nil {
-		var err error
-		for i := 0; i < len(u.loaded) && err == nil; i++ {
-			err = u.upgrade(u.loaded[i])
-		}
-		u.tables.publish(func() { f.upgrading = false })
-		if err == nil || ctx.Err() != nil {
-			return
-		}
-		u.o.Logger.Warn("cannot rebuild the full-text indexes; retrying", "file", f.path, "error", err)
-		_ = backoff.Wait(ctx)
-	}
-}
-
-func (u searchUpgrade) upgrade(t *table) error {
-	f := u.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if t.dropped || len(t.def.Spec.Search) == 0 {
-		return nil
-	}
-	name, search := t.names(&t.def)
-	current, err := f.integer("select instr(sql, ?) from sqlite_schema where name = ?", tokenizerOption, unquote(search))
-	if err != nil || current > 0 {
-		return err
-	}
-	if err := u.o.CheckSpace(); err != nil {
-		return err
-	}
-	f.closeStatements()
-	ddl := strings.Join(t.replaceSearch(name, search, t.def.Spec.Search), ";")
-	return u.tables.transact(f, func() error { return f.conn.Exec(ddl) }, u.tables.renewCatalog)
-}
-
 // FTS5's secure-delete misses two copies of a term. An unfinished merge keeps the pages of the inputs that it has
 // exhausted. And the table NAME_search_idx separates pages by a prefix of each page's first term, which may be the whole
 // term and outlives it. The layout is described at the top of SQLite's fts5_index.c.
 
-// clearSearch removes deleted terms from a table's full-text index, if it has one.
+// clearSearch removes deleted terms from a table's full-text index, and from one that is being built.
 func (f *file) clearSearch(t *table) error {
+	f.mu.Lock()
+	names := t.searchTables()
+	f.mu.Unlock()
+	for _, search := range names {
+		if err := f.clearSearchTable(t, search); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// clearSearchTable clears the full-text table with a quoted name. It stops if that is dropped or renamed.
+func (f *file) clearSearchTable(t *table, search string) error {
 	// repeat runs step in separate transactions for as long as it returns true.
 	repeat := func(step func(search string) (more bool, err error)) (err error) {
 		for more := true; more && err == nil; {
 			f.mu.Lock()
-			if more = !t.dropped && len(t.def.Spec.Search) > 0; more {
-				_, search := t.names(&t.def)
+			more = slices.Contains(t.searchTables(), search)
+			if more {
 				err = f.transact(func() (err error) { more, err = step(search); return err }, f.commit)
 			}
 			f.mu.Unlock()

@@ -390,6 +390,8 @@ func (s *Store) Resolve(ctx context.Context, name string, allowed func(view, top
 				failed = errUnavailable(want.Name, cause.Error())
 			} else if current != nil && !current.def.Serving {
 				return func() error { return errUnavailable(want.Name, current.reason()) }
+			} else if current != nil && len(current.builds) > 0 {
+				return func() error { return errUnavailable(want.Name, "an index is being created") }
 			}
 		}
 		return nil

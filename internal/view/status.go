@@ -148,6 +148,9 @@ func (r *reporter) updateProblems(views []resource.Resource) {
 			for _, l := range t.lanes {
 				all = append(all, l.stall.Problems(health.ViewStalled, t.def.Name)...)
 			}
+			if err := t.indexingFailure(); err != nil {
+				all = append(all, health.Problem{Code: health.ViewStalled, Subject: t.def.Name, Cause: err.Error(), Transient: true})
+			}
 			if warnings := Messages(t.warnings()); len(warnings) > 0 && t.def.Serving {
 				p := health.Problem{Code: health.ViewWarning, Subject: t.def.Name, Cause: strings.Join(warnings, ". ")}
 				if t.plan.withState {
@@ -248,9 +251,8 @@ func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) 
 		switch d := &current.def; {
 		case !current.built():
 			m.Reason, m.BuildProgress = current.reason(), current.fraction()
-		case !d.Serving || d.Name != want.Name || !slices.Equal(d.Spec.Search, want.Spec.Search) ||
-			!slices.EqualFunc(d.Spec.Indexes, want.Spec.Indexes, slices.Equal):
-			m.Reason, err = "updating its table and indexes", cmp.Or(err, r.o.CheckSpace())
+		case !d.Serving || d.Name != want.Name || !current.hasIndexesOf(&want.Spec):
+			m.Reason, err = "updating its table and indexes", cmp.Or(err, r.o.CheckSpace(), current.indexingFailure())
 		default:
 			m.State, m.Reason = stateReady, ""
 		}

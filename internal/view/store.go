@@ -74,6 +74,7 @@ type Options struct {
 	Peers      peer.Broadcaster
 	Health     *health.Registry
 	Logger     *slog.Logger
+	Batching   Batching
 }
 
 // Store maintains this node's views. It is safe for concurrent use. It only connects the parts that do the work and
@@ -96,6 +97,7 @@ type Store struct {
 
 // Open starts to maintain the views. It never fails: problems with the file are reported by queries and as health problems.
 func Open(o Options) *Store {
+	o.Batching = o.Batching.withDefaults()
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Store{o: &o, stop: stop, stopped: make(chan struct{})}
 	s.tables = newTableSet(s.stopped, s.notifyKeyWatches)

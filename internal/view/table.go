@@ -1,7 +1,6 @@
 package view
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -41,6 +40,10 @@ type table struct {
 	// Reconciliation changes these fields while it holds both file.mu and tableSet.mu, so either suffices to read them.
 	def     definition
 	dropped bool
+	// builds lists the indexes that are being built. outdated lists those of def that an earlier release has not created
+	// in their current form.
+	builds   []*indexBuild
+	outdated []tableIndex
 
 	// tableSet.mu guards these fields.
 	progress progress
@@ -227,7 +230,7 @@ func (t *table) hasLegacyRows() bool {
 }
 
 // internal returns the quoted name of one of the table's objects that queries cannot read.
-func (t *table) internal(suffix string) string { return sqlite.Quote(fmt.Sprint("@", t.id, suffix)) }
+func (t *table) internal(suffix string) string { return internalName(t.id, suffix) }
 
 // names returns the quoted names of the table and its full-text table under a definition.
 func (t *table) names(d *definition) (rows, search string) {
@@ -243,24 +246,30 @@ func (t *table) name() string {
 	return name
 }
 
-// create creates the table under its internal name, without the configured indexes.
-func (t *table) create(f *file) error {
-	err := f.conn.Exec(fmt.Sprintf(`create table %s (%s);
+// create creates the table under the names of a definition, without indexes.
+func (t *table) create(f *file, d *definition) error {
+	name, _ := t.names(d)
+	ddl := fmt.Sprintf(`%s;
 		create table %s (id integer primary key, events blob);
 		create table %s (shard integer, key text, primary key (shard, key)) without rowid;
-		create table %s (id integer)`,
-		t.internal(""), DeclareColumns(t.plan.columns),
-		t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")))
-	if err != nil {
-		return err
+		create table %s (id integer);`,
+		t.declare(ofRows, name), t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed"))
+	if t.history {
+		ddl += t.declare(ofHistory, t.historyName(d))
 	}
-	if err := f.createIndexes(t.internal(""), t.indexes(ofRows, nil)); err != nil {
-		return err
-	}
-	if err := t.createHistory(f); err != nil {
+	if err := f.conn.Exec(ddl); err != nil {
 		return err
 	}
 	return f.exec(`insert into "@tables" values (?, '{}', '{}')`, t.id)
+}
+
+// declare returns the statement that creates a table with a quoted name and the columns of the rows or their history.
+func (t *table) declare(of indexedTable, name string) string {
+	columns := t.plan.columns
+	if of == ofHistory {
+		columns = slices.Concat(columns, versionColumns)
+	}
+	return "create table " + name + " (" + DeclareColumns(columns) + ")"
 }
 
 // DeclareColumns returns the definitions of columns for CREATE TABLE.
@@ -270,77 +279,6 @@ func DeclareColumns(columns []Column) string {
 		declared = append(declared, sqlite.Quote(c.Name)+" "+sqlite.Declaration(c.Type))
 	}
 	return strings.Join(declared, ", ")
-}
-
-func (t *table) drop(f *file) error {
-	rows, search := t.names(&t.def)
-	names := []string{search, rows, t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")}
-	if t.history {
-		names = append(names, t.historyName(&t.def))
-	}
-	for _, name := range names {
-		if err := f.conn.Exec("drop table if exists " + name); err != nil {
-			return err
-		}
-	}
-	return f.exec(`delete from "@tables" where id = ?`, t.id)
-}
-
-// alter changes the table's name, indexes and stored definition from one definition to another.
-func (t *table) alter(f *file, from, to *definition) error {
-	was, wasSearch := t.names(from)
-	name, search := t.names(to)
-	var ddl []string
-	if was != name {
-		ddl = append(ddl, "alter table "+was+" rename to "+name)
-		if len(from.Spec.Search) > 0 {
-			ddl = append(ddl, "alter table "+wasSearch+" rename to "+search)
-		}
-	}
-	ddl = append(ddl, replaceIndexes(name, t.indexes(ofRows, from.Spec.Indexes), t.indexes(ofRows, to.Spec.Indexes))...)
-	if !slices.Equal(from.Spec.Search, to.Spec.Search) {
-		ddl = append(ddl, t.replaceSearch(name, search, to.Spec.Search)...)
-	}
-	if err := f.conn.Exec(strings.Join(ddl, ";")); err != nil {
-		return err
-	}
-	if err := t.resetStatistics(f, was, name); err != nil {
-		return err
-	}
-	if err := t.alterHistory(f, from, to); err != nil {
-		return err
-	}
-	encoded, err := json.Marshal(to)
-	if err != nil {
-		return err
-	}
-	return f.exec(`update "@tables" set definition = ? where id = ?`, string(encoded), t.id)
-}
-
-// replaceSearch returns the statements that replace the full-text table. The triggers only list the changed rows, and
-// indexChanges indexes them together, because FTS5 writes a segment for each statement that a trigger runs.
-func (t *table) replaceSearch(name, search string, columns []string) (ddl []string) {
-	ddl = append(ddl, "drop table if exists "+search)
-	for _, operation := range []string{"insert", "update", "delete"} {
-		ddl = append(ddl, "drop trigger if exists "+t.internal(" "+operation))
-	}
-	if len(columns) == 0 {
-		return ddl
-	}
-	var differs []string
-	for _, c := range columns {
-		differs = append(differs, fmt.Sprintf("old.%[1]s is not new.%[1]s collate binary", sqlite.Quote(c)))
-	}
-	trigger := func(operation, when, row string) string {
-		return fmt.Sprintf("create trigger %s after %s on %s when %s begin insert into %s values (%s.rowid); end",
-			t.internal(" "+operation), operation, name, when, t.internal(" unindexed"), row)
-	}
-	return append(ddl,
-		markTokenizer,
-		CreateSearch(search, columns),
-		"insert into "+search+" ("+search+", rank) values ('secure-delete', 1)",
-		copyToSearch(name, search, columns),
-		trigger("insert", "1", "new"), trigger("update", strings.Join(differs, " or "), "new"), trigger("delete", "1", "old"))
 }
 
 // CreateSearch returns the statement that creates an empty full-text table with a quoted name.
@@ -359,23 +297,6 @@ func copyToSearch(name, search string, columns []string) string {
 		list += ", key"
 	}
 	return "insert into " + search + " (" + list + ") select " + list + " from " + name
-}
-
-// indexChanges brings the full-text table up to date with the rows.
-func (t *table) indexChanges(f *file) error {
-	if len(t.def.Spec.Search) == 0 {
-		return nil
-	}
-	name, search := t.names(&t.def)
-	changed := " where rowid in (select id from " + t.internal(" unindexed") + ")"
-	for _, sql := range []string{
-		"delete from " + search + changed, copyToSearch(name, search, t.def.Spec.Search) + changed, "delete from " + t.internal(" unindexed"),
-	} {
-		if err := f.exec(sql); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func quoteAll(names []string) string { return strings.Join(quoteEach(names), ", ") }

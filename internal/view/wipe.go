@@ -188,7 +188,7 @@ func (w *wiper) wipe(ctx context.Context) error {
 func (w *wiper) begin() (scope *wipeScope) {
 	f := w.file
 	w.tables.update(func() {
-		if f.discarding || f.pages.Pending() > 0 || w.tables.file != f {
+		if len(f.discarded) > 0 || f.pages.Pending() > 0 || w.tables.file != f {
 			return
 		}
 		scope = &wipeScope{residue: f.residue, drops: len(f.dropped), purged: map[*lane]uint64{}}

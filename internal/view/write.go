@@ -123,6 +123,9 @@ func (w *writer) write(shard uint32, u *update) (err error) {
 	if u.growth, err = t.writeRows(f, u.write); err != nil {
 		return err
 	}
+	if err := t.updateBuilds(f); err != nil {
+		return err
+	}
 	var p progress
 	w.tables.inspect(func() { p = t.progress.clone() })
 	if p.Errors > 0 || u.mapped != nil && u.mapped.hasErrors {

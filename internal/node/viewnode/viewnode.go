@@ -10,11 +10,15 @@ import (
 )
 
 // Start starts to maintain a node's views, and registers their services. It is the argument of node.WithViews.
-func Start(h *node.ViewHost) (node.ViewService, error) {
+func Start(h *node.ViewHost) (node.ViewService, error) { return StartWith(h, view.Batching{}) }
+
+// StartWith is like Start, with other sizes of batches.
+func StartWith(h *node.ViewHost, batching view.Batching) (node.ViewService, error) {
 	store := view.Open(view.Options{
 		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed,
 		Schemas: h.Schemas, States: h.States, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
 		Coverage: h.Coverage,
+		Batching: batching,
 	})
 	server := view.Server{Store: store, AuthorizeRebuild: h.AuthorizeRebuild, MayRead: h.MayRead}
 	gestav1.RegisterViewsServer(h.Gateway.Admin(), server)

@@ -1,0 +1,135 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
+)
+
+const (
+	// batchTime is how long a batch begins new steps. Its commit may take as long again.
+	batchTime = 10 * time.Millisecond
+	// stepsPerBatch limits a batch regardless of its duration.
+	stepsPerBatch = 32
+	// maxPinnedWait limits the pause for Batching.PinnedBytes.
+	maxPinnedWait = time.Minute
+)
+
+// Batching divides the work whose size depends on the stored data. Only tests set it; a zero field has its default.
+type Batching struct {
+	// LargePages is the size from which a b-tree is indexed or dropped in batches.
+	LargePages int
+	// StepRows is the number of rows that one statement indexes or deletes.
+	StepRows int
+	// Pause is the least time between two batches.
+	Pause time.Duration
+	// Batches pause while readers keep PinnedBytes of the write-ahead log from being copied, because a growing log would
+	// have those readers ended.
+	PinnedBytes int64
+}
+
+func (b Batching) withDefaults() Batching {
+	return Batching{
+		LargePages:  cmp.Or(b.LargePages, 64),
+		StepRows:    cmp.Or(b.StepRows, 256),
+		Pause:       cmp.Or(b.Pause, time.Millisecond),
+		PinnedBytes: cmp.Or(b.PinnedBytes, 64<<20),
+	}
+}
+
+// batchStep does a small part of a job in the writer's transaction, and reports whether there is more.
+type batchStep func() (more bool, err error)
+
+// batcher runs the jobs of one background goroutine in short transactions, between those of the runners.
+type batcher struct {
+	o       *Options
+	tables  *tableSet
+	waiters *waiters
+	file    *file
+	wake    chan struct{} // signaled when there may be a new job
+
+	pinnedSince time.Time // zero while readers pin less than Batching.PinnedBytes
+}
+
+// serve calls work at once and after each signal, and retries it after an error, until ctx is done.
+func (b *batcher) serve(ctx context.Context, failure string, work func(context.Context) error) {
+	backoff := retry.Backoff{Min: time.Second, Max: 30 * time.Second}
+	for ctx.Err() == nil {
+		err := errs.Guard(func() error { return work(ctx) })
+		if isUnusable(err) {
+			b.file.damage.Store(&err)
+		}
+		if err != nil && ctx.Err() == nil {
+			b.o.Logger.Error(failure, "file", b.file.path, "error", err)
+			_ = backoff.Wait(ctx)
+			continue
+		}
+		backoff.Reset()
+		select {
+		case <-b.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// repeat runs batches until a step reports that there is no more. Each calls begin for its step, because the schema may
+// have changed since the last.
+func (b *batcher) repeat(ctx context.Context, begin func() (batchStep, error)) error {
+	for {
+		if err := b.awaitReaders(ctx); err != nil {
+			return err
+		}
+		more, err := b.runBatch(begin)
+		if err != nil {
+			return err
+		}
+		pause := b.o.Batching.Pause
+		if b.waiters.waitedRecently() {
+			pause += batchTime
+		}
+		if err := retry.Sleep(ctx, pause); err != nil || !more {
+			return err
+		}
+	}
+}
+
+func (b *batcher) runBatch(begin func() (batchStep, error)) (more bool, err error) {
+	f := b.file
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	err = f.transact(func() error {
+		step, err := begin()
+		if err != nil {
+			return err
+		}
+		deadline := time.Now().Add(batchTime)
+		for range stepsPerBatch {
+			more, err = step()
+			if err != nil || !more || time.Now().After(deadline) {
+				break
+			}
+		}
+		return err
+	}, f.commit)
+	return more, err
+}
+
+// awaitReaders waits while readers pin too much of the write-ahead log, unless an erasure is waiting.
+func (b *batcher) awaitReaders(ctx context.Context) error {
+	for b.file.pinnedLogBytes() >= b.o.Batching.PinnedBytes {
+		if b.pinnedSince.IsZero() {
+			b.pinnedSince = time.Now()
+		}
+		if b.file.erasureWaits.Load() || time.Since(b.pinnedSince) >= maxPinnedWait {
+			return nil
+		}
+		if err := retry.Sleep(ctx, wipeInterval); err != nil {
+			return err
+		}
+	}
+	b.pinnedSince = time.Time{}
+	return nil
+}

@@ -1,0 +1,228 @@
+package view
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/sqlite"
+)
+
+// schemaChange runs the statements of one transaction that changes the schema. None of them reads or writes more than a
+// small b-tree: large ones arrive complete from an indexBuild, and leave in hidden tables.
+type schemaChange struct {
+	f          *file
+	largePages int
+	// discarded lists the hidden tables that the dropper must receive with the commit.
+	discarded []*hiddenTable
+}
+
+// newSchemaChange prepares a change of the schema. The caller holds f.mu.
+func (f *file) newSchemaChange(o *Options) *schemaChange {
+	f.closeStatements()
+	return &schemaChange{f: f, largePages: o.Batching.LargePages}
+}
+
+// migrate drops some tables, and gives others their assignments. A table that gives up a public name first takes its
+// internal one, because its new name may still belong to another. No other is renamed, since that parses the whole
+// schema.
+func (c *schemaChange) migrate(dropped []*table, changed []assignment) error {
+	for _, t := range dropped {
+		if err := c.dropTable(t); err != nil {
+			return err
+		}
+	}
+	interim := make([]definition, len(changed))
+	for i, a := range changed {
+		if a.isNew {
+			continue
+		}
+		was := &a.t.def
+		interim[i] = *was
+		interim[i].Serving = was.Serving && a.def.Serving && was.Name == a.def.Name
+		interim[i].HistoryHidden = was.HistoryHidden || a.def.HistoryHidden
+		if err := c.rename(a.t, was, &interim[i]); err != nil {
+			return err
+		}
+	}
+	for i := range changed {
+		if err := c.assign(&changed[i], &interim[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// assign creates the table of an assignment, or alters it from another definition.
+func (c *schemaChange) assign(a *assignment, from *definition) (err error) {
+	if a.isNew {
+		err = a.t.create(c.f, &a.def)
+	} else {
+		err = c.rename(a.t, from, &a.def)
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.changeIndexes(a); err != nil {
+		return err
+	}
+	encoded, err := json.Marshal(&a.def)
+	if err != nil {
+		return err
+	}
+	return c.f.exec(`update "@tables" set definition = ? where id = ?`, string(encoded), a.t.id)
+}
+
+// rename changes the names of a table from those of one definition to those of another.
+func (c *schemaChange) rename(t *table, from, to *definition) error {
+	was, wasSearch := t.names(from)
+	name, search := t.names(to)
+	pairs := [][2]string{{was, name}, {t.historyName(from), t.historyName(to)}}
+	if len(from.Spec.Search) > 0 {
+		pairs = append(pairs, [2]string{wasSearch, search})
+	}
+	for _, pair := range pairs {
+		if pair[0] == pair[1] {
+			continue
+		}
+		if err := c.f.conn.Exec("alter table " + pair[0] + " rename to " + pair[1]); err != nil {
+			return err
+		}
+		if err := t.resetStatistics(c.f, pair[0], pair[1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// changeIndexes drops and adds the indexes of an assignment, and ends and starts its builds.
+func (c *schemaChange) changeIndexes(a *assignment) error {
+	t := a.t
+	for _, x := range a.removed {
+		if err := x.drop(c, &a.def); err != nil {
+			return err
+		}
+	}
+	for _, x := range a.added {
+		if err := c.addIndex(a, x); err != nil {
+			return err
+		}
+	}
+	if err := c.endBuilds(t, a.builds); err != nil {
+		return err
+	}
+	for _, b := range a.builds {
+		if slices.Contains(t.builds, b) {
+			continue
+		}
+		if err := b.start(c.f, &a.def); err != nil {
+			return err
+		}
+	}
+	if a.isNew || len(a.removed)+len(a.added) == 0 {
+		return nil
+	}
+	name, _ := t.names(&a.def)
+	return t.resetStatistics(c.f, name, name)
+}
+
+func (c *schemaChange) addIndex(a *assignment, x tableIndex) error {
+	if b := a.t.buildOf(x); b != nil {
+		return x.adopt(c.f, &a.def, b.hidden)
+	}
+	return x.create(c.f, &a.def)
+}
+
+// endBuilds drops the triggers and the hidden tables of a table's builds, except those to keep.
+func (c *schemaChange) endBuilds(t *table, keep []*indexBuild) error {
+	for _, b := range t.builds {
+		if slices.Contains(keep, b) {
+			continue
+		}
+		if err := c.dropTriggers(b.hidden.id); err != nil {
+			return err
+		}
+		if err := c.dropHidden(b.hidden); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropTriggers drops the triggers that write to the table "@ID unindexed".
+func (c *schemaChange) dropTriggers(id int64) error {
+	for _, suffix := range []string{" insert", " update", " delete"} {
+		if err := c.f.conn.Exec("drop trigger if exists " + internalName(id, suffix)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *schemaChange) dropTable(t *table) error {
+	if err := c.endBuilds(t, nil); err != nil {
+		return err
+	}
+	rows, search := t.names(&t.def)
+	names := []string{rows, t.historyName(&t.def), t.internal(" sources"), t.internal(" dirty"), t.internal(" unindexed")}
+	if len(t.def.Spec.Search) > 0 {
+		names = append(names, search)
+	}
+	return c.unregister(t.id, &t.def, names...)
+}
+
+func (c *schemaChange) dropHidden(h *hiddenTable) error {
+	return c.unregister(h.id, &h.def, h.internal(""), h.internal(resource.SearchSuffix), h.internal(" unindexed"))
+}
+
+// unregister deletes a row of @tables, and drops the tables that belong to it.
+func (c *schemaChange) unregister(id int64, of *definition, names ...string) error {
+	for _, name := range names {
+		if err := c.drop(of, "table", name); err != nil {
+			return err
+		}
+	}
+	return c.f.exec(`delete from "@tables" where id = ?`, id)
+}
+
+// selectTrees returns the b-trees of an index, of a table and its indexes, or of a full-text table, which has no root
+// page itself.
+const selectTrees = `select name from sqlite_schema where rootpage > 0 and (?1 in (name, tbl_name) or
+	name in (?1 || '_data', ?1 || '_idx', ?1 || '_content', ?1 || '_docsize') and
+	exists (select 1 from sqlite_schema where name = ?1 and rootpage = 0))`
+
+// drop drops a "table" or an "index" with a quoted name, if it exists. Its large b-trees move to hidden tables first.
+func (c *schemaChange) drop(of *definition, kind, name string) error {
+	var trees []string
+	err := c.f.query(selectTrees, func(row *sqlite.Stmt) error {
+		trees = append(trees, row.Column(0).Text())
+		return nil
+	}, unquote(name))
+	if err != nil {
+		return err
+	}
+	for _, tree := range trees {
+		if err := c.discardIfLarge(of, tree); err != nil {
+			return err
+		}
+	}
+	return c.f.conn.Exec("drop " + kind + " if exists " + name)
+}
+
+func (c *schemaChange) discardIfLarge(of *definition, name string) error {
+	isLarge, err := c.f.conn.HasPages(name, c.largePages)
+	if err != nil || !isLarge {
+		return err
+	}
+	tree, err := c.f.conn.Tree(name)
+	if err != nil {
+		return err
+	}
+	h := c.f.newHiddenTable(of)
+	h.tree, err = tree.MoveToNew(unquote(h.internal("")))
+	if err != nil {
+		return err
+	}
+	c.discarded = append(c.discarded, h)
+	return h.register(c.f)
+}
