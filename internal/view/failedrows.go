@@ -51,13 +51,13 @@ func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err 
 	addKey := func(row *sqlite.Stmt) error {
 		pass.done = false
 		pass.lastKey = row.Column(0).Text()
-		if topic.ShardOf([]byte(pass.lastKey)) == r.shard {
+		if row.Column(1).Int() > 0 && topic.ShardOf([]byte(pass.lastKey)) == r.shard {
 			keys = append(keys, pass.lastKey)
 		}
 		return nil
 	}
 	err = r.writer.read(m.table, func(f *file) error {
-		return f.query(m.failedKeysQuery(), addKey, pass.lastKey, `"`+foldFailure, min(r.limit, retriesPerStep))
+		return f.query(m.failedKeysQuery(), addKey, `"`+foldFailure, pass.lastKey, min(r.limit, retriesPerStep))
 	})
 	if err == nil && len(keys) > 0 {
 		err = r.recomputeStreams(ctx, m, keys)
@@ -69,14 +69,15 @@ func (r *runner) retryFailedRows(ctx context.Context, m member) (more bool, err 
 	return !pass.done, nil
 }
 
-// failedKeysQuery returns the query for the next keys that have a given error. The caller holds file.mu.
+// failedKeysQuery returns the query for the next keys that have errors, and for whether a given one is among them.
+// Skipping the others would occupy the writer for as long as there are any. The caller holds file.mu.
 func (t *table) failedKeysQuery() string {
 	failed := t.name() + " indexed by " + t.internal(" errors")
 	if t.history {
 		failed = t.historyName(&t.def) + " indexed by " + t.internal(" history errors")
 	}
-	return "select distinct key from " + failed +
-		" where _error is not null and key > ? and instr(_error, ?) order by key limit ?"
+	return "select key, max(instr(_error, ?)) from " + failed +
+		" where _error is not null and key > ? group by key order by key limit ?"
 }
 
 // readErrorKeys returns the first keys of a table's rows that have an error.
