@@ -265,6 +265,8 @@ func testCompactionWithLowDisk(t *testing.T, behind bool) {
 	withCluster(t, 1, func(t *testing.T, c *cluster) {
 		n := c.members[0]
 		c.apply(balancesView + "\n---\n{kind: view, name: latest, topic: account, columns: {n: data.n}}")
+		c.apply("{kind: view, name: folded, topic: account, columns: {n: {type: integer, initial: 0}}, " +
+			"rules: [{types: [Deposited], create: true, set: {n: row.n + 1}}]}")
 		c.serve(accounts(1, 1, 1))
 		depositMany := func() {
 			for range 5 {
@@ -282,6 +284,7 @@ func testCompactionWithLowDisk(t *testing.T, behind bool) {
 		depositMany()
 		n.want("balances", "select sum from balances", "5")
 		n.want("latest", "select key from latest", "ann")
+		n.want("folded", "select key from folded", "ann")
 		n.lowDisk.Store(true)
 		wait(time.Second)
 		sum := "5"
@@ -291,14 +294,17 @@ func testCompactionWithLowDisk(t *testing.T, behind bool) {
 		}
 
 		c.apply("{kind: topic, name: account, keep: {state: account/1, after: 0s}}", client.Immediately())
-		awaitIncomplete("latest")
+		awaitIncomplete("folded")
 		if behind {
+			awaitIncomplete("latest")
 			awaitIncomplete("balances")
 		} else {
+			n.want("latest", "select key from latest", "ann")
 			n.want("balances", "select sum from balances", sum)
 		}
 
 		n.lowDisk.Store(false)
+		n.want("folded", "select key from folded", "ann")
 		n.want("balances", "select sum from balances", sum)
 		n.want("latest", "select key from latest", "ann")
 	})

@@ -155,11 +155,3 @@ func (t *Table) ErrorCheck(past bool) string {
 	return fmt.Sprintf("select count(*) = %[1]d or max(valid) is true from (select %[2]s as valid %[3]s limit %[1]d)",
 		maxCountedErrors, t.validAt(), failed)
 }
-
-// deleteRows deletes the rows that match a condition, and all their versions.
-func (t *table) deleteRows(f *file, condition string, args ...any) error {
-	if err := f.exec("delete from "+t.name()+" where "+condition, args...); err != nil || !t.history {
-		return err
-	}
-	return f.exec("delete from "+t.historyName(&t.def)+" where "+condition, args...)
-}

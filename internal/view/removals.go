@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
@@ -20,7 +21,7 @@ import (
 const (
 	chunkBytes = 1900 // two chunks fit in a page
 	// chunksPerCommit and streamsPerCommit limit the transactions that apply removals.
-	chunksPerCommit  = 64
+	chunksPerCommit  = 8
 	streamsPerCommit = 256
 	offsetBits       = 48
 )
@@ -84,12 +85,13 @@ func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) err
 		if upTo == m.Removal {
 			return errors.New("the replica has not applied the newest removal yet")
 		}
-		if err := r.removeSources(m, 0, max(removal.Offset, 1)-1, func(uint64) bool { return true }); err != nil {
+		check := r.newExpiryCheck(m, upTo)
+		if err := r.removeSources(ctx, check, 0, max(removal.Offset, 1)-1, func(uint64) bool { return true }); err != nil {
 			return err
 		}
 		for i := range removal.Lists {
 			offsets := &removal.Lists[i].Offsets
-			if err := r.removeSources(m, offsets.First(), offsets.Last(), offsets.Has); err != nil {
+			if err := r.removeSources(ctx, check, offsets.First(), offsets.Last(), offsets.Has); err != nil {
 				return err
 			}
 		}
@@ -103,7 +105,10 @@ func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) err
 }
 
 // removeSources removes the sources from first to last that isRemoved selects.
-func (r *runner) removeSources(m member, first, last uint64, isRemoved func(offset uint64) bool) error {
+func (r *runner) removeSources(
+	ctx context.Context, check *expiryCheck, first, last uint64, isRemoved func(offset uint64) bool,
+) error {
+	m := check.m
 	for first <= min(last, m.Offset) && last > 0 {
 		chunks, err := r.readChunks(m.table, first)
 		if err != nil || len(chunks) == 0 {
@@ -130,15 +135,23 @@ func (r *runner) removeSources(m member, first, last uint64, isRemoved func(offs
 				rest[chunkID(r.shard, stored.last)] = kept.data
 			}
 		}
-		if len(removed) > 0 {
-			write := func(f *file) error { return m.invalidate(f, r.shard, rest, removed) }
-			if err := r.commit(&update{t: m.table, write: write, advance: func(c *cursor) { c.Dirty = true }, removes: true}); err != nil {
-				return err
-			}
+		if len(removed) == 0 {
+			continue
 		}
+		removed = slices.DeleteFunc(removed, func(c change) bool { return check.isSuperseded(ctx, &c) })
+		u := &update{t: m.table, removes: true, write: func(f *file) error { return m.invalidate(f, r.shard, rest, removed) }}
+		if len(removed) > 0 {
+			u.advance = setDirty
+		}
+		if err := r.commit(u); err != nil {
+			return err
+		}
+		m.lanes[r.shard].stall.Advance()
 	}
 	return nil
 }
+
+func setDirty(c *cursor) { c.Dirty = true }
 
 // readChunks returns the next chunks that may have sources at or after an offset.
 func (r *runner) readChunks(t *table, first uint64) (chunks []chunk, err error) {
@@ -181,15 +194,29 @@ func (t *table) markDirty(f *file, shard uint32, key string) error {
 	return f.exec("insert or ignore into "+t.internal(" dirty")+" values (?, ?)", int64(shard), key)
 }
 
+func (t *table) markClean(f *file, shard uint32, keys []string) error {
+	for _, key := range keys {
+		if err := f.exec("delete from "+t.internal(" dirty")+" where shard = ? and key = ?", int64(shard), key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dirtyStreams returns the keys of the first dirty streams at or after a key.
+func (r *runner) dirtyStreams(t *table, from string, limit int) (keys []string, err error) {
+	sql := "select key from " + t.internal(" dirty") + " where shard = ? and key >= ? order by key limit ?"
+	err = r.writer.query(t, sql, func(row *sqlite.Stmt) error {
+		keys = append(keys, row.Column(0).Text())
+		return nil
+	}, int64(r.shard), from, limit)
+	return keys, err
+}
+
 // recompute computes some dirty streams again from their retained events. If that fails, it deletes the rows of all dirty
 // streams, so that an erasure depends on neither a handler nor free disk space.
 func (r *runner) recompute(ctx context.Context, m member) error {
-	dirty := m.internal(" dirty")
-	var keys []string
-	err := r.writer.query(m.table, "select key from "+dirty+" where shard = ? limit ?", func(row *sqlite.Stmt) error {
-		keys = append(keys, row.Column(0).Text())
-		return nil
-	}, int64(r.shard), min(r.limit, streamsPerCommit))
+	keys, err := r.dirtyStreams(m.table, "", min(r.limit, streamsPerCommit))
 	if err != nil {
 		return err
 	}
@@ -202,17 +229,42 @@ func (r *runner) recompute(ctx context.Context, m member) error {
 	if err == nil || errors.Is(err, errBatchTooLarge) || m.Purged == m.Removal || ctx.Err() != nil {
 		return err
 	}
-	return errors.Join(err, r.commit(&update{t: m.table, removes: true, advance: func(c *cursor) { c.Purged = c.Removal }, write: func(f *file) error {
-		return m.deleteRows(f, "key in (select key from "+dirty+" where shard = ?)", int64(r.shard))
-	}}))
+	return errors.Join(err, r.purgeDirtyStreams(m.table))
+}
+
+// purgeDirtyStreams deletes the rows and versions of all dirty streams, which stay dirty.
+func (r *runner) purgeDirtyStreams(t *table) error {
+	for from := ""; ; {
+		keys, err := r.dirtyStreams(t, from, streamsPerCommit)
+		if err != nil {
+			return err
+		}
+		if len(keys) == 0 {
+			return r.commit(&update{t: t, write: saveProgress, advance: func(c *cursor) { c.Purged = c.Removal }})
+		}
+		changes := purgesOf(keys)
+		if _, err := r.shrinkLongStreams(t, changes); err != nil {
+			return err
+		}
+		write := func(f *file) error { return t.writeChanges(f, r.shard, changes) }
+		if err := r.commit(&update{t: t, write: write, removes: true}); err != nil {
+			return err
+		}
+		from = keys[len(keys)-1] + "\x00"
+	}
+}
+
+// purgesOf returns the changes that delete the rows and versions of streams.
+func purgesOf(keys []string) (changes []change) {
+	for _, key := range keys {
+		changes = append(changes, change{key: key, clear: true, purge: true})
+	}
+	return changes
 }
 
 // recomputeStreams replaces the rows of dirty streams. A long stream takes several transactions.
 func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) error {
-	var changes []change
-	for _, key := range keys {
-		changes = append(changes, change{key: key, clear: true, purge: true})
-	}
+	changes := purgesOf(keys)
 	onlyNewest := m.plan.withState && !m.history
 	// A state replaces its own rows, so the compaction that frees a full disk need not wait for space.
 	needsSpace := !onlyNewest || !m.Built
@@ -238,6 +290,9 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 			return err
 		}
 		all := append(changes, more...)
+		if _, err := r.shrinkLongStreams(m.table, all); err != nil {
+			return err
+		}
 		changes, b, mapped.Unmatched = nil, batch{}, 0 // the events were counted when they were first read
 		// Retried streams are not dirty yet, and queries must not see a part of their events.
 		interrupts := done == nil && !m.Dirty
@@ -247,10 +302,10 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 			for i := 0; interrupts && i < len(keys) && err == nil; i++ {
 				err = m.markDirty(f, r.shard, keys[i])
 			}
-			for i := 0; i < len(done) && err == nil; i++ {
-				err = f.exec("delete from "+m.internal(" dirty")+" where shard = ? and key = ?", int64(r.shard), done[i])
+			if err != nil {
+				return err
 			}
-			return err
+			return m.markClean(f, r.shard, done)
 		}})
 	}
 	for _, key := range keys {

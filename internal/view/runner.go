@@ -290,14 +290,19 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	}
 	u.mapped = newMapper(m.plan)
 	changes, err := r.mapRecords(ctx, m, u.mapped, records, budget)
-	if len(changes) > 0 {
-		u.only = changes
-		u.write = func(f *file) error {
-			if err := m.writeChanges(f, r.shard, changes); err != nil {
-				return err
-			}
-			return m.addSources(f, r.shard, changes)
+	if err != nil || len(changes) == 0 {
+		return u, err
+	}
+	dirty, err := r.shrinkLongStreams(m.table, changes)
+	u.only = changes
+	u.write = func(f *file) error {
+		if err := m.writeChanges(f, r.shard, changes); err != nil {
+			return err
 		}
+		if err := m.markClean(f, r.shard, dirty); err != nil {
+			return err
+		}
+		return m.addSources(f, r.shard, changes)
 	}
 	return u, err
 }
