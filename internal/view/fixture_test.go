@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/retention"
@@ -60,6 +61,10 @@ type member struct {
 	hasLegacyPeer atomic.Bool
 	lacksMarks    atomic.Bool // states arrive as from a node of release 0.5
 	feed          *feed.Feed
+	// batching takes effect at the next start.
+	batching view.Batching
+	// mapped counts the events that the views have evaluated.
+	mapped atomic.Int64
 }
 
 // withCluster runs a test with a started cluster.
@@ -114,7 +119,8 @@ func (f memberFS) Free(string) (uint64, error) {
 func (m *member) openViews(h *node.ViewHost) (node.ViewService, error) {
 	m.feed = h.Feed
 	m.store = view.Open(view.Options{
-		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed, Schemas: h.Schemas,
+		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed,
+		Schemas: func() event.SchemaView { return countedSchemas{h.Schemas(), m} }, Batching: m.batching,
 		States: countedStates{h.States, m}, CheckSpace: h.CheckSpace, Peers: h.Peers, Health: h.Health, Logger: h.Logger,
 		Coverage: h.Coverage,
 	})

@@ -27,7 +27,7 @@ func TestDroppedTablesReturnTheirSpace(t *testing.T) {
 		awaitSpace := func(limit int64) {
 			c.awaitReady()
 			c.Await("the space is returned", func() bool { return n.allocated() < limit })
-			n.want("small", "pragma integrity_check", "ok")
+			n.wantIntact()
 		}
 		c.apply("{kind: view, name: small, topic: t, columns: {n: size(data.text)}}\n---\n{kind: view, name: large, topic: t}")
 		n.want("large", "select count(*) from large", "64")

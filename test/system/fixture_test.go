@@ -23,6 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/test/system/model"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -35,6 +36,11 @@ const (
 	idWindow   = 40 * time.Second
 	adminToken = "the-token-of-the-test-operator"
 )
+
+// startViews makes views index and drop even a single row in batches, which later steps overlap.
+func startViews(h *node.ViewHost) (node.ViewService, error) {
+	return viewnode.StartWith(h, view.Batching{LargePages: 1, StepRows: 1, Pause: 50 * time.Millisecond})
+}
 
 var quiet = slog.New(slog.DiscardHandler)
 
@@ -126,7 +132,7 @@ func (s *system) resetConnectors(n *testcluster.Node) {
 	files := &sqlite.Files{Dir: sinkDir(n)}
 	store := s.store
 	n.Options = []node.Option{
-		node.WithViews(s.pausable(viewnode.Start)),
+		node.WithViews(s.pausable(startViews)),
 		node.WithS3(func(*resource.BackupS3) (objects.Store, error) { return store, nil }),
 		node.WithSinkResidue(files.Residue),
 		node.WithSink("sqlite", func(spec *resource.Subscription) (subscription.OpenedSink, error) {

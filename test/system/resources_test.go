@@ -47,8 +47,6 @@ var fixedResources = []string{
 	`{kind: access, name: shop, subjects: ["token:shop"], actions: [read, append, execute, serve, manage_views],
 	  topics: [customer, order, review, feed, archive, digest, "filler-*"]}`,
 	`{kind: topic, name: customer, writers: handler}`,
-	`{kind: view, name: orders, topic: order, with_state: true, state_version: 1, indexes: [[person]],
-	  columns: {person: state.by, notes: state.notes, reminded: {value: state.reminded, type: boolean}}}`,
 	`{kind: subscription, name: key-table, topic: review, from: start, to: {sqlite:
 	  {node_id: n1, file: key-table.db, table: notes, upsert: {stream: key, note: data.note}, columns: {event: type}}}}`,
 	`{kind: subscription, name: data-table, topic: review, from: start, to: {sqlite:
@@ -66,11 +64,12 @@ func (s *system) resources() []string {
 		fmt.Sprintf(`{kind: unique, name: email, topic: customer, value: "[state.email, %d]"}`, config.EmailSalt),
 		reviewSchema(config),
 		ownership(config),
+		ordersView(config),
 		ratingsView(config),
 	}
 	for _, build := range config.Builds {
 		if !config.Started {
-			all = append(all, customersView(build))
+			all = append(all, customersView(config, build))
 		}
 	}
 	for shard := 1; shard <= s.shape.shards; shard++ {
@@ -103,6 +102,17 @@ func ownership(config *model.Config) string {
 		strings.Join(config.OwnerFields, ", data."))
 }
 
+// indexes returns one of two settings of a view's indexes. Each change of the view of ratings selects the other.
+func indexes(config *model.Config, initial, other string) string {
+	return []string{other, initial}[config.StarWeight%2]
+}
+
+func ordersView(config *model.Config) string {
+	return fmt.Sprintf(`{kind: view, name: orders, topic: order, with_state: true, state_version: 1, %s,
+	  columns: {person: state.by, notes: state.notes, reminded: {value: state.reminded, type: boolean}}}`,
+		indexes(config, "indexes: [[person]]", "indexes: [[notes, person, reminded, key]], search: [notes]"))
+}
+
 func ratingsView(config *model.Config) string {
 	return fmt.Sprintf(`{kind: view, name: ratings, topic: review, search: [note],
 	  columns: {author: {type: text}, note: {type: text}, stars: {type: integer, initial: 0}},
@@ -114,10 +124,10 @@ func ratingsView(config *model.Config) string {
 
 func customersViewName(build int) string { return fmt.Sprint("customers_v", build) }
 
-func customersView(build int) string {
+func customersView(config *model.Config, build int) string {
 	return fmt.Sprintf(`{kind: view, name: %s, topic: customer, with_state: true, state_version: %d, history: true,
-	  columns: {email: state.email, note: state.%s, payments: state.payments}}`,
-		customersViewName(build), build, noteFields[build])
+	  columns: {email: state.email, note: state.%s, payments: state.payments}%s}`,
+		customersViewName(build), build, noteFields[build], indexes(config, "", ", indexes: [[note]]"))
 }
 
 // applyChanges applies the resources that have changed since the last call, and returns the server's notes.
