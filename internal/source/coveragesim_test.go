@@ -357,7 +357,7 @@ func TestHealthySourceIsCovered(t *testing.T) {
 	}
 }
 
-// After the clock has stepped back, recorded time stands still, so that a time selects none of the new commits.
+// After the clock has stepped back, recorded time does not advance, so a time selects none of the new commits.
 func TestCoverageAfterClockStepsBack(t *testing.T) {
 	s := newCoverageSim(t, 1)
 	s.run(3000)
