@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/test/testcluster"
 )
@@ -168,5 +169,20 @@ func TestPastOfAForkWithoutTimes(t *testing.T) {
 		f.wantUncovered("^past_not_covered: .*restore", 1, discarded, priceReaders[1])
 		f.put("price", "b", price)
 		f.wantUncovered("^past_not_covered: .*restore", 2, discarded, priceReaders[1])
+	})
+}
+
+// A malformed record shows when a node reads the earlier records of a stream.
+func TestEarlierRecordsAreReadOnlyForAnUncoveredTime(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		since := time.Now()
+		during := moment()
+		f.put("price", "a", price)
+		f.writeSystem(event.Tables, coverage.ImportKey("price"), coverage.EventType, "malformed")
+		f.recordImport("price", since)
+		f.restart()
+		f.wantCovered(moment(), priceReaders[1])
+		f.fail(client.CodeCorrupt, client.Query{SQL: priceReaders[1], At: during})
 	})
 }

@@ -51,9 +51,9 @@ func (f *fixture) commit(c *event.Commit) uint64 {
 	return must(shard.Append(f.t.Context(), c))(f.t).Position.Offset
 }
 
-func (s *scriptedSource) writeSystem(topic, key, eventType string, value any) uint64 {
-	e := &event.Event{ID: rand.Text(), Type: eventType, Data: must(json.Marshal(value))(s.t)}
-	return s.commit(event.NewSystem(topic, key, event.Expect{}, e, nil))
+func (f *fixture) writeSystem(topic, key, eventType string, value any) uint64 {
+	e := &event.Event{ID: rand.Text(), Type: eventType, Data: must(json.Marshal(value))(f.t)}
+	return f.commit(event.NewSystem(topic, key, event.Expect{}, e, nil))
 }
 
 // addColumns writes the table's definition, with any new columns.
