@@ -86,6 +86,7 @@ func TestEverySpanWarnsInThePresentAndThePast(t *testing.T) {
 			s.wantPresent(cause)
 			s.wantCovered(covered[0], totalBalance)
 			uncovered[moment()] = cause
+			s.rows("RowUpdated", len(covered), 2)
 			s.closeSpan()
 		}
 		for range 2 {
@@ -106,6 +107,19 @@ func TestEverySpanWarnsInThePresentAndThePast(t *testing.T) {
 		}
 		s.wantPresent("paused")
 		s.wantCovered(covered[0], totalBalance)
+	})
+}
+
+func TestGapWithoutRowsWarns(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := startRecordedSource(t)
+		moment()
+		s.open(coverage.Gap, time.Now())
+		during := []string{"pos:" + s.put("loan", "a", "{}"), moment()}
+		s.closeSpan()
+		for _, at := range during {
+			s.wantUncovered("gap", 2, at, totalBalance)
+		}
 	})
 }
 
@@ -168,9 +182,10 @@ func TestPastOfTheInitialSnapshot(t *testing.T) {
 			lastRow := "pos:" + s.rows("RowRead", 10, 2)
 			if isRecorded {
 				s.wantPresent("initial snapshot")
-				s.refuseAt("has not finished", moment(), totalBalance)
+				beforeRecord := moment()
+				s.refuseAt("has not finished", beforeRecord, totalBalance)
 				s.closeSpan()
-				s.wantCovered(moment(), totalBalance)
+				s.wantCovered(beforeRecord, totalBalance)
 			} else {
 				s.wantPresent("has not recorded")
 				s.wantUncovered("earlier release", 0, moment(), totalBalance)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
@@ -21,6 +22,8 @@ type scriptedSource struct {
 	*audience
 	table  tabledef.Table
 	record coverage.Record
+	// lastRow is the offset of the last row event.
+	lastRow uint64
 }
 
 // startScriptedSource defines the table accounts and its view. It writes no records, like release 0.5.
@@ -40,20 +43,19 @@ func startRecordedSource(t testing.TB) *scriptedSource {
 	s := startScriptedSource(t)
 	s.open(coverage.Initial, time.Unix(0, 0))
 	s.rows("RowRead", 10, 1, 2)
-	s.beat()
 	s.closeSpan()
 	return s
 }
 
-func (f *fixture) commit(c *event.Commit) uint64 {
+func (f *fixture) commit(c *event.Commit) {
 	f.t.Helper()
 	shard := must(f.node.Internals().Router.Shard(1))(f.t)
-	return must(shard.Append(f.t.Context(), c))(f.t).Position.Offset
+	must(shard.Append(f.t.Context(), c))(f.t)
 }
 
-func (f *fixture) writeSystem(topic, key, eventType string, value any) uint64 {
+func (f *fixture) writeSystem(topic, key, eventType string, value any) {
 	e := &event.Event{ID: rand.Text(), Type: eventType, Data: must(json.Marshal(value))(f.t)}
-	return f.commit(event.NewSystem(topic, key, event.Expect{}, e, nil))
+	f.commit(event.NewSystem(topic, key, event.Expect{}, e, nil))
 }
 
 // addColumns writes the table's definition, with any new columns.
@@ -75,16 +77,18 @@ func (s *scriptedSource) rows(eventType string, balance int, ids ...int) string 
 		row.Events[0].Type = eventType
 		appends = append(appends, row)
 	}
-	return must(s.Commit(s.t.Context(), appends))(s.t).Position
+	end := must(s.Commit(s.t.Context(), appends))(s.t).Position
+	s.lastRow = must(position.Parse(end))(s.t).Offset
+	return end
 }
 
-func (s *scriptedSource) checkpoint(h coverage.Heartbeat) uint64 {
+func (s *scriptedSource) checkpoint(h coverage.Heartbeat) {
 	key := string(source.CheckpointUpdates(scriptedID).Key)
-	return s.writeSystem(event.Cursors, key, "cursor.moved", map[string]any{"gesta": h})
+	s.writeSystem(event.Cursors, key, "cursor.moved", map[string]any{"gesta": h})
 }
 
-func (s *scriptedSource) beat() uint64 {
-	return s.checkpoint(coverage.Heartbeat{Writer: "w", Recorder: "w", Resolved: time.Now().UnixMilli()})
+func (s *scriptedSource) beat() {
+	s.checkpoint(coverage.Heartbeat{Writer: "w", Recorder: "w", Resolved: time.Now().UnixMilli()})
 }
 
 func (s *scriptedSource) open(reason coverage.Reason, from time.Time) {
@@ -96,7 +100,8 @@ func (s *scriptedSource) open(reason coverage.Reason, from time.Time) {
 // closeSpan ends the newest span.
 func (s *scriptedSource) closeSpan() {
 	span := &s.record.Spans[len(s.record.Spans)-1]
-	span.UntilOffset = s.beat()
+	s.beat()
+	span.UntilOffset = s.lastRow
 	span.Until = time.Now().UnixNano()
 	s.saveRecord()
 }

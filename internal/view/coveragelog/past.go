@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/router"
@@ -201,7 +200,7 @@ func (s *Shard) CheckCapture(ctx context.Context, topic string, at Point) (*cove
 	if err == nil {
 		err = s.FollowCapture(ctx, topic, end)
 	}
-	p := coverage.Point{Time: at.Time}
+	p := coverage.Point{Time: at.Time, Offset: at.Offset}
 	if err == nil && at.Time.IsZero() {
 		p, err = s.pointAt(ctx, at.Position)
 	}
@@ -214,33 +213,22 @@ func (s *Shard) CheckCapture(ctx context.Context, topic string, at Point) (*cove
 			h := s.heartbeats[id]
 			beats[id] = h.newest().Heartbeat
 		}
+		byTime := s.index.CheckCapture(topic, beats, coverage.Point{Time: p.Time})
+		if byTime != nil && !endsWithLastRow(byTime.Reason) {
+			return byTime
+		}
 		return s.index.CheckCapture(topic, beats, p)
 	})
-	switch {
-	case err != nil:
-		return nil, err
-	case u == nil && at.Time.IsZero():
+	if err == nil && u == nil && at.Time.IsZero() {
 		return s.checkWholeCommit(ctx, at.Position)
-	case u != nil && u.Reason == coverage.Initial:
-		return s.checkInitialRows(ctx, topic, at.Position, u)
-	}
-	return u, nil
-}
-
-// checkInitialRows reports a position after the last row of the initial snapshot as part of an ordinary snapshot. The
-// source records the end a moment later, and programs that have seen all rows must not be refused.
-func (s *Shard) checkInitialRows(
-	ctx context.Context, topic string, at position.Position, u *coverage.Uncovered,
-) (*coverage.Uncovered, error) {
-	if u.IsOpen() {
-		return u, nil
-	}
-	end := event.Point{Kind: event.AtTime, Time: time.Unix(0, u.Until)}
-	last, err := s.lastEvent(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), From: end})
-	if last != nil && last.Offset <= at.Offset {
-		u.Reason = coverage.Snapshot
 	}
 	return u, err
+}
+
+// endsWithLastRow reports whether a span's offset decides its end. Other spans, such as a gap that an operator accepts,
+// can last long after the source's last row.
+func endsWithLastRow(reason coverage.Reason) bool {
+	return reason == coverage.Initial || reason == coverage.Snapshot || reason == coverage.Transaction
 }
 
 // CheckState returns the warning for an entity's state at a time, or "". The caller has read the entity's stream.
