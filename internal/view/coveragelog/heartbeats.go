@@ -84,7 +84,13 @@ func (s *Shard) followSource(ctx context.Context, id string, offset uint64) erro
 		return err
 	}
 	h.end = offset
-	s.change(func() { s.heartbeats[id] = h })
+	s.change(func() {
+		previous := s.heartbeats[id]
+		if previous.newest() != h.newest() {
+			s.cleared.Clear()
+		}
+		s.heartbeats[id] = h
+	})
 	return nil
 }
 
@@ -144,30 +150,4 @@ func (l *staleLoader) Load(ctx context.Context, spec event.LoadSpec) (_ event.Lo
 	spec.Barrier = false
 	l.last, err = l.Shard.Load(ctx, spec)
 	return l.last, err
-}
-
-// CheckPresent returns why a captured table, as it is at an offset, may not be a current state of its database, or nil.
-// isEnd is set if the offset has been the end of the log during the query. It does not block.
-func (s *Shard) CheckPresent(topic string, offset uint64, isEnd bool) *coverage.Uncovered {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if !s.loaded || s.end.Offset < offset {
-		return uncovered(Unread)
-	}
-	beats := map[string]coverage.Heartbeat{}
-	for _, id := range s.index.Sources(topic) {
-		h := s.heartbeats[id]
-		beat, reached := h.at(offset)
-		switch {
-		case reached:
-			beats[id] = beat
-		case len(h.latest) == 0:
-			return uncovered(Unread)
-		case isEnd:
-			beats[id] = h.latest[0].Heartbeat
-		default:
-			return uncovered(viewBehind)
-		}
-	}
-	return s.index.CheckCapture(topic, beats, coverage.Point{Time: s.log.Clock.Now(), Offset: offset, Present: true})
 }

@@ -29,6 +29,8 @@ type Shard struct {
 	mu sync.RWMutex
 	records
 	heartbeats map[string]heartbeats // by source ID
+	// cleared has the clearance of each topic. Readers of mu add to it.
+	cleared sync.Map
 }
 
 // records is an index of the records up to a position. It can include later ones.
@@ -98,6 +100,7 @@ func (s *Shard) followRecords(ctx context.Context, to position.Position) error {
 		}
 		s.inferredUntil.Clear()
 		s.change(func() {
+			s.cleared.Clear()
 			s.records = newest
 			s.heartbeats = map[string]heartbeats{}
 		})
@@ -178,7 +181,10 @@ func (s *Shard) addRecord(r *records, e *logscan.Event) error {
 	if err != nil || record.Type != coverage.EventType {
 		return err
 	}
-	s.change(func() { err = r.index.Add(string(e.Key), record.Data) })
+	s.change(func() {
+		s.cleared.Clear()
+		err = r.index.Add(string(e.Key), record.Data)
+	})
 	return err
 }
 
@@ -198,7 +204,10 @@ func (s *Shard) completeRecords(ctx context.Context) error {
 		if err := s.readRecords(ctx, &all, s.end.Offset); err != nil {
 			return err
 		}
-		s.change(func() { s.records = all })
+		s.change(func() {
+			s.cleared.Clear()
+			s.records = all
+		})
 		return nil
 	})
 }
