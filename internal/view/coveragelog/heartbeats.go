@@ -52,8 +52,7 @@ func (h *heartbeats) at(offset uint64) (coverage.Heartbeat, bool) {
 	return coverage.Heartbeat{}, false
 }
 
-// FollowCapture reads the records and heartbeats of a captured table up to at least a position in the current history,
-// which a local replica must have reached.
+// FollowCapture reads the records and heartbeats of a captured table up to at least a position in the current history.
 func (s *Shard) FollowCapture(ctx context.Context, topic string, to position.Position) error {
 	if err := s.followRecords(ctx, to); err != nil {
 		return err

@@ -18,16 +18,10 @@ type Point struct {
 	Time time.Time
 }
 
-// knownEnd returns the end of the log without a read barrier. Spans are recorded after they begin, so a check of the past
-// needs all records, and its caller must have passed a barrier.
-func (s *Shard) knownEnd(ctx context.Context) (position.Position, error) {
-	end, err := s.log.Feed.End(ctx, s.number, true)
-	return position.Position{Shard: s.number, History: end.History, Offset: end.Offset}, err
-}
-
-// Refresh reads the records up to the end of the log as a replica has it.
+// Refresh reads the records up to the end of the log as a replica has it. Spans are recorded after they begin, so the
+// caller of a check of the past must have passed a read barrier.
 func (s *Shard) Refresh(ctx context.Context) error {
-	end, err := s.knownEnd(ctx)
+	end, err := s.endAfter(ctx, 0)
 	if err != nil {
 		return err
 	}
@@ -196,7 +190,7 @@ func (s *Shard) CheckRecordedTimes(ctx context.Context, topic string) (*coverage
 
 // CheckCapture returns why a captured table at a point may not be a state that its database had then, or nil.
 func (s *Shard) CheckCapture(ctx context.Context, topic string, at Point) (*coverage.Uncovered, error) {
-	end, err := s.knownEnd(ctx)
+	end, err := s.endAfter(ctx, at.Offset)
 	if err == nil {
 		err = s.FollowCapture(ctx, topic, end)
 	}

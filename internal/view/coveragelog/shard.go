@@ -78,7 +78,17 @@ func (s *Shard) updateUnless(ctx context.Context, isCurrent func() bool, update 
 	return update(ctx)
 }
 
-// read reads the local replica, which the caller knows to have reached its position, or else asks the leader.
+// endAfter returns the end of the log. It passes a read barrier only if the replica has not reached an offset, which a
+// learner may have received from the leader.
+func (s *Shard) endAfter(ctx context.Context, offset uint64) (position.Position, error) {
+	end, err := s.log.Feed.End(ctx, s.number, true)
+	if err == nil && end.Offset < offset {
+		end, err = s.log.Feed.End(ctx, s.number, false)
+	}
+	return position.Position{Shard: s.number, History: end.History, Offset: end.Offset}, err
+}
+
+// read reads the local replica as it is, or else asks the leader. Call endAfter first.
 func (s *Shard) read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 	log, err := s.log.Router.Shard(s.number)
 	if err != nil {
@@ -111,6 +121,9 @@ func (s *Shard) followRecords(ctx context.Context, to position.Position) error {
 // newestRecords returns the newest record of each stream, from a replica that has reached a position.
 func (s *Shard) newestRecords(ctx context.Context, end position.Position) (records, error) {
 	r := records{end: end, loaded: true}
+	if _, err := s.endAfter(ctx, end.Offset); err != nil {
+		return r, err
+	}
 	log, err := s.log.Router.Shard(s.number)
 	if err != nil {
 		return r, err
@@ -139,6 +152,10 @@ func (s *Shard) newestRecords(ctx context.Context, end position.Position) (recor
 
 // readRecords adds the records that follow r.end, up to at least an offset.
 func (s *Shard) readRecords(ctx context.Context, r *records, offset uint64) error {
+	log, err := s.log.Router.Shard(s.number)
+	if err != nil {
+		return err
+	}
 	// The first read accepts any replica. If that is behind, the second waits for the end of the log.
 	for _, stale := range []bool{true, false} {
 		if r.end.Offset >= offset {
@@ -151,7 +168,7 @@ func (s *Shard) readRecords(ctx context.Context, r *records, offset uint64) erro
 		if r.end.Offset > 0 {
 			spec.From = event.Point{Kind: event.AtPosition, Position: r.end}
 		}
-		for b, err := range logscan.Resume(ctx, s.read, spec) {
+		for b, err := range logscan.Resume(ctx, log.Read, spec) {
 			if err == nil {
 				err = s.addBatch(r, b)
 			}
