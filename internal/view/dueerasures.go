@@ -3,6 +3,7 @@ package view
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -40,6 +41,18 @@ func (s *shardErasures) add(topic string, e *event.Erasure) {
 	s.add(topic, e.Reported)
 }
 
+// newestRemoval returns the newest removal that a receipt of any topic waits for.
+func (s *shardErasures) newestRemoval() (newest uint64) {
+	for _, removal := range s.Removals {
+		newest = max(newest, removal)
+	}
+	return newest
+}
+
+func (s *shardErasures) isUnreadable() bool {
+	return !s.failingSince.IsZero() && time.Since(s.failingSince) > readerTimeout
+}
+
 // dueErasures finds out whether receipts wait for a file. Only the wiper uses it.
 type dueErasures struct {
 	o      *Options
@@ -68,12 +81,14 @@ func loadDueErasures(o *Options, f *file) *dueErasures {
 // erasures have been unreadable for readerTimeout.
 func (d *dueErasures) waitFor(ctx context.Context, p retention.ViewProgress) bool {
 	if p.Topic == "" {
-		return true
+		return slices.ContainsFunc(d.o.Router.Shards(), func(shard uint32) bool {
+			s := d.update(ctx, shard)
+			return s.isUnreadable() || s.newestRemoval() > p.AnyTopicUpTo[shard]
+		})
 	}
 	s := d.update(ctx, p.Shard)
-	isUnreadable := !s.failingSince.IsZero() && time.Since(s.failingSince) > readerTimeout
 	isForeign := p.History != 0 && s.History != 0 && p.History != s.History
-	return isUnreadable || isForeign || s.Removals[p.Topic] > p.UpTo
+	return s.isUnreadable() || isForeign || s.Removals[p.Topic] > p.UpTo
 }
 
 // update returns the erasures of a shard, after it has read the new ones once in each round.
