@@ -199,10 +199,13 @@ func (w *wiper) begin() (scope *wipeScope) {
 				if !l.started {
 					continue
 				}
+				record := wipedLane{Topic: t.plan.topic, Shard: shard, History: l.history}
 				if !t.foreign {
-					scope.purged[l] = t.clearedUpTo(shard)
+					record.UpTo = t.clearedUpTo(shard)
+					record.Purged = t.progress.Cursors[shard].Purged
+					scope.purged[l] = record.UpTo
 				}
-				scope.record = append(scope.record, wipedLane{t.plan.topic, shard, l.history, scope.purged[l]})
+				scope.record = append(scope.record, record)
 			}
 		}
 	})

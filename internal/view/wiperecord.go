@@ -19,11 +19,16 @@ type wipedLane struct {
 	Shard   uint32 `json:"shard"`
 	History uint64 `json:"history"`
 	UpTo    uint64 `json:"up_to"`
+	// Purged is cursor.Purged. It exceeds UpTo until an erasure in the topic has the full-text index cleared.
+	Purged uint64 `json:"purged,omitempty"`
 }
+
+// newestRemoval returns a removal that precedes every table that the record lacks.
+func (l wipedLane) newestRemoval() uint64 { return max(l.UpTo, l.Purged) }
 
 // saveWipe stores the result of a wipe, if it has changed.
 func (f *file) saveWipe(lanes []wipedLane) error {
-	hasRemoval := slices.ContainsFunc(lanes, func(l wipedLane) bool { return l.UpTo > 0 })
+	hasRemoval := slices.ContainsFunc(lanes, func(l wipedLane) bool { return l.newestRemoval() > 0 })
 	if !hasRemoval && f.savedWipe == nil || slices.Equal(lanes, f.savedWipe) {
 		return nil
 	}
@@ -56,9 +61,9 @@ func (f *file) loadWipe(tables []*table) {
 	for _, l := range f.savedWipe { // any of these tables may have been dropped since
 		progress := retention.ViewProgress{Topic: l.Topic, Shard: l.Shard, UpTo: l.UpTo, History: l.History}
 		f.dropped = append(f.dropped, progress)
-		if l.UpTo > newest[l.Shard].UpTo {
+		if l.newestRemoval() > newest[l.Shard].newestRemoval() {
 			newest[l.Shard] = l
-			unknown.AnyTopicUpTo[l.Shard] = l.UpTo
+			unknown.AnyTopicUpTo[l.Shard] = l.newestRemoval()
 		}
 	}
 	f.dropped = append(f.dropped, unknown)
@@ -68,7 +73,7 @@ func (f *file) loadWipe(tables []*table) {
 			l.started = c.Offset > 0
 			l.history = c.History
 			if l.started && c.History == newest[shard].History {
-				l.wiped = f.oldestWipe(t.plan.topic, shard, newest[shard].UpTo)
+				l.wiped = f.oldestWipe(t.plan.topic, shard, newest[shard].newestRemoval())
 			}
 		}
 	}
