@@ -423,9 +423,20 @@ func (r *runner) readBatch(ctx context.Context, spec event.ReadSpec, removal uin
 func (r *runner) readerSince(removal uint64) logscan.ReadFunc {
 	return func(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
 		applied, _ := r.log.LastRemoval()
-		spec.Stale = applied >= removal
+		spec.Stale = applied >= removal && !r.isReplicaBehind(ctx)
 		return r.log.Read(ctx, spec)
 	}
+}
+
+// isReplicaBehind reports whether the local replica lacks events that the tables may have. A learner's node can change
+// from the leader to its own replica during a step, and would then recompute streams without their newest events.
+func (r *runner) isReplicaBehind(ctx context.Context) bool {
+	replica := r.o.Feed.Local(r.shard)
+	if replica == nil {
+		return false
+	}
+	end, _, err := replica.End(ctx, true)
+	return err != nil || end.Offset < r.mark.Offset
 }
 
 // topicSet is the predicate that selects the events of some topics.

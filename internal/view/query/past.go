@@ -158,10 +158,13 @@ func (x *execution) pastEnd(end shardEnd, shard uint32) (_ shardEnd, err error) 
 	if end.Position, known = x.past.In(shard); !known {
 		end.Position, err = x.locate(x.ctx, end.log, shard)
 	}
+	if err == nil && end.local && end.Offset > 0 { // a learner's node may have obtained the position from the leader
+		err = x.waitForPosition(end.log, end.Position)
+	}
 	return end, err
 }
 
-// locate returns the query's position in a shard. A local replica has reached it. It is safe for concurrent use.
+// locate returns the query's position in a shard. It is safe for concurrent use.
 func (x *execution) locate(ctx context.Context, log *router.Shard, shard uint32) (position.Position, error) {
 	if x.at.Kind == event.AtTime {
 		return x.locateTime(ctx, shard)
