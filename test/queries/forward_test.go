@@ -1,6 +1,7 @@
 package queries
 
 import (
+	"bytes"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -42,6 +44,8 @@ type builder struct {
 	// isOld makes the node refuse forwarded queries, as release 0.5 does. received counts them.
 	isOld    atomic.Bool
 	received atomic.Int64
+	// asksLeader makes the node obtain positions from the leader, although it reads from its own replica.
+	asksLeader atomic.Bool
 }
 
 func runGrowing(t *testing.T, test func(*testing.T, *growingCluster)) {
@@ -86,6 +90,13 @@ func (b *builder) startViews(h *node.ViewHost) (node.ViewService, error) {
 		}
 		return nil
 	}
+	local := h.Feed.Local
+	h.Feed = &feed.Feed{Others: h.Feed.Others, Local: func(shard uint32) feed.Replica {
+		if b.asksLeader.Load() {
+			return nil
+		}
+		return local(shard)
+	}}
 	return viewnode.Start(h)
 }
 
@@ -373,7 +384,7 @@ func TestBuildDoesNotEndOnLaggingReplica(t *testing.T) {
 		end.Store(1000)
 		b := &builder{fixture: start(t, node.WithViews(func(h *node.ViewHost) (node.ViewService, error) {
 			local := h.Feed.Local
-			h.Feed.Local = func(shard uint32) feed.Replica { return aheadOfReads{local(shard), &end} }
+			h.Feed = &feed.Feed{Local: func(shard uint32) feed.Replica { return aheadOfReads{local(shard), &end} }}
 			return viewnode.Start(h)
 		}))}
 		b.put("loan", "l-1", `{"title": "Emma"}`)
@@ -384,5 +395,50 @@ func TestBuildDoesNotEndOnLaggingReplica(t *testing.T) {
 		}
 		end.Store(0)
 		b.as("", "").want("Emma", titleOfLoan)
+	})
+}
+
+// A learner's node can obtain a position from the leader, and then change to its own replica.
+func TestPastEventsWaitForALaggingReplica(t *testing.T) {
+	runGrowing(t, func(t *testing.T, c *growingCluster) {
+		lagging, catchUp := context.WithCancel(t.Context())
+		defer catchUp()
+		n := c.Add("n2")
+		n.WrapFS = func(fs vfs.FS) vfs.FS { return blockingFS{fs, "Dune", lagging.Done()} }
+		second := c.join(n)
+		second.finishBuild()
+		c.Await("the node reads from its replica", func() bool { return n.Host().Readable(1) != nil })
+		second.asksLeader.Store(true)
+		c.first.put("loan", "l-2", `{"title": "Dune"}`)
+		at := moment()
+		c.first.put("loan", "l-3", "{}")
+
+		const count = "select '' || count(title) from (select data ->> 'title' as title from events where topic = 'loan')"
+		waiting := second.as("", "").open(&gestav1.QueryRequest{Sql: count, At: at})
+		time.AfterFunc(time.Second, catchUp)
+		if got := firstText(must(waiting.Recv())(t)); got != "2" {
+			t.Errorf("got %s events, want 2", got)
+		}
+	})
+}
+
+func TestQueryOfACorruptPageIsForwarded(t *testing.T) {
+	runGrowing(t, func(t *testing.T, c *growingCluster) {
+		second := c.join(c.Add("n2"))
+		second.finishBuild()
+		c.Settle()
+		second.paused.Store(true)
+		synctest.Wait() // until nothing writes to the files
+		database := must(filepath.Glob(filepath.Join(second.node.Config.Data, "views", "*.db")))(t)[0]
+		for _, path := range []string{database, database + "-wal"} {
+			content := must(os.ReadFile(path))(t)
+			check(t, os.WriteFile(path, bytes.ReplaceAll(content, []byte("Emma"), []byte("Emmy")), 0o600))
+		}
+		second.as("", "").want("Emma", titleOfLoan)
+		second.finishBuild()
+		second.as("", "").want("Emma", titleOfLoan)
+		if got := c.first.received.Load(); got != 1 {
+			t.Errorf("%d queries were forwarded, want 1", got)
+		}
 	})
 }

@@ -164,8 +164,8 @@ func TestFreshnessOfDefinitions(t *testing.T) {
 				m.wantOutcome(&gestav1.QueryRequest{Sql: sumOfView}, fmt.Sprint(factor, " []"), fmt.Sprint(factor-1, " [outdated_definition]"))
 			}
 			for _, m := range members {
-				m.node.Await("the new table serves", func() bool {
-					return m.outcomes(&gestav1.QueryRequest{Sql: sumOfView})() == fmt.Sprint(factor, " []")
+				m.node.Await("the new table serves", func() bool { // a stale query is not forwarded
+					return m.outcomes(&gestav1.QueryRequest{Sql: sumOfView, Stale: true})() == fmt.Sprint(factor, " []")
 				})
 			}
 		}
