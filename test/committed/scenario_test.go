@@ -107,7 +107,8 @@ func TestPipelines(t *testing.T) {
 		{"value rules", valueRules, "both", ""},
 		{"paths", paths, "both", ""},
 		{"binary keys", binaryKeys, "postgres", ""},
-		{"migration", migration, "postgres", ""},
+		{"migration", migrating(1, withOccasionalWrites), "postgres", ""},
+		{"migration with a comparison", migrating(1, withLaggingCapture), "mysql", ""},
 	}
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
@@ -174,12 +175,16 @@ type scenario struct {
 
 var scenarios atomic.Int32
 
-// begin creates the database, and a type and a database document that both have the ID @.
-func (s *scenario) begin(t *testing.T) {
+func (s *scenario) createDatabase(t *testing.T) {
 	s.t, s.name = t, fmt.Sprintf("s%03d", scenarios.Add(1))
 	_, err := s.admin.Exec("create database " + s.name)
 	must(t, err)
 	s.db = s.open(t, s.name)
+}
+
+// begin creates the database, and a type and a database document that both have the ID @.
+func (s *scenario) begin(t *testing.T) {
+	s.createDatabase(t)
 	s.post("type/@", "[type]\nname = 'Items'")
 	s.post("database/@", "[database]\ntype = 'sql'\n[sql]\n"+s.connection())
 }

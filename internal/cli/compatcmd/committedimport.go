@@ -23,7 +23,7 @@ type ImportCommittedCmd struct {
 	Types          string   `name:"types" placeholder:"DIR" help:"Directory with the original document of each version of each type, as ID.VERSION.toml or ID.VERSION.json."`
 	WithoutSchemas bool     `name:"without-schemas" help:"Import the type versions that have no file without validation and migrations."`
 	Finish         bool     `name:"finish" help:"Confirm that Committed's writers are stopped: verify the copy, remove the webhooks and copy the other documents."`
-	Abort          bool     `name:"abort" help:"Only remove the temporary webhooks from Committed, and the local copy of its log."`
+	Abort          bool     `name:"abort" help:"Only remove the temporary webhooks from Committed, the local copy of its log, and the replication slots of an unfinished import."`
 	Exclude        []string `name:"exclude" placeholder:"KIND/ID|INDEX" sep:"none" help:"Document or commit to omit, such as syncable/audit or 1742. Repeatable."`
 	Listen         string   `name:"listen" placeholder:"HOST:PORT" help:"Address at which to receive the webhooks (default: a free loopback port)."`
 	WebhookURL     string   `name:"webhook-url" placeholder:"URL" help:"URL at which Committed's nodes reach that address (default: http://HOST:PORT)."`
@@ -35,7 +35,7 @@ type ImportCommittedCmd struct {
 
 // Help returns the detailed help for gesta import-committed.
 func (ImportCommittedCmd) Help() string {
-	return `Copies the types and the retained proposals through a temporary webhook for each type, while Committed stays in use. Then stop
+	return `Copies the types and the retained log through a temporary webhook for each type, while Committed stays in use. Then stop
 its writers and add --finish. To resume an interrupted import, run the command again. COMMITTED_API_TOKEN is sent to both servers.
 See docs/migration/committed.md.
 

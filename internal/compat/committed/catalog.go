@@ -33,6 +33,10 @@ type version struct {
 	// Inherited is the offset of the last entity that the type had before the ingestable wrote to it.
 	Columns   map[string][]string `json:"columns,omitempty"`
 	Inherited map[string]uint64   `json:"inherited,omitempty"`
+	// Imported is like Inherited for an ingestable that has continued Committed's capture, and so had no first snapshot.
+	Imported map[string]uint64 `json:"imported,omitempty"`
+	// OwnSlot is set if the source names its slot and publications itself, because Committed was using the document's.
+	OwnSlot bool `json:"own_slot,omitempty"`
 	// ExactFormat lists the types that an ingestable captures with resource.CommittedRows.ExactFormat.
 	ExactFormat []string `json:"exact_format,omitempty"`
 	// Converts is set for a SQL syncable that applies Committed's rules for values. It is not set if an older release
@@ -77,8 +81,9 @@ func (e entry) with(v *version) entry {
 
 // catalog holds all documents as of a position in the log. It is immutable.
 type catalog struct {
-	at      position.Position
-	entries map[string]entry // by key
+	at        position.Position
+	entries   map[string]entry    // by key
+	handovers map[string]handover // by the ID of the ingestable
 }
 
 // get returns the entry of an ID, whether or not its document exists.
@@ -109,6 +114,8 @@ func (s *session) loadCatalog(ctx context.Context) (*catalog, error) {
 		if next.entries == nil {
 			next.entries = map[string]entry{}
 			maps.Copy(next.entries, cached.entries)
+			next.handovers = map[string]handover{}
+			maps.Copy(next.handovers, cached.handovers)
 		}
 		next.at, invalid = at, next.apply(e)
 		return invalid == nil
@@ -128,6 +135,11 @@ func (s *session) loadCatalog(ctx context.Context) (*catalog, error) {
 // apply adds an event to a catalog that is being built.
 func (c *catalog) apply(recorded *eventwire.Recorded) error {
 	kind, id, _ := strings.Cut(recorded.Key, "/")
+	if kind == handoverKind {
+		h, err := parseHandover(id, recorded)
+		c.handovers[id] = h
+		return err
+	}
 	if !slices.Contains(document.Kinds, document.Kind(kind)) {
 		return nil
 	}
@@ -164,9 +176,6 @@ func (s *session) store(ctx context.Context, e entry, v *version) error {
 		change.Type = typePosted
 		change.Data, _ = json.Marshal(v) // cannot fail for strings and numbers
 	}
-	expect := event.Expect{Kind: event.Exact, Revision: e.revision}
-	if e.revision == 0 {
-		expect.Kind = event.None
-	}
+	expect := expectRevision(e.revision)
 	return s.append(ctx, event.AppendSpec{Topic: documentsTopic, Key: e.key(), Expect: expect, Events: []event.Event{change}})
 }

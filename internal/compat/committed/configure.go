@@ -79,13 +79,7 @@ func (s *session) replace(ctx context.Context, c *catalog, e entry, v *version) 
 	if v.Number, err = nextNumber(e, v.Document); err != nil {
 		return nil, err
 	}
-	if err := checkReferences(c, v.Document, s.Env); err != nil {
-		return nil, err
-	}
-	if err := checkChange(c, e, v.Document, s.Env); err != nil {
-		return nil, err
-	}
-	if err := s.prepare(ctx, c, e, v); err != nil {
+	if err := s.validate(ctx, c, e, v); err != nil {
 		return nil, err
 	}
 	if err := s.claimName(ctx, e); err != nil {
@@ -101,6 +95,17 @@ func (s *session) replace(ctx context.Context, c *catalog, e entry, v *version) 
 	return notes, nil
 }
 
+// validate checks a new version against the other documents, and prepares it.
+func (s *session) validate(ctx context.Context, c *catalog, e entry, v *version) error {
+	if err := checkReferences(c, v.Document, s.Env); err != nil {
+		return err
+	}
+	if err := checkChange(c, e, v.Document, s.Env); err != nil {
+		return err
+	}
+	return s.prepare(ctx, c, e, v)
+}
+
 // prepare runs the checks that need more than the documents, and adds to v what it records of the present state.
 func (s *session) prepare(ctx context.Context, c *catalog, e entry, v *version) (err error) {
 	switch {
@@ -109,6 +114,11 @@ func (s *session) prepare(ctx context.Context, c *catalog, e entry, v *version) 
 			err = s.checkType(ctx, e, v)
 		}
 	case v.Ingestable != nil:
+		if e.exists() {
+			v.Imported, v.OwnSlot = e.current().Imported, e.current().OwnSlot
+		} else if c.handovers[e.id].isFinishing() {
+			return errs.New(errs.Conflict, "an import is handing over this ingestable; finish it, or exclude the ingestable")
+		}
 		if v.Columns, err = s.listColumns(ctx, v.Ingestable); err == nil {
 			v.Inherited, err = s.findInherited(ctx, e, v.Ingestable)
 		}

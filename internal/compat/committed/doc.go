@@ -19,4 +19,17 @@
 // leader therefore reconciles them periodically, and skips those that a request in progress may have changed.
 //
 // The same topic holds the mode's other state as records: acknowledgments, migration errors, and the roles of members.
+//
+// # Handovers
+//
+// A handover continues an ingestable of a Committed server without a snapshot. Start reading at handover.go.
+//
+//  1. While Committed runs, a source starts at the end of the database's log, with staging topics, and is paused.
+//  2. The importer copies Committed's log, which by then should extend beyond that position.
+//  3. The leader stages the changes since the position, and copies those that were not imported; see package overlap.
+//     If some may be missing in between, it stages a snapshot instead, and writes how that differs from the types.
+//  4. The source gets the types' topics and is resumed, the document is stored, and the staging topics are deleted.
+//
+// The phase is stored with the documents. Each copied commit records its progress, and all other steps are idempotent,
+// so the next leader continues after a crash.
 package committed

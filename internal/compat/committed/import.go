@@ -41,6 +41,8 @@ type ImportedEntity struct {
 	// Captured is set if an ingestable wrote the entity, and Reconciled for a deletion that a snapshot implied.
 	Captured   bool `json:"captured,omitempty"`
 	Reconciled bool `json:"reconciled,omitempty"`
+	// Base64Key is set if Key has bytea parts in hex.
+	Base64Key *string `json:"base64Key,omitempty"`
 }
 
 // ImportedCommit is a commit of Committed's log.
@@ -68,6 +70,8 @@ type ImportBatch struct {
 	// After is the progress that precedes the commits.
 	After   ImportProgress   `json:"after"`
 	Commits []ImportedCommit `json:"commits"`
+	// WithCaptured is set if the import includes all captured changes. Release 0.5 omitted most of them.
+	WithCaptured bool `json:"withCaptured,omitempty"`
 }
 
 // ImportStatus is the response of GET /v1/import.
@@ -75,24 +79,29 @@ type ImportStatus struct {
 	ImportProgress
 	// Obstacle explains why the server accepts no more commits. It is empty if it does.
 	Obstacle string `json:"obstacle,omitempty"`
+	// WithCaptured is the value that the next batch must have to continue the stored commits. It is set if there are none.
+	WithCaptured bool `json:"withCaptured,omitempty"`
+	// Handovers holds the handovers by the IDs of their ingestables.
+	Handovers map[string]HandoverStatus `json:"handovers,omitempty"`
 }
 
 // importRecord is the data of an event in importStream.
 type importRecord struct {
 	ImportProgress
 	// Size is the number of entities that follow the record in its commit.
-	Size uint64 `json:"size"`
+	Size         uint64 `json:"size"`
+	WithCaptured bool   `json:"withCaptured,omitempty"`
 }
 
 // importProgress returns the progress, and the position after the last imported entity.
-func (r *request) importProgress() (ImportProgress, position.Position, error) {
+func (r *request) importProgress() (importRecord, position.Position, error) {
 	var record importRecord
 	last, end, err := r.lastEvent(r.ctx, readAfter(importTopic, position.Position{}))
 	if err == nil && last.Offset > 0 {
 		err = json.Unmarshal(last.Data, &record)
 	}
 	end.Offset += record.Size
-	return record.ImportProgress, end, err
+	return record, end, err
 }
 
 func getImportStatus(r *request) (any, error) {
@@ -118,7 +127,16 @@ func (r *request) importStatus(c *catalog) (status ImportStatus, err error) {
 			status.Obstacle = fmt.Sprintf("it has the %s %.80s", users[0].kind, users[0].id)
 		}
 	}
-	status.ImportProgress, _, err = r.importProgress()
+	status.Handovers = map[string]HandoverStatus{}
+	for id, h := range c.handovers {
+		status.Handovers[id] = h.HandoverStatus
+		if h.isFinishing() {
+			status.Obstacle = fmt.Sprintf("it is taking over the ingestable %.80s", id)
+		}
+	}
+	record, _, err := r.importProgress()
+	status.ImportProgress = record.ImportProgress
+	status.WithCaptured = record.WithCaptured || record.Commits == 0
 	return status, err
 }
 
@@ -152,7 +170,8 @@ func importCommits(r *request) (any, error) {
 	defer span.Close(r.ctx)
 	for _, commit := range pending {
 		progress = progress.With(commit)
-		err := span.write(r.ctx, func() error { return r.importCommit(c, commit, progress) })
+		record := importRecord{progress, uint64(len(commit.Entities)), batch.WithCaptured}
+		err := span.write(r.ctx, func() error { return r.importCommit(c, commit, record) })
 		if isConcurrentChange(err) {
 			return nil, errs.New(errs.Busy, "an earlier request is still importing; retry")
 		}
@@ -165,12 +184,9 @@ func importCommits(r *request) (any, error) {
 	return progress, nil
 }
 
-func (r *request) importCommit(c *catalog, commit ImportedCommit, after ImportProgress) error {
-	record, _ := json.Marshal(importRecord{after, uint64(len(commit.Entities))}) // cannot fail for strings and numbers
-	expect := event.Expect{Kind: event.Exact, Revision: after.Commits - 1}
-	if after.Commits == 1 {
-		expect.Kind = event.None
-	}
+func (r *request) importCommit(c *catalog, commit ImportedCommit, after importRecord) error {
+	record, _ := json.Marshal(after) // cannot fail for strings and numbers
+	expect := expectRevision(after.Commits - 1)
 	p := newProposal(event.AppendSpec{
 		Topic: importTopic, Key: importStream, Expect: expect, Events: []event.Event{{Type: typeImported, Data: record}},
 	})
@@ -187,6 +203,10 @@ func (r *request) importCommit(c *catalog, commit ImportedCommit, after ImportPr
 			}
 			metadata[resource.MetadataEntityKey] = e.Key
 			metadata[resource.MetadataGeneration] = "1"
+		}
+		if e.Base64Key != nil {
+			metadata[resource.MetadataEntityKey] = *e.Base64Key
+			metadata[resource.MetadataHexKey] = e.Key
 		}
 		if e.Reconciled {
 			metadata[resource.MetadataReconciled] = "true"
@@ -225,7 +245,7 @@ func importIngestable(r *request) (any, error) {
 	if err == nil {
 		err = v.parse(document.KindIngestable)
 	}
-	if err == nil && v.Ingestable.Dialect == document.Postgres && !c.get(document.KindIngestable, r.id()).exists() {
+	if err == nil && !c.get(document.KindIngestable, r.id()).exists() {
 		err = r.checkSlotDropped(v.Ingestable)
 	}
 	if err != nil {
@@ -235,6 +255,9 @@ func importIngestable(r *request) (any, error) {
 }
 
 func (r *request) checkSlotDropped(in *document.Ingestable) error {
+	if in.Dialect != document.Postgres {
+		return nil
+	}
 	conn, err := r.connect(r.ctx, &in.Database, in.Connection.Field)
 	if err != nil {
 		return err

@@ -363,6 +363,44 @@ paths:
       responses:
         "200": {description: The new progress}
         default: {$ref: "#/components/responses/Error"}
+  /v1/import/handover/{id}:
+    post:
+      tags: [import]
+      summary: Fix the position from which an ingestable will capture
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object}
+            example: {mimeType: text/toml, data: "[ingestable]", after: 8}
+      responses:
+        "200": {description: "The handover's `phase`. `GET /v1/import` reports later phases under `handovers`."}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      tags: [import]
+      summary: Cancel a handover and drop its replication slot
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      responses:
+        "200": {description: "The handover's `phase`. `GET /v1/import` reports later phases under `handovers`."}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/import/handover/{id}/finish:
+    post:
+      tags: [import]
+      summary: Create an ingestable that continues after the imported changes
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object}
+            example: {mimeType: text/toml, data: "[ingestable]", streaming: true, caughtUp: true}
+      responses:
+        "200": {description: "The handover's `phase`. `GET /v1/import` reports later phases under `handovers`."}
+        default: {$ref: "#/components/responses/Error"}
   /v1/import/ingestable/{id}:
     post:
       tags: [import]

@@ -87,16 +87,22 @@ func (p *proposal) add(i int, entity proposedEntity, of entry, number int, metad
 			return err
 		}
 	}
-	stream := [2]string{entity.TypeID, entity.Key}
+	at := p.addEvent(entity.TypeID, entity.Key, e)
+	p.members[at] = append(p.members[at], i)
+	return nil
+}
+
+// addEvent adds an event to a stream of a type, and returns the stream's index.
+func (p *proposal) addEvent(typeID, key string, e event.Event) int {
+	stream := [2]string{typeID, key}
 	at, known := p.indexes[stream]
 	if !known {
 		at = len(p.streams)
 		p.indexes[stream] = at
-		p.streams = append(p.streams, event.AppendSpec{Topic: nameOf(entity.TypeID), Key: entity.Key})
+		p.streams = append(p.streams, event.AppendSpec{Topic: nameOf(typeID), Key: key})
 	}
 	p.streams[at].Events = append(p.streams[at].Events, e)
-	p.members[at] = append(p.members[at], i)
-	return nil
+	return at
 }
 
 func (p *proposal) write(r *request) error {

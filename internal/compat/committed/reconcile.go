@@ -73,6 +73,11 @@ func (s *session) reconcile(ctx context.Context, settled time.Time) error {
 			delete(unclaimed, key)
 		}
 	}
+	for id, h := range c.handovers {
+		if h.isOpen() {
+			delete(unclaimed, [2]string{resource.KindSource, nameOf(id)})
+		}
+	}
 	for _, r := range unclaimed {
 		deletable := r.GetKind() == resource.KindSource || r.GetKind() == resource.KindSubscription
 		if deletable && r.GetActor() == actor && !r.GetTime().AsTime().After(settled) {

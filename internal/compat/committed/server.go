@@ -134,7 +134,7 @@ func (s *Server) Open(g *gateway.Gateway) {
 		close(s.started)
 		tasks := []func(context.Context){s.runReconciler, s.publishAPIURL, s.warnOfUnlistedColumns}
 		if !s.Settings.SafeMode {
-			tasks = append(tasks, s.runScrubber, s.runSweeper)
+			tasks = append(tasks, s.runScrubber, s.runSweeper, s.runHandovers)
 		}
 		for _, run := range tasks {
 			s.tasks.Go(func() { run(s.ctx) })

@@ -93,8 +93,8 @@ func (s *session) append(ctx context.Context, streams ...event.AppendSpec) error
 // scan calls visit for the events of a read until it returns false. at is the position after the event.
 // A topic that does not exist has no events.
 func (s *session) scan(ctx context.Context, spec event.ReadSpec, visit func(e *eventwire.Recorded, at position.Position) bool) error {
-	for b, err := range logscan.Batches(ctx, s.gateway.ReadAs(s.caller, 0), spec) {
-		if errs.CodeOf(err) == errs.NotFound {
+	for b, err := range logscan.Batches(ctx, s.gateway.ReadAs(s.caller, spec.Shard), spec) {
+		if errs.CodeOf(err) == errs.NotFound && spec.Scope != event.ScopeAll {
 			return nil
 		}
 		if err != nil {

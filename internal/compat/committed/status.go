@@ -54,21 +54,26 @@ func (s *session) ingestableStatus(ctx context.Context, id string) (*ingestableS
 	if err != nil {
 		return nil, err
 	}
-	list, err := gestav1.NewSourcesClient(s.admin).ListSources(ctx, &gestav1.ListSourcesRequest{Name: nameOf(id)})
+	source, err := s.sourceStatus(ctx, id)
 	if err != nil {
 		return nil, err
-	}
-	var source *gestav1.SourceStatus
-	if len(list.GetSources()) > 0 {
-		source = list.GetSources()[0]
 	}
 	status := ingestableStatusOf(e.current().Ingestable, source)
 	if s.runsNoWorkers(ctx) || s.Settings.SafeMode && source.GetPhase() == "" {
 		status.WorkerState, status.Message = workerParked, safeModeMessage
 	}
-	sweeps, err := s.pendingSweeps(ctx, e.current())
+	sweeps, err := s.pendingSweeps(ctx, e.current().Inherited)
 	status.CaughtUp = status.CaughtUp && len(sweeps) == 0
 	return status, err
+}
+
+// sourceStatus returns the status of an ingestable's source, or nil.
+func (s *session) sourceStatus(ctx context.Context, id string) (*gestav1.SourceStatus, error) {
+	list, err := s.sources().ListSources(ctx, &gestav1.ListSourcesRequest{Name: nameOf(id)})
+	if len(list.GetSources()) == 0 {
+		return nil, err
+	}
+	return list.GetSources()[0], nil
 }
 
 const safeModeMessage = "COMMITTED_SAFE_MODE is set"
@@ -98,13 +103,17 @@ func ingestableStatusOf(in *document.Ingestable, source *gestav1.SourceStatus) *
 	for _, topic := range in.Topics {
 		for _, table := range topic.Rows.Tables {
 			unfinished := slices.ContainsFunc(source.GetTables(), func(t *gestav1.TableSnapshot) bool {
-				return isUnfinished(t) && strings.HasSuffix(strings.ToLower("."+t.GetTable()), strings.ToLower("."+table))
+				return isUnfinished(t) && isSnapshotOf(t, table)
 			})
 			status.SnapshotProgress = append(status.SnapshotProgress, tableProgress{table, topic.Rows.Topic, status.Phase != phasePending && !unfinished})
 		}
 	}
 	status.CaughtUp = status.WorkerState == workerRunning && status.Phase == phaseStreaming && status.Lag == 0
 	return status
+}
+
+func isSnapshotOf(t *gestav1.TableSnapshot, table string) bool {
+	return strings.HasSuffix(strings.ToLower("."+t.GetTable()), strings.ToLower("."+table))
 }
 
 func isUnfinished(t *gestav1.TableSnapshot) bool { return t.GetState() != "done" }

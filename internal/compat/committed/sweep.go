@@ -61,10 +61,10 @@ func (s *session) findInherited(ctx context.Context, e entry, in *document.Inges
 	return inherited, nil
 }
 
-// pendingSweeps returns the entries of an ingestable's Inherited that have not been swept.
-func (s *session) pendingSweeps(ctx context.Context, v *version) (map[string]uint64, error) {
+// pendingSweeps returns the entries of an ingestable's Inherited or Imported that have not been swept.
+func (s *session) pendingSweeps(ctx context.Context, all map[string]uint64) (map[string]uint64, error) {
 	pending := map[string]uint64{}
-	for typeID, last := range v.Inherited {
+	for typeID, last := range all {
 		done, err := sweeps(typeID).load(ctx, s)
 		if err != nil {
 			return nil, err
@@ -101,7 +101,12 @@ func (s *session) sweep(ctx context.Context) error {
 }
 
 func (s *session) sweepIngestable(ctx context.Context, e entry) error {
-	pending, err := s.pendingSweeps(ctx, e.current())
+	due, err := s.rereadImports(ctx, e)
+	if err != nil {
+		return err
+	}
+	maps.Copy(due, e.current().Inherited)
+	pending, err := s.pendingSweeps(ctx, due)
 	if err != nil || len(pending) == 0 {
 		return err
 	}
@@ -122,6 +127,35 @@ func (s *session) sweepIngestable(ctx context.Context, e entry) error {
 	return nil
 }
 
+// rereadImports returns the entries of an ingestable's Imported whose tables have all had a snapshot.
+func (s *session) rereadImports(ctx context.Context, e entry) (map[string]uint64, error) {
+	reread, err := s.pendingSweeps(ctx, e.current().Imported)
+	if err != nil || len(reread) == 0 {
+		return reread, err
+	}
+	source, err := s.sourceStatus(ctx, e.id)
+	for _, topic := range e.current().Ingestable.Topics {
+		for _, table := range topic.Rows.Tables {
+			isDone := func(t *gestav1.TableSnapshot) bool { return isSnapshotOf(t, table) && !isUnfinished(t) }
+			if !slices.ContainsFunc(source.GetTables(), isDone) {
+				delete(reread, topic.Rows.Topic)
+			}
+		}
+	}
+	return reread, err
+}
+
+// reconciledDeletion returns the deletion of a captured entity that a snapshot did not find.
+func reconciledDeletion(e *eventwire.Recorded) event.Event {
+	metadata := map[string]string{resource.MetadataReconciled: "true"}
+	for _, name := range []string{resource.MetadataEntityKey, resource.MetadataHexKey, resource.MetadataGeneration} {
+		if value, set := e.Metadata[name]; set {
+			metadata[name] = value
+		}
+	}
+	return event.Event{Type: resource.TypeDelete, SchemaVersion: e.SchemaVersion, Metadata: metadata}
+}
+
 // sweepPart deletes the entities whose latest change is a captured upsert after from and up to the offset last. It
 // returns the position up to which it has done so, because it holds at most maxScrubKeys of them in memory.
 func (s *session) sweepPart(ctx context.Context, topic string, from position.Position, last uint64) (position.Position, error) {
@@ -131,15 +165,7 @@ func (s *session) sweepPart(ctx context.Context, topic string, from position.Pos
 		key := entityKey(e)
 		delete(stale, key)
 		if _, captured := e.Metadata[resource.MetadataEntityKey]; captured && e.Type == resource.TypeUpsert && e.Offset <= done.Offset {
-			metadata := map[string]string{resource.MetadataReconciled: "true"}
-			for _, name := range []string{resource.MetadataEntityKey, resource.MetadataHexKey, resource.MetadataGeneration} {
-				if value, set := e.Metadata[name]; set {
-					metadata[name] = value
-				}
-			}
-			stale[key] = event.AppendSpec{Topic: topic, Key: e.Key, Events: []event.Event{{
-				Type: resource.TypeDelete, SchemaVersion: e.SchemaVersion, Metadata: metadata,
-			}}}
+			stale[key] = event.AppendSpec{Topic: topic, Key: e.Key, Events: []event.Event{reconciledDeletion(e)}}
 			if len(stale) == maxScrubKeys {
 				done = at
 			}

@@ -26,7 +26,7 @@ func (s *session) translate(ctx context.Context, c *catalog, e entry) ([]*gestav
 	case d.Database != nil:
 		return nil, nil
 	case d.Type != nil:
-		return typeResources(e), nil
+		return typeResources(c, e), nil
 	case d.Ingestable != nil:
 		spec, err = s.source(ctx, c, e.current())
 	default:
@@ -51,9 +51,12 @@ func resourceFile(kind, id string, spec any) *gestav1.ResourceFile {
 func (v *version) enforcesJSONSchema() bool { return v.Type.Validate && !v.Type.Protobuf }
 
 // typeResources returns a type's topic, and its schema if any version has a JSON Schema to validate.
-func typeResources(e entry) []*gestav1.ResourceFile {
+func typeResources(c *catalog, e entry) []*gestav1.ResourceFile {
 	files := []*gestav1.ResourceFile{resourceFile(resource.KindTopic, e.id, resource.Topic{})}
 	spec := resource.EventSchema{Topic: nameOf(e.id), Type: resource.TypeUpsert, Mode: resource.Enforce, Versions: map[string]resource.SchemaVersion{}}
+	if c.receivesStaged(e.id) {
+		spec.Mode = resource.Observe
+	}
 	validates := false
 	for _, v := range e.versions {
 		text := "{}"
@@ -82,7 +85,10 @@ func (s *session) source(ctx context.Context, c *catalog, v *version) (*resource
 	if in.Dialect == document.MySQL {
 		spec.MySQL = &resource.MySQLSource{URL: url, Tables: tables}
 	} else {
-		spec.Postgres = &resource.PostgresSource{URL: url, Tables: tables, Slot: in.Slot, Publication: in.Publication, ManagePublication: true, OnGap: resource.OnGapResync}
+		spec.Postgres = &resource.PostgresSource{URL: url, Tables: tables, OnGap: resource.OnGapResync}
+		if !v.OwnSlot {
+			spec.Postgres.Slot, spec.Postgres.Publication, spec.Postgres.ManagePublication = in.Slot, in.Publication, true
+		}
 	}
 	return spec, err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -27,7 +28,7 @@ func (c config) parse() (*document.Document, error) {
 	return document.Parse(c.Kind, []byte(c.Data), strings.HasPrefix(c.MimeType, mimeJSON))
 }
 
-// catalog lists documents, ordered by kind and ID.
+// catalog lists documents in a stable order.
 type catalog []config
 
 func (c catalog) of(kind document.Kind) catalog {
@@ -42,13 +43,13 @@ func (c catalog) find(name string) (found config, exists bool) {
 	return config{}, false
 }
 
-// capturedTypes returns the IDs of the types that have an ingestable.
-func (c catalog) capturedTypes() map[string]bool {
-	types := map[string]bool{}
+// capturedTypes returns a new key converter for each type that has an ingestable, by ID.
+func (c catalog) capturedTypes() map[string]*keyConverter {
+	types := map[string]*keyConverter{}
 	for _, in := range c.of(document.KindIngestable) {
 		d, _ := in.parse() // checked by readCatalog
 		for _, t := range d.Ingestable.Topics {
-			types[t.Rows.Topic] = true
+			types[t.Rows.Topic] = &keyConverter{d.Ingestable.Dialect, t.Rows, map[int]bool{}}
 		}
 	}
 	return types
@@ -89,13 +90,21 @@ func (s Server) post(ctx context.Context, path string, c config) (warnings []str
 	return result.Warnings, err
 }
 
-// readCatalog returns the documents to copy.
+// readCatalog returns the documents to copy. They include the ingestables that were deleted for their handover.
 func (m *migration) readCatalog(ctx context.Context) (catalog, error) {
 	all, err := m.From.list(ctx, document.Kinds...)
 	if errs.CodeOf(err) == errs.NotFound {
 		return nil, withRemedy(err, "--from must be the URL of Committed 0.7 or later")
 	} else if err != nil {
 		return nil, err
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.state.Captures)) {
+		c := m.state.Captures[id]
+		_, exists := all.find(c.Document.String())
+		c.Deleted = !exists
+		if c.Deleted {
+			all = append(all, c.Document)
+		}
 	}
 	for _, name := range m.ExcludedDocuments {
 		if _, exists := all.find(name); !exists {

@@ -12,4 +12,8 @@
 //     their start, and continues only if it computes the same values.
 //   - The verification is recorded, with the documents, before the webhooks are removed. The remaining steps are
 //     idempotent, and those after the removal do not need Committed.
+//
+// Captured changes are copied too. Before the last of them are read, Gesta fixes a position in each database, from which
+// it later continues; package committed describes that handover. Release 0.5 omitted captured changes and took a new
+// snapshot instead. The checksum depends on that rule, so Gesta stores it with the commits, and an import keeps it.
 package importer

@@ -145,7 +145,7 @@ func (f *fake) postSyncable(q *http.Request, id string) any {
 	_, _ = text.ReadFrom(q.Body) // an incomplete document is invalid
 	c := config{Kind: document.KindSyncable, ID: id, MimeType: q.Header.Get("Content-Type"), Data: text.String()}
 	d, err := c.parse()
-	if err != nil || d.Webhook.AlwaysCurrent {
+	if err != nil || d.Webhook.AlwaysCurrent || !bytes.Contains(text.Bytes(), []byte("checkpointEvery")) {
 		return nil
 	}
 	if f.syncables[id] == nil {

@@ -67,16 +67,28 @@ func (m *migration) inWorkDir(run func() error) error {
 	return run()
 }
 
-// Abort removes the temporary webhooks from Committed, and their spools. It does not change Gesta.
+// Abort removes the temporary webhooks from Committed, and their spools. In Gesta, it only cancels the handovers,
+// whose replication slots would retain WAL.
 func Abort(ctx context.Context, o Options) error {
 	m := &migration{Options: o}
-	return m.inWorkDir(func() error { return m.removeUnused(ctx) })
+	return m.inWorkDir(func() error { return cmp.Or(m.removeUnused(ctx), m.abortHandovers(ctx)) })
+}
+
+func (m *migration) abortHandovers(ctx context.Context) error {
+	if m.loadState() != nil || len(m.state.Captures) == 0 { // an unreadable state must not prevent an abort
+		return nil
+	}
+	m.To.URL = cmp.Or(m.To.URL, m.state.To)
+	if err := m.To.cancelHandovers(ctx, nil); err != nil {
+		return withRemedy(err, "start Gesta so that it can drop its replication slots, or drop them yourself")
+	}
+	return nil
 }
 
 // Run starts or continues a migration. After an error, only the report's stage is valid unless that is StageVerified
 // or later.
 func Run(ctx context.Context, o Options) (Report, error) {
-	m := &migration{Options: o, spools: map[string]*spool{}}
+	m := &migration{Options: o, spools: map[string]*spool{}, receiver: &receiver{}}
 	err := m.inWorkDir(func() error { return m.run(ctx) })
 	return m.state.Report, err
 }
@@ -94,13 +106,18 @@ func (m *migration) run(ctx context.Context) error {
 		return errs.New(errs.Conflict, "%s does not have the commits that were verified; correct --to, "+
 			"or start again with another --work-dir", m.To.URL)
 	}
+	if report.Stage != StageCopying && target.Obstacle == "" {
+		if err := m.reopenIfCaptureEnded(ctx); err != nil {
+			return err
+		}
+	}
 	for report.Stage != StageComplete {
 		var next Stage
 		switch report.Stage {
 		case StageCopying:
 			next, err = StageVerified, m.copy(ctx, target)
 		case StageVerified:
-			next, err = StageDetached, m.removeUnused(ctx)
+			next, err = StageDetached, m.detach(ctx)
 		case StageDetached:
 			next, err = StageComplete, m.takeOver(ctx)
 		default:
@@ -126,6 +143,7 @@ func (m *migration) copy(ctx context.Context, target committed.ImportStatus) (er
 		return errs.New(errs.Conflict, "cannot import into %s, because %s; %s", m.To.URL, target.Obstacle, emptyTarget)
 	}
 	m.state.Report = Report{Stage: StageCopying, Types: []TypeReport{}}
+	m.state.WithCaptured = target.WithCaptured
 	c, err := m.readCatalog(ctx)
 	if err != nil {
 		return err
@@ -141,7 +159,7 @@ func (m *migration) copy(ctx context.Context, target committed.ImportStatus) (er
 	if err := m.openSpools(c.of(document.KindType)); err != nil {
 		return err
 	}
-	m.receiver = &receiver{spools: m.spools}
+	m.receiver.spools = m.spools
 	server := &http.Server{Handler: m.receiver, ReadTimeout: requestTimeout}
 	go func() { _ = server.Serve(m.Listener) }() // a failure stalls the webhooks, which is reported
 	defer func() {
@@ -154,8 +172,9 @@ func (m *migration) copy(ctx context.Context, target committed.ImportStatus) (er
 	if err := m.postWebhooks(ctx); err != nil {
 		return err
 	}
-	m.merger = newMerger(m.spools, c, m.ExcludedIndexes)
+	m.merger = newMerger(m.spools, c, m.ExcludedIndexes, target.WithCaptured)
 	m.loader = &loader{to: m.To, stored: target.ImportProgress}
+	m.loader.batch.WithCaptured = target.WithCaptured
 	err = m.copyLog(ctx, c)
 	if err == nil && m.Finish {
 		m.state.Catalog = c
@@ -190,14 +209,22 @@ func (m *migration) copyLog(ctx context.Context, c catalog) error {
 	return m.loader.verify(ctx)
 }
 
-// verifyStopped checks that Committed has delivered the copied proposals, and receives no further ones.
+// verifyStopped checks that Committed has delivered the copied commits, and receives no further proposals.
 func (m *migration) verifyStopped(ctx context.Context, c catalog) error {
 	last := m.merger.lastProposal
+	before, err := m.drainCaptures(ctx, c)
+	if err != nil {
+		return err
+	}
+	index := last
+	if m.state.WithCaptured {
+		index = m.merger.lastChange()
+	}
 	for _, syncable := range c {
 		if !syncable.skipsHistory() {
 			continue
 		}
-		status, err := m.await(ctx, syncable.ID, last, "repair it, or pass --exclude "+syncable.String())
+		status, err := m.await(ctx, m.From, syncable.ID, index, "repair it, or pass --exclude "+syncable.String())
 		if err != nil {
 			return err
 		}
@@ -210,14 +237,27 @@ func (m *migration) verifyStopped(ctx context.Context, c catalog) error {
 	if err := retry.Sleep(ctx, quietPeriod); err != nil {
 		return err
 	}
+	after, err := m.observeCaptures(ctx)
+	if err != nil {
+		return err
+	}
 	if err := m.copyLog(ctx, c); err != nil {
 		return err
 	}
+	err = m.verifyCaptures(index, before, after)
 	if m.merger.lastProposal != last {
 		return errs.New(errs.Conflict, "Committed is still receiving proposals, most recently at index %d; stop its writers",
 			m.merger.lastProposal)
 	}
-	return nil
+	return err
+}
+
+// detach removes the webhooks. It keeps the spools as long as reopenIfCaptureEnded may need them.
+func (m *migration) detach(ctx context.Context) error {
+	if m.mayCaptureMore() {
+		return m.removeWebhooks(ctx)
+	}
+	return m.removeUnused(ctx)
 }
 
 // takeOver starts the ingestables and syncables in Gesta. As long as Committed captures changes, both would write them
@@ -227,8 +267,13 @@ func (m *migration) takeOver(ctx context.Context) error {
 		return err
 	}
 	if ingestables := m.state.Catalog.of(document.KindIngestable); len(ingestables) > 0 && m.isCommittedRunning(ctx) {
-		return errs.New(errs.Conflict, "the copy is verified, but Committed still runs its ingestables; %s",
-			stopInstructions(ingestables))
+		return errs.New(errs.Conflict, "the copy is verified, but Committed is still running; %s",
+			m.stopInstructions(ingestables))
+	}
+	if m.state.WithCaptured {
+		if err := m.handOver(ctx); err != nil {
+			return err
+		}
 	}
 	for _, kind := range []document.Kind{document.KindIngestable, document.KindSyncable} {
 		if err := m.copyDocuments(ctx, kind); err != nil {
@@ -245,8 +290,11 @@ func (m *migration) takeOver(ctx context.Context) error {
 				"and delete the ingestable so that it is posted again", w.ID, m.To.URL+pathOf(document.KindIngestable, w.ID))
 		}
 	}
-	m.state.Catalog = nil
-	return nil
+	if err := m.awaitTables(ctx); err != nil {
+		return err
+	}
+	m.state.Catalog, m.state.Captures = nil, nil
+	return m.removeUnusedSpools()
 }
 
 func (m *migration) isCommittedRunning(ctx context.Context) bool {

@@ -405,11 +405,11 @@ func TestCapturedEntities(t *testing.T) {
 		f.fake.Close()
 		f.fail(errs.Invalid, "SHOP")
 		f.ExcludedDocuments = []string{"ingestable/fees"}
-		if report := f.succeed(); report.Stage != StageComplete || report.Types[0].Omitted != 1 {
+		if report := f.succeed(); report.Stage != StageComplete || report.Types[0].Omitted != 0 {
 			t.Errorf("the report is %+v", report)
 		}
 		f.expect(slices.Collect(slices.Chunk([]change{
-			upsert("fee", "both", "1"), captured("delete", "fee", "both", 1),
+			{"upsert", "fee", "row", "null", 1, 1}, upsert("fee", "both", "1"), captured("delete", "fee", "both", 1),
 			captured("upsert", "note", "gone", 1), upsert("note", "proposed", "1"), captured("upsert", "note", "kept", 1),
 			captured("delete", "note", "gone", 1),
 		}, 1))...)

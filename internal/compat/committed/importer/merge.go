@@ -27,6 +27,8 @@ type typeLog struct {
 	proposed   map[string]bool
 	// generations holds the keys whose last copied change is a captured upsert.
 	generations map[string]uint64
+	keys        *keyConverter // nil unless an ingestable will continue the type
+	last        uint64        // the index of the last change that has been read
 	report      TypeReport
 }
 
@@ -38,14 +40,20 @@ type merger struct {
 	lastProposal uint64
 }
 
-func newMerger(spools map[string]*spool, c catalog, excluded []uint64) *merger {
-	m, recaptured := &merger{excluded: excluded}, c.capturedTypes()
+func newMerger(spools map[string]*spool, c catalog, excluded []uint64, withCaptured bool) *merger {
+	m, captured := &merger{excluded: excluded}, c.capturedTypes()
 	for _, s := range spools {
 		typ, _ := c.find("type/" + s.typeID)
-		m.logs = append(m.logs, &typeLog{
-			spool: s, recaptured: recaptured[s.typeID], proposed: map[string]bool{}, generations: map[string]uint64{},
+		l := &typeLog{
+			spool: s, proposed: map[string]bool{}, generations: map[string]uint64{},
 			report: TypeReport{ID: s.typeID, Versions: typ.Versions},
-		})
+		}
+		if withCaptured {
+			l.keys = captured[s.typeID]
+		} else {
+			l.recaptured = captured[s.typeID] != nil
+		}
+		m.logs = append(m.logs, l)
 	}
 	slices.SortFunc(m.logs, func(a, b *typeLog) int { return cmp.Compare(a.typeID, b.typeID) })
 	return m
@@ -81,6 +89,24 @@ func (m *merger) readTo(head uint64, visit func(committed.ImportedCommit) error)
 	}
 }
 
+// lastChange returns the index of the last change that has been read.
+func (m *merger) lastChange() (index uint64) {
+	for _, l := range m.logs {
+		index = max(index, l.last)
+	}
+	return index
+}
+
+// changedAfter returns those of some types of which a change after an index has been read.
+func (m *merger) changedAfter(index uint64, types []string) (changed []string) {
+	for _, l := range m.logs {
+		if l.last > index && slices.Contains(types, l.typeID) {
+			changed = append(changed, l.typeID)
+		}
+	}
+	return changed
+}
+
 // take adds a type's next record to a commit.
 func (m *merger) take(l *typeLog, commit *committed.ImportedCommit) error {
 	entities, err := decodeEntities(l.next.body, l.typeID)
@@ -95,7 +121,13 @@ func (m *merger) take(l *typeLog, commit *committed.ImportedCommit) error {
 			m.lastProposal = commit.Index
 		}
 		copies := l.translate(e)
-		if len(copies) > 0 && !utf8.Valid(e.Key) {
+		l.last = commit.Index
+		for i := range copies {
+			if l.keys != nil && copies[i].Captured {
+				l.keys.convert(&copies[i])
+			}
+		}
+		if len(copies) > 0 && !utf8.ValidString(copies[0].Key) {
 			return errs.New(errs.Invalid, "index %d has a key of type %.80s that is not UTF-8 text; "+
 				"pass --exclude %[1]d to omit that commit", commit.Index, l.typeID)
 		}

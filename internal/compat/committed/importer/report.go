@@ -31,6 +31,10 @@ func (r *Report) omit(format string, args ...any) {
 	r.NotCopied = append(r.NotCopied, fmt.Sprintf(format, args...))
 }
 
+func (r *Report) note(format string, args ...any) {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+}
+
 // describeCopy completes the report, and names what has not been copied.
 func (m *migration) describeCopy(versions []typeVersion) {
 	r := &m.state.Report
@@ -48,6 +52,8 @@ func (m *migration) describeCopy(versions []typeVersion) {
 		r.Types = append(r.Types, l.report)
 		if l.recaptured {
 			r.omit("the captured changes of type/%s (%d): its ingestable takes a new snapshot", l.typeID, l.report.Omitted)
+			r.note("type/%s: release 0.5 began this import, so projections receive the rows again in key order; "+
+				"to keep their history, import into an empty server of this release", l.typeID)
 		}
 	}
 	if len(m.loader.split) > 0 {
@@ -62,9 +68,12 @@ func (m *migration) describeCopy(versions []typeVersion) {
 }
 
 // stopInstructions describes what an operator must do before the ingestables can start in Gesta.
-func stopInstructions(ingestables catalog) string {
+func (m *migration) stopInstructions(ingestables catalog) string {
 	text := "stop Committed"
 	for _, c := range ingestables {
+		if known := m.state.Captures[c.ID]; known != nil && known.Deleted {
+			continue // Committed drops the slot of a deleted ingestable
+		}
 		if d, err := c.parse(); err == nil && d.Ingestable.Dialect == document.Postgres {
 			text += fmt.Sprintf(", then drop the replication slot %q of %s", d.Ingestable.Slot, c)
 		}

@@ -25,7 +25,7 @@ func FuzzSpool(f *testing.F) {
 			return
 		}
 		commits := 0
-		err = newMerger(map[string]*spool{"w": s}, nil, nil).readTo(8, func(committed.ImportedCommit) error {
+		err = newMerger(map[string]*spool{"w": s}, nil, nil, true).readTo(8, func(committed.ImportedCommit) error {
 			commits++
 			return nil
 		})

@@ -41,6 +41,11 @@ type state struct {
 	Webhooks map[string]webhook
 	// Catalog holds the documents from the verification until they are copied. They can contain credentials.
 	Catalog catalog
+	// WithCaptured is set unless the import follows the rule of release 0.5.
+	WithCaptured bool
+	// Captures holds the ingestables by ID until they are handed over, and To is the server that takes them over.
+	Captures map[string]*capture `json:",omitempty"`
+	To       string
 }
 
 type webhook struct {
@@ -51,7 +56,7 @@ type webhook struct {
 }
 
 func (m *migration) loadState() error {
-	m.state = state{Report: Report{Stage: StageCopying}, Webhooks: map[string]webhook{}}
+	m.state = state{Report: Report{Stage: StageCopying}, Webhooks: map[string]webhook{}, Captures: map[string]*capture{}}
 	path := filepath.Join(m.WorkDir, stateFile)
 	text, err := os.ReadFile(path)
 	if err == nil {

@@ -27,10 +27,13 @@ const (
 
 var webhookID = lazy.Regexp(`^` + webhookPrefix + `[a-z2-7]{20}$`)
 
+// webhookDocument thins the checkpoints, each of which is an entry in Committed's log. A spool ignores duplicates.
 const webhookDocument = `[syncable]
 name = %q
 type = "http"
 mode = "as-stored"
+checkpointEvery = 1000
+checkpointMaxAge = "5s"
 
 [http]
 topic = %q
@@ -104,6 +107,11 @@ func (m *migration) removeUnused(ctx context.Context) error {
 	if err := m.removeUnusedSpools(); err != nil {
 		return err
 	}
+	return m.removeWebhooks(ctx)
+}
+
+// removeWebhooks deletes the webhooks whose spools are not open.
+func (m *migration) removeWebhooks(ctx context.Context) error {
 	syncables, err := m.From.list(ctx, document.KindSyncable)
 	for _, c := range syncables {
 		if err == nil && c.isTemporary() && m.spools[c.ID] == nil {
@@ -113,8 +121,8 @@ func (m *migration) removeUnused(ctx context.Context) error {
 	return err
 }
 
-// catchUp returns the current head of Committed's log, once the spools have all commits up to it.
-func (m *migration) catchUp(ctx context.Context) (head uint64, err error) {
+// head returns the current head of Committed's log.
+func (m *migration) head(ctx context.Context) (head uint64, err error) {
 	for id := range m.spools {
 		status, err := m.From.status(ctx, id)
 		if err != nil {
@@ -122,9 +130,18 @@ func (m *migration) catchUp(ctx context.Context) (head uint64, err error) {
 		}
 		head = max(head, status.HeadIndex)
 	}
+	return head, nil
+}
+
+// catchUp returns the current head of Committed's log, once the spools have all commits up to it.
+func (m *migration) catchUp(ctx context.Context) (uint64, error) {
+	head, err := m.head(ctx)
+	if err != nil {
+		return 0, err
+	}
 	remedy := "make sure that every Committed node can reach " + m.WebhookURL + ", or set --listen and --webhook-url"
 	for id, s := range m.spools {
-		status, err := m.await(ctx, id, head, remedy)
+		status, err := m.await(ctx, m.From, id, head, remedy)
 		if err != nil {
 			return 0, err
 		}
@@ -138,11 +155,11 @@ func (m *migration) catchUp(ctx context.Context) (head uint64, err error) {
 }
 
 // await waits until a syncable has passed an index. It fails with the remedy if the syncable stalls.
-func (m *migration) await(ctx context.Context, id string, index uint64, remedy string) (syncableStatus, error) {
+func (m *migration) await(ctx context.Context, s Server, id string, index uint64, remedy string) (syncableStatus, error) {
 	backoff := retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
 	reached, since := uint64(0), time.Now()
 	for {
-		status, err := m.From.status(ctx, id)
+		status, err := s.status(ctx, id)
 		if failure := m.receiver.failure.Load(); failure != nil {
 			return status, *failure
 		}
@@ -152,8 +169,8 @@ func (m *migration) await(ctx context.Context, id string, index uint64, remedy s
 		case status.CheckpointIndex > reached:
 			reached, since = status.CheckpointIndex, time.Now()
 		case time.Since(since) > stallTimeout:
-			return status, errs.New(errs.Unavailable, "Committed's syncable %.80s has stalled at index %d of %d (%.500s); %s",
-				id, reached, index, cmp.Or(status.Message, "it reports no cause"), remedy)
+			return status, errs.New(errs.Unavailable, "syncable %.80s of %s has stalled at index %d of %d (%.500s); %s",
+				id, s.URL, reached, index, cmp.Or(status.Message, "it reports no cause"), remedy)
 		}
 		m.Progress("reading", m.receiver.requests.Load(), -1)
 		if err := backoff.Wait(ctx); err != nil {

@@ -1,0 +1,271 @@
+package importer
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/compat/committed"
+	"github.com/gesta-db/gesta/internal/compat/committed/document"
+)
+
+// catchUpTimeout is how long a run waits for Committed's ingestables to report no lag, which busy ones may never do.
+const catchUpTimeout = 5 * time.Second
+
+// capture is an ingestable whose handover has been requested.
+type capture struct {
+	Document config
+	committed.CaptureProgress
+	// Fixed is set once Gesta has a position in the database, and Deleted if Committed no longer has the ingestable.
+	Fixed, Deleted bool
+}
+
+func handoverPath(id string) string { return "/v1/import/handover/" + url.PathEscape(id) }
+
+func (s Server) postHandover(ctx context.Context, path string, c config, q committed.HandoverRequest) error {
+	q.MimeType, q.Data = c.MimeType, c.Data
+	body, _ := json.Marshal(q) // cannot fail for strings and numbers
+	return s.call(ctx, http.MethodPost, path, mimeJSON, body, nil)
+}
+
+// cancelHandovers releases what Gesta holds for the ingestables that a catalog lacks.
+func (s Server) cancelHandovers(ctx context.Context, keep catalog) error {
+	status, err := s.importStatus(ctx)
+	for id, h := range status.Handovers {
+		if _, kept := keep.find("ingestable/" + id); err == nil && !kept && h.Phase != committed.HandoverDone {
+			err = s.call(ctx, http.MethodDelete, handoverPath(id), "", nil, nil)
+		}
+	}
+	return err
+}
+
+// drainCaptures fixes the positions, gives Committed the time to pass them, and copies what it has captured meanwhile.
+func (m *migration) drainCaptures(ctx context.Context, c catalog) (map[string]committed.CaptureProgress, error) {
+	if !m.state.WithCaptured || len(c.of(document.KindIngestable)) == 0 {
+		return nil, nil
+	}
+	if err := m.fixPositions(ctx, c); err != nil {
+		return nil, err
+	}
+	progress, err := m.observeCaptures(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return progress, m.copyLog(ctx, c)
+}
+
+// fixPositions makes Gesta fix a position in each captured database.
+func (m *migration) fixPositions(ctx context.Context, c catalog) error {
+	m.state.To = m.To.URL
+	for _, in := range c.of(document.KindIngestable) {
+		if known := m.state.Captures[in.ID]; known != nil && known.Deleted {
+			continue
+		}
+		started := &capture{Document: in}
+		m.state.Captures[in.ID] = started
+		if err := m.saveState(); err != nil {
+			return err
+		}
+		head, err := m.head(ctx)
+		if err != nil {
+			return err
+		}
+		err = m.To.postHandover(ctx, handoverPath(in.ID), in, committed.HandoverRequest{After: head})
+		if errs.CodeOf(err) == errs.Invalid {
+			m.state.Report.note("%s: its tables will be compared with the imported rows, because Gesta cannot fix a "+
+				"position: %s", in, errs.As(err).Message)
+		} else if err != nil {
+			return err
+		}
+		started.Fixed = err == nil
+	}
+	return nil
+}
+
+// observeCaptures returns the progress of the ingestables that run in Committed and have a fixed position.
+func (m *migration) observeCaptures(ctx context.Context) (map[string]committed.CaptureProgress, error) {
+	all := map[string]committed.CaptureProgress{}
+	backoff := retry.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}
+	for deadline := time.Now().Add(catchUpTimeout); ; {
+		lagging := false
+		for id, c := range m.state.Captures {
+			if !c.Fixed || c.Deleted || all[id].CaughtUp {
+				continue
+			}
+			var status struct {
+				Phase    string
+				CaughtUp bool
+			}
+			if err := m.From.get(ctx, pathOf(document.KindIngestable, id)+"/status", &status); err != nil {
+				return nil, err
+			}
+			all[id] = committed.CaptureProgress{Streaming: status.Phase == "streaming", CaughtUp: status.CaughtUp}
+			lagging = lagging || !status.CaughtUp
+		}
+		if !lagging || time.Now().After(deadline) {
+			return all, nil
+		}
+		if err := backoff.Wait(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// verifyCaptures records the progress that the ingestables had before and after the quiet period, which began at an
+// index. It fails if Committed still delivers captured changes that Gesta would deliver again.
+func (m *migration) verifyCaptures(index uint64, before, after map[string]committed.CaptureProgress) (err error) {
+	for _, in := range m.state.Catalog.of(document.KindIngestable) {
+		c := m.state.Captures[in.ID]
+		if c == nil {
+			continue
+		}
+		busy := m.merger.changedAfter(index, in.types())
+		if !c.Deleted {
+			c.Streaming = after[in.ID].Streaming
+			c.CaughtUp = before[in.ID].CaughtUp && after[in.ID].CaughtUp && len(busy) == 0
+		}
+		readers := m.state.Catalog.appendersOf(busy)
+		if len(readers) == 0 {
+			continue
+		}
+		remedy := "stop the writers of its tables"
+		if c.Fixed {
+			remedy += ", or end its capture with DELETE " + m.From.URL + pathOf(in.Kind, in.ID)
+		}
+		err = errs.New(errs.Conflict, "Committed's %s is still capturing changes, which %s would receive twice; %s",
+			in, readers[0], remedy)
+	}
+	return err
+}
+
+// types returns the IDs of an ingestable's types.
+func (c config) types() (ids []string) {
+	d, _ := c.parse() // checked by readCatalog
+	for _, t := range d.Ingestable.Topics {
+		ids = append(ids, t.Rows.Topic)
+	}
+	return ids
+}
+
+// appendersOf returns the syncables of some types for which a repeated delivery would not be idempotent.
+func (c catalog) appendersOf(types []string) catalog {
+	return slices.DeleteFunc(c.of(document.KindSyncable), func(syncable config) bool {
+		d, _ := syncable.parse() // checked by readCatalog
+		return !syncable.skipsHistory() || !slices.Contains(types, d.Delivery().Topic)
+	})
+}
+
+// mayCaptureMore reports whether Committed still has an ingestable that Gesta is ready to continue.
+func (m *migration) mayCaptureMore() bool {
+	for _, c := range m.state.Captures {
+		if c.Fixed && !c.Deleted {
+			return true
+		}
+	}
+	return false
+}
+
+// reopenIfCaptureEnded returns to StageCopying if an operator has deleted one of Committed's ingestables since the
+// verification, so that its last changes are imported too.
+func (m *migration) reopenIfCaptureEnded(ctx context.Context) error {
+	if !m.mayCaptureMore() || !m.isCommittedRunning(ctx) {
+		return nil
+	}
+	running, err := m.From.list(ctx, document.KindIngestable)
+	if err != nil {
+		return err
+	}
+	for _, c := range m.state.Captures {
+		if _, runs := running.find(c.Document.String()); c.Fixed && !c.Deleted && !runs {
+			m.state.Report.Stage = StageCopying
+		}
+	}
+	return nil
+}
+
+// handOver makes Gesta continue Committed's ingestables.
+func (m *migration) handOver(ctx context.Context) error {
+	ingestables := slices.DeleteFunc(m.state.Catalog.of(document.KindIngestable), m.excludes)
+	if err := m.To.cancelHandovers(ctx, ingestables); err != nil {
+		return err
+	}
+	for _, in := range ingestables {
+		c := m.state.Captures[in.ID]
+		q := committed.HandoverRequest{CaptureProgress: c.CaptureProgress}
+		err := m.To.postHandover(ctx, handoverPath(in.ID)+"/finish", in, q)
+		if err == nil {
+			err = m.awaitHandover(ctx, c)
+		}
+		if errs.CodeOf(err) == errs.Invalid {
+			return withRemedy(err, "remove the cause, or pass --exclude %s", in)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *migration) awaitHandover(ctx context.Context, c *capture) error {
+	backoff := retry.Backoff{Min: 50 * time.Millisecond, Max: 500 * time.Millisecond}
+	for {
+		status, err := m.To.importStatus(ctx)
+		switch h, exists := status.Handovers[c.Document.ID]; {
+		case err != nil || !exists: // an operator has posted the ingestable instead
+			return err
+		case h.Failure != "":
+			return errs.New(errs.Conflict, "cannot continue %s: %s", c.Document, h.Failure)
+		case h.Phase == committed.HandoverDone:
+			m.describeHandover(c, h)
+			return nil
+		}
+		m.Progress("handing over", int64(status.Commits), -1)
+		if err := backoff.Wait(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func (m *migration) describeHandover(c *capture, h committed.HandoverStatus) {
+	r := &m.state.Report
+	switch {
+	case h.Compared != "":
+		r.omit("the order and the intermediate values of the changes that Committed's %s had not captured", c.Document)
+		r.note("%s: its tables were compared with the imported rows, because %s; differences written: %d",
+			c.Document, h.Compared, h.Changes)
+	case h.Ambiguous:
+		r.omit("possibly, repetitions of the last changes of %s, which are identical to imported ones", c.Document)
+	}
+	if h.Changes == 0 || c.Deleted {
+		return
+	}
+	for _, syncable := range m.state.Catalog.appendersOf(c.Document.types()) {
+		r.note("%s: captured tables have changed since the verification; if Committed was still running then, "+
+			"the syncable receives those changes twice", syncable)
+	}
+}
+
+// awaitTables waits until the tables that apply the imported commits again have their former rows.
+func (m *migration) awaitTables(ctx context.Context) error {
+	for _, c := range m.state.Catalog.of(document.KindSyncable) {
+		if c.skipsHistory() || m.excludes(c) {
+			continue
+		}
+		status, err := m.To.status(ctx, c.ID)
+		if err == nil {
+			status, err = m.await(ctx, m.To, c.ID, status.HeadIndex, "repair it, or pass --exclude "+c.String())
+		}
+		if err != nil {
+			return err
+		}
+		if status.DeadLetters > 0 {
+			m.state.Report.omit("the changes that the table of %s has rejected (%d): they are dead letters in Gesta",
+				c, status.DeadLetters)
+		}
+	}
+	return nil
+}
