@@ -26,7 +26,11 @@ func (t *Table) SourceTypes() (SourceTypes, bool) {
 	if t.layout == nil {
 		return SourceTypes{}, false
 	}
-	return SourceTypes{table: t, layout: t.t.newestLayout.Load()}, true
+	types := SourceTypes{table: t, layout: t.t.newestLayout.Load()}
+	if t.t.coverage != nil {
+		types.collations = t.t.coverage.Collations(t.Topic)
+	}
+	return types, true
 }
 
 // IsOutdated reports whether the view has since read another definition of its table.
