@@ -60,6 +60,7 @@ func TestSDKs(t *testing.T) {
 	})
 	t.Run("client scripts", func(t *testing.T) { forEach(t, sdks, playClientScripts) })
 	t.Run("rehearsal", func(t *testing.T) { forEach(t, sdks, testRehearsal) })
+	t.Run("captured columns", func(t *testing.T) { testCapturedColumns(t, sdks) })
 	t.Run("python protobuf", func(t *testing.T) {
 		for _, s := range sdks {
 			if s.name == "python" {

@@ -17,6 +17,12 @@ var testColumns = []TableColumn{
 	{Name: "u"}, {Name: "x", Indexed: true},
 }
 
+// The tables of FuzzRewrite also have these.
+var capturedColumns = []TableColumn{
+	{Name: "p", Type: Text, Captured: Captured{Type: fixedText}}, {Name: "s", Type: Text, Captured: Captured{Type: postgresText}},
+	{Name: "e", Type: Text, Captured: Captured{Type: postgresDate}}, {Name: "j", Type: JSON, Captured: Captured{Type: document}},
+}
+
 var testOptions = Options{
 	Table:      func(string) ([]TableColumn, error) { return testColumns, nil },
 	Parameters: []Type{Text, Timestamp, Decimal, Integer},
@@ -75,6 +81,8 @@ func FuzzRewrite(f *testing.F) {
 		"select case d when 1 then t else '' end between :a and :b, iif(b, d, u) || 'x', (select max(d, 1)) is not i from (v) j",
 		"select ? from v where x in (select key from w) or x is (select key from w where x < d + ?) and x in (?, 1)",
 		"select key = ? * 1.5, d <> key, key not in (?, d + 1, u), key in (select d from w), ? from v where key = (select -d)",
+		"select trim(upper(p)), nullif(t, e), j[1], ? between e and ? from v, json_each(j) where (p, e) in ((?, value), (s, t))",
+		"select a.p from v a left join w c on c.u = a.p and a.key = c.p full join (select ? e) using (e) group by 1 order by a.p",
 		"explain query plan select exists (select 1 where key in (u, 1, d)), cast(t as date) from main.v;",
 	} {
 		f.Add(sql)
@@ -85,7 +93,7 @@ func FuzzRewrite(f *testing.F) {
 		f.Fatal(err)
 	}
 	defer db.Close()
-	if err := db.Exec("create table v (key, d, t, i, b, u, x); create table w (key, d, t, i, b, u, x)"); err != nil {
+	if err := db.Exec("create table v (key, d, t, i, b, u, x, p, s, e, j); create table w as select * from v"); err != nil {
 		f.Fatal(err)
 	}
 	db.Authorize(func(a sqlite.Access) error {
@@ -94,8 +102,10 @@ func FuzzRewrite(f *testing.F) {
 		}
 		return nil
 	})
+	options := testOptions
+	options.Table = func(string) ([]TableColumn, error) { return slices.Concat(testColumns, capturedColumns), nil }
 	f.Fuzz(func(t *testing.T, sql string) {
-		result, err := Rewrite(sql, testOptions)
+		result, err := Rewrite(sql, options)
 		if err != nil || len(sql) > 500 { // the edit of a longer statement may exceed SQLite's depth
 			return
 		}

@@ -1,0 +1,252 @@
+//go:build unix
+
+package queries
+
+import (
+	"cmp"
+	"database/sql"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/client/sqldriver"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+const parcelTables = postgresUserTypes + `;
+create table parcels (id int primary key, mode char(6), name text, sent date, due date, scanned timestamp, size size,
+	email citext, tags text[], days date[], prefs jsonb, fee money, transit interval, hash bytea, opens time, weight real,
+	fragile bool, ref uuid);
+insert into parcels values
+	(1, 'air', 'air', '2026-01-10', '2026-03-11', '2026-01-10 09:00', 'large', 'Ann@x', '{a,b}', '{2026-01-10}',
+		'{"news": true, "plan": 5}', 1200.5, '1 day', 'hi', '09:30', 0.1, true, 'a0000000000000000000000000000001'),
+	(2, 'road', 'air ', '2026-01-11', 'infinity', '2026-01-11', 'small', 'bob@x', '{c}', '{}',
+		'{"news": false, "plan": 10}', -9, '24 hours', 'x', '10:00', 2, false, null),
+	(3, 'air', 'road', '2026-01-09', null, '2026-01-08', 'medium', null, '{}', '{}', '{}', 0, null, null, null, 1, false, null);
+create table modes (mode char(9) primary key, name text);
+insert into modes values ('air', 'Air'), ('sea', 'Sea');
+create table settings (id int primary key, key text, revision int, rowid int, valid_to date);
+insert into settings values (1, 'theme', 7, 8, '2026-01-01');
+create table rates (mode char(6), day date, ref uuid, hash bytea, price int, primary key (mode, day, ref, hash));
+insert into rates values ('air', '2026-01-10', 'a0000000000000000000000000000001', 'hi', 5)`
+
+var midnight = time.Date(2026, 1, 10, 0, 0, 0, 0, time.UTC)
+
+func TestCapturedColumns(t *testing.T) {
+	t.Parallel()
+	c := startCapture(t, "postgres")
+	c.exec(parcelTables)
+	notes := c.follow("parcels", "modes", "settings", "rates")
+	if n := strings.Count(strings.Join(notes, "\n"), "SQLite's dialect"); n != 1 {
+		t.Errorf("%d notes mention the dialect, want 1: %q", n, notes)
+	}
+	c.checkConditions()
+	c.checkAlternatives()
+	c.checkKeyIndexes()
+	c.checkDriver()
+
+	// A change of type that does not rebuild the view still reaches cached statements.
+	const byName = "select count(*) from modes where name = 'Air '"
+	c.want("0", byName)
+	c.exec("alter table modes alter name type bpchar; update modes set name = name")
+	testkit.Eventually(t, "the statement uses the new type", func() bool { return format(c.query(byName).Rows) == "1" })
+}
+
+// checkConditions runs conditions that must be right in the present, in the past and in the history table.
+func (c *capture) checkConditions() {
+	noon := midnight.Add(12 * time.Hour)
+	past := "pos:" + c.query("select 1 from parcels, modes").Position
+	for _, test := range []struct {
+		ours, theirs string
+		params       []any
+	}{
+		{"sent = ?", "id = 1", []any{midnight}},
+		{"sent >= ?", "id = 2", []any{noon}},
+		{"sent in (?, ?)", "id = 1", []any{midnight, noon.AddDate(0, 0, 1)}},
+		{"? between sent and due", "id = 1", []any{noon}},
+		{"due > ?", "id < 3", []any{noon}},
+		{"coalesce(due, ?1) = ?1", "id = 3", []any{noon}},
+		{"nullif(?, sent) is null", "id = 1", []any{midnight}},
+		{"sent in (select value from json_each(?))", "id = 1", []any{[]time.Time{midnight}}},
+		{"exists (select 1 from json_each(?) where value = sent)", "id = 1", []any{[]time.Time{midnight}}},
+		{"? in (select value from json_each(days))", "id = 1", []any{midnight}},
+		{"sent = datetime('2026-01-11', '-1 day')", "id = 1", nil},
+		{"mode in (select value from json_each(?))", "mode = 'air'", []any{[]string{"air", "sea"}}},
+		{"hash = ?", "id = 1", []any{[]byte("hi")}},
+		{ours: "sent between '2026-01-10' and '2026-01-10 23:59:59'"},
+		{ours: "scanned between sent and '2026-01-10 10:00'"},
+		{ours: "scanned < due"},
+		{ours: "scanned = sent"},
+		{ours: "mode = name"},
+		{ours: "cast(mode as text) = 'air'"},
+		{ours: "substr(mode, 1, 2) = 'ai'"},
+		{ours: "(mode, 1) in (select mode, 1 from modes)"},
+		{ours: "id in (select id from parcels full join modes using (mode) where mode = 'air')"},
+		{ours: "case when mode = 'air' then name end = 'air '"},
+
+		// The workarounds for release 0.5.
+		{ours: "mode = 'air   '"},
+		{ours: "mode in ('air   ', 'sea   ')"},
+		{ours: "rtrim(mode) = 'air' and trim(mode) = 'air' and length(rtrim(mode, ' ')) = 3"},
+		{ours: "rtrim(upper(mode)) = 'AIR'"},
+		{ours: "mode like 'air%'"},
+		{"mode = printf('%-6s', ?)", "mode = 'air'", []any{"air"}},
+		{"mode = 'air' collate rtrim", "mode = 'air'", nil},
+		{"sent = date(?) and date(sent) = '2026-01-10'", "id = 1", []any{noon}},
+		{"datetime(sent) >= '2026-01-10 00:00:00'", "id < 3", nil},
+		{"julianday(due) - julianday(sent) = 60", "id = 1", nil},
+		{"sent like '2026-01-1%' and sent > '2026-01' and substr(sent, 1, 4) = '2026'", "id < 3", nil},
+		{"sent || 'T00:00:00Z' = '2026-01-10T00:00:00Z'", "id = 1", nil},
+		{`hash = '\x6869'`, "id = 1", nil},
+	} {
+		from := func(table, condition string) string {
+			return "select id from " + table + " where " + condition + " order by 1"
+		}
+		for _, q := range []client.Query{
+			{SQL: from("parcels", test.ours)},
+			{SQL: from("parcels", test.ours), Typed: true, At: past},
+			{SQL: from("parcels_history", test.ours), Typed: true},
+		} {
+			q.Params = test.params
+			c.agree(q, from("parcels", cmp.Or(test.theirs, test.ours)))
+		}
+	}
+	// Values and their types are those of release 0.5, including SQLite's idiom for an age.
+	result := c.run(client.Query{SQL: "select mode, max(sent), due - '2000-01-01' from parcels where id = 1", Typed: true})
+	if want := []any{"air   ", "2026-01-10", int64(26)}; !slices.Equal(result.Rows[0], want) || result.Columns[0].Type != "text" {
+		c.t.Errorf("got %v with the columns %v, want %v", result.Rows, result.Columns, want)
+	}
+}
+
+// checkAlternatives checks that a statement warns, and that the advice in its warning gives the database's result.
+func (c *capture) checkAlternatives() {
+	const first = " from parcels where id = 1"
+	for _, test := range []struct{ statement, advice, alternative string }{
+		{"due - sent" + first, "julianday(a) - julianday(b)", "julianday(due) - julianday(sent)" + first},
+		{"sent + 30" + first, "date(x, '+30 days')", "date(sent, '+30 days')" + first},
+		{"sent = '2026-01-10 12:00'" + first, "a date such as", "sent = '2026-01-10'" + first},
+		{"length(mode)" + first, "rtrim(x)", "length(rtrim(mode))" + first},
+		{"upper(mode)" + first, "rtrim(x)", "upper(rtrim(mode))" + first},
+		{"email = 'ann@x'" + first, "x collate nocase", "email collate nocase = 'ann@x'" + first},
+		{"tags[1]" + first, "x ->> 0", "tags ->> 0" + first},
+		{"tags = '{a,b}'" + first, "json_each(x)", "'a' in (select value from json_each(tags))" + first},
+		{"prefs ->> 'news' = 'true'" + first, "= true", "prefs ->> 'news' = true" + first},
+		{"prefs ->> 'plan' = '5'" + first, "as text)", "cast(prefs ->> 'plan' as text) = '5'" + first},
+		{"transit = '1 day'" + first, "cast(x as text)", "cast(transit as text) = '1 day'" + first},
+		{"length(hash)" + first, "unhex(substr(", "length(unhex(substr(cast(hash as text), 3)))" + first},
+		{"opens = '9:30'" + first, "unixepoch(a)", "unixepoch(opens) - unixepoch('09:30:00') = 0" + first},
+		{"fragile || ''" + first, "iif(x", "iif(fragile, 'true', 'false')" + first},
+		{"scanned || ''" + first, "%Y-%m-%d %H:%M:%S", "strftime('%Y-%m-%d %H:%M:%S', scanned)" + first},
+		{"weight < 0.2" + first, "cast(x as real)", "cast(weight as real) < 0.2" + first},
+		{"ref = 'A0000000000000000000000000000001'" + first, "lower case", "ref = 'a0000000-0000-0000-0000-000000000001'" + first},
+		{
+			"sum(cast(fee as decimal)) from parcels", "replace(replace(",
+			"sum(cast(replace(replace(cast(fee as text), '$', ''), ',', '') as decimal)) from parcels",
+		},
+		{
+			"id from parcels order by size", "case cast(x as text)",
+			"id from parcels order by case cast(size as text) when 'small' then 1 when 'medium' then 2 else 3 end",
+		},
+		{"id from settings where key = 'theme'", "key_", "id from settings where key_ = 'theme'"},
+		{"s.revision from (select * from settings) s", "revision_", "s.revision_ from (select * from settings) s"},
+		{"rowid from settings", "rowid_", "rowid_ from settings"},
+		{"1 from settings a join settings b using (key)", "key_", "1 from settings a join settings b using (key_)"},
+		{"price from rates natural join modes", "USING", "price from rates join modes using (mode)"},
+	} {
+		result := c.run(client.Query{SQL: "select " + test.statement, Typed: true})
+		at := slices.Index(result.WarningCodes, "source_type")
+		if at < 0 || !strings.Contains(result.Warnings[at], test.advice) {
+			c.t.Errorf("%s: got the warnings %q, want source_type with %q", test.statement, result.Warnings, test.advice)
+		}
+		c.agree(client.Query{SQL: "select " + test.alternative, Typed: true}, "select "+test.statement)
+	}
+	for statement, want := range map[string]bool{
+		"select * from settings, parcels": false, "select key from parcels": false, "select valid_to from settings_history": true,
+	} {
+		if result := c.query(statement); differs(result) != want {
+			c.t.Errorf("%s: got the warnings %q, want one: %t", statement, result.Warnings, want)
+		}
+	}
+	for _, plan := range []string{"gold", "5", "gold"} { // the statement is cached
+		result := c.query("select id from parcels where prefs ->> 'plan' = ?", plan)
+		if differs(result) != (plan == "5") {
+			c.t.Errorf("the plan %s has the warnings %q, want one only for a number", plan, result.Warnings)
+		}
+	}
+}
+
+func (c *capture) checkKeyIndexes() {
+	const wholeKey = " where mode = ? and day = ? and ref = ? and hash = ?"
+	key := []any{"air", midnight, "a0000000-0000-0000-0000-000000000001", []byte("hi")}
+	c.want("5", "select price from rates"+wholeKey, key...)
+	c.want("5", "select price from rates where (mode, day) in ((?1, ?2), ('air ', ?2), ('sea', ?2))", key[:2]...)
+	c.want("1", "select count(*) from modes a cross join modes b on b.key = a.mode where a.mode = 'air'")
+	for statement, want := range map[string]string{
+		"parcels where id = 1":     "(id=?)",
+		"rates" + wholeKey:         "(mode=? AND day=? AND ref=? AND hash=?)",
+		"rates_history" + wholeKey: "(mode=? AND day=? AND ref=? AND hash=?)",
+		"rates where mode = ? and day between ? and current_date":          "(mode=? AND day>? AND day<?)",
+		"rates where (mode, day) in (values (?, ?))":                       "SEARCH rates",
+		"modes where mode in (?, 'sea')":                                   "rtrim) (mode=?)",
+		"(select * from modes) where ? = mode":                             "rtrim) (mode=?)",
+		"parcels left join modes using (mode)":                             "rtrim) (mode=?)",
+		"parcels p left join modes m on m.mode = p.name":                   "rtrim) (mode=?)",
+		"modes a cross join modes b on b.key = a.mode where a.key = 'air'": "key (key>? AND key<?)",
+	} {
+		plan := format(c.query("explain query plan select * from "+statement, key[:strings.Count(statement, "?")]...).Rows)
+		if !strings.Contains(plan, want) || strings.Contains(plan, "AUTOMATIC") {
+			c.t.Errorf("%s has the plan %s, want a search by %s", statement, plan, want)
+		}
+	}
+	tables := must(c.Tables(c.t.Context()))(c.t)
+	modes := tables[slices.IndexFunc(tables, func(t client.Table) bool { return t.Name == "modes" })]
+	if !slices.Equal(modes.PrimaryKey, []string{"key"}) || !slices.Equal(modes.Indexes[0], []string{"mode"}) {
+		c.t.Errorf("got %+v, want the primary key key and an index on mode", modes)
+	}
+}
+
+func (c *capture) checkDriver() {
+	var log strings.Builder
+	db := sql.OpenDB(sqldriver.Connector{Client: c.Client, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	defer db.Close()
+	var id int
+	const statement = "select id from parcels where mode = ? and sent = ? and due > ? and length(hash) > 0 and -weight < 0"
+	err := db.QueryRow(statement, "air", midnight, midnight).Scan(&id)
+	if err != nil || id != 1 || !strings.Contains(log.String(), "parcels.weight") {
+		c.t.Errorf("the driver returns %d and %v, and logs %q; want 1 and a warning", id, err, log.String())
+	}
+}
+
+// BenchmarkPrimaryKeyLookup compares lookups by each type of primary key with one by the stream's key.
+func BenchmarkPrimaryKeyLookup(b *testing.B) {
+	c := startCapture(b, "postgres")
+	keys := map[string]string{"by_int": "n", "by_char": "code", "by_uuid": "ref", "by_date": "day", "by_pair": "grade, day"}
+	var tables []string
+	for table, key := range keys {
+		tables = append(tables, table)
+		c.exec("create table " + table + ` as select n, n::char(9) as code, lpad(n::text, 32, '0')::uuid as ref,
+			date '2026-01-03' + n as day, 'a'::char(3) as grade from generate_series(1, 10000) n`)
+		c.exec("alter table " + table + " add primary key (" + key + ")")
+	}
+	c.follow(tables...)
+	for _, lookup := range []struct {
+		name, from string
+		params     []any
+	}{
+		{"key", "by_int where key = ?", []any{"7"}},
+		{"integer", "by_int where n = ?", []any{7}},
+		{"char", "by_char where code = ?", []any{"7"}},
+		{"uuid", "by_uuid where ref = ?", []any{"00000000-0000-0000-0000-000000000007"}},
+		{"date", "by_date where day = ?", []any{midnight}},
+		{"composite", "by_pair where grade = ? and day = ?", []any{"a", midnight}},
+	} {
+		b.Run(lookup.name, func(b *testing.B) {
+			for b.Loop() {
+				c.want("7", "select n from "+lookup.from, lookup.params...)
+			}
+		})
+	}
+}

@@ -1,0 +1,216 @@
+//go:build unix
+
+package queries
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+// matrixOperations has the columns of the matrix, by group. {t} is a table with two columns of one type, {a} and {b}, and
+// {v} is a constant. An entry that is not a statement is an expression, which is selected for each row. If the database
+// needs another spelling, that follows the arrow.
+var matrixOperations = map[string][]string{
+	"select": {
+		"{a} is null", "coalesce({a}, {b}) is not null", "select count({a}) from {t}",
+		"select count(x) from (select {a} as x from {t} union all select {b} from {t}) s",
+	},
+	"equality": {
+		"{a} = {v}", "{v} <> {a}", "{a} = {b}", "{a} in ({v}, {v})", "{a} not in ({v}, {b})", "{v} in ({a}, {b})",
+		"{a} is not distinct from {v}", "case {a} when {v} then 1 else 0 end", "nullif({a}, {v}) is null",
+		"select id from {t} where ({a}, 1) in (({v}, 1), ({v}, 2)) order by 1",
+		"({a}, 1) = ({v}, 1)", "coalesce({a}, {b}) = {v}", "case when id > 1 then {a} else {b} end = {v}",
+		"{a} in (select {b} from {t} where id < 3)", "{v} in (select {a} from {t} where id = 1)",
+		"(select {a} from {t} where id = 1) = {v}", "lag({a}) over (order by id) = {v}",
+		"count(*) over (partition by {a})",
+		"select id from {t} where {a} = {v} order by 1",
+		"select id from (select * from {t}) s where {a} = {v} order by 1",
+		"with s(n, x) as (select id, {a} from {t} union all select id, {b} from {t}) select n from s where x = {v} order by 1",
+		"select id from {t}_history where {a} = {v} order by 1 => select id from {t} where {a} = {v} order by 1",
+		"select x.id, count(y.id) from {t} x left join {t} y on y.{a} = x.{b} group by 1 order by 1",
+		"select x.id, y.id from {t} x join {t} y using ({a}) order by 1, 2",
+		"select id from {t} x where exists (select 1 from {t} y where y.{b} = x.{a} and y.id <> x.id) order by 1",
+		"select count(distinct {a}) from {t}", "select min(id) from {t} group by {a} order by 1",
+		"select count(*) from (select {a} from {t} group by 1) s", "select count(*) from (select distinct {a} from {t}) s",
+		"select count(*) from (select {a} from {t} union select {b} from {t}) s",
+		"select count(*) from (select {a} from {t} except select {a} from {t} where id = 1) s",
+	},
+	"order": {
+		"{a} < {v}", "{a} <= {v}", "{a} > {v}", "{v} <= {a}", "{a} < {b}", "{a} between {v} and {v}", "{v} between {a} and {b}",
+		"{a} = (select max({a}) from {t})", "select min({a}) = {v} from {t}",
+		"select id from {t} where {a} is not null order by {a}, id",
+		"select id from (select id, {a} from {t} where {a} is not null order by 2 desc, 1 limit 2) s order by 1",
+		"select rank() over (order by {a}) from {t} where {a} is not null order by id",
+	},
+	"arithmetic": {"{a} + 1", "{a} - {b}", "{a} * 2", "-{a}", "abs({a})", "select sum({a}) from {t}", "{a} > 9"},
+	"text": {
+		"length({a})", "{a} || '|'", "concat({a}, '|') || {a}", "upper({a}) || '|'", "lower({a}) = 'air'",
+		"substr({a}, 2, 3) || '|'", "rtrim({a}) || '|'", "replace({a}, 'a', '-') || '|'", "{a} like '%0'", "{a} like '% %'",
+	},
+	"date": {"date({a})", "cast({a} as date) = '2026-01-10'", "{a} < now()", "{a} <= current_date"},
+	"member": {
+		"{a} ->> 'a' = 'x'", "{a} ->> '$.a' = 'x' => json_unquote(json_extract({a}, '$.a')) = 'x'",
+	},
+	"other": {
+		"{a} / 2", "select sum({a}) / 4 from {t}", "{a} = 0", "not {a}", "cast({a} as decimal(20, 2))", "{a}[1]",
+		"{a} ->> 'a' = '5'", "{a} ->> 'a' in ('true', 'x')", "{a} -> 'a' = '5.0'",
+		"{a} ->> '$.a' = '5' => json_unquote(json_extract({a}, '$.a')) = '5'",
+		"select id from {t} where {a} ->> 'a' is not null order by {a} ->> 'a', id",
+		"{a} ->> 0 = {b} ->> 0 => (array_cat({a}, null))[1] = {b}[1]",
+		"select count(distinct value) from {t}, json_each({a}) => select count(distinct x) from {t}, unnest({a}) x",
+	},
+}
+
+// matrixPairs has the operations on two types. {u} is the table of {b}.
+var matrixPairs = []string{
+	"select x.id, y.id from {t} x join {u} y on x.{a} = y.{b} order by 1, 2",
+	"select x.id, y.id from {t} x join {u} y on x.{a} < y.{b} order by 1, 2",
+	"select id from {t} where {a} in (select {b} from {u}) order by 1",
+}
+
+func TestSampleOfCapturedTypes(t *testing.T) {
+	t.Parallel()
+	for engine, names := range map[string]string{"postgres": "bpchar date jsonb text size", "mariadb": "varchar date"} {
+		t.Run(engine, func(t *testing.T) {
+			checkMatrix(t, engine, 2, func(name string) bool { return slices.Contains(strings.Fields(names), name) })
+		})
+	}
+}
+
+// TestAllCapturedTypes checks that every operation on every type has the database's result, or warns.
+func TestAllCapturedTypes(t *testing.T) {
+	testkit.Long(t, "runs all operations on all types")
+	for _, engine := range []string{"postgres", "mysql", "mariadb"} {
+		t.Run(engine, func(t *testing.T) { checkMatrix(t, engine, matrixRows, func(string) bool { return true }) })
+	}
+}
+
+const (
+	matrixRows    = 7 // at least the last has NULL
+	typesPerTable = 12
+)
+
+// matrix runs the operations, and counts their outcomes.
+type matrix struct {
+	*capture
+	types         []columnType
+	equal, warned int
+}
+
+// checkMatrix uses at most the given number of each type's values as constants.
+func checkMatrix(t *testing.T, engine string, constants int, include func(name string) bool) {
+	m := &matrix{capture: startCapture(t, engine)}
+	if engine == "postgres" {
+		m.types = m.postgresTypes(include)
+	} else {
+		m.types = m.mysqlTypes(include)
+	}
+	m.follow(m.createTables()...)
+	for i, typ := range m.types {
+		before := m.equal
+		for _, group := range slices.Sorted(maps.Keys(matrixOperations)) {
+			for _, operation := range matrixOperations[group] {
+				m.checkOperation(i, group, operation, typ.values[:min(constants, len(typ.values))])
+			}
+		}
+		if m.equal == before {
+			t.Errorf("%s: no result was compared", typ.declaration)
+		}
+		m.checkPairs(i)
+	}
+	t.Logf("%d types: %d equal results, %d warnings", len(m.types), m.equal, m.warned)
+}
+
+func (m *matrix) createTables() (tables []string) {
+	for types := range slices.Chunk(m.types, typesPerTable) {
+		table := fmt.Sprint("t", len(tables))
+		tables = append(tables, table)
+		columns := "id int primary key"
+		for i, typ := range types {
+			columns += fmt.Sprintf(", a%[1]d %[2]s, b%[1]d %[2]s", i, typ.declaration)
+		}
+		m.exec("create table " + table + " (" + columns + ")")
+		for row := range matrixRows {
+			values := []string{fmt.Sprint(row + 1)}
+			for _, typ := range types {
+				a := "null"
+				if row < len(typ.values) {
+					a = typ.values[row]
+				}
+				values = append(values, a, typ.values[(row+1)%len(typ.values)])
+			}
+			m.exec("insert into " + table + " values (" + strings.Join(values, ", ") + ")")
+		}
+	}
+	return tables
+}
+
+// expand returns the statement for an operation on the types with two indexes.
+func expand(operation string, a, b int) string {
+	if !strings.HasPrefix(operation, "select ") && !strings.HasPrefix(operation, "with ") {
+		operation = "select " + operation + " from {t} order by id"
+	}
+	return strings.NewReplacer(
+		"{t}", fmt.Sprint("t", a/typesPerTable), "{a}", fmt.Sprint("a", a%typesPerTable),
+		"{u}", fmt.Sprint("t", b/typesPerTable), "{b}", fmt.Sprint("b", b%typesPerTable),
+	).Replace(operation)
+}
+
+func (m *matrix) checkOperation(index int, group, operation string, constants []string) {
+	typ := m.types[index]
+	spellings := strings.Split(operation, " => ")
+	ours, theirs := expand(spellings[0], index, index), expand(spellings[len(spellings)-1], index, index)
+	hasConstant := strings.Contains(operation, "{v}")
+	if !hasConstant {
+		constants = constants[:1]
+	}
+	for i, v := range constants {
+		want, err := m.answer(strings.ReplaceAll(theirs, "{v}", v))
+		if err != nil || (hasConstant && strings.HasPrefix(v, "st_")) { // one of the two lacks the operation
+			continue
+		}
+		silent := group == "select" || (i == 0 && strings.Contains(typ.silent, group))
+		m.check(typ.declaration, client.Query{SQL: strings.ReplaceAll(ours, "{v}", v)}, want, silent)
+		if hasConstant && v[0] == '\'' {
+			q := client.Query{SQL: strings.ReplaceAll(ours, "{v}", "?1"), Params: []any{v[1 : len(v)-1]}, Typed: true}
+			m.check(typ.declaration, q, want, silent)
+		}
+	}
+}
+
+// checkPairs compares a type with the later ones. It skips those that warn of any comparison.
+func (m *matrix) checkPairs(a int) {
+	for b := a + 1; b < len(m.types); b++ {
+		if m.types[a].silent == "" || m.types[b].silent == "" {
+			continue
+		}
+		for _, operation := range matrixPairs {
+			statement := expand(operation, a, b)
+			if want, err := m.answer(statement); err == nil {
+				m.check(m.types[a].declaration+" and "+m.types[b].declaration, client.Query{SQL: statement}, want, false)
+			}
+		}
+	}
+}
+
+func (m *matrix) check(subject string, q client.Query, want string, silent bool) {
+	result, err := m.Query(m.t.Context(), q)
+	switch {
+	case client.CodeOf(err) == client.CodeInvalid && strings.Contains(err.Error(), "malformed JSON") && !silent:
+		m.warned++
+	case err != nil:
+		m.t.Errorf("%s: %s %q: %v", subject, q.SQL, q.Params, err)
+	case differs(result) && !silent:
+		m.warned++
+	case normalize(result.Rows) != want || differs(result):
+		m.t.Errorf("%s: %s %q: got %q %q, want %q", subject, q.SQL, q.Params, normalize(result.Rows), result.WarningCodes, want)
+	default:
+		m.equal++
+	}
+}
