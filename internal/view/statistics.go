@@ -151,7 +151,7 @@ func (a analyzer) countIfDue(ctx context.Context, t *table) error {
 	stats := t.statistics
 	var writes int64
 	a.tables.inspect(func() { writes = t.progress.Growth.Writes })
-	due := !t.dropped && stats.isDue(writes)
+	due := !t.dropped && len(t.outdated) == 0 && stats.isDue(writes)
 	stats.seen = writes
 	alterations := stats.alterations
 	def := t.def
@@ -159,11 +159,11 @@ func (a analyzer) countIfDue(ctx context.Context, t *table) error {
 	if !due {
 		return nil
 	}
-	if err := a.measure(ctx, t); err != nil {
-		return err
-	}
 	var counts tableCounts
 	err := a.readers.read(ctx, f, func(conn *sqlite.Conn) (err error) {
+		if err := a.measure(conn, t); err != nil {
+			return err
+		}
 		counts, err = t.count(conn, &def)
 		return err
 	})

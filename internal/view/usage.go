@@ -96,17 +96,13 @@ func (t *table) measureBase(conn *sqlite.Conn, d *definition) (*size, error) {
 }
 
 // measure scans a table, and saves its size.
-func (a analyzer) measure(ctx context.Context, t *table) error {
+func (a analyzer) measure(conn *sqlite.Conn, t *table) error {
 	f := a.file
 	f.mu.Lock()
 	def := t.def
 	alterations := t.statistics.alterations
 	f.mu.Unlock()
-	var base *size
-	err := a.readers.read(ctx, f, func(conn *sqlite.Conn) (err error) {
-		base, err = t.measureBase(conn, &def)
-		return err
-	})
+	base, err := t.measureBase(conn, &def)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if t.dropped || t.statistics.alterations != alterations { // another table may have had the name
@@ -126,7 +122,8 @@ func (a analyzer) measureLegacyTables(ctx context.Context) (err error) {
 		tables = slices.DeleteFunc(slices.Clone(a.tables.all), func(t *table) bool { return t.progress.Base != nil })
 	})
 	for _, t := range tables {
-		err = errors.Join(err, a.measure(ctx, t))
+		measure := func(conn *sqlite.Conn) error { return a.measure(conn, t) }
+		err = errors.Join(err, a.readers.read(ctx, a.file, measure))
 		a.tables.publish(func() {}) // the status may be waiting
 	}
 	return err
