@@ -67,7 +67,7 @@ func (m *member) wantIntact() {
 	}
 }
 
-// putTexts appends events with distinct texts that contain the key, and are not in order.
+// putTexts appends events with distinct strings that contain the key, and are not in order.
 func (c *cluster) putTexts(key string, events int) {
 	for i := 0; i < events; {
 		var payloads []string

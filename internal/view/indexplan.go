@@ -27,7 +27,7 @@ type tableIndex interface {
 	createHidden(f *file, h *hiddenTable) error
 	// openHidden returns the writer of that index, for one transaction.
 	openHidden(f *file, h *hiddenTable) (indexWriter, error)
-	// adopt gives that index to the table, once it is complete.
+	// adopt moves that index to the table, once it is complete.
 	adopt(f *file, d *definition, h *hiddenTable) error
 }
 

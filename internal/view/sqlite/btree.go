@@ -131,7 +131,7 @@ func (t *Tree) MoveToNew(table string) (owner string, err error) {
 	ddl := "create table " + Quote(table) + " (" + strings.Join(slices.Insert(declarations, 0, "key"), ", ") + ")"
 	if len(names) > 0 {
 		owner += " entries"
-		terms := strings.Join(names[:len(names)-1], ", ") // the rowid takes the place of the last column
+		terms := strings.Join(names[:len(names)-1], ", ") // the rowid replaces the last column
 		ddl += "; create index " + Quote(owner) + " on " + Quote(table) + " (" + terms + ")"
 	}
 	if err := t.c.Exec(ddl); err != nil {
