@@ -329,3 +329,20 @@ func TestBatchesPauseForReaders(t *testing.T) {
 		n.awaitBatches()
 	})
 }
+
+// With one row in each step, a sort has 4,096 rows. Their values exceed its memory.
+func TestIndexIsBuiltFromSeveralSorts(t *testing.T) {
+	withBatching(t, view.Batching{StepRows: 1}, func(t *testing.T, c *cluster, n *member) {
+		const definition = "{kind: view, name: v, topic: t, split: data.list, columns: {n: item, pad: data.pad}, %s}"
+		c.apply(fmt.Sprintf(definition, ""))
+		for i := range 42 {
+			list := strings.Repeat("2,null,1,3,", 25) + "0"
+			c.put("t", fmt.Sprint(i), "Set", `{"list":[`+list+`],"pad":"`+strings.Repeat("x", 700)+`"}`)
+		}
+		n.want("v", "select count(*) from v", "4242")
+		c.apply(fmt.Sprintf(definition, "indexes: [[n, pad]]"))
+		n.wantIntact()
+		index := n.rows("select name from sqlite_schema where name glob '* (n, pad)'")
+		n.want("v", "select count(n) from v indexed by "+sqlite.Quote(strings.Join(index, "")), "3192")
+	})
+}
