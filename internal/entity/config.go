@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -24,6 +25,10 @@ type Config struct {
 	EveryState func() bool
 	// TopicCreated returns when a kind's topic was created. It may be nil.
 	TopicCreated func(kind string) time.Time
+	// Cache stores the event versions of each topic. If it is nil, topics are scanned only while a check waits.
+	Cache *localcache.Cache
+	// PeerVersions returns the results of Dispatcher.SavedVersions on the other nodes that respond. It may be nil.
+	PeerVersions func(ctx context.Context, kind string) []SavedVersions
 	// Refold makes an edit of a fold take effect when its handler attaches, for development on a single node. Snapshots are
 	// ignored where the history is complete, and each handler takes over its kinds, even if it cannot read all events.
 	Refold bool

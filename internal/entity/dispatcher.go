@@ -28,7 +28,8 @@ type Log interface {
 	// Prepare creates a kind's topic if it does not exist.
 	Prepare(ctx context.Context, kind string) error
 	// Versions calls found with the type, version and encoding of each event of a topic after a position, or from the
-	// start if after is empty. It returns the position that it reached, even on error. It may take a long time.
+	// start if after is empty. It returns the position that it reached, even on error. It returns ErrMoreEvents
+	// instead of taking a long time.
 	Versions(ctx context.Context, topic, after string, found func(typ []byte, version uint32, event []byte)) (upTo string, err error)
 }
 
@@ -64,7 +65,7 @@ type Dispatcher struct {
 	cancel context.CancelFunc
 
 	auditor  auditor
-	versions versionIndex
+	versions *versionIndex
 	configs  sync.Map // kind name → current *KindConfig
 	writers  sync.Map // stateVersion → the newest *KindConfig that writes it
 }
@@ -97,6 +98,10 @@ func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 	d.submitters = newSubmitters(defaultSubmitters(), log, d.committed)
 	for _, s := range d.submitters {
 		d.group.Go(func() { s.run(d.stop) })
+	}
+	d.versions = newVersionIndex(&d.cfg, log)
+	if cfg.Cache != nil {
+		d.group.Go(func() { d.versions.run(d.ctx, d.core.directory) })
 	}
 	d.group.Go(d.loop)
 	if cfg.SampleEvents != nil && !cfg.Refold {

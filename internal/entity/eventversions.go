@@ -3,12 +3,9 @@ package entity
 import (
 	"context"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/base/longlock"
-	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Before a handler may serve a kind, the event versions in the kind's topic are compared with those that its build
@@ -16,67 +13,25 @@ import (
 // unless it is an old replica that restarts during a rollout, or has AllowUnreadable for a rollback. An
 // unreadable event that was appended directly says nothing about the build, and blocks only its own entity.
 
-// versionIndex caches the event types and versions that occur in each kind's topic, so that attaching a handler scans
-// only new events. It is safe for concurrent use.
-type versionIndex struct {
-	mu    sync.Mutex
-	kinds map[string]*topicVersions
-}
-
-// topicVersions holds the event versions of one topic. mu is held while the topic is scanned.
-type topicVersions struct {
-	created   time.Time // of the topic; immutable
-	mu        longlock.Mutex
-	seen      map[eventVersion]bool // true if a handler produced such an event
-	scannedTo string                // the position up to which the topic has been scanned
-}
-
-// eventVersion identifies an event type at one schema version.
-type eventVersion struct {
-	typ     string
-	version uint32
-}
-
-// forKind returns the cached versions of a kind's topic. They start empty, and again if the topic is recreated.
-func (v *versionIndex) forKind(kind string, created time.Time) *topicVersions {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if v.kinds == nil {
-		v.kinds = map[string]*topicVersions{}
-	}
-	t := v.kinds[kind]
-	if t == nil || !t.created.Equal(created) {
-		t = &topicVersions{created: created, seen: map[eventVersion]bool{}}
-		v.kinds[kind] = t
-	}
-	return t
-}
-
-// add records that the topic has an event of type typ and version v. e is the encoded event, which shows whether a
-// handler produced it. The caller must hold t.mu.
-func (t *topicVersions) add(typ []byte, v uint32, e []byte) {
-	if t.seen[eventVersion{string(typ), v}] { // this lookup does not allocate
-		return
-	}
-	t.seen[eventVersion{string(typ), v}] = event.HasCausationID(e)
-}
-
-// findUnreadable scans the topic of kind k, and returns the event versions that its handler cannot read: those that
-// handlers produced, and those that were appended directly.
+// findUnreadable returns the event versions in the topic of kind k that its handler cannot read: those that handlers
+// produced, and those that were appended directly. It confirms the former, because their events may be gone.
 func (d *Dispatcher) findUnreadable(ctx context.Context, k *KindConfig) (missing, appendedDirectly []eventVersion, err error) {
-	var created time.Time
-	if d.cfg.TopicCreated != nil {
-		created = d.cfg.TopicCreated(k.Name)
+	missing, appendedDirectly, err = d.compareVersions(ctx, k, false)
+	if len(missing) > 0 {
+		return d.compareVersions(ctx, k, true)
 	}
-	topic := d.versions.forKind(k.Name, created)
-	topic.mu.Lock()
-	defer topic.mu.Unlock()
-	upTo, err := d.log.Versions(ctx, k.Name, topic.scannedTo, topic.add)
-	topic.scannedTo = upTo
+	return nil, appendedDirectly, err
+}
+
+// compareVersions is one pass of findUnreadable; see versionIndex.versionsOf.
+func (d *Dispatcher) compareVersions(
+	ctx context.Context, k *KindConfig, confirmed bool,
+) (missing, appendedDirectly []eventVersion, err error) {
+	seen, err := d.versions.versionsOf(ctx, k, confirmed)
 	if err != nil {
 		return nil, nil, err
 	}
-	for v, byHandler := range topic.seen {
+	for v, byHandler := range seen {
 		switch {
 		case k.canLoad([]byte(v.typ), v.version):
 		case byHandler:
@@ -94,7 +49,13 @@ func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello)
 	if k.Events == nil {
 		return nil
 	}
-	missing, appendedDirectly, err := d.findUnreadable(ctx, k)
+	tolerates := func(missing []eventVersion) bool {
+		return k.AllowUnreadable || d.core.directory.isRestart(newProfile(k), missing, d.clock.Now())
+	}
+	missing, appendedDirectly, err := d.compareVersions(ctx, k, false)
+	if len(missing) > 0 && !tolerates(missing) { // only a refusal waits for the confirmation
+		missing, appendedDirectly, err = d.compareVersions(ctx, k, true)
+	}
 	if err != nil {
 		return err
 	}
@@ -105,7 +66,7 @@ func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello)
 		return nil
 	}
 	unreadable := formatVersions(missing)
-	if k.AllowUnreadable || d.core.directory.isRestart(newProfile(k), missing, d.clock.Now()) {
+	if tolerates(missing) {
 		k.unreadable = unreadable
 		return nil
 	}

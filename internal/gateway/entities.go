@@ -13,9 +13,11 @@ import (
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/entity/statebatch"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -55,6 +57,9 @@ type EntityOptions struct {
 	PendingFields entity.FieldSearch
 	// Descriptors is entity.Config.Descriptors.
 	Descriptors entity.Descriptors
+	// Cache is entity.Config.Cache. Others provides entity.Config.PeerVersions, and may be nil.
+	Cache  *localcache.Cache
+	Others peer.Broadcaster
 	// Refold is entity.Config.Refold.
 	Refold bool
 

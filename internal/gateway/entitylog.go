@@ -7,8 +7,10 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -94,12 +96,14 @@ func (l *entityLog) topicCreated(name string) time.Time {
 	return topic.Created
 }
 
-// versionScanTimeout limits the duration of one call to Versions.
-const versionScanTimeout = 10 * time.Second
+const (
+	// versionStepTime is how long one call to Versions reads before it lets its caller save the progress.
+	versionStepTime = time.Second
+	// versionScanTimeout limits a call that waits for another node.
+	versionScanTimeout = 10 * time.Second
+)
 
-// Versions calls found with the type, schema version and encoding of each of a topic's events after a position, or of
-// all events if the position is empty. It returns the position reached. After versionScanTimeout it fails with
-// Unavailable, and the caller can resume from that position.
+// Versions implements entity.Log.
 func (l *entityLog) Versions(ctx context.Context, topic, after string, found func(typ []byte, version uint32, event []byte)) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, versionScanTimeout)
 	defer cancel()
@@ -107,27 +111,20 @@ func (l *entityLog) Versions(ctx context.Context, topic, after string, found fun
 	if after != "" {
 		from, err := event.ParsePoint("pos:"+after, false)
 		if err != nil {
-			return after, err
+			return "", entity.ErrMoreEvents
 		}
 		spec.From = from
 	}
-	r, err := l.Read(ctx, spec)
-	// the topic was recreated on another node, or has been trimmed
-	if code := errs.CodeOf(err); (code == errs.Invalid || code == errs.Trimmed) && after != "" {
-		spec.From, after = event.Point{}, ""
-		r, err = l.Read(ctx, spec)
-	}
-	if err != nil {
-		return after, err
-	}
-	opened := func(context.Context, event.ReadSpec) (event.Reader, error) { return r, nil }
-	for b, err := range logscan.Batches(ctx, opened, spec) {
-		err = cmp.Or(err, ctx.Err())
-		if errs.CodeOf(err) == errs.Trimmed {
-			after = "" // the next events were deleted; restart the scan
-		}
-		if err != nil {
-			return after, errs.New(errs.Unavailable, "still scanning the events of entity kind %s to find out which schema versions the handler must read; attach again shortly: %w", topic, err).With("reason", "versions")
+	var began time.Time // at the first batch, or a slow barrier would keep a busy topic from ever being finished
+	for b, err := range logscan.Batches(ctx, l.Read, spec) {
+		switch code := errs.CodeOf(err); {
+		case err == nil:
+		case after != "" && (code == errs.Invalid || code == errs.Trimmed):
+			return "", entity.ErrMoreEvents // retention, a restore or a new topic has invalidated the position
+		case code == errs.NotFound || code == errs.NoLeader:
+			return after, err
+		default:
+			return after, errs.New(errs.Unavailable, "cannot scan the events of entity kind %s; attach again shortly: %w", topic, err)
 		}
 		for e, err := range logscan.EventsOf(b) {
 			if err != nil {
@@ -136,6 +133,24 @@ func (l *entityLog) Versions(ctx context.Context, topic, after string, found fun
 			found(e.Type, eventwire.ViewVersion(e.Event), e.Event)
 		}
 		after = string(b.Position.AppendAmong(nil, b.Others))
+		began = cmp.Or(began, time.Now())
+		if time.Since(began) >= versionStepTime || ctx.Err() != nil {
+			return after, entity.ErrMoreEvents
+		}
 	}
 	return after, nil
+}
+
+// methodVersions is the peer method that returns a node's event versions of a kind. Release 0.5 lacks it.
+var methodVersions = peer.NewMethod[versionsRequest, entity.SavedVersions]("entity.versions")
+
+type versionsRequest struct {
+	Kind string `json:"kind"`
+}
+
+func (er *entityRouter) servePeerVersions(_ context.Context, q versionsRequest) (entity.SavedVersions, error) {
+	if er.dispatcher == nil {
+		return entity.SavedVersions{}, errNoEntities()
+	}
+	return er.dispatcher.SavedVersions(q.Kind), nil
 }

@@ -91,7 +91,12 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 		Constraints: o.Constraints,
 		Limits:      *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Compaction, Migrations: o.Migrations,
 		PendingCommands: o.PendingCommands, PendingFields: o.PendingFields, SampleEvents: log.sampleEvents, Refold: o.Refold,
-		Descriptors: o.Descriptors, Resources: o.Resources, TopicCreated: log.topicCreated,
+		Descriptors: o.Descriptors, Resources: o.Resources, TopicCreated: log.topicCreated, Cache: o.Cache,
+	}
+	if o.Others != nil {
+		c.PeerVersions = func(ctx context.Context, kind string) []entity.SavedVersions {
+			return methodVersions.Collect(ctx, o.Others, versionsRequest{kind})
+		}
 	}
 	if er.clustered() {
 		c.ServedRemotely, c.Redispatch = er.servedRemotely, er.redispatch
@@ -317,6 +322,7 @@ func (es *entityService) ServePeers(mux *peer.Mux) {
 	methodDecide.Handle(mux, es.servePeerDecide)
 	methodRelease.Handle(mux, er.servePeerRelease)
 	methodReplyAsJSON.Handle(mux, er.servePeerReplyAsJSON)
+	methodVersions.Handle(mux, er.servePeerVersions)
 	methodKinds.Handle(mux, er.servePeerKinds)
 	if er.reports != nil {
 		er.reports.servePeers(mux)

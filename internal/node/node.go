@@ -20,6 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/backup"
+	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/datadir"
@@ -279,6 +280,8 @@ func (n *Node) openGateway(o *options) {
 			Shards:     entityShards{n.engine, i.Replica, i.Node},
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Compaction: n.policies.Compaction,
+			Cache:      &localcache.Cache{FS: o.fs, Dir: n.dataDir.Path(localcache.DirName), Logger: n.log},
+			Others:     n.engine.callOthers,
 			Refold:     n.config.Refold,
 			CheckPast:  n.engine.coverage.CheckState,
 			Migrations: func() entity.Migrations { return n.engine.schemas.View() },

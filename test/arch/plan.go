@@ -23,6 +23,7 @@ var foundation = map[string][]string{
 	"internal/base/retry":            {},
 	"internal/base/supervisor":       {"internal/base/errs", "internal/base/retry"},
 	"internal/base/redact/sensitive": {},
+	"internal/base/localcache":       {"internal/base/vfs"},
 	"internal/base/longlock":         {},
 	"internal/base/lazy":             {},
 	"internal/base/text/suggest":     {},
