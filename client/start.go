@@ -50,8 +50,8 @@ func WithoutServing() StartOption { return func(o *startOptions) { o.withoutServ
 // o.Logger, or else [slog.Default].
 //
 // ctx limits only the start. Without a deadline, Start waits for a server for a minute or o.Timeout, whichever is
-// longer, and for a large view without limit. Under "gesta entities rehearse", it ignores the deadline, and never
-// returns a client.
+// longer, and for a large view or the first scan of a topic without limit. Under "gesta entities rehearse", it ignores
+// the deadline, and never returns a client.
 //
 // Errors:
 //   - CodeInvalid if the server refuses the build, which changes nothing. The message names the edit to make.

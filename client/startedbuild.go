@@ -207,7 +207,9 @@ func (b *startedBuild) receive(r *gestav1.StartBuildResponse) {
 	b.obstacle.Store(&obstacle)
 	c := b.client
 	c.serverWarnings.Report(c.ctx, warningLogger(b.service.Logger), warninglog.Response{Warnings: warnings})
-	b.applied.reach()
+	if r.GetWaitingFor() == "" { // progress can precede the apply
+		b.applied.reach()
+	}
 	if r.GetReady() {
 		b.ready.reach()
 	}

@@ -109,7 +109,7 @@ func (b *Builds) Start(
 func (b *Builds) start(
 	ctx context.Context, q *gestav1.StartBuildRequest, send func(*gestav1.StartBuildResponse) error,
 ) error {
-	p, err := b.attempt(ctx, buildRequest{declaration: q.GetDeclaration(), resumed: q.Resumed})
+	p, err := b.attemptAfterScans(ctx, buildRequest{declaration: q.GetDeclaration(), resumed: q.Resumed}, send)
 	if isRefusal(err) && q.Resumed == nil {
 		return p.explainRefusal(err)
 	}
@@ -152,6 +152,22 @@ func (b *Builds) start(
 	return hold.Wait(ctx)
 }
 
+// attemptAfterScans repeats attempt while that waits for the scan of a topic, and reports the progress to send.
+func (b *Builds) attemptAfterScans(
+	ctx context.Context, q buildRequest, send func(*gestav1.StartBuildResponse) error,
+) (*buildPlan, error) {
+	for {
+		p, err := b.attempt(ctx, q)
+		progress := entity.ScanProgress(err)
+		if progress == "" || ctx.Err() != nil {
+			return p, err
+		}
+		if err := send(&gestav1.StartBuildResponse{WaitingFor: progress}); err != nil {
+			return p, err
+		}
+	}
+}
+
 // attempt plans a start at one resource version and, unless it is a dry run, stores the plan. It starts over after a
 // concurrent change. The plan is never nil, but is incomplete after an error.
 func (b *Builds) attempt(ctx context.Context, q buildRequest) (p *buildPlan, err error) {
@@ -163,7 +179,7 @@ func (b *Builds) attempt(ctx context.Context, q buildRequest) (p *buildPlan, err
 		}
 		p.version = store.ResourceVersion()
 		err = p.prepare(ctx)
-		if store.ResourceVersion() != p.version {
+		if store.ResourceVersion() != p.version && entity.ScanProgress(err) == "" {
 			continue
 		}
 		if err == nil && !q.dryRun {

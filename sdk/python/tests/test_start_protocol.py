@@ -109,7 +109,8 @@ def test_steps_and_reconnects(
     result = app.run()
     app.next_call().end(grpc.StatusCode.UNAVAILABLE)
     call = app.next_call()
-    call.send(tables="t", warnings=["duplicates"], waiting_for="view v")
+    call.send(waiting_for="view v")
+    call.send(tables="t", warnings=["duplicates"])
     attachment = app.next_call()
     assert attachment.request.started and attachment.request.kinds[0].strict
     assert attachment.request.kinds == call.request.declaration.kinds
@@ -173,6 +174,7 @@ def test_limits(monkeypatch: pytest.MonkeyPatch, timeout: float | None, response
     build.begin()
     if response:
         build.received(builds_pb2.StartBuildResponse(**response).SerializeToString())
+        assert build.applied == ("waiting_for" not in response)
     monkeypatch.setattr(_build, "time", SimpleNamespace(monotonic=lambda: time.monotonic() + 3600))
     with fails("unavailable") if expires else contextlib.nullcontext():
         build.check()

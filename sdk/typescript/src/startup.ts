@@ -41,6 +41,7 @@ export class Startup implements BuildListener {
     const hasTimeout = this.timeoutMs !== undefined;
     if (!hasTimeout || rehearsal) this.#stopTimer();
     this.#obstacle = ready ? "no server has accepted its handler" : `waiting for ${waitingFor || "its resources"}`;
+    if (waitingFor) return; // progress can precede the apply
     this.#attached ??= this.attach(hasTimeout || rehearsal ? Infinity : STARTUP_TIMEOUT_MS).catch(this.#reject);
     if (ready) void this.#attached.then(this.#resolve);
   }

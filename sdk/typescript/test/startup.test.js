@@ -49,7 +49,8 @@ test("an interrupted start is repeated, and a completed one is resumed", async (
   fail(await next("builds"), "unavailable");
   const second = await next("builds");
   assert.equal(calls.handlers.length, 0);
-  second.write({ tables: "T", warnings: ["skipped"], waitingFor: "view items at 10%" });
+  second.write({ tables: "T", warnings: ["skipped"] });
+  second.write({ waitingFor: "view items at 10%" });
   const handler = await next("handlers");
   assert.deepEqual([handler.hello.started, handler.hello.kinds], [true, second.request.declaration.kinds]);
   handler.write({ welcome: {} });
@@ -125,6 +126,15 @@ test("by default, only the time without a server is limited", async (t) => {
   assert.match(await outcome(1000, { waitingFor: "view a" }), /view a/);
   assert.equal(await outcome(1000, { rehearsal: true }), "pending");
   assert.equal(await outcome(Infinity), "pending");
+});
+
+test("progress before the apply attaches no handler", (t) => {
+  const attach = t.mock.fn(async () => undefined);
+  const startup = new Startup("shop", undefined, attach);
+  startup.responded({ waitingFor: "a scan" });
+  assert.equal(attach.mock.callCount(), 0);
+  startup.responded({});
+  assert.equal(attach.mock.callCount(), 1);
 });
 
 test("the status of a constraint has its warnings", async (t) => {

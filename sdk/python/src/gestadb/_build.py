@@ -100,7 +100,7 @@ class Build:
             client._warnings.report([f"{self.name} is {self._obstacle}"], ())
         self._disconnected_since = None
         self._rehearsal |= response.rehearsal
-        self.applied = True
+        self.applied |= not response.waiting_for  # progress can precede the apply
         self.ready |= response.ready
 
     def ended(self, policy: Reconnect, error: Exception | None) -> float:

@@ -181,6 +181,7 @@ final class StartedBuild {
         if (!response.getWaitingFor().isEmpty()) {
             waitingFor = response.getWaitingFor();
             warnings.reportProgress(name + " is waiting for " + waitingFor);
+            return; // progress can precede the apply
         }
         applied.complete(null);
         if (response.getReady()) {
