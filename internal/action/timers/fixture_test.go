@@ -135,12 +135,12 @@ func (l *memoryLog) Read(_ context.Context, spec event.ReadSpec) (event.Reader, 
 	return r, nil
 }
 
-// memoryReader reads a memoryLog. A read with a limit returns one event.
+// memoryReader reads a memoryLog. A read with a limit of 1 returns the last event.
 type memoryReader struct {
-	log        *memoryLog
-	spec       event.ReadSpec
-	offset     uint64
-	live, done bool
+	log              *memoryLog
+	spec             event.ReadSpec
+	offset, returned uint64
+	live, done       bool
 }
 
 func (r *memoryReader) Close() {}
@@ -160,7 +160,7 @@ func (r *memoryReader) Next(ctx context.Context) (event.Batch, error) {
 		if err != nil || len(b.Events) > 0 {
 			return b, err
 		}
-		if r.done = !r.spec.Follow; r.done {
+		if r.done = !r.spec.Follow; r.done && !r.spec.ReportEnd {
 			break
 		}
 		if !r.live {
@@ -188,7 +188,11 @@ func (r *memoryReader) fill() (b event.Batch, grown <-chan struct{}, err error) 
 		if !r.matches(&l.events[r.offset]) {
 			continue
 		}
-		if r.done = r.spec.Limit > 0; r.done {
+		if r.spec.Limit > 1 && r.returned == r.spec.Limit {
+			break
+		}
+		r.returned++
+		if r.done = r.spec.Limit == 1; r.done {
 			b.Events = nil
 		}
 		b.Events = append(b.Events, l.encoded[r.offset])

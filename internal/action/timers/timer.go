@@ -1,8 +1,6 @@
 package timers
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"iter"
@@ -172,54 +170,4 @@ func readAfter(
 		spec.From = after(at, offset)
 	}
 	return logscan.Resume(ctx, log.Read, spec)
-}
-
-// Pending calls visit for each pending timer of a shard that matches and is due before a time in Unix nanoseconds, in no
-// particular order, until visit returns false. The caller may retain the timers. A timer can be reported twice if
-// retention copies it meanwhile. The timers of deleted senders are omitted, because they never fire.
-func Pending(ctx context.Context, log Reader, before int64, matches, visit func(*Timer) bool) error {
-	cp, at, err := readCheckpoint(ctx, log)
-	if err != nil {
-		return err
-	}
-	report := func(batches iter.Seq2[event.Batch, error], keep func(*Timer) bool) (more bool, err error) {
-		for b, err := range batches {
-			if err := cmp.Or(err, ctx.Err()); err != nil {
-				return false, err
-			}
-			events := make([][]byte, len(b.Events))
-			for i, recorded := range b.Events {
-				events[i] = bytes.Clone(recorded)
-			}
-			all, err := decodeAll(events, func(t *Timer) bool { return t.Due < before && keep(t) && matches(t) })
-			if err == nil {
-				all, err = stillPending(ctx, log, all)
-			}
-			if err == nil {
-				all, err = Live(ctx, log, all)
-			}
-			if err != nil {
-				return false, err
-			}
-			for _, t := range all {
-				if !visit(t) {
-					return false, nil
-				}
-			}
-		}
-		return true, nil
-	}
-	for from, end := cp.Due, min(before-1, cp.Latest); from <= end; {
-		last := end
-		if end/interval-from/interval <= maxIntervals {
-			last = min(end, from-from%interval+interval-1)
-		}
-		due := logscan.Batches(ctx, log.Read, dueBetween(from, last+1))
-		if more, err := report(due, func(t *Timer) bool { return t.Offset <= cp.Offset }); !more {
-			return err
-		}
-		from = last + 1
-	}
-	_, err = report(readAfter(ctx, log, setEvents(), at, cp.Offset), func(t *Timer) bool { return t.Offset > cp.Offset })
-	return err
 }
