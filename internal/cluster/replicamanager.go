@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/shard"
@@ -95,6 +96,7 @@ func (rm *replicaManager) shardOptions(number uint32) shard.Options {
 func (rm *replicaManager) startReplica(number uint32, allowRepair bool) error {
 	o := rm.shardOptions(number)
 	// The shard may hit corruption before the scrubber exists. The scrubber's first pass finds it again.
+	var corruptAtOpen atomic.Bool
 	var scrubber atomic.Pointer[shard.Scrubber]
 	if l := o.Listener; l != nil {
 		listener := *l
@@ -104,6 +106,8 @@ func (rm *replicaManager) startReplica(number uint32, allowRepair bool) error {
 			}
 			if s := scrubber.Load(); s != nil {
 				s.Suspect(err)
+			} else {
+				corruptAtOpen.Store(true)
 			}
 		}
 		o.Listener = &listener
@@ -119,8 +123,13 @@ func (rm *replicaManager) startReplica(number uint32, allowRepair bool) error {
 		s.RejectAppends("rescue", errRescueInProgress(sh))
 	}
 	ctx, stop := context.WithCancel(rm.life.ctx)
-	scrubs := shard.NewScrubber(rm.repairer.scrubOptions(&o), s)
+	scrubOptions := rm.repairer.scrubOptions(&o)
+	scrubOptions.Cache = &localcache.Cache{FS: o.FS, Dir: rm.o.Dir(localcache.DirName), Logger: o.Logger}
+	scrubs := shard.NewScrubber(scrubOptions, s)
 	scrubber.Store(scrubs)
+	if corruptAtOpen.Load() {
+		scrubs.DiscardProgress()
+	}
 	rm.life.running.Go(func() { scrubs.Run(ctx) })
 	hosted := &hostedShard{Shard: s, scrubber: scrubs, stop: stop}
 	rm.replicas.trackLearner(ctx, hosted)

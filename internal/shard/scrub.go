@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/base/longlock"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/vfs"
@@ -44,6 +45,8 @@ type ScrubOptions struct {
 	CatchUpLimiter RateLimiter
 	// Compression applies to every fetched segment; see FetchOptions.
 	Compression *Compression
+	// Cache stores the progress of Scrubber.Run. It may be nil.
+	Cache *localcache.Cache
 	// Interval is the pause between two scans of all segments.
 	Interval time.Duration
 	Logger   *slog.Logger
@@ -110,6 +113,8 @@ func (b *Scrubber) record(first uint64, err error) {
 	defer b.mu.Unlock()
 	if b.corrupt[first] = err; err == nil {
 		delete(b.corrupt, first)
+	} else {
+		b.DiscardProgress()
 	}
 }
 
@@ -119,12 +124,7 @@ func (b *Scrubber) Run(ctx context.Context) {
 	defer group.Wait()
 	group.Go(func() { b.checkSuspects(ctx) })
 	group.Go(func() { b.recheckCorrupt(ctx) })
-	for {
-		b.Round(ctx)
-		if retry.Sleep(ctx, b.o.Interval) != nil {
-			return
-		}
-	}
+	b.runRounds(ctx)
 }
 
 // Suspect schedules an immediate check of the segment that a corruption error refers to. It ignores other errors and
@@ -191,13 +191,16 @@ func (b *Scrubber) recheckCorrupt(ctx context.Context) {
 }
 
 // Round verifies all sealed segments once, and then compares them with those of the peers.
-func (b *Scrubber) Round(ctx context.Context) {
+func (b *Scrubber) Round(ctx context.Context) { b.resumeRound(ctx, newScrubProgress()) }
+
+// resumeRound is like Round, but skips the files that p lists.
+func (b *Scrubber) resumeRound(ctx context.Context, p *scrubProgress) {
 	verified := 0
 	for _, s := range b.s.Segments() {
 		if !s.Sealed || ctx.Err() != nil {
 			break
 		}
-		b.verify(ctx, s, b.o.Limiter)
+		b.verifyOnce(ctx, s, p)
 		verified++
 	}
 	if b.o.Peers == nil || verified == 0 || ctx.Err() != nil {
@@ -217,15 +220,15 @@ func (b *Scrubber) isNeeded(s seglog.Segment) bool {
 }
 
 // verify verifies a segment and replaces it if it is corrupt.
-func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, limiter RateLimiter) {
+func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, limiter RateLimiter) (wasIntact bool) {
 	o := seglog.Options{FS: b.o.FS, Dir: b.o.Dir, Shard: uint64(b.o.Number)}
 	_, err := seglog.VerifySealed(o, s.First, s.Name, func(n int) error { return limiter.wait(ctx, n) })
 	if ctx.Err() != nil {
-		return
+		return false
 	}
 	if err == nil || !b.isNeeded(s) {
 		b.record(s.First, nil)
-		return
+		return err == nil
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		err = errs.New(errs.Corrupt, "file is missing").With("file", filepath.Join(b.o.Dir, s.Name)).With("offset", "0")
@@ -233,7 +236,7 @@ func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, limiter RateLim
 	// EIO counts as corruption: the disk has lost a sector.
 	if errs.CodeOf(err) != errs.Corrupt && !errors.Is(err, syscall.EIO) {
 		b.o.Logger.Warn("failed to read segment for scrubbing; retrying", "segment", s.Name, "error", err)
-		return
+		return false
 	}
 	b.o.Logger.Error("sealed segment is corrupt", "segment", s.Name, "error", err)
 	if failed := b.repair(ctx, s); failed != nil {
@@ -243,13 +246,14 @@ func (b *Scrubber) verify(ctx context.Context, s seglog.Segment, limiter RateLim
 			b.record(s.First, unrepaired)
 			b.reportCorruption(unrepaired)
 		}
-		return
+		return false
 	}
 	b.record(s.First, nil)
 	b.o.Logger.Info("repaired segment from another replica", "segment", s.Name)
 	if b.o.Repaired != nil {
 		b.o.Repaired(s.First)
 	}
+	return false
 }
 
 // reportCorruption logs corruption that the scrubber cannot repair, and passes it to ScrubOptions.OnCorruption.
