@@ -72,6 +72,8 @@ func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Re
 	for i := range now.erasing {
 		now.erasing[i].Removal = outstanding[now.erasing[i].Segment]
 	}
+	// A file that reflects every erasure only has hidden events, whose rewrite may be scheduled for later.
+	now.erasing = slices.DeleteFunc(now.erasing, func(waits event.RemovalListRef) bool { return waits.Removal > entry })
 	l.now.Store(&now)
 }
 

@@ -116,8 +116,7 @@ func TestDeletedEventsAreDeduplicated(t *testing.T) {
 }
 
 // TestDeletionAfterErasureIsDeduplicated deletes an event from a file that was rewritten for an erasure. That must not trigger another
-// rewrite, and a late retry must be recognized. After a restart, the file's state is unknown, so it is rewritten once
-// more.
+// rewrite, and a late retry must be recognized. Both remain true after a restart.
 func TestDeletionAfterErasureIsDeduplicated(t *testing.T) {
 	r := newFixture(t).open().mustServe()
 	defer r.close()
@@ -155,7 +154,14 @@ func TestDeletionAfterErasureIsDeduplicated(t *testing.T) {
 	}
 	r.close()
 	r.open().mustServe()
-	until(t, "the file has followed all removals", func() bool { return erased() && r.s.Segments()[0].Generation > generation })
+	until(t, "the erasure is confirmed", erased)
+	r.s.maint.compact(r.s.maint.compactionPolicy())
+	if now := r.s.Segments()[0].Generation; now != generation {
+		t.Errorf("after a restart, the file has generation %d, want %d", now, generation)
+	}
+	if o := r.mustAppend(one("a", "1", event.Expect{}, "y")); !o.Duplicate {
+		t.Errorf("after a restart, the retry is %+v, want a duplicate", o)
+	}
 }
 
 // A restart confirms the erasures that a file reflects, and no others, although its newest list does not show which.
