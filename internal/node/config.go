@@ -29,6 +29,8 @@ type Config struct {
 	TraceEvery   int64         // trace one in this many append stream frames; 0 disables it
 	// CompressAfter is the age at which segments are compressed: a duration, "auto" or "never".
 	CompressAfter string
+	// EraseEvery is the period of the rewrites for erasures; 0 rewrites for each as soon as it is due.
+	EraseEvery time.Duration
 	// InitialAccess selects whether a new cluster starts in permissive ("open") or enforced ("closed") mode.
 	InitialAccess string
 	// AdminTokenFile is an optional file that holds a permanent admin token for automation.

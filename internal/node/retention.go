@@ -22,7 +22,7 @@ func (n *Node) startRetention(o *options, actions *actionadmin.Server) {
 		Policies: n.policies.ForShard, Refresh: group.Refresh, Ready: func() bool { return group.FeatureLevel() >= meta.FeatureRemovals },
 		Readers: find.PendingReaders, CarryCursor: holders.RewriteCheckpoint, IsOrphanedCursor: n.policies.IsOrphaned,
 		DroppedTopics: group.DroppedTopics, TopicClosed: group.TopicClosed, CountActions: actions.CountPending,
-		Resources: group.Resource, OtherShard: n.engine.router.Shard,
+		Resources: group.Resource, OtherShard: n.engine.router.Shard, EraseEvery: n.config.EraseEvery,
 		AllowExpiry: func(ctx context.Context) error {
 			return group.RequireFeatureLevel(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
 		},

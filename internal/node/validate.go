@@ -17,6 +17,7 @@ const (
 	minFreeDiskLowerBound = 64 * limits.MiB // leaves room for one segment of the default size
 	minMemoryLimit        = 64 * limits.MiB
 	maxDrainTimeout       = time.Hour
+	maxEraseEvery         = 28 * 24 * time.Hour // with the day for late retries, a rewrite starts within 30 days
 )
 
 // Validate checks each setting and their combinations. It returns an invalid error that names the offending setting. It
@@ -86,6 +87,8 @@ func (c *Config) checkSizes() error {
 		return invalidSetting("min_free_disk", "is %s; it must be at least %s to leave room for a clean shutdown", sizeText(c.MinFreeDisk), sizeText(minFreeDiskLowerBound))
 	case c.MemoryLimit != 0 && c.MemoryLimit < minMemoryLimit:
 		return invalidSetting("memory_limit", "is %s; it must be 0 or at least %s", sizeText(c.MemoryLimit), sizeText(minMemoryLimit))
+	case c.EraseEvery != 0 && (c.EraseEvery < time.Second || c.EraseEvery > maxEraseEvery):
+		return invalidSetting("erase_every", "is %s; it must be 0s, or from 1s to 28d", c.EraseEvery)
 	case c.DrainTimeout < 0 || c.DrainTimeout > maxDrainTimeout:
 		return invalidSetting("drain_timeout", "is %s; it must be from 0s to %s", c.DrainTimeout, maxDrainTimeout)
 	}

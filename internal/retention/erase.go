@@ -396,12 +396,17 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 }
 
 // dueAfter returns when the files can be rewritten: once the newest affected event, recorded at last, has left the
-// deduplication window, but no later than maxEraseDelay after the request.
+// deduplication window, but no later than maxEraseDelay after the request. That time is rounded up to a multiple of
+// EraseEvery, which is the same on all nodes and shards.
 func (w *Worker) dueAfter(requested, last time.Time) time.Time {
+	due := requested
 	if forgotten := last.Add(w.Shard.Settings().IDWindow); forgotten.After(requested) {
-		return earlier(forgotten, requested.Add(maxEraseDelay)).UTC()
+		due = earlier(forgotten, requested.Add(maxEraseDelay)).UTC()
 	}
-	return requested
+	if boundary := due.Truncate(w.EraseEvery); boundary.Before(due) {
+		return boundary.Add(w.EraseEvery)
+	}
+	return due
 }
 
 // earlierDeadline returns the earlier of two rewrite deadlines, ignoring a zero one. A later request for the same

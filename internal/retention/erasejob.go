@@ -1,9 +1,9 @@
 package retention
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -27,6 +27,8 @@ const (
 	maxSelected = 1 << 20
 	// maxPending limits a shard's pending erasures, which are held in memory.
 	maxPending = 100_000
+	// maxScheduled is the number of pending erasures at which they stop waiting for Options.EraseEvery.
+	maxScheduled = maxPending / 2
 	// maxUpdatesPerCommit is the maximum number of erasures whose progress one commit records.
 	maxUpdatesPerCommit = 256
 )
@@ -45,15 +47,17 @@ type eraseJob struct {
 
 // eraseState is the part of an eraseJob that only its rounds use. A panic discards it.
 type eraseState struct {
-	started     bool
-	pending     map[string]*event.Erasure // pending erasures, by name
-	revisions   map[string]uint64         // log revision of each pending erasure
-	readPos     event.Point               // how far @erasures has been read
-	newest      uint64                    // offset of the newest erasure event read
-	checkpoint  uint64                    // stored checkpoint: all erasures up to this offset are complete
-	lastRewrite time.Time                 // when a file rewrite was last requested
-	sealing     uint64                    // this job's newest removal that sealed its segment
-	rollPause   time.Duration             // the minimum time between lastRewrite and a roll for a blocked erasure
+	started      bool
+	pending      map[string]*event.Erasure // pending erasures, by name
+	revisions    map[string]uint64         // log revision of each pending erasure
+	firstOffsets map[string]uint64         // offset of the first event of each pending erasure
+	hasCompleted bool                      // an erasure has completed since the checkpoint
+	readPos      event.Point               // how far @erasures has been read
+	newest       uint64                    // offset of the newest erasure event read
+	checkpoint   uint64                    // stored checkpoint: all erasures up to this offset are complete
+	lastRewrite  time.Time                 // when a file rewrite was last requested
+	sealing      uint64                    // this job's newest removal that sealed its segment
+	rollPause    time.Duration             // the minimum time between lastRewrite and a roll for a blocked erasure
 }
 
 // beginEraseJob returns the job that carries out deletions and erasures, with the state of a new leader. Only the first
@@ -63,7 +67,9 @@ func beginEraseJob(w *Worker) func(context.Context) error {
 		w.eraseJob = &eraseJob{w: w, changed: make(chan struct{})}
 	}
 	e := w.eraseJob
-	e.eraseState = eraseState{pending: map[string]*event.Erasure{}, revisions: map[string]uint64{}}
+	e.eraseState = eraseState{
+		pending: map[string]*event.Erasure{}, revisions: map[string]uint64{}, firstOffsets: map[string]uint64{},
+	}
 	e.count.Store(0)
 	return e.run
 }
@@ -200,14 +206,18 @@ func (w *Worker) locateTombstone(ctx context.Context, tracer *tracer, e event.Er
 // due returns the erasures whose events must be hidden, and those whose files must be rewritten now.
 func (e *eraseJob) due() (hide, erase []*event.Erasure) {
 	now := e.w.Clock.Now()
-	for _, name := range slices.Sorted(maps.Keys(e.pending)) {
-		switch one := e.pending[name]; {
-		case !one.Due.IsZero() && !one.Due.After(now):
+	isFull := e.w.EraseEvery > 0 && len(e.pending) >= maxScheduled
+	for _, one := range e.pending {
+		switch {
+		case !one.Due.IsZero() && (isFull || !one.Due.After(now)):
 			erase = append(erase, one)
 		case !one.Removed:
 			hide = append(hide, one)
 		}
 	}
+	byName := func(a, b *event.Erasure) int { return cmp.Compare(a.Name(), b.Name()) }
+	slices.SortFunc(hide, byName)
+	slices.SortFunc(erase, byName)
 	return hide, erase
 }
 
@@ -254,6 +264,7 @@ func (e *eraseJob) applyEvent(recorded []byte) error {
 		one.Due = earlierDeadline(one.Due, was.Due)
 	}
 	e.newest = max(e.newest, r.Offset)
+	e.firstOffsets[one.Name()] = cmp.Or(e.firstOffsets[one.Name()], r.Offset)
 	if e.pending[one.Name()], e.revisions[one.Name()] = &one, r.Revision; one.Removed && (one.Due.IsZero() || one.Removal > 0) {
 		e.drop(one.Name())
 	}
@@ -265,6 +276,8 @@ func (e *eraseJob) applyEvent(recorded []byte) error {
 func (e *eraseJob) drop(name string) {
 	delete(e.pending, name)
 	delete(e.revisions, name)
+	delete(e.firstOffsets, name)
+	e.hasCompleted = true
 	e.count.Store(int64(len(e.pending)))
 }
 
@@ -389,13 +402,22 @@ func (e *eraseJob) checkCapacity() error {
 
 // saveCheckpoint records the offset up to which all erasures are complete, so that the next leader can skip them.
 func (e *eraseJob) saveCheckpoint(ctx context.Context) error {
-	if len(e.pending) > 0 || e.newest == e.checkpoint {
+	if !e.hasCompleted {
+		return nil
+	}
+	upTo := e.newest
+	for _, offset := range e.firstOffsets {
+		upTo = min(upTo, offset-1)
+	}
+	if upTo <= e.checkpoint {
+		e.hasCompleted = false
 		return nil
 	}
 	_, err := e.w.Log.Append(ctx, event.NewSystem(event.Erasures, "", event.Expect{},
-		&event.Event{ID: newID(), Type: "erasures.done", Data: strconv.AppendUint(nil, e.newest, 10)}, nil))
+		&event.Event{ID: newID(), Type: "erasures.done", Data: strconv.AppendUint(nil, upTo, 10)}, nil))
 	if err == nil {
-		e.checkpoint = e.newest
+		e.checkpoint = upTo
+		e.hasCompleted = false
 	}
 	return err
 }

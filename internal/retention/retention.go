@@ -55,8 +55,10 @@ type Options struct {
 	TopicClosed   func(ctx context.Context, topic string, shard uint32) error
 	// CountActions returns the number of an entity's pending timers and undelivered actions. It may be nil.
 	CountActions func(ctx context.Context, sender action.Entity) (uint64, error)
-	Clock        clock.Clock
-	Logger       *slog.Logger
+	// EraseEvery, if not 0, is the period at whose multiples erasures become due, so that they share their rewrites.
+	EraseEvery time.Duration
+	Clock      clock.Clock
+	Logger     *slog.Logger
 }
 
 // Retention enforces the retention policies on the shards that this node leads.

@@ -33,7 +33,9 @@ const (
 	segmentBytes = 16 << 10
 	entryBytes   = 4 << 10
 	// idWindow is the deduplication window, for which an erasure without "now" stays pending. It spans several steps.
-	idWindow   = 40 * time.Second
+	idWindow = 40 * time.Second
+	// eraseEvery delays those erasures further.
+	eraseEvery = 10 * time.Second
 	adminToken = "the-token-of-the-test-operator"
 )
 
@@ -113,6 +115,7 @@ func (s *system) configure(n *testcluster.Node) {
 	c := &n.Config
 	c.CompressAfter = "1s"
 	c.Limits.IDWindow = idWindow
+	c.EraseEvery = eraseEvery
 	c.InitialAccess = "enforced"
 	c.AdminTokenFile = filepath.Join(s.t.TempDir(), "token")
 	s.must(os.WriteFile(c.AdminTokenFile, []byte(adminToken), 0o600))

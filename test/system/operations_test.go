@@ -135,7 +135,7 @@ var removals = []operation{
 		name: "pass-deadlines", weight: 2,
 		allowed: func(m *model.Model, _ args) bool { return m.HasPendingErasures() },
 		expect:  func(m *model.Model, _ args) { m.PassDeadlines() },
-		run:     func(*system, args) { advanceTime(idWindow) },
+		run:     func(*system, args) { advanceTime(idWindow + eraseEvery) },
 	},
 	{
 		name: "expire", weight: 1,
