@@ -116,7 +116,11 @@ func (c *cursor) stream(s *segment, topic, key []byte) (*streamEntry, bool, erro
 
 // eachStream calls f for every stream of a segment until f returns false. The arguments are valid during the call.
 func (c *cursor) eachStream(s *segment, f func(topic, key []byte, head Head) bool) error {
-	prefix := appendKey(nil, s.Segment, kindStream)
+	return c.eachStreamWithPrefix(s, appendKey(nil, s.Segment, kindStream), f)
+}
+
+// eachStreamWithPrefix is like eachStream, for the blocks whose keys have a prefix.
+func (c *cursor) eachStreamWithPrefix(s *segment, prefix []byte, f func(topic, key []byte, head Head) bool) error {
 	for ok := c.it.SeekGE(prefix); ok; ok = c.it.Next() {
 		block, inRange, err := c.value(prefix)
 		if err != nil || !inRange {

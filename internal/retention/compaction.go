@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
@@ -24,7 +26,7 @@ type compactor struct {
 	selectedFrom map[string]int64              // by topic, the first recorded time of the segments scanned for the selection
 	open         map[string]*openUsage         // by topic
 	lossWarnings map[string]lossWarning        // by topic
-	// restored is set once the previous leader's scan progress has been loaded.
+	// restored is set once the previous leader's scan progress has been loaded for the users' policies too.
 	restored bool
 }
 
@@ -73,8 +75,11 @@ func (c *compactor) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.resetIfPoliciesChanged(policies); !c.restored && len(policies) > len(event.SystemTopics) {
-		c.restoreProgress(policies)
+	c.resetIfPoliciesChanged(policies)
+	if !c.restored && stats[0].Sealed {
+		if err := c.restoreProgress(ctx, policies); err != nil {
+			return err
+		}
 	}
 	waiting, err := c.readersOfDue(ctx, policies, stats)
 	if err != nil {
@@ -93,7 +98,9 @@ func (c *compactor) round(ctx context.Context) error {
 	if err := c.updateStatus(policies, &waiting, stats); err != nil {
 		return err
 	}
-	c.saveProgress()
+	if c.restored {
+		c.saveProgress()
+	}
 	if rolled, err := c.roll(ctx, stats, policies); rolled || err != nil {
 		c.ScheduleRound(fastRoundInterval) // compact the new segment together with the others
 		return err
@@ -159,7 +166,7 @@ func (c *compactor) scan(ctx context.Context, e *shard.SegmentStats, policies ma
 	has := false
 	err := c.topicsIn(e, func(topic string, events uint64) {
 		r := policies[topic]
-		if r == nil || events == 0 {
+		if r == nil || events == 0 || keepsAllClaims(topic, r) {
 			return
 		}
 		if mode := c.due(topic, r, e, waiting); mode != nil {
@@ -169,7 +176,7 @@ func (c *compactor) scan(ctx context.Context, e *shard.SegmentStats, policies ma
 	if err != nil || !has {
 		return err
 	}
-	err = c.Shard.SelectSuperseded(ctx, e.Segment, func(topic, key []byte) *shard.CompactionMode {
+	err = c.Shard.SelectSuperseded(ctx, e.Segment, slices.Sorted(maps.Keys(due)), func(topic, key []byte) *shard.CompactionMode {
 		if mode := due[string(topic)]; mode != &systemMode {
 			return mode
 		}
@@ -261,10 +268,8 @@ func (c *compactor) remove(ctx context.Context, stats []shard.SegmentStats) erro
 	all, _ := c.selected.Bytes()
 	c.Logger.Info("deleting superseded events", "events", c.selected.Len(), "bytes", all)
 	c.clearSelection()
-	if c.saveProgress(); c.restored {
-		return c.tracker.write(ctx, c.Log)
-	}
-	return nil
+	c.saveProgress()
+	return c.tracker.write(ctx, c.Log)
 }
 
 // worthRemoving reports whether the selection is worth a removal. A request for immediate deletion skips the wait.

@@ -394,7 +394,9 @@ func TestNextLeaderResumesScan(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.restoreProgress(policies)
+		if err := c.restoreProgress(t.Context(), policies); err != nil {
+			t.Fatal(err)
+		}
 		return c.scanned["beats"].segment
 	}
 	if at := next(policy); at == 0 {

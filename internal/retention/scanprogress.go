@@ -1,6 +1,11 @@
 package retention
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
 
 // scanCheckpoint is a topic's stored scan progress with the policy used, so that the next leader need not rescan the
 // log.
@@ -15,21 +20,26 @@ type scanCheckpoint struct {
 // maxScanCheckpoints limits the number of topics in the checkpoint, which is written every few minutes.
 const maxScanCheckpoints = 1000
 
-// restoreProgress loads the previous leader's scan progress for the policies that have not changed. The clock tracker
-// must have read the checkpoint already.
-func (c *compactor) restoreProgress(policies map[string]*Policy) {
-	c.restored = true
+// restoreProgress loads the previous leader's scan progress for the policies that have not changed.
+func (c *compactor) restoreProgress(ctx context.Context, policies map[string]*Policy) error {
+	if !c.tracker.known {
+		if err := c.tracker.read(ctx, c.Worker); err != nil {
+			return err
+		}
+	}
+	c.restored = len(policies) > len(event.SystemTopics)
 	for topic, s := range c.tracker.Scans {
 		by := Policy{Newest: s.Newest, State: s.State, Spares: s.Spares, After: s.After}
 		if r := policies[topic]; r != nil && r.sameCompaction(&by) && c.scanned[topic].segment < s.Segment {
 			c.scanned[topic] = scanState{segment: s.Segment, policy: by, mode: r.mode()}
 		}
 	}
+	return nil
 }
 
 // saveProgress adds the scan progress to the next checkpoint, provided that all selected events have been removed.
 func (c *compactor) saveProgress() {
-	if !c.restored || c.selected.Len() > 0 {
+	if c.selected.Len() > 0 {
 		return
 	}
 	c.tracker.Scans = map[string]scanCheckpoint{}

@@ -60,7 +60,7 @@ func TestManySparesAreNotRead(t *testing.T) {
 	mode := &shard.CompactionMode{States: event.SnapshotSelector{Type: "order", Versions: []uint32{3}}, Spares: spares}
 	var found shard.Selection
 	before := disk.read.Load()
-	if err := x.s.SelectSuperseded(t.Context(), all[len(all)-2].Segment, func(_, _ []byte) *shard.CompactionMode { return mode }, &found); err != nil {
+	if err := x.s.SelectSuperseded(t.Context(), all[len(all)-2].Segment, []string{"orders"}, func(_, _ []byte) *shard.CompactionMode { return mode }, &found); err != nil {
 		t.Fatal(err)
 	}
 	if n := found.Len(); n != states-spares-1 {

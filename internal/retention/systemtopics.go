@@ -17,6 +17,9 @@ import (
 // systemPolicy, so that the segments that were scanned under that one are scanned again.
 var claimsPolicy = Policy{Newest: true, After: minAge}
 
+// keepsAllClaims reports whether a topic has the claims of a shard that compacts none.
+func keepsAllClaims(topic string, r *Policy) bool { return topic == event.Unique && r == &systemPolicy }
+
 // systemPolicy is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
 var (
 	systemPolicy = Policy{Newest: true}
@@ -35,7 +38,7 @@ func (o *systemStreams) modeFor(topic, key []byte) *shard.CompactionMode {
 	if string(topic) == event.Tables && bytes.HasPrefix(key, []byte(coverage.RemovalsKey)) {
 		return &o.newest
 	}
-	if string(topic) == event.Tables || string(topic) == event.Unique {
+	if string(topic) == event.Tables {
 		return nil
 	}
 	if string(topic) == event.Cursors && bytes.IndexByte(key, '/') > 0 {

@@ -42,10 +42,12 @@ const (
 // SelectSuperseded adds to a selection the events, in or before a segment, that the segment's events and snapshots
 // supersede. It must be called for each segment in order, and assumes that the previous call's selection will be
 // removed. It therefore examines each event once and ignores idle streams. mode returns a stream's compaction mode, or
-// nil to keep all its events.
-func (s *Shard) SelectSuperseded(ctx context.Context, segment uint64, mode func(topic, key []byte) *CompactionMode, x *Selection) error {
+// nil to keep all its events. Only the streams of the given topics are read.
+func (s *Shard) SelectSuperseded(
+	ctx context.Context, segment uint64, topics []string, mode func(topic, key []byte) *CompactionMode, x *Selection,
+) error {
 	c := supersededScan{s: &s.store, segment: segment, selected: x}
-	all, err := c.streamsToCompact(mode)
+	all, err := c.streamsToCompact(topics, mode)
 	for len(all) > 0 && err == nil {
 		n := 1
 		for n < len(all) && bytes.Equal(all[n].topic, all[0].topic) {
@@ -146,13 +148,15 @@ type streamInSegment struct {
 func (r *streamInSegment) isKeyless() bool { return len(r.key) == 0 && !event.IsSystem(r.topic) }
 
 // streamsToCompact lists the streams that have events in the segment and for which mode returns a compaction mode.
-func (c *supersededScan) streamsToCompact(mode func(topic, key []byte) *CompactionMode) (all []streamInSegment, err error) {
+func (c *supersededScan) streamsToCompact(
+	topics []string, mode func(topic, key []byte) *CompactionMode,
+) (all []streamInSegment, err error) {
 	if err := c.s.acquire(); err != nil {
 		return nil, err
 	}
 	defer c.s.release()
 	var names []byte // one allocation for all topics and keys
-	err = c.s.ix.EachStream(c.segment, func(topic, key []byte, head index.Head) bool {
+	add := func(topic, key []byte, head index.Head) bool {
 		h := mode(topic, key)
 		if h == nil {
 			return true
@@ -162,8 +166,13 @@ func (c *supersededScan) streamsToCompact(mode func(topic, key []byte) *Compacti
 		middle := at + len(topic)
 		all = append(all, streamInSegment{names[at:middle:middle], names[middle:len(names):len(names)], head, h})
 		return true
-	})
-	return all, err
+	}
+	for _, topic := range topics {
+		if err := c.s.ix.EachStreamOf(c.segment, []byte(topic), add); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 // selectInStream selects a stream's events before its newest event, or before its base snapshot.

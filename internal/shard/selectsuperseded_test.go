@@ -20,9 +20,9 @@ func (r *fixture) removeSuperseded(from uint64, at int, mode CompactionMode) (la
 		if last = max(from, last); m.Segment <= from {
 			continue
 		}
-		err := r.s.SelectSuperseded(r.t.(*testing.T).Context(), m.Segment, func(topic, _ []byte) *CompactionMode {
+		err := r.s.SelectSuperseded(r.t.(*testing.T).Context(), m.Segment, []string{"bank"}, func(topic, _ []byte) *CompactionMode {
 			if string(topic) != "bank" {
-				return nil
+				r.t.Fatalf("read a stream of topic %s, want only those of bank", topic)
 			}
 			return &mode
 		}, &x)
