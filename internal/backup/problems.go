@@ -78,6 +78,9 @@ func (r *runner) problems() []health.Problem {
 	if failure := r.expiryFailure.Load(); failure != nil {
 		report(true, health.BackupExpiryFailing, "%s", *failure)
 	}
+	if cause := r.inflation.Load(); cause != nil && *cause != "" {
+		all = append(all, health.Problem{Code: health.BackupInflated, Subject: name, Cause: *cause})
+	}
 	return all
 }
 

@@ -51,6 +51,8 @@ type runner struct {
 	// could not delete everything, or is nil.
 	progress, heartbeats *health.Progress
 	expiryFailure        atomic.Pointer[string]
+	// inflation is the result of describeInflation for the last checkpoint, or nil before the first round.
+	inflation atomic.Pointer[string]
 	// checkpointed is the time of the last checkpoint in Unix nanoseconds.
 	checkpointed atomic.Int64
 
@@ -317,6 +319,9 @@ func (r *runner) publish(failure error) {
 	st := proto.CloneOf(was)
 	if r.c.catalog != nil {
 		r.c.describe(st)
+		if r.inflation.Load() == nil || st.GetStoredBytes() != was.GetStoredBytes() {
+			r.inflation.Store(new(describeInflation(r.c.catalog, r.session.o.EraseEvery)))
+		}
 		r.checkpointed.Store(r.c.catalog.Time.UnixNano())
 	}
 	st.FailedDeletions = r.maintenance.failedDeletions

@@ -82,6 +82,8 @@ type Options struct {
 	Logger  *slog.Logger
 	// Health receives the problems of the backups. It may be nil.
 	Health *health.Registry
+	// EraseEvery is the node's setting, on which its advice depends.
+	EraseEvery time.Duration
 }
 
 // Server runs a node's part of all backups, and implements the Backups service.

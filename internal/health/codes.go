@@ -122,6 +122,7 @@ const (
 	BackupPaused        Code = "backup_paused"
 	BackupCorrupt       Code = "backup_corrupt"
 	BackupGap           Code = "backup_gap"
+	BackupInflated      Code = "backup_inflated"
 	BackupUnverified    Code = "backup_unverified"
 	BackupExpiryFailing Code = "backup_expiry_failing"
 )
@@ -214,6 +215,7 @@ var catalog = map[Code]Definition{
 	BackupPaused:        warning("backup", "run gesta backup resume --backup SUBJECT"),
 	BackupCorrupt:       failure("backup", "run gesta backup verify --backup SUBJECT"),
 	BackupGap:           warning("backup", "see gesta backup status --backup SUBJECT for the times that cannot be restored"),
+	BackupInflated:      advice(1, "backup", "if erased events may stay on disk for longer, set erase_every on all nodes, for example to 7d, and erase without --now"),
 	BackupUnverified:    warning("backup", "run gesta backup verify --backup SUBJECT"),
 	BackupExpiryFailing: warning("backup", "allow the backup to delete its objects"),
 

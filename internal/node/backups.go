@@ -36,7 +36,7 @@ func (n *Node) startBackups(o *options) {
 			return o.readSecret(name)
 		},
 		Secrets: o.secrets, Limiter: shard.NewRateLimiter(backupBytesPerSecond), Clock: o.clock, Logger: n.log.With("part", "backup"),
-		Health: n.health,
+		Health: n.health, EraseEvery: n.config.EraseEvery,
 	})
 	n.engine.backups.Store(n.backups)
 	n.metrics.backupMetrics(n.backups.CachedStatuses, o.clock.Now)
