@@ -27,6 +27,7 @@ func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision
 		cb.rejectDecision(b, e, cmd, err)
 		return len(d.Events) == 0 && !d.Delete
 	}
+	cb.trackStateSize(b, e, d)
 	cb.dropInvalidState(e, d)
 	cmd.reply = d.Reply
 	if cmd.call.ReturnState {
@@ -179,6 +180,22 @@ func (cb *commitBuilder) reportStateMismatch(b *binding, e *entity, state *event
 	}
 	b.stateMismatchReported = true
 	cb.faults.report(b, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the handler returned a state of type %.80q version %d, but declared %q version %d when it attached; return the declared type and version. Until then, no snapshot is stored, and loading an entity replays all its events", state.Type, state.Version, b.conf.State, b.conf.Version)})
+}
+
+// trackStateSize notifies the listener when an entity outgrows its snapshots, and when that ends.
+func (cb *commitBuilder) trackStateSize(b *binding, e *entity, d *Decision) {
+	notify := cb.cfg.Listener.Outgrown
+	if notify == nil || d.State == nil && !d.Delete {
+		return
+	}
+	needsSnapshots := !d.Delete && b.conf.SnapshotInterval > 0
+	if needsSnapshots && len(d.State.Data) > cb.cfg.Limits.StateBytes {
+		e.kind.outgrownKey = e.key
+		notify(e.kind.name, e.key, len(d.State.Data))
+	} else if e.kind.outgrownKey == e.key {
+		e.kind.outgrownKey = ""
+		notify(e.kind.name, e.key, 0)
+	}
 }
 
 // dropInvalidState removes the state from a decision if it is too large or otherwise unfit to store or cache. The

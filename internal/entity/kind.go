@@ -25,6 +25,7 @@ type kind struct {
 	waiting     []*entity          // entities waiting for a suitable handler
 	folds       []*fold            // likewise for folds
 	queued      int                // number of unfinished commands and past-state reads
+	outgrownKey string             // see Listener.Outgrown
 	batchReads  int                // number of reads with InBatch among those
 	quotas      []*quota           // never removed, since a load can outlast its handler
 

@@ -19,6 +19,9 @@ type Listener struct {
 	Faulted func(kind, what string)
 	// FaultCause is called with the cause of each invalid result or failure. It is marked by package sensitive.
 	FaultCause func(kind, cause string)
+	// Outgrown is called with the size of a state that is too large for a snapshot. It is called with 0 when the kind's
+	// latest such entity fits again or is deleted.
+	Outgrown func(kind, key string, bytes int)
 	// Breaker is called when a circuit breaker opens or closes.
 	Breaker func(kind string, open bool)
 	// MissingCommands is called with the names of the commands that pending timers or actions use and that no attached

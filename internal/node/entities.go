@@ -97,6 +97,9 @@ func (n *Node) entityListener() *entity.Listener {
 	dropped := new(droppedFields)
 	l.FieldDropped = dropped.record
 	n.health.Register(dropped.problems)
+	outgrown := &outgrownStates{limit: n.config.Limits.StateBytes, byKind: map[string]outgrownState{}}
+	l.Outgrown = outgrown.record
+	n.health.Register(outgrown.problems)
 	l.Reported = n.reportHandlers
 	return l
 }
