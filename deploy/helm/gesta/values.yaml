@@ -61,6 +61,8 @@ persistence:
   storageClassName: "" # default: the cluster's default StorageClass
   annotations: {}
 
+# A node needs 1.25 times settings.memory_limit plus 384Mi, which is 944Mi by default. Raise the request and the limit
+# together with that setting or the cache sizes. Further memory serves as page cache.
 resources:
   requests:
     cpu: 500m
