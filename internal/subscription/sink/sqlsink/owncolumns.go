@@ -12,9 +12,12 @@ import (
 )
 
 // If the columns are derived from event fields, only the events show which of them the subscription writes. A rebuild,
-// a plan with split and a copy of states record each name in a row of gesta_cursors, outside of all shards, and preserve
-// the other columns.
+// a plan with split and one that reads states record each name in a row of gesta_cursors, outside of all shards, and
+// preserve the other columns.
 const recordedColumn = "/column/"
+
+// unrecordedColumns is recorded as a name if the subscription wrote rows before its first record. A rebuild removes it.
+const unrecordedColumns = ""
 
 // replacesFields reports whether a row loses the fields of its earlier item that the current one lacks.
 func (p *Plan) replacesFields() bool { return p.split != nil && p.DynamicColumns }
@@ -69,7 +72,9 @@ func (s *Sink[S]) startRecording(ctx context.Context, c S, lane subscription.Lan
 		started = started || len(row.Cursor) > 0
 	}
 	var names []string
-	if started {
+	if started && s.plan.hasStateMembers() {
+		names = []string{unrecordedColumns}
+	} else if started {
 		t, err := s.dialect.Describe(ctx, c, s.plan.Table)
 		if err != nil {
 			return err

@@ -24,8 +24,9 @@ const (
 const Savepoint = "gesta_reset"
 
 const (
-	reasonNoDefault = "the column accepts neither NULL nor a default"
-	reasonRejected  = "a constraint, a trigger or a missing privilege prevents clearing it"
+	reasonNoDefault  = "the column accepts neither NULL nor a default"
+	reasonRejected   = "a constraint, a trigger or a missing privilege prevents clearing it"
+	reasonUnrecorded = "only a rebuild can show whether it belongs to the subscription or to another writer"
 )
 
 // isRejection reports whether the database has refused the rows of a statement.
@@ -48,22 +49,21 @@ type resetWriter[S Session] struct {
 	// names lists the table's columns that the batch may clear, as the plan or the states spell them.
 	names  []string
 	fields map[string]*Field
+	// unrecorded lists the columns that either this subscription or another writer may have filled.
+	unrecorded []string
 	// withheld has the parents whose lists are cleared, unless the mode is resetAll.
 	withheld [][]string
 	// lastKept is the column that was last rejected.
 	lastKept *Field
 }
 
-func (s *Sink[S]) newResetWriter(ctx context.Context, c S, w *Work, r *Rows, to Writer) (Writer, error) {
+func (s *Sink[S]) newResetWriter(c S, w *Work, r *Rows, to Writer, recorded []string) Writer {
 	b := w.Batch
-	names := b.Columns
+	var declared []string
 	if b.ClearsMembers() {
-		recorded, err := s.recordNewColumns(ctx, c, w)
-		if err != nil {
-			return nil, err
-		}
-		names = slices.Concat(names, recorded, b.clearing.declaredMembers())
+		declared = b.clearing.declaredMembers()
 	}
+	names := slices.Concat(b.Columns, recorded, declared)
 	rw := &resetWriter[S]{Writer: to, Work: w, sink: s, session: c, rows: r, fields: map[string]*Field{}}
 	for _, name := range names {
 		f := w.Table.Find(name)
@@ -72,11 +72,24 @@ func (s *Sink[S]) newResetWriter(ctx context.Context, c S, w *Work, r *Rows, to 
 			rw.fields[name] = f
 		}
 	}
+	if len(declared) == 0 && slices.Contains(recorded, unrecordedColumns) {
+		rw.unrecorded = otherColumns(w.Table, slices.Concat(r.Keys, w.Table.named(rw.names)))
+	}
 	w.hasResets = slices.ContainsFunc(b.lists, func(l itemList) bool { return l.isCleared })
 	if w.resets != resetAll {
 		rw.withheld = b.withholdClearedLists(encoderOf(to, r.Keys))
 	}
-	return rw, nil
+	return rw
+}
+
+// otherColumns returns the names of a table's writable columns, except for some.
+func otherColumns(t *Table, except []*Field) (names []string) {
+	for _, f := range t.Columns {
+		if !f.Generated && !slices.Contains(except, f) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
 }
 
 // Apply writes the changes with the resets that the mode permits.
@@ -110,6 +123,9 @@ func (w *resetWriter[S]) Apply(ctx context.Context, changes []*Change) error {
 
 // findResets sets the columns that a change resets.
 func (w *resetWriter[S]) findResets(c *Change) {
+	for _, name := range w.Batch.Cleared(c, w.unrecorded) {
+		w.Batch.Keep(name, reasonUnrecorded)
+	}
 	for _, name := range w.Batch.Cleared(c, w.names) {
 		switch f := w.fields[name]; {
 		case slices.Contains(c.reset, f), w.writes(c.last, f): // under a name that differs in case

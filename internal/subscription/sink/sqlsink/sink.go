@@ -117,7 +117,8 @@ func (s *Sink[S]) load(ctx context.Context, c S, lane subscription.Lane, r *Chec
 			return err
 		}
 	}
-	if !r.Paused && s.plan.replacesFields() {
+	recordsColumns := s.plan.replacesFields() || (s.plan.hasStateMembers() && s.shadow == nil)
+	if !r.Paused && recordsColumns {
 		if err := s.startRecording(ctx, c, lane); err != nil {
 			return err
 		}

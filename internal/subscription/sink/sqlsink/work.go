@@ -66,11 +66,15 @@ func (s *Sink[S]) write(ctx context.Context, c S, w *Work) error {
 			return err
 		}
 	}
-	if len(w.Batch.clearing.copies) > 0 {
-		to, err = s.newResetWriter(ctx, c, w, r, to)
+	var recorded []string
+	if s.plan.hasStateMembers() { // even without a StateCopy, which the subscription may get later
+		recorded, err = s.recordNewColumns(ctx, c, w)
 		if err != nil {
 			return err
 		}
+	}
+	if len(w.Batch.clearing.copies) > 0 {
+		to = s.newResetWriter(c, w, r, to, recorded)
 	}
 	if err := w.Batch.write(ctx, r, to); err != nil || !s.plan.DynamicColumns || s.shadow == nil && s.plan.split == nil {
 		return err

@@ -20,6 +20,8 @@ import (
 type StateCopier struct {
 	subscription.TxSink
 	kept []string
+	// keepsValues delivers the states as for a subscription that does not promise the current state.
+	keepsValues bool
 }
 
 // Commit implements subscription.TxSink.
@@ -31,6 +33,9 @@ func (s *StateCopier) Commit(
 			e.State = &event.State{}
 			e.State.Data = e.Data()
 			e.StateCopy = stateVersion{s, string(e.View.Type) == "Old"}
+		}
+		if s.keepsValues {
+			events[i].StateCopy = nil
 		}
 	}
 	return s.TxSink.Commit(ctx, lane, known, next, events)
@@ -179,6 +184,46 @@ func testStateCopyReportsKeptValues(t *testing.T, db *Database) {
 	w.Write(Event{"Old", "a", `{}`}, Event{"", "b", `{}`})
 	db.Expect("select * from kept order by id", "a | 1 | 2 | 0 | null | 9; b | null | 5 | 6 | null | 9")
 	copier.ExpectKept(t, "added", "code", "owner")
+}
+
+// A subscription becomes a copy of states when it gains the condition state == null, or when a build declares it.
+func testStateCopyClearsEarlierColumns(t *testing.T, db *Database) {
+	db.Exec("create table earlier (id varchar(20) primary key, card int, iban int, foreign_value int)")
+	mapping := stateTable("earlier", `"state"`)
+	w, copier := db.StateWorker(mapping, "earlier")
+	copier.keepsValues = true
+	w.Write(Event{"", "a", `{"card": 1}`})
+	db.Exec("update earlier set foreign_value = 9")
+	w, copier = db.StateWorker(mapping, "earlier")
+	w.Write(Event{"", "a", `{"iban": 2}`})
+	db.Expect("select * from earlier", "a | null | 2 | 9")
+	copier.ExpectKept(t)
+}
+
+func testStateCopyReportsUnrecordedColumns(t *testing.T, db *Database) {
+	db.Exec("create table upgraded (id varchar(20) primary key, card int, iban int, foreign_value int)")
+	mapping := stateTable("upgraded", `"state"`)
+	card, iban := Event{"", "a", `{"card": 1}`}, Event{"", "a", `{"iban": 2}`}
+	w, _ := db.StateWorker(mapping, "upgraded")
+	w.Advance(card)
+	db.Exec("delete from gesta_cursors where shard = 0") // release 0.5 recorded no columns
+	db.Exec("update upgraded set foreign_value = 9")
+	for range 2 { // the second time after a restart
+		w, copier := db.StateWorker(mapping, "upgraded")
+		w.Advance(iban)
+		db.Expect("select * from upgraded", "a | 1 | 2 | 9")
+		copier.ExpectKept(t, "card", "foreign_value")
+	}
+
+	r := db.Rebuild(mapping, "upgraded", "upgraded_rebuild")
+	r.Worker.sink = &StateCopier{TxSink: r.sink}
+	r.Advance(card, iban, iban)
+	r.Switch()
+	db.Expect("select * from upgraded", "a | null | 2 | 9")
+	w, copier := db.StateWorker(mapping, "upgraded")
+	w.Write(card)
+	db.Expect("select * from upgraded", "a | 1 | null | 9")
+	copier.ExpectKept(t)
 }
 
 func testStateCopyKeepsValuesOfEvents(t *testing.T, db *Database) {

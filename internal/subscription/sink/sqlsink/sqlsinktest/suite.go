@@ -80,6 +80,8 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"StateCopyEqualsNewRow", testStateCopyEqualsNewRow},
 		{"StateCopyReportsKeptValues", testStateCopyReportsKeptValues},
 		{"StateCopyKeepsValuesOfEvents", testStateCopyKeepsValuesOfEvents},
+		{"StateCopyClearsEarlierColumns", testStateCopyClearsEarlierColumns},
+		{"StateCopyReportsUnrecordedColumns", testStateCopyReportsUnrecordedColumns},
 		{"StateCopyOfList", testStateCopyOfList},
 		{"VerifyAndList", testVerifyAndList},
 	} {
