@@ -43,7 +43,9 @@ func newStateCopier(o *Options, s *definition) *stateCopier {
 	if table == nil || (!s.started && !filter.TestsNullState(string(table.Delete))) {
 		return nil
 	}
-	c := &stateCopier{opts: o, name: s.name, mergesKinds: len(s.spec.Patterns()) > 1, kept: map[string]keptColumn{}}
+	patterns := s.spec.Patterns()
+	readsOneKind := len(patterns) == 1 && !strings.Contains(patterns[0], "*")
+	c := &stateCopier{opts: o, name: s.name, mergesKinds: !readsOneKind, kept: map[string]keptColumn{}}
 	for _, key := range table.Upsert {
 		if len(filter.ReferencesIn(string(key.Value), "topic")) > 0 {
 			c.mergesKinds = false
