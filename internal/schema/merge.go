@@ -3,8 +3,10 @@ package schema
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -121,6 +123,39 @@ func topLevelNames(f *descriptorpb.FileDescriptorProto) (names []string) {
 	return names
 }
 
+// definitionsOf returns a file's types in a form that does not depend on the compiler.
 func definitionsOf(f *descriptorpb.FileDescriptorProto) proto.Message {
-	return &descriptorpb.FileDescriptorProto{MessageType: f.MessageType, EnumType: f.EnumType, Extension: f.Extension}
+	types := &descriptorpb.FileDescriptorProto{MessageType: f.MessageType, EnumType: f.EnumType, Extension: f.Extension}
+	definitions := proto.Clone(types)
+	removeImplied(definitions.ProtoReflect())
+	return definitions
+}
+
+// removeImplied removes the default JSON names and the empty options from a descriptor.
+func removeImplied(m protoreflect.Message) {
+	field, isField := m.Interface().(*descriptorpb.FieldDescriptorProto)
+	if isField && field.GetJsonName() == defaultJSONName(field.GetName()) {
+		field.JsonName = nil
+	}
+	for f, v := range m.Range {
+		switch {
+		case f.Message() == nil:
+		case f.IsList():
+			for i := range v.List().Len() {
+				removeImplied(v.List().Get(i).Message())
+			}
+		case proto.Size(v.Message().Interface()) == 0:
+			m.Clear(f)
+		}
+	}
+}
+
+func defaultJSONName(field string) string {
+	words := strings.Split(field, "_")
+	for i, word := range words {
+		if i > 0 && word != "" {
+			words[i] = strings.ToUpper(word[:1]) + word[1:]
+		}
+	}
+	return strings.Join(words, "")
 }
