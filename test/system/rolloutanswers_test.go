@@ -181,8 +181,12 @@ func (r *rollout) checkSink(sink *typedshop.Resource) error {
 	}
 	defer db.Close()
 	const statement = "select coalesce(group_concat(concat_ws('|', stream, %s), ' '), '') from copies"
+	var values []string
+	for _, column := range quoteColumns(sink) {
+		values = append(values, "coalesce("+column+", '')")
+	}
 	var rows string
-	err = db.QueryRow(fmt.Sprintf(statement, strings.Join(quoteColumns(sink), ", "))).Scan(&rows)
+	err = db.QueryRow(fmt.Sprintf(statement, strings.Join(values, ", "))).Scan(&rows)
 	return errors.Join(err, compare(sink.Name, strings.Fields(rows), r.wantRows(r.current(), sink)))
 }
 

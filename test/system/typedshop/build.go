@@ -23,6 +23,7 @@ var Values = map[string][]string{
 	"channel":  {"web", "phone"},
 	"gift":     {"ribbon", "box"},
 	"courier":  {"bike", "van"},
+	"trial":    {"running", "over"},
 	"coupon":   {"spring", "fall"},
 }
 
@@ -63,7 +64,9 @@ var noteField = Field{Fact: "note", Form: Text}
 // First returns the first build.
 func First() *Build {
 	customer := newKind()
-	customer.addCommand("Register", noteField, Field{Fact: "phone", Form: Text})
+	// The state loses this field when a trial is over, so its sink must clear the column.
+	customer.State.add(Field{Fact: "trial", Form: Text, Enum: []string{"running"}, Optional: true})
+	customer.addCommand("Register", noteField, Field{Fact: "phone", Form: Text}, Field{Fact: "trial", Form: Text})
 	customer.addCommand("Pay")
 
 	order := newKind()

@@ -92,7 +92,7 @@ func firstResources() []*Resource {
 		resource(View, "customers", model.Customers, "", "note", "phone"),
 		resource(View, "orders", model.Orders, "", "note", "by", "net", "due", "tier", "quantity", "gift"),
 		resource(View, "placements", model.Orders, "Placed", "note", "by", "net", "tier", "quantity", "floor", "gift"),
-		resource(Sink, "contacts", model.Customers, "", "note"),
+		resource(Sink, "contacts", model.Customers, "", "note", "trial"),
 		resource(Sink, "invoices", model.Orders, "Placed", "note", "by"),
 		resource(Unique, "one-phone", model.Customers, "", "phone"),
 		resource(Ownership, "person", model.Orders, "Placed", "by"),
