@@ -28,6 +28,7 @@ var subjects = []subject{
 	{"sql", 4000, startStatements},
 	{"resources", 150, startResources},
 	{"handlers", 800, startHandlerResponses},
+	{"sinks", 13, startSinks},
 }
 
 // TestBehavior passes the same generated inputs to a released binary and to the current one. Their outcomes must be
@@ -189,15 +190,17 @@ type instance struct {
 	*client.Client
 	t             *testing.T
 	program, addr string
+	dataDir       string
 }
 
 func startInstance(t *testing.T, program string, flags ...string) *instance {
-	p := serve(t, program, t.TempDir(), flags...)
+	dataDir := t.TempDir()
+	p := serve(t, program, dataDir, flags...)
 	// The client would log the warnings of hundreds of inputs.
 	c, err := client.New(client.Options{Addrs: []string{p.grpc}, Timeout: testTimeout, Logger: slog.New(slog.DiscardHandler)})
 	must(t, err)
 	t.Cleanup(func() { _ = c.Close() }) // the error is irrelevant
-	return &instance{c, t, program, p.grpc}
+	return &instance{c, t, program, p.grpc, dataDir}
 }
 
 func (n *instance) command(stdin string, args ...string) result {

@@ -29,6 +29,10 @@ var (
 
 var corrections = []*correction{
 	{
+		name: "cleared-field", releases: slices.Concat(in04, in05), note: "Sinks that copy states", predicts: equalsWorkaround,
+		reason: "A table that was documented to hold the current state kept the value of a field that the state had lost.",
+	},
+	{
 		name: "harmless-member", releases: in05, note: "Extra members in HTTP handlers", predicts: noLongerFails,
 		reason: "A response failed for a member that does not affect its outcome.",
 	},
