@@ -133,7 +133,7 @@ func (m *migration) verifyCaptures(index uint64, before, after map[string]commit
 		if len(readers) == 0 {
 			continue
 		}
-		remedy := "stop the writers of its tables"
+		remedy := "stop the writers of its tables and let it catch up"
 		if c.Fixed {
 			remedy += ", or end its capture with DELETE " + m.From.URL + pathOf(in.Kind, in.ID)
 		}
