@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	memoryLimit = 704 << 20 // the default
+	memoryLimit = 448 << 20 // the default
 	// memoryCap is the size that the manual advises for a container.
 	memoryCap = memoryLimit*5/4 + 384<<20
 
