@@ -181,7 +181,7 @@ func (x *StartBuildRequest) GetResumed() string {
 type StartBuildResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An opaque value that names the build's own table for each of its views. Pass it in QueryRequest and
-	// ListTablesRequest. Set in the first response, unless the build has no views.
+	// ListTablesRequest. Set in the response that follows the apply, unless the build has no views.
 	Tables string `protobuf:"bytes,1,opt,name=tables,proto3" json:"tables,omitempty"`
 	// Findings that do not prevent the start, for the process to log as warnings.
 	Warnings []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`

@@ -32,9 +32,9 @@ type BuildsClient interface {
 	// StartBuild checks a build's types and resources together, and applies them atomically. It requires feature level
 	// 10. A refusal changes nothing, and its message names the edit to make.
 	//
-	// The first response follows the apply. The process then attaches its handlers, with Hello.started. A later response
-	// sets `ready`, or the call fails if a new view or constraint stalls. After that, the call stays open to keep the
-	// build's tables. If it ends, the process repeats it with `resumed`.
+	// The first response without `waiting_for` follows the apply. The process then attaches its handlers, with
+	// Hello.started. A later response sets `ready`, or the call fails if a new view or constraint stalls. After that, the
+	// call stays open to keep the build's tables. If it ends, the process repeats it with `resumed`.
 	StartBuild(ctx context.Context, in *StartBuildRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[StartBuildResponse], error)
 	// CheckStart reports what StartBuild would refuse or skip, and the findings in the expressions of all resources that
 	// read the build's kinds. It writes nothing. Handlers.CheckBuild compares each kind with the attached builds.
@@ -87,9 +87,9 @@ type BuildsServer interface {
 	// StartBuild checks a build's types and resources together, and applies them atomically. It requires feature level
 	// 10. A refusal changes nothing, and its message names the edit to make.
 	//
-	// The first response follows the apply. The process then attaches its handlers, with Hello.started. A later response
-	// sets `ready`, or the call fails if a new view or constraint stalls. After that, the call stays open to keep the
-	// build's tables. If it ends, the process repeats it with `resumed`.
+	// The first response without `waiting_for` follows the apply. The process then attaches its handlers, with
+	// Hello.started. A later response sets `ready`, or the call fails if a new view or constraint stalls. After that, the
+	// call stays open to keep the build's tables. If it ends, the process repeats it with `resumed`.
 	StartBuild(*StartBuildRequest, grpc.ServerStreamingServer[StartBuildResponse]) error
 	// CheckStart reports what StartBuild would refuse or skip, and the findings in the expressions of all resources that
 	// read the build's kinds. It writes nothing. Handlers.CheckBuild compares each kind with the attached builds.

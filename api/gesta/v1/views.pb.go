@@ -132,11 +132,11 @@ type ViewStatus struct {
 	// One of: building (the current definition or the latest rebuild has not caught up yet); ready; stalled (the view
 	// cannot advance).
 	State string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
-	// Why the view is building or stalled, and the remedy if an operator must act.
+	// Why the view is building or stalled, or may differ from its captured table, and the remedy if an operator must act.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The number of rows.
 	Rows uint64 `protobuf:"varint,6,opt,name=rows,proto3" json:"rows,omitempty"`
-	// The size on disk in bytes, including indexes.
+	// The approximate size on disk in bytes, including indexes.
 	SizeBytes uint64 `protobuf:"varint,7,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
 	// An upper bound on the number of events that the view has yet to process.
 	LagEvents uint64 `protobuf:"varint,8,opt,name=lag_events,json=lagEvents,proto3" json:"lag_events,omitempty"`

@@ -115,7 +115,7 @@ export const StartBuildRequestSchema: GenMessage<StartBuildRequest> = /*@__PURE_
 export type StartBuildResponse = Message<"gesta.v1.StartBuildResponse"> & {
   /**
    * An opaque value that names the build's own table for each of its views. Pass it in QueryRequest and
-   * ListTablesRequest. Set in the first response, unless the build has no views.
+   * ListTablesRequest. Set in the response that follows the apply, unless the build has no views.
    *
    * @generated from field: string tables = 1;
    */
@@ -168,9 +168,9 @@ export const Builds: GenService<{
    * StartBuild checks a build's types and resources together, and applies them atomically. It requires feature level
    * 10. A refusal changes nothing, and its message names the edit to make.
    *
-   * The first response follows the apply. The process then attaches its handlers, with Hello.started. A later response
-   * sets `ready`, or the call fails if a new view or constraint stalls. After that, the call stays open to keep the
-   * build's tables. If it ends, the process repeats it with `resumed`.
+   * The first response without `waiting_for` follows the apply. The process then attaches its handlers, with
+   * Hello.started. A later response sets `ready`, or the call fails if a new view or constraint stalls. After that, the
+   * call stays open to keep the build's tables. If it ends, the process repeats it with `resumed`.
    *
    * @generated from rpc gesta.v1.Builds.StartBuild
    */
