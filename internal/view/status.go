@@ -112,14 +112,13 @@ type reporter struct {
 	o       *Options
 	tables  *tableSet
 	readers *readers
-	started time.Time
 
 	problems atomic.Pointer[[]health.Problem]
 	writing  *health.Progress // a runner writes to the file, or waits to
 }
 
 func newReporter(o *Options, tables *tableSet, readers *readers) *reporter {
-	r := &reporter{o: o, tables: tables, readers: readers, started: time.Now(), writing: o.Health.NewProgress()}
+	r := &reporter{o: o, tables: tables, readers: readers, writing: o.Health.NewProgress()}
 	r.problems.Store(new([]health.Problem))
 	return r
 }
@@ -195,10 +194,11 @@ func (r *reporter) list(ctx context.Context, q *gestav1.ListViewsRequest) (*gest
 	views, _, _ := r.o.Meta.Resources(resource.KindView)
 	list := &gestav1.ListViewsResponse{}
 	defaults := resource.DefaultViews(views)
+	measuredBy := measureDeadline(ctx)
 	for i := range views {
 		view := &views[i]
 		if name := listedName(view, defaults, q.GetName()); name != "" {
-			status := r.status(ctx, view)
+			status := r.status(ctx, view, measuredBy)
 			status.View = name
 			list.Views = append(list.Views, status)
 		}
@@ -269,12 +269,12 @@ func (r *reporter) state(view *resource.Resource) (*gestav1.ViewStatus, *table) 
 	return m, serving
 }
 
-func (r *reporter) status(ctx context.Context, view *resource.Resource) *gestav1.ViewStatus {
+func (r *reporter) status(ctx context.Context, view *resource.Resource, measuredBy time.Time) *gestav1.ViewStatus {
 	m, serving := r.state(view)
 	if serving == nil {
 		return m
 	}
-	r.addUsage(ctx, m, serving)
+	r.addUsage(ctx, m, serving, measuredBy)
 	var reached position.List
 	var source caveat
 	r.tables.inspect(func() {

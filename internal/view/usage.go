@@ -16,8 +16,8 @@ import (
 // exact. The bytes miss new indexes and the pages that FTS5 writes at a commit, until the analyzer measures them.
 
 const (
-	// measureWait is how long after the start the status waits for the sizes of an earlier release's tables.
-	measureWait = 5 * time.Second
+	// measureWait is how long a listing waits on each node for the sizes of an earlier release's tables.
+	measureWait = 4 * time.Second
 	// errorCountTimeout limits the count of the rows with errors. If it takes over slowErrorCount, its result is reused
 	// for ten times as long.
 	errorCountTimeout = time.Second
@@ -137,9 +137,18 @@ type usage struct {
 	expires   time.Time // it is reused until then, even if the table changes
 }
 
+// measureDeadline returns until when a listing waits for sizes. It leaves time for the other nodes to do the same.
+func measureDeadline(ctx context.Context) time.Time {
+	wait := measureWait
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+	return time.Now().Add(wait)
+}
+
 // addUsage adds the size of a table to its status. It reads only the rows with errors.
-func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *table) {
-	wait, cancel := context.WithDeadline(ctx, r.started.Add(measureWait))
+func (r *reporter) addUsage(ctx context.Context, m *gestav1.ViewStatus, t *table, measuredBy time.Time) {
+	wait, cancel := context.WithDeadline(ctx, measuredBy)
 	defer cancel()
 	err := r.tables.await(wait, func() func() error {
 		p := &t.progress
