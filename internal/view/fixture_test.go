@@ -23,7 +23,6 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/view"
-	"github.com/gesta-db/gesta/internal/view/feed"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -49,6 +48,7 @@ type member struct {
 	*testcluster.Node
 	c     *cluster
 	store *view.Store
+	host  *node.ViewHost
 	// lowDisk makes the node see little more free space than min_free_disk.
 	lowDisk atomic.Bool
 	// stateFailure, if set, is the error for the states of the key "bad".
@@ -60,7 +60,6 @@ type member struct {
 	// hasLegacyPeer simulates a member that runs an earlier release.
 	hasLegacyPeer atomic.Bool
 	lacksMarks    atomic.Bool // states arrive as from a node of release 0.5
-	feed          *feed.Feed
 	// batching takes effect at the next start.
 	batching view.Batching
 	// mapped counts the events that the views have evaluated.
@@ -117,7 +116,7 @@ func (f memberFS) Free(string) (uint64, error) {
 }
 
 func (m *member) openViews(h *node.ViewHost) (node.ViewService, error) {
-	m.feed = h.Feed
+	m.host = h
 	m.store = view.Open(view.Options{
 		Dir: h.Dir, Node: h.Node, Cluster: h.Cluster, Meta: h.Meta, Router: h.Router, Topic: h.Topic, Feed: h.Feed,
 		Schemas: func() event.SchemaView { return countedSchemas{h.Schemas(), m} }, Batching: m.batching,
@@ -166,7 +165,7 @@ func (c *cluster) awaitLeaders() {
 				return false
 			}
 			for _, shard := range meta.Shards() {
-				if _, err := m.feed.End(c.t.Context(), shard.Number, false); err != nil {
+				if _, err := m.host.Feed.End(c.t.Context(), shard.Number, false); err != nil {
 					return false
 				}
 			}
