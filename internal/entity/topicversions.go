@@ -91,7 +91,9 @@ func (t *topicVersions) inherit(saved SavedVersions) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	own := t.current.result()
-	isAhead := own.position == "" || saved.CaughtUp.After(own.caughtUp)
+	// An inherited scan has no position once the log has rejected it. The peer may still have the same one.
+	isNew := own.position == "" && !t.current.isInherited
+	isAhead := isNew || saved.CaughtUp.After(own.caughtUp)
 	if !isAhead || saved.Position == "" || !saved.Created.Equal(t.created) {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 const (
@@ -52,6 +53,7 @@ func (x *versionIndex) forKind(kind string) *topicVersions {
 		return t
 	}
 	t := &topicVersions{kind: kind, created: created, current: newVersionScan(), declared: map[string]bool{}}
+	t.declare(event.Tombstone) // every build reads it
 	var saved SavedVersions
 	if x.cfg.Cache.Load(t.fileName(), &saved) {
 		t.inherit(saved)

@@ -172,3 +172,40 @@ func TestVersionScanOfARecreatedTopic(t *testing.T) {
 		s.expect(errs.Unsupported, "A")
 	})
 }
+
+func TestVersionScanIsSavedAfterTheFirstDeletion(t *testing.T) {
+	withScannedTopic(t, func(_ *testing.T, s *scannedTopic) {
+		s.add("A", 1)
+		s.expect("", "A")
+		s.add(event.Tombstone, 1)
+		s.add("A", 50)
+		<-time.After(2 * versionScanInterval)
+		s.restart()
+		s.expect("", "A")
+		s.expectRead(0)
+	})
+}
+
+// trimmedTopic rejects every position, as the log does after an expiry or a restore.
+type trimmedTopic struct{ slowLog }
+
+func (*trimmedTopic) Versions(_ context.Context, _, after string, _ func([]byte, uint32, []byte)) (string, error) {
+	if after == "" {
+		return "end", nil
+	}
+	return "", ErrMoreEvents
+}
+
+func TestVersionScanStartsOverIfAPeersPositionIsInvalid(t *testing.T) {
+	saved := SavedVersions{Position: "trimmed", CaughtUp: time.Now()}
+	cfg := &Config{PeerVersions: func(context.Context, string) []SavedVersions { return []SavedVersions{saved} }}
+	x := newVersionIndex(cfg, &trimmedTopic{})
+	topic := x.forKind("account")
+	topic.inherit(saved)
+	for range 10 {
+		x.advanceAll(t.Context(), false)
+	}
+	if got := topic.export().Position; got != "end" {
+		t.Errorf("the scan is at %q, want the end", got)
+	}
+}
