@@ -81,6 +81,8 @@ func (c *capture) checkConditions() {
 		{ours: "scanned < due"},
 		{ours: "scanned = sent"},
 		{ours: "mode = name"},
+		{ours: "id in (with recursive r as (select * from parcels where id = 2 " +
+			"union all select p.* from parcels p, r where p.id = r.id + 1) select id from r)"},
 		{ours: "cast(mode as text) = 'air'"},
 		{ours: "substr(mode, 1, 2) = 'ai'"},
 		{ours: "(mode, 1) in (select mode, 1 from modes)"},

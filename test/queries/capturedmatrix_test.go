@@ -20,6 +20,8 @@ var matrixOperations = map[string][]string{
 	"select": {
 		"{a} is null", "coalesce({a}, {b}) is not null", "select count({a}) from {t}",
 		"select count(x) from (select {a} as x from {t} union all select {b} from {t}) s",
+		"with recursive r(n, x) as (select id, {a} from {t} union all select id, {a} from {t}, r where id = n + 1) " +
+			"select count(x) from r",
 	},
 	"equality": {
 		"{a} = {v}", "{v} <> {a}", "{a} = {b}", "{a} in ({v}, {v})", "{a} not in ({v}, {b})", "{v} in ({a}, {b})",

@@ -154,11 +154,7 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 		return src
 	}
 	src.isTable = true
-	columns, err := r.Table(src.name)
-	if err != nil {
-		r.fail(err)
-	}
-	columns = slices.Clip(columns)
+	columns := slices.Clip(r.describe(src.name))
 	for _, name := range rowIDs {
 		columns = append(columns, TableColumn{Name: name, Type: Integer, Hidden: true, Indexed: true})
 	}
@@ -176,6 +172,18 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 		})
 	}
 	return src
+}
+
+func (r *rewriter) describe(table string) []TableColumn {
+	if columns, known := r.tables[table]; known {
+		return columns
+	}
+	columns, err := r.Table(table)
+	if err != nil {
+		r.fail(err)
+	}
+	r.tables[table] = columns
+	return columns
 }
 
 var rowIDs = []string{"rowid", "oid", "_rowid_"}

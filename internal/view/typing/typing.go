@@ -143,6 +143,8 @@ type rewriter struct {
 	err    error
 	// anonymous has the parameters that are written as ?, in order.
 	anonymous []*ast.BindParam
+	// tables caches Options.Table, because source types are compared by identity.
+	tables map[string][]TableColumn
 }
 
 // Rewrite edits a query that SQLite has accepted. Any error but a *Refusal means that its types are unknown.
@@ -160,6 +162,7 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 		return nil, errors.New("it is not a SELECT statement")
 	}
 	r := &rewriter{Options: o, sql: sql, root: query, anonymous: anonymousParameters(query)}
+	r.tables = map[string][]TableColumn{}
 	rows := r.query(query, environment{}, nil)
 	r.result.SQL = r.splice(ast.Span{Stop: len(sql)}, rows.edit).sql
 	if r.err != nil {
