@@ -43,6 +43,8 @@ func TestCapturedColumns(t *testing.T) {
 	if n := strings.Count(strings.Join(notes, "\n"), "SQLite's dialect"); n != 1 {
 		t.Errorf("%d notes mention the dialect, want 1: %q", n, notes)
 	}
+	c.put("trips", "air", `{"day": "2026-01-10 00:00:00"}`)
+	c.apply("{kind: view, name: trips, topic: trips, columns: {day: data.day}}")
 	c.checkConditions()
 	c.checkAlternatives()
 	c.checkKeyIndexes()
@@ -186,6 +188,9 @@ func (c *capture) checkKeyIndexes() {
 	c.want("5", "select price from rates"+wholeKey, key...)
 	c.want("5", "select price from rates where (mode, day) in ((?1, ?2), ('air ', ?2), ('sea', ?2))", key[:2]...)
 	c.want("1", "select count(*) from modes a cross join modes b on b.key = a.mode where a.mode = 'air'")
+	c.want("2", "select count(*) from events where topic = 'shop.modes' and key in (select mode from modes)")
+	c.want("air", "select key from trips where key in (select mode from modes)")
+	c.want("air", "select e.key from modes m join events e on topic = 'trips' and m.mode = e.key")
 	for statement, want := range map[string]string{
 		"parcels where id = 1":     "(id=?)",
 		"rates" + wholeKey:         "(mode=? AND day=? AND ref=? AND hash=?)",
@@ -196,7 +201,13 @@ func (c *capture) checkKeyIndexes() {
 		"(select * from modes) where ? = mode":                             "rtrim) (mode=?)",
 		"parcels left join modes using (mode)":                             "rtrim) (mode=?)",
 		"parcels p left join modes m on m.mode = p.name":                   "rtrim) (mode=?)",
-		"modes a cross join modes b on b.key = a.mode where a.key = 'air'": "key (key>? AND key<?)",
+		"modes a cross join modes b on b.key = a.mode":                     "key (key=?)",
+		"parcels p cross join modes m on m.mode = p.key":                   "rtrim) (mode=?)",
+		"modes m left join parcels p on coalesce(m.mode, '') = p.key":      "key (key=?)",
+		"parcels where key in (select mode from modes)":                    "key (key=?)",
+		"parcels where key = (select mode from modes)":                     "key (key=?)",
+		"modes m join events e on topic = 'trips' and e.key = m.mode":      "key=?",
+		"events where topic = 'trips' and key in (select mode from modes)": "key=?",
 	} {
 		plan := format(c.query("explain query plan select * from "+statement, key[:strings.Count(statement, "?")]...).Rows)
 		if !strings.Contains(plan, want) || strings.Contains(plan, "AUTOMATIC") {

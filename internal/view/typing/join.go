@@ -1,6 +1,7 @@
 package typing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -111,7 +112,7 @@ func (r *rewriter) joinColumns(x, y value, f *filter) string {
 		return ""
 	}
 	if x.isPadded() || y.isPadded() {
-		return joinPadded(x, y, f)
+		return cmp.Or(r.compareSpellings("=", operands), joinPadded(x, y, f))
 	}
 	if x.typ == Unknown {
 		x, y = y, x
