@@ -22,7 +22,7 @@ create table parcels (id int primary key, mode char(6), name text, sent date, du
 	fragile bool, ref uuid);
 insert into parcels values
 	(1, 'air', 'air', '2026-01-10', '2026-03-11', '2026-01-10 09:00', 'large', 'Ann@x', '{a,b}', '{2026-01-10}',
-		'{"news": true, "plan": 5}', 1200.5, '1 day', 'hi', '09:30', 0.1, true, 'a0000000000000000000000000000001'),
+		'{"news": true, "plan": 5, "zip": "5"}', 1200.5, '1 day', 'hi', '09:30', 0.1, true, 'a0000000000000000000000000000001'),
 	(2, 'road', 'air ', '2026-01-11', 'infinity', '2026-01-11', 'small', 'bob@x', '{c}', '{}',
 		'{"news": false, "plan": 10}', -9, '24 hours', 'x', '10:00', 2, false, null),
 	(3, 'air', 'road', '2026-01-09', null, '2026-01-08', 'medium', null, '{}', '{}', '{}', 0, null, null, null, 1, false, null);
@@ -169,6 +169,8 @@ func (c *capture) checkAlternatives() {
 	}
 	for statement, want := range map[string]bool{
 		"select * from settings, parcels": false, "select key from parcels": false, "select valid_to from settings_history": true,
+		"select prefs ->> 'plan' > 7 from parcels": false,
+		"select prefs ->> 'zip' > 7 from parcels":  true,
 	} {
 		if result := c.query(statement); differs(result) != want {
 			c.t.Errorf("%s: got the warnings %q, want one: %t", statement, result.Warnings, want)

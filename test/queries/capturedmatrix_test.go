@@ -57,6 +57,8 @@ var matrixOperations = map[string][]string{
 	},
 	"date": {"date({a})", "cast({a} as date) = '2026-01-10'", "{a} < now()", "{a} <= current_date"},
 	"member": {
+		"select {a} ->> 'a', count(*) from {t} where id in (4, 7) group by 1 order by 1 nulls last",
+		"select max({a} ->> 'a' || '|'), min({a} ->> 'a') from {t} where id = 4",
 		"{a} ->> 'a' = 'x'", "{a} ->> '$.a' = 'x' => json_unquote(json_extract({a}, '$.a')) = 'x'",
 	},
 	"other": {
@@ -64,6 +66,9 @@ var matrixOperations = map[string][]string{
 		"{a} ->> 'a' = '5'", "{a} ->> 'a' in ('true', 'x')", "{a} -> 'a' = '5.0'",
 		"{a} ->> '$.a' = '5' => json_unquote(json_extract({a}, '$.a')) = '5'",
 		"select id from {t} where {a} ->> 'a' is not null order by {a} ->> 'a', id",
+		"{a} ->> 'a' like 'tr%'", "lower({a} ->> 'a') = 'true'", "({a} ->> 'a') || '|'", "{a} ->> 'a' > '1x'",
+		"{a} ->> 'a' < {b} ->> 'a'", "select min({a} ->> 'a') from {t}",
+		"select id, {a} ->> 'a' from {t} where id in (1, 5) order by 2",
 		"{a} ->> 0 = {b} ->> 0 => (array_cat({a}, null))[1] = {b}[1]",
 		"select count(distinct value) from {t}, json_each({a}) => select count(distinct x) from {t}, unnest({a}) x",
 	},

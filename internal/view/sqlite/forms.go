@@ -44,6 +44,9 @@ const (
 	Float32Form
 	// YearForm is a year that is not abbreviated.
 	YearForm
+	// TextForm is any value that is stored as text, and NumberForm is any other.
+	TextForm
+	NumberForm
 )
 
 var (
@@ -78,6 +81,8 @@ func (f Form) Convert(text string) (converted string, ok bool) {
 	case YearForm:
 		n, err := strconv.ParseFloat(text, 64)
 		return text, err == nil && n >= 100
+	case NumberForm:
+		return text, false
 	}
 	return text, true
 }
@@ -106,7 +111,7 @@ func conform(r Result, args arguments) {
 	case kind == Blob && form == BytesForm:
 		r.Text(`\x` + hex.EncodeToString(v.Bytes()))
 		return
-	case kind != Text && form == StringForm:
+	case kind != Text && (form == StringForm || form == NumberForm):
 		return
 	}
 	text := borrow(v.Bytes())
@@ -114,7 +119,7 @@ func conform(r Result, args arguments) {
 	if converted != text {
 		r.Text(converted)
 	}
-	if !ok || kind == Blob {
+	if !ok || kind == Blob || (kind != Text && form == TextForm) {
 		r.c.failedChecks |= 1 << uint(args.at(2).Int())
 	}
 }

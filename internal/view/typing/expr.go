@@ -82,7 +82,9 @@ func (r *rewriter) truth(e ast.Expr, s *scope) value { return r.plainExprs(s, op
 // plainExprs edits the operands of an operation that SQLite performs itself.
 func (r *rewriter) plainExprs(s *scope, op operation, list ...ast.Expr) []value {
 	values := r.exprs(s, list...)
-	r.use(op, values...)
+	for i, v := range values {
+		values[i] = r.checked(op, v)
+	}
 	convert(values, Unknown)
 	return values
 }

@@ -23,8 +23,7 @@ func (r *rewriter) orderBy(term ast.Expr, cores []*core) edit {
 	for _, c := range cores {
 		i := r.outputIndex(e, c, len(cores) > 1)
 		if i >= 0 && e == unparen(term) {
-			r.use(opSort, c.outputs[i].value)
-			r.named(c.outputs[i].value)
+			r.sortBy(c.outputs[i], len(cores) > 1)
 		}
 		switch {
 		case i < 0:
@@ -40,6 +39,16 @@ func (r *rewriter) orderBy(term ast.Expr, cores []*core) edit {
 		return edit{} // SQLite finds the column, unless it has been edited
 	}
 	return r.orderedFor(opSort, r.expr(term, &cores[0].scope)).edit
+}
+
+// sortBy checks a result column that ORDER BY names.
+func (r *rewriter) sortBy(o *output, isCompound bool) {
+	r.named(o.value)
+	if isCompound { // the earlier cores can no longer be edited
+		r.use(opSort, o.value)
+		return
+	}
+	o.sql = r.checked(opSort, o.value).sql
 }
 
 // groupBy edits a term of GROUP BY.

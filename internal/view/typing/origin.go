@@ -133,8 +133,7 @@ func (op operation) String() string {
 
 // orderedFor returns v with the collation by which it is sorted or grouped.
 func (r *rewriter) orderedFor(op operation, v value) value {
-	r.use(op, v)
-	return v.ordered()
+	return r.checked(op, v).ordered()
 }
 
 // choose converts the alternatives of CASE or a function such as coalesce, and returns the traits of the result.

@@ -34,6 +34,12 @@ func (r *rewriter) compareSources(operator string, values []value) {
 			values[i].typ = Text
 		}
 	}
+	for i := 1; i < len(values); i++ {
+		values[i] = r.comparedMember(op, values[i], values[0])
+	}
+	if len(values) > 1 {
+		values[0] = r.comparedMember(op, values[0], values[1])
+	}
 	onlyDates := every(values[1:], func(v value) bool { return v.sourceType.isDate() })
 	for i := 1; i < len(values); i++ {
 		first, other := values[0], values[i]

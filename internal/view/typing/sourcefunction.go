@@ -79,7 +79,7 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 	}
 	for i, v := range args {
 		if !returnsArgument(function, i, len(args)) {
-			r.use(op, v)
+			args[i] = r.checked(op, v)
 		}
 	}
 	switch {
