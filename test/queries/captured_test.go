@@ -99,6 +99,8 @@ func (c *capture) checkConditions() {
 		{ours: "mode like 'air%'"},
 		{"mode = printf('%-6s', ?)", "mode = 'air'", []any{"air"}},
 		{"mode = 'air' collate rtrim", "mode = 'air'", nil},
+		{"exists (select 1 from (select 'AIR   ' collate nocase x) where x = mode)", "mode = 'air'", nil},
+		{"exists (select 1 from (select 'ANN@x' collate nocase x) where x = email)", "id = 1", nil},
 		{"sent = date(?) and date(sent) = '2026-01-10'", "id = 1", []any{noon}},
 		{"datetime(sent) >= '2026-01-10 00:00:00'", "id < 3", nil},
 		{"julianday(due) - julianday(sent) = 60", "id = 1", nil},
@@ -132,6 +134,19 @@ func (c *capture) checkAlternatives() {
 		{"due - sent" + first, "julianday(a) - julianday(b)", "julianday(due) - julianday(sent)" + first},
 		{"sent + 30" + first, "date(x, '+30 days')", "date(sent, '+30 days')" + first},
 		{"sent = '2026-01-10 12:00'" + first, "a date such as", "sent = '2026-01-10'" + first},
+		{
+			"count(*) from (select sent from parcels union select scanned from parcels) s", "",
+			"count(*) from (select datetime(sent) from parcels union select datetime(scanned) from parcels)",
+		},
+		{
+			"count(*) from (select sent from parcels intersect select '2026-01-10 00:00') s", "a date such as",
+			"count(*) from (select sent from parcels intersect select '2026-01-10')",
+		},
+		{
+			"count(*) from parcels where coalesce(opens, '9:30') < '10:00:00'", "'09:30:00'",
+			"count(*) from parcels where coalesce(opens, '09:30:00') < '10:00:00'",
+		},
+		{"(sent, id) > ('2026-01-10 12:00', 0)" + first, "a date such as", "(sent, id) > ('2026-01-10', 0)" + first},
 		{"length(mode)" + first, "rtrim(x)", "length(rtrim(mode))" + first},
 		{"upper(mode)" + first, "rtrim(x)", "upper(rtrim(mode))" + first},
 		{"email = 'ann@x'" + first, "x collate nocase", "email collate nocase = 'ann@x'" + first},
@@ -169,8 +184,11 @@ func (c *capture) checkAlternatives() {
 	}
 	for statement, want := range map[string]bool{
 		"select * from settings, parcels": false, "select key from parcels": false, "select valid_to from settings_history": true,
-		"select prefs ->> 'plan' > 7 from parcels": false,
-		"select prefs ->> 'zip' > 7 from parcels":  true,
+		"select prefs ->> 'plan' > 7 from parcels":             false,
+		"select 1 from parcels join trips on day = sent":       true,
+		"select 1 from parcels join trips on date(day) = sent": false,
+		"select distinct coalesce(sent, 'never') from parcels": false,
+		"select prefs ->> 'zip' > 7 from parcels":              true,
 	} {
 		if result := c.query(statement); differs(result) != want {
 			c.t.Errorf("%s: got the warnings %q, want one: %t", statement, result.Warnings, want)

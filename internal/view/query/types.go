@@ -49,7 +49,7 @@ func (x *execution) addTypes() error {
 		return errInvalid("the types of the statement cannot be inferred, because %v; simplify it, or run it without typed", err)
 	}
 	s.warn(view.WarnUntypedStatement, fmt.Sprintf("the types of the statement could not be inferred, because %v, "+
-		"so expressions on decimals and timestamps may be wrong; simplify it", err))
+		"so expressions on decimals, timestamps and captured columns may be wrong; simplify it", err))
 	return nil
 }
 

@@ -40,7 +40,7 @@ func compare(values []value, equality bool) {
 				values[i] = v.replace(Unknown, call("numeric", v.sql))
 			}
 		}
-	case written == "" && slices.ContainsFunc(values, value.isPadded):
+	case !slices.ContainsFunc(values, value.namesCollation) && slices.ContainsFunc(values, value.isPadded):
 		collation = comparePadded(values)
 		if equality {
 			compareKeys(values)
@@ -256,7 +256,11 @@ func (r *rewriter) compareFields(operator string, rows ...row) []value {
 			r.result.MixesZones = true
 		}
 		r.checkDateCast(values)
-		r.compareSources(operator, values)
+		if isEquality(operator) || field == len(rows[0].fields)-1 {
+			r.compareSources(operator, values)
+		} else {
+			r.compareSources(threeWay, values)
+		}
 		compare(values, isEquality(operator))
 		if operator == "in" && len(rows[0].fields) > 1 {
 			collateOnRight(rows[0].fields[field], values)

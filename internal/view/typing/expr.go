@@ -279,5 +279,6 @@ func (r *rewriter) collate(e *ast.CollateExpr, s *scope) value {
 	}
 	v.collated = true
 	v.collation = name
+	v.accepted = true
 	return v
 }

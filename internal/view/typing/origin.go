@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/sqlc-dev/meyer/ast"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // origin traces a value to a column of a captured table. It never affects the type of a result.
@@ -20,6 +22,10 @@ type origin struct {
 	builtin bool
 	// supplied is set for a literal, a parameter or an item of json_each.
 	supplied bool
+	// accepted is set for a value with an explicit collation, which accepts SQLite's meaning.
+	accepted bool
+	// lost has the operations that are no longer understood, because the value may have another spelling.
+	lost operation
 }
 
 // as returns the origin of a value that is computed from one with o.
@@ -67,8 +73,30 @@ func commonOrigin(values []value) (common origin) {
 			common = v.as(v.sourceType)
 		}
 	}
+	for _, v := range values {
+		common.lost |= v.lost | v.lostAmong(common.sourceType)
+	}
 	common.supplied = every(values, func(v value) bool { return v.supplied })
 	return common
+}
+
+// lostAmong returns the operations that differ if v is an alternative to values of a source type, which may be nil. The
+// source database would convert it. Text without digits is taken for a label, as in coalesce(paid, 'never').
+func (v value) lostAmong(t *SourceType) operation {
+	if t == nil {
+		return opNone
+	}
+	if (t.isDate() && v.typ == Timestamp) || (v.sourceType.isDate() && (t == instant || t == localTime)) {
+		return opGroup
+	}
+	text, isLiteral := v.stringLiteral()
+	if !isLiteral || (t.form != sqlite.StringForm && !strings.ContainsAny(text, "0123456789")) {
+		return opNone
+	}
+	if converted, ok := t.form.Convert(text); ok && converted == text {
+		return opNone
+	}
+	return opCompare
 }
 
 // textOrigin returns the origin of text that is computed from several values.
@@ -105,7 +133,7 @@ func (r *rewriter) differs(message string) {
 func (r *rewriter) use(op operation, values ...value) {
 	for _, v := range values {
 		switch {
-		case v.sourceType.understands(op):
+		case v.sourceType.understands(op) && v.lost&op == 0:
 		case op == opDate:
 			r.differs(v.warningWith("using it as a time", "write cast(x as text) to let SQLite parse it"))
 		default:
@@ -117,7 +145,7 @@ func (r *rewriter) use(op operation, values ...value) {
 // String describes an operation in a warning.
 func (op operation) String() string {
 	switch op {
-	case opEquality:
+	case opEquality, opMatch:
 		return "comparing or grouping it"
 	case opRange, opSort:
 		return "its order"

@@ -106,6 +106,11 @@ func (r *rewriter) checkDuplicates(q *ast.SelectStmt, cores []*core) {
 			}
 		}
 	}
+	if isSet {
+		for _, o := range cores[0].outputs {
+			r.use(opEquality, o.value)
+		}
+	}
 }
 
 func (r *rewriter) valuesRow(list []ast.Expr, env environment) *core {

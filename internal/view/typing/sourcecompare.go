@@ -10,23 +10,28 @@ import (
 
 // A comparison with a captured column converts the other operands, so that the column stays bare and keeps its index.
 
+// threeWay is the operator for the leading fields in a range comparison of rows, whose equality matters as well.
+const threeWay = "<=>"
+
 func isEquality(operator string) bool {
 	return slices.Contains([]string{"=", "is", "in"}, strings.TrimPrefix(operator, "not "))
 }
 
 func (v value) isPadded() bool { return v.sourceType.IsPadded() && v.collation == "" }
 
+func (v value) namesCollation() bool { return v.collation != "" || v.accepted }
+
 func (v value) isNumeric() bool { return v.typ.isNumber() || v.typ == Decimal }
 
 // compareSources checks a comparison of the first value with each of the others, and converts those that are compared
 // with a captured column. An explicit collation accepts SQLite's meaning.
 func (r *rewriter) compareSources(operator string, values []value) {
-	if slices.ContainsFunc(values, func(v value) bool { return v.collation != "" }) {
+	if slices.ContainsFunc(values, value.namesCollation) {
 		return
 	}
 	op := opRange
 	if isEquality(operator) {
-		op = opEquality
+		op = opMatch
 	}
 	for i, v := range values {
 		if v.sourceType.isDate() && v.typ == timeText && !v.mustStayBare(operator) { // as in coalesce(paid, now())
@@ -82,6 +87,10 @@ func (r *rewriter) operandFor(c value, operator string, v value) value {
 	case v.mustStayBare(operator):
 		if t == single {
 			r.differs(c.warning("comparing it with a column of another type"))
+		}
+		if t.isDate() && v.affinity && (v.typ == Text || v.typ == Unknown) && v.sourceType == nil {
+			const advice = "write date(y) for that column, or y collate binary if it has only dates such as '2026-03-01'"
+			r.differs(c.warningWith("comparing it with a column of text", advice))
 		}
 		return v
 	}
@@ -199,7 +208,7 @@ func joinPadded(padded, other value, f *filter) string {
 	}
 	equals := padded.withCollation(PaddedCollation).sql + " = "
 	switch {
-	case other.isPadded(), other.collation != "":
+	case other.isPadded(), other.namesCollation():
 		return ""
 	case other.sourceType == postgresText:
 		return fmt.Sprintf("(%[1]s%[2]s and %[2]s = rtrim(%[3]s))", equals, other.sql, padded.sql)

@@ -27,7 +27,8 @@ type SourceType struct {
 type operation uint
 
 const (
-	opEquality operation = 1 << iota // includes grouping
+	opMatch operation = 1 << iota
+	opGroup
 	opRange
 	opSort
 	opNumberComparison
@@ -40,12 +41,13 @@ const (
 	opDate
 	opJSON
 
-	opNone    operation = 0
-	opCompare           = opEquality | opRange | opSort
-	opNumber            = opNumberComparison | opArithmetic | opIntegerDivision | opNumberCast
-	opString            = opLike | opTrim | opText
-	opParse             = opNumberCast | opJSON
-	opAll               = opCompare | opNumber | opString | opDate | opParse
+	opNone     operation = 0
+	opEquality           = opMatch | opGroup
+	opCompare            = opEquality | opRange | opSort
+	opNumber             = opNumberComparison | opArithmetic | opIntegerDivision | opNumberCast
+	opString             = opLike | opTrim | opText
+	opParse              = opNumberCast | opJSON
+	opAll                = opCompare | opNumber | opString | opDate | opParse
 )
 
 const (
