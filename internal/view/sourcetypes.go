@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/typing"
 )
@@ -53,7 +54,10 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 	}
 	nameOf := func(i int) string { return p.columns[p.builtins+i].Name }
 	for i, c := range l.Columns {
-		columns[strings.ToLower(nameOf(i))] = typing.Captured{Type: l.sourceType(i, s.collations[c.Name].Nondeterministic)}
+		columns[strings.ToLower(nameOf(i))] = typing.Captured{
+			Type:    l.sourceType(i, s.collations[c.Name].Nondeterministic),
+			InMySQL: l.Engine != "" && l.Engine != tabledef.Postgres,
+		}
 	}
 	for i, c := range l.Columns {
 		hiding, exists := columns[strings.ToLower(c.Name)]

@@ -62,7 +62,8 @@ var matrixOperations = map[string][]string{
 		"{a} ->> 'a' = 'x'", "{a} ->> '$.a' = 'x' => json_unquote(json_extract({a}, '$.a')) = 'x'",
 	},
 	"other": {
-		"({a}, id) > ({v}, 0)", "({a}, id) <= ({v}, 0)",
+		"({a}, id) > ({v}, 0)", "({a}, id) <= ({v}, 0)", "{a} % 2", "length({a}) / 2",
+		"select sum(case when {a} is null then 1 else 0 end) / count(*) from {t}",
 		"{a} / 2", "select sum({a}) / 4 from {t}", "{a} = 0", "not {a}", "cast({a} as decimal(20, 2))", "{a}[1]",
 		"{a} ->> 'a' = '5'", "{a} ->> 'a' in ('true', 'x')", "{a} -> 'a' = '5.0'",
 		"{a} ->> '$.a' = '5' => json_unquote(json_extract({a}, '$.a')) = '5'",

@@ -192,6 +192,9 @@ func (c *capture) mysqlVariants(name string) []columnType {
 		}
 	case strings.HasSuffix(name, "char"):
 		return collated(name+"(6)", texts, comparisons+" text")
+	case name == "text": // the source describes this enum as text
+		enum := columnType{"enum('why?', 'air') collate utf8mb4_bin", quoted("why?", "air"), "equality"}
+		return append(collated(name, texts, "equality text"), enum)
 	case strings.HasSuffix(name, "text"):
 		return collated(name, texts, comparisons+" text")
 	case strings.HasSuffix(name, "binary"):

@@ -194,6 +194,9 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 		r.checkNotTime(y)
 	}
 	isReal := x.typ == Real || y.typ == Real
+	if common := commonOrigin([]value{x, y}); operator == "%" && isReal && common.sourceType != nil && x.typ != Decimal {
+		r.differs(common.warningWith("a remainder with a fraction", "write mod(x, y)"))
+	}
 	mayTruncate := !isReal && (operator == "/" || operator == "%")
 	v := r.compose(e, traits{typ: number}, x, y)
 	switch {
@@ -203,7 +206,8 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 	case x.fits(Integer) && y.fits(Integer):
 		v.typ = Integer
 		v.origin = integerOrigin(x, y)
-		if operator == "/" {
+		isCast := x.affinity && x.column == nil && x.sourceType == nil
+		if operator == "/" && !isCast {
 			r.use(opIntegerDivision, v)
 		}
 	case x.canBeExact() && y.canBeExact() && !mayTruncate:

@@ -72,6 +72,9 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	default:
 		t = r.passOn(name, args, t)
 	}
+	if r.readsMySQL && t.typ == Integer && t.sourceType == nil && resultTypes[name].isNumber() {
+		t.origin = origin{sourceType: mysqlInteger, label: "the result of " + name}
+	}
 	if e.Distinct && len(args) > 0 {
 		args[0] = r.orderedFor(opEquality, args[0])
 	}

@@ -165,6 +165,7 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 		t.onlyNumbers = c.OnlyNumbers
 		if from := c.Captured; from != (Captured{}) {
 			t.origin = origin{sourceType: from.Type, label: src.name + "." + c.Name, hides: from.Hides, builtin: from.Builtin}
+			r.readsMySQL = r.readsMySQL || from.InMySQL
 		}
 		src.columns = append(src.columns, &column{
 			traits: t, name: c.Name, folded: fold(c.Name), source: src, hidden: c.Hidden,

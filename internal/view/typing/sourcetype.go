@@ -117,6 +117,12 @@ var (
 		description: "an enum whose collation may ignore case", advice: enumAdvice, understood: opString, hasCollation: true,
 	}
 
+	// textOrEnum has the name under which a source also describes an enum whose labels the catalog cannot show.
+	textOrEnum = &SourceType{
+		description: "text, or an enum with ? or an emoji in a label", advice: "write x collate rtrim for text; otherwise " + enumAdvice,
+		understood: opEquality | opString | opJSON, hasCollation: true, padded: true,
+	}
+
 	postgresUUID = &SourceType{
 		description: "a UUID", advice: "compare it with text in lower case and with hyphens",
 		understood: opCompare | opString, form: sqlite.UUIDForm,
@@ -275,6 +281,9 @@ func mysqlType(t *tabledef.Type) *SourceType {
 	case tabledef.UUID:
 		return mariadbUUID
 	case tabledef.Text:
+		if t.Native == "text collate utf8mb4_bin" {
+			return textOrEnum
+		}
 		return byCollation(t, exactText, padSpaceText, collatedText)
 	case tabledef.Enum, tabledef.Set:
 		return byCollation(t, exactEnum, padSpaceEnum, collatedEnum)

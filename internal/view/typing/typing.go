@@ -62,6 +62,8 @@ type TableColumn struct {
 // Captured describes a column of a captured view. It is zero for other tables.
 type Captured struct {
 	Type *SourceType
+	// InMySQL is set for a table of MySQL or MariaDB.
+	InMySQL bool
 	// Builtin means that the view has the column, but its table does not.
 	Builtin bool
 	// Hides is the name in the view of the table's column that would otherwise have this one's name.
@@ -143,6 +145,8 @@ type rewriter struct {
 	err    error
 	// anonymous has the parameters that are written as ?, in order.
 	anonymous []*ast.BindParam
+	// readsMySQL is set after the first table with Captured.InMySQL.
+	readsMySQL bool
 	// tables caches Options.Table, because source types are compared by identity.
 	tables map[string][]TableColumn
 }
