@@ -1,5 +1,6 @@
 """The SQLAlchemy dialect against a real node. `tools/sdk adapters` repeats these tests with SQLAlchemy 1.4."""
 
+import json
 import uuid
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
@@ -10,6 +11,7 @@ from gestadb import TLS, Event
 from gestadb.sqlalchemy import GestaDialect
 from gestadb.testing import server
 from sqlalchemy import exc, func, select
+from sqlalchemy.dialects import postgresql
 from sqlalchemy.ext.automap import automap_base
 from sqlalchemy.orm import Session
 
@@ -172,3 +174,49 @@ def test_fields_of_times(db, o):
 
 def test_sum_of_booleans_is_a_count(db, o):
     assert db.scalar(select(func.sum(o.key != ""))) == db.scalar(select(func.count(o.key))) > 1
+
+
+def decorated(base, process):
+    class Decorated(sa.TypeDecorator):
+        impl = base
+        cache_ok = True
+
+        def process_result_value(self, value, dialect):
+            return process(value)
+
+    return Decorated
+
+
+def derived(base, process):
+    class Derived(base):
+        def result_processor(self, dialect, coltype):
+            return process
+
+    return Derived
+
+
+@pytest.mark.parametrize(
+    ("column_type", "text", "want"),
+    [
+        (postgresql.ARRAY(sa.Date), '["2026-01-10",null]', [date(2026, 1, 10), None]),
+        (postgresql.ARRAY(postgresql.BYTEA), r'["\\x6869"]', [b"hi"]),
+        (postgresql.ARRAY(sa.Text), None, None),
+        (sa.ARRAY(sa.Integer).with_variant(postgresql.ARRAY(sa.Integer), "gesta"), "[1]", [1]),
+        (sa.LargeBinary, r"\x6869", b"hi"),
+        (decorated(sa.LargeBinary, bytes.decode), r"\x6869", "hi"),
+        # The workarounds for release 0.5.
+        (sa.ARRAY(sa.Text), '["a"]', '["a"]'),
+        (decorated(sa.ARRAY, json.loads)(sa.Text), '["a"]', ["a"]),
+        (decorated(postgresql.ARRAY, lambda chars: json.loads("".join(chars)))(sa.Text), '["1","2"]', ["1", "2"]),
+        (decorated(sa.Text, lambda text: bytes.fromhex(text[2:])), r"\x6869", b"hi"),
+        (derived(postgresql.ARRAY, lambda text: set(json.loads(text)))(sa.Text), '["a"]', {"a"}),
+        (derived(sa.LargeBinary, lambda text: text[2:]), r"\x6869", "6869"),
+    ],
+)
+def test_arrays_and_bytes_are_decoded_unless_the_application_may_do_so(db, column_type, text, want):
+    assert db.scalar(sa.text("select :text as x").columns(x=column_type), {"text": text}) == want
+
+
+def test_an_undecoded_array_warns(db, caplog):
+    db.scalar(sa.text("select '[]' as labels").columns(labels=sa.ARRAY(sa.Text)))
+    assert "the array labels is not decoded" in caplog.text

@@ -1,6 +1,5 @@
 """SQLAlchemy's column types for Gesta. SQLite's would drop the offset of a time, and round decimals."""
 
-import json
 import uuid
 from collections.abc import Callable
 from datetime import UTC, date, datetime, time
@@ -10,7 +9,6 @@ from typing import Any, TypeAlias
 from gestadb._query import TableColumn
 from gestadb._writes import aware
 from sqlalchemy import types
-from sqlalchemy.sql import sqltypes
 
 _Processor: TypeAlias = Callable[[Any], Any]
 
@@ -32,11 +30,6 @@ def _literal(value: date | time) -> str:
 
 def _number_processor(as_decimal: bool) -> _Processor:
     return _unless_null((lambda value: Decimal(str(value))) if as_decimal else float)
-
-
-def _to_bytes(value: bytes | str) -> bytes | str:
-    """Decode the hexadecimal text in which a captured view has binary data."""
-    return bytes.fromhex(value[2:]) if isinstance(value, str) and value.startswith("\\x") else value
 
 
 class _DateTime(types.DateTime):
@@ -86,38 +79,6 @@ class _Float(types.Float):  # type: ignore[type-arg]
         return _number_processor(self.asdecimal)
 
 
-class _Bytes(types.LargeBinary):
-    def literal_processor(self, dialect: Any) -> Any:
-        return lambda value: f"x'{value.hex()}'"
-
-    def result_processor(self, dialect: Any, coltype: object) -> Any:
-        return _unless_null(_to_bytes)
-
-
-class _Array(types.ARRAY):  # type: ignore[type-arg]
-    """An array, which a view has as JSON."""
-
-    def result_processor(self, dialect: Any, coltype: object) -> Any:
-        item_type = self.item_type.dialect_impl(dialect)
-        has_documents = isinstance(item_type, types.JSON)
-        convert_item = item_type.result_processor(dialect, coltype)
-        parse_float = Decimal if getattr(item_type, "asdecimal", False) else float
-        collect = tuple if self.as_tuple else list
-
-        def convert(value: Any) -> Any:
-            if isinstance(value, list):
-                return collect(map(convert, value))
-            return convert_item(value) if convert_item else value
-
-        def parse(text: str) -> Any:
-            items = json.loads(text, parse_float=parse_float)
-            if not isinstance(items, list):
-                raise ValueError("the value is not a list, as with an array with custom bounds; select it as text")
-            return collect(items) if has_documents else convert(items)
-
-        return _unless_null(parse)
-
-
 class Number(_Numeric):
     """The type of an undeclared column with numbers, which arrive unchanged.
 
@@ -135,8 +96,6 @@ CONVERSIONS: dict[Any, Any] = {
     types.Boolean: _Boolean,
     types.Numeric: _Numeric,
     types.Float: _Float,
-    types.ARRAY: _Array,
-    sqltypes._Binary: _Bytes,  # the only common base of the binary types of all dialects
 }
 
 if hasattr(types, "Uuid"):  # since SQLAlchemy 2.0

@@ -3,13 +3,13 @@
 from types import ModuleType
 from typing import Any, NoReturn
 
-from gestadb import _sqltypes
+from gestadb import _sqldecode, _sqltypes
 from gestadb import dbapi as _dbapi
 from gestadb._credentials import TLS
 from gestadb._query import Table
 from sqlalchemy import exc, types
 from sqlalchemy.dialects import registry
-from sqlalchemy.dialects.sqlite.base import SQLiteCompiler, SQLiteDialect
+from sqlalchemy.dialects.sqlite.base import SQLiteCompiler, SQLiteDialect, SQLiteExecutionContext
 from sqlalchemy.engine import URL
 
 __all__ = ["GestaDialect"]
@@ -72,6 +72,12 @@ class _Compiler(SQLiteCompiler):
     visit_not_regexp_match_op_binary = visit_regexp_match_op_binary
 
 
+class _ExecutionContext(SQLiteExecutionContext):
+    def get_result_processor(self, type_: Any, colname: str, coltype: Any) -> Any:
+        default = super().get_result_processor(type_, colname, coltype)
+        return _sqldecode.result_processor(type_.dialect_impl(self.dialect), default, colname, self.dialect)
+
+
 class GestaDialect(SQLiteDialect):
     """SQLite's SQL with Gesta's types. Views are reflected as tables, so that the ORM can map them."""
 
@@ -80,6 +86,7 @@ class GestaDialect(SQLiteDialect):
     supports_statement_cache = True
     supports_native_decimal = True
     statement_compiler = _Compiler
+    execution_ctx_cls = _ExecutionContext
     colspecs = SQLiteDialect.colspecs | _sqltypes.CONVERSIONS
 
     @classmethod
