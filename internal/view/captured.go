@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/filter"
@@ -31,6 +32,7 @@ func (p *plan) compileCaptured(v *resource.View, l *layout) error {
 		p.source = l.Columns
 		p.columns = append(p.columns, Column{name, l.Columns[i].Type})
 	}
+	p.dates = make([]atomic.Int32, len(p.source))
 	err := p.compileExpressions(&own)
 	p.initial = make([]any, len(p.columns)+1)
 	return err
@@ -141,6 +143,9 @@ func (m *mapper) replaceRow(c *change, data map[string]filter.Result, from captu
 	for i, value := range from.values {
 		column := m.builtins + i
 		stored, err := convertCaptured(value, &m.source[i])
+		if text, isText := stored.(string); isText {
+			m.observeDates(i, text)
+		}
 		row[column] = stored
 		problems = withProblem(problems, m.columns[column].Name, err)
 		m.bytes += len(value.Text)

@@ -166,5 +166,10 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 			o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
 		}
 	}
+	for _, t := range tables {
+		if err := t.loadDates(f); err != nil {
+			o.Logger.Warn("cannot examine the dates of a view; queries may warn needlessly", "view", t.def.Name, "error", err)
+		}
+	}
 	return tables, nil
 }

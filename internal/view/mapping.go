@@ -47,6 +47,7 @@ type plan struct {
 	rules       []*rule
 	captured    bool
 	source      []sourceColumn // the columns of the captured table, which precede those of values
+	dates       []atomic.Int32 // the typing.Dates of each column in source
 	initial     []any          // the values that a new row starts from
 	columnNames []string
 	columnIndex map[string]int

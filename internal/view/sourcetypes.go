@@ -20,6 +20,7 @@ type SourceTypes struct {
 	table      *Table
 	layout     *layout
 	collations map[string]coverage.Collation
+	dates      []typing.Dates
 }
 
 // SourceTypes returns the current source types of the table. It reports false if the view is not captured.
@@ -27,17 +28,17 @@ func (t *Table) SourceTypes() (SourceTypes, bool) {
 	if t.layout == nil {
 		return SourceTypes{}, false
 	}
-	types := SourceTypes{table: t, layout: t.t.newestLayout.Load()}
+	types := SourceTypes{table: t, layout: t.t.newestLayout.Load(), dates: t.t.plan.heldDates()}
 	if t.t.coverage != nil {
 		types.collations = t.t.coverage.Collations(t.Topic)
 	}
 	return types, true
 }
 
-// IsOutdated reports whether the view has since read another definition of its table.
+// IsOutdated reports whether the view has since read another definition of its table, or another kind of date.
 func (s SourceTypes) IsOutdated() bool {
 	current, _ := s.table.SourceTypes()
-	return s.layout != current.layout || !maps.Equal(s.collations, current.collations)
+	return s.layout != current.layout || !maps.Equal(s.collations, current.collations) || !slices.Equal(s.dates, current.dates)
 }
 
 // Columns describes the view's columns by their names in lower case. It omits those that the view's definition adds.
@@ -55,7 +56,7 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 	nameOf := func(i int) string { return p.columns[p.builtins+i].Name }
 	for i, c := range l.Columns {
 		columns[strings.ToLower(nameOf(i))] = typing.Captured{
-			Type:    l.sourceType(i, s.collations[c.Name].Nondeterministic),
+			Type:    l.sourceType(i, s.collations[c.Name].Nondeterministic).WithDates(s.dates[i]),
 			InMySQL: l.Engine != "" && l.Engine != tabledef.Postgres,
 		}
 	}

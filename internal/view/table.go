@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/sqlite"
+	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
 // table is one build of a view. A view has several while it is being rebuilt, or while its handlers are being replaced.
@@ -142,6 +143,8 @@ type progress struct {
 	Int64Columns []string `json:"int64_columns,omitempty"`
 	// StateTextColumns names the columns that may receive such integers, and have held text.
 	StateTextColumns []string `json:"state_text_columns,omitempty"`
+	// Dates is the stored form of plan.dates. Release 0.5 drops it.
+	Dates []typing.Dates `json:"dates,omitempty"`
 	// The size of the table is Base plus Growth. An earlier release drops these and the following fields when it
 	// writes the table, so they are never outdated. Base is then nil until the table has been measured.
 	Base   *size  `json:"base,omitempty"`

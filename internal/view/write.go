@@ -135,6 +135,7 @@ func (w *writer) write(shard uint32, u *update) (err error) {
 	}
 	u.applyTo(&p, shard)
 	p.TextColumns = t.textColumns()
+	p.Dates = t.plan.heldDates()
 	p.Int64Columns, p.StateTextColumns = t.int64Columns()
 	encoded, err := json.Marshal(p)
 	if err != nil {

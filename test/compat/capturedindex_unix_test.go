@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -30,7 +31,7 @@ func TestRollbackWithCapturedIndexes(t *testing.T) {
 		upstream, err := sql.Open("pgx", postgres.URL)
 		must(t, err)
 		defer upstream.Close()
-		execSQL(t, upstream, "create table ports (code char(5) primary key, mode char(4))")
+		execSQL(t, upstream, "create table ports (code char(5) primary key, mode char(4), day date)")
 
 		data := filepath.Join(t.TempDir(), "data")
 		for i, code := range []string{"ams", "ber"} {
@@ -41,6 +42,8 @@ func TestRollbackWithCapturedIndexes(t *testing.T) {
 			} else {
 				gesta(t, old.grpc, "", "sources", "resume", "shop")
 			}
+			execSQL(t, upstream, "update ports set day = 'infinity'") // only the history keeps it
+			execSQL(t, upstream, "update ports set day = null")
 			execSQL(t, upstream, "insert into ports values ('"+code+"', 'air')")
 			awaitResult(t, c, "select code from ports where mode = 'air '", code)
 			gesta(t, old.grpc, "", "sources", "pause", "shop")
@@ -57,9 +60,20 @@ func TestRollbackWithCapturedIndexes(t *testing.T) {
 			for _, column := range []string{"code", "mode"} {
 				awaitResult(t, c, "explain query plan select * from ports where "+column+" = 'a'", table+" ("+column)
 			}
+			wantDateWarning(t, c, i > 0)
 			upgraded.stop(t)
 		}
+		wantDateWarning(t, dial(t, serve(t, current(t), data).grpc), true)
 	})
+}
+
+func wantDateWarning(t *testing.T, c *client.Client, want bool) {
+	t.Helper()
+	result, err := c.Query(t.Context(), client.Query{SQL: "select date(day) from ports_history"})
+	must(t, err)
+	if slices.Contains(result.WarningCodes, "source_type") != want {
+		t.Errorf("got the warnings %q, want one about infinity: %t", result.Warnings, want)
+	}
 }
 
 // awaitResult waits until the formatted rows of a statement contain some text, and returns them.

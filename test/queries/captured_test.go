@@ -50,6 +50,18 @@ func TestCapturedColumns(t *testing.T) {
 	c.checkKeyIndexes()
 	c.checkDriver()
 
+	// An unusual date reaches cached statements, and affects only its own column.
+	for column, statement := range map[string]string{
+		"sent = '12026-01-01'":     "select max(sent) from parcels",
+		"days = '{0044-03-15 BC}'": "select max(days ->> 0) from parcels",
+	} {
+		if result := c.query(statement); differs(result) {
+			t.Errorf("%s: got the warnings %q, want none", statement, result.Warnings)
+		}
+		c.exec("update parcels set " + column + " where id = 3")
+		testkit.Eventually(t, statement+" warns", func() bool { return differs(c.query(statement)) })
+	}
+
 	// A change of type that does not rebuild the view still reaches cached statements.
 	const byName = "select count(*) from modes where name = 'Air '"
 	c.want("0", byName)
@@ -103,7 +115,7 @@ func (c *capture) checkConditions() {
 		{"exists (select 1 from (select 'ANN@x' collate nocase x) where x = email)", "id = 1", nil},
 		{"sent = date(?) and date(sent) = '2026-01-10'", "id = 1", []any{noon}},
 		{"datetime(sent) >= '2026-01-10 00:00:00'", "id < 3", nil},
-		{"julianday(due) - julianday(sent) = 60", "id = 1", nil},
+		{"julianday('2026-03-11') - julianday(sent) = 60", "id = 1", nil},
 		{"sent like '2026-01-1%' and sent > '2026-01' and substr(sent, 1, 4) = '2026'", "id < 3", nil},
 		{"sent || 'T00:00:00Z' = '2026-01-10T00:00:00Z'", "id = 1", nil},
 		{`hash = '\x6869'`, "id = 1", nil},
@@ -131,7 +143,8 @@ func (c *capture) checkConditions() {
 func (c *capture) checkAlternatives() {
 	const first = " from parcels where id = 1"
 	for _, test := range []struct{ statement, advice, alternative string }{
-		{"due - sent" + first, "julianday(a) - julianday(b)", "julianday(due) - julianday(sent)" + first},
+		{"max(sent) - min(sent) from parcels", "julianday(a)", "julianday(max(sent)) - julianday(min(sent)) from parcels"},
+		{"date(due)" + first, "infinity", "date(cast(due as text))" + first},
 		{"sent + 30" + first, "date(x, '+30 days')", "date(sent, '+30 days')" + first},
 		{"sent = '2026-01-10 12:00'" + first, "a date such as", "sent = '2026-01-10'" + first},
 		{

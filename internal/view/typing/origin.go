@@ -134,7 +134,7 @@ func (r *rewriter) use(op operation, values ...value) {
 	for _, v := range values {
 		switch {
 		case v.sourceType.understands(op) && v.lost&op == 0:
-		case op == opDate:
+		case op == opDate && !v.sourceType.isDate():
 			r.differs(v.warningWith("using it as a time", "write cast(x as text) to let SQLite parse it"))
 		default:
 			r.differs(v.warning(op.String()))

@@ -76,7 +76,7 @@ func (r *rewriter) operandFor(c value, operator string, v value) value {
 	case v.isNumeric() && !t.understands(opNumberComparison):
 		r.use(opNumberComparison, c)
 		return v
-	case v.typ.isTime() && !t.understands(opDate):
+	case v.typ.isTime() && !t.isDate() && !t.understands(opDate):
 		r.use(opDate, c)
 		return v
 	case needsConversion(t, v.sourceType):
@@ -137,7 +137,7 @@ func (v value) mustStayBare(operator string) bool {
 // with a date, which makes no difference to two of the operators.
 func formFor(t *SourceType, operator string, v value) sqlite.Form {
 	switch {
-	case t != postgresDate:
+	case t.form != postgresDate.form:
 		return t.form
 	case !v.supplied || v.typ == Timestamp:
 		return sqlite.DateForm

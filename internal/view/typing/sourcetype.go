@@ -312,6 +312,8 @@ const PaddedCollation = "rtrim"
 // IsPadded reports whether comparisons ignore trailing spaces. t may be nil.
 func (t *SourceType) IsPadded() bool { return t != nil && t.padded }
 
-func (t *SourceType) isDate() bool { return t == postgresDate || t == mysqlDate }
+func (t *SourceType) isDate() bool {
+	return t != nil && (t.form == postgresDate.form || t.form == mysqlDate.form)
+}
 
 func (t *SourceType) understands(op operation) bool { return t == nil || op&^t.understood == 0 }
