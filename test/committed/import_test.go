@@ -4,6 +4,7 @@ package committed
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -309,6 +310,30 @@ func withLaggingCapture(m *migration) {
 	m.complete(true)
 }
 
+// withCoincidence makes Gesta's first change equal the last one of a lagging Committed.
+func withCoincidence(m *migration) {
+	must(m.t, m.update())
+	repetition := fmt.Sprintf("update events set status = '%d' where account = 'hot'", m.changes)
+	m.expectTables()
+	m.admin(m.from, "sources", "pause", m.name)
+	m.exec("update events set status = 'between' where account = 'hot'")
+	must(m.t, m.insert("unseen", "new"))
+
+	// Without an index in the request, all of Committed's changes count as captured after the start of the handover.
+	var documents []json.RawMessage
+	m.from.get(m.t, "/v1/ingestable", &documents)
+	m.to.call(m.t, http.StatusOK, "POST", m.expand("/v1/type/@"), migratedType)
+	m.to.call(m.t, http.StatusOK, "POST", m.expand("/v1/import/handover/@"), string(documents[0]))
+	m.exec(repetition)
+	m.expectRefusal("stop Committed")
+	m.stopCommitted("@_slot")
+
+	// Unlike a paused source, a lagging Committed reports that it is streaming.
+	request := `{"streaming": true, ` + string(documents[0][1:])
+	m.to.call(m.t, http.StatusOK, "POST", m.expand("/v1/import/handover/@/finish"), request)
+	m.complete(true)
+}
+
 func afterAbort(m *migration) {
 	m.expectRefusal("stop Committed")
 	_, err := m.gesta("import-committed", "--abort", "--from", "http://"+m.from.servers[0].addr)
@@ -365,6 +390,7 @@ func TestHandovers(t *testing.T) {
 		"no history table":             migrating(1, withoutHistoryTable),
 		"lost position":                migrating(1, withLostPosition),
 		"lagging capture":              migrating(1, withLaggingCapture),
+		"coincidence":                  migrating(1, withCoincidence),
 		"abort":                        migrating(1, afterAbort),
 		"crashes":                      migrating(1, withCrashes),
 		"two ingestables":              migrating(1, withSecondIngestable(false)),

@@ -48,11 +48,14 @@ type HandoverRequest struct {
 	CaptureProgress
 }
 
-// CaptureProgress is what Committed has reported about its ingestable since the start of the handover.
+// CaptureProgress is what is known about Committed's ingestable since the start of the handover.
 type CaptureProgress struct {
-	// Streaming is set if it had no snapshot in progress, and CaughtUp if it had no lag either.
+	// Streaming is set if it had no snapshot in progress.
 	Streaming bool `json:"streaming,omitempty"`
-	CaughtUp  bool `json:"caughtUp,omitempty"`
+	// CaughtUp is set if its slot had passed the fixed position, or if it was idle and reported no lag.
+	CaughtUp bool `json:"caughtUp,omitempty"`
+	// KeptUp is set if it has no slot, and repeatedly reported no lag. Matching changes must confirm that.
+	KeptUp bool `json:"keptUp,omitempty"`
 }
 
 // HandoverStatus describes a handover.
@@ -62,6 +65,8 @@ type HandoverStatus struct {
 	Failure string `json:"failure,omitempty"`
 	// Compared is the reason why the tables are compared with the imported rows, if they are.
 	Compared string `json:"compared,omitempty"`
+	// Matched is set if staged changes were skipped because they equal imported ones.
+	Matched bool `json:"matched,omitempty"`
 	// Ambiguous is set if the last imported changes repeat, so that their number is uncertain.
 	Ambiguous bool `json:"ambiguous,omitempty"`
 	// Changes is the number of changes that were added to the imported ones.
@@ -79,6 +84,8 @@ type handover struct {
 	// From is a position before all staged changes, and before the imported ones whose index exceeds After.
 	From  string `json:"from"`
 	After uint64 `json:"after"`
+	// LSN is the end of PostgreSQL's WAL just after the position was fixed.
+	LSN string `json:"lsn,omitempty"`
 
 	id       string
 	revision uint64
@@ -206,6 +213,7 @@ func startHandover(r *request) (any, error) {
 		h.Version.OwnSlot = true
 		failure := r.startStaging(ctx, c, h)
 		if failure == nil {
+			h.LSN = r.queryReplication(h, selectWALEnd, "logical")
 			return r.storeHandover(r.ctx, h, HandoverPrepared)
 		}
 		timedOut := ctx.Err() != nil

@@ -30,7 +30,7 @@ func (s *session) continueCapture(ctx context.Context, h *handover, w *stagedWri
 	} else if found {
 		return "a table has changed in a way that the database's log does not describe", nil
 	}
-	caughtUp, ambiguous := h.CaughtUp, false
+	caughtUp, matched, ambiguous := h.CaughtUp, false, false
 	overlaps := map[string]*typeOverlap{}
 	for _, t := range h.types() {
 		o := &typeOverlap{stagedType: t}
@@ -40,14 +40,15 @@ func (s *session) continueCapture(ctx context.Context, h *handover, w *stagedWri
 		if o.unrecognized {
 			return "Committed's last changes do not match those in the database's log", nil
 		}
-		caughtUp = caughtUp || !o.IsEmpty() && !o.Ambiguous
+		caughtUp = caughtUp || h.KeptUp && !o.IsEmpty() && !o.Ambiguous // a match alone may be a coincidence
+		matched = matched || !o.IsEmpty()
 		ambiguous = ambiguous || o.Ambiguous
 		overlaps[t.staging] = o
 	}
 	if !caughtUp {
 		return lagged, nil
 	}
-	h.Ambiguous = ambiguous
+	h.Matched, h.Ambiguous = matched, ambiguous
 	return "", s.copyStaged(ctx, h, overlaps, w)
 }
 

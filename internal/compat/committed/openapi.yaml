@@ -378,6 +378,14 @@ paths:
       responses:
         "200": {description: "The handover's `phase`. `GET /v1/import` reports later phases under `handovers`."}
         default: {$ref: "#/components/responses/Error"}
+    get:
+      tags: [import]
+      summary: Check whether Committed's replication slot has passed the fixed position
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      responses:
+        "200": {description: "`passed` is false if that is unknown, as for MySQL."}
+        default: {$ref: "#/components/responses/Error"}
     delete:
       tags: [import]
       summary: Cancel a handover and drop its replication slot

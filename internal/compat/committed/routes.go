@@ -84,6 +84,7 @@ func currentRoutes() []route {
 		route{http.MethodPost, "/v1/import", configureTimeout, importCommits},
 		route{http.MethodPost, "/v1/import/handover/{id}", configureTimeout, startHandover},
 		route{http.MethodPost, "/v1/import/handover/{id}/finish", configureTimeout, finishHandover},
+		route{http.MethodGet, "/v1/import/handover/{id}", configureTimeout, getSlotProgress},
 		route{http.MethodDelete, "/v1/import/handover/{id}", configureTimeout, cancelHandover},
 		route{http.MethodPost, "/v1/import/ingestable/{id}", configureTimeout, importIngestable},
 		route{http.MethodPost, "/v1/import/syncable/{id}", configureTimeout, importSyncable},

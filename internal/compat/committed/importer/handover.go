@@ -17,6 +17,16 @@ import (
 // catchUpTimeout is how long a run waits for Committed's ingestables to report no lag, which busy ones may never do.
 const catchUpTimeout = 5 * time.Second
 
+// backlogTimeout is how long a run waits for ingestables that advance, but have not reached the fixed positions.
+const backlogTimeout = 5 * time.Minute
+
+// observation is the status of one of Committed's ingestables.
+type observation struct {
+	Phase    string
+	CaughtUp bool
+	slot     committed.SlotProgress
+}
+
 // capture is an ingestable whose handover has been requested.
 type capture struct {
 	Document config
@@ -44,14 +54,8 @@ func (s Server) cancelHandovers(ctx context.Context, keep catalog) error {
 	return err
 }
 
-// drainCaptures fixes the positions, gives Committed the time to pass them, and copies what it has captured meanwhile.
-func (m *migration) drainCaptures(ctx context.Context, c catalog) (map[string]committed.CaptureProgress, error) {
-	if !m.state.WithCaptured || len(c.of(document.KindIngestable)) == 0 {
-		return nil, nil
-	}
-	if err := m.fixPositions(ctx, c); err != nil {
-		return nil, err
-	}
+// drainCaptures waits briefly for Committed to pass the fixed positions, and copies what it has captured meanwhile.
+func (m *migration) drainCaptures(ctx context.Context, c catalog) (map[string]observation, error) {
 	progress, err := m.observeCaptures(ctx)
 	if err != nil {
 		return nil, err
@@ -61,6 +65,9 @@ func (m *migration) drainCaptures(ctx context.Context, c catalog) (map[string]co
 
 // fixPositions makes Gesta fix a position in each captured database.
 func (m *migration) fixPositions(ctx context.Context, c catalog) error {
+	if !m.state.WithCaptured {
+		return nil
+	}
 	m.state.To = m.To.URL
 	for _, in := range c.of(document.KindIngestable) {
 		if known := m.state.Captures[in.ID]; known != nil && known.Deleted {
@@ -88,23 +95,23 @@ func (m *migration) fixPositions(ctx context.Context, c catalog) error {
 }
 
 // observeCaptures returns the progress of the ingestables that run in Committed and have a fixed position.
-func (m *migration) observeCaptures(ctx context.Context) (map[string]committed.CaptureProgress, error) {
-	all := map[string]committed.CaptureProgress{}
+func (m *migration) observeCaptures(ctx context.Context) (map[string]observation, error) {
+	all := map[string]observation{}
 	backoff := retry.Backoff{Min: 20 * time.Millisecond, Max: 200 * time.Millisecond}
 	for deadline := time.Now().Add(catchUpTimeout); ; {
 		lagging := false
 		for id, c := range m.state.Captures {
-			if !c.Fixed || c.Deleted || all[id].CaughtUp {
+			if !c.Fixed || c.Deleted || all[id].CaughtUp || all[id].slot.Passed {
 				continue
 			}
-			var status struct {
-				Phase    string
-				CaughtUp bool
+			var status observation
+			if err := m.To.get(ctx, handoverPath(id), &status.slot); err != nil {
+				return nil, err
 			}
 			if err := m.From.get(ctx, pathOf(document.KindIngestable, id)+"/status", &status); err != nil {
 				return nil, err
 			}
-			all[id] = committed.CaptureProgress{Streaming: status.Phase == "streaming", CaughtUp: status.CaughtUp}
+			all[id] = status
 			lagging = lagging || !status.CaughtUp
 		}
 		if !lagging || time.Now().After(deadline) {
@@ -116,31 +123,39 @@ func (m *migration) observeCaptures(ctx context.Context) (map[string]committed.C
 	}
 }
 
-// verifyCaptures records the progress that the ingestables had before and after the quiet period, which began at an
-// index. It fails if Committed still delivers captured changes that Gesta would deliver again.
-func (m *migration) verifyCaptures(index uint64, before, after map[string]committed.CaptureProgress) (err error) {
+// recordCaptures records the progress that the ingestables had before and after a quiet period, which began at an index.
+// It reports whether one of them was still working through a backlog.
+func (m *migration) recordCaptures(index uint64, before, after map[string]observation) (hasBacklog bool) {
+	for id, last := range after {
+		c, first := m.state.Captures[id], before[id]
+		d, _ := c.Document.parse() // checked by readCatalog
+		busy := len(m.merger.changedAfter(index, c.Document.types())) > 0
+		hadNoLag := first.CaughtUp && last.CaughtUp
+		c.Streaming = last.Phase == "streaming"
+		c.CaughtUp = last.slot.Passed || hadNoLag && !busy
+		c.KeptUp = hadNoLag && d.Ingestable.Dialect != document.Postgres
+		hasBacklog = hasBacklog || busy && !first.slot.Passed && !c.KeptUp
+	}
+	return hasBacklog
+}
+
+// warnOfDuplicates names the syncables to which Committed still delivers changes that Gesta will deliver again.
+func (m *migration) warnOfDuplicates(index uint64) {
 	for _, in := range m.state.Catalog.of(document.KindIngestable) {
 		c := m.state.Captures[in.ID]
-		if c == nil {
+		if c == nil || c.Deleted {
 			continue
 		}
-		busy := m.merger.changedAfter(index, in.types())
-		if !c.Deleted {
-			c.Streaming = after[in.ID].Streaming
-			c.CaughtUp = before[in.ID].CaughtUp && after[in.ID].CaughtUp && len(busy) == 0
-		}
-		readers := m.state.Catalog.appendersOf(busy)
-		if len(readers) == 0 {
-			continue
-		}
-		remedy := "stop the writers of its tables and let it catch up"
+		remedy := "stop Committed soon"
 		if c.Fixed {
-			remedy += ", or end its capture with DELETE " + m.From.URL + pathOf(in.Kind, in.ID)
+			remedy = "to prevent that, send DELETE " + m.From.URL + pathOf(in.Kind, in.ID) +
+				" and repeat the command before you stop Committed"
 		}
-		err = errs.New(errs.Conflict, "Committed's %s is still capturing changes, which %s would receive twice; %s",
-			in, readers[0], remedy)
+		for _, syncable := range m.state.Catalog.appendersOf(m.merger.changedAfter(index, in.types())) {
+			m.state.Report.note("warning: Committed's %s was still capturing, so %s may receive its later changes twice; %s",
+				in, syncable, remedy)
+		}
 	}
-	return err
 }
 
 // types returns the IDs of an ingestable's types.
@@ -239,6 +254,9 @@ func (m *migration) describeHandover(c *capture, h committed.HandoverStatus) {
 			c.Document, h.Compared, h.Changes)
 	case h.Ambiguous:
 		r.omit("possibly, repetitions of the last changes of %s, which are identical to imported ones", c.Document)
+	case h.Matched:
+		r.note("%s: the changes that both servers captured were matched by content; "+
+			"if the same changes were repeated at that point, the history lacks the repetition", c.Document)
 	}
 	if h.Changes == 0 || c.Deleted {
 		return

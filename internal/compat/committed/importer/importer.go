@@ -211,45 +211,80 @@ func (m *migration) copyLog(ctx context.Context, c catalog) error {
 
 // verifyStopped checks that Committed has delivered the copied commits, and receives no further proposals.
 func (m *migration) verifyStopped(ctx context.Context, c catalog) error {
-	last := m.merger.lastProposal
-	before, err := m.drainCaptures(ctx, c)
+	if err := m.fixPositions(ctx, c); err != nil {
+		return err
+	}
+	if _, err := m.awaitDeliveries(ctx, c); err != nil {
+		return err
+	}
+	if err := m.awaitQuiet(ctx, c); err != nil {
+		return err
+	}
+	deadLetters, err := m.awaitDeliveries(ctx, c) // of the changes that were captured meanwhile
 	if err != nil {
 		return err
 	}
-	index := last
+	for _, syncable := range c {
+		if !syncable.skipsHistory() {
+			continue
+		}
+		if count := deadLetters[syncable.ID]; count > 0 {
+			m.state.Report.omit("the dead letters of %s (%d): only Committed can replay them", syncable, count)
+		}
+		m.state.Report.note("%s: it continues after the imported commits; rebuild it to deliver them again", syncable)
+	}
+	return nil
+}
+
+// awaitDeliveries waits until Committed has delivered the copied commits that Gesta will not deliver. It returns the
+// number of dead letters by syncable.
+func (m *migration) awaitDeliveries(ctx context.Context, c catalog) (map[string]int, error) {
+	index := m.merger.lastProposal
 	if m.state.WithCaptured {
 		index = m.merger.lastChange()
 	}
+	deadLetters := map[string]int{}
 	for _, syncable := range c {
 		if !syncable.skipsHistory() {
 			continue
 		}
 		status, err := m.await(ctx, m.From, syncable.ID, index, "repair it, or pass --exclude "+syncable.String())
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if status.DeadLetters > 0 {
-			m.state.Report.omit("the dead letters of %s (%d): only Committed can replay them", syncable, status.DeadLetters)
-		}
-		note := syncable.String() + ": it continues after the imported commits; rebuild it to deliver them again"
-		m.state.Report.Notes = append(m.state.Report.Notes, note)
+		deadLetters[syncable.ID] = status.DeadLetters
 	}
-	if err := retry.Sleep(ctx, quietPeriod); err != nil {
-		return err
-	}
-	after, err := m.observeCaptures(ctx)
+	return deadLetters, nil
+}
+
+// awaitQuiet copies the log until a quiet period has passed without a backlog of captured changes, or for
+// backlogTimeout. It fails if a proposal arrives.
+func (m *migration) awaitQuiet(ctx context.Context, c catalog) error {
+	lastProposal, deadline := m.merger.lastProposal, time.Now().Add(backlogTimeout)
+	before, err := m.drainCaptures(ctx, c)
 	if err != nil {
 		return err
 	}
-	if err := m.copyLog(ctx, c); err != nil {
-		return err
+	for {
+		index := m.merger.lastChange()
+		if err := retry.Sleep(ctx, quietPeriod); err != nil {
+			return err
+		}
+		after, err := m.drainCaptures(ctx, c)
+		if err != nil {
+			return err
+		}
+		if m.merger.lastProposal != lastProposal {
+			return errs.New(errs.Conflict, "Committed is still receiving proposals, most recently at index %d; stop its writers",
+				m.merger.lastProposal)
+		}
+		hasBacklog := m.recordCaptures(index, before, after)
+		if !hasBacklog || time.Now().After(deadline) {
+			m.warnOfDuplicates(index)
+			return nil
+		}
+		before = after
 	}
-	err = m.verifyCaptures(index, before, after)
-	if m.merger.lastProposal != last {
-		return errs.New(errs.Conflict, "Committed is still receiving proposals, most recently at index %d; stop its writers",
-			m.merger.lastProposal)
-	}
-	return err
 }
 
 // detach removes the webhooks. It keeps the spools as long as reopenIfCaptureEnded may need them.
