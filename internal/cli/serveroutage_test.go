@@ -96,7 +96,7 @@ func TestCursorAdvancesPastFilteredEvents(t *testing.T) {
 		mustRun(t, false, numbered(20), "import", "-", "--topic", "t", "--addr", addr)
 		for _, how := range [][]string{{"--type", "None"}, {"--from", "end"}, {"--type", "Counted", "--where", "data.n == 2"}} {
 			mustRun(t, false, nil, append([]string{"read", "t", "--cursor", "c", "--addr", addr, "-o", "json"}, how...)...)
-			if got := mustRun(t, false, nil, "cursors", "get", "c", "--addr", addr).out; !strings.Contains(got, "offset    20") {
+			if got := mustRun(t, false, nil, "cursors", "get", "c", "--addr", addr).out; !strings.Contains(got, "offset    22") { // with the import's two records
 				t.Errorf("%v: %s", how, got)
 			}
 			mustRun(t, false, nil, "cursors", "delete", "c", "--addr", addr)
