@@ -190,6 +190,7 @@ type Event struct {
 	// Type is the event type. gesta.deleted deletes the stream, and a later event recreates it.
 	Type          string
 	SchemaVersion uint32
+	ReadAhead     bool   // the row may have values of a later transaction; see coverage.ReadAhead
 	ContentType   string // defaults to application/json
 	Data          []byte
 	Time          time.Time // upstream time of the change, or zero if unknown

@@ -62,6 +62,11 @@ func (r *recorder) concerns(b *Batch) bool {
 	if r == nil || r.describer == nil {
 		return false
 	}
+	for i := range b.Events {
+		if b.Events[i].ReadAhead {
+			return true
+		}
+	}
 	return r.atOpen != nil || len(b.Tables) > 0 ||
 		bytes.Contains(b.Patch, []byte(`"tables"`)) || bytes.Contains(b.Patch, []byte(`"part"`))
 }
@@ -89,7 +94,20 @@ func (r *recorder) examineBatch(checkpoint document, b *Batch, at moment) error 
 	} else {
 		r.examine(next, names, at)
 	}
+	r.examineReadAhead(b.Events, at)
 	return nil
+}
+
+// examineReadAhead opens the spans of rows with queried values, which last until the stream has passed those queries.
+// It requests no heartbeat, so that a table gets at most one such span in each interval.
+func (r *recorder) examineReadAhead(events []Event, at moment) {
+	for i := range events {
+		if e := &events[i]; e.ReadAhead && r.tables[e.Topic] != "" {
+			id := spanID{coverage.CaptureKey(e.Topic, r.sourceID), coverage.ReadAhead}
+			r.open(id, at.now.UnixNano())
+			r.untilHeartbeat[id] = at.heartbeat
+		}
+	}
 }
 
 // examineAll updates the spans of all tables, including those that the source no longer captures.
@@ -142,6 +160,9 @@ func (r *recorder) examineTable(name string, t TableCoverage, at moment) {
 	if r.get(key).Source != r.name || !reflect.DeepEqual(r.get(key).Collations, t.Collations) {
 		r.edit(key).Source = r.name
 		r.edit(key).Collations = t.Collations
+	}
+	if isActive(coverage.ReadAhead) { // an earlier worker has opened it
+		r.untilHeartbeat[spanID{key, coverage.ReadAhead}] = at.heartbeat
 	}
 	skipped := !t.NeedsSnapshot && r.skipsSnapshot(name, t, isNew)
 	startsEmpty := !r.history.hasRows[t.Topic] && (t.NeedsSnapshot || skipped)

@@ -32,6 +32,7 @@ const (
 	Snapshot    Reason = "snapshot"     // a later snapshot is required or running
 	Behind      Reason = "behind"       // the source lags by more than Window, or does not run
 	Transaction Reason = "transaction"  // the log has only some parts of an upstream transaction
+	ReadAhead   Reason = "read_ahead"   // a row has values that were queried after its transaction
 	Imported    Reason = "imported"     // events of that time were imported later
 	Summarized  Reason = "summarized"   // the span encloses others whose own records have been trimmed
 )

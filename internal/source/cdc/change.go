@@ -72,6 +72,8 @@ type Change struct {
 	Old, New []Cell
 	// OldIsKey reports that Old contains only the replica identity columns. Its other cells are meaningless nulls.
 	OldIsKey bool
+	// ReadAhead reports that values of New had to be queried from the table, which may have changed since.
+	ReadAhead bool
 	// Refused, if set, explains why only the row's key is available.
 	Refused string
 }

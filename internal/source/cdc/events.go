@@ -103,13 +103,16 @@ func (r *Events) Append(to []source.Event, c *Change, at Position) []source.Even
 	case c.Op == Read:
 		return append(to, r.row(t, TypeRead, nil, c.New, at))
 	case c.Op == Insert:
-		return append(to, r.row(t, TypeInserted, nil, c.New, at))
+		to = append(to, r.row(t, TypeInserted, nil, c.New, at))
 	case c.Op == Delete:
 		return append(to, r.row(t, TypeDeleted, c.Old, nil, at))
 	case c.ChangesKey():
-		return append(to, r.row(t, TypeDeleted, c.Old, nil, at), r.row(t, TypeInserted, nil, c.New, at))
+		to = append(to, r.row(t, TypeDeleted, c.Old, nil, at), r.row(t, TypeInserted, nil, c.New, at))
+	default:
+		to = append(to, r.row(t, TypeUpdated, c.Old, c.New, at))
 	}
-	return append(to, r.row(t, TypeUpdated, c.Old, c.New, at))
+	to[len(to)-1].ReadAhead = c.ReadAhead
+	return to
 }
 
 // Table caches the information needed to build the events of one table.

@@ -21,6 +21,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 	if len(missing) == 0 {
 		return nil
 	}
+	c.ReadAhead = true
 	table := tableName{c.Relation.Schema, c.Relation.Table}
 	name := f.catalog.nameOf(table)
 	t, err := f.catalog.findOne(ctx, table)

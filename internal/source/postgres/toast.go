@@ -29,6 +29,7 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	if len(missing) == 0 {
 		return nil
 	}
+	c.ReadAhead = true
 	if err := f.awaitVisible(ctx, at.xid); err != nil {
 		return err
 	}

@@ -46,6 +46,10 @@ var causes = map[coverage.Reason]struct{ present, past string }{
 		"source NAME has written only part of a large transaction",
 		"source NAME had written only part of a large transaction",
 	},
+	coverage.ReadAhead: {
+		"source NAME has completed a partial row from a later state; use REPLICA IDENTITY FULL or binlog_row_image = FULL",
+		"source NAME had completed a partial row from a later state",
+	},
 	coverage.Gap: {
 		"source NAME has a gap in the database's changes; see gesta sources describe NAME",
 		"source NAME had a gap in the database's changes",
