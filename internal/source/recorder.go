@@ -67,7 +67,7 @@ func (r *recorder) concerns(b *Batch) bool {
 			return true
 		}
 	}
-	return r.atOpen != nil || len(b.Tables) > 0 ||
+	return r.atOpen != nil || len(b.Tables) > 0 || len(b.ForeignRows) > 0 ||
 		bytes.Contains(b.Patch, []byte(`"tables"`)) || bytes.Contains(b.Patch, []byte(`"part"`))
 }
 
@@ -95,7 +95,20 @@ func (r *recorder) examineBatch(checkpoint document, b *Batch, at moment) error 
 		r.examine(next, names, at)
 	}
 	r.examineReadAhead(b.Events, at)
+	r.examineForeignRows(b.ForeignRows, at.now)
 	return nil
+}
+
+// examineForeignRows records a Batch.ForeignRows. The snapshot's span is still open, so a closing needs no offset.
+func (r *recorder) examineForeignRows(byTopic map[string]bool, now time.Time) {
+	for topic, found := range byTopic {
+		id := spanID{coverage.CaptureKey(topic, r.sourceID), coverage.ForeignRows}
+		if found && r.tables[topic] != "" {
+			r.open(id, now.UnixNano())
+		} else if r.isOpen(id) {
+			r.close(id, now, 0)
+		}
+	}
 }
 
 // examineReadAhead opens the spans of rows with queried values, which last until the stream has passed those queries.

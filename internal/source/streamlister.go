@@ -18,6 +18,8 @@ type StreamLister interface {
 	// Streams iterates in key order over the streams of a topic that have the given key prefix and whose latest event
 	// was written by the source before the given offset.
 	Streams(ctx context.Context, topic, prefix string, before uint64) iter.Seq2[Stream, error]
+	// ForeignStreams is like Streams, for the streams whose latest event the source did not write.
+	ForeignStreams(ctx context.Context, topic, prefix string, before uint64) iter.Seq2[Stream, error]
 }
 
 // Stream describes the head of a stream.
@@ -57,6 +59,15 @@ const listPageSize = 1000
 
 // Streams implements StreamLister.
 func (w streamLister) Streams(ctx context.Context, topic, prefix string, before uint64) iter.Seq2[Stream, error] {
+	return w.list(ctx, topic, prefix, before, true)
+}
+
+// ForeignStreams implements StreamLister.
+func (w streamLister) ForeignStreams(ctx context.Context, topic, prefix string, before uint64) iter.Seq2[Stream, error] {
+	return w.list(ctx, topic, prefix, before, false)
+}
+
+func (w streamLister) list(ctx context.Context, topic, prefix string, before uint64, wantOwn bool) iter.Seq2[Stream, error] {
 	return func(yield func(Stream, error) bool) {
 		// Head serves as a read barrier, so that all acknowledged writes are visible.
 		_, _, err := w.Head(ctx, []byte(topic), []byte(prefix))
@@ -68,7 +79,7 @@ func (w streamLister) Streams(ctx context.Context, topic, prefix string, before 
 					continue
 				}
 				s, own, failed := w.latestEvent(ctx, topic, found[i])
-				if err = failed; err == nil && own && !yield(s, nil) {
+				if err = failed; err == nil && own == wantOwn && !yield(s, nil) {
 					return
 				}
 			}

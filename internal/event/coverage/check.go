@@ -28,7 +28,7 @@ type Uncovered struct {
 }
 
 // precedence lists the reasons from the least to the most significant.
-var precedence = []Reason{ReadAhead, Transaction, Behind, Snapshot, NotFollowed, Gap, Unrecorded, Initial}
+var precedence = []Reason{ReadAhead, Transaction, Behind, ForeignRows, Snapshot, NotFollowed, Gap, Unrecorded, Initial}
 
 // contains reports whether a point is in the span. The present does not depend on clocks, which can differ.
 func (s Span) contains(p Point) bool {

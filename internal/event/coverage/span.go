@@ -33,6 +33,7 @@ const (
 	Behind      Reason = "behind"       // the source lags by more than Window, or does not run
 	Transaction Reason = "transaction"  // the log has only some parts of an upstream transaction
 	ReadAhead   Reason = "read_ahead"   // a row has values that were queried after its transaction
+	ForeignRows Reason = "foreign_rows" // the topic has rows of another source that the last snapshot did not find
 	Imported    Reason = "imported"     // events of that time were imported later
 	Summarized  Reason = "summarized"   // the span encloses others whose own records have been trimmed
 )

@@ -74,7 +74,7 @@ func (s *Streams) Flush(ctx context.Context) error {
 	return s.Queue.PutAndWait(ctx, source.Batch{ForceCheckpoint: true, Patch: Patch{}.Bytes()})
 }
 
-// HasRows reports whether the log contains rows of a table.
+// HasRows reports whether the log contains rows of a table, from this source or another.
 func (s *Streams) HasRows(ctx context.Context, rel *Relation) (bool, error) {
 	t := s.Keyed(rel)
 	if t == nil {
@@ -83,7 +83,32 @@ func (s *Streams) HasRows(ctx context.Context, rel *Relation) (bool, error) {
 	for _, err := range s.Written.Streams(ctx, t.topic, t.prefix, math.MaxUint64) {
 		return true, err
 	}
+	for _, err := range s.Written.ForeignStreams(ctx, t.topic, t.prefix, math.MaxUint64) {
+		return true, err
+	}
 	return false, nil
+}
+
+// hasForeignRows reports whether a table's topic has rows that a source of another name wrote last, before an offset.
+func (s *Streams) hasForeignRows(ctx context.Context, t *Table, before uint64) (bool, error) {
+	for found, err := range s.Written.ForeignStreams(ctx, t.topic, t.prefix, before) {
+		if err != nil || found.Type == TypeRead || found.Type == TypeInserted || found.Type == TypeUpdated {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// reportForeignRows queues the Batch.ForeignRows of a snapshot that began at an offset.
+// Those rows are not deleted, because they may come from another database.
+func (s *Streams) reportForeignRows(ctx context.Context, t *Table, since uint64) error {
+	found, err := s.hasForeignRows(ctx, t, since)
+	if err != nil {
+		return err
+	}
+	b := source.Batch{ForceCheckpoint: true, Patch: Patch{}.Bytes(), ForeignRows: map[string]bool{t.topic: found}}
+	_, err = s.Queue.Put(ctx, b, 0)
+	return err
 }
 
 // Stale iterates over the rows that exist according to the log and have had no event since the given offset.
@@ -113,6 +138,9 @@ func isDeletion(typ string) bool { return typ == TypeDeleted || typ == resource.
 // DeleteStale generates deletions for the rows that Stale returns, which were deleted upstream while the source was not
 // capturing. Each deletion expects the stream's current revision, so a row that reappears concurrently is kept.
 func (s *Streams) DeleteStale(ctx context.Context, rel *Relation, since uint64, to Translator, at Position) error {
+	if err := s.reportForeignRows(ctx, s.Keyed(rel), since); err != nil {
+		return err
+	}
 	stale := s.Stale(ctx, rel, since)
 	if t := s.Keyed(rel); t.entities != nil && len(t.entities.keys) < len(t.keys) {
 		stale = s.withoutLiveEntities(ctx, rel, stale)

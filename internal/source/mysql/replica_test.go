@@ -102,6 +102,11 @@ func (r *replica) Streams(_ context.Context, topic, _ string, before uint64) ite
 	}
 }
 
+// ForeignStreams implements source.StreamLister.
+func (*replica) ForeignStreams(context.Context, string, string, uint64) iter.Seq2[source.Stream, error] {
+	return func(func(source.Stream, error) bool) {}
+}
+
 // commit applies a batch.
 func (r *replica) commit(b source.Batch) {
 	r.mu.Lock()

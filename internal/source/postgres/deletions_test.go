@@ -65,6 +65,10 @@ func (s *memStreams) Streams(_ context.Context, topic, prefix string, before uin
 	}
 }
 
+func (*memStreams) ForeignStreams(context.Context, string, string, uint64) iter.Seq2[source.Stream, error] {
+	return func(func(source.Stream, error) bool) {}
+}
+
 // A TRUNCATE deletes exactly the streams of the existing rows, including rows inserted in the same transaction. A crash
 // between two parts of the transaction makes no difference.
 func TestTruncate(t *testing.T) {

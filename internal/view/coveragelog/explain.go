@@ -50,6 +50,10 @@ var causes = map[coverage.Reason]struct{ present, past string }{
 		"source NAME has completed a partial row from a later state; use REPLICA IDENTITY FULL or binlog_row_image = FULL",
 		"source NAME had completed a partial row from a later state",
 	},
+	coverage.ForeignRows: {
+		"it has rows of another source that are not in the table; delete their streams, and run gesta sources resync NAME",
+		"it had rows of another source that source NAME did not find in the table",
+	},
 	coverage.Gap: {
 		"source NAME has a gap in the database's changes; see gesta sources describe NAME",
 		"source NAME had a gap in the database's changes",
