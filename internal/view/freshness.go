@@ -85,6 +85,9 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		if !tolerant {
 			continue
 		}
+		if !v.exact && t.built() && n.trailsItsSource(t) {
+			v.warnings = append(v.warnings, differsFromTable(name, "it has not caught up with another view of its source"))
+		}
 		if t.cause() != nil || s.prober.isFrozen(t) {
 			v.warn(WarnViewStalled, "view %s is stalled, so the result may be outdated: %s", name, t.reason())
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -69,6 +70,20 @@ func (t *table) currentCaveat(meta Meta, marks map[uint32]feed.Mark) caveat {
 	shard := t.shards[0]
 	isEnd := marks[shard].History != 0 // the mark of Request.After has only an offset
 	return t.sourceCaveat(meta, t.progress.Cursors[shard].Offset, isEnd)
+}
+
+// trailsItsSource reports whether a captured table is behind another of the query's tables that has the same source. Each
+// then shows a different state of the database. The caller holds the read lock.
+func (n *Snapshot) trailsItsSource(t *table) bool {
+	own := t.newestLayout.Load()
+	if own == nil || t.coverage == nil {
+		return false
+	}
+	shard := t.shards[0]
+	return slices.ContainsFunc(n.tables, func(other *table) bool {
+		l := other.newestLayout.Load()
+		return l != nil && l.Source == own.Source && other.progress.Cursors[shard].Offset > t.progress.Cursors[shard].Offset
+	})
 }
 
 // differsFromTable returns the warning for a captured view.
