@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/feed"
@@ -52,6 +53,9 @@ func (t *table) sourceCaveat(meta Meta, offset uint64, isEnd bool) caveat {
 		c.text = fmt.Sprintf("source %s has been deleted", l.Source)
 	case r.Paused:
 		c.text = fmt.Sprintf("source %[1]s is paused; run gesta sources resume %[1]s", r.Name)
+	case t.hasExpiredRows.Load():
+		c.text = fmt.Sprintf("retention has deleted events of topic %s; use keep: newest instead of a limit, "+
+			"and run gesta sources resync %s", t.plan.topic, r.Name)
 	case u != nil:
 		u.Source = cmp.Or(u.Source, r.Name)
 		c.text = coveragelog.Explain(u, false)
@@ -101,6 +105,9 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 			continue
 		}
 		l := m.lanes[r.shard]
+		if err := r.watchExpiry(ctx, m); err != nil {
+			return err
+		}
 		if err := m.coverage.FollowCapture(ctx, m.plan.topic, end); err != nil {
 			return err
 		}
@@ -117,4 +124,36 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 		return nil
 	}
 	return r.commit(updates...)
+}
+
+// watchExpiry updates table.hasExpiredRows, before the runner applies the removals up to its mark.
+func (r *runner) watchExpiry(ctx context.Context, m member) error {
+	l := m.lanes[r.shard]
+	if r.mark.Removal == 0 || !hasRetentionLimit(r.o.Meta, m.plan.topic) {
+		l.expiryChecked = 0
+		m.hasExpiredRows.Store(false)
+		return nil
+	}
+	if l.expiryChecked >= r.mark.Removal {
+		return nil
+	}
+	removal, _, err := r.o.Feed.Removals(ctx, r.shard, 0)
+	if err != nil {
+		return err
+	}
+	l.expiryChecked = r.mark.Removal
+	m.hasExpiredRows.Store(slices.ContainsFunc(removal.Topics, func(t event.TopicRemoval) bool {
+		return t.Topic == m.plan.topic && t.Offset > t.DeletedUpTo
+	}))
+	return nil
+}
+
+// hasRetentionLimit reports whether a topic's policy can delete the newest event of a stream.
+func hasRetentionLimit(meta Meta, topic string) bool {
+	r, _ := meta.Resource(resource.KindTopic, topic)
+	if r.Retention == nil {
+		return false
+	}
+	spec, err := r.Topic()
+	return err == nil && spec.Keep != nil && spec.Keep.Limited()
 }

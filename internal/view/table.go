@@ -37,6 +37,8 @@ type table struct {
 	coverage *coveragelog.Shard
 	// isCaptured is set once a query has found that the table has all rows of an unrecorded initial snapshot.
 	isCaptured atomic.Bool
+	// hasExpiredRows is set if a captured topic with a retention limit has lost events.
+	hasExpiredRows atomic.Bool
 
 	// Reconciliation changes these fields while it holds both file.mu and tableSet.mu, so either suffices to read them.
 	def     definition
@@ -78,6 +80,8 @@ type lane struct {
 	retries     retryPass
 	definitions definitionLog
 	caveat      *caveat // the last that watchSources has found, or nil
+	// expiryChecked is the last removal record that watchExpiry has examined.
+	expiryChecked uint64
 }
 
 // definition is the stored description of a table.

@@ -1,0 +1,56 @@
+package queries
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+func TestStaleQueryOfTwoStatesWarns(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := startRecordedSource(t)
+		other := *s
+		other.table.Name, other.table.Topic = "cards", "cards"
+		s.apply("{kind: topic, name: cards}")
+		other.addColumns()
+		s.apply("{kind: view, name: cards, topic: cards, captured: true}")
+		const join = "select count(*) from accounts join cards using (id)"
+		warns := func() bool {
+			r := s.run(client.Query{SQL: join, Stale: true})
+			return strings.Contains(strings.Join(r.Warnings, " "), "another view of its source")
+		}
+		s.query(join)
+		if warns() {
+			t.Error("the query warns although the views are at one position")
+		}
+		s.table.Key = nil // the view cannot follow such a table
+		s.addColumns()
+		s.rows("RowUpdated", 1, 1)
+		s.node.Await("the query warns", warns)
+	})
+}
+
+func TestExpiredRowsWarn(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := startRecordedSource(t)
+		s.apply("{kind: view, name: accounts, topic: accounts, captured: true}")
+		policy := []client.Declarations{{Name: "topic.yaml", Text: []byte("{kind: topic, name: accounts, keep: {events: 1}}")}}
+		if _, _, err := s.Apply(t.Context(), policy, client.Immediately()); err != nil {
+			t.Fatal(err)
+		}
+		must(s.Erase(t.Context(), "loan", []string{"l-1"}, client.EraseOptions{Now: true}))(t) // seals the segment
+		<-time.After(10 * time.Second)
+		s.beat()
+		s.wantPresent("")
+		s.rows("RowUpdated", 1, 1)
+		if !testkit.PollFor(10*time.Minute, func() bool { return len(s.query("select id from accounts").Rows) == 1 }) {
+			t.Fatal("the second row has not expired")
+		}
+		s.beat()
+		s.wantPresent("retention has deleted events")
+	})
+}
