@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/test/testcluster"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -52,5 +53,25 @@ func TestExpiredRowsWarn(t *testing.T) {
 		}
 		s.beat()
 		s.wantPresent("retention has deleted events")
+	})
+}
+
+func TestTimesOfVersionsWarnAfterAnOutage(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		const byTime = "select id from accounts_history where valid_from <= now()"
+		s := startRecordedSource(t)
+		record := func(reason coverage.Reason) {
+			s.open(reason, time.Now())
+			moment()
+			s.closeSpan()
+		}
+		for range 7 { // more than one record lists
+			record(coverage.Transaction)
+		}
+		s.restart()
+		s.wantCovered("", byTime)
+		record(coverage.Behind)
+		s.wantWarning("^past_not_covered: .*stopped or behind", client.Query{SQL: byTime})
+		s.wantCovered("", "select id, revision from accounts_history")
 	})
 }

@@ -87,6 +87,24 @@ func (x *Index) CheckCapture(topic string, heartbeats map[string]Heartbeat, p Po
 	return u
 }
 
+// FindInterruption returns a past span in which a captured table's changes were late or missing, or nil. It ignores what
+// every healthy source records: split transactions, and the time until the end of the initial snapshot.
+func (x *Index) FindInterruption(topic string) *Uncovered {
+	var start int64
+	for _, c := range x.captures(topic, nil) {
+		start = max(start, c.table.Since)
+		if i := slices.IndexFunc(c.table.Spans, func(s Span) bool { return s.Reason == Initial }); i >= 0 {
+			start = c.table.Spans[i].end()
+		}
+		for _, spans := range [][]Span{c.table.Spans, c.source.Spans, c.table.earlier, c.source.earlier} {
+			if i := slices.IndexFunc(spans, func(s Span) bool { return s.Until > start && s.Reason != Transaction }); i >= 0 {
+				return &Uncovered{Span: spans[i], Source: c.table.Source}
+			}
+		}
+	}
+	return nil
+}
+
 // hasLapsed reports whether the heartbeat fails to vouch for a point.
 func (h Heartbeat) hasLapsed(p Point) bool {
 	lapse := h.Lapse()

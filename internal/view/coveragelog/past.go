@@ -180,6 +180,10 @@ func (s *Shard) CheckRecordedTimes(ctx context.Context, topic string) (*coverage
 	if len(inferred) > 0 || s.hasImports(topic) {
 		return uncovered(coverage.Imported), nil
 	}
+	u, err := s.checkExactly(ctx, func() *coverage.Uncovered { return s.index.FindInterruption(topic) })
+	if err != nil || u != nil {
+		return u, err
+	}
 	spans, err := s.lostSpans(ctx)
 	if err != nil || len(spans) == 0 || spans[len(spans)-1].Reason != forked {
 		return nil, err
