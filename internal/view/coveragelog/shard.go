@@ -104,7 +104,11 @@ func (s *Shard) followRecords(ctx context.Context, to position.Position) error {
 		if s.loaded && s.end.History == to.History {
 			return s.readRecords(ctx, &s.records, to.Offset)
 		}
+		wasRemote := s.log.Feed.Local(s.number) == nil
 		newest, err := s.newestRecords(ctx, to)
+		if err == nil && wasRemote && s.log.Feed.Local(s.number) != nil { // a learner's replica may have served a part
+			newest, err = s.newestRecords(ctx, to)
+		}
 		if err != nil {
 			return err
 		}
