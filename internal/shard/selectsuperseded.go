@@ -46,7 +46,7 @@ const (
 func (s *Shard) SelectSuperseded(
 	ctx context.Context, segment uint64, topics []string, mode func(topic, key []byte) *CompactionMode, x *Selection,
 ) error {
-	c := supersededScan{s: &s.store, segment: segment, selected: x}
+	c := supersededScan{s: &s.store, segment: segment, selected: x, partial: map[string]bool{}}
 	all, err := c.streamsToCompact(topics, mode)
 	for len(all) > 0 && err == nil {
 		n := 1
@@ -64,6 +64,8 @@ type supersededScan struct {
 	s        *store
 	segment  uint64     // the first entry index of the scanned segment
 	selected *Selection // collects the superseded events
+	// partial has the topics in which some stream keeps all its events.
+	partial map[string]bool
 }
 
 // selectInTopic selects the superseded events in streams of one topic.
@@ -74,7 +76,8 @@ func (c *supersededScan) selectInTopic(ctx context.Context, all []streamInSegmen
 			return err
 		}
 	}
-	if !slices.ContainsFunc(all, func(r streamInSegment) bool { return !r.mode.Newest }) {
+	isWholeTopic := !c.partial[string(all[0].topic)]
+	if isWholeTopic && !slices.ContainsFunc(all, func(r streamInSegment) bool { return !r.mode.Newest }) {
 		return c.selectAllButNewest(ctx, all)
 	}
 	for some := range slices.Chunk(all, streamsPerLock) {
@@ -159,6 +162,7 @@ func (c *supersededScan) streamsToCompact(
 	add := func(topic, key []byte, head index.Head) bool {
 		h := mode(topic, key)
 		if h == nil {
+			c.partial[string(topic)] = true
 			return true
 		}
 		at := len(names)
@@ -240,6 +244,7 @@ func (c *supersededScan) needsOf(r *streamInSegment, p index.Posting) (v eventwi
 }
 
 // selectAllButNewest selects a topic's events up to a segment, except the newest of each stream and those that it needs.
+// all must have every stream of the topic in the segment.
 func (c *supersededScan) selectAllButNewest(ctx context.Context, all []streamInSegment) error {
 	var newest event.Offsets
 	first, last := all[0].head.Offset, uint64(0)
