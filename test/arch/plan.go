@@ -382,6 +382,8 @@ var plan = map[string][]string{
 	"test/chaos/databases": {},
 	// The differential test of CDC.
 	"test/cdcoracle": {"client", "internal/cli/localcluster"},
+	// The comparison of captured views with the states of their databases.
+	"test/cdcstates": {},
 	// Chaos tests of the Kafka integration.
 	"test/chaos/brokers": {},
 	// The binary with disk and clock fault injection.

@@ -56,6 +56,7 @@ var table = []row{
 	{"./test/stalls", none, integration, raceAll},
 	{"./examples/...", none, integration, none},
 	{"./test/cdcoracle", none, integration, none},
+	{"./test/cdcstates", none, integration, none},
 	{"./test/committed", none, integration, none},
 	{"./test/compat", none, integration, none},
 	{"./test/doctest", none, integration, none},
