@@ -150,7 +150,7 @@ func (c *viewsWaitCmd) Run(a *command.App) error {
 		}
 		pending := "no node has reported its status"
 		if i := slices.IndexFunc(views, func(v client.ViewStatus) bool { return v.State != "ready" }); i >= 0 {
-			pending = strings.TrimSuffix(fmt.Sprintf("on node %s, it is %s: %s", views[i].Node, stateText(views[i]), views[i].Reason), ": ")
+			pending = pendingText(views[i])
 		} else if len(views) > 0 {
 			noteWarnings(a, views)
 			noteUnreachable(a, unreachable)
@@ -181,8 +181,20 @@ func (c *viewsRebuildCmd) Run(a *command.App) error {
 	return nil
 }
 
+// pendingText describes a view that is not ready.
+func pendingText(v client.ViewStatus) string {
+	text := fmt.Sprintf("on node %s, it is %s", v.Node, stateText(v))
+	if v.Reason == "" || hasProgress(v) { // the reason would repeat the progress
+		return text
+	}
+	return text + ": " + v.Reason
+}
+
+// hasProgress reports whether a build is still reading events. Its progress does not cover the indexes.
+func hasProgress(v client.ViewStatus) bool { return v.State == "building" && v.BuildProgress < 1 }
+
 func stateText(v client.ViewStatus) string {
-	if v.State == "building" {
+	if hasProgress(v) {
 		return fmt.Sprintf("building (%d%%)", int(100*v.BuildProgress))
 	}
 	return v.State
