@@ -83,8 +83,8 @@ func (t *table) warnings() (all []Warning) {
 			count = "at least " + count
 		}
 		all = append(all, Warningf(WarnRowErrors,
-			"view %s: in %s of the rows, a value could not be computed or does not fit its type; see the column _error",
-			name, count))
+			"view %s: in %s of the rows, a value could not be computed or does not fit its type; see the column _error%s",
+			name, count, unfitAdvice(p.UnfitColumns)))
 	}
 	if p.Unmatched > 0 {
 		all = append(all, Warningf(WarnSkippedEvents,
@@ -101,7 +101,7 @@ func (t *table) warnings() (all []Warning) {
 	for i, x := range t.plan.expressions {
 		if i < len(p.Fields) && p.Fields[i] == alwaysMissing && t.built() {
 			all = append(all, Warningf(WarnMissingField,
-				"view %s: %s reads a field that no event or state has had (%.100s); check its spelling", name, x.Field(), x))
+				"view %s: %s reads a field that no retained event or state has (%.100s); check its spelling", name, x.Field(), x))
 		}
 	}
 	return all

@@ -147,6 +147,8 @@ type progress struct {
 	Int64Columns []string `json:"int64_columns,omitempty"`
 	// StateTextColumns names the columns that may receive such integers, and have held text.
 	StateTextColumns []string `json:"state_text_columns,omitempty"`
+	// UnfitColumns is the result of table.unfitColumns. It is immutable.
+	UnfitColumns []string `json:"unfit_columns,omitempty"`
 	// Dates is the stored form of plan.dates. Release 0.5 drops it.
 	Dates []typing.Dates `json:"dates,omitempty"`
 	// The size of the table is Base plus Growth. An earlier release drops these and the following fields when it

@@ -66,7 +66,7 @@ func TestWarnings(t *testing.T) {
 		wantWarnings("0|0")
 		c.put("t", "a", "Set", `{"size":1,"n":"x"}`)
 		c.put("t", "b", "Set", `{"size":1,"n":"y"}`, `{"n":1}`)
-		wantWarnings("2|2", "in 2 of the rows", "columns.title")
+		wantWarnings("2|2", "in 2 of the rows", "columns.title reads a field that no retained event")
 		c.Await("the problem is reported", func() bool { return n.hasProblem(health.ViewWarning, "v") })
 
 		c.put("t", "a", "Set", `{"size":1,"title":"Dune"}`) // the error stays with its column

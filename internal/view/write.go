@@ -27,8 +27,9 @@ type update struct {
 	// removes is set if write deletes removed data.
 	removes bool
 
-	errors int64  // the new value of progress.Errors, if write is set
-	growth growth // the effect of write
+	errors int64    // the new value of progress.Errors, if write is set
+	unfit  []string // likewise for progress.UnfitColumns
+	growth growth   // the effect of write
 }
 
 // saveProgress is the write of an update that changes no rows, but must outlast a restart.
@@ -45,6 +46,7 @@ func (u *update) applyTo(p *progress, shard uint32) {
 	}
 	if u.write != nil {
 		p.Errors = u.errors
+		p.UnfitColumns = u.unfit
 	}
 	p.Growth.add(u.growth)
 	if u.removes {
@@ -130,6 +132,12 @@ func (w *writer) write(shard uint32, u *update) (err error) {
 	w.tables.inspect(func() { p = t.progress.clone() })
 	if p.Errors > 0 || u.mapped != nil && u.mapped.hasErrors {
 		if u.errors, err = f.integer("select count(*) from (select 1 from "+t.name()+" where _error is not null limit ?)", maxCountedErrors); err != nil {
+			return err
+		}
+	}
+	if u.errors > 0 && t.plan.captured {
+		u.unfit, err = t.unfitColumns(f)
+		if err != nil {
 			return err
 		}
 	}
