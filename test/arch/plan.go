@@ -288,7 +288,7 @@ var plan = map[string][]string{
 	"internal/subscription/sink/sqlsink": {"internal/filter/jsonpath", "internal/event/tabledef", "internal/subscription", "internal/resource", "internal/filter", "internal/connector/sqltable"},
 	"internal/source/postgres":           {"internal/event/coverage", "internal/connector/postgres", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"},
 	"internal/source/kafka":              {"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/source", "internal/resource"},
-	"internal/source/mysql":              {"internal/connector/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"},
+	"internal/source/mysql":              {"internal/event/coverage", "internal/connector/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"},
 	// cdc maps row changes to events for any SQL database.
 	"internal/source/cdc": {"internal/source", "internal/resource", "internal/event"},
 	// removes secrets from errors

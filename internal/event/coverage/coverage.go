@@ -73,15 +73,19 @@ type Record struct {
 	// Resolved is a copy of Heartbeat.Resolved, which outlives the checkpoint of a deleted source.
 	Resolved int64 `json:"resolved,omitempty"`
 	// Collations has the columns of a PostgreSQL table that do not use the database's default collation, which is
-	// deterministic. It is nil if they are unknown.
+	// deterministic, or those of a MySQL table with one of the flags. It is nil if they are unknown.
 	Collations map[string]Collation `json:"collations,omitzero"`
 }
 
-// Collation is the collation of a PostgreSQL column.
+// Collation describes how a column behaves as text, which the table's definition does not show.
 type Collation struct {
 	Name string `json:"name"`
 	// Nondeterministic is set if strings with different bytes can be equal.
 	Nondeterministic bool `json:"nondeterministic,omitempty"`
+	// Zerofill is set for a MySQL number whose text has leading zeros.
+	Zerofill bool `json:"zerofill,omitempty"`
+	// Enum is set for a MySQL enum or set, which the definition may describe as text.
+	Enum bool `json:"enum,omitempty"`
 }
 
 // Unread is the range of offsets in which a subscription or a source may have missed a topic's events.

@@ -3,7 +3,9 @@ package mysql
 import (
 	"context"
 	"encoding/json"
+	"strings"
 
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -19,7 +21,24 @@ func (f *feed) DescribeTable(name string, entry []byte) source.TableCoverage {
 	t := f.connector.rows.CoverageOf(f.connector.resource, &cdc.Relation{Schema: table.schema, Table: table.name})
 	t.NeedsSnapshot = err != nil || state.NeedsSnapshot || state.RepeatSnapshot
 	t.NotStreamed = state.Legacy
+	t.Collations = state.collations()
 	return t
+}
+
+// collations returns the value of coverage.Record.Collations.
+func (s *tableState) collations() map[string]coverage.Collation {
+	all := map[string]coverage.Collation{}
+	for _, entry := range s.Columns {
+		typ, rest, _ := strings.Cut(entry, " ")
+		_, name, _ := strings.Cut(rest, " ")
+		switch {
+		case strings.HasPrefix(typ, "enum("), strings.HasPrefix(typ, "set("):
+			all[name] = coverage.Collation{Enum: true}
+		case strings.HasSuffix(typ, "_zerofill"):
+			all[name] = coverage.Collation{Zerofill: true}
+		}
+	}
+	return all
 }
 
 // Sync implements source.CoverageFeed.
