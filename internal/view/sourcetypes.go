@@ -56,7 +56,7 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 	nameOf := func(i int) string { return p.columns[p.builtins+i].Name }
 	for i, c := range l.Columns {
 		columns[strings.ToLower(nameOf(i))] = typing.Captured{
-			Type:    l.sourceType(i, s.collations[c.Name].Nondeterministic).WithDates(s.dates[i]),
+			Type:    l.sourceType(i, s.collations[c.Name]).WithDates(s.dates[i]),
 			InMySQL: l.Engine != "" && l.Engine != tabledef.Postgres,
 		}
 	}
@@ -70,11 +70,18 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 	return columns
 }
 
-func (l *layout) sourceType(column int, nondeterministic bool) *typing.SourceType {
+func (l *layout) sourceType(column int, c coverage.Collation) *typing.SourceType {
 	if l.lacksSourceTypes() {
 		return nil
 	}
-	return typing.SourceTypeOf(l.Engine, &l.Types[column], nondeterministic)
+	t := typing.SourceTypeOf(l.Engine, &l.Types[column], c.Nondeterministic)
+	switch {
+	case c.Zerofill:
+		return t.WithZerofill()
+	case c.Enum:
+		return t.AsEnum()
+	}
+	return t
 }
 
 // lacksSourceTypes reports whether an earlier release has stored the layout, which may be nil.
@@ -112,7 +119,7 @@ func (l *layout) indexes(declared [][]string, names []string) [][]string {
 	for i, index := range all {
 		all[i] = slices.Clone(index)
 		for j, name := range index {
-			if column := slices.Index(names, name); column >= 0 && l.sourceType(column, false).IsPadded() {
+			if column := slices.Index(names, name); column >= 0 && l.sourceType(column, coverage.Collation{}).IsPadded() {
 				all[i][j] += paddedSuffix
 			}
 		}

@@ -22,10 +22,12 @@ create table parcels (id int primary key, mode char(6), name text, sent date, du
 	fragile bool, ref uuid);
 insert into parcels values
 	(1, 'air', 'air', '2026-01-10', '2026-03-11', '2026-01-10 09:00', 'large', 'Ann@x', '{a,b}', '{2026-01-10}',
-		'{"news": true, "plan": 5, "zip": "5"}', 1200.5, '1 day', 'hi', '09:30', 0.1, true, 'a0000000000000000000000000000001'),
+		'{"news": true, "plan": 5, "zip": "5", "rate": 1.50}', 1200.5, '1 day', 'hi', '09:30', 0.1, true, 'a0000000000000000000000000000001'),
 	(2, 'road', 'air ', '2026-01-11', 'infinity', '2026-01-11', 'small', 'bob@x', '{c}', '{}',
 		'{"news": false, "plan": 10}', -9, '24 hours', 'x', '10:00', 2, false, null),
 	(3, 'air', 'road', '2026-01-09', null, '2026-01-08', 'medium', null, '{}', '{}', '{}', 0, null, null, null, 1, false, null);
+create table gauges (id int primary key, f float8, d numeric, n bigint, at timestamp);
+insert into gauges values (1, 2.5, 2.7, 1, null);
 create table modes (mode char(9) primary key, name text);
 insert into modes values ('air', 'Air'), ('sea', 'Sea');
 create table settings (id int primary key, key text, revision int, rowid int, valid_to date);
@@ -39,7 +41,7 @@ func TestCapturedColumns(t *testing.T) {
 	t.Parallel()
 	c := startCapture(t, "postgres")
 	c.exec(parcelTables)
-	notes := c.follow("parcels", "modes", "settings", "rates")
+	notes := c.follow("parcels", "modes", "settings", "rates", "gauges")
 	if n := strings.Count(strings.Join(notes, "\n"), "SQLite's dialect"); n != 1 {
 		t.Errorf("%d notes mention the dialect, want 1: %q", n, notes)
 	}
@@ -49,6 +51,7 @@ func TestCapturedColumns(t *testing.T) {
 	c.checkAlternatives()
 	c.checkKeyIndexes()
 	c.checkDriver()
+	c.checkUnfitValues()
 
 	// An unusual date reaches cached statements, and affects only its own column.
 	for column, statement := range map[string]string{
@@ -67,6 +70,19 @@ func TestCapturedColumns(t *testing.T) {
 	c.want("0", byName)
 	c.exec("alter table modes alter name type bpchar; update modes set name = name")
 	testkit.Eventually(t, "the statement uses the new type", func() bool { return format(c.query(byName).Rows) == "1" })
+}
+
+func TestCapturedColumnsOfMariaDB(t *testing.T) {
+	t.Parallel()
+	c := startCapture(t, "mariadb")
+	c.exec("create table m (id int unsigned primary key, z int(4) zerofill, e enum('M', 'F'), q enum('why?', 'air'))")
+	c.exec("insert into m values (7, 7, 'M', 'air')")
+	c.follow("m")
+	c.checkAdvice("z like '000%' from m", "printf('%04d'", "printf('%04d', cast(z as integer)) like '000%' from m")
+	c.checkAdvice("e = 'm' from m", "x collate nocase", "e collate nocase = 'm' from m")
+	c.checkAdvice("q = 'AIR' from m", "x collate nocase", "q collate nocase = 'AIR' from m")
+	c.checkAdvice("id = '7abc' from m", "cast(y as real)", "id = cast('7abc' as real) from m")
+	c.agree(client.Query{SQL: "select concat('#', id), z + 1, z = '0007', count(*) / 2 from m"}, "select '#7', 8, 1, 0")
 }
 
 // checkConditions runs conditions that must be right in the present, in the past and in the history table.
@@ -139,7 +155,17 @@ func (c *capture) checkConditions() {
 	}
 }
 
-// checkAlternatives checks that a statement warns, and that the advice in its warning gives the database's result.
+// checkAdvice checks that a statement warns, and that the advice in its warning gives the database's result.
+func (c *capture) checkAdvice(statement, advice, alternative string) {
+	c.t.Helper()
+	result := c.run(client.Query{SQL: "select " + statement, Typed: true})
+	at := slices.Index(result.WarningCodes, "source_type")
+	if at < 0 || !strings.Contains(result.Warnings[at], advice) {
+		c.t.Errorf("%s: got the warnings %q, want source_type with %q", statement, result.Warnings, advice)
+	}
+	c.agree(client.Query{SQL: "select " + alternative, Typed: true}, "select "+statement)
+}
+
 func (c *capture) checkAlternatives() {
 	const first = " from parcels where id = 1"
 	for _, test := range []struct{ statement, advice, alternative string }{
@@ -167,6 +193,15 @@ func (c *capture) checkAlternatives() {
 		{"tags = '{a,b}'" + first, "json_each(x)", "'a' in (select value from json_each(tags))" + first},
 		{"prefs ->> 'news' = 'true'" + first, "= true", "prefs ->> 'news' = true" + first},
 		{"prefs ->> 'plan' = '5'" + first, "as text)", "cast(prefs ->> 'plan' as text) = '5'" + first},
+		{
+			"prefs ->> 'rate' = '1.50'" + first, "iif(json_type(",
+			"iif(json_type(prefs, '$.rate') in ('real', 'true', 'false'), cast(prefs -> 'rate' as text), " +
+				"cast(prefs ->> 'rate' as text)) = '1.50'" + first,
+		},
+		{"round(f) from gauges", "2 * round(x / 2)", "iif(abs(mod(f, 1)) = 0.5, 2 * round(f / 2), round(f)) from gauges"},
+		{"cast(d as integer) from gauges", "cast(round(x)", "cast(round(d) as integer) from gauges"},
+		{"sum(coalesce(id, n)) / 2 from gauges", "as decimal", "cast(sum(coalesce(id, n)) as decimal) / 2 from gauges"},
+		{"mode = name || ' '" + first, "rtrim(x)", "rtrim(mode) = name || ' '" + first},
 		{"transit = '1 day'" + first, "cast(x as text)", "cast(transit as text) = '1 day'" + first},
 		{"length(hash)" + first, "unhex(substr(", "length(unhex(substr(cast(hash as text), 3)))" + first},
 		{"opens = '9:30'" + first, "unixepoch(a)", "unixepoch(opens) - unixepoch('09:30:00') = 0" + first},
@@ -188,12 +223,7 @@ func (c *capture) checkAlternatives() {
 		{"1 from settings a join settings b using (key)", "key_", "1 from settings a join settings b using (key_)"},
 		{"price from rates natural join modes", "USING", "price from rates join modes using (mode)"},
 	} {
-		result := c.run(client.Query{SQL: "select " + test.statement, Typed: true})
-		at := slices.Index(result.WarningCodes, "source_type")
-		if at < 0 || !strings.Contains(result.Warnings[at], test.advice) {
-			c.t.Errorf("%s: got the warnings %q, want source_type with %q", test.statement, result.Warnings, test.advice)
-		}
-		c.agree(client.Query{SQL: "select " + test.alternative, Typed: true}, "select "+test.statement)
+		c.checkAdvice(test.statement, test.advice, test.alternative)
 	}
 	for statement, want := range map[string]bool{
 		"select * from settings, parcels": false, "select key from parcels": false, "select valid_to from settings_history": true,
@@ -202,6 +232,10 @@ func (c *capture) checkAlternatives() {
 		"select 1 from parcels join trips on date(day) = sent": false,
 		"select distinct coalesce(sent, 'never') from parcels": false,
 		"select prefs ->> 'zip' > 7 from parcels":              true,
+
+		"select round(f, 2), round(f * 2), printf('%.1f', sum(f)) from gauges":      false,
+		"select iif(name = 'AIR' collate nocase, mode, null) = 'air' from parcels":  true,
+		"select 1 from parcels join (select day || '' as d from trips) on d = sent": true,
 	} {
 		if result := c.query(statement); differs(result) != want {
 			c.t.Errorf("%s: got the warnings %q, want one: %t", statement, result.Warnings, want)
@@ -213,6 +247,22 @@ func (c *capture) checkAlternatives() {
 			c.t.Errorf("the plan %s has the warnings %q, want one only for a number", plan, result.Warnings)
 		}
 	}
+}
+
+// checkUnfitValues checks the warning about values that a view stores as NULL, and its advice.
+func (c *capture) checkUnfitValues() {
+	warnings := func() string { return strings.Join(c.query("select id from gauges where f < 0").Warnings, " ") }
+	c.exec("update gauges set f = '-Infinity', d = 'NaN', at = 'infinity'")
+	testkit.Eventually(c.t, "the warning names the columns", func() bool {
+		return strings.Contains(warnings(), `NULL in f, d, at; to read them, add a column with the expression data.after["f"]`)
+	})
+	c.apply(`{kind: view, name: raw, topic: shop.gauges, captured: true, columns: {raw_f: 'data.after["f"]'}}`)
+	testkit.Eventually(c.t, "the added column has the value", func() bool {
+		result, err := c.Query(c.t.Context(), client.Query{SQL: "select raw_f from raw"})
+		return err == nil && format(result.Rows) == "-Infinity"
+	})
+	c.exec("update gauges set f = 1, d = 1")
+	testkit.Eventually(c.t, "one column remains", func() bool { return strings.Contains(warnings(), "NULL in at;") })
 }
 
 func (c *capture) checkKeyIndexes() {

@@ -57,11 +57,24 @@ var matrixOperations = map[string][]string{
 	},
 	"date": {"date({a})", "cast({a} as date) = '2026-01-10'", "{a} < now()", "{a} <= current_date"},
 	"member": {
+		"select count(*) from {t} group by {a} ->> 'n', {a} ->> 's' order by 1",
+		"select count(*) from {t} x join {t} y on x.{a} ->> 'n' = y.{a} ->> 'n' and x.{a} ->> 's' = y.{a} ->> 's'",
 		"select {a} ->> 'a', count(*) from {t} where id in (4, 7) group by 1 order by 1 nulls last",
 		"select max({a} ->> 'a' || '|'), min({a} ->> 'a') from {t} where id = 4",
 		"{a} ->> 'a' = 'x'", "{a} ->> '$.a' = 'x' => json_unquote(json_extract({a}, '$.a')) = 'x'",
 	},
 	"other": {
+		"round({a})", "round({a} * 1)", "round({a}, 1)", "select round(sum({a})) from {t} where id = 6",
+		"cast({a} as integer)", "cast(abs({a} * 3) as integer)", "{a} = '7abc'", "{a} like '00%'",
+		"{a} ->> '$.a' / 2 => json_unquote(json_extract({a}, '$.a')) / 2",
+		"select count(distinct coalesce({a}, {v})) from {t}",
+		"select count(distinct {a} ->> 'a') from {t}", "select count(distinct {a} ->> 'r') from {t}",
+		"select min(id) from {t} group by {a} ->> 'a' order by 1", "count(*) over (partition by {a} ->> 'a')",
+		"select count(*) from (select {a} ->> 'a' from {t} group by 1) s",
+		"select count(*) from (select distinct {a} ->> 'a' from {t}) s",
+		"select count(*) from (select {a} ->> 'a' from {t} where id = 1 union select {b} ->> 'a' from {t} where id = 1) s",
+		"{a} ->> 'a' = {b} ->> 'a'", "{a} ->> 'a' in (select {b} ->> 'a' from {t} where id = 1)",
+		"with s as (select {a} ->> 'a' as m from {t}) select count(*) from s x join s y using (m)",
 		"({a}, id) > ({v}, 0)", "({a}, id) <= ({v}, 0)", "{a} % 2", "length({a}) / 2",
 		"select sum(case when {a} is null then 1 else 0 end) / count(*) from {t}",
 		"{a} / 2", "select sum({a}) / 4 from {t}", "{a} = 0", "not {a}", "cast({a} as decimal(20, 2))", "{a}[1]",
@@ -85,7 +98,7 @@ var matrixPairs = []string{
 
 func TestSampleOfCapturedTypes(t *testing.T) {
 	t.Parallel()
-	for engine, names := range map[string]string{"postgres": "bpchar date jsonb text size", "mariadb": "varchar date"} {
+	for engine, names := range map[string]string{"postgres": "bpchar date float8 jsonb text size", "mariadb": "varchar date"} {
 		t.Run(engine, func(t *testing.T) {
 			checkMatrix(t, engine, 2, func(name string) bool { return slices.Contains(strings.Fields(names), name) })
 		})

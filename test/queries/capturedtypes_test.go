@@ -33,11 +33,12 @@ const comparisons = "equality order"
 var (
 	textValues      = quoted("air", "air ", "AIR", "air\t", "10", "")
 	integerValues   = []string{"9", "10", "0", "'7'", "101"}
-	fractionValues  = []string{"9.5", "0.1", "10", "-2.25", "'9.50'"}
+	fractionValues  = []string{"9.5", "0.1", "10", "-2.25", "'9.50'", "2.5"}
 	dateValues      = quoted("2026-01-10", "2026-01-10 00:00:00", "2026-03-11 12:00:00", "2026-1-9", "20251231")
 	timestampValues = quoted("2026-01-10 09:00:00", "2026-01-10", "2026-01-10T09:00:00", "2025-12-31 23:59:59")
 	clockValues     = quoted("09:30:00", "9:30", "10:00:00.50", "24:00:00")
 	documentValues  = quoted(`{"a": 5, "b": 1}`, `{"b":1,"a":5}`, `{"a": true}`, `{"a": "x"}`, `{"a": 10}`, `[1]`)
+	memberValues    = quoted(`{"a": 5, "n": 1, "s": "1", "r": 1.5}`, `{"a": "5", "n": 2, "s": "2", "r": 1.50}`)
 	labelValues     = quoted("small", "large", "medium")
 	uuidValues      = quoted("5b30857f-0bfa-11b5-ac0b-5c64e28078d1", "5B30857F-0BFA-11B5-AC0B-5C64E28078D1",
 		"0b30857f0bfa11b5ac0bfc64e28078d1", "fb30857f-0bfa-11b5-ac0b-0c64e28078d1")
@@ -77,7 +78,7 @@ var postgresSamples = map[string][]columnType{
 	"uuid":        {{"uuid", uuidValues, comparisons}},
 	"bytea":       {{"bytea", quoted(`\x6869`, "hi", `\x00FF`, ""), comparisons}},
 	"json":        {{"json", documentValues, "member"}},
-	"jsonb":       {{"jsonb", documentValues, "member"}},
+	"jsonb":       {{"jsonb", documentValues, "member"}, {"jsonb", memberValues, "member"}},
 }
 
 var anyValues = quoted("9", "10", "1", "0", "(1,2)", "(10,2)", "[1,5)", "[10,11]", "empty", "{}", "((0,0),(1,1))", "<(1,2),3>",
@@ -156,8 +157,11 @@ var shapes = map[string]string{
 }
 
 var mysqlSamples = map[string][]columnType{
-	"bit":       {{"bit(8)", []string{"9", "10", "65"}, comparisons}},
-	"decimal":   {{"decimal(8,2)", fractionValues, comparisons + " arithmetic"}},
+	"bit": {{"bit(8)", []string{"9", "10", "65"}, comparisons}},
+	"decimal": {
+		{"decimal(8,2)", fractionValues, comparisons + " arithmetic"},
+		{"decimal(8,2) zerofill", fractionValues[:3], comparisons + " arithmetic"},
+	},
 	"float":     {{"float", fractionValues, comparisons}},
 	"double":    {{"double", fractionValues, comparisons + " arithmetic"}},
 	"year":      {{"year", []string{"2026", "26", "'1999'", "0"}, comparisons}},
@@ -165,7 +169,7 @@ var mysqlSamples = map[string][]columnType{
 	"datetime":  {{"datetime(3)", timestampValues, comparisons + " date"}},
 	"timestamp": {{"timestamp null", timestampValues, comparisons + " date"}},
 	"time":      {{"time(2)", slices.Concat(clockValues, quoted("-01:00:00", "100:00:00")), ""}},
-	"json":      {{"json", documentValues, "member"}},
+	"json":      {{"json", documentValues, "member"}, {"json", memberValues, "member"}},
 	"uuid":      {{"uuid", uuidValues, "equality"}},
 	"inet4":     {{"inet4", quoted("10.0.0.1", "9.0.0.1"), ""}},
 	"inet6":     {{"inet6", quoted("::1", "0::1", "10::", "9::"), ""}},
@@ -189,11 +193,12 @@ func (c *capture) mysqlVariants(name string) []columnType {
 	case strings.HasSuffix(name, "int"):
 		return []columnType{
 			{name, integerValues, comparisons + " arithmetic"}, {name + " unsigned", integerValues, comparisons + " arithmetic"},
+			{name + "(4) zerofill", integerValues, comparisons + " arithmetic"},
 		}
 	case strings.HasSuffix(name, "char"):
 		return collated(name+"(6)", texts, comparisons+" text")
 	case name == "text": // the source describes this enum as text
-		enum := columnType{"enum('why?', 'air') collate utf8mb4_bin", quoted("why?", "air"), "equality"}
+		enum := columnType{"enum('why?', 'air')", quoted("why?", "AIR"), ""}
 		return append(collated(name, texts, "equality text"), enum)
 	case strings.HasSuffix(name, "text"):
 		return collated(name, texts, comparisons+" text")

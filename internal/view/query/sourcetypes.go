@@ -44,7 +44,7 @@ func (s *statement) addDifferences(edited *typing.Statement) {
 func (x *execution) failedChecks() (warnings []view.Warning) {
 	for i, message := range x.statement.checks {
 		w := view.Warning{Code: view.WarnSourceType, Message: message}
-		if x.conn.FailedCheck(i) && !slices.Contains(x.statement.warnings, w) {
+		if x.conn.FailedCheck(i) && !slices.Contains(x.statement.warnings, w) && !slices.Contains(warnings, w) {
 			warnings = append(warnings, w)
 		}
 	}

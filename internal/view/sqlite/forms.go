@@ -3,6 +3,7 @@ package sqlite
 import (
 	"encoding/hex"
 	"encoding/json"
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -47,6 +48,16 @@ const (
 	// TextForm is any value that is stored as text, and NumberForm is any other.
 	TextForm
 	NumberForm
+	// MemberForm is a member of a JSON document that equals the check's other values exactly if its text does.
+	MemberForm
+	// PlainDateForm is a date without a time.
+	PlainDateForm
+	// NumeralForm is the text of a number.
+	NumeralForm
+	// TruncatedForm is a number that rounds toward zero.
+	TruncatedForm
+	// RoundedForm plus n is a number that is not halfway between two with n decimal places. It must be the last form.
+	RoundedForm
 )
 
 var (
@@ -55,6 +66,9 @@ var (
 	clockText  = regexp.MustCompile(`^\d\d:[0-5]\d:[0-5]\d(\.\d{0,5}[1-9])?$`)
 	uuidText   = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 	bytesText  = regexp.MustCompile(`^\\x([0-9a-f]{2})*$`)
+
+	// quotedInteger matches the text of the JSON values that SQLite returns as integers.
+	quotedInteger = regexp.MustCompile(`^(-?\d+|true|false)$`)
 )
 
 // Convert returns the text to compare with, and reports whether the comparison agrees with the source database.
@@ -83,8 +97,22 @@ func (f Form) Convert(text string) (converted string, ok bool) {
 		return text, err == nil && n >= 100
 	case NumberForm:
 		return text, false
+	case PlainDateForm:
+		return text, datePrefix.MatchString(text)
+	case NumeralForm:
+		_, valid := Decimal(text)
+		return text, valid
 	}
 	return text, true
+}
+
+// roundsAlike implements TruncatedForm and RoundedForm.
+func (f Form) roundsAlike(n float64) bool {
+	if f == TruncatedForm {
+		return math.Round(n) == math.Trunc(n)
+	}
+	_, fraction := math.Modf(math.Abs(n) * math.Pow10(int(f-RoundedForm)))
+	return fraction != 0.5
 }
 
 func (f Form) convertDate(text string) (converted string, ok bool) {
@@ -105,9 +133,18 @@ func (f Form) convertDate(text string) (converted string, ok bool) {
 func conform(r Result, args arguments) {
 	v := args.at(0)
 	form := Form(args.at(1).Int())
+	check := uint64(1) << uint(args.at(2).Int())
 	kind := v.Kind()
 	r.value(v) // before reading the text of a number changes the value
 	switch {
+	case form == MemberForm:
+		r.c.checkMember(v, check)
+		return
+	case form == TruncatedForm, form >= RoundedForm:
+		if !form.roundsAlike(v.Float()) {
+			r.c.failedChecks |= check
+		}
+		return
 	case kind == Blob && form == BytesForm:
 		r.Text(`\x` + hex.EncodeToString(v.Bytes()))
 		return
@@ -120,8 +157,23 @@ func conform(r Result, args arguments) {
 		r.Text(converted)
 	}
 	if !ok || kind == Blob || (kind != Text && form == TextForm) {
-		r.c.failedChecks |= 1 << uint(args.at(2).Int())
+		r.c.failedChecks |= check
 	}
+}
+
+// checkMember implements MemberForm. check has one bit.
+func (c *Conn) checkMember(v Value, check uint64) {
+	switch v.Kind() {
+	case Integer:
+		c.integerChecks |= check
+	case Text:
+		if quotedInteger.Match(v.Bytes()) {
+			c.quotedChecks |= check
+		}
+	default: // 1.5 may have been 1.50
+		c.failedChecks |= check
+	}
+	c.failedChecks |= c.integerChecks & c.quotedChecks
 }
 
 // FailedCheck reports whether the latest statement has passed a value of another form to a call of ConformFunction.

@@ -33,7 +33,11 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	if alternative != "" {
 		r.misread(e.Span, "there is no cast to %s; use %s", name, alternative)
 	}
-	v := r.compose(e, traits{typ: affinityOf(fold(target.Name)), affinity: true}, x)
+	typ := affinityOf(fold(target.Name))
+	if typ == Integer {
+		x = r.checkTruncation(x)
+	}
+	v := r.compose(e, traits{typ: typ, affinity: true}, x)
 	switch {
 	case isTime:
 		r.use(opDate, x)

@@ -198,10 +198,14 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 		r.differs(common.warningWith("a remainder with a fraction", "write mod(x, y)"))
 	}
 	mayTruncate := !isReal && (operator == "/" || operator == "%")
-	v := r.compose(e, traits{typ: number}, x, y)
+	if operator == "/" {
+		r.checkQuotient(x, y)
+	}
+	v := r.compose(e, traits{typ: number, origin: floatOrigin(x, y)}, x, y)
 	switch {
 	case x.typ == Decimal || y.typ == Decimal:
 		v.traits = computedDecimal
+		v.origin = decimalOrigin(x, y)
 		v.sql = call(operator, x.operand(), y.operand())
 	case x.fits(Integer) && y.fits(Integer):
 		v.typ = Integer

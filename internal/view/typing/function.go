@@ -38,6 +38,7 @@ var exactFunctions = []string{"sum", "total", "avg", "abs", "round", "floor", "c
 
 func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	name := fold(e.Name.Name)
+	earlierReferences := r.capturedReferences
 	args := r.exprs(s, e.Args...)
 	parts := []value{{edit: r.truth(e.Filter, s).edit}}
 	for _, term := range e.OrderBy {
@@ -65,6 +66,7 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		r.checkNotTime(args[0])
 		if args[0].typ == Decimal || (name == "mod" && anyIs(args, Decimal)) {
 			t = computedDecimal
+			t.origin = decimalOrigin(args...)
 			parts = append(parts, value{edit: edit{e.Name.Span, sqlite.Quote(sqlite.InternalPrefix + name)}})
 		} else if t.typ == number && args[0].fits(Integer) {
 			t.typ = Integer
@@ -72,7 +74,8 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	default:
 		t = r.passOn(name, args, t)
 	}
-	if r.readsMySQL && t.typ == Integer && t.sourceType == nil && resultTypes[name].isNumber() {
+	readsColumn := r.capturedReferences > earlierReferences
+	if r.readsMySQL && readsColumn && t.typ == Integer && t.sourceType == nil && resultTypes[name].isNumber() {
 		t.origin = origin{sourceType: mysqlInteger, label: "the result of " + name}
 	}
 	if e.Distinct && len(args) > 0 {

@@ -56,6 +56,7 @@ func (r *rewriter) groupBy(term ast.Expr, c *core) edit {
 	if _, isLiteral := unparen(term).(*ast.Literal); isLiteral {
 		if i := r.outputIndex(unparen(term), c, false); i >= 0 {
 			r.use(opEquality, c.outputs[i].inferred)
+			r.groupMembers(i, c)
 		}
 	}
 	return r.orderedFor(opEquality, r.expr(term, &c.scope)).edit

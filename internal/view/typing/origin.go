@@ -24,6 +24,8 @@ type origin struct {
 	supplied bool
 	// accepted is set for a value with an explicit collation, which accepts SQLite's meaning.
 	accepted bool
+	// derived is set for text that is computed from a captured column.
+	derived bool
 	// lost has the operations that are no longer understood, because the value may have another spelling.
 	lost operation
 }
@@ -69,7 +71,8 @@ func commonOrigin(values []value) (common origin) {
 		return bits.OnesCount(uint(t.understood))
 	}
 	for _, v := range values {
-		if understood(v.sourceType) < understood(common.sourceType) {
+		widens := v.sourceType == postgresBigint && common.sourceType == postgresInteger
+		if widens || understood(v.sourceType) < understood(common.sourceType) {
 			common = v.as(v.sourceType)
 		}
 	}
@@ -104,7 +107,9 @@ func textOrigin(values []value) origin {
 	common := commonOrigin(slices.DeleteFunc(slices.Clone(values), func(v value) bool {
 		return v.sourceType == nil || !v.sourceType.hasCollation
 	}))
-	return common.as(common.sourceType)
+	o := common.as(common.sourceType)
+	o.derived = slices.ContainsFunc(values, func(v value) bool { return v.derived || v.sourceType != nil })
+	return o
 }
 
 // integerOrigin returns the origin of a number that is computed from several values.
@@ -167,15 +172,37 @@ func (r *rewriter) orderedFor(op operation, v value) value {
 // choose converts the alternatives of CASE or a function such as coalesce, and returns the traits of the result.
 func (r *rewriter) choose(values []value) traits {
 	common := r.combine(values)
+	r.checkParameters(common, values)
 	t := commonTraits(values)
 	t.origin = common
 	return t
 }
 
+// checkParameters checks the spelling of the parameters that are alternatives to a captured value.
+func (r *rewriter) checkParameters(common origin, values []value) {
+	t := common.sourceType
+	if t == nil || t.form == sqlite.AnyForm || t.form == sqlite.StringForm {
+		return
+	}
+	form := t.form
+	if t.isDate() { // the value may be returned, so it must not be converted
+		form = sqlite.PlainDateForm
+	}
+	for i, v := range values {
+		if v.parameter && v.typ == Text {
+			values[i] = r.conform(v, form, common.warning("combining it with this value"))
+		}
+	}
+}
+
 // combine returns commonOrigin, and warns if the source database would convert one of the values to the type of another.
 func (r *rewriter) combine(values []value) origin {
 	common := commonOrigin(values)
+	captured := slices.IndexFunc(values, func(v value) bool { return v.sourceType != nil })
 	for _, v := range values {
+		if v.supplied && captured >= 0 {
+			common.lost |= r.lostByStorage(v, values[captured])
+		}
 		if v.sourceType == nil {
 			continue
 		}
@@ -186,10 +213,39 @@ func (r *rewriter) combine(values []value) origin {
 	return common
 }
 
+var booleanSpellings = strings.Fields("t true y yes on f false n no off")
+
+// lostByStorage is like lostAmong, for a constant or a parameter that is not stored like the captured value c.
+func (r *rewriter) lostByStorage(v, c value) operation {
+	text, isLiteral := v.stringLiteral()
+	isBoolean := c.typ == Boolean && slices.Contains(booleanSpellings, fold(text))
+	isValue := v.typ == Text && (!isLiteral || isBoolean || strings.ContainsAny(text, "0123456789"))
+	fits := true
+	switch {
+	case c.typ == Timestamp && isValue && !isLiteral:
+		return opGroup | opSort
+	case c.typ == Timestamp && isValue && r.readsMySQL: // it converts the timestamp to text
+		return opGroup
+	case isValue && c.typ.isNumber(), isValue && c.typ == Decimal && !c.sourceType.understands(opText):
+		fits = false
+	case c.sourceType == byteString && (isLiteral || v.typ == Unknown):
+		_, fits = sqlite.BytesForm.Convert(text)
+	case c.sourceType == single && v.typ == Real:
+		_, fits = sqlite.Float32Form.Convert(v.sql)
+	}
+	if fits {
+		return opNone
+	}
+	return opCompare
+}
+
 // named warns if a statement names a column that hides one of the captured table.
 func (r *rewriter) named(v value) value {
 	if v.hides != "" {
 		r.differs(fmt.Sprintf("%s is not the captured table's column of that name; write %s for that", v.label, v.hides))
+	}
+	if v.sourceType != nil {
+		r.capturedReferences++
 	}
 	v.hides = ""
 	v.builtin = false

@@ -101,14 +101,18 @@ func (r *rewriter) checkDuplicates(q *ast.SelectStmt, cores []*core) {
 	isSet := slices.ContainsFunc(q.Ops, func(op ast.CompoundOp) bool { return !op.All })
 	for _, c := range cores {
 		if isSet || (c.node != nil && c.node.Distinct == ast.DistinctDistinct) {
-			for _, o := range c.outputs {
+			for i, o := range c.outputs {
 				r.use(opEquality, o.inferred)
+				if !isSet {
+					r.groupMembers(i, c)
+				}
 			}
 		}
 	}
 	if isSet {
-		for _, o := range cores[0].outputs {
+		for i, o := range cores[0].outputs {
 			r.use(opEquality, o.value)
+			r.groupMembers(i, cores...)
 		}
 	}
 }

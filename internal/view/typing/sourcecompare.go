@@ -27,11 +27,13 @@ func (v value) isNumeric() bool { return v.typ.isNumber() || v.typ == Decimal }
 // with a captured column. An explicit collation accepts SQLite's meaning.
 func (r *rewriter) compareSources(operator string, values []value) {
 	if slices.ContainsFunc(values, value.namesCollation) {
+		r.checkStrayCollation(values)
 		return
 	}
 	op := opRange
 	if isEquality(operator) {
 		op = opMatch
+		r.equateMembers(values)
 	}
 	for i, v := range values {
 		if v.sourceType.isDate() && v.typ == timeText && !v.mustStayBare(operator) { // as in coalesce(paid, now())
@@ -67,6 +69,15 @@ func (r *rewriter) compareSources(operator string, values []value) {
 	}
 }
 
+// checkStrayCollation warns if a comparison takes its collation from a condition within an operand.
+func (r *rewriter) checkStrayCollation(values []value) {
+	for _, v := range values {
+		if v.collation != "" && v.lost&opMatch != 0 && v.sourceType != nil {
+			r.differs(v.warningWith("comparing an expression with COLLATE inside", "add COLLATE to the whole expression"))
+		}
+	}
+}
+
 // operandFor returns v as the right operand of a comparison with c, which may come from a captured column.
 func (r *rewriter) operandFor(c value, operator string, v value) value {
 	t := c.sourceType
@@ -82,13 +93,17 @@ func (r *rewriter) operandFor(c value, operator string, v value) value {
 	case needsConversion(t, v.sourceType):
 		r.differs(c.warning("comparing it with " + v.label))
 		return v
+	case t.form == sqlite.AnyForm && r.readsMySQL && c.typ.isNumber() && v.typ == Text && v.supplied:
+		return r.conform(v, sqlite.NumeralForm, c.warningWith("comparing it with this text", "write cast(y as real) for that"))
+	case t == fixedText && v.derived && !v.mustStayBare(operator):
+		return r.conform(v, sqlite.UnpaddedForm, c.warning("comparing it with computed text that ends with a space"))
 	case t.form == sqlite.AnyForm, !v.mayNeedForm(t):
 		return v
 	case v.mustStayBare(operator):
 		if t == single {
 			r.differs(c.warning("comparing it with a column of another type"))
 		}
-		if t.isDate() && v.affinity && (v.typ == Text || v.typ == Unknown) && v.sourceType == nil {
+		if t.isDate() && (v.typ == Text || v.typ == Unknown) && v.sourceType == nil {
 			const advice = "write date(y) for that column, or y collate binary if it has only dates such as '2026-03-01'"
 			r.differs(c.warningWith("comparing it with a column of text", advice))
 		}
@@ -160,11 +175,21 @@ func (r *rewriter) conform(v value, form sqlite.Form, warning string) value {
 	}
 	check := slices.Index(r.result.Checks, warning)
 	if check < 0 {
-		if len(r.result.Checks) < sqlite.MaxChecks { // further checks share the last warning
-			r.result.Checks = append(r.result.Checks, warning)
-		}
-		check = len(r.result.Checks) - 1
+		check = r.newCheck(warning)
 	}
+	return r.withCheck(v, form, check)
+}
+
+// newCheck returns the number of a new check.
+func (r *rewriter) newCheck(warning string) int {
+	if len(r.result.Checks) < sqlite.MaxChecks { // further checks share the last warning
+		r.result.Checks = append(r.result.Checks, warning)
+	}
+	return len(r.result.Checks) - 1
+}
+
+// withCheck returns v in a form. The check fails if one of its values does not fit that.
+func (r *rewriter) withCheck(v value, form sqlite.Form, check int) value {
 	converted := v.replace(v.typ, fmt.Sprintf("%s(%s, %d, %d)", sqlite.Quote(sqlite.ConformFunction), v.sql, form, check))
 	if v.typ == Text && v.affinity && form == sqlite.StringForm { // the affinity converts the numbers of ->>
 		converted = converted.text()

@@ -82,6 +82,9 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 			args[i] = r.checked(op, v)
 		}
 	}
+	if function == "round" {
+		args[0] = r.checkRound(args)
+	}
 	switch {
 	case function == "has_tag":
 		r.checkTag(args[0])
@@ -92,7 +95,7 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 	case function == "sum" && args[0].sourceType == postgresBigint:
 		return args[0].as(mysqlInteger)
 	case op == opArithmetic:
-		return integerOrigin(args...)
+		return cmp.Or(floatOrigin(args...), integerOrigin(args...))
 	case op&opString != 0 && resultTypes[function] == Text:
 		return textOrigin(args)
 	}

@@ -55,10 +55,10 @@ const (
 		"date(x, '+30 days')"
 	timestampAdvice = "compare it with a time in UTC, and write strftime('%Y-%m-%d %H:%M:%S', x) for its text"
 	collationAdvice = "write x collate nocase to ignore the case of ASCII letters, or x collate binary for exact text"
-	enumAdvice      = "order it by case cast(x as text) when 'small' then 1 when 'large' then 2 end, and write " +
-		"x collate binary to compare its exact label"
-	numberAdvice = "write cast(x as integer) for a number"
-	floatAdvice  = "write printf('%.2f', cast(x as real)) for its text"
+	enumOrderAdvice = "order it by case cast(x as text) when 'small' then 1 when 'large' then 2 end"
+	enumAdvice      = enumOrderAdvice + ", and write x collate binary to compare its exact label"
+	numberAdvice    = "write cast(x as integer) for a number"
+	floatAdvice     = "write printf('%.2f', cast(x as real)) for its text"
 )
 
 // The source types.
@@ -114,7 +114,8 @@ var (
 	exactEnum    = &SourceType{description: "an enum", advice: enumAdvice, understood: opEquality | opString}
 	padSpaceEnum = &SourceType{description: "an enum", advice: enumAdvice, understood: opEquality | opString, padded: true}
 	collatedEnum = &SourceType{
-		description: "an enum whose collation may ignore case", advice: enumAdvice, understood: opString, hasCollation: true,
+		description: "an enum whose collation may ignore case", understood: opString, hasCollation: true,
+		advice: collationAdvice + "; " + enumOrderAdvice,
 	}
 
 	// textOrEnum has the name under which a source also describes an enum whose labels the catalog cannot show.
@@ -146,6 +147,7 @@ var (
 		description: "an integer", understood: opAll &^ (opIntegerDivision | opDate),
 		advice: "write cast(x as decimal) / y to keep the fraction, or cast(x as integer) / y to drop it",
 	}
+	exactDecimal = &SourceType{description: "a decimal", advice: "write cast(x as decimal)", understood: opAll}
 	mysqlDecimal = &SourceType{description: "a decimal", advice: "write cast(x as decimal)", understood: opAll &^ opDate}
 	bitField     = &SourceType{
 		description: "a bit field", advice: numberAdvice, understood: opCompare | opNumber&^opIntegerDivision,
@@ -156,6 +158,7 @@ var (
 		understood: opCompare | opNumberComparison | opNumberCast,
 		advice:     "write cast(x as real) to use its decimal digits",
 	}
+	computedFloat = &SourceType{description: double.description, advice: floatAdvice, understood: opAll}
 
 	document = &SourceType{
 		description: "JSON", understood: opJSON, element: documentValue,
@@ -163,8 +166,9 @@ var (
 	}
 	documentValue = &SourceType{
 		description: "JSON, from which ->> returns numbers and booleans instead of their text",
-		advice:      "write x ->> 'name' = 5 or = true without quotes, or cast(x ->> 'name' as text) for a string",
-		understood:  opAll &^ opSort, form: sqlite.StringForm,
+		advice: "write x ->> 'name' = 5 or = true without quotes, or for its text, " +
+			"iif(json_type(x, '$.name') in ('real', 'true', 'false'), cast(x -> 'name' as text), cast(x ->> 'name' as text))",
+		understood: opAll &^ opSort, form: sqlite.StringForm,
 	}
 	money = &SourceType{
 		description: "money as formatted text",
@@ -175,8 +179,7 @@ var (
 	}
 )
 
-// SourceTypeOf returns the source type of a column, or nil if every operation is understood. nondeterministic describes
-// its collation in PostgreSQL.
+// SourceTypeOf returns the source type of a column. nondeterministic describes its collation in PostgreSQL.
 func SourceTypeOf(engine tabledef.Engine, t *tabledef.Type, nondeterministic bool) *SourceType {
 	switch {
 	case t.Kind == tabledef.Float && t.Bits == 32:
@@ -198,7 +201,7 @@ func SourceTypeOf(engine tabledef.Engine, t *tabledef.Type, nondeterministic boo
 func postgresType(t *tabledef.Type, nondeterministic bool) *SourceType {
 	switch t.Kind {
 	case tabledef.Decimal:
-		return nil
+		return exactDecimal
 	case tabledef.Int:
 		if t.Bits == 64 {
 			return postgresBigint
@@ -304,6 +307,29 @@ func byCollation(t *tabledef.Type, exact, padSpace, other *SourceType) *SourceTy
 		return padSpace
 	}
 	return other
+}
+
+// WithZerofill returns the source type of a MySQL column with ZEROFILL.
+func (t *SourceType) WithZerofill() *SourceType {
+	if t != mysqlInteger && t != mysqlDecimal { // the text of a float warns anyway
+		return t
+	}
+	with := *t
+	with.description += " with ZEROFILL"
+	with.advice = "write printf('%04d', cast(x as integer)) or printf('%08.2f', cast(x as real)) with the column's width " +
+		"for its text; otherwise " + t.advice
+	with.understood &^= opString
+	return &with
+}
+
+// AsEnum returns the source type of a MySQL column that is known to be an enum or a set.
+func (t *SourceType) AsEnum() *SourceType {
+	if t != textOrEnum {
+		return t
+	}
+	enum := *collatedEnum // the definition lacks its collation
+	enum.padded = true    // as in its indexes
+	return &enum
 }
 
 // PaddedCollation is the collation by which a type with IsPadded is compared, and must be indexed.

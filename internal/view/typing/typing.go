@@ -147,6 +147,8 @@ type rewriter struct {
 	anonymous []*ast.BindParam
 	// readsMySQL is set after the first table with Captured.InMySQL.
 	readsMySQL bool
+	// capturedReferences counts the references to values with a source type.
+	capturedReferences int
 	// tables caches Options.Table, because source types are compared by identity.
 	tables map[string][]TableColumn
 }

@@ -270,6 +270,9 @@ func (r *rewriter) compose(n ast.Node, t traits, operands ...value) value {
 	for _, o := range operands {
 		v.spreads = v.spreads || o.spreads
 		v.collation = cmp.Or(v.collation, o.collation)
+		if o.typ == Boolean && o.collation != "" && t.typ == Text && t.sourceType != nil {
+			v.lost |= opCompare // SQLite applies the collation of a condition to the result of CASE
+		}
 	}
 	return v
 }
