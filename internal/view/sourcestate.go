@@ -143,7 +143,8 @@ func (r *runner) watchExpiry(ctx context.Context, m member) error {
 	}
 	l.expiryChecked = r.mark.Removal
 	m.hasExpiredRows.Store(slices.ContainsFunc(removal.Topics, func(t event.TopicRemoval) bool {
-		return t.Topic == m.plan.topic && t.Offset > t.DeletedUpTo
+		expiredOrTrimmed := max(t.ExpiredUpTo, removal.Offset) // erasures and compaction advance only t.Offset
+		return t.Topic == m.plan.topic && min(t.Offset, expiredOrTrimmed) > t.DeletedUpTo
 	}))
 	return nil
 }

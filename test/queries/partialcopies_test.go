@@ -56,6 +56,21 @@ func TestExpiredRowsWarn(t *testing.T) {
 	})
 }
 
+func TestErasureIsNoExpiry(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := startRecordedSource(t)
+		s.apply("{kind: view, name: accounts, topic: accounts, captured: true}")
+		policy := []client.Declarations{{Name: "topic.yaml", Text: []byte("{kind: topic, name: accounts, keep: {events: 1000}}")}}
+		if _, _, err := s.Apply(t.Context(), policy, client.Immediately()); err != nil {
+			t.Fatal(err)
+		}
+		must(s.Erase(t.Context(), "accounts", []string{"2"}, client.EraseOptions{Now: true}))(t)
+		<-time.After(10 * time.Second)
+		s.beat()
+		s.wantPresent("")
+	})
+}
+
 func TestTimesOfVersionsWarnAfterAnOutage(t *testing.T) {
 	testcluster.Run(t, func(t *testing.T) {
 		const byTime = "select id from accounts_history where valid_from <= now()"
