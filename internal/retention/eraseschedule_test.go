@@ -107,4 +107,8 @@ func TestScheduledErasuresLeaveRoom(t *testing.T) {
 			t.Errorf("%d of %d erasures are due, want %d", len(erase), c.pending, c.due)
 		}
 	}
+	x.w.EraseEvery = 0
+	if _, erase := x.w.eraseJob.due(); len(erase) > 0 {
+		t.Errorf("without a schedule, %d erasures are due early", len(erase))
+	}
 }
