@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,10 +35,10 @@ func finishCommittedImport(t *testing.T, r release, server string) {
 	awaitItem(t, from, "pen")
 	postDocument(t, fromAddr, "proposal", `{"entities": [{"typeId": "items", "key": "9", "data": {"name": "cap"}}]}`)
 	args := []string{"import-committed", "--from", "http://" + fromAddr, "--to", "http://" + toAddr,
-		"--without-schemas", "--work-dir", t.TempDir(), "-o", "json"}
+		"--without-schemas", "--work-dir", t.TempDir()}
 	run := func(program, stage string, more ...string) {
 		t.Helper()
-		got := execute(t, program, nil, "", append(args, more...)...)
+		got := execute(t, program, nil, "", slices.Concat(args, more, []string{"-o", "json"})...)
 		for _, want := range []string{`"stage":"` + stage, `"commits":1,`, `"omitted":1`} {
 			if !strings.Contains(got.stdout, want) {
 				t.Fatalf("got %+v, want %s", got, want)
@@ -55,6 +56,10 @@ func finishCommittedImport(t *testing.T, r release, server string) {
 	})
 	run(inProcess, "complete", "--finish")
 	awaitItem(t, to, "pen")
+	report := execute(t, inProcess, nil, "", append(args, "--finish")...)
+	if !strings.Contains(report.stdout, "without the captured history") || strings.Contains(report.stdout, "verified") {
+		t.Errorf("got %+v, want a warning instead of a verified import", report)
+	}
 
 	// This importer also works with a server that cannot record imports.
 	gesta(t, to.grpc, `{"specversion":"1.0","id":"1","source":"s","type":"T"}`, "import", "-", "--topic", "t")

@@ -147,7 +147,7 @@ func (c *ImportCommittedCmd) print(a *command.App, r importer.Report) error {
 	case importer.StageCopying:
 		lines = append(lines, "the import is not finished: stop Committed's writers, and run the command again with --finish")
 	case importer.StageComplete:
-		lines = append(lines, "the import is complete and verified, and its webhooks are removed; point the clients at Gesta")
+		lines = append(lines, importOutcome(r))
 	}
 	for _, line := range lines {
 		if _, err := fmt.Fprintln(a.Out, display.EscapeForTerminal(line)); err != nil {
@@ -155,4 +155,16 @@ func (c *ImportCommittedCmd) print(a *command.App, r importer.Report) error {
 		}
 	}
 	return nil
+}
+
+// importOutcome returns the last line of a finished import's report.
+func importOutcome(r importer.Report) string {
+	for _, t := range r.Types {
+		if t.Omitted > 0 {
+			return "warning: the import has ended without the captured history, which release 0.5 replaces with a new " +
+				"snapshot; projections and history tables can differ from Committed's, so check them before you point " +
+				"the clients at Gesta"
+		}
+	}
+	return "the import is complete and verified, and its webhooks are removed; point the clients at Gesta"
 }
