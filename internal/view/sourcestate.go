@@ -53,7 +53,7 @@ func (t *table) sourceCaveat(meta Meta, offset uint64, isEnd bool) caveat {
 		c.text = fmt.Sprintf("source %s has been deleted", l.Source)
 	case r.Paused:
 		c.text = fmt.Sprintf("source %[1]s is paused; run gesta sources resume %[1]s", r.Name)
-	case t.hasExpiredRows.Load():
+	case t.hasExpiredRows():
 		c.text = fmt.Sprintf("retention has deleted events of topic %s; use keep: newest instead of a limit, "+
 			"and run gesta sources resync %s", t.plan.topic, r.Name)
 	case u != nil:
@@ -105,7 +105,7 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 			continue
 		}
 		l := m.lanes[r.shard]
-		if err := r.watchExpiry(ctx, m); err != nil {
+		if err := r.watchExpiry(ctx, m, end); err != nil {
 			return err
 		}
 		if err := m.coverage.FollowCapture(ctx, m.plan.topic, end); err != nil {
@@ -126,26 +126,36 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 	return r.commit(updates...)
 }
 
-// watchExpiry updates table.hasExpiredRows, before the runner applies the removals up to its mark.
-func (r *runner) watchExpiry(ctx context.Context, m member) error {
+// hasExpiredRows reports whether a captured table may lack rows because of a present or former retention limit.
+func (t *table) hasExpiredRows() bool {
+	upTo := t.expiredUpTo.Load()
+	return t.isExpiring.Load() || upTo > 0 && !t.coverage.ResyncedAfter(t.plan.topic, upTo)
+}
+
+// watchExpiry updates what table.hasExpiredRows depends on, before the runner applies the removals up to its mark.
+func (r *runner) watchExpiry(ctx context.Context, m member, end position.Position) error {
 	l := m.lanes[r.shard]
-	if r.mark.Removal == 0 || !hasRetentionLimit(r.o.Meta, m.plan.topic) {
-		l.expiryChecked = 0
-		m.hasExpiredRows.Store(false)
-		return nil
+	if l.expiryChecked < r.mark.Removal {
+		removal, reached, err := r.o.Feed.Removals(ctx, r.shard, r.mark.Removal-1)
+		if err != nil || reached < r.mark.Removal { // the next step asks a lagging replica again
+			return err
+		}
+		i := slices.IndexFunc(removal.Topics, func(t event.TopicRemoval) bool {
+			expiredOrTrimmed := max(t.ExpiredUpTo, removal.Offset) // erasures and compaction advance only t.Offset
+			return t.Topic == m.plan.topic && min(t.Offset, expiredOrTrimmed) > t.DeletedUpTo
+		})
+		l.hasLostEvents = i >= 0
+		var upTo uint64
+		if l.hasLostEvents {
+			upTo, err = m.coverage.ExpiredUpTo(ctx, removal.Topics[i], end)
+		}
+		if err != nil {
+			return err
+		}
+		m.expiredUpTo.Store(upTo)
+		l.expiryChecked = r.mark.Removal
 	}
-	if l.expiryChecked >= r.mark.Removal {
-		return nil
-	}
-	removal, _, err := r.o.Feed.Removals(ctx, r.shard, 0)
-	if err != nil {
-		return err
-	}
-	l.expiryChecked = r.mark.Removal
-	m.hasExpiredRows.Store(slices.ContainsFunc(removal.Topics, func(t event.TopicRemoval) bool {
-		expiredOrTrimmed := max(t.ExpiredUpTo, removal.Offset) // erasures and compaction advance only t.Offset
-		return t.Topic == m.plan.topic && min(t.Offset, expiredOrTrimmed) > t.DeletedUpTo
-	}))
+	m.isExpiring.Store(l.hasLostEvents && hasRetentionLimit(r.o.Meta, m.plan.topic))
 	return nil
 }
 

@@ -37,8 +37,10 @@ type table struct {
 	coverage *coveragelog.Shard
 	// isCaptured is set once a query has found that the table has all rows of an unrecorded initial snapshot.
 	isCaptured atomic.Bool
-	// hasExpiredRows is set if a captured topic with a retention limit has lost events.
-	hasExpiredRows atomic.Bool
+	// isExpiring is set if a captured topic with a retention limit has lost events.
+	isExpiring atomic.Bool
+	// expiredUpTo is the highest offset that a captured topic has lost to such a limit, or 0.
+	expiredUpTo atomic.Uint64
 
 	// Reconciliation changes these fields while it holds both file.mu and tableSet.mu, so either suffices to read them.
 	def     definition
@@ -80,8 +82,9 @@ type lane struct {
 	retries     retryPass
 	definitions definitionLog
 	caveat      *caveat // the last that watchSources has found, or nil
-	// expiryChecked is the last removal record that watchExpiry has examined.
+	// expiryChecked is the last removal record that watchExpiry has examined, and hasLostEvents is its result.
 	expiryChecked uint64
+	hasLostEvents bool
 }
 
 // definition is the stored description of a table.

@@ -53,6 +53,20 @@ func TestExpiredRowsWarn(t *testing.T) {
 		}
 		s.beat()
 		s.wantPresent("retention has deleted events")
+
+		wantAlsoAfterRestart := func(cause string) {
+			s.beat()
+			s.wantPresent(cause)
+			s.restart()
+			s.beat()
+			s.wantPresent(cause)
+		}
+		s.apply("{kind: topic, name: accounts}")
+		wantAlsoAfterRestart("retention has deleted events")
+		s.open(coverage.Snapshot, time.Now())
+		s.rows("RowRead", 10, 1, 2)
+		s.closeSpan()
+		wantAlsoAfterRestart("")
 	})
 }
 

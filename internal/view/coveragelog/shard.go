@@ -1,6 +1,7 @@
 package coveragelog
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -35,8 +36,9 @@ type Shard struct {
 
 // records is an index of the records up to a position. It can include later ones.
 type records struct {
-	index coverage.Index
-	end   position.Position
+	index    coverage.Index
+	captures map[string]capture // by key
+	end      position.Position
 	// loaded is set once the index has the newest records, and complete once it has all that are retained.
 	loaded, complete bool
 }
@@ -204,7 +206,7 @@ func (s *Shard) addRecord(r *records, e *logscan.Event) error {
 	}
 	s.change(func() {
 		s.cleared.Clear()
-		err = r.index.Add(string(e.Key), record.Data)
+		err = cmp.Or(r.index.Add(string(e.Key), record.Data), r.addCapture(string(e.Key), record.Data, e.Offset))
 	})
 	return err
 }
