@@ -53,6 +53,9 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 	for _, name := range spec.ReservedColumns() {
 		columns[name] = typing.Captured{Builtin: true}
 	}
+	if s.table.HistoryOf != nil {
+		columns["valid_from"] = typing.Captured{Builtin: true, VersionsOf: s.table.Topic}
+	}
 	nameOf := func(i int) string { return p.columns[p.builtins+i].Name }
 	for i, c := range l.Columns {
 		columns[strings.ToLower(nameOf(i))] = typing.Captured{

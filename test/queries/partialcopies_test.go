@@ -104,3 +104,50 @@ func TestTimesOfVersionsWarnAfterAnOutage(t *testing.T) {
 		s.wantCovered("", "select id, revision from accounts_history")
 	})
 }
+
+func TestVersionsOfAPartialStateWarn(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := startScriptedSource(t)
+		warnings := map[time.Time]string{}
+		want := func(pattern string) {
+			<-time.After(time.Second)
+			warnings[time.Now()] = pattern
+			<-time.After(time.Second)
+		}
+		s.open(coverage.Initial, time.Unix(0, 0))
+		want("^past_not_covered: .*initial snapshot")
+		s.rows("RowRead", 10, 1, 2)
+		s.closeSpan()
+		for balance := range 7 { // more than one record lists
+			s.open(coverage.Transaction, time.Now())
+			s.rows("RowUpdated", balance, 1)
+			want("^past_not_covered: .*large transaction")
+			s.rows("RowUpdated", balance, 2)
+			s.closeSpan()
+			want("")
+		}
+		s.restart()
+		const versions = "select h.* from accounts_history h "
+		for at, pattern := range warnings {
+			for _, sql := range []string{
+				versions + "where id = ? and valid_from <= ? and (valid_to is null or valid_to > ?)",
+				versions + "where id = :id and :t between valid_from and coalesce(valid_to, :end)",
+				versions + "where id = ? and julianday(?) >= julianday(valid_from) and ? is not null",
+				versions + "where id = ? and unixepoch(valid_from) <= unixepoch(?) and ? is not null",
+				"with v as (" + versions + "where id = ?) select id from (select ? t union select ?) join v on valid_from < t",
+			} {
+				s.wantWarning(pattern, client.Query{SQL: sql, Params: []any{1, at, at}})
+			}
+		}
+		for _, listing := range []string{
+			"order by valid_from", "where valid_to is null", "where valid_from > '1999-01-01'", "where valid_from < '2999-01-01'",
+			"where valid_from < valid_to", "join accounts_history later on h.valid_from < later.valid_from",
+		} {
+			s.wantCovered("", versions+listing)
+		}
+		const count = "select count(*) from accounts_history where id = ? and valid_from <= ? and balance < ?"
+		if got := format(s.run(client.Query{SQL: count, Params: []any{1, time.Now(), 3}}).Rows); got != "3" {
+			t.Errorf("got %s versions, want 3", got)
+		}
+	})
+}

@@ -192,6 +192,23 @@ func (s *Shard) CheckRecordedTimes(ctx context.Context, topic string) (*coverage
 	return coverage.Check(last, coverage.Point{Time: time.Unix(0, last[0].From)}), nil
 }
 
+// CheckVersionTime returns the initial snapshot or the split transaction that includes a time, or nil. CheckRecordedTimes
+// reports all other spans, and must be called first. It does not block.
+func (s *Shard) CheckVersionTime(topic string, t time.Time) *coverage.Uncovered {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	beats := map[string]coverage.Heartbeat{}
+	for _, id := range s.index.Sources(topic) {
+		h := s.heartbeats[id]
+		beats[id] = coverage.Heartbeat{Resolved: max(h.newest().Resolved, t.UnixMilli())} // no lapse includes t
+	}
+	u := s.index.CheckCapture(topic, beats, coverage.Point{Time: t})
+	if u == nil || u.Reason != coverage.Initial && u.Reason != coverage.Transaction {
+		return nil
+	}
+	return u
+}
+
 // CheckCapture returns why a captured table at a point may not be a state that its database had then, or nil.
 func (s *Shard) CheckCapture(ctx context.Context, topic string, at Point) (*coverage.Uncovered, error) {
 	end, err := s.endAfter(ctx, at.Offset)

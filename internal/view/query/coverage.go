@@ -3,6 +3,7 @@ package query
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/connector/sqllex"
@@ -141,6 +142,7 @@ func (x *execution) checkHistoryTable(t *view.Table) error {
 	if !reads("valid_from") && !reads("valid_to") {
 		return nil
 	}
+	x.conn.OnVersionTime(x.checkVersionTime)
 	defer x.pause()()
 	for _, shard := range t.Shards() {
 		u, err := x.Views.Coverage(shard).CheckRecordedTimes(x.ctx, t.Topic)
@@ -158,6 +160,20 @@ func (x *execution) checkHistoryTable(t *view.Table) error {
 		}
 	}
 	return nil
+}
+
+// checkVersionTime checks a time at which the running statement selects versions of a captured table. It warns only once.
+func (x *execution) checkVersionTime(topic string, at time.Time) {
+	for _, t := range x.statement.views {
+		if t.HistoryOf == nil || t.Topic != topic || len(t.Shards()) == 0 {
+			continue
+		}
+		if u := x.Views.Coverage(t.Shards()[0]).CheckVersionTime(topic, at); u != nil {
+			x.warnUncovered("table", t.Name, u)
+			x.conn.OnVersionTime(nil)
+		}
+		return
+	}
 }
 
 // checkCoverage checks the past that a scan of events reads, once for each topic and shard.

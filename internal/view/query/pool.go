@@ -75,6 +75,7 @@ func (c *conn) detach() {
 	c.InterruptOn(nil)
 	c.OnProgress(nil)
 	c.SetPast(nil)
+	c.OnVersionTime(nil)
 	c.Authorize(nil)
 }
 

@@ -56,6 +56,8 @@ type Conn struct {
 	tables   []virtualTable
 	past     func(shard uint32) (uint64, bool) // see SetPast
 
+	versionTime func(topic string, t time.Time) // see OnVersionTime
+
 	operands   [2]number // see Result.operand
 	nonNumeric bool      // see NonNumeric
 	lenient    bool      // see SetLenient

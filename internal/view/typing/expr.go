@@ -40,7 +40,7 @@ func (r *rewriter) expr(e ast.Expr, s *scope) value {
 	case *ast.IsExpr:
 		return r.is(e, s)
 	case *ast.BetweenExpr:
-		return r.comparison(e, s, negated("between", e.Not), r.rows(s, e.X, e.Lo, e.Hi)...)
+		return r.rangeComparison(e, s, negated("between", e.Not), r.rows(s, e.X, e.Lo, e.Hi)...)
 	case *ast.InExpr:
 		return r.in(e, s)
 	case *ast.NullCheckExpr:
@@ -145,7 +145,7 @@ func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
 	case ast.OpNe:
 		return r.comparison(e, s, "not =", r.rows(s, e.X, e.Y)...)
 	case ast.OpLt, ast.OpLe, ast.OpGt, ast.OpGe:
-		return r.comparison(e, s, e.Op.String(), r.rows(s, e.X, e.Y)...)
+		return r.rangeComparison(e, s, e.Op.String(), r.rows(s, e.X, e.Y)...)
 	case ast.OpAdd, ast.OpSub, ast.OpMul, ast.OpDiv, ast.OpMod:
 		return r.arithmetic(e, e.Op.String(), r.expr(e.X, s), r.expr(e.Y, s))
 	case ast.OpAnd, ast.OpOr:

@@ -68,6 +68,8 @@ type Captured struct {
 	Builtin bool
 	// Hides is the name in the view of the table's column that would otherwise have this one's name.
 	Hides string
+	// VersionsOf is the topic of a history table, for its column valid_from.
+	VersionsOf string
 }
 
 // Key describes how a column of stream keys can be searched.

@@ -78,6 +78,8 @@ type traits struct {
 	key      Key
 	// onlyNumbers is set for a column with hasInt64 that has never held text.
 	onlyNumbers bool
+	// versionsOf is Captured.VersionsOf.
+	versionsOf string
 	origin
 }
 
