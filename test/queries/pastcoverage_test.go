@@ -186,3 +186,41 @@ func TestEarlierRecordsAreReadOnlyForAnUncoveredTime(t *testing.T) {
 		f.fail(client.CodeCorrupt, client.Query{SQL: priceReaders[1], At: during})
 	})
 }
+
+func TestPastDuringAnUnrecordedImport(t *testing.T) {
+	for _, isFromCommitted := range []bool{false, true} {
+		testcluster.Run(t, func(t *testing.T) {
+			f := start(t)
+			f.apply(pricesView)
+			put := func(original time.Time, metadata map[string]string) {
+				a := change("price", "a", price)
+				a.Events[0].Time, a.Events[0].Metadata = original, metadata
+				must(f.Append(t.Context(), a))(t)
+			}
+			var during []string
+			for i, pause := range []time.Duration{0, time.Second, 2 * coverage.Window, time.Second} {
+				<-time.After(pause)
+				during = append(during, moment())
+				if i > 0 {
+					f.put("price", "live", price)
+				}
+				if isFromCommitted {
+					put(time.Time{}, map[string]string{"committed_index": "1"})
+				} else {
+					put(time.Now().Add(-time.Hour), nil)
+				}
+				f.wantCovered(moment(), priceReaders[0])
+			}
+			after := moment()
+			<-time.After(3 * coverage.Window)
+			put(time.Now().Add(-2*coverage.Window), nil) // late, but not part of the import
+			for range 2 {
+				for _, at := range during {
+					f.wantUncovered("^past_not_covered: .*imported", 1, at, priceReaders[0])
+				}
+				f.wantCovered(after, priceReaders[0])
+				f.restart()
+			}
+		})
+	}
+}

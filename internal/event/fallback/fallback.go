@@ -3,7 +3,7 @@
 //
 //	fact                                   record                      inference
 //	the end of a table's initial snapshot  coverage.Initial            InitialSnapshot, HasPendingSnapshot
-//	the times of an import                 coverage.Imported           Import
+//	the times of an import                 coverage.Imported           Import, ImportEnd
 //	the times that a recovery has lost     meta.Fork                   ForkTimes
 //	the cause of a removal                 coverage.Record.Removals    RemovedByPolicy
 //	the release that created a cluster     meta.Shard.CreatedLevel     CreatedLevel
@@ -14,6 +14,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
@@ -102,15 +103,74 @@ func Import(ctx context.Context, read logscan.ReadFunc, topic string) (span cove
 	if err != nil || first == nil {
 		return span, false, err
 	}
-	e, err := first.Decode()
+	original, isLate, err := originalTime(first)
+	if isLate {
+		span = coverage.Span{Reason: coverage.Imported, From: original, Until: first.Recorded}
+	}
+	return span, err == nil, err
+}
+
+// originalTime returns the time of an event that was recorded late, in Unix nanoseconds. It is 0 for an entity that was
+// imported from Committed, which has no times.
+func originalTime(recorded *logscan.Event) (_ int64, isLate bool, _ error) {
+	e, err := recorded.Decode()
 	if err != nil {
-		return span, false, err
+		return 0, false, err
+	}
+	if e.Metadata["committed_index"] != "" {
+		return 0, true, nil
 	}
 	delay := e.RecordedTime.Sub(e.Time)
-	if !e.Time.IsZero() && delay > coverage.Window {
-		span = coverage.Span{Reason: coverage.Imported, From: max(first.Recorded-int64(delay), 0), Until: first.Recorded}
+	return max(recorded.Recorded-int64(delay), 0), !e.Time.IsZero() && delay > coverage.Window, nil
+}
+
+// ImportEnd is how far the import that Import has found is known to extend. Its events are late, and happened before it
+// began. It may pause, and has ended once the topic has received only other events for coverage.Window.
+type ImportEnd struct {
+	// Until is the recorded time of its last known event.
+	Until int64
+	Final bool
+}
+
+// Extend returns what is known now about an import that began at a recorded time. It skips a window at a time.
+func (end ImportEnd) Extend(
+	ctx context.Context, read logscan.ReadFunc, topic string, began int64, now time.Time,
+) (ImportEnd, error) {
+	end.Until = max(end.Until, began)
+	for !end.Final {
+		spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}
+		spec.From = event.Point{Kind: event.AtTime, Time: time.Unix(0, end.Until+1)}
+		next, err := logscan.First(ctx, read, spec)
+		if err != nil || next == nil {
+			return end, err
+		}
+		spec.From.Time = time.Unix(0, next.Recorded).Add(coverage.Window)
+		spec.Backwards = true
+		last, err := lastImported(logscan.Events(ctx, read, spec), began, end.Until)
+		if err != nil {
+			return end, err
+		}
+		if last == end.Until {
+			end.Final = now.After(spec.From.Time)
+			break
+		}
+		end.Until = last
 	}
-	return span, true, nil
+	return end, nil
+}
+
+// lastImported returns the recorded time of an import's last event in a backward read, but at least known.
+func lastImported(events iter.Seq2[*logscan.Event, error], began, known int64) (int64, error) {
+	for e, err := range events {
+		if err != nil || e.Recorded <= known {
+			return known, err
+		}
+		original, isLate, err := originalTime(e)
+		if err != nil || isLate && original < began {
+			return e.Recorded, err
+		}
+	}
+	return known, nil
 }
 
 // ForkTimes returns the recorded times of the events before and after a fork, in Unix nanoseconds. Each is 0 if there is

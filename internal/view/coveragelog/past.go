@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/router"
@@ -106,17 +107,26 @@ func (s *Shard) inferImport(ctx context.Context, topic string, t time.Time) ([]c
 	if isCaptured { // the times of its events come from the database's clock
 		return nil, nil
 	}
-	if until, known := s.inferredUntil.Load(topic); known && t.UnixNano() >= until.(int64) {
+	cached, _ := s.inferredUntil.Load(topic)
+	end, _ := cached.(fallback.ImportEnd)
+	if end.Final && t.UnixNano() >= end.Until {
 		return nil, nil
 	}
 	span, hasEvents, err := fallback.Import(ctx, s.read, topic)
-	if hasEvents {
-		s.inferredUntil.Store(topic, span.Until)
-	}
-	if span.Until == 0 {
+	if err != nil || !hasEvents {
 		return nil, err
 	}
-	return []coverage.Span{span}, nil
+	if span.Until == 0 {
+		s.inferredUntil.Store(topic, fallback.ImportEnd{Final: true})
+		return nil, nil
+	}
+	end, err = end.Extend(ctx, s.read, topic, span.Until, s.log.Clock.Now())
+	s.inferredUntil.Store(topic, end)
+	if errs.CodeOf(err) == errs.Trimmed { // the query reports lost events itself
+		err = nil
+	}
+	span.Until = end.Until
+	return []coverage.Span{span}, err
 }
 
 // CheckLog is like CheckTopic for a time, but considers only what applies to all topics. It needs no Refresh.

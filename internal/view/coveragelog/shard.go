@@ -24,7 +24,7 @@ type Shard struct {
 	number uint32
 	// updating is held while the log is read. Its holder may read the fields below without mu.
 	updating chan struct{}
-	// inferredUntil caches the end of the span that fallback.Import has returned for each topic.
+	// inferredUntil caches the fallback.ImportEnd of each topic.
 	inferredUntil sync.Map
 
 	mu sync.RWMutex
