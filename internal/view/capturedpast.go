@@ -24,6 +24,7 @@ func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragel
 		return nil, nil
 	}
 	u, err := t.coverage.CheckCapture(ctx, t.plan.topic, at)
+	u = cmp.Or(u, t.checkTakeover(l, at.Offset))
 	switch {
 	case err != nil:
 		return nil, err

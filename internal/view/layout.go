@@ -38,6 +38,8 @@ type layout struct {
 	Caveat string `json:"caveat,omitempty"`
 	// Origins lists the columns that were added later, or whose type has changed.
 	Origins []columnOrigin `json:"origins,omitempty"`
+	// Takeover is set if a source of another name has captured the table before.
+	Takeover takeover `json:"takeover,omitzero"`
 }
 
 // sourceColumn is a column of a captured table.
@@ -165,6 +167,7 @@ func (r *runner) followDefinitions(ctx context.Context, t *table, offset uint64)
 		var newest *layout
 		newest, log.problem = layoutOf(log.versions)
 		if log.problem == nil {
+			err = errors.Join(err, r.watchTakeover(ctx, t, newest))
 			t.newestLayout.Store(newest)
 			r.scheduler.wakeReconciler()
 		}
@@ -241,6 +244,7 @@ func layoutOf(versions []tableVersion) (*layout, error) {
 	newest := versions[len(versions)-1]
 	l := &layout{Offset: newest.offset, Source: newest.Source, Engine: newest.Engine, Key: newest.Key}
 	l.Origins = originsOf(versions)
+	l.Takeover = lastTakeover(versions)
 	if newest.Dropped {
 		l.Caveat = "table " + newest.QualifiedName() + " was dropped or renamed, and the view has its last rows"
 	} else if newest.Incomplete {

@@ -44,7 +44,7 @@ func (t *table) sourceCaveat(meta Meta, offset uint64, isEnd bool) caveat {
 		return caveat{}
 	}
 	r, exists := sourceOf(meta, l.Source, t.plan.topic)
-	u := t.coverage.CheckPresent(t.plan.topic, offset, isEnd)
+	u := cmp.Or(t.coverage.CheckPresent(t.plan.topic, offset, isEnd), t.checkTakeover(l, offset))
 	c := caveat{unread: u != nil && u.Reason == coveragelog.Unread}
 	switch {
 	case l.Caveat != "":
@@ -106,6 +106,9 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 		}
 		l := m.lanes[r.shard]
 		if err := r.watchExpiry(ctx, m, end); err != nil {
+			return err
+		}
+		if err := r.watchTakeover(ctx, m.table, m.newestLayout.Load()); err != nil {
 			return err
 		}
 		if err := m.coverage.FollowCapture(ctx, m.plan.topic, end); err != nil {

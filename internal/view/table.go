@@ -41,6 +41,8 @@ type table struct {
 	isExpiring atomic.Bool
 	// expiredUpTo is the highest offset that a captured topic has lost to such a limit, or 0.
 	expiredUpTo atomic.Uint64
+	// hasForeignRows is the last result of lane.foreignRow.
+	hasForeignRows atomic.Bool
 
 	// Reconciliation changes these fields while it holds both file.mu and tableSet.mu, so either suffices to read them.
 	def     definition
@@ -85,6 +87,7 @@ type lane struct {
 	// expiryChecked is the last removal record that watchExpiry has examined, and hasLostEvents is its result.
 	expiryChecked uint64
 	hasLostEvents bool
+	foreignRow    fallback.ForeignRow
 }
 
 // definition is the stored description of a table.

@@ -151,3 +151,29 @@ func TestVersionsOfAPartialStateWarn(t *testing.T) {
 		}
 	})
 }
+
+func TestRowsOfAnUnrecordedFormerSourceWarn(t *testing.T) {
+	for cause, remaining := range map[string][]int{"rows of another source": {1}, "": {1, 3}} {
+		testcluster.Run(t, func(t *testing.T) {
+			s := startScriptedSource(t)
+			s.table.Source = "former"
+			s.addColumns()
+			s.rows("RowRead", 10, 1, 2, 3)
+			s.rows("RowDeleted", 10, 2)
+			s.table.Source = "shop"
+			s.addColumns()
+			s.rows("RowRead", 10, remaining...)
+			moment()
+			s.record.Since = time.Now().UnixNano() // the upgrade
+			s.open(coverage.Unrecorded, time.Unix(0, 0))
+			s.closeSpan()
+			for range 2 {
+				s.wantPresent(cause)
+				s.wantWarning(cause, client.Query{SQL: totalBalance, At: moment()})
+				s.restart()
+			}
+			s.rows("RowDeleted", 10, 3)
+			s.wantPresent("")
+		})
+	}
+}

@@ -4,6 +4,7 @@
 //	fact                                   record                      inference
 //	the end of a table's initial snapshot  coverage.Initial            InitialSnapshot, HasPendingSnapshot
 //	the times of an import                 coverage.Imported           Import, ImportEnd
+//	the rows of a former source            coverage.ForeignRows        ForeignRow
 //	the times that a recovery has lost     meta.Fork                   ForkTimes
 //	the cause of a removal                 coverage.Record.Removals    RemovedByPolicy
 //	the release that created a cluster     meta.Shard.CreatedLevel     CreatedLevel
@@ -199,6 +200,52 @@ func ForkTimes(ctx context.Context, read logscan.ReadFunc, fork position.Positio
 // StreamLister lists the streams of one shard.
 type StreamLister interface {
 	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
+}
+
+// ForeignRow searches for a row that a source did not find in the table that it took over from a source of another name.
+// Its snapshot has written all other rows again.
+type ForeignRow struct {
+	Topic, Source string
+	// Takeover is the offset of the source's first definition of the table.
+	Takeover uint64
+
+	checked        []byte // the streams up to this key have no such row, and cannot gain one
+	started, ended bool
+}
+
+// Find reports whether such a row exists. It continues where the previous call has stopped.
+func (f *ForeignRow) Find(ctx context.Context, log StreamLister, read logscan.ReadFunc) (bool, error) {
+	const streamsPerPage = 1000
+	for limit := 1; !f.ended; limit = streamsPerPage { // the row that was found last usually remains
+		streams, more, err := log.Streams([]byte(f.Topic), nil, f.checked, f.started, limit)
+		if err != nil {
+			return false, err
+		}
+		for _, stream := range streams {
+			found, err := f.isIn(ctx, read, stream)
+			if err != nil || found {
+				return found, err
+			}
+			f.checked, f.started = stream.Key, true
+		}
+		f.ended = !more || len(streams) == 0
+	}
+	return false, nil
+}
+
+func (f *ForeignRow) isIn(ctx context.Context, read logscan.ReadFunc, stream event.StreamHead) (bool, error) {
+	if stream.Offset > f.Takeover {
+		return false, nil
+	}
+	newest, err := logscan.Newest(ctx, read, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(f.Topic), Key: stream.Key})
+	if err != nil || newest == nil {
+		return false, err
+	}
+	e, err := newest.Decode()
+	if err != nil {
+		return false, err
+	}
+	return e.Source != f.Source && (e.Type == "RowRead" || e.Type == "RowInserted" || e.Type == "RowUpdated"), nil
 }
 
 // RemovedByPolicy returns the highest offset of a topic that a retention policy may have removed, or 0. Only deletions

@@ -85,3 +85,11 @@ func (s *Shard) removalCauses(ctx context.Context, topic string) (map[coverage.C
 	record, err := coverage.Parse(key, e.Data)
 	return record.Removals, err
 }
+
+// WasRecording reports whether the named source already recorded a topic's spans at a time, in Unix nanoseconds.
+func (s *Shard) WasRecording(ctx context.Context, topic, source string, at int64) (bool, error) {
+	if err := s.Refresh(ctx); err != nil {
+		return false, err
+	}
+	return s.hasCapture(topic, func(c capture) bool { return c.newest.Source == source && c.newest.Since <= at }), nil
+}
