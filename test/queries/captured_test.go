@@ -28,6 +28,10 @@ insert into parcels values
 	(3, 'air', 'road', '2026-01-09', null, '2026-01-08', 'medium', null, '{}', '{}', '{}', 0, null, null, null, 1, false, null);
 create table gauges (id int primary key, f float8, d numeric, n bigint, at timestamp);
 insert into gauges values (1, 2.5, 2.7, 1, null);
+create table flags (id int primary key, doc jsonb);
+insert into flags values
+	(1, '{"ones": true, "zeros": 0, "bools": true, "ints": 1, "apart": true, "texts": "a\"b"}'),
+	(2, '{"ones": 1, "zeros": false, "bools": false, "ints": 0, "apart": 0, "texts": null}');
 create table modes (mode char(9) primary key, name text);
 insert into modes values ('air', 'Air'), ('sea', 'Sea');
 create table settings (id int primary key, key text, revision int, rowid int, valid_to date);
@@ -41,7 +45,7 @@ func TestCapturedColumns(t *testing.T) {
 	t.Parallel()
 	c := startCapture(t, "postgres")
 	c.exec(parcelTables)
-	notes := c.follow("parcels", "modes", "settings", "rates", "gauges")
+	notes := c.follow("parcels", "modes", "settings", "rates", "gauges", "flags")
 	if n := strings.Count(strings.Join(notes, "\n"), "SQLite's dialect"); n != 1 {
 		t.Errorf("%d notes mention the dialect, want 1: %q", n, notes)
 	}
@@ -49,6 +53,7 @@ func TestCapturedColumns(t *testing.T) {
 	c.apply("{kind: view, name: trips, topic: trips, columns: {day: data.day}}")
 	c.checkConditions()
 	c.checkAlternatives()
+	c.checkBooleanMembers()
 	c.checkKeyIndexes()
 	c.checkDriver()
 	c.checkUnfitValues()
@@ -247,6 +252,48 @@ func (c *capture) checkAlternatives() {
 			c.t.Errorf("the plan %s has the warnings %q, want one only for a number", plan, result.Warnings)
 		}
 	}
+}
+
+// checkBooleanMembers checks that members warn if SQLite would equate a boolean with a number, and are right otherwise.
+func (c *capture) checkBooleanMembers() {
+	for _, template := range []string{
+		"select count(*) from flags group by doc ->> 'NAME'",
+		"select count(distinct doc ->> 'NAME') from flags",
+		"select count(*) from (select distinct doc ->> 'NAME' from flags) s",
+		"select count(*) from (select doc ->> 'NAME' from flags group by 1) s",
+		"select count(*) from flags a join flags b on a.doc ->> 'NAME' = b.doc ->> 'NAME'",
+		"select count(*) from flags where doc ->> 'NAME' in (select doc ->> 'NAME' from flags where id = 1)",
+		"select count(*) from (select * from (select doc ->> 'NAME' as m from flags limit 9) s) t group by m",
+		"with s as materialized (select doc ->> 'NAME' as m, doc ->> 'ones' from flags) select count(distinct m) from s",
+		"select count(distinct coalesce(doc ->> 'absent', doc ->> 'NAME')) from flags",
+		"select count(distinct m) from (select doc ->> 'NAME' as m from flags where id = 1 " +
+			"union all select doc ->> 'NAME' from flags where id = 2) s",
+	} {
+		for _, name := range []string{"ones", "zeros"} {
+			statement := strings.ReplaceAll(template, "NAME", name)
+			if !differs(c.query(statement)) {
+				c.t.Errorf("%s: got no warning, want source_type", statement)
+			}
+		}
+		for _, name := range []string{"bools", "ints", "apart", "texts"} {
+			statement := strings.ReplaceAll(template, "NAME", name)
+			c.agree(client.Query{SQL: statement}, statement)
+		}
+	}
+	for statement, want := range map[string]bool{
+		"select 1 from flags a join flags b on a.doc ->> 'bools' = b.doc ->> 'ints'":            true,
+		"select doc ->> 'bools' from flags union select doc ->> 'ints' from flags":              true,
+		"select distinct doc ->> 'bools' from flags union all select doc ->> 'ints' from flags": false,
+		"select distinct doc ->> 'bools', doc ->> 'ints' from flags":                            false,
+		"select distinct doc ->> 'ones' from flags where id = 1":                                false,
+		"select distinct json_extract(doc, '$.ones') from flags":                                true,
+		"select distinct json_extract(doc, '$.bools') from flags":                               false,
+	} {
+		if result := c.query(statement); differs(result) != want {
+			c.t.Errorf("%s: got the warnings %q, want one: %t", statement, result.Warnings, want)
+		}
+	}
+	c.agree(client.Query{SQL: "select distinct doc ->> ? from flags where id = ?", Params: []any{"texts", 1}}, `select 'a"b'`)
 }
 
 // checkUnfitValues checks the warning about values that a view stores as NULL, and its advice.

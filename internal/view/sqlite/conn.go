@@ -64,11 +64,10 @@ type Conn struct {
 	misread    string    // see Misread
 	// failedChecks has a bit for each number; see FailedCheck.
 	failedChecks uint64
-	// integerChecks and quotedChecks have the checks of MemberForm that have seen a value such as 5 or '5'.
-	integerChecks, quotedChecks uint64
-	zones                       map[string]*time.Location
-	times                       timeOrder
-	compiling                   compileLimit
+	members      memberChecks
+	zones        map[string]*time.Location
+	times        timeOrder
+	compiling    compileLimit
 
 	cursorAt uintptr // the address of cursor
 	cursor   Cursor  // the cursor that was used last

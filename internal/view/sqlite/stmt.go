@@ -118,7 +118,8 @@ func (s *Stmt) Step() (bool, error) {
 		s.running, s.c.now, s.c.mismatch, s.c.cause = true, "", "", nil
 		s.c.nonNumeric = false
 		s.c.misread = ""
-		s.c.failedChecks, s.c.integerChecks, s.c.quotedChecks = 0, 0, 0
+		s.c.failedChecks = 0
+		s.c.members = memberChecks{}
 		s.c.planWithParameters(false) // the first step may compile the statement again
 	}
 	rc := lib.Xsqlite3_step(s.c.tls, s.p)

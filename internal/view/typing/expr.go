@@ -158,7 +158,8 @@ func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
 		return r.compose(e, traits{typ: JSON, origin: operands[0].fragment()}, operands...)
 	case ast.OpPtr2:
 		operands := r.plainExprs(s, opJSON, e.X, e.Y)
-		return r.compose(e, traits{origin: operands[0].member()}, operands...)
+		v := r.compose(e, traits{origin: operands[0].member()}, operands...)
+		return r.extracted(v, operands, "(%s ->> '$')")
 	}
 	return r.compose(e, traits{typ: result}, r.plainExprs(s, opArithmetic, e.X, e.Y)...)
 }

@@ -85,6 +85,9 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		args[0] = r.orderedFor(opEquality, args[0])
 	}
 	v := r.compose(e, t, append(args, parts...)...)
+	if name == "json_extract" && len(args) == 2 && args[1].isJSONPath() { // -> also accepts other text
+		return r.extracted(v, args, "json_extract(%s, '$')")
+	}
 	if passesPadding(name, args) {
 		return r.checkUnpadded(v, args[0])
 	}

@@ -1,7 +1,9 @@
 package typing
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -18,7 +20,9 @@ func (r *rewriter) checked(op operation, v value) value {
 	}
 	r.use(op, v)
 	if v.isMember() && op == opEquality {
-		return r.withCheck(v, sqlite.MemberForm, r.newCheck(v.warning(op.String())))
+		check := r.newCheck(v.warning(op.String()))
+		r.checkExtractions(v, check)
+		return r.withCheck(v, sqlite.MemberForm, check)
 	}
 	return v
 }
@@ -49,6 +53,7 @@ func (r *rewriter) equateMembers(values []value) {
 		case v.mustStayBare("=") && !v.column.source.isTable: // a check would prevent the subquery's automatic index
 			r.differs(warning)
 		default:
+			r.checkExtractions(v, check)
 			values[i] = r.withCheck(v, sqlite.MemberForm, check)
 		}
 	}
@@ -71,8 +76,41 @@ func (r *rewriter) groupMembers(column int, cores ...*core) {
 	}
 	check := r.newCheck(members[0].inferred.warning(opEquality.String()))
 	for _, o := range members {
+		r.checkExtractions(o.inferred, check)
 		o.sql = r.withCheck(o.value, form, check).sql
 	}
+}
+
+// checkExtractions extends a check to the expressions that extract v, because only they can tell true from 1. They have
+// already been edited, so the statement needs a second pass.
+func (r *rewriter) checkExtractions(v value, check int) {
+	r.needed[check] |= v.extractions
+}
+
+// extracted returns v, whose operands are a document and a path, with the checks that the first pass has found for it.
+// format is the SQL that converts the member's JSON text to v.
+func (r *rewriter) extracted(v value, operands []value, format string) value {
+	if !v.isMember() {
+		return v
+	}
+	if r.extractions[v.span] == 0 {
+		bit := len(r.extractions) % 64 // a shared bit can only add warnings
+		r.extractions[v.span] = 1 << bit
+	}
+	v.extractions = r.extractions[v.span]
+	text := v.replace(JSON, "("+operands[0].sql+") -> ("+operands[1].sql+")")
+	for check, extractions := range r.applied {
+		if extractions&v.extractions != 0 {
+			text = r.withCheck(text, sqlite.MemberJSONForm, check)
+			v.sql = fmt.Sprintf(format, text.sql)
+		}
+	}
+	return v
+}
+
+func (v value) isJSONPath() bool {
+	text, _ := v.stringLiteral()
+	return strings.HasPrefix(text, "$")
 }
 
 // checkQuotient warns of the division of a member, which SQLite may truncate, unlike MySQL.

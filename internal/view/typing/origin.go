@@ -28,6 +28,8 @@ type origin struct {
 	derived bool
 	// lost has the operations that are no longer understood, because the value may have another spelling.
 	lost operation
+	// extractions has a bit for each expression that may have extracted the value from JSON; see rewriter.extracted.
+	extractions uint64
 }
 
 // as returns the origin of a value that is computed from one with o.
@@ -78,6 +80,7 @@ func commonOrigin(values []value) (common origin) {
 	}
 	for _, v := range values {
 		common.lost |= v.lost | v.lostAmong(common.sourceType)
+		common.extractions |= v.extractions
 	}
 	common.supplied = every(values, func(v value) bool { return v.supplied })
 	return common

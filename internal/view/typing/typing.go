@@ -23,6 +23,8 @@ import (
 
 	"github.com/sqlc-dev/meyer/ast"
 	"github.com/sqlc-dev/meyer/parser"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // Options describes the context of a statement.
@@ -137,7 +139,7 @@ const (
 // ErrTooComplex is returned if inference exceeds its work budget.
 var ErrTooComplex = errors.New("it is too complex")
 
-// rewriter is the state of one call of Rewrite. After the first error, its methods return placeholders.
+// rewriter is the state of one pass of Rewrite. After the first error, its methods return placeholders.
 type rewriter struct {
 	Options
 	sql    string
@@ -153,6 +155,10 @@ type rewriter struct {
 	capturedReferences int
 	// tables caches Options.Table, because source types are compared by identity.
 	tables map[string][]TableColumn
+	// extractions has the bit of each expression in origin.extractions.
+	extractions map[ast.Span]uint64
+	// needed has the extractions that each check must see, and applied has those to which this pass adds the check.
+	needed, applied [sqlite.MaxChecks]uint64
 }
 
 // Rewrite edits a query that SQLite has accepted. Any error but a *Refusal means that its types are unknown.
@@ -171,7 +177,14 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 	}
 	r := &rewriter{Options: o, sql: sql, root: query, anonymous: anonymousParameters(query)}
 	r.tables = map[string][]TableColumn{}
+	r.extractions = map[ast.Span]uint64{}
+	second := *r
 	rows := r.query(query, environment{}, nil)
+	if r.err == nil && r.needed != r.applied { // see checkExtractions
+		second.applied = r.needed
+		r = &second
+		rows = r.query(query, environment{}, nil)
+	}
 	r.result.SQL = r.splice(ast.Span{Stop: len(sql)}, rows.edit).sql
 	if r.err != nil {
 		return nil, r.err
