@@ -102,8 +102,11 @@ func (s *Server) follow() {
 	}
 }
 
-// Close stops all workers. It waits for them only until ctx is done, because a call to an unresponsive mount cannot be
-// canceled. s may be nil.
+// closeGrace is how long a worker may take to finish a write after the deadline of Close.
+const closeGrace = 250 * time.Millisecond
+
+// Close stops all workers. It waits for them only until shortly after ctx is done, because a call to an unresponsive
+// mount cannot be canceled. s may be nil.
 func (s *Server) Close(ctx context.Context) {
 	if s == nil {
 		return
@@ -120,6 +123,10 @@ func (s *Server) Close(ctx context.Context) {
 	select {
 	case <-stopped:
 	case <-ctx.Done():
+	}
+	select {
+	case <-stopped:
+	case <-time.After(closeGrace):
 	}
 }
 
