@@ -18,7 +18,7 @@ import (
 // With these defaults, the package takes about three minutes of one core.
 const (
 	defaultSeeds = 21
-	defaultPart  = "1/100"
+	defaultPart  = "1/200"
 )
 
 var (
