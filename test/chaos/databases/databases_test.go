@@ -87,7 +87,12 @@ to:
 func TestPostgresReplicationSurvivesKills(t *testing.T) {
 	testkit.Chaos(t)
 	for _, nodes := range []int{1, 3} {
-		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) { runWithFaults(t, nodes) })
+		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
+			if nodes == 1 {
+				testkit.Long(t, "repeats the cluster's faults")
+			}
+			runWithFaults(t, nodes)
+		})
 	}
 }
 
