@@ -4,7 +4,7 @@
 //
 // By default, it runs each operation on two nodes, one of which stores ten times as much as the other. With
 // -installation, it takes one large node through a series of steps under a steady load. A later run with the same
-// directory continues after the last finished step. docs/benchmarks.md describes the method and the results.
+// directory continues after the last finished step. docs/benchmarks.md describes the method.
 package main
 
 import (
