@@ -144,7 +144,8 @@ func (s *spannedSource) purgeBinlog() bool {
 		s.exec("do sleep(0.02)", "purge binary logs before now() + interval 1 day")
 		rows, err := s.db.Query("show binary logs")
 		s.must(err)
-		several := rows.Next() && rows.Next()
+		rows.Next() // the current file
+		several := rows.Next()
 		s.must(rows.Close())
 		if !several {
 			return true
