@@ -37,7 +37,7 @@ type dataSet struct {
 type operation struct {
 	name               string
 	before, run, after action
-	// alone is set if no unrelated query runs beside the operation. Its own duration is the wait.
+	// alone is set if no unrelated query runs during the operation. Its own duration is the wait.
 	alone bool
 	// busy is set if the node has other work, so the measurement ends when run returns.
 	busy bool

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// waits summarizes the calls that ran beside an operation.
+// waits summarizes the calls that ran during an operation.
 type waits struct {
 	Calls, Failed int
 	Longest       time.Duration
