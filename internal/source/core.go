@@ -408,7 +408,8 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 	if w.internal {
 		fullBytesPerWrite = fullBytesPerHeartbeat
 	}
-	if c.changes++; c.revision == 0 || c.changes >= max(fullInterval, c.fullBytes/fullBytesPerWrite) {
+	c.changes++
+	if c.revision == 0 || c.changes >= max(fullInterval, c.fullBytes/fullBytesPerWrite) {
 		w.Full, c.changes = c.checkpoint.encode(), 0
 		c.fullBytes = len(w.Full)
 	}

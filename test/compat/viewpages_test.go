@@ -100,7 +100,7 @@ func (n *notes) erase(p *process) {
 	}
 }
 
-// adoptSomePages leaves the files as a crash during the first pass over the pages does.
+// adoptSomePages leaves the files as a crash during the first scan of the pages does.
 func (n *notes) adoptSomePages() {
 	must(n.t, os.Remove(pages.SumsPath(n.database())))
 	layer, err := pages.Open(vfs.OS(), n.database())

@@ -30,8 +30,8 @@ create table gauges (id int primary key, f float8, d numeric, n bigint, at times
 insert into gauges values (1, 2.5, 2.7, 1, null);
 create table flags (id int primary key, doc jsonb);
 insert into flags values
-	(1, '{"ones": true, "zeros": 0, "bools": true, "ints": 1, "apart": true, "texts": "a\"b"}'),
-	(2, '{"ones": 1, "zeros": false, "bools": false, "ints": 0, "apart": 0, "texts": null}');
+	(1, '{"ones": true, "zeros": 0, "bools": true, "ints": 1, "apart": true, "strings": "a\"b"}'),
+	(2, '{"ones": 1, "zeros": false, "bools": false, "ints": 0, "apart": 0, "strings": null}');
 create table modes (mode char(9) primary key, name text);
 insert into modes values ('air', 'Air'), ('sea', 'Sea');
 create table settings (id int primary key, key text, revision int, rowid int, valid_to date);
@@ -275,7 +275,7 @@ func (c *capture) checkBooleanMembers() {
 				c.t.Errorf("%s: got no warning, want source_type", statement)
 			}
 		}
-		for _, name := range []string{"bools", "ints", "apart", "texts"} {
+		for _, name := range []string{"bools", "ints", "apart", "strings"} {
 			statement := strings.ReplaceAll(template, "NAME", name)
 			c.agree(client.Query{SQL: statement}, statement)
 		}
@@ -293,7 +293,7 @@ func (c *capture) checkBooleanMembers() {
 			c.t.Errorf("%s: got the warnings %q, want one: %t", statement, result.Warnings, want)
 		}
 	}
-	c.agree(client.Query{SQL: "select distinct doc ->> ? from flags where id = ?", Params: []any{"texts", 1}}, `select 'a"b'`)
+	c.agree(client.Query{SQL: "select distinct doc ->> ? from flags where id = ?", Params: []any{"strings", 1}}, `select 'a"b'`)
 }
 
 // checkUnfitValues checks the warning about values that a view stores as NULL, and its advice.

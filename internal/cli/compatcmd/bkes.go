@@ -38,12 +38,13 @@ func (c *bkesCmd) Run(a *command.App) error {
 	LogPlaintext(log, "BKES", s.Addr)
 	topic := bkes.New(&s, log)
 	port := node.NewDelayedPort(log)
-	return c.Serve(a, config, log, node.WithCheck(topic.Check),
-		node.WithServer(node.ExtraServer{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, Port: port, New: func(p *node.Components) node.Server {
-			plain := p.RPC()
-			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			return topic.NewServer(plain, port)
-		}}))
+	newServer := func(p *node.Components) node.Server {
+		plain := p.RPC()
+		plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
+		return topic.NewServer(plain, port)
+	}
+	api := node.ExtraServer{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, Port: port, New: newServer}
+	return c.Serve(a, config, log, node.WithCheck(topic.Check), node.WithServer(api))
 }
 
 // settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the BKES

@@ -110,9 +110,10 @@ func (c *ChiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 		o.Journal = func(ctx context.Context) (bool, error) { return journal.Exists(ctx, s.Journal) }
 	}
 	gw := readiness.NewImportGate(o)
+	newProbes := func(p *node.Components) node.Server { return readiness.NewProbes(p.Starting) }
 	options := []node.Option{
 		node.WithCheck(gw.Check), node.WithSink("chief_of_state", reads.Sinks(s.Keepalive)),
-		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: func(p *node.Components) node.Server { return readiness.NewProbes(p.Starting) }}),
+		node.WithServer(node.ExtraServer{Name: "probes", Setting: "--probes", Addr: c.Probes, New: newProbes}),
 	}
 	if s.Compaction.RetainedEvents() > 0 {
 		const remedy = "to keep the whole journal, unset COS_JOURNAL_LOGICAL_DELETION and restart"
@@ -123,11 +124,13 @@ func (c *ChiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 			return
 		}
 		port := node.NewDelayedPort(log)
-		options = append(options, node.WithServer(node.ExtraServer{Name: name, Setting: setting, Addr: addr, Port: port, New: func(p *node.Components) node.Server {
+		newDelayed := func(p *node.Components) node.Server {
 			plain := *p
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
 			return gw.Delay(newServer(&plain), port.Open)
-		}}))
+		}
+		server := node.ExtraServer{Name: name, Setting: setting, Addr: addr, Port: port, New: newDelayed}
+		options = append(options, node.WithServer(server))
 	}
 	add("chief-of-state", "COS_PORT", s.GRPC, func(p *node.Components) readiness.Server {
 		d := side.GRPC(p.RPC())

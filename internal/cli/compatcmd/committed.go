@@ -90,12 +90,14 @@ func (c *committedCmd) runNode(a *command.App, s *committed.Settings) error {
 		log.Warn("serving Committed clients without authentication; set COMMITTED_API_TOKEN, or restrict the port with --bind or a firewall", "addr", s.Addr)
 	}
 	c.DerivedSecrets = server.Secret
-	options := []node.Option{node.WithMigrations(server.Migrations), node.WithServer(node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: func(p *node.Components) node.Server {
+	newServer := func(p *node.Components) node.Server {
 		server.Anonymous, server.CheckHost, server.Memory = p.Caller, p.CheckHost, p.Memory.Requests
 		server.RequireFeatureLevel = p.RequireFeatureLevel
 		server.KeepsRollback = p.KeepsRollback
 		return server
-	}})}
+	}
+	api := node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: newServer}
+	options := []node.Option{node.WithMigrations(server.Migrations), node.WithServer(api)}
 	if s.SafeMode {
 		log.Warn("COMMITTED_SAFE_MODE is set, so this node runs no ingestables, syncables or scrubs")
 		options = append(options, node.WithIdleConnectors())

@@ -40,15 +40,17 @@ func (c *GoetheCmd) Run(a *command.App) error {
 	LogPlaintext(log, "Goethe", s.GRPC)
 	m := goethe.NewMetrics(config.Web.MetricsPrivate)
 	port := node.NewDelayedPort(log)
-	return c.Serve(a, config, log,
-		node.WithServer(node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, Port: port, New: func(p *node.Components) node.Server {
-			plain := p.RPC()
-			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
-			server := goethe.New(plain, m, c.SharedConsumers...)
-			server.OpenPort = port.Open
-			return server
-		}}),
-		node.WithServer(node.ExtraServer{Name: "goethe-metrics", Setting: "PROMETHEUS_PORT", Addr: s.Metrics, New: func(*node.Components) node.Server { return m }}))
+	newServer := func(p *node.Components) node.Server {
+		plain := p.RPC()
+		plain.TLS = nil // plaintext even if Gesta's own listeners use TLS
+		server := goethe.New(plain, m, c.SharedConsumers...)
+		server.OpenPort = port.Open
+		return server
+	}
+	newMetrics := func(*node.Components) node.Server { return m }
+	api := node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, Port: port, New: newServer}
+	metrics := node.ExtraServer{Name: "goethe-metrics", Setting: "PROMETHEUS_PORT", Addr: s.Metrics, New: newMetrics}
+	return c.Serve(a, config, log, node.WithServer(api), node.WithServer(metrics))
 }
 
 // Settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the Goethe

@@ -21,7 +21,8 @@ func TestPortOpensWhenTheClusterCanServe(t *testing.T) {
 			server.OpenPort = port.Open
 			return server
 		}
-		n.Options = append(n.Options, node.WithServer(node.ExtraServer{Name: "goethe", Addr: addr, Port: port, New: newServer}))
+		api := node.ExtraServer{Name: "goethe", Addr: addr, Port: port, New: newServer}
+		n.Options = append(n.Options, node.WithServer(api))
 		isOpen := func() bool {
 			conn, err := testkit.Dialer(t)(t.Context(), addr)
 			return err == nil && conn.Close() == nil

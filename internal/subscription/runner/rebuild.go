@@ -170,6 +170,13 @@ func (m *Subscriptions) switchTable(ctx context.Context, r *laneRunner, w *worke
 	}
 }
 
+// isRedefined reports whether a rebuild or its live subscription has changed since the rebuild began.
+func isRedefined(rebuild, live *resource.Resource) bool {
+	return len(rebuild.Versions) > 1 ||
+		!bytes.Equal(rebuild.Version().Spec, live.Version().Spec) ||
+		rebuild.Started != live.Started
+}
+
 // trySwitchTable makes one attempt to switch the live table to the rebuild that the lane fills. It abandons a rebuild
 // that no longer matches the live subscription. It returns nil if the rebuild has not caught up yet. From
 // offset end on, the rebuild counts as caught up with the log.
@@ -181,8 +188,7 @@ func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *wo
 	switch {
 	case !exists || rebuild.ID != r.sub.id: // the lane is about to stop
 		return nil
-	case !declared || len(rebuild.Versions) > 1 || !bytes.Equal(rebuild.Version().Spec, live.Version().Spec) || r.sub.outdated(&rebuild) || state == subscription.Ahead,
-		rebuild.Started != live.Started:
+	case !declared || isRedefined(&rebuild, &live) || r.sub.outdated(&rebuild) || state == subscription.Ahead:
 		return m.restartRebuild(context.WithoutCancel(ctx), table, &rebuild, &live, declared)
 	case live.Paused || len(live.PausedLanes) > 0:
 		return errs.New(errs.Conflict, "subscription %s is paused: resume it so that the rebuild can finish", name)

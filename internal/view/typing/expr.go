@@ -76,8 +76,8 @@ func (r *rewriter) exprs(s *scope, list ...ast.Expr) []value {
 	return values
 }
 
-// truth edits an expression that is used as a condition.
-func (r *rewriter) truth(e ast.Expr, s *scope) value { return r.plainExprs(s, opArithmetic, e)[0] }
+// predicate edits an expression that is used as a condition.
+func (r *rewriter) predicate(e ast.Expr, s *scope) value { return r.plainExprs(s, opArithmetic, e)[0] }
 
 // plainExprs edits the operands of an operation that SQLite performs itself.
 func (r *rewriter) plainExprs(s *scope, op operation, list ...ast.Expr) []value {
@@ -246,7 +246,7 @@ func (r *rewriter) checkNotTime(v value) {
 func (r *rewriter) is(e *ast.IsExpr, s *scope) value {
 	switch fold(r.original(spanOf(unparen(e.Y))).sql) {
 	case "true", "false":
-		return r.compose(e, condition, r.truth(e.X, s))
+		return r.compose(e, condition, r.predicate(e.X, s))
 	case "null":
 		return r.compose(e, condition, r.expr(e.X, s).plain())
 	}

@@ -40,7 +40,7 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	name := fold(e.Name.Name)
 	earlierReferences := r.capturedReferences
 	args := r.exprs(s, e.Args...)
-	parts := []value{{edit: r.truth(e.Filter, s).edit}}
+	parts := []value{{edit: r.predicate(e.Filter, s).edit}}
 	for _, term := range e.OrderBy {
 		parts = append(parts, r.orderedFor(opSort, r.expr(term.Expr, s)))
 	}

@@ -49,7 +49,7 @@ func (r *rewriter) filter(clause ast.Expr, s *scope, right []*source) (edits []e
 			edits = append(edits, r.equality(eq, s, f).edit)
 			continue
 		}
-		edited := r.truth(term, s).edit
+		edited := r.predicate(term, s).edit
 		if len(s.sources) > 1 && r.isRareNullTest(term, s) {
 			edited.sql = "unlikely(" + edited.sql + ")"
 		}

@@ -246,7 +246,7 @@ func (r *rewriter) clauses(c *core, compound []*core) (edits []edit) {
 	for _, e := range q.GroupBy {
 		edits = append(edits, r.groupBy(e, c))
 	}
-	edits = append(edits, r.truth(q.Having, s).edit)
+	edits = append(edits, r.predicate(q.Having, s).edit)
 	for _, term := range q.OrderBy {
 		edits = append(edits, r.orderBy(term.Expr, compound))
 	}

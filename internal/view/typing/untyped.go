@@ -185,7 +185,7 @@ func withOtherForms(left row, rows relation) relation {
 		from += " cross join (select 0 as second union all select 1) as " + name
 		list = append(list, fmt.Sprintf("iif(%s.second, %s, %s)", name, forms[1], forms[0]))
 		columns[i] = &column{traits: traits{onlyText: left.fields[i].typ == Text, origin: c.origin}}
-		if c.sourceType.IsPadded() && left.fields[i].typ == Text { // the forms take the place of the collation
+		if c.sourceType.IsPadded() && left.fields[i].typ == Text { // the forms replace the collation
 			columns[i].origin = origin{}
 		}
 	}
