@@ -98,15 +98,19 @@ func TestPagesTouchedDoNotGrowWithTheFile(t *testing.T) {
 				c.put("t", fmt.Sprint(i), "Set", "["+strings.Join(items, ",")+"]")
 				c.put("u", fmt.Sprint(i), "Set", "["+strings.Join(items[:100], ",")+"]")
 			}
-			for _, topic := range []string{"t", "u"} {
-				c.put(topic, "one", "Set", `["one"]`)
-			}
+			c.put("u", "deleted", "Set", `["one"]`)
 			n.want("searched", "select count(*) from searched", fmt.Sprint(100*streams+1))
 			c.must(c.db.RebuildView(t.Context(), "v")) // which leaves free pages
 			c.awaitReady()
-			_, err := c.db.DeleteStream(t.Context(), "u", "one", false)
+			_, err := c.db.DeleteStream(t.Context(), "u", "deleted", false)
 			c.must(err)
 			wait(10 * time.Second)
+			// Only a write saves a table's progress. Without one, the start would apply the removal again, either before
+			// or after its first wipe, and the count would depend on that order.
+			for _, topic := range []string{"t", "u"} {
+				c.put(topic, "one", "Set", `["one"]`)
+			}
+			wait(time.Second)
 
 			n.Stop()
 			n.Start()
