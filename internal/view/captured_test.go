@@ -2,12 +2,14 @@ package view
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/view/typing"
 )
 
 // storedEvents is the schema view of a cluster without schemas.
@@ -65,6 +67,29 @@ func TestCapturedRowsFollowColumnsThroughSchemaChanges(t *testing.T) {
 		last := len(row) - 1
 		if got := fmt.Sprint(row[p.builtins:last]); got != c.want || (row[last] != nil) != c.fails {
 			t.Errorf("offset %d: got %s with the error %v, want %s", c.offset, got, row[last], c.want)
+		}
+	}
+}
+
+// A write or a restart before the end of the scan must not hide the dates that an earlier release has stored.
+func TestDatesStayUnknownUntilScanned(t *testing.T) {
+	day := tabledef.Column{ID: 1, Name: "day", Type: tabledef.Type{Kind: tabledef.Date}}
+	l, err := layoutOf([]tableVersion{{Table: &tabledef.Table{Key: []string{"day"}, Columns: []tabledef.Column{day}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var stored []typing.Dates
+	for start := range 2 {
+		p, err := compile(&definition{Spec: resource.View{Captured: true}, Layout: l}, storedEvents{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		loaded := &table{plan: p, progress: progress{Dates: stored}}
+		loaded.loadDates()
+		p.observeDates(0, "infinity")
+		stored = p.heldDates()
+		if !p.needsDateScan.Load() || !slices.Equal(stored, []typing.Dates{typing.UnknownDates}) {
+			t.Errorf("start %d: got the dates %v, want unknown ones and a pending scan", start, stored)
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package view
 
 import (
+	"context"
+	"errors"
+	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/event/tabledef"
@@ -32,6 +35,9 @@ func (p *plan) observeDates(column int, text string) {
 
 // heldDates returns the value of progress.Dates.
 func (p *plan) heldDates() []typing.Dates {
+	if p.needsDateScan.Load() {
+		return slices.Repeat([]typing.Dates{typing.UnknownDates}, len(p.dates))
+	}
 	kinds := make([]typing.Dates, len(p.dates))
 	for i := range kinds {
 		kinds[i] = typing.Dates(p.dates[i].Load())
@@ -39,44 +45,78 @@ func (p *plan) heldDates() []typing.Dates {
 	return kinds
 }
 
-// loadDates restores plan.dates from the table's file. After an error, it assumes the worst.
-func (t *table) loadDates(f *file) error {
-	p := t.plan
-	if len(t.progress.Dates) == len(p.dates) {
-		for i, kind := range t.progress.Dates {
-			p.dates[i].Store(int32(kind))
-		}
-		return nil
+// loadDates restores plan.dates from the table's progress, or leaves that to scanLegacyDates.
+func (t *table) loadDates() {
+	p, stored := t.plan, t.progress.Dates
+	if len(stored) != len(p.dates) || slices.Contains(stored, typing.UnknownDates) {
+		p.needsDateScan.Store(len(p.dateColumns()) > 0)
+		return
 	}
-	if err := t.scanDates(f); err != nil {
-		for i := range p.dates {
-			p.dates[i].Store(int32(typing.DistantDates))
-		}
-		return err
+	for i, kind := range stored {
+		p.dates[i].Store(int32(kind))
 	}
-	return f.setProgress(t, "dates", p.heldDates())
 }
 
-// scanDates observes the rows and versions that an earlier release has written.
-func (t *table) scanDates(f *file) error {
-	p := t.plan
-	var columns []int
-	var names []string
+// dateColumns returns the indexes of the columns in plan.source that may have dates.
+func (p *plan) dateColumns() (columns []int) {
 	for i := range p.source {
 		if p.source[i].mayHaveDates() {
 			columns = append(columns, i)
-			names = append(names, sqlite.Quote(p.columns[p.builtins+i].Name))
 		}
 	}
-	if len(columns) == 0 {
+	return columns
+}
+
+// scanLegacyDates observes the rows and versions that an earlier release has written. Queries and writes continue.
+func (a analyzer) scanLegacyDates(ctx context.Context) (err error) {
+	var tables []*table
+	a.tables.inspect(func() { tables = slices.Clone(a.tables.all) })
+	for _, t := range tables {
+		if t.plan.needsDateScan.Load() {
+			err = errors.Join(err, a.saveDates(ctx, t))
+		}
+	}
+	return err
+}
+
+// saveDates scans a table, and saves the kinds of its dates.
+func (a analyzer) saveDates(ctx context.Context, t *table) error {
+	f := a.file
+	f.mu.Lock()
+	def := t.def
+	alterations := t.statistics.alterations
+	f.mu.Unlock()
+	err := a.readers.read(ctx, f, func(conn *sqlite.Conn) error { return t.scanDates(conn, &def) })
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t.dropped || t.statistics.alterations != alterations { // another table may have had the name
 		return nil
 	}
-	from := "select " + strings.Join(names, ", ") + " from "
-	query := from + t.name()
-	if t.history {
-		query += " union all " + from + t.historyName(&t.def)
+	if err != nil {
+		return err
 	}
-	return f.conn.Query(query, func(row *sqlite.Stmt) error {
+	a.tables.publish(func() {
+		t.plan.needsDateScan.Store(false)
+		t.changes++ // live queries lose their warnings
+	})
+	return f.setProgress(t, "dates", t.plan.heldDates())
+}
+
+// scanDates observes all rows and versions of a table under a definition.
+func (t *table) scanDates(conn *sqlite.Conn, d *definition) error {
+	p := t.plan
+	columns := p.dateColumns()
+	var names []string
+	for _, i := range columns {
+		names = append(names, sqlite.Quote(p.columns[p.builtins+i].Name))
+	}
+	from := "select " + strings.Join(names, ", ") + " from "
+	rows, _ := t.names(d)
+	query := from + rows
+	if t.history {
+		query += " union all " + from + t.historyName(d)
+	}
+	return conn.Query(query, func(row *sqlite.Stmt) error {
 		for at, i := range columns {
 			p.observeDates(i, string(row.Column(at).Bytes()))
 		}

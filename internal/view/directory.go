@@ -151,6 +151,7 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 		t.inferVersions()
 		t.loadInt64Columns()
 		t.loadCounts()
+		t.loadDates()
 		return err
 	})
 	if err != nil {
@@ -164,11 +165,6 @@ func (f *file) loadTables(o *Options) (tables []*table, err error) {
 	for _, t := range tables { // earlier releases lacked the text columns, and results do not depend on them
 		if err := t.loadTextColumns(f); err != nil {
 			o.Logger.Warn("cannot find the text columns of a view; some joins may be slower", "view", t.def.Name, "error", err)
-		}
-	}
-	for _, t := range tables {
-		if err := t.loadDates(f); err != nil {
-			o.Logger.Warn("cannot examine the dates of a view; queries may warn needlessly", "view", t.def.Name, "error", err)
 		}
 	}
 	return tables, nil

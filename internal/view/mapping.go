@@ -51,6 +51,9 @@ type plan struct {
 	initial     []any          // the values that a new row starts from
 	columnNames []string
 	columnIndex map[string]int
+
+	// needsDateScan is set while dates does not cover the rows that an earlier release has written.
+	needsDateScan atomic.Bool
 }
 
 // expression is one of a view's expressions.

@@ -2,6 +2,7 @@ package view
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -131,7 +132,7 @@ func (a analyzer) run(ctx context.Context) {
 		a.tables.inspect(func() {
 			tables = slices.DeleteFunc(slices.Clone(a.tables.all), func(t *table) bool { return !t.built() })
 		})
-		err := a.measureLegacyTables(ctx)
+		err := errors.Join(a.measureLegacyTables(ctx), a.scanLegacyDates(ctx))
 		for i := 0; i < len(tables) && err == nil; i++ {
 			err = a.countIfDue(ctx, tables[i])
 		}

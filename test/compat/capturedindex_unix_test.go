@@ -67,10 +67,16 @@ func TestRollbackWithCapturedIndexes(t *testing.T) {
 	})
 }
 
+// wantDateWarning waits for the scan of the dates. A statement must also warn until that has ended.
 func wantDateWarning(t *testing.T, c *client.Client, want bool) {
 	t.Helper()
-	result, err := c.Query(t.Context(), client.Query{SQL: "select date(day) from ports_history"})
-	must(t, err)
+	var result *client.QueryResult
+	testkit.Eventually(t, "the node has scanned the dates", func() bool {
+		var err error
+		result, err = c.Query(t.Context(), client.Query{SQL: "select date(day) from ports_history"})
+		must(t, err)
+		return !strings.Contains(strings.Join(result.Warnings, " "), "still checking")
+	})
 	if slices.Contains(result.WarningCodes, "source_type") != want {
 		t.Errorf("got the warnings %q, want one about infinity: %t", result.Warnings, want)
 	}
