@@ -67,6 +67,8 @@ var matrixOperations = map[string][]string{
 		"round({a})", "round({a} * 1)", "round({a}, 1)", "select round(sum({a})) from {t} where id = 6",
 		"cast({a} as integer)", "cast(abs({a} * 3) as integer)", "{a} = '7abc'", "{a} like '00%'",
 		"{a} ->> '$.a' / 2 => json_unquote(json_extract({a}, '$.a')) / 2",
+		"{a} ->> '$.a' = 1 => json_unquote(json_extract({a}, '$.a')) = 1",
+		"{a} ->> '$.a' + id => json_unquote(json_extract({a}, '$.a')) + id",
 		"select count(distinct coalesce({a}, {v})) from {t}",
 		"select count(distinct {a} ->> 'a') from {t}", "select count(distinct {a} ->> 'r') from {t}",
 		"select min(id) from {t} group by {a} ->> 'a' order by 1", "count(*) over (partition by {a} ->> 'a')",

@@ -50,8 +50,6 @@ const (
 	NumberForm
 	// MemberForm is a member of a JSON document that equals the check's other values exactly if its text does.
 	MemberForm
-	// MemberJSONForm is the JSON text of such a member. A check must not see both true and 1, or both false and 0.
-	MemberJSONForm
 	// PlainDateForm is a date without a time.
 	PlainDateForm
 	// NumeralForm is the text of a number.
@@ -142,9 +140,6 @@ func conform(r Result, args arguments) {
 	case form == MemberForm:
 		r.c.checkMember(v, check)
 		return
-	case form == MemberJSONForm:
-		r.c.checkMemberJSON(v, check)
-		return
 	case form == TruncatedForm, form >= RoundedForm:
 		if !form.roundsAlike(v.Float()) {
 			r.c.failedChecks |= check
@@ -164,43 +159,6 @@ func conform(r Result, args arguments) {
 	if !ok || kind == Blob || (kind != Text && form == TextForm) {
 		r.c.failedChecks |= check
 	}
-}
-
-// memberChecks has, for each kind of JSON member, a bit for each check that has seen one.
-type memberChecks struct {
-	integers, quoted           uint64 // such as 5 and "5"
-	trues, ones, falses, zeros uint64
-}
-
-// checkMember implements MemberForm. check has one bit.
-func (c *Conn) checkMember(v Value, check uint64) {
-	switch v.Kind() {
-	case Integer:
-		c.members.integers |= check
-	case Text:
-		if quotedInteger.Match(v.Bytes()) {
-			c.members.quoted |= check
-		}
-	default: // 1.5 may have been 1.50
-		c.failedChecks |= check
-	}
-	c.failedChecks |= c.members.integers & c.members.quoted
-}
-
-// checkMemberJSON implements MemberJSONForm. check has one bit.
-func (c *Conn) checkMemberJSON(v Value, check uint64) {
-	seen := &c.members
-	switch borrow(v.Bytes()) {
-	case "true":
-		seen.trues |= check
-	case "1":
-		seen.ones |= check
-	case "false":
-		seen.falses |= check
-	case "0":
-		seen.zeros |= check
-	}
-	c.failedChecks |= (seen.trues & seen.ones) | (seen.falses & seen.zeros)
 }
 
 // FailedCheck reports whether the latest statement has passed a value of another form to a call of ConformFunction.

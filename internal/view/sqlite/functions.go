@@ -55,6 +55,8 @@ var functions = [...]function{
 	{InternalPrefix + "number", 1, toNumber, false},
 	{InternalPrefix + "numeric", 1, toNumberOrText, false},
 	{InternalPrefix + "integer", 1, toIntegerOrText, false},
+	{InternalPrefix + "member", 3, checkMemberJSON, false},
+	{InternalPrefix + "path", 1, checkJSONPath, false},
 	{InternalPrefix + "modifier", 1, checkModifier, false},
 	{InternalPrefix + "boolean", 1, toBoolean, false},
 	{InternalPrefix + "timestamp", 1, toTimestamp, false},

@@ -25,6 +25,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	}
 	name, _, _ := strings.Cut(fold(target.Name), " ")
 	isTime := slices.Contains([]string{"date", "timestamp", "timestamptz", "datetime"}, name)
+	isBoolean := name == "boolean" || name == "bool"
 	alternative := castAlternatives[name]
 	if (x.typ.isNumber() && (isTime || alternative != "")) || (x.typ == Null && alternative != "") {
 		r.use(opDate, x)
@@ -45,6 +46,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		v.origin = x.as(castFixedText)
 	case v.typ == Unknown:
 		r.use(opText, x)
+	case isBoolean && x.isMember(): // PostgreSQL also accepts both true and 1
 	case v.typ != Text:
 		r.use(opNumberCast, x)
 	}
@@ -56,7 +58,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		v = v.replace(Timestamp, call("timestamp", x.plain().sql))
 		v.declared = Timestamp
 		v.mayBeNumber = !r.Typed && !x.typ.isTime()
-	case name == "boolean", name == "bool":
+	case isBoolean:
 		return v.replace(Boolean, x.boolean().sql)
 	case name == "decimal", name == "numeric" && (x.typ == Decimal || len(target.Args) > 0):
 		r.checkNotTime(x)

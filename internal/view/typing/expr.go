@@ -77,7 +77,7 @@ func (r *rewriter) exprs(s *scope, list ...ast.Expr) []value {
 }
 
 // predicate edits an expression that is used as a condition.
-func (r *rewriter) predicate(e ast.Expr, s *scope) value { return r.plainExprs(s, opArithmetic, e)[0] }
+func (r *rewriter) predicate(e ast.Expr, s *scope) value { return r.plainExprs(s, opCondition, e)[0] }
 
 // plainExprs edits the operands of an operation that SQLite performs itself.
 func (r *rewriter) plainExprs(s *scope, op operation, list ...ast.Expr) []value {
@@ -120,13 +120,12 @@ func (r *rewriter) literal(e *ast.Literal) value {
 
 func (r *rewriter) unary(e *ast.UnaryExpr, s *scope) value {
 	x := r.expr(e.X, s)
-	if e.Op != ast.OpPlus {
-		r.use(opArithmetic, x)
-	}
 	switch e.Op {
 	case ast.OpNot:
+		r.use(opCondition, x)
 		return r.compose(e, condition, x.plain())
 	case ast.OpBitNot:
+		r.use(opArithmetic, x)
 		return r.compose(e, traits{typ: Integer}, x.plain())
 	case ast.OpPlus:
 		v := r.compose(e, x.ofValue(), x)
@@ -138,7 +137,6 @@ func (r *rewriter) unary(e *ast.UnaryExpr, s *scope) value {
 }
 
 func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
-	result := Integer
 	switch e.Op {
 	case ast.OpEq:
 		return r.equality(e, s, nil)
@@ -149,7 +147,7 @@ func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
 	case ast.OpAdd, ast.OpSub, ast.OpMul, ast.OpDiv, ast.OpMod:
 		return r.arithmetic(e, e.Op.String(), r.expr(e.X, s), r.expr(e.Y, s))
 	case ast.OpAnd, ast.OpOr:
-		result = Boolean
+		return r.compose(e, condition, r.plainExprs(s, opCondition, e.X, e.Y)...)
 	case ast.OpConcat:
 		operands := r.plainExprs(s, opText, e.X, e.Y)
 		return r.compose(e, traits{typ: Text, origin: textOrigin(operands)}, operands...)
@@ -159,9 +157,9 @@ func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
 	case ast.OpPtr2:
 		operands := r.plainExprs(s, opJSON, e.X, e.Y)
 		v := r.compose(e, traits{origin: operands[0].member()}, operands...)
-		return r.extracted(v, operands, "(%s ->> '$')")
+		return r.extracted(v, operands[0].sql, operands[1].sql, "(%s ->> '$')")
 	}
-	return r.compose(e, traits{typ: result}, r.plainExprs(s, opArithmetic, e.X, e.Y)...)
+	return r.compose(e, traits{typ: Integer}, r.plainExprs(s, opArithmetic, e.X, e.Y)...)
 }
 
 func (r *rewriter) like(e *ast.LikeExpr, s *scope) value {
@@ -246,7 +244,9 @@ func (r *rewriter) checkNotTime(v value) {
 func (r *rewriter) is(e *ast.IsExpr, s *scope) value {
 	switch fold(r.original(spanOf(unparen(e.Y))).sql) {
 	case "true", "false":
-		return r.compose(e, condition, r.predicate(e.X, s))
+		x := r.predicate(e.X, s)
+		r.useAs(Boolean, x)
+		return r.compose(e, condition, x)
 	case "null":
 		return r.compose(e, condition, r.expr(e.X, s).plain())
 	}
@@ -265,7 +265,7 @@ func (r *rewriter) caseExpr(e *ast.CaseExpr, s *scope) value {
 	}
 	t := r.choose(results)
 	if e.Operand == nil {
-		return r.compose(e, t, append(r.plainExprs(s, opArithmetic, tests...), results...)...)
+		return r.compose(e, t, append(r.plainExprs(s, opCondition, tests...), results...)...)
 	}
 	return r.compose(e, t, append(r.compareFields("=", r.rows(s, tests...)...), results...)...)
 }

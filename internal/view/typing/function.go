@@ -85,8 +85,8 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		args[0] = r.orderedFor(opEquality, args[0])
 	}
 	v := r.compose(e, t, append(args, parts...)...)
-	if name == "json_extract" && len(args) == 2 && args[1].isJSONPath() { // -> also accepts other text
-		return r.extracted(v, args, "json_extract(%s, '$')")
+	if textVariant(name) == "json_extract" && len(args) == 2 {
+		return r.extracted(v, args[0].sql, call("path", args[1].sql), name+"(%s, '$')")
 	}
 	if passesPadding(name, args) {
 		return r.checkUnpadded(v, args[0])
@@ -146,6 +146,9 @@ func (r *rewriter) extreme(e *ast.FuncCall, args []value) traits {
 func (r *rewriter) nullif(e *ast.FuncCall, args []value) value {
 	r.checkDateCast(args)
 	first := args[0]
+	if first.isMember() {
+		args[1].affinity = false // nullif does not convert the member
+	}
 	r.compareSources("=", args)
 	if first.typ.isTime() && args[0].sql != first.sql { // it is returned, so it cannot be converted to a date
 		args[0] = first.withCollation(sqlite.TimeOrText)

@@ -1,9 +1,7 @@
 package typing
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -13,31 +11,101 @@ import (
 
 func (v value) isMember() bool { return v.sourceType == documentValue && v.typ == Unknown }
 
+const (
+	kindAdvice = "write cast(x -> 'name' as text) = 'true' for a boolean, " +
+		"iif(json_type(x, '$.name') in ('integer', 'real'), x ->> 'name', null) for a number, " +
+		"or cast(x ->> 'name' as boolean) to accept both; in json_each, test the column type"
+	containerAdvice = "extract their members, or write cast(x ->> 'name' as text) for the text without spaces"
+)
+
+// checkKinds adds a warning for the case that the member v has one of the kinds that a use would misread.
+func (r *rewriter) checkKinds(v value, misread sqlite.MemberKinds, warning string) {
+	r.checkExtractions(v, r.checkFor(warning), misread)
+}
+
+// useAs checks a value that is used as a boolean or a number, if it is a member.
+func (r *rewriter) useAs(t Type, v value) {
+	switch {
+	case !v.isMember():
+	case t == Boolean:
+		r.checkKinds(v, sqlite.JSONNumber, v.warningWith("using its numbers as booleans", kindAdvice))
+	case t.isNumber(), t == Decimal:
+		r.checkKinds(v, sqlite.JSONBoolean, v.warningWith("using its booleans as numbers", kindAdvice))
+	}
+}
+
 // checked is like use, but returns v with the check that a member needs.
 func (r *rewriter) checked(op operation, v value) value {
 	if v.isMember() && op&(opSort|opString) != 0 {
+		r.checkKinds(v, sqlite.JSONContainer, v.warningWith("the text of its arrays and objects", containerAdvice))
 		return r.conform(v, sqlite.TextForm, v.warning(op.String()))
 	}
 	r.use(op, v)
 	if v.isMember() && op == opEquality {
 		check := r.newCheck(v.warning(op.String()))
-		r.checkExtractions(v, check)
+		r.checkExtractions(v, check, 0)
 		return r.withCheck(v, sqlite.MemberForm, check)
 	}
 	return v
 }
 
-// comparedMember returns v with the check that a member needs for a comparison with another value.
-func (r *rewriter) comparedMember(op operation, v, other value) value {
-	switch {
-	case !v.isMember(), other.typ == Boolean, other.affinity && other.typ != Unknown:
-	case other.typ.isNumber() && other.column == nil:
-		const advice = "write cast(x ->> 'name' as decimal)"
-		return r.conform(v, sqlite.NumberForm, v.warningWith("comparing its strings with a number", advice))
-	case op == opRange && (other.typ == Text || other.isMember()):
-		return r.checked(opSort, v)
+// comparedMember returns v with the checks that a member needs for a comparison with some other values.
+func (r *rewriter) comparedMember(op operation, v value, others ...value) value {
+	if !v.isMember() {
+		return v
+	}
+	var needsNumber, needsText bool
+	for _, other := range others {
+		r.checkComparedKinds(op, v, other)
+		if !other.affinity || other.typ == Unknown {
+			needsNumber = needsNumber || (other.typ.isNumber() && other.typ != Boolean && other.column == nil)
+			needsText = needsText || (op == opRange && (other.typ == Text || other.isMember()))
+		}
+	}
+	if needsNumber {
+		v = r.conform(v, sqlite.NumberForm, v.stringsWarning())
+	}
+	if needsText {
+		v = r.checked(opSort, v)
 	}
 	return v
+}
+
+func (v value) stringsWarning() string {
+	return v.warningWith("comparing its strings with a number", "write cast(x ->> 'name' as decimal)")
+}
+
+// checkComparedKinds checks the member v for the kinds that a comparison with another value would misread.
+func (r *rewriter) checkComparedKinds(op operation, v, other value) {
+	const respelled = sqlite.JSONBoolean | sqlite.JSONReal | sqlite.JSONContainer
+	r.useAs(other.typ, v)
+	switch {
+	case other.isMember(), other.typ == Boolean:
+	case other.typ == Unknown && other.extractions != 0:
+		check := r.newCheck(v.warning(op.String()))
+		r.checkExtractions(v, check, 0)
+		r.checkExtractions(other, check, 0)
+	case other.typ == Unknown:
+		r.useAs(number, v)
+	case other.typ.isNumber() && other.column != nil && !other.affinity:
+		r.checkKinds(v, sqlite.JSONString, v.stringsWarning())
+	case other.typ == Text && other.affinity && (op == opRange || other.mustStayBare("=")):
+		r.checkKinds(v, respelled, v.warning(opText.String()))
+	case other.typ == Text && other.mustStayBare("="): // operandFor checks the spelling of any other text
+		r.checkKinds(v, respelled|sqlite.JSONInteger, v.warning(opText.String()))
+	}
+}
+
+// combineMembers checks the members among the alternatives of an expression or of a compound's column.
+func (r *rewriter) combineMembers(values []value) {
+	for _, t := range []Type{Boolean, Integer, Real, number, Decimal} {
+		if !anyIs(values, t) {
+			continue
+		}
+		for _, v := range values {
+			r.useAs(t, v)
+		}
+	}
 }
 
 // equateMembers adds one check to all members in an equality, if the first value and another are members.
@@ -53,7 +121,7 @@ func (r *rewriter) equateMembers(values []value) {
 		case v.mustStayBare("=") && !v.column.source.isTable: // a check would prevent the subquery's automatic index
 			r.differs(warning)
 		default:
-			r.checkExtractions(v, check)
+			r.checkExtractions(v, check, 0)
 			values[i] = r.withCheck(v, sqlite.MemberForm, check)
 		}
 	}
@@ -76,41 +144,9 @@ func (r *rewriter) groupMembers(column int, cores ...*core) {
 	}
 	check := r.newCheck(members[0].inferred.warning(opEquality.String()))
 	for _, o := range members {
-		r.checkExtractions(o.inferred, check)
+		r.checkExtractions(o.inferred, check, 0)
 		o.sql = r.withCheck(o.value, form, check).sql
 	}
-}
-
-// checkExtractions extends a check to the expressions that extract v, because only they can tell true from 1. They have
-// already been edited, so the statement needs a second pass.
-func (r *rewriter) checkExtractions(v value, check int) {
-	r.needed[check] |= v.extractions
-}
-
-// extracted returns v, whose operands are a document and a path, with the checks that the first pass has found for it.
-// format is the SQL that converts the member's JSON text to v.
-func (r *rewriter) extracted(v value, operands []value, format string) value {
-	if !v.isMember() {
-		return v
-	}
-	if r.extractions[v.span] == 0 {
-		bit := len(r.extractions) % 64 // a shared bit can only add warnings
-		r.extractions[v.span] = 1 << bit
-	}
-	v.extractions = r.extractions[v.span]
-	text := v.replace(JSON, "("+operands[0].sql+") -> ("+operands[1].sql+")")
-	for check, extractions := range r.applied {
-		if extractions&v.extractions != 0 {
-			text = r.withCheck(text, sqlite.MemberJSONForm, check)
-			v.sql = fmt.Sprintf(format, text.sql)
-		}
-	}
-	return v
-}
-
-func (v value) isJSONPath() bool {
-	text, _ := v.stringLiteral()
-	return strings.HasPrefix(text, "$")
 }
 
 // checkQuotient warns of the division of a member, which SQLite may truncate, unlike MySQL.

@@ -28,7 +28,7 @@ type origin struct {
 	derived bool
 	// lost has the operations that are no longer understood, because the value may have another spelling.
 	lost operation
-	// extractions has a bit for each expression that may have extracted the value from JSON; see rewriter.extracted.
+	// extractions has a bit for each expression that may have extracted the value from JSON; see extraction.go.
 	extractions uint64
 }
 
@@ -140,6 +140,9 @@ func (r *rewriter) differs(message string) {
 // use warns of each value whose source type does not understand an operation. Every expression calls it for its operands.
 func (r *rewriter) use(op operation, values ...value) {
 	for _, v := range values {
+		if op == opArithmetic || op == opNumberCast {
+			r.useAs(number, v)
+		}
 		switch {
 		case v.sourceType.understands(op) && v.lost&op == 0:
 		case op == opDate && !v.sourceType.isDate():
@@ -157,7 +160,7 @@ func (op operation) String() string {
 		return "comparing or grouping it"
 	case opRange, opSort:
 		return "its order"
-	case opNumberComparison, opArithmetic, opNumberCast:
+	case opNumberComparison, opArithmetic, opCondition, opNumberCast:
 		return "using it as a number"
 	case opIntegerDivision:
 		return "dividing it"
@@ -200,6 +203,7 @@ func (r *rewriter) checkParameters(common origin, values []value) {
 
 // combine returns commonOrigin, and warns if the source database would convert one of the values to the type of another.
 func (r *rewriter) combine(values []value) origin {
+	r.combineMembers(values)
 	common := commonOrigin(values)
 	captured := slices.IndexFunc(values, func(v value) bool { return v.sourceType != nil })
 	for _, v := range values {
@@ -260,27 +264,5 @@ func (r *rewriter) checkSubscript(node *ast.ResultColumn, v value) {
 	isSubscript := node.Alias != nil && !node.HasAs && strings.HasPrefix(node.Alias.Raw, "[")
 	if isSubscript && v.sourceType != nil && (v.sourceType.element != nil || node.Alias.Pos() == node.Expr.End()) {
 		r.differs(v.warning("a subscript, which SQLite takes for an alias,"))
-	}
-}
-
-// traceItems sets the origin of the values that json_each and similar functions return.
-func (r *rewriter) traceItems(src *source, s *scope) {
-	if len(src.ref.Args) == 0 || !strings.HasPrefix(fold(src.ref.Name.Name.Name), "json") {
-		return
-	}
-	var items origin
-	ast.Walk(src.ref.Args[0], func(n ast.Node) bool {
-		e, _ := n.(ast.Expr)
-		c, _ := r.resolve(e, s)
-		if c != nil && items.sourceType == nil {
-			items = c.member()
-		}
-		return c == nil && r.spend(nameWork)
-	})
-	items.supplied = items.sourceType == nil
-	for _, c := range src.columns {
-		if c.folded == "value" || c.folded == "atom" {
-			c.origin = items
-		}
 	}
 }

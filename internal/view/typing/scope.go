@@ -129,7 +129,7 @@ func (r *rewriter) reference(e ast.Expr, s *scope) value {
 	case c != nil && c.source.replaced:
 		return c.value(r.replacedColumn(e, c))
 	case c != nil:
-		return c.value(written)
+		return r.extractedItem(c.value(written), written.span)
 	case alias != nil:
 		v := *alias
 		v.span = written.span

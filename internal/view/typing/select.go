@@ -143,19 +143,19 @@ func (r *rewriter) selectList(q *ast.SelectQuery, env environment) *core {
 		}
 		for _, src := range c.sources {
 			if src.isNamed(table) && r.spend(columnWork*len(src.columns)) {
-				c.addStar(node, src, table != "")
+				r.addStar(c, node, src, table != "")
 			}
 		}
 	}
 	return c
 }
 
-func (c *core) addStar(node *ast.ResultColumn, src *source, qualified bool) {
+func (r *rewriter) addStar(c *core, node *ast.ResultColumn, src *source, qualified bool) {
 	for _, col := range src.columns {
 		if col.hidden || (col.merged && !qualified) {
 			continue
 		}
-		v := col.value(edit{sql: starPlaceholder})
+		v := r.extractedItem(col.value(edit{sql: starPlaceholder}), node.Span)
 		if col.shared != nil && !qualified {
 			v = *col.shared
 		}
@@ -237,7 +237,7 @@ func (r *rewriter) clauses(c *core, compound []*core) (edits []edit) {
 		}
 	}
 	for _, src := range c.sources {
-		src.edits = append(src.edits, editsOf(r.plainExprs(s, opJSON, src.ref.Args...))...)
+		src.edits = append(src.edits, r.tableArguments(src, s)...)
 	}
 	for _, j := range c.joins {
 		edits = append(edits, r.filter(j.on, s, j.right)...)

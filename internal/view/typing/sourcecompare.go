@@ -44,9 +44,7 @@ func (r *rewriter) compareSources(operator string, values []value) {
 	for i := 1; i < len(values); i++ {
 		values[i] = r.comparedMember(op, values[i], values[0])
 	}
-	if len(values) > 1 {
-		values[0] = r.comparedMember(op, values[0], values[1])
-	}
+	values[0] = r.comparedMember(op, values[0], values[1:]...)
 	onlyDates := every(values[1:], func(v value) bool { return v.sourceType.isDate() })
 	for i := 1; i < len(values); i++ {
 		first, other := values[0], values[i]
@@ -173,11 +171,15 @@ func (r *rewriter) conform(v value, form sqlite.Form, warning string) value {
 			return v
 		}
 	}
-	check := slices.Index(r.result.Checks, warning)
-	if check < 0 {
-		check = r.newCheck(warning)
+	return r.withCheck(v, form, r.checkFor(warning))
+}
+
+// checkFor returns the number of a check with a warning, which may already exist.
+func (r *rewriter) checkFor(warning string) int {
+	if check := slices.Index(r.result.Checks, warning); check >= 0 {
+		return check
 	}
-	return r.withCheck(v, form, check)
+	return r.newCheck(warning)
 }
 
 // newCheck returns the number of a new check.

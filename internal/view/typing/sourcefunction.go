@@ -12,10 +12,11 @@ import (
 var functionOperations = func() map[string]operation {
 	operations := map[string]operation{}
 	for op, names := range map[operation]string{
-		opNone: "count typeof nullif json_array json_object json_group_array json_group_object json_quote",
-		opSort: "min max",
+		opNone:      "count typeof nullif json_array json_object json_group_array json_group_object json_quote",
+		opSort:      "min max",
+		opCondition: "iif if",
 		opArithmetic: "sum total avg decimal_sum abs round floor ceil ceiling trunc mod sign pow power sqrt exp ln log " +
-			"log2 log10 sin cos tan asin acos atan atan2 sinh cosh tanh asinh acosh atanh degrees radians char iif if " +
+			"log2 log10 sin cos tan asin acos atan atan2 sinh cosh tanh asinh acosh atanh degrees radians char " +
 			"lag lead nth_value ntile",
 		opText: "length octet_length lower upper trim ltrim rtrim substr substring printf format concat concat_ws " +
 			"group_concat string_agg hex unhex quote unicode like glob search_terms",
@@ -78,6 +79,9 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 		op = opTrim
 	}
 	for i, v := range args {
+		if resultTypes[function] == JSON {
+			r.embedded |= v.extractions
+		}
 		if !returnsArgument(function, i, len(args)) {
 			args[i] = r.checked(op, v)
 		}
@@ -88,6 +92,8 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 	switch {
 	case function == "has_tag":
 		r.checkTag(args[0])
+	case function == "json_extract" && len(args) > 2: // it returns an array
+		return args[0].fragment()
 	case function == "json_extract":
 		return args[0].member()
 	case op == opJSON && resultTypes[function] == JSON:

@@ -32,7 +32,8 @@ const (
 	opRange
 	opSort
 	opNumberComparison
-	opArithmetic // includes the use as a condition
+	opArithmetic
+	opCondition
 	opIntegerDivision
 	opNumberCast
 	opLike
@@ -44,7 +45,7 @@ const (
 	opNone     operation = 0
 	opEquality           = opMatch | opGroup
 	opCompare            = opEquality | opRange | opSort
-	opNumber             = opNumberComparison | opArithmetic | opIntegerDivision | opNumberCast
+	opNumber             = opNumberComparison | opArithmetic | opCondition | opIntegerDivision | opNumberCast
 	opString             = opLike | opTrim | opText
 	opParse              = opNumberCast | opJSON
 	opAll                = opCompare | opNumber | opString | opDate | opParse

@@ -23,8 +23,6 @@ import (
 
 	"github.com/sqlc-dev/meyer/ast"
 	"github.com/sqlc-dev/meyer/parser"
-
-	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // Options describes the context of a statement.
@@ -157,8 +155,13 @@ type rewriter struct {
 	tables map[string][]TableColumn
 	// extractions has the bit of each expression in origin.extractions.
 	extractions map[ast.Span]uint64
-	// needed has the extractions that each check must see, and applied has those to which this pass adds the check.
-	needed, applied [sqlite.MaxChecks]uint64
+	// needed has the checks that this pass has found, and applied has those of the previous one.
+	needed, applied []memberCheck
+	// embedded has the extractions whose values are passed to a function that builds JSON. bareItems has those among them
+	// that therefore cannot be checked.
+	embedded, bareItems uint64
+	// lateItems has the origins that tableArguments has found in any pass.
+	lateItems map[*ast.TableRef]origin
 }
 
 // Rewrite edits a query that SQLite has accepted. Any error but a *Refusal means that its types are unknown.
@@ -178,13 +181,8 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 	r := &rewriter{Options: o, sql: sql, root: query, anonymous: anonymousParameters(query)}
 	r.tables = map[string][]TableColumn{}
 	r.extractions = map[ast.Span]uint64{}
-	second := *r
-	rows := r.query(query, environment{}, nil)
-	if r.err == nil && r.needed != r.applied { // see checkExtractions
-		second.applied = r.needed
-		r = &second
-		rows = r.query(query, environment{}, nil)
-	}
+	r.lateItems = map[*ast.TableRef]origin{}
+	rows := r.editRoot()
 	r.result.SQL = r.splice(ast.Span{Stop: len(sql)}, rows.edit).sql
 	if r.err != nil {
 		return nil, r.err
@@ -195,6 +193,23 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 		}
 	}
 	return &r.result, nil
+}
+
+// editRoot edits the statement until a pass learns nothing new about its JSON members; see extraction.go.
+func (r *rewriter) editRoot() relation {
+	next := *r
+	for {
+		knownItems := len(r.lateItems)
+		rows := r.query(r.root, environment{}, nil)
+		isStable := slices.Equal(r.needed, r.applied) && len(r.lateItems) == knownItems
+		if r.err != nil || isStable {
+			return rows
+		}
+		next.applied = r.needed
+		next.embedded = r.embedded
+		next.work = r.work
+		*r = next
+	}
 }
 
 func (r *rewriter) fail(err error) {
