@@ -261,17 +261,14 @@ func (r *reader) fill() (caughtUp bool, err error) {
 // consider examines an event, adds it to the batch if it matches, and advances past it. copied is set if payload must
 // be copied, because the next disk read overwrites it.
 func (r *reader) consider(payload []byte, v *eventwire.View, copied bool) error {
+	if l := r.s.removed.load(); l.isRemoved(v.Offset) {
+		return r.skipRemoved(l, v.Offset)
+	}
 	if r.abandoned() {
 		return errAbandoned
 	}
 	r.examined++
-	var wanted []byte
-	var err error
-	if l := r.s.removed.load(); l.isRemoved(v.Offset) {
-		err = r.checkMissed(l) // the removal may be newer than this batch
-	} else {
-		wanted, err = r.match(payload, v)
-	}
+	wanted, err := r.match(payload, v)
 	if err != nil {
 		return err
 	}
@@ -285,6 +282,19 @@ func (r *reader) consider(payload []byte, v *eventwire.View, copied bool) error 
 			r.addToCommit(v.Offset)
 		}
 	}
+	return nil
+}
+
+// skipRemoved advances past an event that l has removed.
+func (r *reader) skipRemoved(l *removalView, offset uint64) error {
+	if r.abandoned() {
+		return errAbandoned
+	}
+	r.examined++
+	if err := r.checkMissed(l); err != nil { // the removal may be newer than this batch
+		return err
+	}
+	r.advancePast(offset)
 	return nil
 }
 

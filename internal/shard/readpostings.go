@@ -160,9 +160,12 @@ func (r *reader) dropPostings() {
 	r.revision = 0
 }
 
-// posting reads the event of a posting and adds it to the batch if it matches. It skips an event that was removed
-// meanwhile.
+// posting reads the event of a posting and adds it to the batch if it matches. It skips a removed event without
+// reading it, because a segment with few of them is never rewritten.
 func (r *reader) posting(p index.Posting) error {
+	if l := r.s.removed.load(); l.isRemoved(p.Offset) {
+		return r.skipRemoved(l, p.Offset)
+	}
 	payload, inMemory, err := r.recordOf(p)
 	if isRemovedError(err) {
 		r.advancePast(p.Offset)
