@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/peerauth"
 	"github.com/gesta-db/gesta/internal/background"
 	"github.com/gesta-db/gesta/internal/backup"
+	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/discovery"
@@ -181,6 +182,7 @@ func shardOptions(f *datadir.Dir, c *Config, m *metrics, opts *options, number u
 		},
 		FS: opts.fs, Dir: f.Path("shards", name), IndexDir: f.Path("index", name), MinFreeDisk: uint64(c.MinFreeDisk), Clock: opts.clock,
 		LogListener: m.logListener(), IndexListener: indexListener(m.indexListener(), log),
+		Cache: &localcache.Cache{FS: opts.fs, Dir: f.Path(localcache.DirName), Logger: log},
 	}
 	opts.shard(&o)
 	return o

@@ -36,6 +36,7 @@ func (k *maintainer) applyRemovals() (failure error) {
 			return worthwhile(s, list) && !k.awaitsBackup(s.Last)
 		}))
 	}
+	k.saveErasureCheck()
 	if l.at == 0 {
 		return failure
 	}

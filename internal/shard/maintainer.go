@@ -46,6 +46,7 @@ type maintainer struct {
 	freedBytes    atomic.Int64 // bytes freed by removals since the shard was opened
 	removals      removalHealth
 	erasureCheck  erasureCheck
+	savedCheck    uint64 // the offset of the saved erasureCheck; used only by merge
 	packs         packState
 	mergeProgress *health.Progress // of the current round of merges
 	// firstConsidered holds, by segment, when its compaction was first delayed for a follower.

@@ -94,6 +94,7 @@ func start(o Options, disk *replica.Disk, ix *index.Index, settings event.Settin
 		loop.onLeadership = func(term uint64) { o.OnLeadership(s, term) }
 	}
 	loop.publish()
+	s.maint.loadErasureCheck()
 	s.group.Go(loop.run)
 	s.group.Go(s.pump.Run)
 	s.group.Go(s.maint.run)

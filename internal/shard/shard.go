@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/localcache"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/health"
@@ -27,6 +28,8 @@ type Options struct {
 	// IndexFS is the file system of the index and of the tables next to the segments. If nil, it is the operating
 	// system's.
 	IndexFS IndexFS
+	// Cache stores the progress of the check for erased events. It may be nil.
+	Cache *localcache.Cache
 	// MinFreeDisk is the free space below which the node rejects appends.
 	MinFreeDisk uint64
 	// Compression selects the segments to pack. It may be nil.
