@@ -15,6 +15,7 @@
 //
 // The system topic @ownererasures has one stream for each owner, whose newest event is a record in JSON, and one for each
 // batch. Both are kept forever. They contain keys and the IDs of events without a key, but no event data.
+// One further stream holds the position from which a new leader reads the records; see checkpoint.go.
 //
 // # Crash safety
 //

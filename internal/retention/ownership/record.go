@@ -20,9 +20,10 @@ import (
 
 // The types of the events in event.OwnerErasures.
 const (
-	typePending  = "owner.pending"
-	typeFinished = "owner.finished"
-	typeBatch    = "owner.batch"
+	typePending    = "owner.pending"
+	typeFinished   = "owner.finished"
+	typeBatch      = "owner.batch"
+	typeCheckpoint = "owner.checkpoint"
 )
 
 // recordPrefix starts the key of each record.

@@ -34,6 +34,10 @@ func (s *Service) WatchRepetitions(ctx context.Context, lead router.LeaderHandle
 		return failed.update(e)
 	}
 	var reached position.Position
+	job.Retry(ctx, func() (err error) {
+		reached, err = s.loadCheckpoint(ctx)
+		return err
+	})
 	for ctx.Err() == nil {
 		job.Retry(ctx, func() (err error) {
 			reached, err = s.readRecords(ctx, reached, update)
@@ -46,6 +50,9 @@ func (s *Service) WatchRepetitions(ctx context.Context, lead router.LeaderHandle
 	}
 }
 
+// isFailedRepetition reports whether a restore has repeated a finished record's request with gaps.
+func (r *record) isFailedRepetition() bool { return r.Request.Repeated && r.Request.hasGaps() }
+
 func (f *failedRepetitions) update(e *eventwire.Recorded) error {
 	if e.Type != typeFinished {
 		return nil
@@ -56,7 +63,7 @@ func (f *failedRepetitions) update(e *eventwire.Recorded) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if r.Request.Repeated && r.Request.hasGaps() {
+	if r.isFailedRepetition() {
 		f.ownerships[e.Key] = r.Ownership
 	} else {
 		delete(f.ownerships, e.Key)

@@ -36,6 +36,7 @@ type worker struct {
 	*Service
 	pending  map[string]bool // by the record's key
 	position position.Position
+	progress *progress // nil until the checkpoint is loaded
 	job      *background.Job
 }
 
@@ -54,6 +55,7 @@ func (s *Service) RunOnLeader(ctx context.Context, lead router.LeaderHandle) {
 			advanced, err = w.round(ctx)
 			return err
 		})
+		w.saveCheckpoint(ctx, lead)
 		if advanced {
 			continue
 		}
@@ -87,9 +89,17 @@ func (w *worker) round(ctx context.Context) (advanced bool, failure error) {
 
 // readRequests updates w.pending from the records that were written since the last call.
 func (w *worker) readRequests(ctx context.Context) (err error) {
+	if w.progress == nil {
+		w.position, err = w.loadCheckpoint(ctx)
+		if err != nil {
+			return err
+		}
+		w.progress = &progress{open: map[string]uint64{}}
+	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.OwnerErasures), KeyPrefix: []byte(recordPrefix)}
 	w.position, err = w.resume(ctx, router.FirstShard, w.position, spec, func(_ []byte, v *eventwire.View) error {
 		w.job.Advance()
+		w.progress.observe(v)
 		if string(v.Type) == typePending {
 			w.pending[string(v.Key)] = true
 		} else {
