@@ -77,6 +77,7 @@ func (b *backfill) run(ctx context.Context) {
 		}
 		searchErr := b.searching.Do(ctx, func() (err error) {
 			violated, err = b.isViolated(ctx)
+			b.saveResolved(ctx)
 			return err
 		})
 		var again <-chan time.Time
@@ -176,6 +177,9 @@ func (b *backfill) load(ctx context.Context) error {
 	b.history = history
 	b.expedited = map[string]bool{}
 	b.duplicates = map[string]duplicates{}
+	for prefix, at := range c.Resolved {
+		b.duplicates[prefix] = duplicates{from: event.Point{Kind: event.AtPosition, Position: at}, resolvedUpTo: at}
+	}
 	return nil
 }
 

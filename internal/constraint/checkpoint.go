@@ -9,12 +9,13 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/claim"
 )
 
-// checkpoint is the progress of a topic's backfill. It is stored as JSON. Its slices are never modified.
+// checkpoint is the progress of a topic's backfill. It is stored as JSON. Its slices and maps are never modified.
 type checkpoint struct {
 	// Set and Basis identify the constraints and the states of the current pass. Basis is empty until a handler attaches.
 	Set   uint64 `json:"set"`
@@ -27,6 +28,9 @@ type checkpoint struct {
 	Checked uint64 `json:"checked,omitempty"`
 	// Failed lists the checked keys whose values could not be computed.
 	Failed []string `json:"failed,omitempty"`
+	// Resolved has, by constraint.prefix, a position up to which the shared claims have no duplicates left. Release 0.5
+	// drops it.
+	Resolved map[string]position.Position `json:"resolved,omitempty"`
 }
 
 // int64TextSuffix ends the basis if the claims may depend on the text of a 64-bit integer, which was only a number in

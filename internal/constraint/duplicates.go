@@ -2,10 +2,12 @@ package constraint
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/claim"
@@ -24,6 +26,8 @@ type duplicates struct {
 	groups [][]string // the keys that share each value
 	// from follows the shared claims whose duplicates are resolved. A new duplicate would add a later one.
 	from event.Point
+	// resolvedUpTo is like from, but advances only with shared claims, so that it rarely needs to be stored.
+	resolvedUpTo position.Position
 }
 
 // isViolated searches for the duplicates of the topic's constraints, and reports whether it found any. It does not
@@ -43,15 +47,32 @@ func (b *backfill) isViolated(ctx context.Context) (violated bool, failure error
 	return violated, failure
 }
 
+// saveResolved stores the progress of the searches, so that a new leader skips the resolved duplicates.
+func (b *backfill) saveResolved(ctx context.Context) {
+	set, c, _ := b.target()
+	resolved := map[string]position.Position{}
+	b.mu.Lock()
+	for _, u := range set.all() {
+		if at := b.duplicates[u.prefix].resolvedUpTo; at.Offset > 0 {
+			resolved[u.prefix] = at
+		}
+	}
+	b.mu.Unlock()
+	if c.isComplete() && !maps.Equal(resolved, c.Resolved) {
+		c.Resolved = resolved
+		_ = b.publish(ctx, c) // the earlier positions remain valid
+	}
+}
+
 // findDuplicates returns the first groups of entities that share a tag with a constraint's prefix.
 func (b *backfill) findDuplicates(ctx context.Context, prefix string) (_ [][]string, err error) {
 	defer errs.Recover(&err)
 	b.mu.Lock()
-	from := b.duplicates[prefix].from
+	previous := b.duplicates[prefix]
 	b.mu.Unlock()
-	found, err := b.search(ctx, prefix, from)
-	if errs.CodeOf(err) == errs.Trimmed { // the log before the first claim has expired
-		found, err = b.search(ctx, prefix, event.Point{})
+	found, err := b.search(ctx, prefix, previous)
+	if code := errs.CodeOf(err); code == errs.Trimmed || code == errs.Invalid { // after retention or a restore
+		found, err = b.search(ctx, prefix, duplicates{})
 	}
 	if err != nil {
 		return nil, err
@@ -62,11 +83,12 @@ func (b *backfill) findDuplicates(ctx context.Context, prefix string) (_ [][]str
 	return found.groups, nil
 }
 
-// search reads the shared claims from a point, and looks up the current holders of their tags.
-func (b *backfill) search(ctx context.Context, prefix string, from event.Point) (duplicates, error) {
-	s := duplicateSearch{duplicates: duplicates{from: from}, leader: b.Leader, prefix: prefix, resolved: map[string]bool{}}
+// search reads the shared claims that a previous search has not resolved, and looks up the holders of their tags.
+func (b *backfill) search(ctx context.Context, prefix string, previous duplicates) (duplicates, error) {
+	previous.groups = nil
+	s := duplicateSearch{duplicates: previous, leader: b.Leader, prefix: prefix, resolved: map[string]bool{}}
 	spec := event.ReadSpec{
-		Scope: event.ScopeTopic, Topic: []byte(event.Unique), Types: [][]byte{[]byte(claim.Shared)}, From: from, ReportEnd: true,
+		Scope: event.ScopeTopic, Topic: []byte(event.Unique), Types: [][]byte{[]byte(claim.Shared)}, From: s.from, ReportEnd: true,
 	}
 	for batch, err := range logscan.Batches(ctx, b.Log.Read, spec) {
 		if err != nil {
@@ -84,8 +106,12 @@ func (b *backfill) search(ctx context.Context, prefix string, from event.Point) 
 				return s.duplicates, nil
 			}
 		}
-		if len(s.groups) == 0 {
-			s.from = event.Point{Kind: event.AtPosition, Position: batch.Position}
+		if len(s.groups) > 0 {
+			continue
+		}
+		s.from = event.Point{Kind: event.AtPosition, Position: batch.Position}
+		if len(batch.Events) > 0 {
+			s.resolvedUpTo = batch.Position
 		}
 	}
 	return s.duplicates, nil
