@@ -14,8 +14,8 @@ import (
 
 // The leader lists an erasure's events from its own files. If they were deleted, compacted or expired earlier, it may
 // have rewritten a file that another replica or a backup has not, and the removal record then omits that segment. Each
-// replica therefore looks for the events of completed erasures in its own files. The check stores nothing, and starts
-// over when the shard is opened or a file is replaced.
+// replica therefore looks for the events of completed erasures in its own files. The check starts over when a file is
+// replaced. erasurecache.go saves its progress for the next start.
 
 // erasuresPerCheck limits the events of event.Erasures that one check examines, so that it delays no other work.
 const erasuresPerCheck = 1024
