@@ -10,10 +10,15 @@ import (
 )
 
 const (
-	// batchTime is how long a batch begins new steps. Its commit may take as long again.
+	// batchTime is how long a batch begins new steps, unless a runner waits. Its commit may take as long again.
 	batchTime = 10 * time.Millisecond
 	// stepsPerBatch limits a batch regardless of its duration.
 	stepsPerBatch = 32
+	// stepPages limits the pages that one step deletes, unless they are those of one row.
+	stepPages = 32
+	// busyCheckpointBytes replaces checkpointBytes between batches while queries are waiting for runners, because a
+	// checkpoint occupies the writer too.
+	busyCheckpointBytes = 1 << 20
 	// maxPinnedWait limits the pause for Batching.PinnedBytes.
 	maxPinnedWait = time.Minute
 )
@@ -22,7 +27,7 @@ const (
 type Batching struct {
 	// LargePages is the size from which a b-tree is indexed or dropped in batches.
 	LargePages int
-	// StepRows is the number of rows that one statement indexes or deletes.
+	// StepRows limits the rows that one statement indexes or deletes.
 	StepRows int
 	// Pause is the least time between two batches.
 	Pause time.Duration
@@ -82,16 +87,20 @@ func (b *batcher) repeat(ctx context.Context, begin func() (batchStep, error)) e
 		if err := b.awaitReaders(ctx); err != nil {
 			return err
 		}
+		began := time.Now()
 		more, err := b.runBatch(begin)
 		if err != nil {
 			return err
 		}
 		pause := b.o.Batching.Pause
 		if b.waiters.waitedRecently() {
-			pause += batchTime
+			pause += min(time.Since(began), batchTime)
 		}
 		if err := retry.Sleep(ctx, pause); err != nil || !more {
 			return err
+		}
+		if b.waiters.waitedRecently() {
+			b.file.checkpointAbove(busyCheckpointBytes)
 		}
 	}
 }
@@ -108,7 +117,7 @@ func (b *batcher) runBatch(begin func() (batchStep, error)) (more bool, err erro
 		deadline := time.Now().Add(batchTime)
 		for range stepsPerBatch {
 			more, err = step()
-			if err != nil || !more || time.Now().After(deadline) {
+			if err != nil || !more || f.hasWaitingRunners() || time.Now().After(deadline) {
 				break
 			}
 		}

@@ -21,6 +21,9 @@ type countedSchemas struct {
 
 func (s countedSchemas) Latest(recorded []byte, v *eventwire.View) ([]byte, error) {
 	s.m.mapped.Add(1)
+	if notify := s.m.onMapped.Load(); notify != nil {
+		(*notify)()
+	}
 	return s.SchemaView.Latest(recorded, v)
 }
 

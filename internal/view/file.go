@@ -62,6 +62,8 @@ type file struct {
 	savedWipe []wipedLane
 	lastID    atomic.Int64 // the highest ID in @tables
 
+	waitingRunners atomic.Int32 // see lockForRunner
+
 	mu         sync.Mutex // guards the connection; it is locked before tableSet.mu
 	conn       *sqlite.Conn
 	statements map[string]*sqlite.Stmt
@@ -75,6 +77,15 @@ func (f *file) close() {
 	_ = f.conn.Close() // the file is either about to be deleted, or recovered when it is opened
 	_ = f.raw.Close()  // what matters has been synced
 }
+
+// lockForRunner locks f.mu. Background work that holds the lock ends early meanwhile.
+func (f *file) lockForRunner() {
+	f.waitingRunners.Add(1)
+	defer f.waitingRunners.Add(-1)
+	f.mu.Lock()
+}
+
+func (f *file) hasWaitingRunners() bool { return f.waitingRunners.Load() > 0 }
 
 // check returns the reason why the file must be replaced, or nil.
 func (f *file) check() error {
@@ -121,6 +132,15 @@ func (f *file) commit() error { return f.exec("commit") }
 func (f *file) checkpoint() {
 	if err := f.exec("pragma wal_checkpoint(passive)"); isUnusable(err) { // after other errors, the next commit retries
 		f.damage.Store(&err)
+	}
+}
+
+// checkpointAbove runs a checkpoint if there are more than a number of bytes to copy.
+func (f *file) checkpointAbove(bytes int64) {
+	if f.pages.UncopiedBytes() > bytes {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.checkpoint()
 	}
 }
 

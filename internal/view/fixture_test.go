@@ -64,6 +64,8 @@ type member struct {
 	batching view.Batching
 	// mapped counts the events that the views have evaluated.
 	mapped atomic.Int64
+	// onMapped, if set, is called for each of them.
+	onMapped atomic.Pointer[func()]
 }
 
 // withCluster runs a test with a started cluster.

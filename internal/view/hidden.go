@@ -73,7 +73,7 @@ func (d dropper) empty(ctx context.Context, h *hiddenTable) error {
 	}
 	return d.repeat(ctx, func() (batchStep, error) {
 		tree, err := d.file.conn.Tree(h.tree)
-		return func() (bool, error) { return tree.DeleteFirst(d.o.Batching.StepRows) }, err
+		return func() (bool, error) { return tree.DeleteFirst(d.o.Batching.StepRows, stepPages) }, err
 	})
 }
 

@@ -246,7 +246,7 @@ func (r *runner) purgeDirtyStreams(t *table) error {
 		if _, err := r.shrinkLongStreams(t, changes); err != nil {
 			return err
 		}
-		write := func(f *file) error { return t.writeChanges(f, r.shard, changes) }
+		write := func(f *file) error { return t.writeChanges(f, r.shard, changes, nil) }
 		if err := r.commit(&update{t: t, write: write, removes: true}); err != nil {
 			return err
 		}
@@ -298,7 +298,7 @@ func (r *runner) recomputeStreams(ctx context.Context, m member, keys []string) 
 		interrupts := done == nil && !m.Dirty
 		advance := func(c *cursor) { c.Dirty = c.Dirty || interrupts }
 		return r.commit(&update{t: m.table, mapped: mapped, advance: advance, removes: true, write: func(f *file) error {
-			err := m.writeChanges(f, r.shard, all)
+			err := m.writeChanges(f, r.shard, all, nil)
 			for i := 0; interrupts && i < len(keys) && err == nil; i++ {
 				err = m.markDirty(f, r.shard, keys[i])
 			}

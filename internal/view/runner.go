@@ -26,17 +26,18 @@ const (
 	// pollInterval is how often a runner looks for new events. A query that needs them wakes it at once. Waking it for
 	// every append would make transactions small, and take CPU from the appends; see runner.eager.
 	pollInterval = 100 * time.Millisecond
-	// maxBatchEvents limits a transaction. While queries are waiting for runners, the limit is busyBatchEvents, so that
-	// a build does not occupy the writer for long.
+	// maxBatchEvents limits a transaction. While queries are waiting for runners, the limit is busyBatchEvents, and
+	// a table's own runner aims at busyBatchBytes of rows, so that a build does not occupy the writer for long.
 	maxBatchEvents  = 32 << 10
 	busyBatchEvents = 1 << 10
+	busyBatchBytes  = 1 << 20
 	// maxBatchBytes limits the events of a transaction, and separately its rows, unless they are those of one commit.
 	maxBatchBytes = 16 << 20
 	// readTimeout limits a read, which may be served by a node that hangs.
 	readTimeout = 10 * time.Second
 )
 
-// errBatchTooLarge means that the rows of a batch exceed maxBatchBytes.
+// errBatchTooLarge means that the rows of a batch exceed maxBatchBytes, or that writing them would delay queries.
 var errBatchTooLarge = errors.New("the rows of a batch are too large")
 
 // runner advances tables through one shard. The shard's shared runner advances all tables that are up to date, in one
@@ -60,6 +61,8 @@ type runner struct {
 	mark     feed.Mark // the end of the log when the current step began
 	window   statebatch.Window
 	appends  appendWatch
+	// eventBytes is the mean size of an event's rows in the last batch. It is 0 for the shared runner.
+	eventBytes int
 	// erased caches the erasures of single events by topic.
 	erased map[string]*erasedEvents
 }
@@ -215,7 +218,7 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 	if oldest.Offset >= end.Offset {
 		return true, nil
 	}
-	r.limit = min(r.limit, r.scheduler.batchLimit(oldest))
+	r.limit = min(r.limit, r.scheduler.batchLimit(oldest, r.eventBytes))
 	b, err := r.read(ctx, members, oldest.cursor, end)
 	if err != nil {
 		return false, err
@@ -293,10 +296,17 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	if err != nil || len(changes) == 0 {
 		return u, err
 	}
+	var mustYield func() bool
+	if !r.shared {
+		r.eventBytes = u.mapped.bytes / len(records)
+		if b.commits > 1 && len(records) > 2*busyLimit(r.eventBytes) { // with a margin, because sizes vary
+			mustYield = r.scheduler.isWriterNeeded
+		}
+	}
 	dirty, err := r.shrinkLongStreams(m.table, changes)
 	u.only = changes
 	u.write = func(f *file) error {
-		if err := m.writeChanges(f, r.shard, changes); err != nil {
+		if err := m.writeChanges(f, r.shard, changes, mustYield); err != nil {
 			return err
 		}
 		if err := m.markClean(f, r.shard, dirty); err != nil {

@@ -92,15 +92,23 @@ func (s *scheduler) admit(members []member, shard uint32) (admitted []member, ce
 }
 
 // batchLimit returns the number of events that a table's next batch may have, so that it delays no other work.
-func (s *scheduler) batchLimit(m member) int {
+func (s *scheduler) batchLimit(m member, eventBytes int) int {
 	limit := maxBatchEvents
 	if s.waiters.waitedRecently() {
-		limit = busyBatchEvents
+		limit = busyLimit(eventBytes)
 	}
 	if s.sharesStates(m) {
 		limit = min(limit, sharedBuildEvents)
 	}
 	return limit
+}
+
+// busyLimit returns the number of events in a batch while queries wait, if the rows of each have eventBytes.
+func busyLimit(eventBytes int) int { return min(busyBatchEvents, 1+busyBatchBytes/max(eventBytes, 1)) }
+
+// isWriterNeeded reports whether a runner waits for the writer while queries are waiting for runners.
+func (s *scheduler) isWriterNeeded() bool {
+	return s.writer.file.hasWaitingRunners() && s.waiters.waitedRecently()
 }
 
 // sharesStates reports whether a table is being built from the same states as another.

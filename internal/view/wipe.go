@@ -24,6 +24,8 @@ const (
 	pagesPerCommit = 64
 	// checkpointWait is how long one attempt to truncate the log blocks the writer.
 	checkpointWait = 50 * time.Millisecond
+	// yieldInterval is how often that attempt checks for waiting runners.
+	yieldInterval = 5 * time.Millisecond
 	// truncationRetryInterval is the pause after readers have prevented a truncation that is not urgent.
 	truncationRetryInterval = 5 * time.Second
 	// readerTimeout is how long overlapping queries may prevent an urgent truncation before they are ended.
@@ -222,11 +224,7 @@ func (w *wiper) limitLog() error {
 	if !f.erasureWaits.Load() {
 		w.blockedSince = time.Time{}
 	}
-	if f.pinnedLogBytes() > checkpointBytes { // no commit may follow the end of those readers
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.checkpoint()
-	}
+	f.checkpointAbove(checkpointBytes) // no commit may follow the end of those readers
 	return nil
 }
 
@@ -238,7 +236,7 @@ func (w *wiper) truncateLog(urgent bool) (truncated bool, err error) {
 	f := w.file
 	f.mu.Lock()
 	began := time.Now()
-	err = f.conn.TruncateLog()
+	err = f.truncateLog(urgent)
 	f.mu.Unlock()
 	if isUnusable(err) {
 		f.damage.Store(new(err))
@@ -256,6 +254,20 @@ func (w *wiper) truncateLog(urgent bool) (truncated bool, err error) {
 		w.readers.interrupt(errOverdue)
 	}
 	return false, nil
+}
+
+// truncateLog waits up to checkpointWait for readers, and empties the write-ahead log. Unless that is urgent, it gives up
+// when a runner needs the writer. The caller holds f.mu.
+func (f *file) truncateLog(urgent bool) (err error) {
+	f.conn.SetBusyTimeout(yieldInterval)
+	defer f.conn.SetBusyTimeout(checkpointWait)
+	for range checkpointWait / yieldInterval {
+		err = f.conn.TruncateLog()
+		if !errors.Is(err, sqlite.ErrBusy) || (!urgent && f.hasWaitingRunners()) {
+			break
+		}
+	}
+	return err
 }
 
 // Erased reports which removals this node's files reflect.

@@ -64,7 +64,7 @@ type writer struct {
 // read calls visit in a transaction, unless the table has been dropped.
 func (w *writer) read(t *table, visit func(*file) error) error {
 	f := w.file
-	f.mu.Lock()
+	f.lockForRunner()
 	defer f.mu.Unlock()
 	if t.dropped {
 		return nil
@@ -101,7 +101,7 @@ func (w *writer) commit(shard uint32, updates ...*update) error {
 	}
 	const activity = "writing to the file of the views"
 	w.writing.Working(activity)
-	f.mu.Lock()
+	f.lockForRunner()
 	defer f.mu.Unlock()
 	w.writing.Working(activity) // the previous writer has ended the wait
 	defer w.writing.Idle()
@@ -113,7 +113,11 @@ func (w *writer) commit(shard uint32, updates ...*update) error {
 		}
 		return nil
 	}
-	return w.tables.transact(f, write, apply)
+	err := w.tables.transact(f, write, apply)
+	if err != nil { // the write-ahead log may keep the rows, and no removal would find them in a table
+		w.tables.update(func() { f.residue = true })
+	}
+	return err
 }
 
 // write writes the rows of an update, and the progress that results from it.
@@ -152,11 +156,15 @@ func (w *writer) write(shard uint32, u *update) (err error) {
 	return f.exec(`update "@tables" set progress = ? where id = ?`, string(encoded), t.id)
 }
 
-// writeChanges applies the changes of one shard to the rows and their history, in order.
-func (t *table) writeChanges(f *file, shard uint32, changes []change) error {
+// writeChanges applies the changes of one shard to the rows and their history, in order. It fails with
+// errBatchTooLarge if mustYield, which may be nil, returns true between two changes.
+func (t *table) writeChanges(f *file, shard uint32, changes []change, mustYield func() bool) error {
 	versions := t.newVersionWriter(f, shard, changes)
 	deleteStream := "delete from " + t.name() + " where key = ?"
 	for i := range changes {
+		if i > 0 && mustYield != nil && mustYield() {
+			return errBatchTooLarge
+		}
 		c := &changes[i]
 		if t.def.Spec.KeepUnchanged && c.clear && !c.purge {
 			if err := t.replaceItems(f, versions, c); err != nil {

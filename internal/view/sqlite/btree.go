@@ -86,8 +86,37 @@ func (t *Tree) Entries() (table string, key []string, err error) {
 		table, strings.Join(declarations, ", "), strings.Join(key, ", ")))
 }
 
-// DeleteFirst deletes the tree's first n entries, and reports whether it had more.
-func (t *Tree) DeleteFirst(n int) (more bool, err error) {
+// errEnoughPages ends the query of limitToPages.
+var errEnoughPages = errors.New("enough pages have been examined")
+
+// limitToPages lowers n to about the number of entries in the tree's first pages, but not below 1.
+func (t *Tree) limitToPages(n, pages int) (int, error) {
+	// A leaf precedes the pages of its long values, so its entries count only once the next leaf is reached.
+	var seen, complete, pending int
+	err := t.c.Query("select pagetype, ncell from dbstat where name = ?", func(row *Stmt) error {
+		seen++
+		if row.Column(0).Text() == "leaf" {
+			complete += pending
+			pending = int(row.Column(1).Int())
+		}
+		if seen == pages || complete >= n {
+			return errEnoughPages
+		}
+		return nil
+	}, t.name)
+	if errors.Is(err, errEnoughPages) {
+		return min(n, max(complete, 1)), nil
+	}
+	return n, err
+}
+
+// DeleteFirst deletes the tree's first n entries, or fewer if they exceed a number of pages. It deletes at least one, and
+// reports whether the tree had more.
+func (t *Tree) DeleteFirst(n, pages int) (more bool, err error) {
+	n, err = t.limitToPages(n, pages)
+	if err != nil {
+		return false, err
+	}
 	table, key, err := t.Entries()
 	if err != nil {
 		return false, err

@@ -2,6 +2,7 @@ package sqlite_test
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -52,7 +53,7 @@ func TestMovedTreesAreEmptiedInOrder(t *testing.T) {
 		check(err)
 		for left := rows; left > 0; {
 			n := 1 + random.IntN(40)
-			more, err := tree.DeleteFirst(n)
+			more, err := tree.DeleteFirst(n, math.MaxInt32)
 			check(err)
 			left = max(left-n, 0)
 			want("select count(*) from "+entries, left)
