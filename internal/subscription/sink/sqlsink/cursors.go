@@ -111,8 +111,13 @@ func (t *Cursors[S]) transact(ctx context.Context, s S, statements ...string) er
 
 // PauseCheckpoint begins a transaction and sets or clears the pause flag.
 func (t *Cursors[S]) PauseCheckpoint(ctx context.Context, s S, lane subscription.Lane, paused bool) error {
-	return t.transact(ctx, s, t.EnsureLanes(lane),
-		fmt.Sprintf("update %s set counter = counter + 1, paused = %t%s and (paused or %[2]t)", t.cursors, paused, t.WhereLane(lane)))
+	return t.transact(ctx, s, t.pause(lane, paused)...)
+}
+
+// pause returns the statements that set or clear a row's pause flag.
+func (t *Cursors[S]) pause(lane subscription.Lane, paused bool) []string {
+	const update = "update %s set counter = counter + 1, paused = %t%s and (paused or %[2]t)"
+	return []string{t.EnsureLanes(lane), fmt.Sprintf(update, t.cursors, paused, t.WhereLane(lane))}
 }
 
 // ListCheckpoints returns the cursors of all subscriptions for a shard.

@@ -125,6 +125,9 @@ func (s *Sink[S]) switchOver(ctx context.Context, c S, p progress) (done bool, e
 		}
 		all = append(all, "delete from "+t.cursors+s.whereRecordedColumns(p.Live), s.recordColumns(subscription.Lane{Subscription: p.Live}, names))
 	}
+	if s.plan.hasStateMembers() {
+		all = append(all, s.markRecorded(p.Live)...)
+	}
 	if err := c.Exec(ctx, append(all, s.retire(p.Rebuilt, label)...)...); err != nil {
 		return false, err
 	}

@@ -16,8 +16,13 @@ import (
 // preserve the other columns.
 const recordedColumn = "/column/"
 
-// unrecordedColumns is recorded as a name if the subscription wrote rows before its first record. A rebuild removes it.
-const unrecordedColumns = ""
+// lanesPerShard is the factor with which auxiliaryRow combines a shard and a lane in one number.
+const lanesPerShard = 1 << 16
+
+// auxiliaryRow returns the key of a row that belongs to a lane, but is not a checkpoint.
+func auxiliaryRow(lane subscription.Lane, suffix string) subscription.Lane {
+	return subscription.Lane{Subscription: lane.Subscription + suffix, Number: int(lane.Shard)*lanesPerShard + lane.Number}
+}
 
 // replacesFields reports whether a row loses the fields of its earlier item that the current one lacks.
 func (p *Plan) replacesFields() bool { return p.split != nil && p.DynamicColumns }
@@ -27,7 +32,7 @@ func (p *Plan) replacesFields() bool { return p.split != nil && p.DynamicColumns
 func (s *Sink[S]) recordColumns(lane subscription.Lane, names []string) string {
 	var rows []subscription.Lane
 	for _, name := range slices.Concat(s.plan.KeyNames(), names) {
-		rows = append(rows, subscription.Lane{Subscription: lane.Subscription + recordedColumn + name, Number: int(lane.Shard)<<16 | lane.Number})
+		rows = append(rows, auxiliaryRow(lane, recordedColumn+name))
 	}
 	return s.cursors.EnsureLanes(rows...)
 }
@@ -72,9 +77,7 @@ func (s *Sink[S]) startRecording(ctx context.Context, c S, lane subscription.Lan
 		started = started || len(row.Cursor) > 0
 	}
 	var names []string
-	if started && s.plan.hasStateMembers() {
-		names = []string{unrecordedColumns}
-	} else if started {
+	if started {
 		t, err := s.dialect.Describe(ctx, c, s.plan.Table)
 		if err != nil {
 			return err

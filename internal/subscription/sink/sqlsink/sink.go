@@ -116,9 +116,14 @@ func (s *Sink[S]) load(ctx context.Context, c S, lane subscription.Lane, r *Chec
 		if err := s.dialect.ResetCheckpoint(ctx, c, lane); err != nil {
 			return err
 		}
+		if err := s.countRecorded(ctx, c, lane); err != nil {
+			return err
+		}
 	}
-	recordsColumns := s.plan.replacesFields() || (s.plan.hasStateMembers() && s.shadow == nil)
-	if !r.Paused && recordsColumns {
+	if err := s.detectUnrecorded(ctx, c, lane); err != nil {
+		return err
+	}
+	if !r.Paused && s.plan.replacesFields() {
 		if err := s.startRecording(ctx, c, lane); err != nil {
 			return err
 		}
@@ -215,6 +220,9 @@ func (s *Sink[S]) commit(ctx context.Context, c S, known subscription.Row, next 
 		return err
 	}
 	if err := s.write(ctx, c, w); err != nil {
+		return err
+	}
+	if err := s.countRecorded(ctx, c, w.Lane); err != nil {
 		return err
 	}
 	if err := s.dialect.SaveCheckpoint(ctx, c, w.Lane, r, next); err != nil {

@@ -226,6 +226,30 @@ func testStateCopyReportsUnrecordedColumns(t *testing.T, db *Database) {
 	copier.ExpectKept(t)
 }
 
+// Like release 0.5, a definition with named columns writes rows without recording the columns.
+func testStateCopyAfterRollback(t *testing.T, db *Database) {
+	db.Exec("create table reverted (id varchar(20) primary key, card int, iban int)")
+	mapping := stateTable("reverted", `"state"`)
+	card, iban := Event{"", "a", `{"card": 1}`}, Event{"", "a", `{"iban": 2}`}
+	w, copier := db.StateWorker(mapping, "reverted")
+	w.Write(card)
+	for _, paused := range []bool{false, true, true, false} {
+		if err := copier.Pause(t.Context(), w.Lane, paused); err != nil {
+			t.Fatal(err)
+		}
+		w.Reload()
+	}
+	w.Write(card)
+	copier.ExpectKept(t)
+
+	old, _ := db.StateWorker(stateTable("reverted", `{"iban": "state.iban"}`), "reverted")
+	old.Write(iban)
+	w.Reload()
+	w.Write(card)
+	db.Expect("select * from reverted", "a | 1 | 2")
+	copier.ExpectKept(t, "iban")
+}
+
 func testStateCopyKeepsValuesOfEvents(t *testing.T, db *Database) {
 	db.Exec("create table mixed (id varchar(20) primary key, a int, b int, c int, d int default 7, e int, f int)")
 	w, copier := db.StateWorker(stateTable("mixed", `{"a": "data.n", "b": "type == 'Paid' ? state.n : data.none",

@@ -81,6 +81,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"StateCopyReportsKeptValues", testStateCopyReportsKeptValues},
 		{"StateCopyKeepsValuesOfEvents", testStateCopyKeepsValuesOfEvents},
 		{"StateCopyClearsEarlierColumns", testStateCopyClearsEarlierColumns},
+		{"StateCopyAfterRollback", testStateCopyAfterRollback},
 		{"StateCopyReportsUnrecordedColumns", testStateCopyReportsUnrecordedColumns},
 		{"StateCopyOfList", testStateCopyOfList},
 		{"VerifyAndList", testVerifyAndList},
