@@ -23,6 +23,9 @@ type appliedState struct {
 	segment    uint64 // the segment of the newest entry
 	schemas    uint64 // newest schema version; a leader already raises it when it proposes one
 
+	// hasNewErasures is set if an event of event.Erasures was applied since the main loop last woke the maintainer.
+	hasNewErasures bool
+
 	scratch []index.Event // empty; reused for the events of each entry
 }
 
@@ -44,11 +47,23 @@ func (a *appliedState) applyRecords(e replica.Entry) error {
 	a.tail.add(e, a.lastOffset+1, f.LastOffset)
 	a.tail.watch.notify(f.Events)
 	a.recordLastEvent(f.Events)
+	a.recordErasures(f.Events)
 	a.recordSchemaVersion(f.SchemaVersion)
 	a.lastOffset, a.lastTime = f.LastOffset, f.LastTime
 	clear(f.Events) // they point into the entry
 	a.scratch = f.Events[:0]
 	return nil
+}
+
+// recordErasures sets hasNewErasures. An erasure's completion follows its removal record, if it has one at all, so the
+// check that a removal triggers is too early for it.
+func (a *appliedState) recordErasures(events []index.Event) {
+	for i := range events {
+		if string(events[i].Topic) == event.Erasures {
+			a.hasNewErasures = true
+			return
+		}
+	}
 }
 
 // applyRemoval applies a removal record, which hides its events from all later reads.

@@ -139,7 +139,8 @@ func (l *mainLoop) advance(step Step) {
 		l.maint.applyBackpressure()
 		l.maint.wake()
 	}
-	if at := l.store.removed.load().at; at != l.notifiedRemoval {
+	if at := l.store.removed.load().at; at != l.notifiedRemoval || l.core.hasNewErasures {
+		l.core.hasNewErasures = false
 		l.notifiedRemoval = at
 		wake(l.maint.merging)
 	}

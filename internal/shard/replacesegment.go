@@ -22,7 +22,8 @@ func (k *maintainer) replace(first uint64, from string) error {
 		return err
 	}
 	c := k.newCompactor()
-	k.s.release() // the swap waits for all readers
+	k.s.release()         // the swap waits for all readers
+	defer wake(k.merging) // after the reset
 	defer k.erasureCheck.reset()
 	return c.replace(first, from)
 }
