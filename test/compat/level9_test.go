@@ -24,7 +24,7 @@ func TestStoredLevel9(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "level9-stored.json")
 		s := openLevel9(t, r, current(t), inProcess)
-		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
+		r.compareSession(t, was, s)
 		useLevel9(t, r, s)
 	})
 }
@@ -37,7 +37,7 @@ func TestRestoredLevel9(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "level9-restored.json")
 		s := openRestored(t, r.path("level9-backup.tar.gz"), current(t), inProcess, "latest")
-		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
+		r.compareSession(t, was, s)
 		useLevel9(t, r, s)
 	})
 }

@@ -110,12 +110,21 @@ func unreachableServer(t *testing.T) string {
 
 // runScript runs a script and returns it with the new results.
 func (s *session) runScript(script []exchange) []exchange {
+	return s.runAccepting(script, func(string) bool { return false })
+}
+
+// runAccepting is like runScript. It rereads a status until every difference from the recording is accepted.
+func (s *session) runAccepting(script []exchange, accepts func(difference string) bool) []exchange {
+	rejects := func(difference string) bool { return !accepts(difference) }
 	answered := make([]exchange, len(script))
 	for i, x := range script {
 		for deadline := time.Now().Add(testTimeout); ; <-time.After(20 * time.Millisecond) {
 			answered[i] = s.runExchange(x)
-			if !x.readsStatus() || x.Out == nil || time.Now().After(deadline) ||
-				firstDifference("", asJSON(s.t, x.Out), asJSON(s.t, answered[i].Out)) == "" {
+			if !x.readsStatus() || x.Out == nil || time.Now().After(deadline) {
+				break
+			}
+			all := differences(fmt.Sprintf(".session[%d].out", i), asJSON(s.t, x.Out), asJSON(s.t, answered[i].Out))
+			if !slices.ContainsFunc(all, rejects) {
 				break
 			}
 		}

@@ -24,7 +24,7 @@ func TestStoredResources(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "stored.json")
 		s := openStored(t, r, current(t), inProcess)
-		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
+		r.compareSession(t, was, s)
 
 		db := openSQLite(t, s.dir)
 		expectRows(t, db, "select count(*) from deliveries", "5")

@@ -56,7 +56,7 @@ func replay(file string, open sessionOpener) func(*testing.T, release) {
 			key += jsonText([]any{x.Run, x.Input, x.Request, x.Header, x.Until, x.Save})
 		}
 		if played[key] == nil {
-			played[key] = open(t, current(t), inProcess).runScript(script)
+			played[key] = r.play(t, was, open(t, current(t), inProcess))
 		}
 		r.compare(t, was, map[string]any{"session": played[key]})
 	}
@@ -68,7 +68,7 @@ func replayWithOldClient(file string, open sessionOpener) func(*testing.T, relea
 	return func(t *testing.T, r release) {
 		t.Parallel()
 		was, old := r.read(t, file), r.binary(t)
-		r.compare(t, was, map[string]any{"session": open(t, current(t), old).runScript(scriptOf(t, was))})
+		r.compareSession(t, was, open(t, current(t), old))
 	}
 }
 
@@ -81,7 +81,7 @@ func TestOldPrograms(t *testing.T) {
 		script := list(was["session"])
 		was["session"] = script[:slices.IndexFunc(script, func(x any) bool { return object(x)["request"] != nil })] // commands come first
 		s := newSession(t, current(t), old)
-		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
+		r.compareSession(t, was, s)
 		for _, x := range s.runScript([]exchange{run("bench", "execute", "--duration", "1s", "--warmup", "0s"), run("bench", "append", "--duration", "1s", "--warmup", "0s")}) {
 			if x.Exit != 0 {
 				t.Errorf("gesta %s of %s exited with %d", strings.Join(x.Run, " "), r.name, x.Exit)
@@ -114,13 +114,33 @@ func (r release) compare(t *testing.T, was map[string]any, is any) {
 	}
 }
 
+// compareSession replays a recorded session and compares the results.
+func (r release) compareSession(t *testing.T, was map[string]any, s *session) {
+	t.Helper()
+	r.compare(t, was, map[string]any{"session": r.play(t, was, s)})
+}
+
+// play replays a recorded session. It does not wait for a status to lose a difference that is a listed correction.
+func (r release) play(t *testing.T, was map[string]any, s *session) []exchange {
+	isCorrected := func(difference string) bool { return r.isCorrected(t, withExchangeName(was, difference)) }
+	return s.runAccepting(scriptOf(t, was), isCorrected)
+}
+
+// isCorrected reports whether corrected.json lists a difference.
+func (r release) isCorrected(t *testing.T, difference string) bool {
+	for pattern := range r.read(t, "corrected.json") {
+		if regexp.MustCompile(pattern).MatchString(difference) {
+			return true
+		}
+	}
+	return false
+}
+
 // report fails the test with an incompatibility, unless corrected.json lists it.
 func (r release) report(t *testing.T, difference string) {
 	t.Helper()
-	for pattern := range r.read(t, "corrected.json") {
-		if regexp.MustCompile(pattern).MatchString(difference) {
-			return
-		}
+	if r.isCorrected(t, difference) {
+		return
 	}
 	t.Errorf("%s\nIf this corrects a fault of %s, add it to %s", difference, r.name, r.path("corrected.json"))
 }

@@ -25,7 +25,7 @@ func TestStoredViews(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "views.json")
 		s := openViews(t, r, current(t), inProcess)
-		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
+		r.compareSession(t, was, s)
 		s.stopAndCheck(t)
 	})
 }
@@ -38,7 +38,7 @@ func TestRestoredViews(t *testing.T) {
 		t.Parallel()
 		was := r.read(t, "views-restored.json")
 		s := openRestored(t, r.path("views-backup.tar.gz"), current(t), inProcess, "latest")
-		r.compare(t, was, map[string]any{"session": s.runScript(scriptOf(t, was))})
+		r.compareSession(t, was, s)
 		s.stopAndCheck(t)
 	})
 }
