@@ -145,6 +145,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		KeepsRollback: func(ctx context.Context, level uint32) (bool, error) {
 			return n.engine.host.Meta().KeepsRollback(ctx, level)
 		},
+		AwaitStreamed: func(ctx context.Context, source string) error { return n.sourceServer.AwaitStreamed(ctx, source) },
 	}
 	n.serve(stageAlways)
 	hooks, err := c.readWebhooks()

@@ -174,6 +174,8 @@ type Components struct {
 	RequireFeatureLevel func(ctx context.Context, level uint32, feature string) error
 	// KeepsRollback is meta.Meta.KeepsRollback. Call it only after Server.Open.
 	KeepsRollback func(ctx context.Context, level uint32) (bool, error)
+	// AwaitStreamed is source.Server.AwaitStreamed. Call it only after Server.Open.
+	AwaitStreamed func(ctx context.Context, source string) error
 }
 
 // RPC returns the options for a gRPC server that uses these components.

@@ -53,6 +53,8 @@ var (
 	commandDrain      = command{peer.NewMethod[peer.Raw, int]("sources/drain"), (*Sources).Drain}
 	commandWaitPaused = command{peer.NewMethod[peer.Raw, int]("sources/rest"), (*Sources).WaitPaused}
 	commandRemove     = command{peer.NewMethod[peer.Raw, int]("sources/remove"), (*Sources).Remove}
+
+	commandAwaitStreamed = command{peer.NewMethod[peer.Raw, int]("sources/await-streamed"), (*Sources).awaitStreamed}
 )
 
 func resumeWith(mode string) func(*Sources, context.Context, string) (int, error) {
@@ -80,7 +82,10 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 	methodList.Handle(mux, func(ctx context.Context, name peer.Raw) (*gestav1.ListSourcesResponse, error) {
 		return s.localStatus(ctx, string(name)), nil
 	})
-	for _, c := range []command{commandRetry, commandAccept, commandConfirm, commandResync, commandDrain, commandWaitPaused, commandRemove} {
+	for _, c := range []command{
+		commandRetry, commandAccept, commandConfirm, commandResync, commandDrain, commandWaitPaused, commandRemove,
+		commandAwaitStreamed,
+	} {
 		c.method.Handle(mux, func(ctx context.Context, name peer.Raw) (int, error) {
 			// The sender may have changed the source just before. An error is ignored, so that sources can be managed
 			// while the meta group has no leader.

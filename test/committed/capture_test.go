@@ -105,6 +105,23 @@ func rollbacks(s *scenario) {
 	s.awaitStatus("ingestable/@", `"caughtUp":true`)
 }
 
+// caughtUp reads the copy once, as soon as the pipeline claims to have delivered a large transaction.
+func caughtUp(s *scenario) {
+	s.pipeline()
+	s.awaitStatus("ingestable/@", `"caughtUp":true`)
+	rows := make([]string, 5000)
+	for i := range rows {
+		rows[i] = fmt.Sprintf("(%d, 'a')", i)
+	}
+	s.exec("insert into items values " + strings.Join(rows, ", "))
+	s.awaitBody("type/@/pipeline", `}],"caughtUp":true}`)
+	var copied int
+	must(s.t, s.db.QueryRow("select count(*) from copy").Scan(&copied))
+	if copied != len(rows) {
+		s.t.Errorf("the pipeline has caught up with %d of %d rows", copied, len(rows))
+	}
+}
+
 func parentAndChild(s *scenario) {
 	s.exec(createItems, createParts)
 	hooks := map[string]*receiver{}

@@ -91,6 +91,7 @@ func TestPipelines(t *testing.T) {
 		{"legacy tour", legacyRoutes, "mysql", "postgres"},
 		{"single changes", singleChanges, "postgres", "mysql"},
 		{"transactions", transactions, "mysql", "postgres"},
+		{"caughtUp", caughtUp, "postgres", "mysql"},
 		{"rollbacks", rollbacks, "postgres", "mysql"},
 		{"parent and child", parentAndChild, "postgres", "mysql"},
 		{"values", values, "mysql", "postgres"},

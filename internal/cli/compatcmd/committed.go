@@ -94,6 +94,7 @@ func (c *committedCmd) runNode(a *command.App, s *committed.Settings) error {
 		server.Anonymous, server.CheckHost, server.Memory = p.Caller, p.CheckHost, p.Memory.Requests
 		server.RequireFeatureLevel = p.RequireFeatureLevel
 		server.KeepsRollback = p.KeepsRollback
+		server.AwaitStreamed = p.AwaitStreamed
 		return server
 	}
 	api := node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: newServer}

@@ -40,7 +40,7 @@ func getPipeline(r *request) (any, error) {
 	p := &pipelineStatus{Topic: typ.id, Syncables: []pipelineSyncable{}, CaughtUp: true}
 	for _, e := range dependents(c, typ) {
 		if e.kind == document.KindIngestable {
-			if p.Ingest, err = r.ingestableStatus(r.ctx, e.id); err != nil {
+			if p.Ingest, err = r.confirmedStatus(r.ctx, e.id); err != nil {
 				p.IngestError = problemOf(err).Message
 			}
 			p.Ingestable, p.CaughtUp = e.id, p.CaughtUp && err == nil && p.Ingest.CaughtUp

@@ -46,6 +46,8 @@ type Server struct {
 	RequireFeatureLevel func(ctx context.Context, level uint32, feature string) error
 	// KeepsRollback reports whether adopting a feature level would prevent a rollback. Set it before Serve.
 	KeepsRollback func(ctx context.Context, level uint32) (bool, error)
+	// AwaitStreamed waits until a source has reached the current end of its database's log. Set it before Serve.
+	AwaitStreamed func(ctx context.Context, source string) error
 
 	httpServer *http.Server
 	gw         atomic.Pointer[gateway.Gateway] // nil until Open

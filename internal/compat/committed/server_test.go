@@ -52,6 +52,7 @@ func start(t *testing.T, variables ...string) *Server {
 	n.AddServer("committed", func(p *node.Components) node.Server {
 		s.CheckHost, s.Memory, s.RequireFeatureLevel = p.CheckHost, p.Memory.Requests, p.RequireFeatureLevel
 		s.KeepsRollback = p.KeepsRollback
+		s.AwaitStreamed = p.AwaitStreamed
 		return s
 	})
 	n.Start()

@@ -47,7 +47,27 @@ type tableProgress struct {
 	Complete bool   `json:"complete"`
 }
 
-func getIngestableStatus(r *request) (any, error) { return r.ingestableStatus(r.ctx, r.id()) }
+func getIngestableStatus(r *request) (any, error) { return r.confirmedStatus(r.ctx, r.id()) }
+
+// catchUpTimeout is how long a status request waits for an ingestable to reach the end of its database's log.
+const catchUpTimeout = 2 * time.Second
+
+// confirmedStatus is like ingestableStatus, but confirms CaughtUp with the database. A source's own lag is only a
+// periodic sample, and MySQL has none in bytes.
+func (s *session) confirmedStatus(ctx context.Context, id string) (*ingestableStatus, error) {
+	status, err := s.ingestableStatus(ctx, id)
+	if err != nil || !status.CaughtUp {
+		return status, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	err = s.AwaitStreamed(ctx, nameOf(id))
+	if err != nil && errs.CodeOf(err) != errs.Unsupported { // a node of release 0.5 has only the sample
+		status.CaughtUp = false
+		status.Lag = 1
+	}
+	return status, nil
+}
 
 func (s *session) ingestableStatus(ctx context.Context, id string) (*ingestableStatus, error) {
 	e, err := s.find(ctx, document.KindIngestable, id, "not_found")

@@ -71,6 +71,7 @@ func (f *fixture) startTarget() {
 		s.Env = func(string) (string, bool) { return "", false }
 		s.Memory, s.RequireFeatureLevel = p.Memory.Requests, p.RequireFeatureLevel
 		s.KeepsRollback = p.KeepsRollback
+		s.AwaitStreamed = p.AwaitStreamed
 		return s
 	})
 	f.node.Start()
