@@ -108,10 +108,10 @@ func (s *statistics) hasChanged() bool {
 	return s.isCounted() && !(s.counted.Indexes.resembles(s.saved.Indexes) && slices.Equal(s.counted.Nulls, s.saved.Nulls))
 }
 
-// isDue reports whether the table must be counted: after writes to half of its rows, or to a tenth once they pause. The
-// cost of counting is thus proportional to that of the writes.
+// isDue reports whether the table must be counted: after as many writes as it has rows, or a tenth of that once they
+// pause. The cost of counting is thus proportional to that of the writes.
 func (s *statistics) isDue(writes int64) bool {
-	threshold := s.counted.Indexes.rows() / 2
+	threshold := s.counted.Indexes.rows()
 	if writes == s.seen {
 		threshold = s.counted.Indexes.rows() / 10
 	}
@@ -237,7 +237,11 @@ func countIndex(conn *sqlite.Conn, table string, x index) ([]int64, error) {
 	entries := table + x.where()
 	sql := "select count(*) from " + entries
 	for i := range columns {
-		sql += "; select count(*) from (select distinct " + strings.Join(columns[:i+1], ", ") + " from " + entries + ")"
+		values := entries
+		if hasDuplicates := !x.unique || i < len(columns)-1; hasDuplicates {
+			values = "(select distinct " + strings.Join(columns[:i+1], ", ") + " from " + entries + ")"
+		}
+		sql += "; select count(*) from " + values
 	}
 	var counts []int64
 	err := conn.Query(sql, func(row *sqlite.Stmt) error {
