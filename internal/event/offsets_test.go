@@ -1,7 +1,9 @@
 package event
 
 import (
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -21,6 +23,13 @@ func TestOffsetsGrow(t *testing.T) {
 				if set.Has(offset) != want[offset] {
 					t.Fatalf("seed %d: %d is in it: %v", seed, offset, set.Has(offset))
 				}
+			}
+			var listed []uint64
+			for next, found := set.After(0); found; next, found = set.After(next) {
+				listed = append(listed, next)
+			}
+			if sorted := slices.Sorted(maps.Keys(want)); !slices.Equal(listed, sorted) {
+				t.Fatalf("seed %d: After lists %v, want %v", seed, listed, sorted)
 			}
 			if set.Len() != uint64(len(want)) || set.Last() != last {
 				t.Fatalf("seed %d: %d to %d", seed, set.Len(), set.Last())

@@ -195,6 +195,16 @@ func (o *Offsets) Has(offset uint64) bool {
 	return offset >= o.first && at/8 < uint64(len(o.bits)) && o.bits[at/8]>>(at%8)&1 != 0
 }
 
+// After returns the lowest offset in the set that exceeds the given one.
+func (o *Offsets) After(offset uint64) (next uint64, found bool) {
+	for at := max(offset+1, o.first) - o.first; at/8 < uint64(len(o.bits)); at += 8 - at%8 {
+		if rest := o.bits[at/8] >> (at % 8); rest != 0 {
+			return o.first + at + uint64(bits.TrailingZeros8(rest)), true
+		}
+	}
+	return 0, false
+}
+
 // Len returns the number of offsets in the set.
 func (o *Offsets) Len() (n uint64) {
 	for _, b := range o.bits {

@@ -49,6 +49,7 @@ func (s *Shard) Grown() <-chan struct{} {
 // NextRemoval returns the events that were removed after the removal record at an entry index: those before r.Offset
 // and those in r.Lists. Both may include events that were removed earlier. It returns the lists of at most one record,
 // so the caller continues after upTo until that is LastRemoval. r.Topics covers all removals.
+// r.ListRefs names the lists after upTo, which may hold events that were removed before it.
 func (s *store) NextRemoval(after uint64) (r event.Removal, upTo uint64, err error) {
 	l := s.removed.load()
 	if l.at <= after {
@@ -63,7 +64,13 @@ func (s *store) NextRemoval(after uint64) (r event.Removal, upTo uint64, err err
 	if r, err = s.removalAt(upTo); err != nil {
 		return r, after, err
 	}
-	return event.Removal{Settings: r.Settings, Offset: l.Offset, Topics: l.Topics, Lists: r.Lists}, upTo, nil
+	r = event.Removal{Settings: r.Settings, Offset: l.Offset, Topics: l.Topics, Lists: r.Lists}
+	for _, ref := range l.ListRefs {
+		if ref.Removal > upTo {
+			r.ListRefs = append(r.ListRefs, ref)
+		}
+	}
+	return r, upTo, nil
 }
 
 // RemovedTopics returns the topics of the newest removal record, which the caller must not modify, and its Raft term. The

@@ -38,6 +38,12 @@ func (w *waiters) remove(n *Snapshot) {
 	}
 }
 
+func (w *waiters) contains(matches func(*Snapshot) bool) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.queries, matches)
+}
+
 // recordWait records that a query waits for a table that is already built.
 func (w *waiters) recordWait() { w.lastWait.Store(time.Now().UnixNano()) }
 

@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
@@ -24,6 +26,8 @@ const (
 	chunksPerCommit  = 8
 	streamsPerCommit = 256
 	offsetBits       = 48
+	// maxRemovalDelay limits how long a query can keep a table from applying further removals.
+	maxRemovalDelay = 2 * time.Second
 )
 
 func chunkID(shard uint32, offset uint64) uint64 { return uint64(shard)<<offsetBits | offset }
@@ -44,7 +48,8 @@ func (k *chunk) add(c *change) {
 	k.last = c.offset
 }
 
-func decodeChunk(data []byte) (sources []change, err error) {
+// decodeChunk appends the sources of a chunk.
+func decodeChunk(sources []change, data []byte) ([]change, error) {
 	for offset := uint64(0); len(data) > 0; {
 		head, n := binary.Uvarint(data)
 		size, m := binary.Uvarint(data[max(n, 0):])
@@ -73,43 +78,67 @@ func (t *table) addSources(f *file, shard uint32, changes []change) error {
 	return nil
 }
 
-// applyRemovals finds the streams that the next removal record affects, and marks them for recomputation.
-func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) error {
-	upTo := end.Removal
-	if m.Offset > 0 { // otherwise, the table has read nothing that could be removed
-		var removal event.Removal
-		var err error
-		if removal, upTo, err = r.o.Feed.Removals(ctx, r.shard, m.Removal); err != nil {
+// applyRemovals finds the streams that the new removal records affect, and marks them for recomputation.
+func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) (err error) {
+	backlog := feed.Backlog{UpTo: m.Removal}
+	if m.Offset == 0 { // the table has read nothing that could be removed
+		backlog = feed.Backlog{UpTo: end.Removal, Complete: true}
+	}
+	for !backlog.Complete {
+		if backlog, err = r.o.Feed.Backlog(ctx, r.shard, backlog.UpTo, end.Removal); err != nil {
 			return err
 		}
-		if upTo == m.Removal {
-			return errors.New("the replica has not applied the newest removal yet")
-		}
-		check := r.newExpiryCheck(m, upTo)
-		if err := r.removeSources(ctx, check, 0, max(removal.Offset, 1)-1, func(uint64) bool { return true }); err != nil {
+		check := r.newExpiryCheck(m, backlog.UpTo)
+		if err := r.removeSources(ctx, check, offsetsBefore(backlog.Before)); err != nil {
 			return err
 		}
-		for i := range removal.Lists {
-			offsets := &removal.Lists[i].Offsets
-			if err := r.removeSources(ctx, check, offsets.First(), offsets.Last(), offsets.Has); err != nil {
+		for _, segment := range slices.Sorted(maps.Keys(backlog.Lists)) {
+			if err := r.removeSources(ctx, check, backlog.Lists[segment]); err != nil {
 				return err
 			}
 		}
 	}
-	m.lanes[r.shard].stall.Advance()
+	l := m.lanes[r.shard]
+	l.stall.Advance()
+	l.removalsApplied = time.Now()
 	return r.commit(&update{t: m.table, advance: func(c *cursor) {
-		if c.Removal = upTo; !c.Dirty {
-			c.Purged = upTo
+		if c.Removal = backlog.UpTo; !c.Dirty {
+			c.Purged = backlog.UpTo
 		}
 	}})
 }
 
-// removeSources removes the sources from first to last that isRemoved selects.
-func (r *runner) removeSources(
-	ctx context.Context, check *expiryCheck, first, last uint64, isRemoved func(offset uint64) bool,
-) error {
+// hasDueRemovals reports whether a table must apply removals next. New ones wait for the queries that began before them,
+// which a series of erasures would otherwise delay until it ends.
+func (r *runner) hasDueRemovals(m member, end feed.Mark) bool {
+	if m.Removal >= end.Removal {
+		return false
+	}
+	isOverdue := time.Since(m.lanes[r.shard].removalsApplied) > maxRemovalDelay
+	return isOverdue || !r.scheduler.hasEarlierQuery(m, r.shard)
+}
+
+// offsetSet is a set of removed offsets; see event.Offsets.
+type offsetSet interface {
+	Has(offset uint64) bool
+	After(offset uint64) (next uint64, found bool)
+}
+
+// offsetsBefore is the set of all offsets below its value.
+type offsetsBefore uint64
+
+func (end offsetsBefore) Has(offset uint64) bool             { return offset < uint64(end) }
+func (end offsetsBefore) After(offset uint64) (uint64, bool) { return offset + 1, end.Has(offset + 1) }
+
+// removeSources removes the sources that are in a set. It skips the chunks between them.
+func (r *runner) removeSources(ctx context.Context, check *expiryCheck, offsets offsetSet) error {
 	m := check.m
-	for first <= min(last, m.Offset) && last > 0 {
+	var sources []change
+	for examined := uint64(0); ; {
+		first, found := offsets.After(examined)
+		if !found || first > m.Offset {
+			return nil
+		}
 		chunks, err := r.readChunks(m.table, first)
 		if err != nil || len(chunks) == 0 {
 			return err
@@ -117,21 +146,22 @@ func (r *runner) removeSources(
 		var removed []change
 		rest := map[uint64][]byte{}
 		for _, stored := range chunks {
-			sources, err := decodeChunk(stored.data)
+			sources, err = decodeChunk(sources[:0], stored.data)
 			if err != nil {
 				r.writer.reportCorruption(err)
 				return err
 			}
+			examined = stored.last
 			var kept chunk
 			before := len(removed)
 			for i := range sources {
-				if c := &sources[i]; c.offset <= last && isRemoved(c.offset) {
+				if c := &sources[i]; offsets.Has(c.offset) {
 					removed = append(removed, *c)
 				} else {
 					kept.add(c)
 				}
 			}
-			if first = stored.last + 1; len(removed) > before {
+			if len(removed) > before {
 				rest[chunkID(r.shard, stored.last)] = kept.data
 			}
 		}
@@ -148,7 +178,6 @@ func (r *runner) removeSources(
 		}
 		m.lanes[r.shard].stall.Advance()
 	}
-	return nil
 }
 
 func setDirty(c *cursor) { c.Dirty = true }

@@ -130,7 +130,7 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 			r.scheduler.reportForeign(m.table)
 			return false, nil
 		}
-		if _, retries := r.pendingRetries(m); retries || m.Dirty || m.Removal < end.Removal {
+		if _, retries := r.pendingRetries(m); retries || m.Dirty || r.hasDueRemovals(m, end) {
 			others = append(others, m)
 		}
 	}
@@ -166,7 +166,7 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 	l := m.lanes[r.shard]
 	l.stall.Working("catching up with shard " + strconv.Itoa(int(r.shard)))
 	r.scheduler.reportEnd(l, end)
-	if m.Removal < end.Removal {
+	if r.hasDueRemovals(m, end) {
 		return false, r.applyRemovals(ctx, m, end)
 	}
 	if m.newestLayout.Load().lacksSourceTypes() && !m.Dirty {

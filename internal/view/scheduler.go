@@ -111,6 +111,17 @@ func (s *scheduler) isWriterNeeded() bool {
 	return s.writer.file.hasWaitingRunners() && s.waiters.waitedRecently()
 }
 
+// hasEarlierQuery reports whether a query waits for a table, and needs none of the removals that the table lacks.
+func (s *scheduler) hasEarlierQuery(m member, shard uint32) (has bool) {
+	s.tables.inspect(func() {
+		has = s.waiters.contains(func(n *Snapshot) bool {
+			mark, hasMark := n.marks[shard]
+			return hasMark && mark.Removal <= m.Removal && slices.Contains(n.tables, m.table)
+		})
+	})
+	return has
+}
+
 // sharesStates reports whether a table is being built from the same states as another.
 func (s *scheduler) sharesStates(m member) (shares bool) {
 	if !m.plan.withState || m.Built {

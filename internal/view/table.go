@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/health"
@@ -81,6 +82,8 @@ type lane struct {
 	history uint64
 
 	// Only the lane's runner uses these fields.
+	removalsApplied time.Time
+
 	retries     retryPass
 	definitions definitionLog
 	caveat      *caveat // the last that watchSources has found, or nil

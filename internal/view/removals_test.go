@@ -1,0 +1,127 @@
+package view_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/view"
+	"github.com/gesta-db/gesta/internal/view/feed"
+)
+
+// feedFaults slows down what a node's views read from its replicas.
+type feedFaults struct {
+	// stepDelay precedes each step of a runner.
+	stepDelay time.Duration
+	// lastRemoval is the newest removal record that can be read, or 0 for no limit.
+	lastRemoval atomic.Uint64
+}
+
+type faultyReplica struct {
+	feed.Replica
+	*feedFaults
+}
+
+func (r faultyReplica) Grown() <-chan struct{} {
+	wait(r.stepDelay)
+	return r.Replica.Grown()
+}
+
+func (r faultyReplica) NextRemoval(after uint64) (event.Removal, uint64, error) {
+	removal, upTo, err := r.Replica.NextRemoval(after)
+	if last := r.lastRemoval.Load(); last > 0 && upTo > last {
+		return event.Removal{}, after, errors.New("injected failure")
+	}
+	return removal, upTo, err
+}
+
+func (m *member) restartWith(faults *feedFaults) {
+	m.Stop()
+	m.Options = append(m.Options, node.WithViews(func(h *node.ViewHost) (node.ViewService, error) {
+		host := *h
+		host.Feed = &feed.Feed{Others: h.Feed.Others, Local: func(shard uint32) feed.Replica {
+			if r := h.Feed.Local(shard); r != nil {
+				return faultyReplica{r, faults}
+			}
+			return nil
+		}}
+		return m.openViews(&host)
+	}))
+	m.Start()
+}
+
+// The third erasure repeats the list of the first, so a view that is behind receives the second one before either.
+func TestReceiptWaitsForARepeatedList(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		faults := &feedFaults{}
+		n.restartWith(faults)
+		c.apply("{kind: view, name: v, topic: t, per_event: true}")
+		first := c.put("t", "a", "Set", `"secret"`)
+		third := c.put("t", "c", "Set", "3")
+		c.put("t", "a", "Set", "0") // a stream's last event cannot be erased
+		c.put("t", "c", "Set", "0")
+		c.put("other", "seal", "Set", "0")
+		c.eraseCompletely("other", "seal") // which seals the segment
+		c.put("other", "b", "Set", "2")
+		n.want("v", "select count(*) from v", "4")
+
+		faults.lastRemoval.Store(1)
+		c.must(c.eraseNow("t", "a", first))
+		wait(5 * time.Second)
+		c.eraseCompletely("other", "b")
+		second, err := n.host.Feed.End(t.Context(), 1, false)
+		c.must(err)
+		c.must(c.eraseNow("t", "c", third))
+		wait(5 * time.Second)
+		faults.lastRemoval.Store(second.Removal)
+		wait(time.Minute)
+		if len(n.filesContain("secret")) > 0 && c.erasureState("t", "a") == "erased" {
+			t.Error("the event is reported as erased, but the files of the views still contain it")
+		}
+
+		faults.lastRemoval.Store(0)
+		n.want("v", "select count(*) from v", "2")
+		c.Await("the erasure is complete", func() bool { return c.erasureState("t", "a") == "erased" })
+	})
+}
+
+func TestQueriesProceedDuringContinuousErasures(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		const streams, interval = 200, 20 * time.Millisecond
+		n := c.members[0]
+		n.restartWith(&feedFaults{stepDelay: 2 * interval}) // so that every step of a runner finds a new removal
+		c.apply("{kind: view, name: v, topic: t}\n---\n{kind: view, name: w, topic: t, history: true}")
+		for i := range streams {
+			c.put("t", fmt.Sprint(i), "Set", "1")
+		}
+		c.put("t", "kept", "Set", "1")
+		c.awaitReady()
+
+		var erasures sync.WaitGroup
+		defer erasures.Wait()
+		erasures.Go(func() {
+			for i := range streams {
+				if _, err := c.db.Erase(t.Context(), "t", []string{fmt.Sprint(i)}, client.EraseOptions{}); err != nil {
+					t.Error(err)
+				}
+				wait(interval)
+			}
+		})
+		wait(20 * interval)
+		ctx, cancel := context.WithTimeout(t.Context(), streams*interval/2)
+		defer cancel()
+		const join = "select key from v join w using (key) where key in ('0', 'kept')"
+		rows, _, err := n.query(ctx, view.Request{Views: []string{"v", "w"}}, join)
+		if err != nil || fmt.Sprint(rows) != "[kept]" {
+			t.Errorf("got %v, %v; want the row that was not erased", rows, err)
+		}
+	})
+}
