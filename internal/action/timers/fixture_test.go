@@ -148,6 +148,7 @@ func (r *memoryReader) Close() {}
 func (r *memoryReader) matches(e *eventwire.Recorded) bool {
 	s := &r.spec
 	return e.Topic == string(s.Topic) && (s.Scope == event.ScopeTopic || e.Key == string(s.Key)) && e.Revision >= s.From.Number &&
+		strings.HasPrefix(e.Key, string(s.KeyPrefix)) &&
 		(len(s.Types) == 0 || e.Type == string(s.Types[0])) && (len(s.Tags) == 0 || slices.Contains(e.Tags, string(s.Tags[0])))
 }
 

@@ -24,33 +24,40 @@ func Newest(ctx context.Context, log Reader, key []byte) (*Timer, error) {
 	return Decode(e.Encoded)
 }
 
-// streamsPage is the number of a sender's timers that are in memory at once.
+// streamsPage is the number of a sender's streams that are listed at once.
 const streamsPage = 256
 
-// OfSender calls visit with each page of a sender's pending timers, whether or not it has been deleted.
-func OfSender(ctx context.Context, log Reader, streams StreamLister, sender action.Entity, visit func([]*Timer) error) error {
+// visitAllStreams is like OfSender, but reads every stream, so no concurrent compaction can make it miss a timer.
+func visitAllStreams(
+	ctx context.Context, log Reader, streams StreamLister, sender action.Entity, visit func([]*Timer) error,
+) error {
+	prefix := []byte(action.Prefix(sender))
 	var after []byte
-	for more := true; more; {
-		var page []event.StreamHead
-		var err error
-		if page, more, err = streams.Streams([]byte(event.Timers), []byte(action.Prefix(sender)), after, after != nil, streamsPage); err != nil {
+	for {
+		page, more, err := streams.Streams([]byte(event.Timers), prefix, after, after != nil, streamsPage)
+		if err != nil {
 			return err
 		}
-		var pending []*Timer
-		for _, s := range page {
-			t, err := Newest(ctx, log, s.Key)
-			if err != nil {
-				return err
-			}
-			if after = s.Key; t != nil {
-				pending = append(pending, t)
-			}
-		}
-		if err := visit(pending); err != nil {
+		if err := visitStreams(ctx, log, page, visit); err != nil || !more {
 			return err
+		}
+		after = page[len(page)-1].Key
+	}
+}
+
+// visitStreams calls visit with the pending timers of some streams.
+func visitStreams(ctx context.Context, log Reader, streams []event.StreamHead, visit func([]*Timer) error) error {
+	var pending []*Timer
+	for _, s := range streams {
+		t, err := Newest(ctx, log, s.Key)
+		if err != nil {
+			return err
+		}
+		if t != nil {
+			pending = append(pending, t)
 		}
 	}
-	return nil
+	return visit(pending)
 }
 
 // Live returns the timers whose senders have not been deleted since they set them.
@@ -94,7 +101,7 @@ func sendersDeleted(ctx context.Context, log Reader, all []*Timer) ([]bool, erro
 func CancelIfDeleted(ctx context.Context, log Log, streams StreamLister, sender action.Entity) (err error) {
 	for again := true; again && err == nil; {
 		again = false
-		err = OfSender(ctx, log, streams, sender, func(pending []*Timer) error {
+		err = visitAllStreams(ctx, log, streams, sender, func(pending []*Timer) error {
 			deleted, err := sendersDeleted(ctx, log, pending)
 			var commits []*event.Commit
 			for i := range deleted {
