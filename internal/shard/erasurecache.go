@@ -7,6 +7,9 @@ import "fmt"
 type savedErasureCheck struct {
 	History uint64 `json:"history"`
 	Offset  uint64 `json:"offset"`
+	// Recorded is the time of the log's newest event. Later events are unchecked, even if the log has been replaced by
+	// a shorter copy and has reused the offsets.
+	Recorded int64 `json:"recorded"`
 	// FirstEntry is the start of the log. The check has not covered the trimmed segments.
 	FirstEntry uint64 `json:"first_entry"`
 	// Generations has the generation of each rewritten segment.
@@ -30,8 +33,11 @@ func (k *maintainer) loadErasureCheck() {
 			return
 		}
 	}
-	last, _, _ := k.s.tail.end()
-	k.savedCheck = min(saved.Offset, last)
+	firstLater, err := k.s.ix.AtTime(saved.Recorded + 1)
+	if err != nil {
+		return
+	}
+	k.savedCheck = min(saved.Offset, firstLater-1)
 	k.erasureCheck.upTo = k.savedCheck
 }
 
@@ -61,8 +67,9 @@ func (k *maintainer) completedErasureCheck() (savedErasureCheck, bool) {
 	if len(l.erasing) > 0 {
 		return savedErasureCheck{}, false
 	}
+	_, recorded := k.s.ix.Last()
 	saved := savedErasureCheck{
-		History: k.s.position(0).History, Offset: k.erasureCheck.upTo,
+		History: k.s.position(0).History, Offset: k.erasureCheck.upTo, Recorded: recorded,
 		FirstEntry: l.Entry, Generations: map[uint64]uint64{},
 	}
 	for _, s := range k.s.disk.Log.Segments() {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -107,5 +108,26 @@ func TestSavedErasureCheckLosesNoRewrite(t *testing.T) {
 		until(t, "the segment is rewritten", func() bool { return r.s.Segments()[0].Generation > 0 })
 		r.awaitSaved()
 		r.close()
+	}
+}
+
+// A copy of a running node's directory can have a cache that is newer than its log, whose offsets are then reused.
+func TestSavedErasureCheckOfALongerLog(t *testing.T) {
+	r := newErasureCacheFixture(t)
+	r.close()
+	shorter := r.disk.Clone()
+	r.open().mustServe()
+	r.complete("other")
+	r.awaitSaved()
+	r.close()
+
+	r.use(shorter)
+	r.mem = vfs.NewMem()
+	r.clock.Advance(time.Second)
+	r.delayed.Store(true)
+	r.open().mustServe()
+	r.complete("1")
+	if got := r.uncheckedAtStart(); got != 1 {
+		t.Errorf("a restart checks %d erasures, want 1", got)
 	}
 }
