@@ -103,7 +103,7 @@ type Worker struct {
 	topics      topicCache
 	wakeCh      chan struct{} // starts a round
 
-	releasedUpTo map[string]uint64 // by topic, the offset that releaseTombstones has reached in this term
+	releasedUpTo map[string]uint64 // by topic, the offset that releaseTombstones has reached
 
 	termMu       longlock.Mutex // guards termRecorded
 	termRecorded bool

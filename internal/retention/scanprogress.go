@@ -15,6 +15,9 @@ type scanCheckpoint struct {
 	State   State         `json:"state,omitzero"`
 	Spares  int           `json:"spares,omitempty"`
 	After   time.Duration `json:"after,omitempty"`
+	// Released is the offset that releaseTombstones has reached. It is valid under any policy and after a restore,
+	// because the cancellations precede the checkpoint in the log. Release 0.5 drops it.
+	Released uint64 `json:"released,omitempty"`
 }
 
 // maxScanCheckpoints limits the number of topics in the checkpoint, which is written every few minutes.
@@ -29,6 +32,7 @@ func (c *compactor) restoreProgress(ctx context.Context, policies map[string]*Po
 	}
 	c.restored = len(policies) > len(event.SystemTopics)
 	for topic, s := range c.tracker.Scans {
+		c.markReleased(topic, s.Released)
 		by := Policy{Newest: s.Newest, State: s.State, Spares: s.Spares, After: s.After}
 		if r := policies[topic]; r != nil && r.sameCompaction(&by) && c.scanned[topic].segment < s.Segment {
 			c.scanned[topic] = scanState{segment: s.Segment, policy: by, mode: r.mode()}
@@ -47,6 +51,9 @@ func (c *compactor) saveProgress() {
 		if len(c.tracker.Scans) == maxScanCheckpoints {
 			return
 		}
-		c.tracker.Scans[topic] = scanCheckpoint{at.segment, at.policy.Newest, at.policy.State, at.policy.Spares, at.policy.After}
+		c.tracker.Scans[topic] = scanCheckpoint{
+			Segment: at.segment, Released: c.releasedUpTo[topic],
+			Newest: at.policy.Newest, State: at.policy.State, Spares: at.policy.Spares, After: at.policy.After,
+		}
 	}
 }

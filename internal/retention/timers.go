@@ -57,11 +57,16 @@ func (w *Worker) releaseTombstones(ctx context.Context, upTo func(topic string) 
 		if err := timers.CancelDeleted(ctx, w.timerLog(), w.Log, topic, from, end); err != nil {
 			return err
 		}
-		if w.releasedUpTo == nil {
-			w.releasedUpTo = map[string]uint64{}
-		}
-		w.releasedUpTo[topic] = end
+		w.markReleased(topic, end)
 		w.advance()
 	}
 	return nil
+}
+
+// markReleased records that no pending timer depends on a topic's tombstones up to an offset.
+func (w *Worker) markReleased(topic string, offset uint64) {
+	if w.releasedUpTo == nil {
+		w.releasedUpTo = map[string]uint64{}
+	}
+	w.releasedUpTo[topic] = max(w.releasedUpTo[topic], offset)
 }
