@@ -189,6 +189,14 @@ func (r *Resource) HadRetention() bool {
 	return slices.ContainsFunc(r.Versions, func(v Version) bool { return retentionPolicyOf(v.Spec) != nil })
 }
 
+// HadRetentionLimit is like HadRetention, but ignores the policies that only compact.
+func (r *Resource) HadRetentionLimit() bool {
+	return slices.ContainsFunc(r.Versions, func(v Version) bool {
+		policy := retentionPolicyOf(v.Spec)
+		return policy != nil && policy.Limited()
+	})
+}
+
 // UpdateRetention updates r.Retention, which records when the retention policy takes effect, for a topic that was
 // applied at the given time. was is the previous resource, if any. If immediately is set, a stricter policy has no
 // grace period.

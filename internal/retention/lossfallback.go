@@ -14,7 +14,7 @@ import (
 
 // needsFallback reports whether an earlier release may have removed events since the causes were last recorded.
 func (s *ShardLosses) needsFallback() bool {
-	return len(s.Topics) > 0 && (s.term == 0 || s.term > s.record.Term)
+	return len(s.Topics) > 0 && !s.record.HasCausesOf(s.term)
 }
 
 // infer returns the highest offset of a topic that a policy may have removed without a record, or 0.

@@ -179,6 +179,11 @@ func (r *recorder) examineTable(name string, t TableCoverage, at moment) {
 	}
 	skipped := !t.NeedsSnapshot && r.skipsSnapshot(name, t, isNew)
 	startsEmpty := !r.history.hasRows[t.Topic] && (t.NeedsSnapshot || skipped)
+	wasReading := isActive(coverage.Initial) || isActive(coverage.Snapshot) || isActive(coverage.Gap) ||
+		isNew && r.atOpen.object("tables").object(name).has("unread", "true")
+	if t.NeedsSnapshot && !t.NotStreamed && !wasReading {
+		r.edit(key).SnapshotAfter = r.lastChange
+	}
 	if isNew && startsEmpty {
 		r.open(spanID{key, coverage.Initial}, 0)
 	} else if isNew {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
 	"github.com/gesta-db/gesta/internal/view/feed"
@@ -132,42 +133,35 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 // hasExpiredRows reports whether a captured table may lack rows because of a present or former retention limit.
 func (t *table) hasExpiredRows() bool {
 	upTo := t.expiredUpTo.Load()
-	return t.isExpiring.Load() || upTo > 0 && !t.coverage.ResyncedAfter(t.plan.topic, upTo)
+	return upTo > 0 && !t.coverage.ResyncedAfter(t.plan.topic, upTo)
 }
 
 // watchExpiry updates what table.hasExpiredRows depends on, before the runner applies the removals up to its mark.
 func (r *runner) watchExpiry(ctx context.Context, m member, end position.Position) error {
 	l := m.lanes[r.shard]
-	if l.expiryChecked < r.mark.Removal {
-		removal, reached, err := r.o.Feed.Removals(ctx, r.shard, r.mark.Removal-1)
-		if err != nil || reached < r.mark.Removal { // the next step asks a lagging replica again
-			return err
-		}
-		i := slices.IndexFunc(removal.Topics, func(t event.TopicRemoval) bool {
-			expiredOrTrimmed := max(t.ExpiredUpTo, removal.Offset) // erasures and compaction advance only t.Offset
-			return t.Topic == m.plan.topic && min(t.Offset, expiredOrTrimmed) > t.DeletedUpTo
-		})
-		l.hasLostEvents = i >= 0
-		var upTo uint64
-		if l.hasLostEvents {
-			upTo, err = m.coverage.ExpiredUpTo(ctx, removal.Topics[i], end)
-		}
-		if err != nil {
-			return err
-		}
-		m.expiredUpTo.Store(upTo)
-		l.expiryChecked = r.mark.Removal
+	if l.expiryChecked >= r.mark.Removal {
+		return nil
 	}
-	m.isExpiring.Store(l.hasLostEvents && hasRetentionLimit(r.o.Meta, m.plan.topic))
+	removal, reached, err := r.o.Feed.Removals(ctx, r.shard, r.mark.Removal-1)
+	if err != nil || reached < r.mark.Removal { // the next step asks a lagging replica again
+		return err
+	}
+	i := slices.IndexFunc(removal.Topics, func(t event.TopicRemoval) bool {
+		expiredOrTrimmed := max(t.ExpiredUpTo, removal.Offset) // erasures and compaction advance only t.Offset
+		return t.Topic == m.plan.topic && min(t.Offset, expiredOrTrimmed) > t.DeletedUpTo
+	})
+	var upTo uint64
+	if i >= 0 {
+		topic, _ := r.o.Meta.Resource(resource.KindTopic, m.plan.topic)
+		upTo, err = m.coverage.ExpiredUpTo(ctx, fallback.Removal{
+			TopicRemoval: removal.Topics[i], TrimmedUpTo: max(removal.Offset, 1) - 1,
+			HadPolicy: topic.HadRetention(), HadLimit: topic.HadRetentionLimit(),
+		}, end)
+	}
+	if err != nil {
+		return err
+	}
+	m.expiredUpTo.Store(upTo)
+	l.expiryChecked = r.mark.Removal
 	return nil
-}
-
-// hasRetentionLimit reports whether a topic's policy can delete the newest event of a stream.
-func hasRetentionLimit(meta Meta, topic string) bool {
-	r, _ := meta.Resource(resource.KindTopic, topic)
-	if r.Retention == nil {
-		return false
-	}
-	spec, err := r.Topic()
-	return err == nil && spec.Keep != nil && spec.Keep.Limited()
 }

@@ -38,9 +38,7 @@ type table struct {
 	coverage *coveragelog.Shard
 	// isCaptured is set once a query has found that the table has all rows of an unrecorded initial snapshot.
 	isCaptured atomic.Bool
-	// isExpiring is set if a captured topic with a retention limit has lost events.
-	isExpiring atomic.Bool
-	// expiredUpTo is the highest offset that a captured topic has lost to such a limit, or 0.
+	// expiredUpTo is the highest offset that a captured topic has lost to a retention limit, or 0.
 	expiredUpTo atomic.Uint64
 	// hasForeignRows is the last result of lane.foreignRow.
 	hasForeignRows atomic.Bool
@@ -87,9 +85,8 @@ type lane struct {
 	retries     retryPass
 	definitions definitionLog
 	caveat      *caveat // the last that watchSources has found, or nil
-	// expiryChecked is the last removal record that watchExpiry has examined, and hasLostEvents is its result.
+	// expiryChecked is the last removal record that watchExpiry has examined.
 	expiryChecked uint64
-	hasLostEvents bool
 	foreignRow    fallback.ForeignRow
 }
 

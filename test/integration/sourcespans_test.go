@@ -82,12 +82,26 @@ func (s *spannedSource) checkSplitTransaction() {
 	s.await("items", "")
 }
 
+// lastRow returns the offset of the newest event of the table items.
+func (s *spannedSource) lastRow() (offset uint64) {
+	for e, err := range s.client.Read(s.t.Context(), client.TopicScope("items"), client.ReadOptions{}).All() {
+		s.must(err)
+		offset = e.Offset
+	}
+	return offset
+}
+
 func (s *spannedSource) checkLaterSnapshots() {
+	lastRow := s.lastRow()
 	before := time.Now()
 	s.must(s.client.ResyncSource(s.t.Context(), "shop"))
 	s.expectSnapshot("items", before, coverage.Snapshot)
 	s.expect("items", before, "")
 	s.await("keyless", "")
+	precedesNewRows := func(r coverage.Record) bool { return lastRow <= r.SnapshotAfter && r.SnapshotAfter < s.lastRow() }
+	if !s.node.Coverage(1).HasCapture("items", precedesNewRows) {
+		s.t.Errorf("no record places the resync between the offsets %d and %d", lastRow, s.lastRow())
+	}
 
 	s.exec("alter table items add column n int default 7")
 	s.exec(map[string]string{

@@ -1,6 +1,8 @@
 package queries
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -67,6 +69,60 @@ func TestExpiredRowsWarn(t *testing.T) {
 		s.rows("RowRead", 10, 1, 2)
 		s.closeSpan()
 		wantAlsoAfterRestart("")
+	})
+}
+
+// startTrimmedSource returns a source whose first segments have been trimmed, after a resync and an erasure.
+func startTrimmedSource(t *testing.T) *scriptedSource {
+	s := startRecordedSource(t)
+	s.apply("{kind: view, name: accounts, topic: accounts, captured: true}")
+	first := must(filepath.Glob(filepath.Join(s.node.Config.Data, "shards", "0001", "*.seg")))(t)[0]
+	erase := func(topic, key string) { // seals the segment
+		must(s.Erase(t.Context(), topic, []string{key}, client.EraseOptions{Now: true}))(t)
+		<-time.After(time.Minute)
+	}
+	s.open(coverage.Snapshot, time.Now())
+	erase("loan", "l-1")
+	s.rows("RowRead", 10, 1, 2, 4)
+	s.closeSpan()
+	s.fullCheckpoint()
+	s.put("loan", "last", "{}")
+	s.put("copies", "last", "{}")
+	erase("accounts", "4")
+	const limits = "{kind: topic, name: accounts, keep: {events: 3}}\n---\n{kind: topic, name: loan, keep: {events: 1}}" +
+		"\n---\n{kind: topic, name: copies, keep: {events: 1}}"
+	if _, _, err := s.Apply(t.Context(), []client.Declarations{{Text: []byte(limits)}}, client.Immediately()); err != nil {
+		t.Fatal(err)
+	}
+	isTrimmed := func() bool {
+		_, err := os.Stat(first)
+		return err != nil
+	}
+	if !testkit.PollFor(10*time.Minute, isTrimmed) {
+		t.Fatal("the log has not been trimmed")
+	}
+	return s
+}
+
+func TestTrimWarnsOnlyAboutRowsAfterTheLastSnapshot(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := startTrimmedSource(t)
+		wantAfterRestart := func(cause string) {
+			s.restart()
+			s.beat()
+			s.wantPresent(cause)
+		}
+		s.want("20", totalBalance)
+		wantAfterRestart("")
+		s.apply("{kind: topic, name: accounts}")
+		wantAfterRestart("")
+
+		// These are the records after an upgrade from release 0.5.
+		s.record.SnapshotAfter = 0
+		s.saveRecord()
+		inferred := coverage.Record{Removals: map[coverage.Cause]uint64{coverage.Inferred: s.lastRow}}
+		s.commit(coverage.NewCommit(coverage.TopicKey("accounts"), inferred))
+		wantAfterRestart("retention has deleted events")
 	})
 }
 

@@ -87,12 +87,23 @@ func (s *scriptedSource) checkpoint(h coverage.Heartbeat) {
 	s.writeSystem(event.Cursors, key, "cursor.moved", map[string]any{"gesta": h})
 }
 
+// fullCheckpoint writes a checkpoint that does not depend on earlier ones, as a trim requires.
+func (s *scriptedSource) fullCheckpoint() {
+	e := &event.Event{ID: rand.Text(), Type: "cursor.moved", Data: []byte("{}")}
+	state := &event.State{Version: 1}
+	state.Type, state.ContentType, state.Data = "cursor", "application/json", e.Data
+	s.commit(event.NewSystem(event.Cursors, string(source.CheckpointUpdates(scriptedID).Key), event.Expect{}, e, state))
+}
+
 func (s *scriptedSource) beat() {
 	s.checkpoint(coverage.Heartbeat{Writer: "w", Recorder: "w", Resolved: time.Now().UnixMilli()})
 }
 
 func (s *scriptedSource) open(reason coverage.Reason, from time.Time) {
 	s.record = s.record.Next()
+	if reason == coverage.Snapshot {
+		s.record.SnapshotAfter = s.lastRow
+	}
 	s.record.Add(coverage.Span{Reason: reason, From: from.UnixNano()})
 	s.saveRecord()
 }

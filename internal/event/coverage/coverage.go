@@ -70,12 +70,17 @@ type Record struct {
 	Source string `json:"source,omitempty"`
 	// Since is when the source took over the topic, in Unix nanoseconds.
 	Since int64 `json:"since,omitempty"`
+	// SnapshotAfter is an offset that precedes all rows of the table's latest snapshot, or 0.
+	SnapshotAfter uint64 `json:"snapshot_after,omitempty"`
 	// Resolved is a copy of Heartbeat.Resolved, which outlives the checkpoint of a deleted source.
 	Resolved int64 `json:"resolved,omitempty"`
 	// Collations has the columns of a PostgreSQL table that do not use the database's default collation, which is
 	// deterministic, or those of a MySQL table with one of the flags. It is nil if they are unknown.
 	Collations map[string]Collation `json:"collations,omitzero"`
 }
+
+// HasCausesOf reports whether the record of RemovalsKey includes the removals of a term, which is 0 if it is unknown.
+func (r Record) HasCausesOf(term uint64) bool { return term != 0 && term <= r.Term }
 
 // Collation describes how a column behaves as text, which the table's definition does not show.
 type Collation struct {

@@ -80,3 +80,10 @@ func (x *Index) Collations(topic string) map[string]Collation {
 
 // HasImports reports whether an import into a topic is recorded.
 func (x *Index) HasImports(topic string) bool { return x.streams[ImportKey(topic)].Sequence > 0 }
+
+// HasCapture reports whether the newest record of one of a topic's sources matches.
+func (x *Index) HasCapture(topic string, matches func(Record) bool) bool {
+	return slices.ContainsFunc(x.sources[topic], func(id string) bool {
+		return matches(x.streams[CaptureKey(topic, id)].Record)
+	})
+}

@@ -6,7 +6,7 @@
 //	the times of an import                 coverage.Imported           Import, ImportEnd
 //	the rows of a former source            coverage.ForeignRows        ForeignRow
 //	the times that a recovery has lost     meta.Fork                   ForkTimes
-//	the cause of a removal                 coverage.Record.Removals    RemovedByPolicy
+//	the cause of a removal                 coverage.Record.Removals    RemovedByPolicy, Removal
 //	the release that created a cluster     meta.Shard.CreatedLevel     CreatedLevel
 package fallback
 
@@ -264,6 +264,24 @@ func RemovedByPolicy(log StreamLister, removed event.TopicRemoval, hadPolicy boo
 		}
 	}
 	return removed.Offset, nil
+}
+
+// Removal describes the events that a topic has lost.
+type Removal struct {
+	event.TopicRemoval
+	// TrimmedUpTo is the offset up to which the shard's segments have been deleted.
+	TrimmedUpTo uint64
+	// HadPolicy is set if a known version of the topic has a retention policy, and HadLimit if one has a limit.
+	HadPolicy, HadLimit bool
+}
+
+// ByLimit returns the offset up to which a result of RemovedByPolicy may be due to a trim under a retention limit, or 0.
+// Only a topic whose known policies all compact rules that out.
+func (r Removal) ByLimit(byPolicy uint64) uint64 {
+	if r.HadPolicy && !r.HadLimit {
+		return 0
+	}
+	return min(byPolicy, r.TrimmedUpTo)
 }
 
 // CreatedLevel returns a lower bound for the feature level of the release that created a cluster.

@@ -1,7 +1,6 @@
 package coveragelog
 
 import (
-	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -36,9 +35,8 @@ type Shard struct {
 
 // records is an index of the records up to a position. It can include later ones.
 type records struct {
-	index    coverage.Index
-	captures map[string]capture // by key
-	end      position.Position
+	index coverage.Index
+	end   position.Position
 	// loaded is set once the index has the newest records, and complete once it has all that are retained.
 	loaded, complete bool
 }
@@ -206,7 +204,7 @@ func (s *Shard) addRecord(r *records, e *logscan.Event) error {
 	}
 	s.change(func() {
 		s.cleared.Clear()
-		err = cmp.Or(r.index.Add(string(e.Key), record.Data), r.addCapture(string(e.Key), record.Data, e.Offset))
+		err = r.index.Add(string(e.Key), record.Data)
 	})
 	return err
 }

@@ -41,3 +41,9 @@ func (f *Feed) Removed(ctx context.Context, shard uint32) (topics []event.TopicR
 	r, err := event.DecodeRemoval(next.Record)
 	return r.Topics, next.Term, err
 }
+
+// RemovalTerm returns the term that Removed does, but as any replica has it.
+func (f *Feed) RemovalTerm(ctx context.Context, shard uint32) (uint64, error) {
+	next, err := ask(ctx, f, methodRemovals, nextRemovals, request{Shard: shard})
+	return next.Term, err
+}

@@ -169,9 +169,9 @@ var System = []Mutation{
 	},
 	{
 		Rule:   "receipt: an erasure counts as retention",
-		File:   "internal/retention/lossfallback.go",
-		Old:    "s.term > s.record.Term",
-		New:    "s.term >= s.record.Term",
+		File:   "internal/event/coverage/coverage.go",
+		Old:    "term <= r.Term",
+		New:    "term < r.Term",
 		Test:   regressions,
 		Reason: "it requires a policy that removes nothing, and an erasure in a topic without other losses",
 	},
