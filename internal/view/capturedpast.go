@@ -24,7 +24,9 @@ func (s *Store) CheckCapturedPast(ctx context.Context, view *Table, at coveragel
 		return nil, nil
 	}
 	u, err := t.coverage.CheckCapture(ctx, t.plan.topic, at)
-	u = cmp.Or(u, t.checkTakeover(l, at.Offset))
+	if err == nil && u == nil {
+		u, err = t.checkPastTakeover(ctx, l, at.Position)
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -38,8 +38,8 @@ type layout struct {
 	Caveat string `json:"caveat,omitempty"`
 	// Origins lists the columns that were added later, or whose type has changed.
 	Origins []columnOrigin `json:"origins,omitempty"`
-	// Takeover is set if a source of another name has captured the table before.
-	Takeover takeover `json:"takeover,omitzero"`
+	// Takeovers lists the changes of the source's name, newest first.
+	Takeovers []takeover `json:"takeovers,omitempty"`
 }
 
 // sourceColumn is a column of a captured table.
@@ -244,7 +244,7 @@ func layoutOf(versions []tableVersion) (*layout, error) {
 	newest := versions[len(versions)-1]
 	l := &layout{Offset: newest.offset, Source: newest.Source, Engine: newest.Engine, Key: newest.Key}
 	l.Origins = originsOf(versions)
-	l.Takeover = lastTakeover(versions)
+	l.Takeovers = takeoversOf(versions)
 	if newest.Dropped {
 		l.Caveat = "table " + newest.QualifiedName() + " was dropped or renamed, and the view has its last rows"
 	} else if newest.Incomplete {

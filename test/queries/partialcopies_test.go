@@ -228,8 +228,17 @@ func TestRowsOfAnUnrecordedFormerSourceWarn(t *testing.T) {
 				s.wantWarning(cause, client.Query{SQL: totalBalance, At: moment()})
 				s.restart()
 			}
-			s.rows("RowDeleted", 10, 3)
-			s.wantPresent("")
+			before := []string{moment(), "pos:" + s.rows("RowUpdated", 5, 1)}
+			deletion := "pos:" + s.rows("RowDeleted", 10, 3)
+			s.rows("RowInserted", 10, 2, 3)
+			for range 2 {
+				s.wantPresent("")
+				s.wantCovered(deletion, totalBalance)
+				for _, at := range before {
+					s.wantWarning(cause, client.Query{SQL: totalBalance, At: at})
+				}
+				s.restart()
+			}
 		})
 	}
 }

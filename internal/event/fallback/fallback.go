@@ -11,6 +11,7 @@
 package fallback
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -210,11 +211,44 @@ type ForeignRow struct {
 	Takeover uint64
 
 	checked        []byte // the streams up to this key have no such row, and cannot gain one
+	replaced       uint64 // the highest offset at which FindAt has seen one of them lose its former row
 	started, ended bool
 }
 
 // Find reports whether such a row exists. It continues where the previous call has stopped.
 func (f *ForeignRow) Find(ctx context.Context, log StreamLister, read logscan.ReadFunc) (bool, error) {
+	return f.search(log, func(stream event.StreamHead) (bool, error) {
+		if stream.Offset > f.Takeover {
+			return false, nil
+		}
+		return f.isIn(ctx, read, stream.Key, event.Point{Kind: event.End})
+	})
+}
+
+// FindAt is like Find for a past position that follows the takeover. A search must use only one of the two methods.
+func (f *ForeignRow) FindAt(ctx context.Context, log StreamLister, read logscan.ReadFunc, at position.Position) (bool, error) {
+	takeover := event.Point{Kind: event.AtPosition, Position: at}
+	takeover.Position.Offset = f.Takeover
+	remains, err := f.search(log, func(stream event.StreamHead) (bool, error) {
+		if f.Takeover < stream.Offset && stream.Offset <= f.replaced {
+			return false, nil
+		}
+		found, err := f.isIn(ctx, read, stream.Key, takeover)
+		if err != nil || !found {
+			return false, err
+		}
+		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(f.Topic), Key: stream.Key, From: takeover}
+		next, err := logscan.First(ctx, read, spec)
+		if next != nil {
+			f.replaced = max(f.replaced, next.Offset)
+		}
+		return next == nil, cmp.Or(err, ctx.Err())
+	})
+	return remains || at.Offset < f.replaced, err
+}
+
+// search stops before the next stream that matches, and reports whether there is one.
+func (f *ForeignRow) search(log StreamLister, matches func(event.StreamHead) (bool, error)) (bool, error) {
 	const streamsPerPage = 1000
 	for limit := 1; !f.ended; limit = streamsPerPage { // the row that was found last usually remains
 		streams, more, err := log.Streams([]byte(f.Topic), nil, f.checked, f.started, limit)
@@ -222,7 +256,7 @@ func (f *ForeignRow) Find(ctx context.Context, log StreamLister, read logscan.Re
 			return false, err
 		}
 		for _, stream := range streams {
-			found, err := f.isIn(ctx, read, stream)
+			found, err := matches(stream)
 			if err != nil || found {
 				return found, err
 			}
@@ -233,11 +267,13 @@ func (f *ForeignRow) Find(ctx context.Context, log StreamLister, read logscan.Re
 	return false, nil
 }
 
-func (f *ForeignRow) isIn(ctx context.Context, read logscan.ReadFunc, stream event.StreamHead) (bool, error) {
-	if stream.Offset > f.Takeover {
+// isIn reports whether a stream has another source's row at a point.
+func (f *ForeignRow) isIn(ctx context.Context, read logscan.ReadFunc, key []byte, at event.Point) (bool, error) {
+	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(f.Topic), Key: key, From: at, Backwards: true}
+	newest, err := logscan.First(ctx, read, spec)
+	if errs.CodeOf(err) == errs.Trimmed {
 		return false, nil
 	}
-	newest, err := logscan.Newest(ctx, read, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(f.Topic), Key: stream.Key})
 	if err != nil || newest == nil {
 		return false, err
 	}

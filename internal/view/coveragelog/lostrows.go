@@ -78,3 +78,24 @@ func (s *Shard) WasRecording(ctx context.Context, topic, source string, at int64
 	}
 	return s.hasCapture(topic, func(r coverage.Record) bool { return r.Source == source && r.Since <= at }), nil
 }
+
+// takeoverID identifies the search for the rows that a source has left.
+type takeoverID struct {
+	topic  string
+	offset uint64
+}
+
+// HadForeignRows returns the result of search.FindAt. It continues an earlier search for the same takeover.
+func (s *Shard) HadForeignRows(ctx context.Context, search fallback.ForeignRow, at position.Position) (bool, error) {
+	log, err := s.log.Router.Shard(s.number)
+	if err != nil {
+		return false, err
+	}
+	id := takeoverID{search.Topic, search.Takeover}
+	if earlier, known := s.searches.Load(id); known {
+		search = earlier.(fallback.ForeignRow)
+	}
+	found, err := search.FindAt(ctx, log, s.read, at)
+	s.searches.Store(id, search)
+	return found, err
+}

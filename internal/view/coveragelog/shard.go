@@ -25,6 +25,8 @@ type Shard struct {
 	updating chan struct{}
 	// inferredUntil caches the fallback.ImportEnd of each topic.
 	inferredUntil sync.Map
+	// searches has the progress of the other searches of package fallback.
+	searches sync.Map
 
 	mu sync.RWMutex
 	records
@@ -113,6 +115,7 @@ func (s *Shard) followRecords(ctx context.Context, to position.Position) error {
 			return err
 		}
 		s.inferredUntil.Clear()
+		s.searches.Clear()
 		s.change(func() {
 			s.cleared.Clear()
 			s.records = newest
