@@ -133,7 +133,7 @@ func (q shardImport) span(newest *eventwire.Recorded, now time.Time) coverage.Sp
 	case newest.Offset > 0:
 		until = newest.RecordedTime
 	}
-	span := coverage.Span{Reason: coverage.Imported, Import: q.ID, Until: until.UnixNano()}
+	span := coverage.Span{Reason: coverage.Imported, Import: q.ID, Until: until.UnixNano(), Unfinished: !q.Finished}
 	span.From = min(max(int64(q.Since.Sub(time.Unix(0, 0))), 0), span.Until)
 	if q.Finished && span.From < span.Until {
 		span.UntilOffset = newest.Offset
@@ -161,8 +161,11 @@ func storeImportSpan(ctx context.Context, shard *router.Shard, key string, span 
 			span.Number = record.Spans[i].Number
 			record.Spans[i] = span
 		default:
-			record.Spans[i].From = min(record.Spans[i].From, span.From)
-			record.Spans[i].Until = max(record.Spans[i].Until, span.Until)
+			known := &record.Spans[i]
+			known.From = min(known.From, span.From)
+			known.Until = max(known.Until, span.Until)
+			known.UntilOffset = 0 // a finished import can be continued
+			known.Unfinished = true
 		}
 		commit := coverage.NewCommit(key, record)
 		commit.Streams[0].Expect = event.Expect{Kind: event.Exact, Revision: newest.Revision}

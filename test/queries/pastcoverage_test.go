@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -202,7 +203,7 @@ func TestPastDuringAnUnrecordedImport(t *testing.T) {
 				<-time.After(pause)
 				during = append(during, moment())
 				if i > 0 {
-					f.put("price", "live", price)
+					during = append(during, "pos:"+f.put("price", "live", price))
 				}
 				if isFromCommitted {
 					put(time.Time{}, map[string]string{"committed_index": "1"})
@@ -223,4 +224,49 @@ func TestPastDuringAnUnrecordedImport(t *testing.T) {
 			}
 		})
 	}
+}
+
+// importMarks has the ways in which an event shows that it was imported.
+var importMarks = []func(*client.Event){
+	func(e *client.Event) { e.Time = time.Now().Add(-24 * time.Hour) },
+	func(e *client.Event) { e.ID = "line-1-" + strings.Repeat("0a", 16) },
+	func(e *client.Event) { e.Metadata = map[string]string{"committed_index": "1"} },
+}
+
+func TestPastOfAWriteAfterItsImportDied(t *testing.T) {
+	for _, mark := range importMarks {
+		testcluster.Run(t, func(t *testing.T) {
+			f := start(t)
+			f.apply(pricesView)
+			f.put("price", "live", price)
+			must(f.RecordImport(t.Context(), &gestav1.RecordImportRequest{Topics: []string{"price"}, Id: "a"}))(t)
+			<-time.After(time.Minute)
+			before := []string{moment(), "pos:" + f.put("price", "live", price), moment()}
+			f.wantCovered(before[0], priceReaders[0])
+			late := change("price", "a", price)
+			mark(&late.Events[0])
+			must(f.Append(t.Context(), late))(t)
+			after := []string{"pos:" + f.query(priceReaders[0]).Position, moment(), "pos:" + f.put("price", "live", price)}
+			for range 2 {
+				for i := range before {
+					f.wantUncovered("^past_not_covered: .*imported", 1, before[i], priceReaders[0])
+					f.wantCovered(after[i], priceReaders[0])
+				}
+				f.restart()
+			}
+		})
+	}
+}
+
+func TestPositionInAContinuedImport(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		f.apply(pricesView)
+		f.put("price", "a", price)
+		for _, finished := range []bool{true, false} {
+			q := &gestav1.RecordImportRequest{Topics: []string{"price"}, Id: "a", Finished: finished}
+			must(f.RecordImport(t.Context(), q))(t)
+		}
+		f.wantWarning("imported", client.Query{SQL: priceReaders[0], At: "pos:" + f.put("price", "b", price)})
+	})
 }

@@ -2,7 +2,8 @@
 // Topics.RecordImport, which all importers share.
 //
 // The span is extended ahead of the writes, and again if one completes late. It always has an end, so an import that
-// stalls or is killed leaves nothing open.
+// stalls or is killed leaves nothing open. It is marked as unfinished instead, and readers search for the writes that
+// followed it.
 package importspan
 
 import (

@@ -2,6 +2,7 @@ package coverage
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 )
@@ -86,4 +87,21 @@ func (x *Index) HasCapture(topic string, matches func(Record) bool) bool {
 	return slices.ContainsFunc(x.sources[topic], func(id string) bool {
 		return matches(x.streams[CaptureKey(topic, id)].Record)
 	})
+}
+
+// UnfinishedImports returns bounds for the ends of a topic's unfinished imports. last is 0 if there are none.
+func (x *Index) UnfinishedImports(topic string) (first, last int64) {
+	stream := x.streams[ImportKey(topic)]
+	first = math.MaxInt64
+	for _, s := range slices.Concat(stream.earlier, stream.Spans) {
+		if !s.Unfinished {
+			continue
+		}
+		first = min(first, s.Until)
+		last = max(last, s.Until)
+		if s.Reason == Summarized {
+			first = min(first, s.From)
+		}
+	}
+	return first, last
 }

@@ -51,6 +51,8 @@ type Span struct {
 	UntilOffset uint64 `json:"until_offset,omitempty"`
 	// Import identifies the import that extends an Imported span.
 	Import string `json:"import,omitempty"`
+	// Unfinished is set until that import reports its end. A write that it has sent can still follow the span.
+	Unfinished bool `json:"unfinished,omitempty"`
 }
 
 // IsOpen reports whether the span has no end yet.
@@ -72,6 +74,7 @@ func (r Record) Next() Record {
 			From:        min(earlier.From, s.From),
 			Until:       max(earlier.Until, s.Until),
 			UntilOffset: max(earlier.UntilOffset, s.UntilOffset),
+			Unfinished:  earlier.Unfinished || s.Unfinished,
 		}
 	}
 	r.Spans = slices.DeleteFunc(slices.Clone(r.Spans), func(s Span) bool { return slices.Contains(merged, s) })

@@ -3,7 +3,7 @@
 //
 //	fact                                   record                      inference
 //	the end of a table's initial snapshot  coverage.Initial            InitialSnapshot, HasPendingSnapshot
-//	the times of an import                 coverage.Imported           Import, ImportEnd
+//	the times of an import                 coverage.Imported           Import, ImportEnd, ImportSearch
 //	the rows of a former source            coverage.ForeignRows        ForeignRow
 //	the times that a recovery has lost     meta.Fork                   ForkTimes
 //	the cause of a removal                 coverage.Record.Removals    RemovedByPolicy, Removal
@@ -16,6 +16,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"regexp"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -98,36 +100,96 @@ func HasPendingSnapshot(checkpoint []byte, topic string) (bool, error) {
 	return false, nil
 }
 
-// Import returns the span from the time of a topic's first event until it was recorded, or the zero span if the delay is
-// that of an ordinary write. hasEvents is false if there is no first event yet.
-func Import(ctx context.Context, read logscan.ReadFunc, topic string) (span coverage.Span, hasEvents bool, _ error) {
+// Import returns the span from the time of a topic's first event until it was recorded, or the zero span if it is an
+// ordinary write. began is its recorded time, or 0 if there is no first event yet.
+func Import(ctx context.Context, read logscan.ReadFunc, topic string) (span coverage.Span, began int64, _ error) {
 	first, err := logscan.First(ctx, read, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)})
 	if err != nil || first == nil {
-		return span, false, err
+		return span, 0, err
 	}
-	original, isLate, err := originalTime(first)
-	if isLate {
-		span = coverage.Span{Reason: coverage.Imported, From: original, Until: first.Recorded}
-	}
-	return span, err == nil, err
+	span, err = importOf(first, first.Recorded)
+	return span, first.Recorded, err
 }
 
-// originalTime returns the time of an event that was recorded late, in Unix nanoseconds. It is 0 for an entity that was
-// imported from Committed, which has no times.
-func originalTime(recorded *logscan.Event) (_ int64, isLate bool, _ error) {
+// generatedID matches the IDs that gesta import gives to the events that have none.
+var generatedID = regexp.MustCompile(`^(line|row)-\d+-[0-9a-f]{32}(-\d+)?$`)
+
+// importOf returns the span from an imported event's time, if it has one, until it was recorded. It returns the zero span
+// unless the event has an importer's mark, or happened before a time and was recorded more than coverage.Window later.
+func importOf(recorded *logscan.Event, before int64) (coverage.Span, error) {
 	e, err := recorded.Decode()
 	if err != nil {
-		return 0, false, err
+		return coverage.Span{}, err
 	}
-	if e.Metadata["committed_index"] != "" {
-		return 0, true, nil
+	span := coverage.Span{Reason: coverage.Imported, Until: recorded.Recorded}
+	if e.Metadata["committed_index"] != "" { // Committed has no times
+		return span, nil
 	}
-	delay := e.RecordedTime.Sub(e.Time)
-	return max(recorded.Recorded-int64(delay), 0), !e.Time.IsZero() && delay > coverage.Window, nil
+	delay := max(e.RecordedTime.Sub(e.Time), 0)
+	span.From = max(recorded.Recorded-int64(delay), 0)
+	isLate := !e.Time.IsZero() && delay > coverage.Window && span.From < before
+	if isLate || generatedID.Match(recorded.ID) {
+		return span, nil
+	}
+	return coverage.Span{}, nil
 }
 
-// ImportEnd is how far the import that Import has found is known to extend. Its events are late, and happened before it
-// began. It may pause, and has ended once the topic has received only other events for coverage.Window.
+// ImportRange selects the events of an ImportSearch. Its times are in Unix nanoseconds.
+type ImportRange struct {
+	// From is the first recorded time. A late event counts as imported if it happened before Before.
+	From, Before int64
+}
+
+// ImportSearch finds the imported events among a topic's other events. A copy continues independently.
+type ImportSearch struct {
+	ImportRange
+	// Spans has the times from each such event until it was recorded, in order.
+	Spans []coverage.Span
+	// reached is the recorded time of the last event that has been examined.
+	reached int64
+}
+
+// Continue examines the remaining events, until mustPause returns true. It reports whether it has reached the end.
+func (s *ImportSearch) Continue(ctx context.Context, read logscan.ReadFunc, topic string, mustPause func() bool) (bool, error) {
+	s.Spans = slices.Clone(s.Spans)
+	start := max(s.From, s.reached)
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}
+	spec.From = event.Point{Kind: event.AtTime, Time: time.Unix(0, start)}
+	for b, err := range logscan.Resume(ctx, read, spec) {
+		if err != nil || len(b.Events) > 0 && s.reached > start && mustPause() {
+			return false, err
+		}
+		for e, err := range logscan.EventsOf(b) {
+			if err == nil {
+				err = s.examine(e)
+			}
+			if err != nil {
+				return false, err
+			}
+		}
+	}
+	return true, nil
+}
+
+func (s *ImportSearch) examine(e *logscan.Event) error {
+	span, err := importOf(e, s.Before)
+	if err != nil {
+		return err
+	}
+	s.reached = e.Recorded
+	if span.From == span.Until {
+		return nil
+	}
+	for last := len(s.Spans) - 1; last >= 0 && s.Spans[last].Until >= span.From; last-- {
+		span.From = min(span.From, s.Spans[last].From)
+		s.Spans = s.Spans[:last]
+	}
+	s.Spans = append(s.Spans, span)
+	return nil
+}
+
+// ImportEnd is how far the import that Import has found is known to extend. It may pause, and has ended once the topic
+// has received only other events for coverage.Window.
 type ImportEnd struct {
 	// Until is the recorded time of its last known event.
 	Until int64
@@ -167,8 +229,8 @@ func lastImported(events iter.Seq2[*logscan.Event, error], began, known int64) (
 		if err != nil || e.Recorded <= known {
 			return known, err
 		}
-		original, isLate, err := originalTime(e)
-		if err != nil || isLate && original < began {
+		span, err := importOf(e, began)
+		if err != nil || span.Until != 0 {
 			return e.Recorded, err
 		}
 	}

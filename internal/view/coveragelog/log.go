@@ -4,8 +4,8 @@
 // It stores nothing. A shard's index starts from the newest record of each stream, which decides about the present and
 // encloses all earlier spans. The earlier records are read once, when a query first asks for a time in one of the spans.
 //
-// shard.go follows the records, heartbeats.go the sources' checkpoints, present.go, past.go and lostrows.go have the
-// checks, and explain.go the messages.
+// shard.go follows the records, heartbeats.go the sources' checkpoints, present.go, past.go, imports.go and lostrows.go
+// have the checks, and explain.go the messages.
 package coveragelog
 
 import (

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/router"
@@ -45,13 +44,21 @@ func (s *Shard) checkExactly(ctx context.Context, check func() *coverage.Uncover
 // CheckTopic returns why the log may lack the events that a topic had at a point, or nil. Call Refresh first.
 func (s *Shard) CheckTopic(ctx context.Context, topic string, at Point) (*coverage.Uncovered, error) {
 	if at.Time.IsZero() {
-		return s.checkImportedPosition(ctx, topic, at.Position)
+		u, err := s.checkImportedPosition(ctx, topic, at.Position)
+		if err != nil || u == nil {
+			return nil, err
+		}
+		withNearestTimes, err := s.CheckTopic(ctx, topic, Point{Time: time.Unix(0, u.From)})
+		if withNearestTimes != nil {
+			u.Before, u.After = withNearestTimes.Before, withNearestTimes.After
+		}
+		return u, err
 	}
 	lost, err := s.lostSpans(ctx)
 	if err != nil {
 		return nil, err
 	}
-	spans, err := s.inferImport(ctx, topic, at.Time)
+	spans, err := s.inferImports(ctx, topic, at.Time)
 	if err != nil {
 		return nil, err
 	}
@@ -81,52 +88,6 @@ func checkWithNeighbors(check func(time.Time) *coverage.Uncovered, t time.Time) 
 		}
 	}
 	return u
-}
-
-// checkImportedPosition implements CheckTopic for a position. One that a recovery has lost is invalid anyway.
-func (s *Shard) checkImportedPosition(ctx context.Context, topic string, at position.Position) (*coverage.Uncovered, error) {
-	if !s.hasImports(topic) {
-		return nil, nil
-	}
-	p, err := s.pointAt(ctx, at)
-	if err != nil {
-		return nil, err
-	}
-	return s.checkExactly(ctx, func() *coverage.Uncovered { return s.index.CheckImports(topic, p) })
-}
-
-func (s *Shard) hasImports(topic string) (found bool) {
-	s.inspect(func() { found = s.index.HasImports(topic) })
-	return found
-}
-
-// inferImport returns the span of an import that an earlier release has made, unless it ended before a time.
-func (s *Shard) inferImport(ctx context.Context, topic string, t time.Time) ([]coverage.Span, error) {
-	var isCaptured bool
-	s.inspect(func() { isCaptured = len(s.index.Sources(topic)) > 0 })
-	if isCaptured { // the times of its events come from the database's clock
-		return nil, nil
-	}
-	cached, _ := s.inferredUntil.Load(topic)
-	end, _ := cached.(fallback.ImportEnd)
-	if end.Final && t.UnixNano() >= end.Until {
-		return nil, nil
-	}
-	span, hasEvents, err := fallback.Import(ctx, s.read, topic)
-	if err != nil || !hasEvents {
-		return nil, err
-	}
-	if span.Until == 0 {
-		s.inferredUntil.Store(topic, fallback.ImportEnd{Final: true})
-		return nil, nil
-	}
-	end, err = end.Extend(ctx, s.read, topic, span.Until, s.log.Clock.Now())
-	s.inferredUntil.Store(topic, end)
-	if errs.CodeOf(err) == errs.Trimmed { // the query reports lost events itself
-		err = nil
-	}
-	span.Until = end.Until
-	return []coverage.Span{span}, err
 }
 
 // CheckLog is like CheckTopic for a time, but considers only what applies to all topics. It needs no Refresh.
@@ -183,12 +144,15 @@ func (s *Shard) CheckRecordedTimes(ctx context.Context, topic string) (*coverage
 	if err := s.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	inferred, err := s.inferImport(ctx, topic, time.Unix(0, 0))
+	inferred, err := s.inferImports(ctx, topic, time.Unix(0, 0))
 	if err != nil {
 		return nil, err
 	}
-	if len(inferred) > 0 || s.hasImports(topic) {
+	if s.hasImports(topic) {
 		return uncovered(coverage.Imported), nil
+	}
+	if len(inferred) > 0 {
+		return uncovered(inferred[0].Reason), nil
 	}
 	u, err := s.checkExactly(ctx, func() *coverage.Uncovered { return s.index.FindInterruption(topic) })
 	if err != nil || u != nil {

@@ -23,7 +23,7 @@ type Shard struct {
 	number uint32
 	// updating is held while the log is read. Its holder may read the fields below without mu.
 	updating chan struct{}
-	// inferredUntil caches the fallback.ImportEnd of each topic.
+	// inferredUntil caches the firstImport of each topic.
 	inferredUntil sync.Map
 	// searches has the progress of the other searches of package fallback.
 	searches sync.Map
