@@ -55,6 +55,7 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 	}
 	if s.table.HistoryOf != nil {
 		columns["valid_from"] = typing.Captured{Builtin: true, VersionsOf: s.table.Topic}
+		columns["valid_to"] = columns["valid_from"]
 	}
 	nameOf := func(i int) string { return p.columns[p.builtins+i].Name }
 	for i, c := range l.Columns {

@@ -190,20 +190,62 @@ func TestVersionsOfAPartialStateWarn(t *testing.T) {
 				versions + "where id = :id and :t between valid_from and coalesce(valid_to, :end)",
 				versions + "where id = ? and julianday(?) >= julianday(valid_from) and ? is not null",
 				versions + "where id = ? and unixepoch(valid_from) <= unixepoch(?) and ? is not null",
+				versions + "where id = ? and valid_to > ? and ? is not null",
+				versions + "where id = :id and coalesce(valid_to, :end) > :t",
+				versions + "where id = ? and (valid_from = ? or valid_to is ?)",
+				versions + "where id = ? and valid_from = (select max(?, ?))",
+				versions + "where id = ? and valid_to in (?, ?)",
+				versions + "where id = ? and valid_from between ? and ?",
+				versions + "where id = ? and strftime('%Y-%m-%d %H:%M:%S', valid_from) in (datetime(?), datetime(?))",
+				versions + "where id = ? and strftime('%s', valid_to) > strftime('%s', min(?, ?))",
+				"select max(valid_to) as t from accounts_history where id = ? having t between ? and ?",
+				"select ?, sum(valid_to > ?), ? from (select valid_to from accounts_history union all select null)",
 				"with v as (" + versions + "where id = ?) select id from (select ? t union select ?) join v on valid_from < t",
 			} {
 				s.wantWarning(pattern, client.Query{SQL: sql, Params: []any{1, at, at}})
 			}
 		}
 		for _, listing := range []string{
-			"order by valid_from", "where valid_to is null", "where valid_from > '1999-01-01'", "where valid_from < '2999-01-01'",
-			"where valid_from < valid_to", "join accounts_history later on h.valid_from < later.valid_from",
+			"order by valid_from", "where valid_to is null", "where valid_to notnull", "where valid_from < '2999-01-01'",
+			"where valid_from < valid_to", "join accounts_history later on h._from < later._from",
+			"group by date(valid_from) having count(valid_to) > 1", "where date(valid_from) = date(now(), '+1 day')",
+			"where strftime('%Y-%m', valid_to) = '2100-02'", "where cast(valid_to as date) > '2100-01-01'",
+			"where exists (select * from accounts_history)", "order by julianday(valid_to) - julianday(valid_from)",
+			"where balance = (select balance from accounts_history order by valid_from desc)",
+			"join (select row_number() over (order by valid_from) as n from accounts_history) on n = 1",
 		} {
 			s.wantCovered("", versions+listing)
 		}
-		const count = "select count(*) from accounts_history where id = ? and valid_from <= ? and balance < ?"
-		if got := format(s.run(client.Query{SQL: count, Params: []any{1, time.Now(), 3}}).Rows); got != "3" {
+		for _, filter := range []string{
+			"where valid_from > '1999-01-01'", "where date(valid_from) = date(now())", "where valid_from like '2%'",
+			"where strftime('%Y', valid_from) = strftime('%Y', now())", "where strftime('%H', valid_to) = '00'",
+			"where (valid_from, id) < (now(), 1)", "where instr(valid_to, 'T')", "where unixepoch(valid_to) - 5 > 0",
+			"where date(valid_from, '+1 day') = '2100-01-01'", "where case date(valid_to) when '2100-01-01' then 1 end",
+			"where now() in (select valid_to from accounts_history)", "where nullif(valid_to, now()) is null",
+			"join (select now() as valid_to) using (valid_to)", "where valid_from in (select now())",
+			"where valid_from <= (select min(valid_to) from accounts_history)",
+			"join accounts_history later on h.valid_to = later.valid_from",
+			"where exists (select h.valid_to intersect select now())",
+			"where (with t as (select valid_to from accounts_history) select now() in t)",
+		} {
+			s.wantWarning("^past_not_covered", client.Query{SQL: versions + filter})
+		}
+		const count = "select count(*) from accounts_history where id = ? and coalesce(valid_from, ?) <= ? and balance < ?"
+		if got := format(s.run(client.Query{SQL: count, Params: []any{1, nil, time.Now(), 3}}).Rows); got != "3" {
 			t.Errorf("got %s versions, want 3", got)
+		}
+	})
+}
+
+func TestJoinsOfAHealthyHistoryDoNotWarn(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		s := startRecordedSource(t)
+		moment()
+		s.rows("RowUpdated", 1, 1)
+		for _, on := range []string{"a.valid_to = b.valid_from", "b.valid_from = a.valid_to"} {
+			sql := "select a.balance - b.balance from accounts_history a join accounts_history b on a.id = b.id and " + on
+			s.wantCovered("", sql)
+			s.want("9", sql)
 		}
 	})
 }

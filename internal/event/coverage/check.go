@@ -105,6 +105,27 @@ func (x *Index) FindInterruption(topic string) *Uncovered {
 	return nil
 }
 
+// FindPartial returns an initial snapshot or a split transaction that overlaps the times from first to last, or nil.
+func (x *Index) FindPartial(topic string, first, last time.Time) *Uncovered {
+	from, to := nanoseconds(first), nanoseconds(last)
+	overlaps := func(s Span) bool { return s.From <= to && (from < s.Until || s.IsOpen()) }
+	isPartial := func(s Span) bool { return overlaps(s) && (s.Reason == Initial || s.Reason == Transaction) }
+	for _, c := range x.captures(topic, nil) {
+		for _, s := range []stream{c.table, c.source} {
+			spans := s.Spans
+			if s.Earlier != nil && overlaps(*s.Earlier) && !slices.ContainsFunc(spans, isPartial) {
+				spans = s.earlier
+			}
+			if i := slices.IndexFunc(spans, isPartial); i >= 0 {
+				u := &Uncovered{Span: spans[i], Source: c.table.Source}
+				u.setNearest(slices.Concat(c.table.earlier, c.table.Spans, c.source.earlier, c.source.Spans), Point{Time: first})
+				return u
+			}
+		}
+	}
+	return nil
+}
+
 // hasLapsed reports whether the heartbeat fails to vouch for a point.
 func (h Heartbeat) hasLapsed(p Point) bool {
 	lapse := h.Lapse()

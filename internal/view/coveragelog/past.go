@@ -166,20 +166,10 @@ func (s *Shard) CheckRecordedTimes(ctx context.Context, topic string) (*coverage
 	return coverage.Check(last, coverage.Point{Time: time.Unix(0, last[0].From)}), nil
 }
 
-// CheckVersionTime returns the initial snapshot or the split transaction that includes a time, or nil. CheckRecordedTimes
-// reports all other spans, and must be called first. It does not block.
-func (s *Shard) CheckVersionTime(topic string, t time.Time) *coverage.Uncovered {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	beats := map[string]coverage.Heartbeat{}
-	for _, id := range s.index.Sources(topic) {
-		h := s.heartbeats[id]
-		beats[id] = coverage.Heartbeat{Resolved: max(h.newest().Resolved, t.UnixMilli())} // no lapse includes t
-	}
-	u := s.index.CheckCapture(topic, beats, coverage.Point{Time: t})
-	if u == nil || u.Reason != coverage.Initial && u.Reason != coverage.Transaction {
-		return nil
-	}
+// CheckVersionTimes returns the result of coverage.Index.FindPartial. CheckRecordedTimes reports all other spans, and must
+// be called first. It does not block.
+func (s *Shard) CheckVersionTimes(topic string, first, last time.Time) (u *coverage.Uncovered) {
+	s.inspect(func() { u = s.index.FindPartial(topic, first, last) })
 	return u
 }
 

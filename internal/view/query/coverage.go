@@ -1,6 +1,8 @@
 package query
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -60,6 +62,12 @@ func (s *statement) addJoinedReads() {
 // readsOf returns a function that reports whether the statement may read a column of a table.
 func (s *statement) readsOf(t *view.Table) func(column string) bool {
 	return func(column string) bool { return s.joinsNaturally || s.reads[columnRead{t, strings.ToLower(column)}] }
+}
+
+// readsVersionTimes reports whether a table is a history table whose times the statement may read.
+func (s *statement) readsVersionTimes(t *view.Table) bool {
+	reads := s.readsOf(t)
+	return t.HistoryOf != nil && (reads("valid_from") || reads("valid_to"))
 }
 
 func (x *execution) warnOnce(warnings ...view.Warning) {
@@ -137,9 +145,8 @@ func (x *execution) checkLog(kind, name string, shard uint32) error {
 
 // checkHistoryTable checks a history table, whose conditions can select any time.
 func (x *execution) checkHistoryTable(t *view.Table) error {
-	reads := x.statement.readsOf(t)
-	x.warnOnce(t.CheckPastColumns(0, reads)...)
-	if !reads("valid_from") && !reads("valid_to") {
+	x.warnOnce(t.CheckPastColumns(0, x.statement.readsOf(t))...)
+	if !x.statement.readsVersionTimes(t) {
 		return nil
 	}
 	x.conn.OnVersionTime(x.checkVersionTime)
@@ -159,21 +166,33 @@ func (x *execution) checkHistoryTable(t *view.Table) error {
 			return nil
 		}
 	}
+	if x.statement.selectsAnyVersionTime {
+		x.checkVersionTime(t.Topic, time.Time{}, time.Time{})
+	}
 	return nil
 }
 
-// checkVersionTime checks a time at which the running statement selects versions of a captured table. It warns only once.
-func (x *execution) checkVersionTime(topic string, at time.Time) {
-	for _, t := range x.statement.views {
-		if t.HistoryOf == nil || t.Topic != topic || len(t.Shards()) == 0 {
-			continue
-		}
-		if u := x.Views.Coverage(t.Shards()[0]).CheckVersionTime(topic, at); u != nil {
-			x.warnUncovered("table", t.Name, u)
-			x.conn.OnVersionTime(nil)
-		}
+// checkVersionTime checks the times by which the statement selects versions of a captured table. They are zero if they are
+// unknown. A running statement warns only once.
+func (x *execution) checkVersionTime(topic string, first, last time.Time) {
+	i := slices.IndexFunc(x.statement.views, func(t *view.Table) bool {
+		return t.HistoryOf != nil && t.Topic == topic && len(t.Shards()) > 0
+	})
+	if i < 0 {
 		return
 	}
+	t := x.statement.views[i]
+	u := x.Views.Coverage(t.Shards()[0]).CheckVersionTimes(topic, first, cmp.Or(last, time.Unix(0, math.MaxInt64)))
+	switch {
+	case u == nil:
+		return
+	case last.IsZero():
+		x.warnOnce(view.Warningf(view.WarnPastNotCovered, "a condition on valid_from or valid_to of %s may select a time "+
+			"at which %s; compare the columns directly with a time, or use at", t.Name, coveragelog.Explain(u, true)))
+	default:
+		x.warnUncovered("table", t.Name, u)
+	}
+	x.conn.OnVersionTime(nil)
 }
 
 // checkCoverage checks the past that a scan of events reads, once for each topic and shard.

@@ -38,6 +38,7 @@ func (s *statement) addDifferences(edited *typing.Statement) {
 		s.warn(view.WarnSourceType, message)
 	}
 	s.checks = edited.Checks
+	s.selectsAnyVersionTime = edited.SelectsAnyVersionTime
 }
 
 // failedChecks returns the warnings about the values that the statement has compared with captured columns.

@@ -41,6 +41,8 @@ type statement struct {
 	// reads has the columns of views that the statement uses. With joinsNaturally, it may use any.
 	reads          map[columnRead]bool
 	joinsNaturally bool
+	// selectsAnyVersionTime is that of typing.Statement.
+	selectsAnyVersionTime bool
 	// dependsOnUse means that the choice of a started view, or the permission to read it, depends on the running builds.
 	dependsOnUse bool
 	// countsByType means that a count depends on the types of events, so that they must be migrated.

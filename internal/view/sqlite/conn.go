@@ -56,7 +56,7 @@ type Conn struct {
 	tables   []virtualTable
 	past     func(shard uint32) (uint64, bool) // see SetPast
 
-	versionTime func(topic string, t time.Time) // see OnVersionTime
+	versionTime func(topic string, from, to time.Time) // see OnVersionTime
 
 	operands   [2]number // see Result.operand
 	nonNumeric bool      // see NonNumeric

@@ -61,7 +61,7 @@ var functions = [...]function{
 	{InternalPrefix + "boolean", 1, toBoolean, false},
 	{InternalPrefix + "timestamp", 1, toTimestamp, false},
 	{ConformFunction, 3, conform, false},
-	{InternalPrefix + "version_time", 2, reportVersionTime, true},
+	{InternalPrefix + "version_time", 3, reportVersionTime, true},
 	{PastFunction, 1, pastOffset, false},
 }
 

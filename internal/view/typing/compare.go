@@ -195,7 +195,7 @@ func (r *rewriter) row(e ast.Expr, s *scope) row {
 		if len(rows.columns) != 1 {
 			return subqueryRow(rows)
 		}
-		fields = []value{r.compose(e, rows.columns[0].traits, value{edit: rows.edit})}
+		fields = []value{r.traceVersions(e, r.compose(e, rows.columns[0].traits, value{edit: rows.edit}))}
 	default:
 		fields = r.exprs(s, e)
 	}
@@ -321,6 +321,7 @@ func (r *rewriter) tableRow(e *ast.InExpr, s *scope, left row) row {
 	table := r.splice(ast.Span{Start: e.Table.Pos(), Stop: e.End()}, editsOf(r.plainExprs(s, opJSON, e.Args...))...)
 	table.sql = "select * from " + table.sql
 	columns := slices.DeleteFunc(r.table(e.Table, s.inside()).columns, func(c *column) bool { return c.hidden })
+	r.traceColumns(e.Table, columns)
 	inner := subqueryRow(withOtherForms(left, relation{table, columns}))
 	return row{inner.fields, func() value {
 		v := inner.render()

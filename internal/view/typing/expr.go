@@ -22,6 +22,10 @@ func (r *rewriter) expr(e ast.Expr, s *scope) value {
 	if e == nil || !r.spend(nodeWork) {
 		return value{}
 	}
+	return r.traceVersions(e, r.infer(e, s))
+}
+
+func (r *rewriter) infer(e ast.Expr, s *scope) value {
 	switch e := e.(type) {
 	case *ast.Literal:
 		return r.literal(e)
@@ -40,7 +44,7 @@ func (r *rewriter) expr(e ast.Expr, s *scope) value {
 	case *ast.IsExpr:
 		return r.is(e, s)
 	case *ast.BetweenExpr:
-		return r.rangeComparison(e, s, negated("between", e.Not), r.rows(s, e.X, e.Lo, e.Hi)...)
+		return r.comparison(e, s, negated("between", e.Not), r.rows(s, e.X, e.Lo, e.Hi)...)
 	case *ast.InExpr:
 		return r.in(e, s)
 	case *ast.NullCheckExpr:
@@ -77,7 +81,11 @@ func (r *rewriter) exprs(s *scope, list ...ast.Expr) []value {
 }
 
 // predicate edits an expression that is used as a condition.
-func (r *rewriter) predicate(e ast.Expr, s *scope) value { return r.plainExprs(s, opCondition, e)[0] }
+func (r *rewriter) predicate(e ast.Expr, s *scope) value {
+	v := r.plainExprs(s, opCondition, e)[0]
+	r.selectBy(r.traced[e])
+	return v
+}
 
 // plainExprs edits the operands of an operation that SQLite performs itself.
 func (r *rewriter) plainExprs(s *scope, op operation, list ...ast.Expr) []value {
@@ -143,7 +151,7 @@ func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
 	case ast.OpNe:
 		return r.comparison(e, s, "not =", r.rows(s, e.X, e.Y)...)
 	case ast.OpLt, ast.OpLe, ast.OpGt, ast.OpGe:
-		return r.rangeComparison(e, s, e.Op.String(), r.rows(s, e.X, e.Y)...)
+		return r.comparison(e, s, e.Op.String(), r.rows(s, e.X, e.Y)...)
 	case ast.OpAdd, ast.OpSub, ast.OpMul, ast.OpDiv, ast.OpMod:
 		return r.arithmetic(e, e.Op.String(), r.expr(e.X, s), r.expr(e.Y, s))
 	case ast.OpAnd, ast.OpOr:

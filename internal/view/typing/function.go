@@ -78,9 +78,6 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	if r.readsMySQL && readsColumn && t.typ == Integer && t.sourceType == nil && resultTypes[name].isNumber() {
 		t.origin = origin{sourceType: mysqlInteger, label: "the result of " + name}
 	}
-	if len(args) == 1 && slices.Contains(timeConversions, name) {
-		t.versionsOf = args[0].versionsOf
-	}
 	if e.Distinct && len(args) > 0 {
 		args[0] = r.orderedFor(opEquality, args[0])
 	}

@@ -46,7 +46,7 @@ func (r *rewriter) filter(clause ast.Expr, s *scope, right []*source) (edits []e
 	}
 	for _, term := range terms {
 		if eq, ok := term.(*ast.BinaryExpr); ok && eq.Op == ast.OpEq {
-			edits = append(edits, r.equality(eq, s, f).edit)
+			edits = append(edits, r.traceVersions(eq, r.equality(eq, s, f)).edit)
 			continue
 		}
 		edited := r.predicate(term, s).edit
@@ -218,6 +218,7 @@ func (r *rewriter) checkJoinByName(ref *ast.TableRef, left, right value) {
 		r.differs("NATURAL JOIN also compares the built-in columns of a captured view, such as key and revision; " +
 			"list the table's columns in USING, with key_ for its own key")
 	}
+	r.selectBy(left, right)
 	r.compareSources("=", []value{r.named(left), r.named(right)})
 }
 

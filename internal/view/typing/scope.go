@@ -161,7 +161,9 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 	r.spend(columnWork * len(columns))
 	for _, c := range columns {
 		t := traits{typ: c.Type, stored: c.Type == Decimal, affinity: true, indexed: c.Indexed, onlyText: c.OnlyText, key: c.Key}
-		t.versionsOf = c.Captured.VersionsOf
+		if topic := c.Captured.VersionsOf; topic != "" {
+			t.version = versionTime{topic: topic, isEnd: c.Name == "valid_to"}
+		}
 		t.hasInt64 = c.HasInt64
 		t.onlyNumbers = c.OnlyNumbers
 		if from := c.Captured; from != (Captured{}) {

@@ -76,6 +76,7 @@ func (r *rewriter) query(q *ast.SelectStmt, env environment, self *commonTable) 
 		return relation{}
 	}
 	r.checkDuplicates(q, cores)
+	r.traceQuery(q, columns)
 	// SQLite declares the types of a statement's first SELECT, but those of a subquery's last.
 	declaring := cores[len(cores)-1]
 	if q == r.root {
@@ -202,6 +203,7 @@ func (r *rewriter) unite(cores []*core) (columns []*column) {
 		col.origin = common
 		col.indexed = col.indexed && len(cores) == 1 && first.keepsIndexes()
 		for j, c := range cores {
+			col.version = col.version.or(c.outputs[i].inferred.version)
 			v := values[j]
 			v.origin = common
 			if v.typ != col.typ && v.declared == Unknown {
@@ -238,6 +240,9 @@ func (r *rewriter) clauses(c *core, compound []*core) (edits []edit) {
 	}
 	for _, src := range c.sources {
 		src.edits = append(src.edits, r.tableArguments(src, s)...)
+		for _, arg := range src.ref.Args {
+			r.selectBy(r.traced[arg])
+		}
 	}
 	for _, j := range c.joins {
 		edits = append(edits, r.filter(j.on, s, j.right)...)
@@ -282,6 +287,7 @@ func (o *output) alias() value {
 		v.stored = false
 	}
 	v.origin = o.inferred.origin
+	v.version = o.inferred.version
 	return v
 }
 

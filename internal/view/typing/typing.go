@@ -37,6 +37,8 @@ type Options struct {
 	Zeros []bool
 	// Typed is set if the caller receives computed decimals as decimals, and wants misread expressions refused.
 	Typed bool
+	// ReadsVersionTimes is set if the statement may read a column with Captured.VersionsOf.
+	ReadsVersionTimes bool
 }
 
 // TableColumn describes a column of a table.
@@ -68,7 +70,7 @@ type Captured struct {
 	Builtin bool
 	// Hides is the name in the view of the table's column that would otherwise have this one's name.
 	Hides string
-	// VersionsOf is the topic of a history table, for its column valid_from.
+	// VersionsOf is the topic of a history table, for its columns valid_from and valid_to.
 	VersionsOf string
 }
 
@@ -102,6 +104,8 @@ type Statement struct {
 	// ComparesDateWithNumber is set if a cast to a date is compared with a number. It is not part of Misread, because
 	// release 0.5 answers such a statement even if it is typed.
 	ComparesDateWithNumber bool
+	// SelectsAnyVersionTime reports a condition on a column with Captured.VersionsOf that does not report its times.
+	SelectsAnyVersionTime bool
 	// Misread describes the expressions that Options.Typed would refuse. They keep their meaning in SQLite.
 	Misread []string
 	// Differences describes the operations on captured columns that may differ from the source database. Checks describes
@@ -151,6 +155,8 @@ type rewriter struct {
 	readsMySQL bool
 	// capturedReferences counts the references to values with a source type.
 	capturedReferences int
+	// traced has the values of the expressions so far. It is nil unless Options.ReadsVersionTimes is set.
+	traced map[ast.Node]value
 	// tables caches Options.Table, because source types are compared by identity.
 	tables map[string][]TableColumn
 	// extractions has the bit of each expression in origin.extractions.
@@ -182,6 +188,9 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 	r.tables = map[string][]TableColumn{}
 	r.extractions = map[ast.Span]uint64{}
 	r.lateItems = map[*ast.TableRef]origin{}
+	if o.ReadsVersionTimes {
+		r.traced = map[ast.Node]value{}
+	}
 	rows := r.editRoot()
 	r.result.SQL = r.splice(ast.Span{Stop: len(sql)}, rows.edit).sql
 	if r.err != nil {

@@ -78,13 +78,13 @@ type traits struct {
 	key      Key
 	// onlyNumbers is set for a column with hasInt64 that has never held text.
 	onlyNumbers bool
-	// versionsOf is Captured.VersionsOf.
-	versionsOf string
+	version     versionTime
 	origin
 }
 
 func (t traits) withoutOrigin() traits {
 	t.origin = origin{}
+	t.version = versionTime{}
 	return t
 }
 
