@@ -167,7 +167,11 @@ func (r *runner) followDefinitions(ctx context.Context, t *table, offset uint64)
 		var newest *layout
 		newest, log.problem = layoutOf(log.versions)
 		if log.problem == nil {
-			err = errors.Join(err, r.watchTakeover(ctx, t, newest))
+			if failed := r.watchTakeover(ctx, t, newest); failed != nil {
+				t.isExamined.Store(false) // until watchSources has completed the search
+				t.lanes[r.shard].caveat = nil
+				err = errors.Join(err, failed)
+			}
 			t.newestLayout.Store(newest)
 			r.scheduler.wakeReconciler()
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/coverage"
 	"github.com/gesta-db/gesta/internal/event/fallback"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/view/coveragelog"
@@ -46,6 +47,9 @@ func (t *table) sourceCaveat(meta Meta, offset uint64, isEnd bool) caveat {
 	}
 	r, exists := sourceOf(meta, l.Source, t.plan.topic)
 	u := cmp.Or(t.coverage.CheckPresent(t.plan.topic, offset, isEnd), t.checkTakeover(l, offset))
+	if u == nil && !t.isExamined.Load() { // the runner of another table has read the records
+		u = &coverage.Uncovered{Span: coverage.Span{Reason: coveragelog.Unread}}
+	}
 	c := caveat{unread: u != nil && u.Reason == coveragelog.Unread}
 	switch {
 	case l.Caveat != "":
@@ -114,6 +118,9 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 		}
 		if err := m.coverage.FollowCapture(ctx, m.plan.topic, end); err != nil {
 			return err
+		}
+		if l.expiryChecked >= r.mark.Removal {
+			m.isExamined.Store(true)
 		}
 		current := m.sourceCaveat(r.o.Meta, m.Offset, false)
 		switch {

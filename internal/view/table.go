@@ -42,6 +42,8 @@ type table struct {
 	expiredUpTo atomic.Uint64
 	// hasForeignRows is the last result of lane.foreignRow.
 	hasForeignRows atomic.Bool
+	// isExamined is set once a runner has determined expiredUpTo and hasForeignRows, which are not stored.
+	isExamined atomic.Bool
 
 	// Reconciliation changes these fields while it holds both file.mu and tableSet.mu, so either suffices to read them.
 	def     definition
