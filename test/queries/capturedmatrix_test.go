@@ -68,6 +68,7 @@ var matrixOperations = map[string][]string{
 		"cast({a} as integer)", "cast(abs({a} * 3) as integer)", "{a} = '7abc'", "{a} like '00%'",
 		"{a} ->> '$.a' / 2 => json_unquote(json_extract({a}, '$.a')) / 2",
 		"{a} ->> '$.a' = 1 => json_unquote(json_extract({a}, '$.a')) = 1",
+		"not {a} ->> '$.a' => not json_unquote(json_extract({a}, '$.a'))",
 		"{a} ->> '$.a' + id => json_unquote(json_extract({a}, '$.a')) + id",
 		"select count(distinct coalesce({a}, {v})) from {t}",
 		"select count(distinct {a} ->> 'a') from {t}", "select count(distinct {a} ->> 'r') from {t}",

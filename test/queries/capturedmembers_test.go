@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	memberKinds = []string{`true`, `false`, `1`, `0`, `1.50`, `"1"`, `"x"`, `{"b": 1}`, `null`}
+	memberKinds = []string{`true`, `false`, `1`, `0`, `1.50`, `"1"`, `"x"`, `{"b": 1}`, `null`, `"true"`}
 
 	// memberExtractions has the ways to read the member a, as an expression and a FROM clause.
 	memberExtractions = [][2]string{
@@ -22,6 +22,12 @@ var (
 		{"json_extract(doc, '$.a')", "docs"},
 		{"jsonb_extract(doc, '$.a')", "docs"},
 		{"json_extract(doc, path_of_a)", "docs"},
+		{"json_object('b', doc -> 'a') ->> 'b'", "docs"},
+		{"jsonb_array(n, json(doc)) ->> '$[1].a'", "docs"},
+		{"json_set('{}', '$.b', doc -> 'a') ->> 'b'", "docs"},
+		{"json_patch('{}', doc) ->> 'a'", "docs"},
+		{"json_pretty(doc) ->> 'a'", "docs"},
+		{"value", "docs, json_each(json_array(doc -> 'a'))"},
 		{"value", "docs, json_each(doc)"},
 		{"value", "json_each(doc), docs"},
 		{"j.value", "docs, jsonb_each(doc) j"},
@@ -35,7 +41,11 @@ var (
 	memberUses = []struct{ ours, theirs, silent string }{
 		{"{m} = 1", "{m} = '1'", "1 0 1.50 null"},
 		{"0 <> {m}", "{m} <> '0'", "1 0"},
-		{"{m} = true", "{m} = 'true'", `true false "x" null`},
+		{"{m} = true", "{m} = 'true'", "true false null"},
+		{"iif({m}, 1, 0)", "coalesce({m}, '') in ('true', '1')", "true false null"},
+		{"not {m}", "{m} not in ('true', '1')", "true false null"},
+		{"json_array({m}) ->> 0 = 1", "{m} = '1'", ""},
+		{"json_type(json_array({m}), '$[0]') = 'text'", "{m} is not null", ""},
 		{"{m} is true", "coalesce({m}, '') = 'true' or doc -> 'a' = '\"1\"'", "true false"},
 		{"{m} in ('x', 1)", "{m} in ('x', '1')", "1 0"},
 		{"{m} between 1 and 1", "{m} = '1'", "1 0"},
@@ -88,6 +98,84 @@ func TestCapturedMembers(t *testing.T) {
 	}
 	m.checkMemberAlternatives()
 	m.checkMixedMembers()
+	m.checkBuiltDocuments()
+}
+
+// TestCapturedMembersInMySQL checks the uses that differ from PostgreSQL's. MariaDB stores JSON as text.
+func TestCapturedMembersInMySQL(t *testing.T) {
+	t.Parallel()
+	for _, engine := range []string{"mariadb", "mysql"} {
+		t.Run(engine, func(t *testing.T) {
+			if engine == "mysql" {
+				testkit.Long(t, "starts MySQL")
+			}
+			m := &matrix{capture: startCapture(t, engine)}
+			m.exec("create table docs (n int primary key, doc json)")
+			for n, member := range memberKinds {
+				m.exec(fmt.Sprintf(`insert into docs values (%d, '{"a": %s}')`, n, member))
+			}
+			m.follow("docs")
+			m.checkMySQLMembers()
+		})
+	}
+}
+
+func (m *matrix) checkMySQLMembers() {
+	const theirs = "json_unquote(json_extract(doc, '$.a'))"
+	for use, silent := range map[string]string{
+		"%s is null": `true 1 "x"`, "count(%s)": `true 1 "x"`, "%s <> 'x'": `"x"`, "%s + 1": "1 0", "%s = 1": "1 0",
+		"not %s": "1 0 1.50", "%s is true": "1 0", "case when %s then 1 end": "1 0", "%s = true": "", "%s = false": "",
+		"json_extract(doc, '$.absent') is null and %s is not null": "1",
+	} {
+		for n, member := range memberKinds {
+			statement := "select " + use + " from docs where n = %d"
+			want := must(m.answer(fmt.Sprintf(statement, theirs, n)))(m.t)
+			for _, ours := range []string{"doc ->> '$.a'", "json_extract(doc, '$.a')", "json_array(doc -> 'a') ->> 0"} {
+				q := client.Query{SQL: fmt.Sprintf(statement, ours, n)}
+				m.check(member, q, want, slices.Contains(strings.Fields(silent), member))
+			}
+		}
+	}
+	const nested = "select json_extract(json_array(doc), '$[0].a') from docs where n = 2"
+	m.check("a nested document", client.Query{SQL: nested}, must(m.answer(nested))(m.t), false)
+	for alternative, meaning := range map[string]string{
+		"count(iif(json_type(doc, '$.a') = 'null', 'null', doc ->> '$.a'))": "count(%s)",
+		"count(iif(json_type(doc, '$.a') = 'null', null, doc ->> '$.a'))":   "count(nullif(%s, 'null'))",
+	} {
+		m.agree(client.Query{SQL: "select " + alternative + " from docs"}, fmt.Sprintf("select "+meaning+" from docs", theirs))
+	}
+}
+
+func (c *capture) checkBuiltDocuments() {
+	for expression, want := range map[string]bool{
+		"json_array(doc)":                                        true,
+		"json_array(yes) ->> 0":                                  true,
+		"json_array(json_array(yes)) -> 0 ->> 0 = 1":             true,
+		"json(json_array(yes) ->> 0) ->> '$' = 1":                true,
+		"json_set(doc, '$.b', true) ->> 'b' = 1":                 true,
+		"(select sum(value) from json_each(json_array(n, yes)))": true,
+		"(select json_array(d) from (select json(doc) as d))":    true,
+		"json_array((select json(doc) from docs order by word))": true,
+		"(select json(doc ->> 'a') from docs where n = 0)":       true,
+		"json_array(json(doc), doc ->> 'a', n, word) ->> 2 = 6":  false,
+		"json_array((select json_group_array(word) from docs))":  false,
+		"(select json_group_array(value) from json_each(doc))":   false,
+		"json(json_array(amount))":                               false,
+		"json_array(cast(yes as text)) ->> 0 = '1'":              false,
+	} {
+		if result := c.query("select " + expression + " from docs where n = 6"); differs(result) != want {
+			c.t.Errorf("%s: got the warnings %q, want one: %t", expression, result.Warnings, want)
+		}
+	}
+	// A check does not turn an object into a string.
+	for _, function := range []string{"json_array", "json_group_array"} {
+		for _, member := range []string{"value", "coalesce(value, 0)", "json_extract(doc, '$.a')", "doc -> fullkey"} {
+			statement := fmt.Sprintf("select json_type(%s(%s), '$[0]') from docs, json_each(doc) where n = 7", function, member)
+			if got := format(c.query(statement).Rows); got != "object" {
+				c.t.Errorf("%s: got %s, want object", statement, got)
+			}
+		}
+	}
 }
 
 func (c *capture) checkMemberAlternatives() {

@@ -17,15 +17,16 @@ const (
 	JSONString
 	// JSONContainer is an array or an object.
 	JSONContainer
+	JSONNull
 
 	JSONNumber = JSONInteger | JSONReal
 )
 
-// kindOfMember returns the kind of valid JSON text, or 0 for null.
+// kindOfMember returns the kind of valid JSON text.
 func kindOfMember(text string) MemberKinds {
 	switch {
 	case text == "null":
-		return 0
+		return JSONNull
 	case text == "true", text == "false":
 		return JSONBoolean
 	case strings.HasPrefix(text, `"`):

@@ -252,9 +252,7 @@ func (r *rewriter) checkNotTime(v value) {
 func (r *rewriter) is(e *ast.IsExpr, s *scope) value {
 	switch fold(r.original(spanOf(unparen(e.Y))).sql) {
 	case "true", "false":
-		x := r.predicate(e.X, s)
-		r.useAs(Boolean, x)
-		return r.compose(e, condition, x)
+		return r.compose(e, condition, r.predicate(e.X, s))
 	case "null":
 		return r.compose(e, condition, r.expr(e.X, s).plain())
 	}

@@ -57,6 +57,7 @@ func (r *rewriter) extracted(v value, document, path, format string) value {
 	if checked := r.extraction(&v, v.span, "("+document+") -> ("+path+")"); checked != "" {
 		v.sql = fmt.Sprintf(format, checked)
 	}
+	r.checkNull(v)
 	return v
 }
 
@@ -97,14 +98,9 @@ func (r *rewriter) traceItems(src *source, s *scope) {
 		return
 	}
 	items := r.lateItems[src.ref]
-	ast.Walk(src.ref.Args[0], func(n ast.Node) bool {
-		e, _ := n.(ast.Expr)
-		c, _ := r.resolve(e, s)
-		if c != nil && items.sourceType == nil {
-			items = c.member()
-		}
-		return c == nil && r.spend(nameWork)
-	})
+	if c, _ := r.resolve(src.ref.Args[0], s); c != nil && items.sourceType == nil {
+		items = c.member()
+	}
 	items.supplied = items.sourceType == nil
 	for _, c := range src.columns {
 		if c.isItem() {
@@ -113,8 +109,8 @@ func (r *rewriter) traceItems(src *source, s *scope) {
 	}
 }
 
-// tableArguments edits the arguments of a table-valued function. traceItems misses a document that comes from a subquery
-// or from a later table, so its origin is recorded for the next pass.
+// tableArguments edits the arguments of a table-valued function. traceItems misses a document that is computed or
+// comes from a later table, so its origin is recorded for the next pass.
 func (r *rewriter) tableArguments(src *source, s *scope) []edit {
 	args := r.plainExprs(s, opJSON, src.ref.Args...)
 	for _, c := range src.columns {

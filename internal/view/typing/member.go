@@ -16,6 +16,8 @@ const (
 		"iif(json_type(x, '$.name') in ('integer', 'real'), x ->> 'name', null) for a number, " +
 		"or cast(x ->> 'name' as boolean) to accept both; in json_each, test the column type"
 	containerAdvice = "extract their members, or write cast(x ->> 'name' as text) for the text without spaces"
+	nullAdvice      = "write iif(json_type(x, '$.name') = 'null', 'null', x ->> '$.name') for MySQL's text, " +
+		"or iif(json_type(x, '$.name') = 'null', null, x ->> '$.name') for NULL"
 )
 
 // checkKinds adds a warning for the case that the member v has one of the kinds that a use would misread.
@@ -28,9 +30,36 @@ func (r *rewriter) useAs(t Type, v value) {
 	switch {
 	case !v.isMember():
 	case t == Boolean:
-		r.checkKinds(v, sqlite.JSONNumber, v.warningWith("using its numbers as booleans", kindAdvice))
+		misread := sqlite.JSONNumber | sqlite.JSONString | sqlite.JSONContainer
+		if r.readsMySQL { // it converts the text true to 0
+			misread |= sqlite.JSONBoolean
+		}
+		r.checkKinds(v, misread, v.warningWith("using its members as booleans", kindAdvice))
 	case t.isNumber(), t == Decimal:
 		r.checkKinds(v, sqlite.JSONBoolean, v.warningWith("using its booleans as numbers", kindAdvice))
+	}
+}
+
+// useMember checks the operand of an operation that converts it, if it is a member.
+func (r *rewriter) useMember(op operation, v value) {
+	switch {
+	case !v.isMember():
+	case op == opArithmetic, op == opNumberCast:
+		r.useAs(number, v)
+	case op == opCondition && r.readsMySQL: // its conditions are numbers
+		const misread = sqlite.JSONBoolean | sqlite.JSONString | sqlite.JSONContainer
+		r.checkKinds(v, misread, v.warningWith("using its members as conditions", kindAdvice))
+	case op == opCondition:
+		r.useAs(Boolean, v)
+	case op == opJSON:
+		r.checkKinds(v, sqlite.JSONBoolean, v.warningWith("passing its booleans to a JSON function", embeddingAdvice))
+	}
+}
+
+// checkNull checks a value that has just been extracted. In MySQL, the member null is not NULL, whatever its use.
+func (r *rewriter) checkNull(v value) {
+	if r.readsMySQL && v.isMember() {
+		r.checkKinds(v, sqlite.JSONNull, v.label+" has a JSON null, which is NULL here but not in MySQL; "+nullAdvice)
 	}
 }
 

@@ -26,6 +26,8 @@ type origin struct {
 	accepted bool
 	// derived is set for text that is computed from a captured column.
 	derived bool
+	// parsed is set for the result of a JSON function, which another one nests instead of quoting it.
+	parsed bool
 	// lost has the operations that are no longer understood, because the value may have another spelling.
 	lost operation
 	// extractions has a bit for each expression that may have extracted the value from JSON; see extraction.go.
@@ -38,22 +40,6 @@ func (o origin) as(t *SourceType) origin {
 		return origin{}
 	}
 	return origin{sourceType: t, label: o.label}
-}
-
-// member returns the origin of a value that is extracted from JSON.
-func (o origin) member() origin {
-	if o.sourceType == nil || o.sourceType == documentValue {
-		return o.as(o.sourceType)
-	}
-	return o.as(o.sourceType.element)
-}
-
-// fragment returns the origin of JSON that is computed from a value.
-func (o origin) fragment() origin {
-	if o.member().sourceType == nil {
-		return origin{}
-	}
-	return o.as(document)
 }
 
 // warning returns the message for a use of the value that may differ from the source database.
@@ -140,9 +126,7 @@ func (r *rewriter) differs(message string) {
 // use warns of each value whose source type does not understand an operation. Every expression calls it for its operands.
 func (r *rewriter) use(op operation, values ...value) {
 	for _, v := range values {
-		if op == opArithmetic || op == opNumberCast {
-			r.useAs(number, v)
-		}
+		r.useMember(op, v)
 		switch {
 		case v.sourceType.understands(op) && v.lost&op == 0:
 		case op == opDate && !v.sourceType.isDate():

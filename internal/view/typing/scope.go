@@ -64,7 +64,9 @@ type column struct {
 }
 
 func (c *column) value(e edit) value {
-	return value{edit: e, traits: c.traits, column: c, collated: true}
+	v := value{edit: e, traits: c.traits, column: c, collated: true}
+	v.parsed = false
+	return v
 }
 
 func (c *column) unqualified() value { return c.value(edit{sql: sqlite.Quote(c.name)}) }

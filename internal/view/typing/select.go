@@ -84,6 +84,7 @@ func (r *rewriter) query(q *ast.SelectStmt, env environment, self *commonTable) 
 	}
 	for i, c := range columns {
 		c.declared = declaring.outputs[i].inferred.declared
+		c.parsed = c.parsed && len(cores) == 1 && !declaring.isSorted() // a temporary table stores only the text
 	}
 	var edits []edit
 	for _, c := range cores {
@@ -216,6 +217,8 @@ func (r *rewriter) unite(cores []*core) (columns []*column) {
 	}
 	return columns
 }
+
+func (c *core) isSorted() bool { return c.node != nil && len(c.node.OrderBy) > 0 }
 
 // keepsIndexes reports whether a join with the core can search the indexes of its table.
 func (c *core) keepsIndexes() bool {

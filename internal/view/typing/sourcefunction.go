@@ -70,6 +70,8 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 	switch {
 	case !listed:
 		op = opAll
+	case function == "json" && args[0].sourceType == convertedDocument: // it reads no member
+		op = opNone
 	case op == opDate && slices.ContainsFunc(args, isUnixEpoch):
 		op = opNumberCast
 	case trimsSpaces(function, args):
@@ -79,9 +81,6 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 		op = opTrim
 	}
 	for i, v := range args {
-		if resultTypes[function] == JSON {
-			r.embedded |= v.extractions
-		}
 		if !returnsArgument(function, i, len(args)) {
 			args[i] = r.checked(op, v)
 		}
@@ -96,8 +95,8 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 		return args[0].fragment()
 	case function == "json_extract":
 		return args[0].member()
-	case op == opJSON && resultTypes[function] == JSON:
-		return args[0].fragment()
+	case buildsDocument(function):
+		return r.buildDocument(function, args)
 	case function == "sum" && args[0].sourceType == postgresBigint:
 		return args[0].as(mysqlInteger)
 	case op == opArithmetic:

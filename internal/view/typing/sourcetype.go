@@ -167,9 +167,14 @@ var (
 	}
 	documentValue = &SourceType{
 		description: "JSON, from which ->> returns numbers and booleans instead of their text",
-		advice: "write x ->> 'name' = 5 or = true without quotes, or for its text, " +
+		advice: "write x ->> 'name' = 5 without quotes, = true for a boolean in PostgreSQL, or for its text, " +
 			"iif(json_type(x, '$.name') in ('real', 'true', 'false'), cast(x -> 'name' as text), cast(x ->> 'name' as text))",
 		understood: opAll &^ opSort, form: sqlite.StringForm,
+	}
+	// A convertedDocument has values such as booleans or timestamps, which the source database spells differently in JSON.
+	convertedDocument = &SourceType{
+		description: "converted to JSON", element: opaque,
+		advice: "use the column itself, or build the document from cast(x as text), or from json(x) if it has JSON",
 	}
 	money = &SourceType{
 		description: "money as formatted text",
