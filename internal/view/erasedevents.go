@@ -20,7 +20,7 @@ var errErasedEvent = errors.New("this state may contain data of an event that wa
 
 // erasedEvents holds the erasures of single events in one topic and shard.
 type erasedEvents struct {
-	// removal is the removal record that the table had processed when they were read.
+	// removal is the newest removal record when they were read.
 	removal uint64
 	byKey   map[string][]event.Erasure
 }
@@ -34,7 +34,7 @@ func isInSpans(spans []span, offset uint64) bool {
 
 // withheldStates returns, by key, the offsets for which a table must not store states. It covers the streams of records.
 func (r *runner) withheldStates(ctx context.Context, m member, records []*record) (map[string][]span, error) {
-	if !m.history || m.Removal == 0 {
+	if !m.history || r.newestRemoval() == 0 {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
@@ -66,14 +66,16 @@ func (r *runner) withheldStates(ctx context.Context, m member, records []*record
 }
 
 // erasedEventsOf returns the erasures in a table's topic. Each is followed by a removal record, which makes the table
-// recompute the stream, so they are read again only after the next one.
+// recompute the stream, so they are read again only after the next one. That includes a pending record, because an erased
+// event that the table has never read causes no recomputation.
 func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, error) {
-	if known := r.erased[m.plan.topic]; known != nil && known.removal == m.Removal {
+	removal := r.newestRemoval()
+	if known := r.erased[m.plan.topic]; known != nil && known.removal == removal {
 		return known, nil
 	}
 	newest := map[string]event.Erasure{}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), KeyPrefix: []byte(m.plan.topic + ":")}
-	for e, err := range logscan.Events(ctx, r.readerSince(m.Removal), spec) {
+	for e, err := range logscan.Events(ctx, r.readerSince(removal), spec) {
 		var erasure event.Erasure
 		if err == nil {
 			erasure, err = parseErasure(&e.View)
@@ -83,7 +85,7 @@ func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, e
 		}
 		newest[erasure.Name()] = erasure
 	}
-	erased := &erasedEvents{removal: m.Removal, byKey: map[string][]event.Erasure{}}
+	erased := &erasedEvents{removal: removal, byKey: map[string][]event.Erasure{}}
 	for _, erasure := range newest {
 		erased.byKey[erasure.Key] = append(erased.byKey[erasure.Key], erasure)
 	}

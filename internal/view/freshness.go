@@ -118,7 +118,8 @@ func (n *Snapshot) isBehind(t *table, shard uint32, exact bool) bool {
 		return false
 	}
 	hasOtherHistory := c.Offset > 0 && target.History != 0 && c.History != target.History
-	return !c.Built || c.Dirty || c.Removal < target.Removal || hasOtherHistory || n.foremost(shard) > c.Offset
+	lacksRemovals := c.Removal < max(target.Removal, c.Required)
+	return !c.Built || c.Dirty || lacksRemovals || hasOtherHistory || n.foremost(shard) > c.Offset
 }
 
 // hurry wakes the goroutines that a query waits for. The caller holds the read lock.

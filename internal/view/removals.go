@@ -26,7 +26,7 @@ const (
 	chunksPerCommit  = 8
 	streamsPerCommit = 256
 	offsetBits       = 48
-	// maxRemovalDelay limits how long a query can keep a table from applying further removals.
+	// maxRemovalDelay limits how long other work can keep a table from applying further removals.
 	maxRemovalDelay = 2 * time.Second
 )
 
@@ -101,6 +101,7 @@ func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) (er
 	l := m.lanes[r.shard]
 	l.stall.Advance()
 	l.removalsApplied = time.Now()
+	r.isBatchDue = true
 	return r.commit(&update{t: m.table, advance: func(c *cursor) {
 		if c.Removal = backlog.UpTo; !c.Dirty {
 			c.Purged = backlog.UpTo
@@ -108,14 +109,39 @@ func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) (er
 	}})
 }
 
-// hasDueRemovals reports whether a table must apply removals next. New ones wait for the queries that began before them,
-// which a series of erasures would otherwise delay until it ends.
+// hasDueRemovals reports whether a table must apply removals next. New ones wait for one batch of events and for the
+// queries that began before them, which a series of erasures would otherwise delay until it ends.
 func (r *runner) hasDueRemovals(m member, end feed.Mark) bool {
 	if m.Removal >= end.Removal {
 		return false
 	}
 	isOverdue := time.Since(m.lanes[r.shard].removalsApplied) > maxRemovalDelay
-	return isOverdue || !r.scheduler.hasEarlierQuery(m, r.shard)
+	if isOverdue || m.Removal < m.Required {
+		return true
+	}
+	return !r.isBatchDue && !r.scheduler.hasEarlierQuery(m, r.shard)
+}
+
+// newestRemoval returns the newest removal record that is known to have hidden events from the runner's reads.
+func (r *runner) newestRemoval() uint64 {
+	applied, _ := r.log.LastRemoval()
+	return max(applied, r.mark.Removal)
+}
+
+// requiredRemoval returns cursor.Required for the batch that has just been read. If a pending removal has hidden events of
+// that batch, the table lacks them but still has the earlier ones, which is a state that the log never had.
+func (r *runner) requiredRemoval(ctx context.Context, m member) uint64 {
+	newest := r.newestRemoval()
+	if m.Removal >= newest {
+		return 0
+	}
+	removal, reached, err := r.o.Feed.Removals(ctx, r.shard, newest-1)
+	isUnknown := err != nil || reached < newest
+	hidesUnread := func(t event.TopicRemoval) bool { return t.Topic == m.plan.topic && t.Offset > m.Offset }
+	if isUnknown || slices.ContainsFunc(removal.Topics, hidesUnread) {
+		return newest
+	}
+	return 0
 }
 
 // offsetSet is a set of removed offsets; see event.Offsets.

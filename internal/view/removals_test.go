@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/node"
@@ -122,6 +123,40 @@ func TestQueriesProceedDuringContinuousErasures(t *testing.T) {
 		rows, _, err := n.query(ctx, view.Request{Views: []string{"v", "w"}}, join)
 		if err != nil || fmt.Sprint(rows) != "[kept]" {
 			t.Errorf("got %v, %v; want the row that was not erased", rows, err)
+		}
+
+		c.put("t", "late", "Set", "1")
+		wait(time.Second) // no query waits meanwhile
+		stale := view.Request{Views: []string{"v"}, Stale: true}
+		rows, _, err = n.query(t.Context(), stale, "select key from v where key = 'late'")
+		if err != nil || len(rows) != 1 {
+			t.Errorf("got %v, %v; want the row that was added during the erasures", rows, err)
+		}
+	})
+}
+
+// A runner that defers a removal does not read its events either, so the table is in a state that the log never had.
+func TestQueriesSeeNoPartOfADeferredRemoval(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.members[0]
+		n.restartWith(&feedFaults{stepDelay: 200 * time.Millisecond})
+		c.apply("{kind: view, name: v, topic: t, per_event: true}")
+		read := c.put("t", "a", "Set", "1")
+		c.put("other", "b", "Set", "1")
+		c.awaitReady()
+		c.must(c.eraseNow("other", "b"))
+		wait(20 * time.Millisecond)
+		n.want("v", "select count(*) from v", "1")
+
+		unread := c.put("t", "a", "Set", "2")
+		c.put("t", "a", "Set", "3")
+		end, err := n.host.Feed.End(t.Context(), 1, false)
+		c.must(err)
+		c.must(c.eraseNow("t", "a", read, unread))
+		after := position.List{{Shard: 1, History: end.History, Offset: end.Offset}}
+		rows, _, err := n.query(t.Context(), view.Request{Views: []string{"v"}, After: after}, "select revision from v")
+		if err != nil || fmt.Sprint(rows) != "[3]" {
+			t.Errorf("got %v, %v; want only the last event", rows, err)
 		}
 	})
 }

@@ -61,6 +61,8 @@ type runner struct {
 	mark     feed.Mark // the end of the log when the current step began
 	window   statebatch.Window
 	appends  appendWatch
+	// isBatchDue is set if the runner has applied removals since it last tried to advance.
+	isBatchDue bool
 	// eventBytes is the mean size of an event's rows in the last batch. It is 0 for the shared runner.
 	eventBytes int
 	// erased caches the erasures of single events by topic.
@@ -177,6 +179,7 @@ func (r *runner) stepAlone(ctx context.Context, m member, end feed.Mark) (done b
 	if m.Dirty {
 		err = r.recompute(ctx, m)
 	} else {
+		r.isBatchDue = false
 		more, failed := r.retryFailedRows(ctx, m) // a failure must not hold back new events
 		done, err = r.advance(ctx, []member{m}, end)
 		if done && err == nil {
@@ -275,7 +278,9 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	if err != nil {
 		return nil, err
 	}
+	required := r.requiredRemoval(ctx, m)
 	u := &update{t: m.table, advance: func(c *cursor) {
+		c.Required = max(c.Required, required)
 		c.Initial = initial
 		if c.History = b.end.History; b.end.Offset > c.Offset {
 			c.Offset = b.end.Offset

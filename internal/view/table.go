@@ -180,6 +180,8 @@ type cursor struct {
 	// left the rows.
 	Removal uint64 `json:"removal"`
 	Purged  uint64 `json:"purged"`
+	// Required is a removal record whose events the table has partly skipped. Queries wait until Removal reaches it.
+	Required uint64 `json:"required,omitempty"`
 	// Dirty is set while streams await recomputation.
 	Dirty bool `json:"dirty"`
 	// Built is set once the table has reached the end of the shard.
