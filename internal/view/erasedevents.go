@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/logscan"
 )
@@ -21,8 +22,9 @@ var errErasedEvent = errors.New("this state may contain data of an event that wa
 // erasedEvents holds the erasures of single events in one topic and shard.
 type erasedEvents struct {
 	// removal is the newest removal record when they were read.
-	removal uint64
-	byKey   map[string][]event.Erasure
+	removal  uint64
+	readUpTo cursor
+	byKey    map[string][]event.Erasure
 }
 
 // span is the range of offsets between two events, excluding both.
@@ -66,31 +68,51 @@ func (r *runner) withheldStates(ctx context.Context, m member, records []*record
 }
 
 // erasedEventsOf returns the erasures in a table's topic. Each is followed by a removal record, which makes the table
-// recompute the stream, so they are read again only after the next one. That includes a pending record, because an erased
+// recompute the stream, so new ones are read only after the next one. That includes a pending record, because an erased
 // event that the table has never read causes no recomputation.
 func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, error) {
 	removal := r.newestRemoval()
-	if known := r.erased[m.plan.topic]; known != nil && known.removal == removal {
-		return known, nil
+	erased := &m.lanes[r.shard].erasedEvents
+	if erased.removal >= removal {
+		return erased, nil
 	}
-	newest := map[string]event.Erasure{}
-	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(event.Erasures), KeyPrefix: []byte(m.plan.topic + ":")}
-	for e, err := range logscan.Events(ctx, r.readerSince(removal), spec) {
-		var erasure event.Erasure
+	spec := event.ReadSpec{
+		Scope: event.ScopeTopic, Topic: []byte(event.Erasures), KeyPrefix: []byte(m.plan.topic + ":"),
+		From: r.point(erased.readUpTo), ReportEnd: true,
+	}
+	for b, err := range logscan.Resume(ctx, r.readerSince(removal), spec) {
 		if err == nil {
-			erasure, err = parseErasure(&e.View)
+			err = erased.add(b)
+		}
+		if errs.CodeOf(err) == errs.Invalid { // the position is in another history
+			*erased = erasedEvents{}
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the erasures of %s: %w", m.plan.topic, err)
 		}
-		newest[erasure.Name()] = erasure
 	}
-	erased := &erasedEvents{removal: removal, byKey: map[string][]event.Erasure{}}
-	for _, erasure := range newest {
-		erased.byKey[erasure.Key] = append(erased.byKey[erasure.Key], erasure)
-	}
-	r.erased[m.plan.topic] = erased
+	erased.removal = removal
 	return erased, nil
+}
+
+// add includes a batch of records. Each replaces the earlier record of its erasure.
+func (x *erasedEvents) add(b event.Batch) error {
+	if x.byKey == nil {
+		x.byKey = map[string][]event.Erasure{}
+	}
+	for e, err := range logscan.EventsOf(b) {
+		if err != nil {
+			return err
+		}
+		erasure, err := parseErasure(&e.View)
+		if err != nil {
+			return err
+		}
+		isReplaced := func(earlier event.Erasure) bool { return earlier.Event == erasure.Event }
+		x.byKey[erasure.Key] = append(slices.DeleteFunc(x.byKey[erasure.Key], isReplaced), erasure)
+	}
+	x.readUpTo = cursor{History: b.Position.History, Offset: b.Position.Offset}
+	return nil
 }
 
 func parseErasure(v *eventwire.View) (event.Erasure, error) {

@@ -65,8 +65,6 @@ type runner struct {
 	isBatchDue bool
 	// eventBytes is the mean size of an event's rows in the last batch. It is 0 for the shared runner.
 	eventBytes int
-	// erased caches the erasures of single events by topic.
-	erased map[string]*erasedEvents
 }
 
 // member is a table of a runner, with a copy of its cursor. Only that runner advances the original.

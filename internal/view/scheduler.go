@@ -36,7 +36,7 @@ func (s *scheduler) startNewTables() {
 func (s *scheduler) start(shard uint32, shared bool) *runner {
 	r := &runner{
 		o: s.o, scheduler: s, writer: s.writer, shard: shard, shared: shared,
-		wake: make(chan struct{}, 1), limit: busyBatchEvents, erased: map[string]*erasedEvents{},
+		wake: make(chan struct{}, 1), limit: busyBatchEvents,
 	}
 	s.spawn(r.run)
 	return r

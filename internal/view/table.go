@@ -83,6 +83,7 @@ type lane struct {
 
 	// Only the lane's runner uses these fields.
 	removalsApplied time.Time
+	erasedEvents    erasedEvents
 
 	retries     retryPass
 	definitions definitionLog
