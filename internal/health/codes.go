@@ -172,7 +172,7 @@ var catalog = map[Code]Definition{
 	SubscriptionParked:       warning("subscription", "correct the cause, then run gesta subscriptions replay SUBJECT"),
 	SubscriptionPaused:       warning("subscription", "run gesta subscriptions resume SUBJECT"),
 	SubscriptionFilterFailed: warning("subscription", "correct the filter, then restart the subscription from before the skipped events, which delivers all later events again"),
-	SubscriptionValueKept:    advice(1, "subscription", "declare the field, let its column be cleared, or remove it from the subscription; then run gesta subscriptions rebuild SUBJECT"),
+	SubscriptionValueKept:    advice(1, "subscription", "if a column is named, declare its field, let it be cleared, or remove it; then run gesta subscriptions rebuild SUBJECT"),
 	SubscriptionRolledBack:   advice(0, "subscription", "run gesta subscriptions rebuild SUBJECT"),
 	SourceStopped:            failure("source", "correct the cause, then run gesta sources resume SUBJECT"),
 	SourceStalled:            failure("source", "correct the cause; ingestion resumes automatically"),

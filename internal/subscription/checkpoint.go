@@ -38,6 +38,9 @@ type Checkpoint struct {
 	// HandlerVersions is a similar map of the highest version that was attached at the last delivery with a handler. Older
 	// snapshots are not delivered, even while the handlers are restarting.
 	HandlerVersions map[string]uint32
+	// ClearsFields is set if the lane has been a copy of states ever since its first checkpoint. Releases up to 0.5 clear no
+	// fields, and drop the flag when they write the checkpoint.
+	ClearsFields bool
 	// Synced is set once a rebuild has caught up with the log.
 	Synced bool
 	// Supersedes is set in addition if the live lane cannot continue from its checkpoint, which may lie beyond the log.

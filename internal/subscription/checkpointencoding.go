@@ -31,6 +31,8 @@ type storedCheckpoint struct {
 	// StateVersions and HandlerVersions are those of Checkpoint.
 	StateVersions   map[string]uint32 `json:"state_versions,omitempty"`
 	HandlerVersions map[string]uint32 `json:"handler_versions,omitempty"`
+	// ClearsFields is Checkpoint.ClearsFields.
+	ClearsFields bool `json:"clears_fields,omitempty"`
 	// Released lists the holds that have been released.
 	Released []HoldKey `json:"freed,omitempty"`
 }
@@ -65,6 +67,7 @@ func (c *Checkpoint) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte 
 	ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes = c.Rewound, c.Earlier, c.Synced, c.Supersedes
 	ch.StateVersions = c.StateVersions
 	ch.HandlerVersions = c.HandlerVersions
+	ch.ClearsFields = c.ClearsFields
 	for p, h := range c.Holds {
 		if k, ok := known[p]; !ok || k != h {
 			ch.Holds = append(ch.Holds, storedHold{p, h})
@@ -104,6 +107,7 @@ func (c *Checkpoint) Apply(data []byte) error {
 	c.Rewound, c.Earlier, c.Synced, c.Supersedes = ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes
 	c.StateVersions = ch.StateVersions
 	c.HandlerVersions = ch.HandlerVersions
+	c.ClearsFields = ch.ClearsFields
 	for _, p := range ch.Released {
 		delete(c.Holds, p)
 	}

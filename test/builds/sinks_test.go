@@ -106,3 +106,47 @@ func TestSinkKeepsAFieldThatAnOlderVersionLacks(t *testing.T) {
 		})
 	})
 }
+
+// Like release 0.5, a definition that is not a copy of states writes rows without clearing their columns.
+func TestUnclearedRowsAreReportedUntilARebuild(t *testing.T) {
+	withSQLiteSinks(t, func(t *testing.T, n *testcluster.Node, expect func(name, rows string)) {
+		const plain = "columns: {email: {value: state.email, type: text}}"
+		const copies = plain + ", delete: state == null"
+		awaitReported := func(want ...string) {
+			t.Helper()
+			n.Await("the reported subscriptions are: "+strings.Join(want, ", "), func() bool {
+				problems, err := n.Client().Problems(t.Context())
+				var subjects []string
+				for _, p := range problems {
+					if p.Code == "subscription_value_kept" {
+						subjects = append(subjects, p.Subject)
+					}
+				}
+				return err == nil && slices.Equal(subjects, want)
+			})
+		}
+		b := first()
+		b.omitsEmpty = true
+		p := b.start(t, n)
+		apply(t, n, stateSink("steady", copies), stateSink("reverted", copies))
+		must(t, p.change("ann", "a"))
+		expect("reverted", "ann | email:a")
+		apply(t, n, stateSink("reverted", plain))
+		expect("reverted", "ann | email:a")
+		must(t, p.change("ann", ""))
+		expect("reverted", "ann | email:a")
+		apply(t, n, stateSink("steady", copies+", on_loss: refill"), stateSink("reverted", copies))
+		expect("steady", "ann | null")
+		awaitReported("reverted")
+
+		rebuild := &gestav1.RebuildSubscriptionRequest{Name: "reverted"}
+		_, err := gestav1.NewSubscriptionsClient(n.Connect()).RebuildSubscription(t.Context(), rebuild)
+		must(t, err)
+		n.Await("the rebuild has ended", func() bool {
+			_, exists := n.Host().Meta().Resource("subscription", "reverted"+subscription.RebuildSuffix)
+			return !exists
+		})
+		expect("reverted", "ann | null")
+		awaitReported()
+	})
+}

@@ -29,6 +29,7 @@ func (c *Core) Loads() int { return c.stored.loads }
 func (c *Core) restart(at position.Position) {
 	next := subscription.Checkpoint{Position: at, Restart: nextRestart(&c.progress.Checkpoint, c.now), Repeated: max(c.progress.Repeated, c.progress.Position.Offset, c.scheduler.sent),
 		Reached: c.progress.Reached, Applied: c.progress.Applied, HandlerVersions: c.progress.HandlerVersions}
+	next.ClearsFields = c.progress.ClearsFields
 	if !c.mode.IsTransactional() {
 		next.Reached = at.Offset
 	}

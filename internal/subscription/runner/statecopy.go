@@ -30,6 +30,8 @@ type stateCopier struct {
 
 	mu   sync.Mutex
 	kept map[string]keptColumn
+	// hasUnclearedRows is set if the lane may have delivered events without clearing fields.
+	hasUnclearedRows bool
 }
 
 type keptColumn struct {
@@ -52,6 +54,18 @@ func newStateCopier(o *Options, s *definition) *stateCopier {
 		}
 	}
 	return c
+}
+
+// resume updates ClearsFields in a checkpoint that has just been loaded. isNew is set if the sink had none.
+func (c *stateCopier) resume(at *subscription.Checkpoint, isNew bool) {
+	if c == nil {
+		at.ClearsFields = false
+		return
+	}
+	at.ClearsFields = at.ClearsFields || isNew
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hasUnclearedRows = !at.ClearsFields
 }
 
 // annotate sets the StateCopy of the events that have a state.
@@ -90,7 +104,7 @@ func (c *stateCopier) ReportKept(column, reason string) {
 	}
 }
 
-// problems reports the columns that have kept a value recently.
+// problems reports uncleared rows, and the columns that have kept a value recently.
 func (c *stateCopier) problems() []health.Problem {
 	if c == nil {
 		return nil
@@ -98,10 +112,13 @@ func (c *stateCopier) problems() []health.Problem {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.kept, func(_ string, k keptColumn) bool { return time.Since(k.last) > keptReportDuration })
-	if len(c.kept) == 0 {
+	if len(c.kept) == 0 && !c.hasUnclearedRows {
 		return nil
 	}
 	var causes []string
+	if c.hasUnclearedRows {
+		causes = append(causes, "rows that an earlier release or definition wrote may keep outdated values until a rebuild")
+	}
 	for _, column := range slices.Sorted(maps.Keys(c.kept)) {
 		causes = append(causes, fmt.Sprintf("%.64s keeps its value, because %s", column, c.kept[column].reason))
 	}

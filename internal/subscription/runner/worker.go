@@ -358,6 +358,7 @@ func (w *worker) loadCheckpoint(ctx context.Context) (at subscription.Checkpoint
 	} else if err == nil {
 		at, err = w.startWithoutRow(ctx)
 	}
+	w.pipeline.copier.resume(&at, len(row.Cursor) == 0)
 	var f *subscription.Failure
 	row.Lost = errors.As(err, &f) && f.Fault == subscription.FaultStop
 	return at, row, err
