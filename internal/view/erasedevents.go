@@ -36,7 +36,7 @@ func isInSpans(spans []span, offset uint64) bool {
 
 // withheldStates returns, by key, the offsets for which a table must not store states. It covers the streams of records.
 func (r *runner) withheldStates(ctx context.Context, m member, records []*record) (map[string][]span, error) {
-	if !m.history || r.newestRemoval() == 0 {
+	if !m.history {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
@@ -72,6 +72,13 @@ func (r *runner) withheldStates(ctx context.Context, m member, records []*record
 // event that the table has never read causes no recomputation.
 func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, error) {
 	removal := r.newestRemoval()
+	if r.o.Feed.Local(r.shard) == nil || r.isReplicaBehind(ctx) { // the node that served the read may know a later one
+		end, err := r.o.Feed.End(ctx, r.shard, false)
+		if err != nil {
+			return nil, err
+		}
+		removal = max(removal, end.Removal)
+	}
 	erased := &m.lanes[r.shard].erasedEvents
 	if erased.removal >= removal {
 		return erased, nil
