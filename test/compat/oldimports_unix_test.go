@@ -53,8 +53,10 @@ func TestPastOfUnrecordedImports(t *testing.T) {
 		defer upgraded.stop(t)
 		db.Client = dial(t, upgraded.grpc)
 		for _, topic := range []string{"dated", "undated", "used_dated", "used_undated", "live"} {
+			// An event with its own ID and an earlier time is also what an application writes when it backdates.
+			isImport := topic != "live" && topic != "used_dated"
 			for at, inside := range isInside {
-				if _, warns := query(topic, at); warns != (inside && topic != "live") {
+				if _, warns := query(topic, at); warns != (inside && isImport) {
 					t.Errorf("topic %s at %s warns: %t, want %t", topic, at, warns, !warns)
 				}
 			}

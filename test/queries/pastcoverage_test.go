@@ -270,3 +270,33 @@ func TestPositionInAContinuedImport(t *testing.T) {
 		f.wantWarning("imported", client.Query{SQL: priceReaders[0], At: "pos:" + f.put("price", "b", price)})
 	})
 }
+
+func TestSearchForLateWritesIsLimitedForEachImport(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		const sql = "select key from events where topic = 'price' limit 1"
+		f.put("price", "live", price)
+		killImport := func(id string) {
+			must(f.RecordImport(t.Context(), &gestav1.RecordImportRequest{Topics: []string{"price"}, Id: id}))(t)
+			<-time.After(time.Minute)
+		}
+		backdate := func() (before string) {
+			before = moment()
+			late := change("price", "a", price)
+			late.Events[0].Time = time.Now().Add(-time.Hour)
+			must(f.Append(t.Context(), late))(t)
+			return before
+		}
+		killImport("a")
+		for range 200 {
+			batch := change("price", "live", price)
+			for range 49 {
+				batch.Events = append(batch.Events, change("price", "live", price).Events...)
+			}
+			must(f.Append(t.Context(), batch))(t)
+		}
+		f.wantCovered(backdate(), sql)
+		killImport("b")
+		f.wantWarning("imported", client.Query{SQL: sql, At: backdate()})
+	})
+}

@@ -2,7 +2,6 @@ package coverage
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 )
@@ -89,19 +88,13 @@ func (x *Index) HasCapture(topic string, matches func(Record) bool) bool {
 	})
 }
 
-// UnfinishedImports returns bounds for the ends of a topic's unfinished imports. last is 0 if there are none.
-func (x *Index) UnfinishedImports(topic string) (first, last int64) {
+// UnfinishedImports returns the ends of the spans of a topic's unfinished imports.
+func (x *Index) UnfinishedImports(topic string) (ends []int64) {
 	stream := x.streams[ImportKey(topic)]
-	first = math.MaxInt64
 	for _, s := range slices.Concat(stream.earlier, stream.Spans) {
-		if !s.Unfinished {
-			continue
-		}
-		first = min(first, s.Until)
-		last = max(last, s.Until)
-		if s.Reason == Summarized {
-			first = min(first, s.From)
+		if s.Unfinished {
+			ends = append(ends, s.Until)
 		}
 	}
-	return first, last
+	return ends
 }

@@ -140,35 +140,43 @@ type ImportRange struct {
 	From, Before int64
 }
 
-// ImportSearch finds the imported events among a topic's other events. A copy continues independently.
+// maxSearchedEvents limits an ImportSearch, which every node repeats after a restart.
+const maxSearchedEvents = 10_000
+
+// ImportSearch finds the imported events among the first events of a range. A copy continues independently.
 type ImportSearch struct {
 	ImportRange
 	// Spans has the times from each such event until it was recorded, in order.
 	Spans []coverage.Span
-	// reached is the recorded time of the last event that has been examined.
+
+	examined int
+	// reached and offset are the recorded time and the offset of the last event that has been examined.
 	reached int64
+	offset  uint64
 }
 
-// Continue examines the remaining events, until mustPause returns true. It reports whether it has reached the end.
-func (s *ImportSearch) Continue(ctx context.Context, read logscan.ReadFunc, topic string, mustPause func() bool) (bool, error) {
+// Continue examines the events that have been added since the last call.
+func (s *ImportSearch) Continue(ctx context.Context, read logscan.ReadFunc, topic string) error {
+	if s.examined == maxSearchedEvents {
+		return nil
+	}
 	s.Spans = slices.Clone(s.Spans)
-	start := max(s.From, s.reached)
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}
-	spec.From = event.Point{Kind: event.AtTime, Time: time.Unix(0, start)}
+	spec.From = event.Point{Kind: event.AtTime, Time: time.Unix(0, max(s.From, s.reached))}
 	for b, err := range logscan.Resume(ctx, read, spec) {
-		if err != nil || len(b.Events) > 0 && s.reached > start && mustPause() {
-			return false, err
+		if err != nil {
+			return err
 		}
 		for e, err := range logscan.EventsOf(b) {
-			if err == nil {
+			if err == nil && e.Offset > s.offset {
 				err = s.examine(e)
 			}
-			if err != nil {
-				return false, err
+			if err != nil || s.examined == maxSearchedEvents {
+				return err
 			}
 		}
 	}
-	return true, nil
+	return nil
 }
 
 func (s *ImportSearch) examine(e *logscan.Event) error {
@@ -176,7 +184,8 @@ func (s *ImportSearch) examine(e *logscan.Event) error {
 	if err != nil {
 		return err
 	}
-	s.reached = e.Recorded
+	s.examined++
+	s.reached, s.offset = e.Recorded, e.Offset
 	if span.From == span.Until {
 		return nil
 	}

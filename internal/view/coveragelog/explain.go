@@ -16,7 +16,6 @@ const (
 	viewBehind   coverage.Reason = "view_behind"
 	insideCommit coverage.Reason = "inside_commit"
 	beforeStart  coverage.Reason = "before_start"
-	unsearched   coverage.Reason = "unsearched"
 	forked       coverage.Reason = "forked"
 )
 
@@ -76,7 +75,6 @@ var causes = map[coverage.Reason]struct{ present, past string }{
 		"it has not caught up with source NAME",
 		"an outage or an import may include that time, and retention has removed the details",
 	},
-	unsearched:   {past: "this node has not finished searching the topic for imported events; repeat the query"},
 	insideCommit: {past: "the position is inside a transaction"},
 	beforeStart:  {past: "the log began later"},
 	forked:       {past: "a restore or a forced recovery has discarded the events of a period"},

@@ -14,9 +14,6 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 )
 
-// searchTimeout limits how long one check searches a topic for imported events. The next check continues.
-const searchTimeout = time.Second
-
 // checkImportedPosition implements CheckTopic for a position. One that a recovery has lost is invalid anyway.
 func (s *Shard) checkImportedPosition(ctx context.Context, topic string, at position.Position) (*coverage.Uncovered, error) {
 	inferred, err := s.inferImports(ctx, topic, time.Unix(0, 0))
@@ -66,51 +63,50 @@ func (s *Shard) inferImports(ctx context.Context, topic string, t time.Time) ([]
 	}
 	var later []coverage.Span
 	if cluster, _ := s.log.Placement(router.FirstShard); cluster.CreatedLevel == 0 && began != 0 { // an earlier release ran
-		later, err = s.search(ctx, importSearchID{topic: topic}, fallback.ImportRange{From: began, Before: began})
+		// Only an importer's marks count, because applications backdate events too.
+		later, err = s.search(ctx, topic, fallback.ImportRange{From: began})
 	}
 	return slices.Concat(first, late, later), err
 }
 
 // findLateWrites returns the spans of the events that unfinished imports have written after their own spans.
-func (s *Shard) findLateWrites(ctx context.Context, topic string) ([]coverage.Span, error) {
-	var r fallback.ImportRange
-	u, err := s.checkExactly(ctx, func() *coverage.Uncovered {
-		r.From, r.Before = s.index.UnfinishedImports(topic)
-		if r.Before == 0 {
+func (s *Shard) findLateWrites(ctx context.Context, topic string) (spans []coverage.Span, _ error) {
+	var ends []int64
+	_, err := s.checkExactly(ctx, func() *coverage.Uncovered {
+		ends = s.index.UnfinishedImports(topic)
+		if len(ends) == 0 {
 			return nil
 		}
 		return uncovered(coverage.Imported)
 	})
-	if err != nil || u == nil {
+	if err != nil {
 		return nil, err
 	}
-	return s.search(ctx, importSearchID{topic: topic, unfinished: true}, r)
+	for _, end := range ends {
+		found, err := s.search(ctx, topic, fallback.ImportRange{From: end, Before: end})
+		if err != nil {
+			return nil, err
+		}
+		spans = append(spans, found...)
+	}
+	return spans, nil
 }
 
-// importSearchID identifies the search for the events of a topic's unrecorded or unfinished imports.
+// importSearchID identifies the search for the events of an unrecorded or unfinished import.
 type importSearchID struct {
-	topic      string
-	unfinished bool
+	topic string
+	fallback.ImportRange
 }
 
-// search continues a search, and returns its spans. Until it reaches the end of the topic, they include all times.
-func (s *Shard) search(ctx context.Context, id importSearchID, r fallback.ImportRange) ([]coverage.Span, error) {
+// search continues a search, and returns its spans. The caller must not change them.
+func (s *Shard) search(ctx context.Context, topic string, r fallback.ImportRange) ([]coverage.Span, error) {
+	id := importSearchID{topic, r}
 	cached, _ := s.searches.Load(id)
 	search, _ := cached.(fallback.ImportSearch)
-	if search.ImportRange != r {
-		search = fallback.ImportSearch{ImportRange: r}
-	}
-	start := s.log.Clock.Now()
-	timeout := searchTimeout
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = min(timeout, deadline.Sub(start)/4)
-	}
-	ended, err := search.Continue(ctx, s.read, id.topic, func() bool { return s.log.Clock.Now().Sub(start) > timeout })
+	search.ImportRange = r
+	err := search.Continue(ctx, s.read, topic)
 	s.searches.Store(id, search)
-	if !ended {
-		return slices.Concat(search.Spans, []coverage.Span{{Reason: unsearched}}), err
-	}
-	return slices.Clip(search.Spans), nil
+	return search.Spans, err
 }
 
 // firstImport is what is known about an import into a topic that was empty.

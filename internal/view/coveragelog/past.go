@@ -148,11 +148,8 @@ func (s *Shard) CheckRecordedTimes(ctx context.Context, topic string) (*coverage
 	if err != nil {
 		return nil, err
 	}
-	if s.hasImports(topic) {
+	if len(inferred) > 0 || s.hasImports(topic) {
 		return uncovered(coverage.Imported), nil
-	}
-	if len(inferred) > 0 {
-		return uncovered(inferred[0].Reason), nil
 	}
 	u, err := s.checkExactly(ctx, func() *coverage.Uncovered { return s.index.FindInterruption(topic) })
 	if err != nil || u != nil {
