@@ -54,8 +54,9 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 		columns[name] = typing.Captured{Builtin: true}
 	}
 	if s.table.HistoryOf != nil {
-		columns["valid_from"] = typing.Captured{Builtin: true, VersionsOf: s.table.Topic}
-		columns["valid_to"] = columns["valid_from"]
+		for _, name := range []string{"valid_from", "valid_to", "recorded", "_from", "_to"} {
+			columns[name] = typing.Captured{Builtin: true, VersionsOf: s.table.Topic}
+		}
 	}
 	nameOf := func(i int) string { return p.columns[p.builtins+i].Name }
 	for i, c := range l.Columns {

@@ -194,6 +194,7 @@ func TestVersionsOfAPartialStateWarn(t *testing.T) {
 				versions + "where id = :id and coalesce(valid_to, :end) > :t",
 				versions + "where id = ? and (valid_from = ? or valid_to is ?)",
 				versions + "where id = ? and valid_from = (select max(?, ?))",
+				"select id from accounts_history where id = ? and recorded between ? and ?",
 				versions + "where id = ? and valid_to in (?, ?)",
 				versions + "where id = ? and valid_from between ? and ?",
 				versions + "where id = ? and strftime('%Y-%m-%d %H:%M:%S', valid_from) in (datetime(?), datetime(?))",
@@ -229,6 +230,13 @@ func TestVersionsOfAPartialStateWarn(t *testing.T) {
 			"where (with t as (select valid_to from accounts_history) select now() in t)",
 		} {
 			s.wantWarning("^past_not_covered", client.Query{SQL: versions + filter})
+		}
+		for filter, pattern := range map[string]string{
+			"_from <= 9": "offsets", "_to > 9": "offsets", "9 between _from and _to - 1": "offsets",
+			"_from > 9": "", "_from = 9": "", "_to = 9223372036854775807": "", "_to < 9223372036854775807": "",
+			"_from < (select max(_from) from accounts_history)": "", "true order by _from, recorded": "",
+		} {
+			s.wantWarning(pattern, client.Query{SQL: "select id from accounts_history where " + filter})
 		}
 		const count = "select count(*) from accounts_history where id = ? and coalesce(valid_from, ?) <= ? and balance < ?"
 		if got := format(s.run(client.Query{SQL: count, Params: []any{1, nil, time.Now(), 3}}).Rows); got != "3" {

@@ -67,7 +67,13 @@ func (s *statement) readsOf(t *view.Table) func(column string) bool {
 // readsVersionTimes reports whether a table is a history table whose times the statement may read.
 func (s *statement) readsVersionTimes(t *view.Table) bool {
 	reads := s.readsOf(t)
-	return t.HistoryOf != nil && (reads("valid_from") || reads("valid_to"))
+	return t.HistoryOf != nil && (reads("valid_from") || reads("valid_to") || reads("recorded"))
+}
+
+// readsVersionBounds is like readsVersionTimes, but includes the offsets.
+func (s *statement) readsVersionBounds(t *view.Table) bool {
+	reads := s.readsOf(t)
+	return s.readsVersionTimes(t) || t.HistoryOf != nil && (reads("_from") || reads("_to"))
 }
 
 func (x *execution) warnOnce(warnings ...view.Warning) {
@@ -146,7 +152,8 @@ func (x *execution) checkLog(kind, name string, shard uint32) error {
 // checkHistoryTable checks a history table, whose conditions can select any time.
 func (x *execution) checkHistoryTable(t *view.Table) error {
 	x.warnOnce(t.CheckPastColumns(0, x.statement.readsOf(t))...)
-	if !x.statement.readsVersionTimes(t) {
+	selectsAny := x.statement.selectsAnyVersionTime && x.statement.readsVersionBounds(t)
+	if !selectsAny && !x.statement.readsVersionTimes(t) {
 		return nil
 	}
 	x.conn.OnVersionTime(x.checkVersionTime)
@@ -166,7 +173,7 @@ func (x *execution) checkHistoryTable(t *view.Table) error {
 			return nil
 		}
 	}
-	if x.statement.selectsAnyVersionTime {
+	if selectsAny {
 		x.checkVersionTime(t.Topic, time.Time{}, time.Time{})
 	}
 	return nil
@@ -187,8 +194,8 @@ func (x *execution) checkVersionTime(topic string, first, last time.Time) {
 	case u == nil:
 		return
 	case last.IsZero():
-		x.warnOnce(view.Warningf(view.WarnPastNotCovered, "a condition on valid_from or valid_to of %s may select a time "+
-			"at which %s; compare the columns directly with a time, or use at", t.Name, coveragelog.Explain(u, true)))
+		x.warnOnce(view.Warningf(view.WarnPastNotCovered, "a condition on the times or offsets of %s may select a time "+
+			"at which %s; compare valid_from and valid_to directly with a time, or use at", t.Name, coveragelog.Explain(u, true)))
 	default:
 		x.warnUncovered("table", t.Name, u)
 	}

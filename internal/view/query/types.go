@@ -30,7 +30,7 @@ func (x *execution) addTypes() error {
 		return err
 	}
 	options := typing.Options{Table: x.describeWithSource, Replace: x.pastRows, Parameters: types, Zeros: zeros, Typed: x.typed}
-	options.ReadsVersionTimes = slices.ContainsFunc(s.views, s.readsVersionTimes)
+	options.ReadsVersionTimes = slices.ContainsFunc(s.views, s.readsVersionBounds)
 	edited, err := typing.Rewrite(x.sql, options)
 	var refusal *typing.Refusal
 	switch {

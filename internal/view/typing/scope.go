@@ -164,7 +164,7 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 	for _, c := range columns {
 		t := traits{typ: c.Type, stored: c.Type == Decimal, affinity: true, indexed: c.Indexed, onlyText: c.OnlyText, key: c.Key}
 		if topic := c.Captured.VersionsOf; topic != "" {
-			t.version = versionTime{topic: topic, isEnd: c.Name == "valid_to"}
+			t.version = versionColumn(topic, c.Name)
 		}
 		t.hasInt64 = c.HasInt64
 		t.onlyNumbers = c.OnlyNumbers

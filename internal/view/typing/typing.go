@@ -70,7 +70,7 @@ type Captured struct {
 	Builtin bool
 	// Hides is the name in the view of the table's column that would otherwise have this one's name.
 	Hides string
-	// VersionsOf is the topic of a history table, for its columns valid_from and valid_to.
+	// VersionsOf is the topic of a history table, for the times and offsets of its versions.
 	VersionsOf string
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // The history of a captured table has periods whose versions form no state of its database. A condition that depends on
-// valid_from or valid_to therefore either passes the times that it selects to sqlite.Conn.OnVersionTime, or sets
+// their times therefore either passes the times that it selects to sqlite.Conn.OnVersionTime, or sets
 // Statement.SelectsAnyVersionTime.
 
 // versionTime describes how a value depends on the times of a captured table's versions. It is zero if it does not.
@@ -22,14 +22,27 @@ type versionTime struct {
 	isEnd     bool
 	// opaque is set for any other dependency.
 	opaque bool
+	// offset is the name of the column _from or _to, if the value comes from it. That is not a dependency on a time.
+	offset string
 }
 
-func (t versionTime) exists() bool { return t != versionTime{} }
+// versionColumn describes a column with Captured.VersionsOf.
+func versionColumn(topic, name string) versionTime {
+	if name == "_from" || name == "_to" {
+		return versionTime{offset: name}
+	}
+	return versionTime{topic: topic, isEnd: name == "valid_to"}
+}
+
+func (t versionTime) exists() bool { return t.topic != "" || t.opaque }
 
 // or describes a value that is one of two.
 func (t versionTime) or(other versionTime) versionTime {
 	if t.exists() && other.exists() && t != other {
 		return versionTime{opaque: true}
+	}
+	if other.exists() {
+		return other
 	}
 	return cmp.Or(t, other)
 }
@@ -61,6 +74,9 @@ var (
 func (r *rewriter) traceVersions(e ast.Expr, v value) value {
 	if r.traced == nil || r.err != nil {
 		return v
+	}
+	if slices.ContainsFunc(comparedPairs(e), r.selectsAtOffset) {
+		r.result.SelectsAnyVersionTime = true
 	}
 	v.version = r.versionOf(e, v)
 	if v.typ == Boolean && v.version.exists() {
@@ -178,6 +194,12 @@ func comparedPairs(e ast.Expr) (pairs []comparedPair) {
 		}
 	}
 	return pairs
+}
+
+// selectsAtOffset reports whether a pair selects the versions that had begun, or had not ended, at an arbitrary offset.
+func (r *rewriter) selectsAtOffset(p comparedPair) bool {
+	low, high := r.traced[p.low].version.offset, r.traced[p.high].version.offset
+	return !p.isEquality && (low == "_from" && high == "" || low == "" && high == "_to")
 }
 
 // reportVersionTimes edits a condition on version times. Each report is a term of its own, so the condition keeps its indexes.
