@@ -113,7 +113,7 @@ func (r *runner) watchSources(ctx context.Context, members []member) error {
 		if err := r.watchExpiry(ctx, m, end); err != nil {
 			return err
 		}
-		if err := r.watchTakeover(ctx, m.table, m.newestLayout.Load()); err != nil {
+		if err := r.followTakeover(ctx, m); err != nil {
 			return err
 		}
 		if err := m.coverage.FollowCapture(ctx, m.plan.topic, end); err != nil {

@@ -42,6 +42,8 @@ type table struct {
 	expiredUpTo atomic.Uint64
 	// hasForeignRows is the last result of lane.foreignRow.
 	hasForeignRows atomic.Bool
+	// cleanTakeover is the newest value for cursor.CleanTakeover, or nil.
+	cleanTakeover atomic.Pointer[cleanTakeover]
 	// isExamined is set once a runner has determined expiredUpTo and hasForeignRows, which are not stored.
 	isExamined atomic.Bool
 
@@ -189,6 +191,8 @@ type cursor struct {
 	Built bool `json:"built"`
 	// Initial is set for the history of a captured table.
 	Initial fallback.InitialSnapshot `json:"initial,omitzero"`
+	// CleanTakeover saves the result of lane.foreignRow, so that a restart does not repeat the search.
+	CleanTakeover cleanTakeover `json:"clean_takeover,omitzero"`
 }
 
 func (p progress) clone() progress {

@@ -2,6 +2,7 @@ package view
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -14,6 +15,31 @@ type takeover struct {
 	Source string `json:"source"`
 	Offset uint64 `json:"offset"`
 	Time   int64  `json:"time"`
+}
+
+// cleanTakeover states that the table has no rows of a former source from the offset Since until the next takeover.
+type cleanTakeover struct {
+	Takeover uint64 `json:"takeover"`
+	Since    uint64 `json:"since"`
+}
+
+// isClean reports whether a takeover is known to have left no rows at an offset.
+func (t *table) isClean(o takeover, offset uint64) bool {
+	clean := t.cleanTakeover.Load()
+	return clean != nil && clean.Takeover == o.Offset && clean.Since <= offset
+}
+
+// followTakeover calls watchTakeover for the newest layout. It loads and saves cursor.CleanTakeover.
+func (r *runner) followTakeover(ctx context.Context, m member) error {
+	if m.cleanTakeover.Load() == nil {
+		m.cleanTakeover.Store(new(m.CleanTakeover))
+	}
+	err := r.watchTakeover(ctx, m.table, m.newestLayout.Load())
+	clean := *m.cleanTakeover.Load()
+	if err != nil || clean == m.CleanTakeover {
+		return err
+	}
+	return r.commit(&update{t: m.table, write: saveProgress, advance: func(c *cursor) { c.CleanTakeover = clean }})
 }
 
 func takeoversOf(versions []tableVersion) (all []takeover) {
@@ -37,7 +63,7 @@ func (r *runner) watchTakeover(ctx context.Context, t *table, l *layout) error {
 	if err != nil {
 		return err
 	}
-	if isRecorded {
+	if isRecorded || t.isClean(last, math.MaxUint64) {
 		t.hasForeignRows.Store(false)
 		return nil
 	}
@@ -46,10 +72,14 @@ func (r *runner) watchTakeover(ctx context.Context, t *table, l *layout) error {
 		*search = fallback.ForeignRow{Topic: t.plan.topic, Source: l.Source, Takeover: last.Offset}
 	}
 	found, err := search.Find(ctx, r.log, r.readerSince(r.mark.Removal))
-	if err == nil {
-		t.hasForeignRows.Store(found)
+	if err != nil {
+		return err
 	}
-	return err
+	t.hasForeignRows.Store(found)
+	if !found {
+		t.cleanTakeover.Store(&cleanTakeover{last.Offset, search.NoneSince()})
+	}
+	return nil
 }
 
 // checkTakeover returns a finding if the table has rows at an offset that an unrecorded takeover has left, or nil.
@@ -63,7 +93,7 @@ func (t *table) checkTakeover(l *layout, offset uint64) *coverage.Uncovered {
 // checkPastTakeover is like checkTakeover, but also finds the rows that have been replaced or deleted since.
 func (t *table) checkPastTakeover(ctx context.Context, l *layout, at position.Position) (*coverage.Uncovered, error) {
 	i := slices.IndexFunc(l.Takeovers, func(o takeover) bool { return o.Offset <= at.Offset })
-	if i < 0 {
+	if i < 0 || t.isClean(l.Takeovers[i], at.Offset) {
 		return nil, nil
 	}
 	last := l.Takeovers[i]

@@ -282,7 +282,7 @@ type ForeignRow struct {
 	Takeover uint64
 
 	checked        []byte // the streams up to this key have no such row, and cannot gain one
-	replaced       uint64 // the highest offset at which FindAt has seen one of them lose its former row
+	replaced       uint64 // an offset by which they have lost their former rows; FindAt finds the lowest
 	started, ended bool
 }
 
@@ -290,11 +290,15 @@ type ForeignRow struct {
 func (f *ForeignRow) Find(ctx context.Context, log StreamLister, read logscan.ReadFunc) (bool, error) {
 	return f.search(log, func(stream event.StreamHead) (bool, error) {
 		if stream.Offset > f.Takeover {
+			f.replaced = max(f.replaced, stream.Offset)
 			return false, nil
 		}
 		return f.isIn(ctx, read, stream.Key, event.Point{Kind: event.End})
 	})
 }
+
+// NoneSince returns an offset from which no such row exists, once Find has found none.
+func (f *ForeignRow) NoneSince() uint64 { return f.replaced }
 
 // FindAt is like Find for a past position that follows the takeover. A search must use only one of the two methods.
 func (f *ForeignRow) FindAt(ctx context.Context, log StreamLister, read logscan.ReadFunc, at position.Position) (bool, error) {
@@ -348,6 +352,7 @@ func (f *ForeignRow) isIn(ctx context.Context, read logscan.ReadFunc, key []byte
 	if err != nil || newest == nil {
 		return false, err
 	}
+	f.replaced = max(f.replaced, newest.Offset)
 	e, err := newest.Decode()
 	if err != nil {
 		return false, err
