@@ -233,6 +233,7 @@ func TestVersionsOfAPartialStateWarn(t *testing.T) {
 		}
 		for filter, pattern := range map[string]string{
 			"_from <= 9": "offsets", "_to > 9": "offsets", "9 between _from and _to - 1": "offsets",
+			"_from + 0 <= 9": "offsets", "cast(_to - 1 as real) >= 9": "offsets", "abs(_from) < 9": "offsets",
 			"_from > 9": "", "_from = 9": "", "_to = 9223372036854775807": "", "_to < 9223372036854775807": "",
 			"_from < (select max(_from) from accounts_history)": "", "true order by _from, recorded": "",
 		} {

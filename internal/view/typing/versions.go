@@ -79,6 +79,11 @@ func (r *rewriter) traceVersions(e ast.Expr, v value) value {
 		r.result.SelectsAnyVersionTime = true
 	}
 	v.version = r.versionOf(e, v)
+	if v.typ != Boolean && !v.version.exists() { // arithmetic, a cast or a function of an offset
+		for _, operand := range e.Children() {
+			v.version.offset = cmp.Or(v.version.offset, r.traced[operand].version.offset)
+		}
+	}
 	if v.typ == Boolean && v.version.exists() {
 		v = r.reportVersionTimes(e, v)
 		v.version = versionTime{}
