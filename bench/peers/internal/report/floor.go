@@ -12,22 +12,27 @@ var floorLayout = sectionLayout{Floor, "One caller and the gRPC floor",
 
 func floorRows() (rows []row) {
 	for _, w := range []struct {
-		key, title          string
-		ofFloor, ofPostgres float64 // targets
+		key, title string
+		ofFloor    float64 // the target
+		// withPostgres is set if no other section compares the workload with PostgreSQL.
+		withPostgres bool
 	}{
-		{"go", "appends, Go", 0.85, 0},
-		{"asyncio", "appends, Python with asyncio", 0.8, 0},
-		{"threads", "appends, Python with threads", 0.8, 0},
-		{"read 1", "reading a 10-event stream, Go", 0, 0.5},
+		{"go", "appends, Go", 0.85, true},
+		{"asyncio", "appends, Python with asyncio", 0.8, false},
+		{"threads", "appends, Python with threads", 0.8, false},
+		{"read 1", "reading a 10-event stream, Go", 0, false},
 	} {
 		floor, postgres := w.key+" floor", w.key+" postgres"
 		rows = append(rows, row{
 			key: w.key, workload: w.title, unit: "/s",
 			baseline: floor, baselineName: "the floor", target: target{lower: w.ofFloor},
-		}, row{
-			key: w.key, workload: "… compared with PostgreSQL", unit: "/s",
-			baseline: postgres, baselineName: "PostgreSQL", target: target{lower: w.ofPostgres},
-		}, row{
+		})
+		if w.withPostgres {
+			rows = append(rows, row{
+				key: w.key, workload: "… compared with PostgreSQL", unit: "/s", baseline: postgres, baselineName: "PostgreSQL",
+			})
+		}
+		rows = append(rows, row{
 			key: floor, workload: "… the floor", unit: "/s", baseline: postgres, baselineName: "PostgreSQL",
 		})
 	}
