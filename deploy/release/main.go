@@ -1,6 +1,6 @@
 // Command release builds the release artifacts. Each platform gets a binary and an archive with man pages and shell
-// completions, and Linux also gets packages and container images. The release includes the SDKs, checksums,
-// third-party licenses and a software bill of materials.
+// completions, and Linux also gets packages and container images. The release includes the Helm chart, the SDKs,
+// checksums, third-party licenses and a software bill of materials.
 //
 //	go run . -to DIR -version VERSION PLATFORM...
 //
@@ -76,6 +76,9 @@ func (r *release) make(names []string, repository string) (err error) {
 			return fmt.Errorf("%s/%s: %w", p.os, p.arch, err)
 		}
 	}
+	if err := r.packageChart(); err != nil {
+		return err
+	}
 	if err := r.buildSDKs(); err != nil {
 		return err
 	}
@@ -114,7 +117,11 @@ func (r *release) commitTime() (time.Time, error) {
 
 // file registers a release file and returns its path.
 func (r *release) file(suffix string) string {
-	name := "gesta-" + r.version + suffix
+	return r.register("gesta-" + r.version + suffix)
+}
+
+// register adds a file name to the release and returns the file's path.
+func (r *release) register(name string) string {
 	r.names = append(r.names, name)
 	fmt.Println(name)
 	return filepath.Join(r.to, name)
