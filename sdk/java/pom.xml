@@ -1,15 +1,30 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<project xmlns="http://maven.apache.org/POM/4.0.0">
+<project xmlns="http://maven.apache.org/POM/4.0.0" child.project.url.inherit.append.path="false">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.gestadb</groupId>
   <artifactId>gestadb-parent</artifactId>
   <version>${revision}</version>
   <packaging>pom</packaging>
+  <url>https://github.com/gesta-db/gesta</url>
   <licenses>
     <license>
       <name>Apache-2.0</name>
+      <url>https://www.apache.org/licenses/LICENSE-2.0</url>
     </license>
   </licenses>
+  <developers>
+    <developer>
+      <name>The Gesta project</name>
+      <url>https://github.com/gesta-db/gesta</url>
+    </developer>
+  </developers>
+  <scm child.scm.connection.inherit.append.path="false"
+       child.scm.developerConnection.inherit.append.path="false"
+       child.scm.url.inherit.append.path="false">
+    <connection>scm:git:https://github.com/gesta-db/gesta.git</connection>
+    <developerConnection>scm:git:https://github.com/gesta-db/gesta.git</developerConnection>
+    <url>https://github.com/gesta-db/gesta</url>
+  </scm>
   <modules>
     <module>protocol</module>
     <module>client</module>

@@ -7,6 +7,7 @@
     <version>${revision}</version>
   </parent>
   <artifactId>gestadb</artifactId>
+  <name>Gesta Java SDK</name>
   <description>The Java SDK for Gesta.</description>
   <properties>
     <module.name>io.github.gestadb</module.name>

@@ -7,6 +7,7 @@
     <version>${revision}</version>
   </parent>
   <artifactId>gestadb-protocol</artifactId>
+  <name>Gesta protocol messages</name>
   <description>The generated messages of the protocol. They are not part of the API of the SDK.</description>
   <properties>
     <module.name>io.github.gestadb.v1</module.name>
@@ -75,4 +76,29 @@
       </plugin>
     </plugins>
   </build>
+  <profiles>
+    <profile>
+      <id>release</id>
+      <build>
+        <plugins>
+          <!-- Maven Central requires a Javadoc jar even for a module without a public API. -->
+          <plugin>
+            <artifactId>maven-jar-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>javadoc</id>
+                <goals>
+                  <goal>jar</goal>
+                </goals>
+                <configuration>
+                  <classifier>javadoc</classifier>
+                  <classesDirectory>${project.basedir}/src/main/javadoc</classesDirectory>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -7,6 +7,7 @@
     <version>${revision}</version>
   </parent>
   <artifactId>gestadb-spring-boot-starter</artifactId>
+  <name>Gesta Spring Boot starter</name>
   <description>Spring Boot auto-configuration for Gesta.</description>
   <properties>
     <module.name>io.github.gestadb.spring</module.name>

@@ -7,6 +7,7 @@
     <version>${revision}</version>
   </parent>
   <artifactId>gestadb-test</artifactId>
+  <name>Gesta test kit</name>
   <description>Tests for entities, and a JUnit extension that starts a node.</description>
   <properties>
     <module.name>io.github.gestadb.test</module.name>
