@@ -42,7 +42,7 @@ func TestValuesWithoutBackup(t *testing.T) {
 	before, container := node(t, all)
 	values["resourceSecrets"], values["backup"], values["restore"] = nil, nil, nil
 	all, _ = renderObjects(t, values)
-	if after, _ := node(t, all); !reflect.DeepEqual(before.Spec, after.Spec) || len(container.VolumeMounts) != 3 {
+	if after, _ := node(t, all); !reflect.DeepEqual(before.Spec, after.Spec) || len(container.VolumeMounts) != 4 {
 		t.Errorf("the pod spec has changed, or has unexpected mounts: %v", container.VolumeMounts)
 	}
 }

@@ -270,7 +270,7 @@ func TestRestricted(t *testing.T) {
 				t.Errorf("the container runs as %v", c)
 			}
 			for _, v := range spec.Containers[0].VolumeMounts {
-				if !v.ReadOnly && v.MountPath != "/data" && v.MountPath != "/backup" {
+				if !v.ReadOnly && !slices.Contains([]string{"/data", "/backup", "/tmp"}, v.MountPath) {
 					t.Errorf("%s is mounted writable", v.MountPath)
 				}
 			}

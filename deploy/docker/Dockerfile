@@ -20,6 +20,8 @@ ARG TARGETARCH
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -tags grpcnotrace -ldflags "-s -w -X main.version=$VERSION" -o /out/gesta ./cmd/gesta
 # A new volume inherits the ownership of its mount point in the image.
 RUN mkdir /out/data
+# COPY preserves a directory's mode only if it copies the directory's parent.
+RUN mkdir -p -m 1777 /out/root/tmp
 
 FROM scratch AS node
 ARG VERSION=unknown
@@ -32,9 +34,10 @@ LABEL org.opencontainers.image.title="Gesta" \
 # Public CA certificates for outbound connections, for example to a trace collector.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build --chown=65532:65532 --chmod=0700 /out/data /data
+COPY --from=build /out/root /
 COPY --from=build /out/gesta /gesta
 
-# Only /data must be writable. The user is numeric so that Kubernetes can verify runAsNonRoot.
+# Only /data and /tmp must be writable. The user is numeric so that Kubernetes can verify runAsNonRoot.
 USER 65532:65532
 VOLUME /data
 # Listen on all interfaces. Without TLS, the node refuses to start and names the required settings.

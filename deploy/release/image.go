@@ -66,6 +66,8 @@ func (r *release) layer(p platform, c copyInstruction) (v1.Layer, error) {
 		text, err = os.ReadFile(r.binary(p))
 	case "/out/data":
 		head.Typeflag, head.Name = tar.TypeDir, head.Name+"/"
+	case "/out/root":
+		head.Typeflag, head.Name, head.Mode = tar.TypeDir, head.Name+"tmp/", 0o1777
 	case "/etc/ssl/certs/ca-certificates.crt":
 		text = rootCertificates()
 	default:

@@ -164,6 +164,10 @@ func TestImage(t *testing.T) {
 until `+within+strings.Join(c.Healthcheck.Test[1:], " ")+`; do kill -0 $!; done
 `+within+`/gesta append orders/o-1 OrderPlaced '{"total":120}'
 `+within+`/gesta read orders/o-1 -o json
+install -d -m 777 /mnt/backup
+echo '{kind: backup, name: local, to: {directory: /backup}}' | `+within+`/gesta apply -
+`+within+`/gesta backup create first
+`+within+`/gesta backup verify --from /backup --restore
 kill -`+strings.TrimPrefix(c.StopSignal, "SIG")+` $!
 wait $!
 `)
@@ -219,7 +223,8 @@ func unpack(t *testing.T, from io.ReadCloser, to string) {
 				err = os.WriteFile(name, text, head.FileInfo().Mode())
 			}
 		}
-		if err := errors.Join(err, os.Chown(name, head.Uid, head.Gid)); err != nil {
+		// Chmod restores the bits that the umask has cleared.
+		if err := errors.Join(err, os.Chown(name, head.Uid, head.Gid), os.Chmod(name, head.FileInfo().Mode())); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -66,10 +66,14 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: tmp
+              mountPath: /tmp
             {{- with include "gesta.backupMounts" (list . true) }}
             {{- . | trim | nindent 12 }}
             {{- end }}
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: data
           persistentVolumeClaim:
             claimName: data-{{ include "gesta.fullname" . }}-0

@@ -94,6 +94,8 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: tmp
+              mountPath: /tmp
             - name: settings
               mountPath: /etc/gesta
               readOnly: true
@@ -111,6 +113,8 @@ spec:
             {{- . | trim | nindent 12 }}
             {{- end }}
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: settings
           configMap:
             name: {{ include "gesta.fullname" . }}
