@@ -20,9 +20,29 @@ RACE      ?= $(if $(HAVE_CC),true,false)
 TEST_SEED  ?= 1
 RAPID_SEED ?= 1
 
+# A job compiles, links or tests one package, and is allowed 1600 MiB. JOB_LIMIT is the number of jobs that fit in
+# memory, or empty if there is room for more jobs than cores. Nothing that depends on it affects the compiled packages.
+MEMORY_MIB := $(shell tools/memory)
+CORES      := $(or $(GOMAXPROCS),$(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN 2>/dev/null),1)
+JOB_LIMIT  := $(shell n=$$(($(MEMORY_MIB) / 1600)); [ $$n -gt $(CORES) ] || echo $$((n > 1 ? n : 1)))
+
+ifeq ($(JOB_LIMIT),)
+TOOL_MEMORY := 1500MiB
+TEST_GOGC   := 400
+else
+TOOL_MEMORY := 1000MiB
+TEST_GOGC   := 100
+# The go command's temporary files would count as memory on a tmpfs.
+ifneq ($(shell grep -s ' /tmp tmpfs ' /proc/mounts),)
+export TMPDIR := $(or $(TMPDIR),$(shell [ -w /var/tmp ] && echo /var/tmp),/tmp)
+endif
+endif
+
 # Tests keep their files in memory if there is room and TMPDIR is not set. The chaos tests use the disk.
-MEMORY_DIR = $(shell [ "$$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $$4 }')" -gt 12000000 ] 2>/dev/null && ! grep -q ' /dev/shm .*noexec' /proc/mounts && echo /dev/shm)
-TEST_ENV   = TMPDIR='$(or $(TMPDIR),$(MEMORY_DIR),/tmp)' GOGC=400
+MEMORY_DIR = $(shell [ -z '$(JOB_LIMIT)' ] && [ $(MEMORY_MIB) -gt 12000 ] && \
+  [ "$$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $$4 }')" -gt 12000000 ] 2>/dev/null && \
+  ! grep -q ' /dev/shm .*noexec' /proc/mounts && echo /dev/shm)
+TEST_ENV   = TMPDIR='$(or $(TMPDIR),$(MEMORY_DIR),/tmp)' GOGC=$(TEST_GOGC)
 
 # testrun replaces an argument such as tier:quick with the packages that test/testrun/tiers.go assigns to that tier.
 PACKAGE_TIMEOUT = 30m
@@ -48,7 +68,7 @@ OPTIMIZED := $(PROFILED) pgo test-release deploy release-test
 INLINED   := std google.golang.org/protobuf/... google.golang.org/grpc/... go.etcd.io/raft/... \
   $(patsubst %,github.com/gesta-db/gesta/%/...,api $(addprefix internal/,base event seglog index replica shard))
 QUICK_FLAGS := '-gcflags=all=-dwarf=false -l' $(INLINED:%=-gcflags=%=-dwarf=false) \
-  '-gcflags=github.com/goccy/go-json/...=-dwarf=false -l -N' '-toolexec=env GOGC=400 GOMEMLIMIT=1500MiB'
+  '-gcflags=github.com/goccy/go-json/...=-dwarf=false -l -N' '-toolexec=env GOGC=400 GOMEMLIMIT=$(TOOL_MEMORY)'
 PGO ?= $(if $(filter $(PROFILED),$(MAKECMDGOALS)),auto,off)
 
 # The flags travel in the environment, so that the programs that tests build use the same compiled packages.
@@ -58,8 +78,8 @@ endif
 COMMA      := ,
 GIVEN_TAGS := $(lastword $(filter -tags=%,$(GIVEN_GOFLAGS)))
 export CGO_ENABLED := 0
-export GOFLAGS := $(if $(filter $(OPTIMIZED),$(MAKECMDGOALS))$(filter-out off,$(PGO)),,$(QUICK_FLAGS)) $(GIVEN_GOFLAGS) \
-  -trimpath -pgo=$(PGO) $(if $(GIVEN_TAGS),$(GIVEN_TAGS)$(COMMA),-tags=)grpcnotrace
+export GOFLAGS := $(if $(filter $(OPTIMIZED),$(MAKECMDGOALS))$(filter-out off,$(PGO)),,$(QUICK_FLAGS)) \
+  $(JOB_LIMIT:%=-p=%) $(GIVEN_GOFLAGS) -trimpath -pgo=$(PGO) $(if $(GIVEN_TAGS),$(GIVEN_TAGS)$(COMMA),-tags=)grpcnotrace
 
 # SQLite takes minutes to compile for the race detector, which cannot see its memory, since that is outside Go's heap.
 RACE_FLAGS := -race '-gcflags=modernc.org/sqlite/lib=-race=false -dwarf=false -l'
@@ -106,11 +126,12 @@ bin/.library/venv/installed: examples/library/requirements.txt sdk/python/requir
 	$(@D)/bin/pip install --quiet --no-compile --disable-pip-version-check -c sdk/python/requirements-dev.txt -r $< -e sdk/python
 	@touch $@
 
-# Some quick tests wait for timers, so more packages run at once than there are cores.
+# Some quick tests wait for timers, so more packages run at once than there are cores. If memory is the limit,
+# GOMAXPROCS also bounds the parallel tests within each package.
 test: PACKAGE_TIMEOUT = 10m
 test: ## run the quick tests of the packages that have changed: no root, no external servers
 	@echo "compiling and testing; each package is listed when it has passed"
-	@$(QUICK_TEST) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) tier:quick
+	@$(if $(JOB_LIMIT),GOMAXPROCS=2) $(QUICK_TEST) -short -p $(or $(JOB_LIMIT),$$(($(CORES) + 1))) tier:quick
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
 BACKGROUND := lint-go test-simulations test-system test-bench test-openapi
@@ -255,7 +276,7 @@ baseline: bin/tools/buf ## record a release for the compatibility tests (RELEASE
 soak-hostile: ## run chaos tests for DURATION (10m) from SEED; needs root
 	go test -count=1 -v -timeout 0 -run TestSoak ./test/chaos -soak $(DURATION) -seed $(SEED)
 
-release: ## build archives, packages, images, SDKs, checksums and the SBOM in dist/ (PUSH=registry/name pushes the image)
+release: ## build archives, packages, images, the chart, SDKs, checksums and the SBOM in dist/ (PUSH=registry/name pushes the image)
 	tools/version check $(RELEASE_TAG)
 	rm -rf dist
 	go run -C deploy/release . -to '$(CURDIR)/dist' -version '$(VERSION)' -ldflags '$(LDFLAGS)' $(if $(PUSH),-push '$(PUSH)') $(PLATFORMS)

@@ -191,7 +191,7 @@ func TestBuildsWithoutGo(t *testing.T) {
 // with the wrong checksum is never used.
 func TestFetchesGoOnlyIfNeeded(t *testing.T) {
 	const works, old = "#!/bin/sh\necho github.com/gesta-db/gesta\n", "#!/bin/sh\n[ \"$1\" = version ] && echo go version go1.18.1\nexit 1\n"
-	f := newBareMachine(t, func(name string) bool { return name == "Makefile" || strings.HasPrefix(name, "tools/go") })
+	f := newBareMachine(t, func(name string) bool { return name == "Makefile" || strings.HasPrefix(name, "tools/") })
 	f.write(filepath.Join(f.path, "go"), []byte(works))
 	if out, err := f.run("tools/golang"); err != nil || strings.TrimSpace(out) != f.path || f.fetched.Load() != 0 {
 		t.Errorf("with a Go that builds Gesta: %v, fetched %d times\n%s", err, f.fetched.Load(), out)
