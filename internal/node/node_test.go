@@ -152,7 +152,7 @@ func TestReadyVersionAndMetrics(t *testing.T) {
 	for _, line := range []string{
 		`gesta_appends_total{code="ok"} 1`, `gesta_appends_total{code="conflict"} 0`, "gesta_append_events_total 1", "gesta_append_seconds_count 1",
 		`gesta_shard_leader{shard="1"} 1`, "gesta_topics 1",
-		"gesta_ready 1", "gesta_grpc_connections 1", "gesta_log_write_seconds_count", "go_goroutines", "process_resident_memory_bytes", "gesta_disk_free_bytes",
+		"gesta_ready 1", "gesta_grpc_connections 1", "gesta_log_write_seconds_count", "go_goroutines", "process_cpu_seconds_total", "gesta_disk_free_bytes",
 	} {
 		if !strings.Contains(body, line) {
 			t.Errorf("/metrics has no %q", line)
