@@ -22,3 +22,13 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/prepare
       - run: .ci/run
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # The README's commands, with the system's make and no setup.
+      - run: make demo ARGS=--exit
+      - run: make test

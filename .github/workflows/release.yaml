@@ -1,4 +1,4 @@
-# Builds the artifacts of a tag. Publishing them is a manual step; see CONTRIBUTING.md.
+# Tests a tag and builds its artifacts. Publishing them is a manual step; see CONTRIBUTING.md.
 name: Release
 on:
   push:
@@ -6,7 +6,10 @@ on:
 permissions:
   contents: read
 jobs:
+  release-tier:
+    uses: ./.github/workflows/release-tier.yaml
   release:
+    needs: release-tier
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     container:
