@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -18,6 +20,13 @@ type binlogTable struct {
 	layout   *layout
 	cascades *cascadeRules
 	latest   *replication.TableMapEvent
+	// parentTypes holds the declared types of a table that is not captured, if decoding its updates requires them.
+	parentTypes map[string]string
+}
+
+// cascadesUpdates reports whether an update of the table can cascade into a captured table.
+func (t *binlogTable) cascadesUpdates() bool {
+	return t.cascades != nil && len(t.cascades.onUpdate) > 0
 }
 
 // maxBinlogTables limits the memory for tables that are not captured.
@@ -57,7 +66,7 @@ func (l *listener) describe(e *replication.TableMapEvent, body []byte) error {
 		l.tables[string(l.key(e))] = t
 	}
 	if t.latest = e; t.name == "" {
-		return nil
+		return l.describeParent(t)
 	}
 	if t.layout == nil || !bytes.Equal(t.layout.raw, body[tableIDBytes:]) {
 		if err := l.updateLayout(t, body); err != nil {
@@ -75,6 +84,24 @@ func (l *listener) describe(e *replication.TableMapEvent, body []byte) error {
 	return nil
 }
 
+// describeParent sets t.parentTypes from the catalog, if they are needed.
+func (l *listener) describeParent(t *binlogTable) error {
+	if t.parentTypes != nil || !t.cascadesUpdates() || !slices.ContainsFunc(t.latest.ColumnType, isOldTemporal) {
+		return nil
+	}
+	found, err := l.feed.catalog.describe(l.charsets.ctx, []tableName{{string(t.latest.Schema), string(t.latest.Table)}})
+	if err != nil {
+		return err
+	}
+	t.parentTypes = map[string]string{}
+	for _, parent := range found {
+		for _, c := range parent.columns {
+			t.parentTypes[strings.ToLower(c.name)] = declaredAs(c.typ)
+		}
+	}
+	return nil
+}
+
 // updateLayout builds a table's layout from its latest table map, whose encoded form is body.
 func (l *listener) updateLayout(t *binlogTable, body []byte) (err error) {
 	hints := l.schema.hints(t.name, t.layout != nil)
@@ -88,7 +115,7 @@ func (l *listener) updateLayout(t *binlogTable, body []byte) (err error) {
 		return err
 	}
 	known := hints.types
-	hints.types = found[t.name].types.byColumn()
+	hints.types = l.feed.connector.assumedTypes(found[t.name]).byColumn()
 	maps.Copy(hints.types, known)
 	t.layout, err = layoutOf(t.latest, body, l.charsets, hints)
 	return err
@@ -104,12 +131,13 @@ func (l *listener) decode(e *replication.RowsEvent, data []byte) error {
 	switch {
 	case t == nil || t.latest != e.Table:
 		err = errors.New("a rows event does not match the preceding table map event")
+	case t.name != "" && t.layout.unsized:
+	case t.name != "" && t.layout.oldTemporals != nil:
+		l.tryDecodeRows(e, at, data, t.layout.oldTemporals)
 	case t.name != "":
 		err = l.decodeRows(e, at, data)
-	case t.cascades != nil && len(t.cascades.onUpdate) > 0 && e.Type() == replication.EnumRowsEventTypeUpdate:
-		if l.decodeRows(e, at, data) != nil {
-			e.Rows = nil // any column may have changed
-		}
+	case t.cascadesUpdates() && e.Type() == replication.EnumRowsEventTypeUpdate:
+		l.tryDecodeRows(e, at, data, oldTemporalsOf(e.Table, t.parentTypes)) // without rows, any column may have changed
 	}
 	if err != nil {
 		return fmt.Errorf("table %s.%s: %w", e.Table.Schema, e.Table.Table, err)
@@ -128,6 +156,16 @@ func (l *listener) decodeRows(e *replication.RowsEvent, at int, data []byte) err
 	return nil
 }
 
+// tryDecodeRows is like decodeRows for a table that may have old temporal columns. If it fails, e.Rows is nil.
+func (l *listener) tryDecodeRows(e *replication.RowsEvent, at int, data []byte, columns []oldTemporal) {
+	original := e.Table
+	e.Table = asBitColumns(original, columns)
+	if l.decodeRows(e, at, data) != nil || !formatOldTemporals(e.Rows, columns) {
+		e.Rows = nil
+	}
+	e.Table = original
+}
+
 // rows converts the row images of a rows event into changes.
 func (l *listener) rows(e *replication.RowsEvent) error {
 	if l.assembler.covered {
@@ -139,8 +177,13 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 			return err
 		}
 	}
-	if t.name == "" {
+	switch {
+	case t.name == "":
 		return nil
+	case t.layout.unsized && !l.feed.connector.outbox:
+		return l.markAmbiguous(t)
+	case t.layout.oldTemporals != nil && e.Rows == nil:
+		return inTable(t.name, errOldTemporal(e.Table))
 	}
 	for i := 0; i < len(e.Rows); i++ {
 		lacks, err := l.readChange(t.layout, e, &i)
@@ -188,7 +231,7 @@ func (l *listener) addChange(t *binlogTable, lacks omitted) error {
 		return nil
 	case t.layout.ambiguous != "":
 		l.assembler.rows++
-		return l.assembler.markStale(t.name, "the type of its column "+t.layout.ambiguous+" at the source's position is unknown")
+		return l.markAmbiguous(t)
 	case lacks.some && len(c.Relation.KeyOrder) == 0 && !l.feed.connector.outbox:
 		if c.Complete(); len(c.MissingColumns()) > 0 || len(lacks.changed) > 0 {
 			if err := l.assembler.markStale(t.name, stalePartialRow); err != nil {
@@ -197,6 +240,11 @@ func (l *listener) addChange(t *binlogTable, lacks omitted) error {
 		}
 	}
 	return l.assembler.change(c, lacks)
+}
+
+// markAmbiguous schedules a snapshot of a table whose layout is ambiguous.
+func (l *listener) markAmbiguous(t *binlogTable) error {
+	return l.assembler.markStale(t.name, "the type of its column "+t.layout.ambiguous+" at the source's position is unknown")
 }
 
 // cells converts a row image. Values that were not sent, or were sent only as a JSON diff, are marked as unchanged.

@@ -24,6 +24,9 @@ type layout struct {
 	raw      []byte // the encoded table map without the table ID
 	// ambiguous names a column whose values cannot be decoded, because its type in MariaDB is unknown.
 	ambiguous string
+	// unsized reports that the size of such a column is unknown too, so that rows cannot be told apart.
+	unsized      bool
+	oldTemporals []oldTemporal
 }
 
 // column holds the information needed to convert a binlog value to the same text as a query returns.
@@ -37,6 +40,7 @@ type column struct {
 	charset        *charset
 	collation      string
 	mariadbType    string // MariaDB's uuid, inet4 or inet6, which the binlog encodes as bytes
+	twoDigitYear   bool
 }
 
 // tableIDBytes is the length of the table ID at the start of a table map.
@@ -71,6 +75,7 @@ func layoutOf(e *replication.TableMapEvent, body []byte, charsets *charsets, hin
 	}); err != nil {
 		return nil, fmt.Errorf("column metadata: %w", err)
 	}
+	l.oldTemporals = oldTemporalsOf(e, hints.types)
 	enums, sets := e.EnumStrValue, e.SetStrValue
 	count := int(e.ColumnCount)
 	for count > 1 && hints.hides(string(e.ColumnName[count-1])) {
@@ -94,6 +99,12 @@ func layoutOf(e *replication.TableMapEvent, body []byte, charsets *charsets, hin
 		case mysql.MYSQL_TYPE_STRING:
 			if hints.mariadb && collation == binaryCollation && !c.identifyBinary(length, declared) {
 				l.ambiguous = name
+			}
+		case mysql.MYSQL_TYPE_TIME, mysql.MYSQL_TYPE_DATETIME, mysql.MYSQL_TYPE_TIMESTAMP:
+			if digits, known := precisionOf(declared); known || !hints.mariadb {
+				length = digits
+			} else {
+				l.ambiguous, l.unsized = name, true
 			}
 		}
 		if err := c.complete(collation, length, charsets); err != nil {
@@ -160,6 +171,9 @@ func (c *column) complete(collation uint64, length int, charsets *charsets) (err
 		if c.charset = verbatim; collation != binaryCollation {
 			err = c.setCollation(collation, charsets)
 		}
+	case mysql.MYSQL_TYPE_DECIMAL:
+		return stop("the binlog omits the size of a DECIMAL in the format of MySQL 4.1; " +
+			"convert it with ALTER TABLE ... FORCE, then resync the source")
 	case mariadbCompressedBlob, mariadbCompressedVarchar:
 		return stop("MariaDB's COMPRESSED columns are not supported; remove the attribute, then resync the source")
 	case mysql.MYSQL_TYPE_STRING:
@@ -186,6 +200,9 @@ func (c *column) setCollation(id uint64, charsets *charsets) error {
 
 // year0 is MySQL's text for the zero YEAR.
 const year0 = "0000"
+
+// zeroDatetime is MySQL's text for the zero DATETIME and TIMESTAMP.
+const zeroDatetime = "0000-00-00 00:00:00"
 
 // append appends a binlog value in UTF-8, in the form that a query returns.
 func (c *column) append(to []byte, value any) ([]byte, error) {
@@ -269,6 +286,9 @@ func (c *column) appendText(to []byte, v string) ([]byte, error) {
 		return appendBytes(to, pad([]byte(v), c.length)), nil
 	case c.charset != nil:
 		return c.charset.append(to, []byte(v))
+	case c.form == asInstant && strings.HasPrefix(v, zeroDatetime) && strings.ContainsAny(v, "123456789"):
+		// MariaDB allows times within the first second of 1970, which the library mistakes for the zero value.
+		return append(append(to, "1970-01-01"...), v[dateLength:]...), nil
 	case c.fractionDigits > 0 && len(v) > c.fractionDigits && v[len(v)-c.fractionDigits-1] != '.':
 		to = append(append(to, v...), '.')
 		return append(to, "000000"[:c.fractionDigits]...), nil

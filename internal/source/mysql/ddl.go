@@ -207,7 +207,7 @@ func (s *schemaTracker) typesAfter(e *namedEffect, t *table) declaredTypes {
 	case was != nil:
 		return was.declaredTypes(nil).altered(&e.effect)
 	case t != nil:
-		return t.types
+		return s.connector.assumedTypes(t)
 	}
 	return declaredTypes{}
 }

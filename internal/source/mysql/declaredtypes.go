@@ -1,14 +1,17 @@
 package mysql
 
 import (
+	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
 
 // declaredTypes holds the column types that the binlog does not identify. MariaDB logs uuid, inet6 and inet4 as binary
-// and json as longtext, and both products log tinyint(1) as tinyint. The catalog can be ahead of the stream, so the
-// checkpoint stores these types and follows them through DDL statements.
+// and json as longtext, and both products log tinyint(1) as tinyint. The old temporal formats, to which any ALTER TABLE
+// can convert a column, are logged without their precision. The catalog can be ahead of the stream, so the checkpoint
+// stores these types and follows them through DDL statements.
 //
 // Each entry is a type, a space and a lower-case column name. A list is sorted, and is nil only in the checkpoint of a
 // release that did not record types.
@@ -19,7 +22,22 @@ const (
 	declaredBinary = "binary" // binary(16) or binary(4)
 	declaredJSON   = "json"
 	declaredBool   = "tinyint(1)"
+	// declaredPrecision is followed by a temporal column's digits of fractional seconds, or by ? if they are unknown.
+	declaredPrecision = "precision:"
 )
+
+// temporalType matches a type that can have fractional seconds, and captures its precision. The catalog appends a
+// comment to a type in an old format.
+var temporalType = regexp.MustCompile(`^(?:time|datetime|timestamp)(?:\(0*([0-6])\))?(?:$|[ _]/\*)`)
+
+// precisionOf returns the digits of fractional seconds of a declared type.
+func precisionOf(declared string) (digits int, known bool) {
+	text, temporal := strings.CutPrefix(declared, declaredPrecision)
+	if !temporal || len(text) != 1 || text < "0" || text > "6" {
+		return 0, false
+	}
+	return int(text[0] - '0'), true
+}
 
 // declaredAs returns the declared type for a type in the catalog's notation, or "" if the binlog identifies it.
 func declaredAs(typ string) string {
@@ -30,6 +48,9 @@ func declaredAs(typ string) string {
 		return declaredBinary
 	case "bool", "boolean":
 		return declaredBool
+	}
+	if match := temporalType.FindStringSubmatch(typ); match != nil {
+		return declaredPrecision + cmp.Or(match[1], "0")
 	}
 	return ""
 }
@@ -54,6 +75,31 @@ func (d declaredTypes) byColumn() map[string]string {
 		types[name] = typ
 	}
 	return types
+}
+
+// withPrecisions adds the precisions that releases up to 0.5 did not record. columns is tableState.Columns.
+func (d declaredTypes) withPrecisions(columns []string) declaredTypes {
+	types := d.byColumn()
+	for _, entry := range columns {
+		parts := strings.SplitN(entry, " ", 3)
+		if name := strings.ToLower(parts[2]); types[name] == "" && temporalType.MatchString(parts[0]) {
+			types[name] = declaredAs(parts[0])
+		}
+	}
+	return newDeclaredTypes(types)
+}
+
+// assumedTypes returns the types to use for a table until the stream has caught up with the catalog. Fractional
+// precisions are unknown until then, because a value of one precision is often valid in another. An outbox keeps them,
+// since no snapshot can replace its rows.
+func (cn *Connector) assumedTypes(t *table) declaredTypes {
+	types := t.types.byColumn()
+	for name, typ := range types {
+		if digits, _ := precisionOf(typ); digits > 0 && t.mariadb && !cn.outbox {
+			types[name] = declaredPrecision + "?"
+		}
+	}
+	return newDeclaredTypes(types)
 }
 
 // altered returns the types after an ALTER TABLE statement.

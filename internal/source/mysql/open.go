@@ -155,6 +155,9 @@ func (s *schemaTracker) compareTable(name string, t *table) (now *tableState, ch
 	now, was := cn.stateOf(t, s.cascades), s.checkpoint.Tables[name]
 	if was == nil {
 		now.NeedsSnapshot = !cn.fromEnd || s.resync
+		if !s.skipped { // the stream resumes at an earlier position
+			now.Types = cn.assumedTypes(t)
+		}
 		s.inheritKeys(name, now)
 		return now, true
 	}
@@ -169,7 +172,7 @@ func (s *schemaTracker) compareTable(name string, t *table) (now *tableState, ch
 	reason := was.changed(now, t)
 	now.inherit(was, nil)
 	now.Legacy = now.Legacy || was.Types == nil && len(was.Key) == 0 && len(now.Key) == 0 && !cn.outbox
-	now.Types = was.declaredTypes(t.types)
+	now.Types = was.declaredTypes(t.types).withPrecisions(was.Columns)
 	if now.NeedsSnapshot = was.NeedsSnapshot || was.RepeatSnapshot || reason != "" && !s.accepted && !cn.outbox; reason == "" {
 		now.ResumeKey, now.RepeatSnapshot = was.ResumeKey, was.RepeatSnapshot
 	}

@@ -40,7 +40,7 @@ func queryOf(t *table) *tableQuery {
 			Name: c.name, Type: uint32(column.form), Key: slices.Contains(t.key, c.name), NotNull: !c.nullable,
 			SQLType: c.columnType(t.mariadb).sqlType(declared[strings.ToLower(c.name)]),
 		})
-		text := quoted(c.name)
+		text := column.expression(c.name)
 		if column.bits != 0 { // select as a double, because the text of a FLOAT loses digits
 			text += " * 1e0"
 		}
@@ -63,11 +63,21 @@ func (q *tableQuery) afterKey(after []string) string {
 	if after == nil {
 		return ""
 	}
-	name, value := quoted(q.rel.Columns[q.keys[len(q.keys)-len(after)]].Name), q.columns[q.keys[len(q.keys)-len(after)]].literal(after[0])
+	i := q.keys[len(q.keys)-len(after)]
+	name, value := q.columns[i].expression(q.rel.Columns[i].Name), q.columns[i].literal(after[0])
 	if len(after) == 1 {
 		return name + " > " + value
 	}
 	return name + " >= " + value + " and (" + name + " > " + value + " or " + q.afterKey(after[1:]) + ")"
+}
+
+// expression returns the SQL for the value of the column with the given name. MariaDB logs and sorts a year(2) with its
+// century, but returns and compares it without. Its zero value is the year 1900.
+func (c *column) expression(name string) string {
+	if c.twoDigitYear {
+		return fmt.Sprintf("if(year(%[1]s) = 1900, 0, year(%[1]s))", quoted(name))
+	}
+	return quoted(name)
 }
 
 // literal converts a cell's text into a SQL literal for a comparison. The text is row data, so it is encoded unless it
@@ -125,6 +135,7 @@ func columnOf(c *catalogColumn) column {
 		column.form, column.typ = asNumber, mysql.MYSQL_TYPE_BIT
 	case "year":
 		column.form, column.typ = asNumber, mysql.MYSQL_TYPE_YEAR
+		column.twoDigitYear = c.typ == "year(2)"
 	case "json":
 		column.form = asJSON
 	case "datetime":

@@ -1,0 +1,155 @@
+package mysql
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// replicateOldTemporal runs a script on a MariaDB that uses the old temporal formats, and captures the table items.
+func replicateOldTemporal(t *testing.T, script string) (*database, *replica) {
+	t.Helper()
+	d := databaseOn(t, kindMariaDB)
+	d.run("set global mysql56_temporal_format = off")
+	t.Cleanup(func() { d.run("set global mysql56_temporal_format = on") })
+	d.script(script)
+	r := d.replicate(resource.MySQLSource{Tables: []string{"items"}})
+	r.converge()
+	return d, r
+}
+
+// expectStreamed checks the number of inserts into items, and that the events contain the given strings.
+func (r *replica) expectStreamed(inserts int, texts ...string) {
+	r.t.Helper()
+	if got := r.counts["RowInserted items"]; got != inserts {
+		r.t.Errorf("got %d inserts, want %d", got, inserts)
+	}
+	lines := strings.Join(r.lines(), "\n")
+	for _, want := range texts {
+		if !strings.Contains(lines, want) {
+			r.t.Errorf("%s is missing in\n%s", want, lines)
+		}
+	}
+}
+
+// In both formats and at every precision, streamed values equal those that a query returns.
+func TestOldTemporalValues(t *testing.T) {
+	rows := [][3]string{
+		{"00:00:00", zeroDatetime, zeroDatetime},
+		{"-838:59:59.999999", "0001-01-01", "1970-01-01 00:00:01"},
+		{"838:59:59.999999", "9999-12-31 23:59:59.999999", "2038-01-19 03:14:07.999999"},
+		{"-00:00:00.000001", "2024-00-15", "1970-01-01 00:00:00.5"},
+		{"-00:00:00.5", zeroDatetime + ".5", "1970-01-01 00:00:00.000001"},
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 50 {
+		at := time.UnixMicro(random.Int64N(2e15)).UTC()
+		text := at.Format(time.DateTime + ".000000")
+		rows = append(rows, [3]string{fmt.Sprint(random.IntN(1677)-838, at.Format(":04:05.000000")), text, text})
+	}
+	columns, values := "", []string{}
+	for digits := range 7 {
+		columns += fmt.Sprintf("t%[1]d time(%[1]d), d%[1]d datetime(%[1]d), s%[1]d timestamp(%[1]d) null, ", digits)
+	}
+	for i, row := range rows {
+		values = append(values, fmt.Sprint("(", strings.Repeat("'"+strings.Join(row[:], "', '")+"', ", 7), i, ")"))
+	}
+	for _, setting := range []string{"off", "on"} {
+		t.Run(setting, func(t *testing.T) {
+			d, r := replicateOldTemporal(t, "set global mysql56_temporal_format = "+setting+";"+
+				"create table items("+columns+"id int unsigned primary key)")
+			d.run("insert ignore into items values " + strings.Join(values, ", "))
+			d.script("update items set t3 = null, t0 = -t0 where id > 40; delete from items where id > 50")
+			r.converge()
+			r.expectStreamed(len(rows))
+		})
+	}
+}
+
+func TestOldTemporalWhileLagging(t *testing.T) {
+	d, r := replicateOldTemporal(t, "create table items(id int primary key, V time(3), w time)")
+	r.close()
+	for _, state := range r.checkpoint["tables"].(map[string]any) {
+		state.(map[string]any)["types"] = []string{} // as release 0.5 wrote it
+	}
+	d.script("insert into items values (1, '-1:00:00.123', '-10:00:01');" +
+		"alter table items change V u time(4), drop w, add d datetime(6);" +
+		"insert into items values (2, '-1:00:00.1234', 20261221175716.123456);" +
+		"alter table items modify u time(5), modify d datetime")
+	r.converge()
+	r.expectStreamed(2, `"V":"-01:00:00.123","w":"-10:00:01"`, `"u":"-01:00:00.1234","d":"2026-12-21T17:57:16.123456"`)
+}
+
+func TestOldTemporalPrecisionIsNotGuessed(t *testing.T) {
+	d, r := replicateOldTemporal(t, "create table items(id int primary key)")
+	r.close()
+	d.script("create table staged(id int primary key, v time(3)); rename table items to away, staged to items;" +
+		"insert into items values (1, '1:00:00.123'); alter table items modify v time(4)")
+	r.converge()
+	r.expectStreamed(0)
+	d.script("create table staged like items; drop table away; rename table items to away, staged to items")
+	r.converge()
+	d.run("insert into items values (2, '2:00:00.1234')")
+	r.converge()
+	r.expectStreamed(1)
+}
+
+func TestOldTemporalMismatchStops(t *testing.T) {
+	d, r := replicateOldTemporal(t, "create table items(id int primary key, v datetime)")
+	d.script("set sql_log_bin = 0; alter table items modify v datetime(6); set sql_log_bin = 1;" +
+		"insert into items values (1, 20261221175716.123456)")
+	err := r.tryDrain()
+	var stopped *source.StopError
+	if !errors.As(err, &stopped) || !strings.Contains(err.Error(), "old temporal format (v)") {
+		t.Fatalf("got %v, want a stop that names the format and the column", err)
+	}
+	_, remedy, _ := strings.Cut(err.Error(), "run: ")
+	remedy, _, _ = strings.Cut(remedy, "; then resync")
+	d.script(remedy)
+	r.checkpoint["resume"] = resumeResync
+	r.converge()
+}
+
+func TestOldTemporalInUncapturedTables(t *testing.T) {
+	d, r := replicateOldTemporal(t, "create table parents(v time(2), d datetime(6), id int primary key);"+
+		"create table others like parents; insert into parents values ('1:00', 20260101, 1);"+
+		"create table items(id int primary key, p int, foreign key (p) references parents(id) on update cascade);"+
+		"insert into items values (1, 1)")
+	r.commits = nil
+	d.script("insert into others select * from parents; update others set id = 2; update parents set v = '-2:00'")
+	r.converge()
+	r.expect()
+	d.run("update parents set id = 2")
+	r.converge()
+}
+
+func TestOldTemporalKey(t *testing.T) {
+	d, r := replicateOldTemporal(t, "create table items(d datetime, t time, s timestamp(2), primary key (d, t, s));"+
+		"insert into items values (20260101, '-1:00', 20260101), (20260102, '-2:00', 20260102)")
+	d.run("delete from items limit 1")
+	r.converge()
+	r.commits = nil
+	d.run("truncate items")
+	r.converge()
+	r.expectStreamed(0, `"d":"2026-01-02T00:00:00"`, `"t":"-02:00:00"`)
+}
+
+func TestTwoDigitYear(t *testing.T) {
+	d, r := replicateOldTemporal(t, "create table items(k year(2) primary key, y year(2))")
+	d.run("insert ignore into items values (1970, 1901), (1999, null), (2000, 2155), (2026, 3000), (2069, 0)")
+	r.converge()
+	r.expectStreamed(5, `{"k":2000,"y":2155}`)
+	items, err := r.feed.(*feed).catalog.findOne(t.Context(), tableName{d.name, "items"})
+	must(t, err)
+	q := queryOf(items)
+	rows, err := queryRows(t.Context(), d.DB, q.page(q.afterKey([]string{"1999"}), 1))
+	if must(t, err); fmt.Sprint(rows) != "[[2000 2155]]" {
+		t.Errorf("the chunk after 1999 is %v, want the row of 2000", rows)
+	}
+}
