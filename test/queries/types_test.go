@@ -303,7 +303,7 @@ func TestRefusals(t *testing.T) {
 			{"^cast('1 day' as interval)", "modifier"},
 			{"^cast('{}' as json)", "json(x)"},
 			{"count(*) over (order by ^placed range 1 preceding)", "unixepoch"},
-			{"(select count(*) over (w range 1 preceding) from orders window w as (order by ^total))", "real"},
+			{"(select count(*) over (w range 1 preceding) from orders window w as (order by ^total))", "cast(x as decimal)"},
 			{"date(placed, ^'+1 week')", "'+7 days'"},
 			{"date(placed, quantity || ' weeks')", "'+7 days'"},
 			{"^date(shipped) - placed", "julianday"},

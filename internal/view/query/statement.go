@@ -45,6 +45,8 @@ type statement struct {
 	selectsAnyVersionTime bool
 	// dependsOnUse means that the choice of a started view, or the permission to read it, depends on the running builds.
 	dependsOnUse bool
+	// embedsParameter means that sql depends on the value of a parameter, so the statement is not cached.
+	embedsParameter bool
 	// countsByType means that a count depends on the types of events, so that they must be migrated.
 	countsByType bool
 	// computed reports for each column whether it may have computed decimals.
@@ -151,7 +153,7 @@ func (x *execution) cached(key statementKey) *statement {
 
 func (x *execution) remember(key statementKey, s *statement) {
 	long := len(x.sql) > maxCachedBytes || len(s.sql) > 4*maxCachedBytes || len(x.tables) > maxCachedTablesBytes
-	if long || len(s.columns) > maxCachedBytes/64 || len(s.parameters) > maxCachedBytes/16 {
+	if long || s.embedsParameter || len(s.columns) > maxCachedBytes/64 || len(s.parameters) > maxCachedBytes/16 {
 		return
 	}
 	x.mu.Lock()

@@ -31,6 +31,17 @@ func (x *execution) addTypes() error {
 	}
 	options := typing.Options{Table: x.describeWithSource, Replace: x.pastRows, Parameters: types, Zeros: zeros, Typed: x.typed}
 	options.ReadsVersionTimes = slices.ContainsFunc(s.views, s.readsVersionBounds)
+	values, err := arguments(s.parameters, x.params, func(v *gestav1.Value) (*gestav1.Value, error) { return v, nil })
+	if err != nil {
+		return err
+	}
+	options.ParameterText = func(number int) string {
+		s.embedsParameter = true
+		if number < 1 || number > len(values) {
+			return ""
+		}
+		return parameterText(values[number-1])
+	}
 	edited, err := typing.Rewrite(x.sql, options)
 	var refusal *typing.Refusal
 	switch {
@@ -88,6 +99,10 @@ func (x *execution) useEdited(edited *typing.Statement) error {
 	if edited.ComparesDateWithNumber {
 		s.warn(view.WarnMisreadExpression, "cast(x as date) returns a date such as '2026-03-01', but is compared with a "+
 			"number; compare it with a date, or write cast(x as integer) for the year")
+	}
+	if edited.InexactRange {
+		s.warn(view.WarnMisreadExpression, "a RANGE frame over a decimal may be inexact, because its offset is computed "+
+			"in floating point; write the offset as a literal or a parameter with at most 18 digits")
 	}
 	if edited.LocalTime {
 		s.warn(view.WarnLocalTime, "the modifier 'localtime' depends on the node's time zone; use at_zone(x, 'Europe/Paris')")
@@ -211,6 +226,17 @@ func parameterType(v *gestav1.Value) typing.Type {
 		return typing.JSON
 	}
 	return typing.Null
+}
+
+// parameterText returns the text of a parameter that is a number or text, and otherwise "".
+func parameterText(v *gestav1.Value) string {
+	switch v := v.GetKind().(type) {
+	case *gestav1.Value_Integer:
+		return strconv.FormatInt(v.Integer, 10)
+	case *gestav1.Value_Real:
+		return strconv.FormatFloat(v.Real, 'f', -1, 64)
+	}
+	return cmp.Or(v.GetText(), v.GetDecimal())
 }
 
 // isZero reports whether a parameter is the number 0, or text that spells it.

@@ -60,6 +60,8 @@ var functions = [...]function{
 	{InternalPrefix + "modifier", 1, checkModifier, false},
 	{InternalPrefix + "boolean", 1, toBoolean, false},
 	{InternalPrefix + "timestamp", 1, toTimestamp, false},
+	{InternalPrefix + "range_key", 3, toRangeKey, false},
+	{InternalPrefix + "check_range_key", 1, checkRangeKey, false},
 	{ConformFunction, 3, conform, false},
 	{InternalPrefix + "version_time", 3, reportVersionTime, true},
 	{PastFunction, 1, pastOffset, false},

@@ -16,8 +16,14 @@ const NumberOrText = InternalPrefix + "number or text"
 // lenient connection it returns what plain SQLite would, and Misread reports the reason.
 func (c *Conn) SetLenient(lenient bool) { c.lenient = lenient }
 
-// Misread returns the first failure that a lenient connection tolerated in the latest statement, or "".
+// Misread returns the first reason why an internal function may have made the latest statement's result wrong, or "".
 func (c *Conn) Misread() string { return c.misread }
+
+func (c *Conn) reportMisread(reason string) {
+	if c.misread == "" {
+		c.misread = reason
+	}
+}
 
 // failOr fails the function, or calls fallback to set its result if the connection is lenient. The message is then a
 // warning, and must not quote a value, because clients log each distinct warning.

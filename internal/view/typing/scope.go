@@ -23,8 +23,8 @@ type scope struct {
 	sources []*source
 	// aliases has the result columns with AS. They are visible in all clauses but the select list.
 	aliases map[string]value
-	// ranged has the named windows that a RANGE frame with an offset is based on.
-	ranged map[string]bool
+	// ranges is the result of findRanges.
+	ranges map[*ast.WindowDef]*rangeOrder
 	// filtering is set while ON or WHERE is edited.
 	filtering bool
 }
@@ -57,6 +57,8 @@ type column struct {
 	// spreads and collation are those of the expression in a subquery.
 	spreads   bool
 	collation string
+	// inherited is the collation that the statement's author has named for the column, in a subquery at any depth.
+	inherited string
 	// merged is set for the right column of USING. If that has been replaced with ON, the left column has the meaning of
 	// the unqualified name in shared.
 	merged bool
@@ -206,7 +208,9 @@ func (r *rewriter) addColumns(src *source, columns []*column) {
 			name += ":" + strconv.Itoa(n)
 		}
 		uses[fold(c.name)]++
-		src.columns = append(src.columns, &column{traits: c.traits, name: name, folded: fold(name), source: src})
+		src.columns = append(src.columns, &column{
+			traits: c.traits, name: name, folded: fold(name), source: src, inherited: c.inherited,
+		})
 	}
 }
 

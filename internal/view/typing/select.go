@@ -120,7 +120,7 @@ func (r *rewriter) checkDuplicates(q *ast.SelectStmt, cores []*core) {
 }
 
 func (r *rewriter) valuesRow(list []ast.Expr, env environment) *core {
-	c := &core{scope: scope{environment: env}}
+	c := &core{scope: scope{environment: env, ranges: findRanges(r, nil, list...)}}
 	for i, v := range r.exprs(&c.scope, list...) {
 		c.outputs = append(c.outputs, &output{inferred: v, name: "column" + strconv.Itoa(i+1)})
 	}
@@ -129,7 +129,7 @@ func (r *rewriter) valuesRow(list []ast.Expr, env environment) *core {
 
 // selectList infers the sources and the result columns of a SELECT.
 func (r *rewriter) selectList(q *ast.SelectQuery, env environment) *core {
-	c := &core{scope: scope{environment: env, ranged: map[string]bool{}}, node: q}
+	c := &core{scope: scope{environment: env, ranges: findRanges(r, q.Windows, q)}, node: q}
 	r.from(q.From, c)
 	for _, node := range q.Columns {
 		star, ok := node.Expr.(*ast.Star)
@@ -192,6 +192,7 @@ func (r *rewriter) unite(cores []*core) (columns []*column) {
 			values[j] = c.outputs[i].inferred
 		}
 		col := &column{traits: o.inferred.traits, name: o.name, collation: o.inferred.collation}
+		col.inherited = o.inferred.namedCollation()
 		common := col.origin
 		if !every(values, func(v value) bool { return v.origin == common }) {
 			common = r.combine(values)
@@ -258,7 +259,7 @@ func (r *rewriter) clauses(c *core, compound []*core) (edits []edit) {
 	for _, term := range q.OrderBy {
 		edits = append(edits, r.orderBy(term.Expr, compound))
 	}
-	for _, w := range slices.Backward(q.Windows) { // a window can be based only on an earlier one
+	for _, w := range q.Windows {
 		edits = append(edits, r.window(w, s))
 	}
 	if q.Limit != nil {

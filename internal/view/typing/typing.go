@@ -35,6 +35,9 @@ type Options struct {
 	Parameters []Type
 	// Zeros reports for each parameter whether its value is 0.
 	Zeros []bool
+	// ParameterText, if not nil, returns the value of a parameter, counting from 1. After a call, the edited statement is
+	// valid only for that value.
+	ParameterText func(number int) string
 	// Typed is set if the caller receives computed decimals as decimals, and wants misread expressions refused.
 	Typed bool
 	// ReadsVersionTimes is set if the statement may read a column with Captured.VersionsOf.
@@ -104,6 +107,9 @@ type Statement struct {
 	// ComparesDateWithNumber is set if a cast to a date is compared with a number. It is not part of Misread, because
 	// release 0.5 answers such a statement even if it is typed.
 	ComparesDateWithNumber bool
+	// InexactRange reports a RANGE frame over a decimal whose offset is applied in floating point. It is not part of
+	// Misread for the same reason.
+	InexactRange bool
 	// SelectsAnyVersionTime reports a condition on a column with Captured.VersionsOf that does not report its times.
 	SelectsAnyVersionTime bool
 	// Misread describes the expressions that Options.Typed would refuse. They keep their meaning in SQLite.

@@ -83,6 +83,7 @@ func FuzzRewrite(f *testing.F) {
 		"select key = ? * 1.5, d <> key, key not in (?, d + 1, u), key in (select d from w), ? from v where key = (select -d)",
 		"select trim(upper(p)), nullif(t, e), j[1], ? between e and ? from v, json_each(j) where (p, e) in ((?, value), (s, t))",
 		"select a.p from v a left join w c on c.u = a.p and a.key = c.p full join (select ? e) using (e) group by 1 order by a.p",
+		"select count(*) over (x range between ? preceding and 2*.5 following), ? from v window y as (order by -d), x as (y)",
 		"explain query plan select exists (select 1 where key in (u, 1, d)), cast(t as date) from main.v;",
 	} {
 		f.Add(sql)
@@ -103,6 +104,7 @@ func FuzzRewrite(f *testing.F) {
 		return nil
 	})
 	options := testOptions
+	options.ParameterText = func(int) string { return "0.25" }
 	options.Table = func(string) ([]TableColumn, error) { return slices.Concat(testColumns, capturedColumns), nil }
 	f.Fuzz(func(t *testing.T, sql string) {
 		result, err := Rewrite(sql, options)

@@ -161,6 +161,14 @@ func (v value) withCollation(name string) value {
 	return v
 }
 
+// namedCollation returns the collation that the statement's author has named for v or its column, or "".
+func (v value) namedCollation() string {
+	if v.collation == "" && v.column != nil {
+		return v.column.inherited
+	}
+	return v.collation
+}
+
 // ordered returns v with the collation by which it must be sorted and grouped.
 func (v value) ordered() value {
 	switch {
