@@ -66,11 +66,11 @@ func (r *reconciler) run(ctx context.Context) {
 		}
 		requested := r.requested.Load()
 		views, _, changed := r.o.Meta.Resources(resource.KindView)
-		r.tables.updateStartedViews(r.o.Meta)
 		var deployed <-chan struct{}
 		if len(views) > 0 {
 			deployed = r.o.States.DeploymentChanged()
 		}
+		r.tables.updateStartedViews(r.o)
 		if refreshed = err == nil; refreshed {
 			err = errs.Guard(func() error { return r.reconcile(ctx, views) })
 		}
@@ -182,7 +182,7 @@ func (r *reconciler) migrate(all []assignment) error {
 
 // resume installs the file of an earlier run, if there is a usable one, and deletes all others.
 func (r *reconciler) resume(ctx context.Context) {
-	r.tables.updateStartedViews(r.o.Meta)
+	r.tables.updateStartedViews(r.o)
 	f, tables := r.dir.openExisting(ctx)
 	if f != nil {
 		r.install(f, tables)

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/resource"
@@ -91,9 +92,12 @@ type startedViews struct {
 	idle, otherTopic map[string]bool
 }
 
-func startedViewsOf(views []resource.Resource) startedViews {
+// startedInputs has channels that are closed when an input of startedViewsOf changes.
+type startedInputs struct{ resources, handlers <-chan struct{} }
+
+func startedViewsOf(views []resource.Resource, states States) startedViews {
 	s := startedViews{defaults: map[string]string{}, idle: map[string]bool{}, otherTopic: map[string]bool{}}
-	defaults := resource.DefaultViews(views)
+	defaults := defaultViews(views, states)
 	for i := range views {
 		view := &views[i]
 		if !resource.IsStartedView(view.Name) {
@@ -109,6 +113,38 @@ func startedViewsOf(views []resource.Resource) startedViews {
 	return s
 }
 
+// defaultViews is like resource.DefaultViews, but skips a build whose handlers another running build has replaced. Its
+// table cannot advance, although it is recorded as running until the next survey, or while its web tier runs.
+func defaultViews(views []resource.Resource, states States) map[string]*resource.Resource {
+	defaults := resource.DefaultViews(views)
+	var running []*resource.Resource
+	for i := range views {
+		if views[i].Use.State() == resource.UseRunning {
+			running = append(running, &views[i])
+		}
+	}
+	slices.SortFunc(running, resource.CompareViews)
+	for _, view := range running {
+		plain := resource.PlainViewName(view.Name)
+		current := defaults[plain]
+		isAlternative := view != current && resource.IsStartedView(current.Name) && topicOf(view) == topicOf(current)
+		if isAlternative && isSuperseded(current, states) && !isSuperseded(view, states) {
+			defaults[plain] = view
+		}
+	}
+	return defaults
+}
+
+// isSuperseded reports whether a view is pinned, and its kind has handlers, but only of other state versions.
+func isSuperseded(view *resource.Resource, states States) bool {
+	spec, err := view.View()
+	if err != nil || spec.StateVersion == nil {
+		return false
+	}
+	attached := states.Deployment(spec.Topic).StateVersions
+	return len(attached) > 0 && !slices.Contains(attached, *spec.StateVersion)
+}
+
 func topicOf(view *resource.Resource) string {
 	return resource.ViewTopic(view.Kind, view.Version().Spec)
 }
@@ -119,13 +155,13 @@ func (s startedViews) equal(other startedViews) bool {
 
 // CurrentCatalog is like Catalog, but does not lag behind this node's metadata in what the plain names refer to.
 func (s *Store) CurrentCatalog() *Catalog {
-	s.tables.updateStartedViews(s.o.Meta)
+	s.tables.updateStartedViews(s.o)
 	return s.Catalog()
 }
 
 // updateStartedViews replaces the catalog if the use of the started views has changed. It takes no lock unless a resource
-// has changed. The caller must not hold the lock.
-func (s *tableSet) updateStartedViews(meta Meta) {
+// or a handler has changed. The caller must not hold the lock.
+func (s *tableSet) updateStartedViews(o *Options) {
 	if s.hasCurrentStartedViews() {
 		return
 	}
@@ -133,23 +169,29 @@ func (s *tableSet) updateStartedViews(meta Meta) {
 		if s.hasCurrentStartedViews() {
 			return
 		}
-		views, _, changed := meta.Resources(resource.KindView)
+		views, _, changed := o.Meta.Resources(resource.KindView)
+		inputs := &startedInputs{resources: changed}
+		if len(views) > 0 {
+			inputs.handlers = o.States.DeploymentChanged()
+		}
 		catalog := *s.catalog.Load()
-		if started := startedViewsOf(views); !started.equal(catalog.started) {
+		if started := startedViewsOf(views, o.States); !started.equal(catalog.started) {
 			catalog.started = started
 			s.catalog.Store(&catalog)
 		}
-		s.resourcesChanged.Store(&changed)
+		s.startedInputs.Store(inputs)
 	})
 }
 
 func (s *tableSet) hasCurrentStartedViews() bool {
-	changed := s.resourcesChanged.Load()
-	if changed == nil {
+	inputs := s.startedInputs.Load()
+	if inputs == nil {
 		return false
 	}
 	select {
-	case <-*changed:
+	case <-inputs.resources:
+		return false
+	case <-inputs.handlers:
 		return false
 	default:
 		return true

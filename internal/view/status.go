@@ -193,7 +193,7 @@ func (r *reporter) list(ctx context.Context, q *gestav1.ListViewsRequest) (*gest
 	_ = refreshMeta(ctx, r.o.Meta) // the status is most needed when there is no quorum
 	views, _, _ := r.o.Meta.Resources(resource.KindView)
 	list := &gestav1.ListViewsResponse{}
-	defaults := resource.DefaultViews(views)
+	defaults := defaultViews(views, r.o.States)
 	measuredBy := measureDeadline(ctx)
 	for i := range views {
 		view := &views[i]

@@ -14,8 +14,8 @@ type tableSet struct {
 	stopped <-chan struct{}
 	// onPublish is called by publish under the write lock.
 	onPublish func()
-	// resourcesChanged is closed when Catalog.started may be outdated. It is replaced under the write lock.
-	resourcesChanged atomic.Pointer[<-chan struct{}]
+	// startedInputs signals that Catalog.started may be outdated. It is replaced under the write lock.
+	startedInputs atomic.Pointer[startedInputs]
 
 	// mu guards the fields below, and those of tables, lanes and the file that name it. Comments call it the read lock
 	// or the write lock. Only inspect, update and publish acquire it.

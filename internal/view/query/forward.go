@@ -80,6 +80,9 @@ func (x *execution) checkBuilt() error {
 
 // beforeWait implements view.Request.BeforeWait.
 func (x *execution) beforeWait(stalled bool) error {
+	if x.Views.Catalog() != x.catalog { // the statement's names may now refer to other tables
+		return errRestart
+	}
 	if stalled && x.forwarding.fromPeer {
 		return errUnbuilt
 	}
