@@ -45,6 +45,7 @@ from gestadb._round_trip import (
     composite_key,
     not_finite,
 )
+from gestadb._unsupported import unsupported
 from gestadb._writer import Mode, Writer, declared_exclusions, write_bytes
 
 T = TypeVar("T")
@@ -73,7 +74,7 @@ class Codec(Generic[T]):
         try:
             self._adapter: pydantic.TypeAdapter[Any] = pydantic.TypeAdapter(bytes if self._binary else cls)
         except pydantic.PydanticUserError as e:
-            raise invalid("data", f"cannot encode {self._name} as JSON; use a dataclass or a pydantic model") from e
+            raise unsupported(cls, self._name, e) from e
         # A pydantic type has its own configuration. For other types, "2" is not an int.
         self._strict = None if hasattr(cls, "__pydantic_validator__") else True
 

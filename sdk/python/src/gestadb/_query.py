@@ -215,7 +215,7 @@ def _codec_for(into: type[Any]) -> _codec.Codec[Any]:
     try:
         return _codec.codec_for(into)
     except GestaError as e:
-        raise invalid("into", f"cannot decode rows into {into}; use a dataclass or a pydantic model") from e
+        raise invalid("into", f"cannot decode rows into {into}: {e.message}") from e
 
 
 @functools.lru_cache(maxsize=256)
