@@ -164,7 +164,7 @@ class Codec(Generic[T]):
             elif _ADDED_KEY in data:
                 value = schema.read(data)
             else:
-                value = self._validator.validate_json(data or b"{}", strict=self._strict)
+                value = schema.read(data or b"{}", self._validator)
         except pydantic.ValidationError as e:
             raise self._invalid(e, "data") from self._cause(e)
         if schema.has_unread_keys and schema.has_unions and _ADDED_KEY not in data:
@@ -199,7 +199,7 @@ class Codec(Generic[T]):
         row = row | {name: json.loads(text, parse_float=number) for name, text in json_columns.items()}
         added = any(_schema.PREFIX in text for text in json_columns.values())
         try:
-            value: T = (self._schema.reader if added else self._validator).validate_python(row)
+            value: T = self._schema.read_row(row, self._schema.reader if added else self._validator)
         except pydantic.ValidationError as e:
             raise self._invalid(e, field) from self._cause(e)
         if self._schema.has_unread_keys and self._schema.has_unions and not added:

@@ -17,9 +17,9 @@ from typing import Any, TypeAlias, TypeVar
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
-from gestadb import _numbers
+from gestadb import _enums, _numbers
 from gestadb._compare import SEQUENCES, fields_of
-from pydantic_core import SchemaSerializer, SchemaValidator, core_schema, to_json, to_jsonable_python
+from pydantic_core import SchemaSerializer, SchemaValidator, ValidationError, core_schema, to_json, to_jsonable_python
 
 T = TypeVar("T")
 
@@ -56,6 +56,7 @@ class Schema:
         self.has_iterables = False
         self.has_frozensets = False
         self.typed_dict_keys: set[str] = set()
+        self._has_unread_members = False
         self.has_unread_keys = False
         """Whether pydantic writes a field or a dict's item under a key that it does not read."""
         _rewrite(schema, self._inspect, {})
@@ -79,6 +80,14 @@ class Schema:
         """pydantic's validator, except that it reads every key that pydantic writes."""
         return self._variant("key_reader", SchemaValidator, lambda node, config, _: self._read_keys(node, config))
 
+    @property
+    def _member_reader(self) -> SchemaValidator:
+        """The reader, except that it finds the members of enums and literals by their JSON.
+
+        It gets only data that has been refused, so that it cannot change how a union reads a stored value.
+        """
+        return self._variant("member_reader", SchemaValidator, self._read_members)
+
     def reordered(self) -> list["Schema"]:
         """Return this schema with each other member first in its unions, except for those within classes."""
         _, size = _rotate(self._schema, 0)
@@ -96,8 +105,21 @@ class Schema:
             node = definitions.get(node.get("schema_ref")) or node.get("schema", {})
         return node
 
-    def read(self, data: bytes) -> Any:
-        return self.reader.validate_json(data, strict=self._strict)
+    def read(self, data: bytes, validator: SchemaValidator | None = None) -> Any:
+        try:
+            return (validator or self.reader).validate_json(data, strict=self._strict)
+        except ValidationError:
+            if not self._has_unread_members:
+                raise
+        return self._member_reader.validate_json(data, strict=self._strict)
+
+    def read_row(self, row: dict[str, Any], validator: SchemaValidator) -> Any:
+        try:
+            return validator.validate_python(row)
+        except ValidationError:
+            if not self._has_unread_members:
+                raise
+        return self._member_reader.validate_python(row)
 
     def convert(self, value: Any) -> Any:
         """Return a value as its annotations and validators define it, such as a UUID for a string in a UUID field."""
@@ -120,6 +142,8 @@ class Schema:
         self.has_secrets |= is_secret(node) or may_exclude(node)
         self.has_decimals |= node["type"] == "decimal"
         self.has_unread_keys |= self._read_keys(node, config) is not node
+        self._has_unread_members |= _enums.is_unread(node, as_key=False)
+        self._has_unread_members |= _enums.is_unread(self._keys_of(node), as_key=True)
         if "ser_json_inf_nan" in config:
             self._config["ser_json_inf_nan"] = config["ser_json_inf_nan"]
         return node
@@ -135,9 +159,24 @@ class Schema:
         compiled: T = self._compiled[name]
         return compiled
 
+    def _keys_of(self, node: Node) -> Node:
+        keys = node.get("keys_schema", {})
+        return self._enums.get(keys.get("schema_ref"), keys)
+
+    def _read_members(self, node: Node, config: Mapping[str, Any], definitions: list[Node]) -> Node:
+        if _enums.is_unread(node, as_key=False):
+            return _member_or(node, _enums.finder(node, as_key=False))
+        if node["type"] == "tagged-union":
+            return {**node, "choices": _enums.with_json_tags(node["choices"])}
+        keys = self._keys_of(node)
+        node = self._read(node, config, definitions)
+        if _enums.is_unread(keys, as_key=True):
+            return {**node, "keys_schema": _member_or(node["keys_schema"], _enums.finder(keys, as_key=True))}
+        return node
+
     def _read_keys(self, node: Node, config: Mapping[str, Any]) -> Node:
         keys = node.get("keys_schema", {})
-        enum = self._enums.get(keys.get("schema_ref"), keys)
+        enum = self._keys_of(node)
         if enum.get("type") == "enum" and not enum.get("sub_type"):
             members = {str(member.value): member for member in enum["members"] if type(member.value) in (int, float)}
             if members:
@@ -288,6 +327,10 @@ def _either(condition: Callable[[Any], object], then: Node, otherwise: Node) -> 
     """Choose a schema by the input. Unlike a validator function, this passes the input on as JSON."""
     choices = {PREFIX + "then": then, PREFIX + "else": otherwise}
     return core_schema.tagged_union_schema(choices, lambda data: PREFIX + ("then" if condition(data) else "else"))
+
+
+def _member_or(otherwise: Node, find: Callable[[Any], Any]) -> Node:
+    return _either(lambda data: find(data) is not None, core_schema.no_info_plain_validator_function(find), otherwise)
 
 
 def _read_aliases(node: Node, config: Mapping[str, Any]) -> Node:
