@@ -129,7 +129,7 @@ func TestQueryParameters(t *testing.T) {
 	at, seven := time.Date(1969, 7, 20, 20, 17, 40, 5, time.UTC), 7
 	for _, c := range []struct{ in, want any }{
 		{nil, nil}, {(*int)(nil), nil}, {&seven, int64(7)}, {uint8(7), int64(7)}, {int64(math.MinInt64), int64(math.MinInt64)},
-		{"", ""}, {0, int64(0)}, {false, false}, {[]byte{}, []byte{}}, {1.5, 1.5},
+		{"", ""}, {0, int64(0)}, {false, false}, {[]byte{}, []byte{}}, {1.5, 1.5}, {float32(0.1), 0.1},
 		{true, true}, {status("open"), "open"}, {at, at}, {&at, at}, {Decimal("1.10"), Decimal("1.10")}, {[]byte{0}, []byte{0}},
 		{netip.IPv6Loopback(), "::1"}, {[]string{"a"}, json.RawMessage(`["a"]`)}, {json.RawMessage(`{"a":1.10}`), json.RawMessage(`{"a":1.10}`)},
 	} {

@@ -9,6 +9,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -84,6 +85,9 @@ func encodeParameter(v any) (*gestav1.Value, error) {
 		return nil, fmt.Errorf("%d exceeds a signed 64-bit integer; pass it as a Decimal", r.Uint())
 	case r.CanUint():
 		return encodeParameter(int64(r.Uint()))
+	case r.Kind() == reflect.Float32: // JSON stores its shortest digits, which differ from the widened value
+		stored, _ := strconv.ParseFloat(strconv.FormatFloat(r.Float(), 'g', -1, 32), 64)
+		return encodeParameter(stored)
 	case r.CanFloat() && !math.IsNaN(r.Float()):
 		return &gestav1.Value{Kind: &gestav1.Value_Real{Real: r.Float()}}, nil
 	}
