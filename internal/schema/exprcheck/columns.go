@@ -14,6 +14,7 @@ import (
 var (
 	formatColumns = map[string]string{
 		declared.Decimal: "decimal", declared.Uint64: "decimal", declared.Int64: "integer", declared.DateTime: "timestamp",
+		"zoned-date-time": "timestamp",
 	}
 	classColumns = map[declared.Class]string{
 		declared.String: "text", declared.Integer: "integer", declared.Number: "real", declared.Boolean: "boolean",

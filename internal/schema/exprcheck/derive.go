@@ -70,6 +70,8 @@ func (x *derivation) deriveView(v *resource.View) {
 		c.Type, reason = s.columnType()
 		if c.Type == "" {
 			x.requireType(s, reason, "text, integer, real, decimal, timestamp, boolean or json")
+		} else {
+			x.refuseEncodedText(s)
 		}
 		v.Columns[name] = c
 	}
@@ -92,6 +94,13 @@ func (x *derivation) requireType(s *site, reason, types string) {
 	}
 	x.problems.Add(x.resource.Problem(s.field, "of %s %s needs a type, because %s; write {value: …, type: …} with %s",
 		x.resource.Kind, x.resource.Name, reason, types))
+}
+
+// refuseEncodedText adds the problem of a column whose derived type would compare its values incorrectly.
+func (x *derivation) refuseEncodedText(s *site) {
+	if f, exists := s.encodedText(); exists {
+		x.problems.Add(x.resource.Problem(s.field, "of %s %s %s; %s", x.resource.Kind, x.resource.Name, f.Cause, f.Remedy))
+	}
 }
 
 // sqlTable returns the mapping of a subscription whose SQL sink creates its table, and otherwise nil.
@@ -178,6 +187,9 @@ func (x *derivation) sinkColumnType(sink, parent, name string) string {
 	needsType := slices.ContainsFunc(s.evaluations, isDeclared) || parent == "columns" && x.resource.ListsColumns()
 	if reason != "" && needsType {
 		x.requireType(s, reason, "a type of the database")
+	}
+	if reason == "" && parent == "columns" {
+		x.refuseEncodedText(s)
 	}
 	if parent == "upsert" && columnType == "text" { // the sink chooses a length and a collation that suit a key
 		return ""

@@ -49,7 +49,8 @@ func schemaOf(short any) object {
 		return object{}
 	case strings.Contains(name, "/"):
 		return object{"enum": strings.Split(name, "/")}
-	case slices.Contains([]string{"decimal", "date-time", "int64", "uint64", "uuid"}, name):
+	case slices.Contains([]string{"decimal", "date-time", "int64", "uint64", "uuid"}, name),
+		slices.Contains([]string{"zoned-date-time", "duration", "period", "time", "byte"}, name):
 		return object{"type": "string", "format": name}
 	}
 	return object{"type": name}

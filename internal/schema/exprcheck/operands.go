@@ -56,7 +56,7 @@ func (t term) isDecimal() bool {
 func (v value) isTimeText() bool {
 	return slices.ContainsFunc(v, func(t term) bool {
 		_, format := t.typ.Class()
-		return format == declared.DateTime
+		return formatColumns[format] == "timestamp"
 	})
 }
 
@@ -156,6 +156,11 @@ func (e *evaluation) checkOrdering(operator string, a, b value) {
 	switch {
 	case areStrings(a, b) && conversionFor(a, b) != "":
 		e.mismatch(operator, a, b, "orders %s and %s as text")
+	case areStrings(a, b) && (a.isDurationText() || b.isDurationText()):
+		e.mismatches = append(e.mismatches, Finding{
+			Type: OperandType, Cause: fmt.Sprintf("orders %s and %s as text", a, b),
+			Remedy: "store the duration as a number, or convert a Protobuf Duration with duration()",
+		})
 	case !e.areCompatible(a, b, e.isRule()), a.class() == declared.Array, a.class() == declared.Object:
 		e.mismatch(operator, a, b, "cannot order %s and %s")
 	}

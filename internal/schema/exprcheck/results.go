@@ -141,6 +141,10 @@ func (u use) accepts(t term, v *declared.Variant) bool {
 // checkUntypedColumn names the type for a column that would store numbers or times as text, or decimals inexactly. The
 // finding never fails, because a program may rely on the column as it is.
 func (a *analysis) checkUntypedColumn(s *site) {
+	if f, exists := s.encodedText(); exists {
+		a.report(s.field, f.Topic, f)
+		return
+	}
 	columnType, _ := s.columnType()
 	name := columnType
 	if s.use.sink != "" {

@@ -29,6 +29,7 @@ const equivalents = [
   [refined(string), ...zods((s) => s.string().refine(Boolean)), v.pipe(v.string(), v.check(Boolean)), ark("string").narrow(Boolean)],
   [refined(string), ...zods((s) => s.string().trim()), v.pipe(v.string(), v.trim()), ark("string.trim"), ark(/a/)],
   [refined(string), z.iso.datetime({ local: true }), v.pipe(v.string(), v.isoDateTime())],
+  [refined({ ...string, format: "duration" }), z.iso.duration(), z3.string().duration()],
   [refined({ ...string, format: "email" }), z.email(), z3.string().email(), v.pipe(v.string(), v.email()), ark("string.email")],
   [refined({ ...string, format: "date-time" }), z.iso.datetime(), ...zods((s) => s.date().min(new Date()))],
   [{ ...string, format: "date-time" }, z.coerce.date(), v.instance(Date), ark("Date")],

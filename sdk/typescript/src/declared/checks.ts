@@ -10,6 +10,7 @@ const stringFormats = new Map([
   ["iso_timestamp", "date-time"],
   ["date", "date"],
   ["iso_date", "date"],
+  ["duration", "duration"],
   ["uuid", "uuid"],
   ["email", "email"],
   ["url", "uri"],
