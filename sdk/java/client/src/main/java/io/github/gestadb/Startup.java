@@ -40,6 +40,7 @@ public final class Startup {
         if (kinds.stream().map(Entity::kind).distinct().count() < kinds.size()) {
             throw Wire.invalid("entities", "a service needs entities of distinct kinds, got " + kinds);
         }
+        kinds.forEach(entity -> Definition.of(entity).requireStorableState());
         var build = BuildDeclaration.newBuilder()
                 .setService(Wire.text("service", service))
                 .setServes(true);

@@ -29,12 +29,16 @@ final class Helpers {
         }
         Class<?> type = original.getClass();
         if (!Types.isPlatform(type)) {
-            return MAPPER.matcher(type.getName()).matches();
+            return isMapper(type);
         }
         return Layout.isImmutable(original)
                 && !Types.overrides(type, "equals")
                 && settings(original) == null
                 && text(original).equals(text(copy));
+    }
+
+    static boolean isMapper(Class<?> type) {
+        return MAPPER.matcher(type.getName()).matches();
     }
 
     /** Returns what determines an object's behavior, or null if that is unknown. */

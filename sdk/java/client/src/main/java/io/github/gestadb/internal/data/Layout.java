@@ -72,6 +72,10 @@ record Layout(Kind kind, List<Slot> slots) {
         return LAYOUTS.apply(value.getClass());
     }
 
+    static Layout ofClass(Class<?> type) {
+        return LAYOUTS.apply(type);
+    }
+
     static boolean isImmutable(@Nullable Object value) {
         return value == null || Types.isCommonScalar(value) || of(value).kind == Kind.IMMUTABLE;
     }
@@ -118,7 +122,7 @@ record Layout(Kind kind, List<Slot> slots) {
         return MutableScalars.includes(type) ? Kind.SCALAR : Kind.IMMUTABLE;
     }
 
-    private static boolean isValueType(Class<?> type) {
+    static boolean isValueType(Class<?> type) {
         return type.isPrimitive() || VALUE_TYPES.stream().anyMatch(parent -> parent.isAssignableFrom(type));
     }
 

@@ -16,6 +16,7 @@ import io.github.gestadb.RejectedException;
 import io.github.gestadb.internal.data.Codec;
 import io.github.gestadb.internal.data.ProtobufCodec;
 import io.github.gestadb.internal.data.Types;
+import io.github.gestadb.internal.data.UnstoredFields;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.v1.Command;
 import io.github.gestadb.v1.CommandFields;
@@ -171,6 +172,18 @@ public final class Definition<S, C, E> implements Entity<S, C, E> {
             });
         }
         return kind.build();
+    }
+
+    /** Refuses a state class that would make an entity fail as soon as a fold sets one of its fields. */
+    public void requireStorableState() {
+        var fields = UnstoredFields.of(parts.stateClass());
+        if (!fields.isEmpty()) {
+            throw Wire.invalid(
+                    "state",
+                    "cannot store the state of " + kind() + ": Jackson has no property for " + String.join(", ", fields)
+                            + "; add @JsonProperty to a field with data, make a computed field transient,"
+                            + " and make a helper static");
+        }
     }
 
     /** Returns the kind's Protobuf classes. */
