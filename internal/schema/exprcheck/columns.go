@@ -101,6 +101,12 @@ func (s *site) isDocument() bool {
 	return isVariable("data")(s.syntax) || isVariable("state")(s.syntax)
 }
 
+// returnsBytes reports whether the result is binary, which a column stores without a type. base64Decode has no static
+// type, because it may return null.
+func (s *site) returnsBytes() bool {
+	return s.syntax.Kind == filter.Bytes || isCall("base64Decode")(s.syntax)
+}
+
 // columnType returns the type of a view's column that holds all results, or the reason why there is none.
 func (s *site) columnType() (columnType, reason string) {
 	if s.isDocument() {

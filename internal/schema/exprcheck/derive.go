@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -63,7 +62,7 @@ func (x *derivation) deriveView(v *resource.View) {
 	for _, name := range slices.Sorted(maps.Keys(v.Columns)) {
 		c := v.Columns[name]
 		s := x.byField["columns."+name]
-		if c.Type != "" || s == nil || s.syntax.Kind == filter.Bytes {
+		if c.Type != "" || s == nil || s.returnsBytes() {
 			continue
 		}
 		var reason string
@@ -179,7 +178,7 @@ func (x *derivation) deriveSink(s *resource.Subscription, stored []*resource.Dec
 // sinkColumnType returns the SQL type of a new column, or "" to let the sink choose it.
 func (x *derivation) sinkColumnType(sink, parent, name string) string {
 	s := x.byField["to."+sink+"."+parent+"."+name]
-	if s == nil || s.isDocument() || s.syntax.Kind == filter.Bytes {
+	if s == nil || s.isDocument() || s.returnsBytes() {
 		return ""
 	}
 	columnType, reason := s.columnType()

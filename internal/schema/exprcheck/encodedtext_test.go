@@ -23,6 +23,11 @@ func TestEncodedTextNeedsAnExplicitType(t *testing.T) {
 	}
 }
 
+func TestDecodedBytesNeedNoType(t *testing.T) {
+	c := deployment{candidate: "Saved: {a: byte|null}"}.catalog(t)
+	expectColumns(t, c, map[string]string{`view columns: [a: base64Decode(data.a)]`: "", `table columns: [a: data.a.base64Decode()]`: ""})
+}
+
 func TestDurationsAreNotOrderedAsText(t *testing.T) {
 	c := deployment{candidate: "Saved: {a: duration}"}.catalog(t)
 	expect(t, c, OperandType, `value data.a < "PT5M"`, `value "PT5M" >= data.a`)
