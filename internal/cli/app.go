@@ -31,66 +31,65 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// commands is the root of the command-line grammar.
+// commands is the root of the command-line grammar. The help, the reference and usage errors list the commands in this
+// order, which starts with what an application developer uses most.
 type commands struct {
-	Serve   servecmd.ServeCmd     `cmd:"" name:"serve" group:"server" help:"Start a Gesta server."`
-	As      compatcmd.AsCmd       `cmd:"" name:"as" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe, BKES or Committed."`
-	Demo    servecmd.DemoCmd      `cmd:"" name:"demo" group:"server" help:"Run a guided demo on a temporary server with a sample data set."`
-	Dev     servecmd.DevCmd       `cmd:"" name:"dev" group:"server" help:"Run a local multi-node cluster for development and failover testing."`
-	Status  clustercmd.StatusCmd  `cmd:"" name:"status" group:"server" help:"Show the status of a server and its shards, and the cluster's problems."`
-	Cluster clustercmd.ClusterCmd `cmd:"" name:"cluster" group:"server" help:"Show cluster health, manage nodes, and transfer leadership."`
-	Shards  clustercmd.ShardsCmd  `cmd:"" name:"shards" group:"server" help:"List, add, move and replicate shards."`
-	Backup  backupcmd.BackupCmd   `cmd:"" name:"backup" group:"server" help:"Monitor, verify and restore continuous backups (point-in-time recovery)."`
-	Recover backupcmd.RecoverCmd  `cmd:"" name:"recover" group:"server" help:"Force a new single-node cluster after quorum loss, or to restore a backup."`
-	Check   backupcmd.CheckCmd    `cmd:"" name:"check" group:"server" help:"Check a data directory or backup for corruption (offline)."`
-	Bench   benchcmd.BenchCmd     `cmd:"" name:"bench" group:"server" help:"Benchmark a server or a disk."`
+	Serve  servecmd.ServeCmd    `cmd:"" name:"serve" group:"everyday" help:"Start a Gesta server."`
+	Demo   servecmd.DemoCmd     `cmd:"" name:"demo" group:"everyday" help:"Run a guided demo on a temporary server with a sample data set."`
+	Status clustercmd.StatusCmd `cmd:"" name:"status" group:"everyday" help:"Show the status of a server and its shards, and the cluster's problems."`
+	Send   entitycmd.SendCmd    `cmd:"" name:"send" group:"everyday" help:"Send a command to an entity (aggregate)."`
+	State  entitycmd.StateCmd   `cmd:"" name:"state" group:"everyday" help:"Show an entity's current state, or its state at a past revision or time."`
+	SQL    sqlcmd.SQLCmd        `cmd:"" name:"sql" group:"everyday" help:"Query views and events with SQL, or start a SQL shell."`
+	Append eventcmd.AppendCmd   `cmd:"" name:"append" group:"everyday" help:"Append an event to a stream, with optional optimistic concurrency control."`
+	Read   eventcmd.ReadCmd     `cmd:"" name:"read" group:"everyday" help:"Read, filter or follow the events of a stream, topic or shard."`
+	Apply  resourcecmd.ApplyCmd `cmd:"" name:"apply" group:"everyday" help:"Create or update resources from YAML: topics, retention policies, CDC sources and more."`
 
-	Append eventcmd.AppendCmd  `cmd:"" name:"append" group:"events" help:"Append an event to a stream, with optional optimistic concurrency control."`
-	Read   eventcmd.ReadCmd    `cmd:"" name:"read" group:"events" help:"Read, filter or follow the events of a stream, topic or shard."`
-	Import importcmd.ImportCmd `cmd:"" name:"import" group:"events" help:"Import events from a file of CloudEvents, plain JSON, CSV or TSV."`
-	Export eventcmd.ExportCmd  `cmd:"" name:"export" group:"events" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
+	Entities entitycmd.EntitiesCmd `cmd:"" name:"entities" group:"entities" help:"List entity kinds and their handlers, verify snapshots, and rehearse a deployment."`
+	Transact entitycmd.TransactCmd `cmd:"" name:"transact" group:"entities" help:"Send commands to several entities as one atomic transaction."`
+	Timers   entitycmd.TimersCmd   `cmd:"" name:"timers" group:"entities" help:"List, fire, cancel and pause the durable timers of entities."`
+	Actions  entitycmd.ActionsCmd  `cmd:"" name:"actions" group:"entities" help:"List and abandon undelivered commands between entities."`
+	Views    sqlcmd.ViewsCmd       `cmd:"" name:"views" group:"entities" help:"Monitor and rebuild views: the tables that SQL queries read."`
+	Unique   resourcecmd.UniqueCmd `cmd:"" name:"unique" group:"entities" help:"Monitor unique constraints on the states of entities."`
+	Conform  entitycmd.ConformCmd  `cmd:"" name:"conform" group:"entities" help:"Run the protocol conformance tests against a command handler or a client library."`
 
-	ImportJournal   compatcmd.ImportJournalCmd   `cmd:"" name:"import-journal" group:"events" help:"Migrate a Chief of State journal from PostgreSQL."`
-	ImportCommitted compatcmd.ImportCommittedCmd `cmd:"" name:"import-committed" group:"events" help:"Migrate the documents and proposals of a running Committed server."`
+	Topics        eventcmd.TopicsCmd           `cmd:"" name:"topics" group:"events" help:"Manage topics, and show their retention and compaction status."`
+	Streams       eventcmd.StreamsCmd          `cmd:"" name:"streams" group:"events" help:"List and delete streams."`
+	Subscriptions resourcecmd.SubscriptionsCmd `cmd:"" name:"subscriptions" group:"events" help:"Monitor and control subscriptions: projections, webhooks, consumer groups, dead letters."`
+	Sources       resourcecmd.SourcesCmd       `cmd:"" name:"sources" group:"events" help:"Monitor and control sources: change data capture (CDC), Kafka ingestion, derived topics."`
+	Cursors       eventcmd.CursorsCmd          `cmd:"" name:"cursors" group:"events" help:"Manage cursors: named read positions stored on the server."`
+	Schemas       resourcecmd.SchemasCmd       `cmd:"" name:"schemas" group:"events" help:"Inspect the schema registry, validate stored events, and generate schemas."`
+	Erase         eventcmd.EraseCmd            `cmd:"" name:"erase" group:"events" help:"Permanently erase streams or events from all replicas (GDPR erasure)."`
+	Erasures      eventcmd.ErasuresCmd         `cmd:"" name:"erasures" group:"events" help:"Show the progress of erasures, and where copies of the erased data may remain."`
 
-	Topics  eventcmd.TopicsCmd  `cmd:"" name:"topics" group:"events" help:"Manage topics, and show their retention and compaction status."`
-	Streams eventcmd.StreamsCmd `cmd:"" name:"streams" group:"events" help:"List and delete streams."`
-	Cursors eventcmd.CursorsCmd `cmd:"" name:"cursors" group:"events" help:"Manage cursors: named read positions stored on the server."`
-
-	SQL sqlcmd.SQLCmd `cmd:"" name:"sql" group:"events" help:"Query views and events with SQL, or start a SQL shell."`
-
-	Erase    eventcmd.EraseCmd    `cmd:"" name:"erase" group:"events" help:"Permanently erase streams or events from all replicas (GDPR erasure)."`
-	Erasures eventcmd.ErasuresCmd `cmd:"" name:"erasures" group:"events" help:"Show the progress of erasures, and where copies of the erased data may remain."`
-
-	Apply    resourcecmd.ApplyCmd    `cmd:"" name:"apply" group:"resources" help:"Create or update resources from YAML: topics, retention policies, CDC sources and more."`
 	Get      resourcecmd.GetCmd      `cmd:"" name:"get" group:"resources" help:"List resources, or print one as YAML."`
 	History  resourcecmd.HistoryCmd  `cmd:"" name:"history" group:"resources" help:"Show the version history of a resource."`
 	Rollback resourcecmd.RollbackCmd `cmd:"" name:"rollback" group:"resources" help:"Roll a resource back to an earlier version."`
 	Delete   resourcecmd.DeleteCmd   `cmd:"" name:"delete" group:"resources" help:"Delete a resource."`
 	Schema   resourcecmd.SchemaCmd   `cmd:"" name:"schema" group:"resources" help:"Print the JSON Schema of resource files, for editor validation and completion."`
 
-	Schemas       resourcecmd.SchemasCmd       `cmd:"" name:"schemas" group:"resources" help:"Inspect the schema registry, validate stored events, and generate schemas."`
-	Sources       resourcecmd.SourcesCmd       `cmd:"" name:"sources" group:"resources" help:"Monitor and control sources: change data capture (CDC), Kafka ingestion, derived topics."`
-	Subscriptions resourcecmd.SubscriptionsCmd `cmd:"" name:"subscriptions" group:"resources" help:"Monitor and control subscriptions: projections, webhooks, consumer groups, dead letters."`
-	Unique        resourcecmd.UniqueCmd        `cmd:"" name:"unique" group:"resources" help:"Monitor unique constraints on the states of entities."`
-	Views         sqlcmd.ViewsCmd              `cmd:"" name:"views" group:"resources" help:"Monitor and rebuild views: the tables that SQL queries read."`
-
+	Login  accesscmd.LoginCmd  `cmd:"" name:"login" group:"access" help:"Save an authentication token for a server."`
+	Whoami accesscmd.WhoamiCmd `cmd:"" name:"whoami" group:"access" help:"Show your identity and permissions on a server."`
 	Access accesscmd.AccessCmd `cmd:"" name:"access" group:"access" help:"Manage access control (RBAC): enable enforcement, check permissions, block subjects."`
 	Tokens accesscmd.TokensCmd `cmd:"" name:"tokens" group:"access" help:"Create, list and revoke authentication tokens."`
 
-	Send     entitycmd.SendCmd     `cmd:"" name:"send" group:"entities" help:"Send a command to an entity (aggregate)."`
-	Transact entitycmd.TransactCmd `cmd:"" name:"transact" group:"entities" help:"Send commands to several entities as one atomic transaction."`
-	State    entitycmd.StateCmd    `cmd:"" name:"state" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
-	Entities entitycmd.EntitiesCmd `cmd:"" name:"entities" group:"entities" help:"List entity kinds and their handlers, verify snapshots, and rehearse a deployment."`
-	Timers   entitycmd.TimersCmd   `cmd:"" name:"timers" group:"entities" help:"List, fire, cancel and pause the durable timers of entities."`
-	Actions  entitycmd.ActionsCmd  `cmd:"" name:"actions" group:"entities" help:"List and abandon undelivered commands between entities."`
-	Conform  entitycmd.ConformCmd  `cmd:"" name:"conform" group:"entities" help:"Run the protocol conformance tests against a command handler or a client library."`
+	Dev     servecmd.DevCmd       `cmd:"" name:"dev" group:"cluster" help:"Run a local multi-node cluster for development and failover testing."`
+	Cluster clustercmd.ClusterCmd `cmd:"" name:"cluster" group:"cluster" help:"Show cluster health, manage nodes, and transfer leadership."`
+	Shards  clustercmd.ShardsCmd  `cmd:"" name:"shards" group:"cluster" help:"List, add, move and replicate shards."`
+	Bench   benchcmd.BenchCmd     `cmd:"" name:"bench" group:"cluster" help:"Benchmark a server or a disk."`
 
-	Login      accesscmd.LoginCmd  `cmd:"" name:"login" group:"other" help:"Save an authentication token for a server."`
-	Whoami     accesscmd.WhoamiCmd `cmd:"" name:"whoami" group:"other" help:"Show your identity and permissions on a server."`
-	Version    versionCmd          `cmd:"" name:"version" group:"other" help:"Print the version of this binary."`
-	Completion completionCmd       `cmd:"" name:"completion" group:"other" help:"Generate a shell completion script."`
-	Man        manCmd              `cmd:"" name:"man" group:"other" help:"Generate man pages."`
+	Version    versionCmd    `cmd:"" name:"version" group:"other" help:"Print the version of this binary."`
+	Completion completionCmd `cmd:"" name:"completion" group:"other" help:"Generate a shell completion script."`
+	Man        manCmd        `cmd:"" name:"man" group:"other" help:"Generate man pages."`
+
+	Import          importcmd.ImportCmd          `cmd:"" name:"import" group:"migration" help:"Import events from a file of CloudEvents, plain JSON, CSV or TSV."`
+	Export          eventcmd.ExportCmd           `cmd:"" name:"export" group:"migration" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
+	As              compatcmd.AsCmd              `cmd:"" name:"as" group:"migration" help:"Start a server as a drop-in replacement for Chief of State, Goethe, BKES or Committed."`
+	ImportJournal   compatcmd.ImportJournalCmd   `cmd:"" name:"import-journal" group:"migration" help:"Migrate a Chief of State journal from PostgreSQL."`
+	ImportCommitted compatcmd.ImportCommittedCmd `cmd:"" name:"import-committed" group:"migration" help:"Migrate the documents and proposals of a running Committed server."`
+
+	Backup  backupcmd.BackupCmd  `cmd:"" name:"backup" group:"recovery" help:"Monitor, verify and restore continuous backups (point-in-time recovery)."`
+	Check   backupcmd.CheckCmd   `cmd:"" name:"check" group:"recovery" help:"Check a data directory or backup for corruption (offline)."`
+	Recover backupcmd.RecoverCmd `cmd:"" name:"recover" group:"recovery" help:"Force a new single-node cluster after quorum loss, or to restore a backup."`
 }
 
 // description is the introduction of gesta --help.
@@ -100,8 +99,16 @@ Run "gesta serve" to start a server, or "gesta demo" for a guided tour.`
 
 // groups maps command groups to their headings in the help.
 var groups = kong.Groups{
-	"server": "Server and cluster:", "events": "Events:", "resources": "Resources:", "access": "Access control:",
-	"entities": "Entities:", "other": "Other:", "limits": "Limits:",
+	"everyday":  "Everyday use:",
+	"entities":  "Entities and views:",
+	"events":    "Events:",
+	"resources": "Resources:",
+	"access":    "Access control:",
+	"cluster":   "Cluster:",
+	"other":     "Utilities:",
+	"migration": "Import and migration:",
+	"recovery":  "Backup and recovery:",
+	"limits":    "Limits:",
 }
 
 // groupSubcommands lists subcommands under "Commands:". They would otherwise inherit their parent's heading.
