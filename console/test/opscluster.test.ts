@@ -22,9 +22,9 @@ const clickUntil = (target: Locator, element: Locator, pattern: RegExp) =>
 
 test("a new cluster has no problems, and its empty views say what to do", async (t) => {
   const page = await open(t, nodeNamed("n1"));
-  await shows(page.getByRole("main"), /No problems found.*No backup is configured.*3\s+of 3 ready.*No topics yet.*No subscriptions yet/s);
+  await shows(page.getByRole("main"), /No problems found.*3\s+of 3 ready.*No topics yet/s);
   await checkScreen(page, "overview-empty");
-  await page.getByRole("link", { name: "All flows" }).click();
+  await page.getByRole("link", { name: "Flows", exact: true }).click();
   await shows(page.getByRole("main"), /No flows yet/);
   await page.getByRole("link", { name: "Resources", exact: true }).click();
   await shows(page.getByRole("main"), /No resources yet/);

@@ -8,15 +8,15 @@ import { href, topicLink } from "../lib/router";
 import { useStore } from "../lib/store";
 import { Async, Command, Empty, Notice, Page, Panel, Sparkline, Table } from "../ui";
 import { backupHealth } from "./diagnosis";
-import { flowLink, needsAttention, sum, typeName, type Backup, type ClusterStatus, type Subscription } from "./model";
-import { Requires, Status } from "./parts";
+import { flowLink, sum, type Backup, type ClusterStatus } from "./model";
+import { Constraints, listed, Subscriptions, Views } from "./overviewpanels";
+import { Status } from "./parts";
 import { Problems } from "./problems";
 import { live, useActivity, useFlows, useIfObserver, useProblems, type FlowList } from "./queries";
 import { faultTolerance } from "./tolerance";
 
 type Topic = Result<"/v1/topics">["topics"][number];
 
-const listed = 8;
 const samples = 30;
 
 export function Overview() {
@@ -40,17 +40,15 @@ export function Overview() {
           </div>
         </>
       ) : (
-        <Notice tone="info">Problems, lag and backups are hidden, because viewing them requires the observe permission.</Notice>
+        <Notice tone="info">You need the observe permission to see problems, lag and the status of views and constraints.</Notice>
       )}
       <div class="columns">
         <Panel title="Busiest topics" flush actions={<a href={href(["topics"])}>All topics</a>}>
           <Async query={topics}>{(data) => <BusiestTopics topics={data.topics} />}</Async>
         </Panel>
-        <Requires action="observe">
-          <Panel title="Subscriptions" flush actions={<a href={href(["flows"])}>All flows</a>}>
-            <Async query={flows}>{(data) => <Subscriptions subscriptions={data.subscriptions} />}</Async>
-          </Panel>
-        </Requires>
+        <Views />
+        <Constraints />
+        <Subscriptions flows={flows} />
       </div>
     </Page>
   );
@@ -87,12 +85,11 @@ function Lag({ flows }: { flows?: FlowList }) {
   const history = useRef(Array<number>(samples).fill(0));
   const chart = useMemo(() => (lag === undefined ? undefined : (history.current = [...history.current.slice(1), lag])), [flows]);
   const [slowest] = subscriptions.toSorted((a, b) => b.lagSeconds - a.lagSeconds);
-  const behind = slowest && slowest.lagSeconds >= 1 ? slowest : undefined;
+  if (!slowest) return null;
+  const behind = slowest.lagSeconds >= 1 ? slowest : undefined;
 
-  let note = "";
-  if (flows && !slowest) note = "No subscriptions";
-  else if (behind) note = `${behind.name} is ${formatDuration(Math.floor(behind.lagSeconds))} behind`;
-  else if (flows) note = lag === undefined ? "Some shards did not respond" : "No backlog is older than 1 s";
+  let note = lag === undefined ? "Some shards did not respond" : "No backlog is older than 1 s";
+  if (behind) note = `${behind.name} is ${formatDuration(Math.floor(behind.lagSeconds))} behind`;
   return (
     <Tile label="Subscription lag" link={behind ? flowLink("subscription", behind.name) : href(["flows"])} value={formatNumber(lag)} unit={lag !== undefined && (lag === 1 ? "event" : "events")} chart={chart}>
       <span class="wrap">{note}</span>
@@ -103,15 +100,10 @@ function Lag({ flows }: { flows?: FlowList }) {
 function LastBackup({ backups }: { backups?: Backup[] }) {
   const problems = useProblems();
   const [newest] = backups?.toSorted((a, b) => Date.parse(b.recovery_point ?? "1970") - Date.parse(a.recovery_point ?? "1970")) ?? [];
+  if (!newest) return null;
   return (
-    <Tile label="Last backup" link={href(["cluster"], { backup: newest?.name })} value={backups && !newest ? "None" : formatAgo(newest?.recovery_point)}>
-      {newest ? (
-        <>
-          <Status health={backupHealth(newest, problems)} /> <span class="truncate">{newest.name}</span>
-        </>
-      ) : (
-        backups && "No backup is configured"
-      )}
+    <Tile label="Last backup" link={href(["cluster"], { backup: newest.name })} value={formatAgo(newest.recovery_point)}>
+      <Status health={backupHealth(newest, problems)} /> <span class="truncate">{newest.name}</span>
     </Tile>
   );
 }
@@ -127,6 +119,8 @@ function Nodes({ cluster }: { cluster?: ClusterStatus }) {
 
 function BusiestTopics({ topics }: { topics: Topic[] }) {
   const gesta = useGesta();
+  const observer = useIfObserver();
+  if (topics.length === 0 && !observer) return <Empty title="No topics that you may read" />;
   if (topics.length === 0) {
     return (
       <Empty title="No topics yet">
@@ -148,32 +142,6 @@ function BusiestTopics({ topics }: { topics: Topic[] }) {
         { title: "Last 5 minutes", optional: true, cell: (topic) => (topic.activity ? <Sparkline values={topic.activity.counts} /> : dash) },
         { title: "Rate", numeric: true, cell: (topic) => formatRate(topic.activity?.events_per_second) },
         { title: "Events", numeric: true, cell: (topic) => formatNumber(topic.events) },
-      ]}
-    />
-  );
-}
-
-function Subscriptions({ subscriptions }: { subscriptions: Subscription[] }) {
-  if (subscriptions.length === 0) {
-    return (
-      <Empty title="No subscriptions yet">
-        <p>A subscription delivers a topic's events to a SQL table, Redis, Kafka, a webhook or a consumer group.</p>
-      </Empty>
-    );
-  }
-  const urgency = (one: Subscription) => Number(needsAttention(one.health));
-  return (
-    <Table
-      label="Subscriptions"
-      rows={subscriptions.toSorted((a, b) => urgency(b) - urgency(a)).slice(0, listed)}
-      rowKey={(one) => one.name}
-      href={(one) => flowLink("subscription", one.name)}
-      columns={[
-        { title: "Name", grow: true, cell: (one) => one.name },
-        { title: "Target", optional: true, cell: typeName },
-        { title: "Status", cell: (one) => <Status health={one.health} /> },
-        { title: "Rate", numeric: true, optional: true, cell: (one) => formatRate(one.rate) },
-        { title: "Lag", numeric: true, cell: (one) => formatNumber(one.lag) },
       ]}
     />
   );

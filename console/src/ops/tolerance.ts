@@ -15,7 +15,7 @@ export const nodeHealth = (node: ClusterNode): Health => nodeStates[node.state] 
 export const isAvailable = (group: Group): boolean => group.leader !== "" && group.tolerates >= 0;
 
 export function groupHealth(group: Group): Health {
-  if (!isAvailable(group)) return { tone: "error", label: group.leader ? "No quorum" : "No leader" };
+  if (!isAvailable(group)) return { tone: "error", label: group.leader ? "Cannot commit" : "No leader" };
   if (!group.settled) return { tone: "neutral", label: "Reconfiguring" };
   return group.tolerates < Math.floor((group.voters.length - 1) / 2) ? { tone: "warning", label: "Degraded" } : { tone: "ok", label: "Available" };
 }
@@ -30,7 +30,7 @@ export function groupList(groups: Group[]): string {
 export function faultTolerance({ tolerates, nodes, groups }: ClusterStatus): Health & { detail: string } {
   if (tolerates < 0) {
     const down = groups.filter((group) => !isAvailable(group));
-    return { tone: "error", label: "Part of the cluster is unavailable", detail: `There is no leader with a quorum for ${groupList(down)}. Restart the missing nodes.` };
+    return { tone: "error", label: "Part of the cluster is unavailable", detail: `No leader can commit writes to ${groupList(down)}. Restart stopped nodes, and check the load and the disks of running ones.` };
   }
   if (tolerates > 0) {
     return { tone: "ok", label: `Any ${tolerates === 1 ? "one node" : plural(tolerates, "node")} can be lost now`, detail: "Every shard would keep a quorum of replicas, and no acknowledged event would be lost." };
