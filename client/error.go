@@ -198,7 +198,7 @@ func writeErrorOf(addr string, err error, everResponded bool) *Error {
 // lostError turns e into the error for a write whose response was lost.
 func lostError(e *Error) *Error {
 	e.Code = CodeUnknownOutcome
-	e.Message = "connection closed before the response arrived; the write may have been committed: " + e.Message
+	e.Message = "no response arrived, so the write may have been committed: " + e.Message
 	return e
 }
 

@@ -1,12 +1,14 @@
 package client
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
 
@@ -14,6 +16,8 @@ const (
 	httpPort               = " looks like an HTTP port; use the gRPC port (7070 by default)"
 	hintUntrustedCA        = " has a certificate signed by an untrusted authority; pass the CA file with --tls-ca (in Go: Options.TLS)"
 	hintClientCertRequired = " requires a trusted client certificate (in Go: Options.TLS)"
+	hintTimeout            = " did not respond in time; check that the node is reachable and not overloaded, or raise the timeout"
+	hintUnresponsive       = " is not responding; check that the node is reachable and not overloaded"
 )
 
 // hints maps substrings of transport errors to advice for the user. The first match wins.
@@ -36,6 +40,10 @@ var hints = []struct{ substring, advice string }{
 	{"no such host", " cannot be resolved; check the host name"},
 	{"unknown service gesta.", " is a gRPC server that does not implement this call; upgrade the node if its `gesta version` is older, or check that this is not the peer port (clients use 7070 by default)"},
 	{"unknown method", " runs an older version of Gesta that does not support this call; upgrade that node"},
+	{"keepalive ping failed", hintUnresponsive},
+	{"i/o timeout", hintUnresponsive},
+	{"connection timed out", hintUnresponsive},
+	{"handshake failed: context deadline exceeded", hintUnresponsive},
 }
 
 // hint returns the error message for a status that did not come from a Gesta server.
@@ -58,7 +66,18 @@ func hint(addr string, st *status.Status, err error) string {
 	if strings.Contains(text, "unexpected content-type") {
 		return addr + httpPort
 	}
+	if st.Code() == codes.DeadlineExceeded {
+		return addr + hintTimeout
+	}
 	return addr + ": " + st.Message()
+}
+
+// interruptionText describes the error of a context that is done.
+func interruptionText(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "timed out"
+	}
+	return "canceled"
 }
 
 // hintOf returns advice for a typed error, or "" if there is none.

@@ -182,7 +182,7 @@ func (q *liveQuery) run(ctx context.Context) error {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			return &Error{Code: CodeUnavailable, Message: "query canceled: " + ctx.Err().Error(), cause: ctx.Err(), final: true}
+			return &Error{Code: CodeUnavailable, Message: "query " + interruptionText(ctx.Err()), cause: ctx.Err(), final: true}
 		case c.ctx.Err() != nil:
 			return closedError("")
 		}

@@ -251,13 +251,13 @@ func (r *Reader) handleFailure(e *Error) error {
 	case r.closed.Load():
 		return errReaderClosed
 	case r.ctx.Err() != nil:
-		return &Error{Code: CodeUnavailable, Message: "read canceled: " + r.ctx.Err().Error(), cause: r.ctx.Err(), final: true}
+		return &Error{Code: CodeUnavailable, Message: "read " + interruptionText(r.ctx.Err()), cause: r.ctx.Err(), final: true}
 	case r.client.ctx.Err() != nil:
 		return closedError("")
 	case late:
 		return r.attempts.finalError(&Error{
 			Code: CodeUnavailable, cause: context.DeadlineExceeded, final: true,
-			Message: fmt.Sprintf("%s did not respond within %v, possibly because it has no leader; retry, or use a stale read", r.node.addr, r.client.opts.Timeout),
+			Message: fmt.Sprintf("%s did not respond within %v; check the node's status, retry, or use a stale read", r.node.addr, r.client.opts.Timeout),
 		})
 	case r.opts.JSON && e.Code == CodeUnsupported && !r.accepted:
 		r.opts.JSON = false // fall back for an older server

@@ -251,7 +251,7 @@ func (c *Client) serveInBackground(ctx context.Context, s Service, serve serveFu
 		return nil, failure
 	case <-ctx.Done():
 		stop()
-		e := &Error{Code: CodeUnavailable, Message: "no server accepted service " + s.Name + " (" + ctx.Err().Error() + "); check the address and the server"}
+		e := &Error{Code: CodeUnavailable, Message: "no server accepted service " + s.Name + " (" + interruptionText(ctx.Err()) + "); check the address and the server"}
 		return nil, e.Because(ctx.Err())
 	}
 }

@@ -111,7 +111,7 @@ func (b *startedBuild) abandon(cause error) {
 }
 
 func (b *startedBuild) abandoned(cause error) *Error {
-	message := fmt.Sprintf("service %s did not start (%v): %s", b.service.Name, cause, *b.obstacle.Load())
+	message := fmt.Sprintf("service %s did not start (%s): %s", b.service.Name, interruptionText(cause), *b.obstacle.Load())
 	return &Error{Code: CodeUnavailable, Message: message, cause: cause}
 }
 

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 )
 
 // Code classifies an error. All APIs and clients use the same codes.
@@ -50,7 +51,15 @@ type Error struct {
 // New returns an error with code c. The format supports %w, so errors.Is and errors.As find the wrapped error.
 func New(c Code, format string, args ...any) *Error {
 	formatted := fmt.Errorf(format, args...)
-	return &Error{Code: c, Message: formatted.Error(), Err: wrapped(formatted)}
+	return &Error{Code: c, Message: messageOf(formatted), Err: wrapped(formatted)}
+}
+
+// messageOf returns the text of err for users, to whom Go's wording of an expired context means nothing.
+func messageOf(err error) string {
+	if !errors.Is(err, context.DeadlineExceeded) {
+		return err.Error()
+	}
+	return strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "the operation timed out")
 }
 
 // wrapped returns the operands of %w, without fmt's wrapper if there is only one.
@@ -99,7 +108,7 @@ func As(err error) *Error {
 	case errors.As(err, &e):
 		return e.withMessageOf(err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return &Error{Code: Unavailable, Message: err.Error(), Err: err}
+		return &Error{Code: Unavailable, Message: messageOf(err), Err: err}
 	}
 	return &Error{Code: Internal, Message: err.Error(), Err: err}
 }
@@ -110,6 +119,6 @@ func (e *Error) withMessageOf(outer error) *Error {
 		return e
 	}
 	copied := *e
-	copied.Message, copied.Err = outer.Error(), outer
+	copied.Message, copied.Err = messageOf(outer), outer
 	return &copied
 }

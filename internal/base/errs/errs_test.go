@@ -84,3 +84,16 @@ func TestWithCopies(t *testing.T) {
 		t.Fatalf("got %v, %v, %v", plain.Details, one.Details, two.Details)
 	}
 }
+
+func TestTimeoutMessages(t *testing.T) {
+	for want, err := range map[string]error{
+		"the operation timed out":                   context.DeadlineExceeded,
+		"cannot read: the operation timed out":      fmt.Errorf("cannot read: %w", context.DeadlineExceeded),
+		"stopped waiting (the operation timed out)": New(UnknownOutcome, "stopped waiting (%w)", context.DeadlineExceeded),
+		"full; the operation timed out":             fmt.Errorf("%w; %w", New(Busy, "full"), context.DeadlineExceeded),
+	} {
+		if got := As(err); got.Message != want || !errors.Is(got, context.DeadlineExceeded) {
+			t.Errorf("got %q, want %q, wrapping context.DeadlineExceeded", got.Message, want)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"unicode/utf8"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -43,10 +44,13 @@ func callError(err error, c errs.Code, format string, args ...any) error {
 	return errs.New(c, format+": %w", append(args, unwrapStatus(err))...)
 }
 
-// unwrapStatus strips gRPC's "rpc error" prefix from a transport error.
+// unwrapStatus strips gRPC's "rpc error" prefix from a transport error, and replaces its wording of a timeout.
 func unwrapStatus(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
+	}
+	if status.Code(err) == codes.DeadlineExceeded {
+		return errors.New("timed out waiting for a response")
 	}
 	if s, ok := status.FromError(err); ok {
 		return errors.New(s.Message())

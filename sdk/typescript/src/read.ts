@@ -179,7 +179,7 @@ async function* readBatches(cluster: Cluster, request: ReadRequest, options: Rea
     while (remaining > 0) {
       checkInterrupted();
       if (stop.signal.aborted) {
-        throw failure?.error ?? new GestaError("unavailable", `no response within ${timeoutMs} ms; the cluster may have no leader, so retry or use a stale read`);
+        throw failure?.error ?? new GestaError("unavailable", `no response within ${timeoutMs} ms; check the node's status, retry, or use a stale read`);
       }
       if (timeoutMs !== Infinity) timer ??= setTimeout(() => stop.abort(), timeoutMs);
       try {

@@ -73,7 +73,7 @@ export function failureOf(address: string, status: StatusObject): Failure {
   // gRPC reports a unary call that ended without a message or an error as unimplemented, although it was handled.
   if (status.details === "No message received") return unavailable(`the call to ${address} ended without a response`, "lost");
   const { details } = status;
-  const message = describe(address, details);
+  const message = describe(address, status);
   if (notSent.test(details)) return unavailable(message, "refused");
   if (falseRefusals.test(details)) return unavailable(message, "lost");
   if (status.code === Status.RESOURCE_EXHAUSTED && details.includes("larger than max")) {
@@ -129,6 +129,8 @@ function decodeErrorInfo(any: FieldReader, message: string): GestaError | undefi
   return domain === "gesta" ? new GestaError(reason as ErrorCode, message, { details }) : undefined;
 }
 
+const CHECK_NODE = "check that the node is reachable and not overloaded";
+
 /** Advice for transport errors. The first match wins. */
 const hints: [RegExp, string][] = [
   [/ECONNREFUSED/, "refused the connection; check that a server is running there, or start one with: gesta serve"],
@@ -139,10 +141,13 @@ const hints: [RegExp, string][] = [
   [/alert (bad certificate|certificate|unknown ca)/, "requires a trusted client certificate; set tls.cert and tls.key"],
   [/wrong version number|packet length too long/, "does not use TLS; connect without TLS, or configure a certificate on the server"],
   [/unknown (method|service)/, "does not support this call; upgrade the node, or check that this is its gRPC port (7070 by default)"],
+  [/ETIMEDOUT|^Connection dropped/, `is not responding, or closed the connection; ${CHECK_NODE}`],
+  [/^Call cancelled/, "ended the call without a response, as it does when the timeout expires"],
   [/No connection established/, "did not respond as a gRPC server; check that this is the gRPC port (7070 by default), and whether it requires TLS"],
 ];
 
-function describe(address: string, transportError: string): string {
-  const hint = hints.find(([pattern]) => pattern.test(transportError));
-  return hint ? `${address} ${hint[1]}` : `${address}: ${transportError}`;
+function describe(address: string, { code, details }: StatusObject): string {
+  if (code === Status.DEADLINE_EXCEEDED) return `${address} did not respond in time; ${CHECK_NODE}, or raise the timeout`;
+  const hint = hints.find(([pattern]) => pattern.test(details));
+  return hint ? `${address} ${hint[1]}` : `${address}: ${details}`;
 }

@@ -213,3 +213,15 @@ describe("with one address", { concurrency: true }, () => {
     });
   }
 });
+
+test("the message of a timeout has no text from gRPC", async (t) => {
+  const silent = http2.createServer().on("stream", (stream) => stream.on("error", () => {}));
+  const db = connect(t, { address: await listen(t, silent), timeoutMs: 300 });
+  const calls = [() => db.head("t", "k"), () => db.append("t", "k", events), () => db.execute("k", "k", command())];
+  for (const call of calls) {
+    await assert.rejects(call, ({ message }) => {
+      assert.doesNotMatch(message, /deadline exceeded|remote_addr|LB pick|leader/i);
+      return true;
+    });
+  }
+});

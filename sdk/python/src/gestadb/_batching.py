@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any, Generic, TypeAlias, TypeVar
 
 from gestadb._cluster import Attempt
-from gestadb._errors import AttemptFailed, GestaError, error_of
+from gestadb._errors import AttemptFailed, GestaError, error_of, timeout_message
 from gestadb._pb import POOL, log_pb2
 from gestadb._retry import RETRYABLE, Call
 from google.protobuf import descriptor_pb2, duration_pb2, message_factory
@@ -187,7 +187,7 @@ class CallStream(Generic[W]):
     def time_out(self, call_id: int) -> Reply:
         """Remove a call whose deadline has passed, and return its reply."""
         pending = self._calls.pop(call_id, None)
-        error = GestaError("unavailable", f"call to {self._addr} failed: Deadline Exceeded")
+        error = GestaError("unavailable", timeout_message(self._addr))
         return AttemptFailed(error, sent=pending.sent if pending else self._accepted)
 
     def pause(self) -> float:

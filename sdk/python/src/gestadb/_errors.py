@@ -199,8 +199,9 @@ _INTERRUPTED = ("Stream removed", "error from Core", "ping timeout")
 _HTTP_STATUS = re.compile(r"http2 header with status: (\d+)")
 _REFUSED_STREAM = re.compile(r"RST_STREAM with error code 7\b")
 _OVERSIZED_RESPONSE = re.compile(r"(^|CLIENT: )Received message larger than max")
+_TRANSPORT_TIMEOUT = re.compile(r"(ping|watchdog) timeout|timed out|Timeout occurred")
+_CHECK_NODE = "check that the node is reachable and not overloaded"
 _HINTS = {
-    "Connection refused": "check that a server is running there, or start one with `gesta serve`",
     "HTTP/2": "check that this is the gRPC port (7070 by default)",
     "WRONG_VERSION_NUMBER": "the server does not use TLS",
 }
@@ -213,14 +214,36 @@ def failure_of(addr: str, rpc_error: Any) -> AttemptFailed:
             error = GestaError(error.code, f"node {addr} does not support {feature}; upgrade it", error.details)
         return AttemptFailed(error, answered=True)
     status, text = rpc_error.code(), rpc_error.details() or ""
-    failure = _classify(status, text, f"call to {addr} failed: {text or status.name}")
+    failure = _classify(status, text, _describe(addr, status, text))
     failure.disconnected = status == grpc.StatusCode.UNAVAILABLE
     if failure.disconnected and text.startswith(_NOT_CONNECTED):
         failure.sent = False
-        reason = text.rpartition("last error: ")[2]
-        hint = next((hint for part, hint in _HINTS.items() if part in reason), "check the address and TLS settings")
-        failure.error = GestaError("unavailable", f"cannot connect to {addr}; {hint}: {reason}")
+        failure.error = GestaError("unavailable", f"cannot connect to {addr}; {_connection_advice(text)}")
     return failure
+
+
+def timeout_message(addr: str) -> str:
+    """Return the message for a call to addr whose deadline has passed."""
+    return f"{addr} did not respond in time; {_CHECK_NODE}, or raise the timeout"
+
+
+def _describe(addr: str, status: grpc.StatusCode, text: str) -> str:
+    if status == grpc.StatusCode.DEADLINE_EXCEEDED:
+        return timeout_message(addr)
+    if _TRANSPORT_TIMEOUT.search(text):
+        return f"{addr} is not responding; {_CHECK_NODE}"
+    return f"call to {addr} failed: {text or status.name}"
+
+
+def _connection_advice(text: str) -> str:
+    """Explain a failed connection. gRPC's own text is included only if it can add to the explanation."""
+    reason = text.rpartition("last error: ")[2]
+    if "Connection refused" in reason:
+        return "it refused the connection, so check that a server is running there, or start one with `gesta serve`"
+    if _TRANSPORT_TIMEOUT.search(reason):
+        return f"it is not responding, so {_CHECK_NODE}"
+    hint = next((hint for part, hint in _HINTS.items() if part in reason), "check the address and TLS settings")
+    return f"{hint}: {reason}"
 
 
 def _classify(status: grpc.StatusCode, text: str, message: str) -> AttemptFailed:

@@ -58,7 +58,15 @@ public final class AttemptException extends Exception {
         if (info != null) {
             return answered(info.getReason(), text, info.getMetadataMap());
         }
+        String timeout = describeTimeout(status, text);
+        if (timeout != null) {
+            return unavailable(started ? Fate.LOST : Fate.NOT_SENT, address + " " + timeout);
+        }
         String reason = text.lines().findFirst().orElse("") + causes(status.getCause());
+        if (!started && reason.contains("Connection refused")) {
+            String remedy = "check that this is the gRPC port of a running node, or start one with: gesta serve";
+            return unavailable(Fate.NOT_SENT, address + " refused the connection; " + remedy);
+        }
         if (!started) {
             String remedy = status.getCause() instanceof LinkageError
                     ? Libraries.REMEDY
@@ -84,6 +92,20 @@ public final class AttemptException extends Exception {
                         : unavailable(Fate.LOST, message);
             default -> unavailable(Fate.LOST, message);
         };
+    }
+
+    /** Describes a timeout without gRPC's diagnostics. Returns null for any other status. */
+    private static @Nullable String describeTimeout(Status status, String text) {
+        if (text.equals(ResolvingChannel.TIMED_OUT)) {
+            return "is unreachable: " + text;
+        }
+        String remedy = "check that the node is reachable and not overloaded";
+        if (status.getCode() == Status.Code.DEADLINE_EXCEEDED) {
+            return "did not respond in time; " + remedy + ", or raise the timeout";
+        }
+        String cause = causes(status.getCause());
+        boolean silent = text.startsWith("Keepalive failed") || cause.contains("timed out");
+        return silent ? "is not responding; " + remedy : null;
     }
 
     /** Describes an error and its cause. Netty reports why it rejected a certificate only in the latter. */

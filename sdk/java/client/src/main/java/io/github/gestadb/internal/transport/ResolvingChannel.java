@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
  * thread, and calls wait for a channel to the resulting IP address. Only {@link #isShutdown} may be used off the loop.
  */
 final class ResolvingChannel extends ManagedChannel {
+    static final String TIMED_OUT = "timed out while resolving the host";
+
     private static final int CONNECT_TIMEOUT_MILLIS = 500;
 
     private final Loop loop;
@@ -184,7 +186,7 @@ final class ResolvingChannel extends ManagedChannel {
             if (failure != null) {
                 end(failure);
             } else if (options.getDeadline() != null) {
-                Status late = Status.DEADLINE_EXCEEDED.withDescription("timed out while resolving the host");
+                Status late = Status.DEADLINE_EXCEEDED.withDescription(TIMED_OUT);
                 cancelTimer = loop.schedule(options.getDeadline().timeRemaining(TimeUnit.NANOSECONDS), () -> end(late));
             }
         }
