@@ -63,7 +63,7 @@ func (v *GroupView) checkChangeable() error {
 // checkQuorum returns an error if the shard cannot commit now.
 func (v *GroupView) checkQuorum() error {
 	if v.FailureTolerance < 0 {
-		return errs.New(errs.Conflict, "a majority of the replicas of shard %d is unreachable or not storing new entries; restore their nodes, or free disk space on them", v.Number)
+		return errs.New(errs.Conflict, "shard %d cannot commit, because voters are unreachable or not storing new entries; restore their nodes, or free disk space on them", v.Number)
 	}
 	return nil
 }

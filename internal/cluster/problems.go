@@ -83,7 +83,7 @@ func (h *Host) quorumProblems(nodes []Node) (problems []health.Problem) {
 			add(health.NoLeader, v.Number, "has no leader%s", describeAbsent(shard, nodes))
 			continue
 		case v.FailureTolerance < 0:
-			add(health.NoLeader, v.Number, "has no quorum: %s", v.describeVoters())
+			add(health.NoLeader, v.Number, "cannot commit: %s", v.describeVoters())
 		case v.FailureTolerance == 0 && len(v.Voters) > 1:
 			add(health.QuorumAtRisk, v.Number, "loses its quorum if another node fails: %s", v.describeVoters())
 		}

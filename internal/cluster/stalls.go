@@ -49,7 +49,7 @@ func (t *stallTracker) stalled() (stalls []stall) {
 			if g.status.Last <= s.applied {
 				continue
 			}
-			s.cause = t.cause(g.number, "a majority of the voters is not storing them")
+			s.cause = t.cause(g.number, "a voter is slow to store them, or is unreachable")
 		} else {
 			applied, self := leaderProgress(nodes, g.number, t.o.Self.Node)
 			if applied <= s.applied {

@@ -156,7 +156,7 @@ var catalog = map[Code]Definition{
 	CertificateExpiring: warning("certificate", "replace the certificate's files; the node reloads them"),
 	TokenExpiring:       warning("token", "replace the token with gesta tokens rotate NAME, or revoke it if it is unused"),
 	AuditGap:            warning("node", "save the lines with \"audit record not stored\" from the log of node SUBJECT"),
-	NoLeader:            failure("shard", "bring a majority of the shard's voters back; see gesta cluster status"),
+	NoLeader:            failure("shard", "start the shard's stopped nodes, and check the load, disk and network of running ones; see gesta cluster status"),
 	QuorumAtRisk:        warning("shard", "bring the missing voters back before you stop another node; see gesta cluster status"),
 	UnderReplicated:     warning("shard", "add or start a node, cancel a move with gesta shards cancel SUBJECT, or lower the factor with gesta shards replicate SUBJECT N"),
 	ReplicaLagging:      warning("replica", "check the node's disk and network"),

@@ -85,10 +85,12 @@ func (s *Shard) barrierWithTimeout(ctx context.Context) error {
 	defer cancel()
 	err := s.Barrier(limited)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		if e := s.admission.rejection.Load(); e != nil && e.Code == errs.NoSpace && s.status.Load().Leader != 0 {
+		st := s.status.Load()
+		if e := s.admission.rejection.Load(); e != nil && e.Code == errs.NoSpace && st.Leader != 0 {
 			return errs.New(errs.NoLeader, "this node's replica of shard %d cannot catch up for the read, because its disk is full; use another node or a stale read", s.o.Number)
 		}
-		return errs.New(errs.NoLeader, "shard %d has no leader to confirm the read: quorum is lost or an election is in progress; retry, or use a stale read", s.o.Number)
+		return errs.New(errs.NoLeader, "shard %d did not confirm the read in time: %s; retry, or use a stale read",
+			s.o.Number, st.Conf.DelayCause(s.o.Replica, st.Leader))
 	}
 	return err
 }

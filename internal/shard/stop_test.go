@@ -293,6 +293,23 @@ func TestNoLeaderErrors(t *testing.T) {
 	wantCode(t, await(t, late).Err, errs.NoLeader)
 }
 
+// TestSlowSoleVoter reads while the only voter's disk hangs. The error must not blame the quorum or an election.
+func TestSlowSoleVoter(t *testing.T) {
+	r := newFixture(t)
+	r.o.ReadTimeout = 20 * time.Millisecond
+	r.open().mustServe()
+	defer r.close()
+	gate := r.holdSyncs()
+	defer gate.open()
+	r.submit(one("a", "1", event.Expect{}, "slow"), time.Time{})
+	<-gate.held
+	_, _, err := r.s.Head(t.Context(), []byte("a"), []byte("1"))
+	wantCode(t, err, errs.NoLeader)
+	if want := "in time: this node is overloaded, or its disk is slow;"; !strings.Contains(err.Error(), want) {
+		t.Errorf("got %q, want it to contain %q", err, want)
+	}
+}
+
 // TestRaftInvariantStopsShard checks that a violated Raft invariant, here an applied index beyond the log, stops only
 // that shard, which reports the reason.
 func TestRaftInvariantStopsShard(t *testing.T) {

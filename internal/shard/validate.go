@@ -79,7 +79,9 @@ func (c *Core) checkDeadline(t *task) error {
 		return nil
 	}
 	if !c.serving {
-		return errs.New(errs.NoLeader, "deadline exceeded while shard %d had no leader: quorum is lost or an election is in progress; nothing was written, retry", c.cfg.Number)
+		conf := c.rep.Conf()
+		return errs.New(errs.NoLeader, "shard %d did not accept the append in time: %s; nothing was written, retry",
+			c.cfg.Number, conf.DelayCause(c.cfg.Replica, c.rep.Status().Leader))
 	}
 	return errs.New(errs.Busy, "deadline exceeded before the append was submitted for replication; nothing was written, retry later")
 }

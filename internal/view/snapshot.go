@@ -232,7 +232,8 @@ func (n *Snapshot) targets(ctx context.Context, r *Request) (map[uint32]feed.Mar
 				targets[shard], err = feed.Mark{Offset: p.Offset}, n.checkHistory(ctx, t, p)
 			}
 			if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return nil, errs.New(errs.NoLeader, "shard %d has no leader to confirm the query: quorum is lost or an election is in progress; retry, or use a stale query", shard)
+				return nil, errs.New(errs.NoLeader,
+					"shard %d did not confirm the query in time; retry, use a stale query, or see gesta status for the cause", shard)
 			} else if err != nil {
 				return nil, err
 			}

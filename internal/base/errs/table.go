@@ -78,7 +78,7 @@ var table = []Row{
 	{Trimmed, grpcOutOfRange, 410, exitMissing, RetryNo,
 		"the events at this position have been deleted", "resume from the first retained position, which the error includes"},
 	{NoLeader, grpcUnavailable, 503, exitRetryable, RetryYes,
-		"this node is not the shard's leader, or there is none; nothing was written", "retry, on the leader if the error names one"},
+		"this node is not the shard's leader, or no leader responded in time; nothing was written", "retry, on the leader if the error names one"},
 	{Unavailable, grpcUnavailable, 503, exitRetryable, RetryLater,
 		"the operation is temporarily unavailable; nothing was written", "retry with backoff; the message gives the cause"},
 	{UnknownOutcome, grpcDeadlineExceeded, 504, exitRetryable, RetrySameID,

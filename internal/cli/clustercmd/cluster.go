@@ -175,7 +175,7 @@ func membersText(g client.ClusterGroup) string {
 // toleranceText describes how many node failures are tolerated. A negative number means that a shard is unavailable.
 func toleranceText(nodes int) string {
 	if nodes < 0 {
-		return "no failures; a shard has no known leader or has lost quorum"
+		return "no failures; a shard has no known leader or cannot commit"
 	}
 	return display.Count(uint64(nodes), "node")
 }

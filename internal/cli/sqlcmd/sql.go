@@ -113,7 +113,7 @@ func (s *session) run(ctx context.Context, sql string) error {
 		if err != nil {
 			_ = out.flush() // ends the output after a whole row
 			if errors.Is(err, context.DeadlineExceeded) {
-				return command.WithHint(err, fmt.Sprintf("no complete result after %s; raise --timeout for a slow query, or pass --stale if the cluster has no quorum", s.flags.Timeout))
+				return command.WithHint(err, fmt.Sprintf("no complete result after %s; raise --timeout for a slow query, or pass --stale to skip waiting for recent writes", s.flags.Timeout))
 			}
 			return pointAtMistake(err, sql)
 		}

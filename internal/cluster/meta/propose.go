@@ -83,20 +83,22 @@ func (n *raftNode) Propose(ctx context.Context, payload []byte) (uint64, error) 
 			return o.index, o.err
 		case <-timeout.C:
 			if !ch.claimed.Swap(true) {
-				return 0, errLeaderless()
+				return 0, n.errNotProposed()
 			}
 		case <-ctx.Done():
 			if !ch.claimed.Swap(true) {
-				return 0, errLeaderless()
+				return 0, n.errNotProposed()
 			}
 			return 0, errs.New(errs.UnknownOutcome, "stopped waiting for the change (%w); it may still be applied, so check before retrying", ctx.Err())
 		}
 	}
 }
 
-// errLeaderless returns the error for a change that was never proposed because no leader was elected in time.
-func errLeaderless() error {
-	return errs.New(errs.NoLeader, "meta group has no leader: quorum is lost or an election is in progress; nothing was changed, retry when a majority of nodes is running")
+// errNotProposed returns the error for a change that timed out before it was proposed.
+func (n *raftNode) errNotProposed() error {
+	st := n.Status()
+	return errs.New(errs.NoLeader, "meta group did not accept the change in time: %s; nothing was changed, retry",
+		st.Conf.DelayCause(n.o.Replica, st.Leader))
 }
 
 // waiter waits for an entry to be applied locally.

@@ -137,7 +137,7 @@ func (s *Server) serveRoute(r route, w http.ResponseWriter, q *http.Request) {
 	})
 	errs.LogPanic(s.Logger, err)
 	if errs.CodeOf(err) == errs.Unavailable && errors.Is(err, context.DeadlineExceeded) && r.timeout == requestTimeout {
-		err = errs.New(errs.NoLeader, "timed out waiting for the cluster; check that a majority of its nodes is running")
+		err = errs.New(errs.NoLeader, "timed out waiting for the cluster; see gesta status for the cause")
 	}
 	respond(w, result, err)
 }

@@ -73,7 +73,7 @@ func (m *management) find(ctx context.Context, id string, tag *uint64) (lane *ui
 // internalError converts an error that has no Chief of State equivalent to INTERNAL.
 func internalError(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return status.Error(codes.Internal, "timed out waiting for the cluster; check that a majority of its nodes is running, and retry")
+		return status.Error(codes.Internal, "timed out waiting for the cluster; see gesta status for the cause, and retry")
 	}
 	return status.Error(codes.Internal, errs.As(err).Message)
 }
