@@ -52,7 +52,7 @@ public final class Reconnector {
     /** Returns the error of a call that has waited too long: the latest one since the last response. */
     public GestaException timedOut(Duration timeout) {
         GestaException last = outage;
-        String message = name + " received no response within " + timeout.toMillis() + " ms";
+        String message = "no node responded within " + timeout.toMillis() + " ms";
         return last == null
                 ? new GestaException(ErrorCode.UNAVAILABLE, message)
                 : new GestaException(last.code(), message + ": " + last.getMessage(), last.details());
