@@ -19,7 +19,10 @@ import (
 type stateTracker struct {
 	feed *feed
 
-	mu      sync.Mutex             // never held while waiting for the queue
+	// refreshing serializes calls of refresh, so that an older state never replaces a newer one.
+	refreshing sync.Mutex
+
+	mu      sync.Mutex             // never held while waiting for the queue or the database
 	states  map[string]*tableState // by table name; the values are immutable
 	unsaved patch                  // updates of the checkpoint's tables
 	dirty   atomic.Bool            // unsaved is not empty
@@ -40,25 +43,36 @@ func (d *stateTracker) state(name string) *tableState {
 // refresh reads the current states of the given tables and adopts those that need no snapshot. For the others, it
 // returns the reasons.
 func (d *stateTracker) refresh(ctx context.Context, sql session, tables ...tableName) (again []string, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	d.refreshing.Lock()
+	defer d.refreshing.Unlock()
 	states, err := d.feed.readTableStates(ctx, sql, tables...)
 	if err != nil {
 		return nil, err
 	}
 	for name, now := range states {
-		was := d.states[name]
-		if was == nil {
-			continue
-		}
-		if reason := d.feed.connector.changed(was, now); reason != "" {
+		if reason := d.update(name, now); reason != "" {
 			again = append(again, name+" "+reason)
-		} else if now.inherit(was); !was.same(now) {
-			d.adopt(name, now)
 		}
 	}
 	slices.Sort(again)
 	return again, nil
+}
+
+// update adopts a table's current state, or returns the reason why the table needs a snapshot.
+func (d *stateTracker) update(name string, now *tableState) (reason string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	was := d.states[name]
+	if was == nil {
+		return ""
+	}
+	if reason = d.feed.connector.changed(was, now); reason != "" {
+		return reason
+	}
+	if now.inherit(was); !was.same(now) {
+		d.adopt(name, now)
+	}
+	return ""
 }
 
 // cover refreshes a table's state if a snapshot has found a column that the state lacks.

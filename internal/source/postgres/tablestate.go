@@ -172,9 +172,15 @@ func (ts *tableState) keyHadIncluded(now *tableState) bool {
 // splitColumnEntry splits an entry of tableState.Columns into default flag, number, type, modifier and name.
 func splitColumnEntry(text string) []string { return strings.SplitN(text, " ", 5) }
 
+// columnIndex returns the index in Columns of the column with the given attribute number, or -1.
+func (ts *tableState) columnIndex(attnum string) int {
+	prefix := attnum + " "
+	return slices.IndexFunc(ts.Columns, func(entry string) bool { return strings.HasPrefix(entry[len("- "):], prefix) })
+}
+
 // changedColumn returns why a column requires a new snapshot, or "". c is its entry in now, split by column.
 func (ts *tableState) changedColumn(c []string, now *tableState) string {
-	i := slices.IndexFunc(ts.Columns, func(was string) bool { return splitColumnEntry(was)[1] == c[1] })
+	i := ts.columnIndex(c[1])
 	switch {
 	case i < 0 && !ts.addedUniformly(c, now):
 		return "has a new column " + c[4] + " that may contain values"
@@ -215,7 +221,9 @@ func (ts *tableState) addedUniformly(c []string, now *tableState) bool {
 }
 
 func (ts *tableState) hasColumn(name string) bool {
-	return slices.ContainsFunc(ts.Columns, func(c string) bool { return splitColumnEntry(c)[4] == name })
+	return slices.ContainsFunc(ts.Columns, func(c string) bool {
+		return strings.HasSuffix(c, name) && splitColumnEntry(c)[4] == name // splitting every entry is slow for wide tables
+	})
 }
 
 // inherit copies from a table's previous state the history that the catalog does not have.
@@ -256,7 +264,7 @@ func (ts *tableState) inheritColumns(was *tableState) {
 	}
 	for _, entry := range was.Columns {
 		c := splitColumnEntry(entry)
-		if slices.ContainsFunc(ts.Columns, func(now string) bool { return splitColumnEntry(now)[1] == c[1] && splitColumnEntry(now)[4] != c[4] }) {
+		if i := ts.columnIndex(c[1]); i >= 0 && splitColumnEntry(ts.Columns[i])[4] != c[4] {
 			p.Renamed = append(p.Renamed, c[1]+" "+c[4])
 		}
 	}
