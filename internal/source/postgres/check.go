@@ -177,17 +177,30 @@ const partitionIdentitiesSQL = `select t.relname, string_agg(c.relname, ', ' ord
 	join pg_class t on t.oid = w::oid and t.relkind = 'p' and t.relreplident = 'f' cross join lateral pg_partition_tree(t.oid) l
 	join pg_class c on c.oid = l.relid where l.isleaf and c.relreplident <> 'f' group by t.relname`
 
-// partitionIdentityNotes warns about partitions that lack their table's REPLICA IDENTITY FULL, which is not inherited.
+// partitionIdentityNotes warns about partitions that lack their table's REPLICA IDENTITY FULL, which is not inherited,
+// and about tables whose future partitions will have no replica identity.
 func (f *feed) partitionIdentityNotes(ctx context.Context) (notes []string, err error) {
 	oids := make([]string, len(f.tables))
 	for i, t := range f.tables {
 		oids[i] = t.oid
+		if t.kind == "p" && t.hasIdentity && !t.immediatePrimaryKey {
+			notes = append(notes, newPartitionWarning(t))
+		}
 	}
 	all, err := f.sql.query(ctx, partitionIdentitiesSQL, "["+strings.Join(oids, ",")+"]")
 	for _, row := range all {
 		notes = append(notes, row[0]+" has replica identity full, but its partitions "+row[1]+" do not, so their updates and deletes include only the key of the old row. Set it on each partition")
 	}
 	return notes, err
+}
+
+// newPartitionWarning returns the warning for a partitioned table whose new partitions have no replica identity. The
+// source cannot prevent the failure: a partition is published as soon as it exists, and only a superuser can create
+// an event trigger that would alter it.
+func newPartitionWarning(t *table) string {
+	return "PostgreSQL will reject updates and deletes on a new partition of " + t.String() +
+		", because partitions do not inherit the replica identity. Add a primary key that is not deferrable, or run this " +
+		"in the transaction that creates or attaches each partition: alter table PARTITION replica identity full"
 }
 
 // settingNotes warns about server settings that can harm the application or break the source later.

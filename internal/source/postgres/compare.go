@@ -117,6 +117,12 @@ func (w *watcher) compareStates(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, t := range w.tables {
+		// The table may have regained its identity since protectUpdates moved it, which compareSelection cannot see.
+		if m := w.states.state(t.String()); t.publishesUpdates && m != nil && strings.HasSuffix(m.Published, insertsOnly) {
+			again = append(again, t.String()+" was limited to inserts while it had no replica identity")
+		}
+	}
 	if name := w.lost.Load(); name != nil {
 		again = append(again, *name+" had changes published under another name or definition")
 	}

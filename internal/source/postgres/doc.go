@@ -27,7 +27,8 @@
 //     checkpoint, or belongs to a different history is reported as a gap.
 //   - Only committed positions are confirmed to the server, so it retains exactly the WAL that is still needed.
 //   - The connector does not block the application's writes, with one exception: if a published table loses its
-//     replica identity, PostgreSQL rejects its updates and deletes until the publication is limited to inserts.
+//     replica identity or gets a partition without one, PostgreSQL rejects updates and deletes until the publication
+//     is limited to inserts.
 //
 // # Upstream failures
 //

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -15,6 +16,7 @@ type pipeline struct {
 	verifier   verifier
 	annotator  annotator
 	duplicates duplicateDetector
+	partitions map[uint32]*partitionIdentities // by table OID
 	// irregular holds the tables whose changes need more checks, by OID.
 	irregular map[uint32]*table
 }
@@ -29,7 +31,7 @@ func (s *snapshotter) newTransactions(ctx context.Context) (*txnAssembler, error
 	p := &pipeline{
 		snapshotter: s, selection: selection{feed: f, decided: map[uint32]decision{}, replaced: replaced},
 		verifier: verifier{feed: f, tables: map[uint32]*verified{}}, annotator: annotator{feed: f, tables: map[uint32]*annotated{}},
-		irregular: map[uint32]*table{},
+		irregular: map[uint32]*table{}, partitions: map[uint32]*partitionIdentities{},
 	}
 	for _, t := range f.tables {
 		if t.deferrable || !t.hasIdentity && !t.declaredKey && t.kind == "p" {
@@ -54,8 +56,17 @@ func (s *snapshotter) newTransactions(ctx context.Context) (*txnAssembler, error
 		truncated: func(rel *Relation, pending []source.Event, add func(*Change) error) error {
 			return s.streams.DeleteTruncated(ctx, rel, pending, add)
 		},
-		onMessage: func(prefix, text []byte) error { return s.onWatermark(ctx, prefix, text) },
+		onMessage:   func(prefix, text []byte) error { return s.onWatermark(ctx, prefix, text) },
+		onPartition: p.recordPartition,
 	}, nil
+}
+
+// recordPartition records the replica identity of a table's partition.
+func (p *pipeline) recordPartition(table uint32, leaf *Relation) {
+	if p.partitions[table] == nil {
+		p.partitions[table] = &partitionIdentities{byLeaf: map[uint32]*partialIdentity{}}
+	}
+	p.partitions[table].record(leaf)
 }
 
 // filter is like selection.filter, but also skips the changes that a snapshot contains.
@@ -79,6 +90,17 @@ func (p *pipeline) prepare(ctx context.Context, c *Change, at changePos) (skip b
 	if err != nil {
 		return false, lost, err
 	}
+	if !p.partitions[c.Relation.ID].markUnsent(c) {
+		// Only a snapshot can remove the old row. A table that is known to lack an identity gets one by polling.
+		if t := p.byName[nameOf(c.Relation)]; t != nil && t.hasIdentity {
+			lost = cmp.Or(lost, p.requestSnapshot(c, at))
+		}
+		if !hasNewKey(c) {
+			return true, lost, nil
+		}
+		c.Complete()
+		c.Old = nil
+	}
 	switch t := p.irregular[c.Relation.ID]; {
 	case t == nil:
 	case t.deferrable:
@@ -90,10 +112,18 @@ func (p *pipeline) prepare(ctx context.Context, c *Change, at changePos) (skip b
 		unreliable, err = true, nil
 	}
 	if unreliable {
-		if name := nameOf(c.Relation).String(); !p.snapshotIncludes(name, at) {
-			lost = name
-			p.lost.Store(&name)
-		}
+		lost = cmp.Or(lost, p.requestSnapshot(c, at))
 	}
 	return false, lost, err
+}
+
+// requestSnapshot reports to the watcher that a change's table needs a new snapshot, and returns the table's name. It
+// returns "" if this feed's snapshot includes the change.
+func (p *pipeline) requestSnapshot(c *Change, at changePos) string {
+	name := nameOf(c.Relation).String()
+	if p.snapshotIncludes(name, at) {
+		return ""
+	}
+	p.lost.Store(&name)
+	return name
 }

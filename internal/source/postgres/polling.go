@@ -42,6 +42,8 @@ func (f *feed) openSnapshots(before checkpoint) {
 	f.checkpoint.Snapshots = map[string]*lastSnapshot{}
 	for _, t := range f.tables {
 		switch last, was := stored[t.String()], before.Tables[t.String()]; {
+		case f.endsPolling(t, last):
+			f.scheduleSnapshot(t.String())
 		case f.connector.outbox || t.keyed() && t.hasIdentity:
 		case !resync && (last != nil && last.Legacy || before.At != 0 && was != nil && was.Fingerprint == nil):
 			f.checkpoint.Snapshots[t.String()] = &lastSnapshot{Legacy: true}
@@ -64,6 +66,13 @@ func (f *feed) openSnapshots(before checkpoint) {
 	if len(changes) > 0 {
 		f.pending["snapshots"] = changes
 	}
+}
+
+// endsPolling reports whether a partitioned table was polled and no longer is, possibly without a move between
+// publications that would cause a snapshot. It may have changed since the last poll.
+func (f *feed) endsPolling(t *table, last *lastSnapshot) bool {
+	wasPolled := last != nil && last.Modified != ""
+	return wasPolled && t.hasIdentity && t.kind == "p" && (t.keyed() || f.connector.publications.userManaged)
 }
 
 // legacy returns lastSnapshot.Legacy for a table.
@@ -99,14 +108,24 @@ func (f *feed) identityWarnings() (warnings []string) {
 		if t.declaredKey {
 			cause = " has no usable replica identity (it is set to nothing, or the primary key is deferrable)"
 		}
+		streamed := "only its inserts are streamed"
+		if t.publishesUpdates {
+			cause = " has a partition whose replica identity lacks a column of the table's key"
+			streamed, effect = "its deletes and key changes are not streamed", "the old rows stay in the log"
+		}
 		if f.isPolled(t) && f.server.trackCounts {
 			effect = "the whole table is read again after updates and deletes"
 		}
 		remedy := "alter table " + t.quoted() + " replica identity full"
-		if t.kind == "p" {
+		if t.publishesUpdates {
+			remedy = "alter table PARTITION replica identity full, for each such partition"
+		} else if t.kind == "p" {
 			remedy += ", and the same for each partition"
 		}
-		warnings = append(warnings, t.String()+cause+", so only its inserts are streamed and "+effect+". To stream all changes, run: "+remedy)
+		if t.kind == "p" && !t.immediatePrimaryKey {
+			remedy += ". From then on, " + newPartitionWarning(t)
+		}
+		warnings = append(warnings, t.String()+cause+", so "+streamed+" and "+effect+". To stream all changes, run: "+remedy)
 	}
 	return warnings
 }

@@ -85,7 +85,7 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table) 
 func (p publications) statement(name string, tables []*table) string {
 	var names []string
 	for _, t := range tables {
-		if t.hasIdentity == (name != p.inserts()) {
+		if t.publishesUpdates == (name != p.inserts()) {
 			names = append(names, t.quoted())
 		}
 	}
@@ -100,7 +100,7 @@ func (p publications) statement(name string, tables []*table) string {
 func (p publications) permissionError(tables []*table) error {
 	var without []string
 	for _, t := range tables {
-		if !t.hasIdentity {
+		if !t.publishesUpdates {
 			without = append(without, t.String())
 		}
 	}
@@ -196,7 +196,7 @@ func (p publications) syncTables(ctx context.Context, sql session, tables []*tab
 	var change []string
 	for _, t := range tables {
 		in, out := p.name, p.inserts()
-		if !t.hasIdentity {
+		if !t.publishesUpdates {
 			in, out = out, in
 		}
 		name := tableName{t.schema, t.name}

@@ -17,6 +17,10 @@ type table struct {
 	key            rowKey
 	declaredKey    bool // the key is the primary key or the replica identity, rather than another unique index
 	deferrable     bool // the key is a deferrable primary key
+	// publishesUpdates means that it belongs in the main publication rather than the inserts-only one.
+	publishesUpdates bool
+	// immediatePrimaryKey means that it has a primary key that is not deferrable, which gives new partitions an identity.
+	immediatePrimaryKey bool
 	// hasIdentity means that its updates and deletes can be published, and that they identify their rows.
 	hasIdentity  bool
 	generatedKey string // a generated column of the key, if there is one
@@ -44,6 +48,15 @@ const leavesSQL = `case when t.relkind = 'p' then array(select relid::oid from p
 // allHaveIdentitySQL is a SQL condition that is true if all leaves of table t have a replica identity.
 const allHaveIdentitySQL = `not exists(select from pg_class c where c.oid = any(` + leavesSQL + `) and not ` + hasIdentitySQL + `)`
 
+// leafOmitsKeySQL is a SQL condition that is true if the replica identity of a partition of table t is an index that
+// lacks a column of t's declared key. Columns are matched by name, because their numbers can differ.
+const leafOmitsKeySQL = `t.relkind = 'p' and exists(select from pg_index i
+	join pg_attribute k on k.attrelid = t.oid and k.attnum = any(i.indkey[:i.indnkeyatts - 1])
+	join pg_class c on c.oid = any(` + leavesSQL + `)
+	join pg_index j on j.indrelid = c.oid and case c.relreplident when 'd' then j.indisprimary when 'i' then j.indisreplident end
+	join pg_attribute a on a.attrelid = c.oid and a.attname = k.attname
+	where i.indrelid = t.oid and ` + isDeclaredKey + ` and a.attnum <> all(j.indkey[:j.indnkeyatts - 1]))`
+
 // tablesSQL describes the tables whose names are passed as JSON, for example [["public", "orders"]]. $2 is the
 // publication. The row estimate of a partitioned table is the sum over its leaves.
 const tablesSQL = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersistence, pg_has_role(t.relowner, 'usage'),
@@ -57,7 +70,9 @@ const tablesSQL = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersisten
 	(select i.indimmediate from pg_index i where i.indrelid = t.oid and ` + isDeclaredKey + `),
 	` + keysColumn + `,
 	(select true from pg_attribute a where a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped and a.attgenerated = '' limit 1),
-	(select t.relkind = 'p' and not pubviaroot from pg_publication where pubname = $2)
+	(select t.relkind = 'p' and not pubviaroot from pg_publication where pubname = $2),
+	` + leafOmitsKeySQL + `,
+	(select i.indimmediate from pg_index i where i.indrelid = t.oid and i.indisprimary)
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
 // findTables looks up those of the given tables that exist.
@@ -74,7 +89,9 @@ func (f *feed) findTables(ctx context.Context, sql session, names []tableName) (
 		t := &table{schema: row[0], name: row[1], oid: row[2], kind: row[3], owned: row[5] == "t", generatedKey: row[12]}
 		t.declaredKey, t.deferrable, t.publishedApart = row[13] != "", row[13] == "f", row[16] == "t"
 		// Without a declared key, only complete old rows identify a row. Only inserts are published for an outbox.
-		t.hasIdentity = row[8] == "t" && (t.declaredKey || row[9] == "t") && !f.connector.outbox
+		t.publishesUpdates = row[8] == "t" && (t.declaredKey || row[9] == "t") && !f.connector.outbox
+		t.hasIdentity = t.publishesUpdates && row[17] != "t"
+		t.immediatePrimaryKey = row[18] == "t"
 		if t.key, err = f.chooseKey(t.tableName(), t.oid, row[14]); err != nil {
 			return nil, err
 		}

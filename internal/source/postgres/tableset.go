@@ -215,7 +215,7 @@ func (s *tableSet) changesSince(was *tableSet) (changes []string, routine bool) 
 			note(t, "was dropped")
 		case now.oid != t.oid:
 			note(t, "was recreated")
-		case now.hasIdentity != t.hasIdentity || now.deferrable != t.deferrable:
+		case now.hasIdentity != t.hasIdentity || now.publishesUpdates != t.publishesUpdates || now.deferrable != t.deferrable:
 			note(t, "has a different replica identity")
 		}
 	}

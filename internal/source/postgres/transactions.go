@@ -22,6 +22,8 @@ type txnAssembler struct {
 	emit   emitFunc
 	// describe adds catalog information to a Relation message.
 	describe func(rel *Relation, modifiers []int32) error
+	// onPartition receives the Relation message of a table's partition, even if the change that follows is skipped.
+	onPartition func(table uint32, leaf *Relation)
 	// filter selects tables and columns; see selection.filter.
 	filter func(*Relation, changePos) (selected *Relation, lost string, err error)
 	// prepare completes a change before it is translated; see pipeline.prepare.
@@ -104,6 +106,9 @@ func (t *txnAssembler) change(c *Change) error {
 	// The first change to a partition follows a Relation message for the root and then one for the partition.
 	if t.pos.leaf, t.described = t.described, 0; t.pos.leaf == c.Relation.ID || c.Op == opTruncate {
 		t.pos.leaf = 0
+	}
+	if t.pos.leaf != 0 && t.onPartition != nil {
+		t.onPartition(c.Relation.ID, t.relations[t.pos.leaf])
 	}
 	if t.covered || t.inParts() && t.changes <= t.part.Changes {
 		return nil
