@@ -24,7 +24,7 @@ type layout struct {
 	raw      []byte // the encoded table map without the table ID
 	// ambiguous names a column whose values cannot be decoded, because its type in MariaDB is unknown.
 	ambiguous string
-	// unsized reports that the size of such a column is unknown too, so that rows cannot be told apart.
+	// unsized reports that the size of such a column is unknown too, so the rows of an event cannot be separated.
 	unsized      bool
 	oldTemporals []oldTemporal
 }
