@@ -1,5 +1,6 @@
 package io.github.gestadb.tests.values;
 
+import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -83,7 +84,7 @@ class UnstoredFieldsTest {
     @Test
     void startAcceptsFieldsThatLoseNoData() {
         for (Object state : List.of(new Storable(), Timestamp.getDefaultInstance(), 0L)) {
-            Startup.of("service", Handler.kind(() -> state));
+            assertDoesNotThrow(() -> Startup.of("service", Handler.kind(() -> state)));
         }
     }
 
