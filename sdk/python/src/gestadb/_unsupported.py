@@ -11,9 +11,9 @@ _BASES = (str, int, float, bytes, list, dict, set, frozenset, tuple)
 
 
 def unsupported(cls: Any, name: str, error: pydantic.PydanticUserError) -> GestaError:
-    """Return the error for a type that pydantic has refused."""
+    """Return the error for a type that pydantic has refused. Only its message has the field's path."""
     field, problem = _locate(cls, "data", ()) or ("data", error.message)
-    return invalid(field, f"cannot encode {name} as JSON: {field}: {problem}")
+    return invalid("data", f"cannot encode {name} as JSON: {field}: {problem}")
 
 
 def _locate(annotation: Any, field: str, parents: tuple[Any, ...]) -> tuple[str, str] | None:
