@@ -153,3 +153,18 @@ func TestTwoDigitYear(t *testing.T) {
 		t.Errorf("the chunk after 1999 is %v, want the row of 2000", rows)
 	}
 }
+
+// No snapshot can replace the rows of a table that was dropped before the upgrade.
+func TestOldTemporalInDroppedTable(t *testing.T) {
+	d, listed := replicateOldTemporal(t, "create table items(id int primary key, v datetime); create table kept like items")
+	listed.close()
+	r := d.replicate(resource.MySQLSource{})
+	r.converge()
+	r.close()
+	for _, state := range r.checkpoint["tables"].(map[string]any) {
+		state.(map[string]any)["types"] = []string{} // as release 0.5 wrote it
+	}
+	d.script("insert into items values (1, 20260102); drop table items")
+	r.converge()
+	r.expectStreamed(1, `"v":"2026-01-02T00:00:00"`)
+}

@@ -139,6 +139,9 @@ func (s *schemaTracker) compare(found map[string]*table) {
 		switch t, selected := s.catalog.parse(name); {
 		case states[name] != nil:
 		case selected: // it is gone, but the stream may still have its rows
+			if was.Types != nil {
+				was.Types = was.Types.withPrecisions(was.Columns)
+			}
 			states[name], s.tracked[name] = was, trackedTable{tableName: t}
 		default:
 			changes[name] = nil
