@@ -177,6 +177,11 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 			return err
 		}
 	}
+	if t.name != "" && l.assembler.inexact() {
+		if err := l.assembler.markStale(t.name, staleSelection); err != nil {
+			return err
+		}
+	}
 	switch {
 	case t.name == "":
 		return nil

@@ -60,6 +60,8 @@ type part struct {
 	GTID   string `json:"gtid"`
 	Rows   uint64 `json:"rows"`
 	Number int    `json:"number"` // number of the part
+	// Inexact reports that Rows was counted for a different set of tables, so rows may be skipped or repeated.
+	Inexact bool `json:"inexact,omitempty"`
 }
 
 // preparedTxn is an XA transaction that is prepared but not yet committed or rolled back. Previous is set only for

@@ -130,6 +130,9 @@ func (s *schemaTracker) compare(found map[string]*table) {
 	s.tracked = map[string]trackedTable{}
 	for name, t := range found {
 		s.tracked[name] = trackedTable{tableName: t.tableName, rows: t.rows, described: t, describedAt: time.Now()}
+		if s.checkpoint.Tables[name] == nil && s.catalog.lists(t.tableName) {
+			s.markPartInexact()
+		}
 		now, changed := s.compareTable(name, t)
 		if states[name] = now; changed {
 			changes[name] = now
@@ -145,10 +148,19 @@ func (s *schemaTracker) compare(found map[string]*table) {
 			states[name], s.tracked[name] = was, trackedTable{tableName: t}
 		default:
 			changes[name] = nil
+			s.markPartInexact()
 		}
 	}
 	if s.checkpoint.Tables = states; len(changes) > 0 {
 		s.pending["tables"] = changes
+	}
+}
+
+// markPartInexact sets part.Inexact if the source resumes within a transaction.
+func (f *feed) markPartInexact() {
+	if p := f.checkpoint.Part; len(p.name()) > 0 && !f.connector.outbox {
+		p.Inexact = true
+		f.pending["part"] = *p
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 const (
 	staleCascade    = "a foreign key may have cascaded into it, which the server does not write to the binlog"
 	stalePartialRow = "it has no key, and a session does not use binlog_row_image = FULL"
+	staleSelection  = "the source's tables were changed while a large transaction was partly captured"
 )
 
 const (

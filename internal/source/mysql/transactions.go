@@ -202,6 +202,9 @@ func (t *txnAssembler) captured(g gtid) bool {
 // inParts reports whether part of the current transaction is already in the log.
 func (t *txnAssembler) inParts() bool { return t.part != nil && t.part.GTID == t.pos.gtid.String() }
 
+// inexact returns part.Inexact for the current transaction.
+func (t *txnAssembler) inexact() bool { return t.part != nil && t.part.Inexact && t.inParts() }
+
 // partNumber returns how many parts of the current transaction have been emitted.
 func (t *txnAssembler) partNumber() int {
 	if t.inParts() {
@@ -249,7 +252,7 @@ func (t *txnAssembler) add(c *cdc.Change) error {
 // split emits the first count buffered events as one part of a transaction that is too large for a single commit. They
 // must cover exactly the rows before the current one, because the checkpoint records that row count.
 func (t *txnAssembler) split(count int) error {
-	next := &part{GTID: t.pos.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1}
+	next := &part{GTID: t.pos.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1, Inexact: t.inexact()}
 	t.part = next
 	events, rest, tables := t.events[:count:count], t.events[count:], t.tables
 	t.events, t.tables = append(make([]source.Event, 0, count), rest...), nil
