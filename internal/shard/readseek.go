@@ -216,12 +216,20 @@ func (s *store) revisionAt(topic, key []byte, offset uint64) (uint64, error) {
 		return 0, err
 	}
 	var failed error
-	n := sort.Search(int(h.Revision), func(i int) bool {
+	isAtOrAfter := func(i int) bool {
 		p, ok, err := s.postingAt(topic, key, uint64(i)+1)
 		if err != nil {
 			failed = err
 		}
 		return !ok || p.Offset >= offset
-	})
+	}
+	// Most reads start beyond either end of the stream, and need no search.
+	n := int(h.Revision)
+	switch {
+	case n == 0 || isAtOrAfter(0):
+		n = 0
+	case isAtOrAfter(n - 1):
+		n = sort.Search(n-1, isAtOrAfter)
+	}
 	return uint64(n) + 1, failed
 }
