@@ -475,7 +475,7 @@ var restrictedImports = map[string][]string{
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
 	"github.com/jackc/pgx":            {"internal/connector/postgres", "internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop", "bench/callbench", "bench/readbench", "bench/viewbench"},
 	"github.com/sqlc-dev/meyer":       {"internal/view/typing", "internal/view/query"},
-	"github.com/cockroachdb/apd":      {"internal/view/sqlite"},
+	"github.com/cockroachdb/apd":      {"internal/view/sqlite", "internal/view/typing"},
 	"modernc.org":                     {"internal/view/sqlite", "internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"test/sim"},
 	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "test/testkit", "test/testcluster", "test/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
