@@ -335,9 +335,11 @@ func (w *worker) locate(ctx context.Context, at *subscription.Checkpoint) (lane.
 		return fork, err
 	}
 	// The sink has followed a history that the log does not contain, but has received no event.
+	clearsFields := at.ClearsFields
 	if *at, err = initialCheckpoint(ctx, w.log, &w.pipeline); err != nil {
 		return fork, err
 	}
+	at.ClearsFields = clearsFields
 	return findFork(ctx, w.log, at, end)
 }
 
