@@ -129,7 +129,7 @@ func TestQueryParameters(t *testing.T) {
 	at, seven := time.Date(1969, 7, 20, 20, 17, 40, 5, time.UTC), 7
 	for _, c := range []struct{ in, want any }{
 		{nil, nil}, {(*int)(nil), nil}, {&seven, int64(7)}, {uint8(7), int64(7)}, {int64(math.MinInt64), int64(math.MinInt64)},
-		{"", ""}, {0, int64(0)}, {false, false}, {[]byte{}, []byte{}}, {1.5, 1.5}, {float32(0.1), 0.1},
+		{"", ""}, {0, int64(0)}, {false, false}, {[]byte{}, []byte{}}, {1.5, 1.5},
 		{true, true}, {status("open"), "open"}, {at, at}, {&at, at}, {Decimal("1.10"), Decimal("1.10")}, {[]byte{0}, []byte{0}},
 		{netip.IPv6Loopback(), "::1"}, {[]string{"a"}, json.RawMessage(`["a"]`)}, {json.RawMessage(`{"a":1.10}`), json.RawMessage(`{"a":1.10}`)},
 	} {
@@ -146,6 +146,25 @@ func TestQueryParameters(t *testing.T) {
 		_, err := Query{Named: map[string]any{"x": bad}}.request()
 		if CodeOf(err) != CodeInvalid || !strings.Contains(err.Error(), "parameter x") {
 			t.Errorf("%#v: got %v", bad, err)
+		}
+	}
+}
+
+// A program without Start may store float64(x) and query with x, so it keeps the widened value.
+func TestFloat32Parameters(t *testing.T) {
+	x := float32(0.1)
+	started := &Client{build: &startedBuild{}}
+	started.build.tables.Store(new(string))
+	q := Query{Params: []any{x}, Named: map[string]any{"x": &x}}
+	for c, want := range map[*Client]float64{started: 0.1, {}: float64(x)} {
+		request, err := c.queryRequest(q)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range request.Params {
+			if got := p.Value.GetReal(); got != want {
+				t.Errorf("parameter %q is %v, want %v", p.Name, got, want)
+			}
 		}
 	}
 }

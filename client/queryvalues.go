@@ -48,6 +48,29 @@ func (q Query) request() (*gestav1.QueryRequest, error) {
 	return m, nil
 }
 
+// withStoredFloats returns a copy of the query whose float32 parameters have the values that JSON stores for them.
+func (q Query) withStoredFloats() Query {
+	q.Params = slices.Clone(q.Params)
+	for i, v := range q.Params {
+		q.Params[i] = storedFloat(v)
+	}
+	q.Named = maps.Clone(q.Named)
+	for name, v := range q.Named {
+		q.Named[name] = storedFloat(v)
+	}
+	return q
+}
+
+// storedFloat converts a float32 by its shortest digits, which differ from its widened value. It keeps other values.
+func storedFloat(v any) any {
+	r := reflect.Indirect(reflect.ValueOf(v))
+	if _, isText := v.(encoding.TextMarshaler); isText || r.Kind() != reflect.Float32 {
+		return v
+	}
+	stored, _ := strconv.ParseFloat(strconv.FormatFloat(r.Float(), 'g', -1, 32), 64)
+	return stored
+}
+
 func encodeParameter(v any) (*gestav1.Value, error) {
 	r := reflect.ValueOf(v)
 	if v == nil || r.Kind() == reflect.Pointer && r.IsNil() {
@@ -85,9 +108,6 @@ func encodeParameter(v any) (*gestav1.Value, error) {
 		return nil, fmt.Errorf("%d exceeds a signed 64-bit integer; pass it as a Decimal", r.Uint())
 	case r.CanUint():
 		return encodeParameter(int64(r.Uint()))
-	case r.Kind() == reflect.Float32: // JSON stores its shortest digits, which differ from the widened value
-		stored, _ := strconv.ParseFloat(strconv.FormatFloat(r.Float(), 'g', -1, 32), 64)
-		return encodeParameter(stored)
 	case r.CanFloat() && !math.IsNaN(r.Float()):
 		return &gestav1.Value{Kind: &gestav1.Value_Real{Real: r.Float()}}, nil
 	}

@@ -245,8 +245,11 @@ func (b *startedBuild) tableNames() string {
 
 // queryRequest encodes a query, with the settings of the client's build if it has one.
 func (c *Client) queryRequest(q Query) (*gestav1.QueryRequest, error) {
-	request, err := q.request()
-	if err == nil && c.build != nil {
+	if c.build == nil {
+		return q.request()
+	}
+	request, err := q.withStoredFloats().request()
+	if err == nil {
 		request.Typed = true
 		request.Strict = true
 		request.Tables = c.build.tableNames()
