@@ -66,7 +66,7 @@ func TestComposeIsolation(t *testing.T) {
 	p := project(t)
 	ports, volumes := map[string]string{}, map[string]string{}
 	for name, s := range p.Services {
-		if len(s.Ports) != 2 || len(s.Volumes) != 2 {
+		if len(s.Ports) != 2 || len(s.Volumes) != 1 {
 			t.Errorf("%s has %d ports and %d volumes", name, len(s.Ports), len(s.Volumes))
 		}
 		for _, port := range s.Ports {
@@ -75,7 +75,7 @@ func TestComposeIsolation(t *testing.T) {
 			}
 			ports[port.Published] = name
 		}
-		for _, v := range slices.DeleteFunc(s.Volumes, isTempVolume) {
+		for _, v := range s.Volumes {
 			if other := volumes[v.Source]; other != "" || v.Type != types.VolumeTypeVolume || v.Target != "/data" {
 				t.Errorf("%s mounts %s at %s; want its own volume at /data (also used by %q)", name, v.Source, v.Target, other)
 			}

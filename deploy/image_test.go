@@ -82,7 +82,7 @@ func TestImage(t *testing.T) {
 	if user := onlyInstruction[*instructions.UserCommand](t, image).User; !regexp.MustCompile(`^[1-9][0-9]+:[1-9][0-9]+$`).MatchString(user) {
 		t.Errorf("runs as %q; want a numeric non-root user and group", user)
 	}
-	if v := onlyInstruction[*instructions.VolumeCommand](t, image).Volumes; !slices.Equal(v, []string{"/data"}) {
+	if v := onlyInstruction[*instructions.VolumeCommand](t, image).Volumes; !slices.Equal(v, []string{"/data", "/tmp"}) {
 		t.Errorf("the volumes are %v", v)
 	}
 	entry, start := onlyInstruction[*instructions.EntrypointCommand](t, image), onlyInstruction[*instructions.CmdCommand](t, image)

@@ -2,11 +2,11 @@ package deploy
 
 import (
 	"os"
-	"slices"
+	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/compose-spec/compose-go/v2/cli"
 	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
 )
@@ -24,16 +24,18 @@ func TestChartHasTempDir(t *testing.T) {
 	}
 }
 
-// isTempVolume reports whether v is a writable, anonymous volume at /tmp.
-func isTempVolume(v types.ServiceVolumeConfig) bool {
-	return v.Target == "/tmp" && v.Type == types.VolumeTypeVolume && v.Source == "" && !v.ReadOnly
-}
-
-func TestComposeHasTempDir(t *testing.T) {
-	for name, s := range project(t).Services {
-		if !slices.ContainsFunc(s.Volumes, isTempVolume) {
-			t.Errorf("%s mounts %v; want a volume of its own at /tmp", name, s.Volumes)
-		}
+// The image declares the volume, so that an override file can still mount its own.
+func TestComposeAcceptsOwnTempDir(t *testing.T) {
+	override := filepath.Join(t.TempDir(), "override.yaml")
+	if err := os.WriteFile(override, []byte("services: {n1: {tmpfs: [/tmp]}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	options, err := cli.NewProjectOptions([]string{"compose/compose.yaml", override})
+	if err == nil {
+		_, err = options.LoadProject(t.Context())
+	}
+	if err != nil {
+		t.Errorf("the override is refused: %v", err)
 	}
 }
 

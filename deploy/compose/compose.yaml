@@ -20,7 +20,7 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 30s # longer than drain_timeout (15s)
   mem_reservation: 1g # 1.25 times memory_limit plus 384 MiB; a mem_limit must be at least that
-  read_only: true # /tmp is a volume, not a tmpfs, because a test restore is as large as the data
+  read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges:true]
   ulimits:
@@ -30,19 +30,19 @@ services:
   n1:
     <<: *node
     command: [serve, --node-id=n1, --peer-advertise=n1:7090, --advertise=n1:7070, --http-advertise=n1:7080]
-    volumes: [n1:/data, /tmp]
+    volumes: [n1:/data]
     ports: ["127.0.0.1:7070:7070", "127.0.0.1:7080:7080"]
 
   n2:
     <<: *node
     command: [serve, --node-id=n2, --peer-advertise=n2:7090, --advertise=n2:7070, --http-advertise=n2:7080]
-    volumes: [n2:/data, /tmp]
+    volumes: [n2:/data]
     ports: ["127.0.0.1:7071:7070", "127.0.0.1:7081:7080"]
 
   n3:
     <<: *node
     command: [serve, --node-id=n3, --peer-advertise=n3:7090, --advertise=n3:7070, --http-advertise=n3:7080]
-    volumes: [n3:/data, /tmp]
+    volumes: [n3:/data]
     ports: ["127.0.0.1:7072:7070", "127.0.0.1:7082:7080"]
 
 volumes:

@@ -39,7 +39,7 @@ COPY --from=build /out/gesta /gesta
 
 # Only /data and /tmp must be writable. The user is numeric so that Kubernetes can verify runAsNonRoot.
 USER 65532:65532
-VOLUME /data
+VOLUME /data /tmp
 # Listen on all interfaces. Without TLS, the node refuses to start and names the required settings.
 ENV GESTA_DATA=/data \
     GESTA_GRPC=:7070 \
