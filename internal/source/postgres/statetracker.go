@@ -69,7 +69,8 @@ func (d *stateTracker) update(name string, now *tableState) (reason string) {
 	if reason = d.feed.connector.changed(was, now); reason != "" {
 		return reason
 	}
-	if now.inherit(was); !was.same(now) {
+	now.inherit(was)
+	if !was.same(now) {
 		d.adopt(name, now)
 	}
 	return ""
