@@ -126,8 +126,14 @@ func (osFS) Lock(name string) (io.Closer, error) {
 	if err := lock(f); err != nil {
 		return nil, errors.Join(Locked(name, err), f.Close())
 	}
-	return f, nil
+	return lockedFile{f}, nil
 }
+
+// lockedFile holds a lock until it is closed.
+type lockedFile struct{ f *os.File }
+
+// Close releases the lock explicitly, because a child process shares the open file between its fork and its exec.
+func (l lockedFile) Close() error { return errors.Join(unlock(l.f), l.f.Close()) }
 
 // Locked returns the error that all implementations of Lock use when the lock is already held.
 func Locked(name string, cause error) error {

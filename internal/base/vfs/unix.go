@@ -59,3 +59,7 @@ func space(dir string) (available, total uint64, err error) {
 func lock(f *os.File) error {
 	return fdCall(f, "flock", func(fd int) error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) })
 }
+
+func unlock(f *os.File) error {
+	return fdCall(f, "flock", func(fd int) error { return unix.Flock(fd, unix.LOCK_UN) })
+}
