@@ -64,10 +64,12 @@ func TestErasureRemovesHashes(t *testing.T) {
 		x.accepts("event=second")
 		x.fill()
 		erase := func(key string, events ...string) {
-			n.Settle()
-			if len(filesWith(n.Config.Data, traces[key][2:3])) == 0 {
-				x.Fatalf("no tag table has the hash of %s", key)
-			}
+			n.Await("a tag table has the hash of "+key, func() bool {
+				_, err := n.Host().Local(1).Holders("any", 1) // a search requests the tables
+				x.must(err)
+				n.Settle()
+				return len(filesWith(n.Config.Data, traces[key][2:3])) > 0
+			})
 			x.erase(key, events...)
 			if found := filesWith(n.Config.Data, traces[key]); len(found) > 0 {
 				x.Errorf("%v still contain the address of %s or its hash", found, key)
