@@ -64,9 +64,7 @@ func TestErasureRemovesHashes(t *testing.T) {
 		x.accepts("event=second")
 		x.fill()
 		erase := func(key string, events ...string) {
-			n.Await("a tag table has the hash of "+key, func() bool {
-				_, err := n.Host().Local(1).Holders("any", 1) // a search requests the tables
-				x.must(err)
+			n.Await("a tag table has the hash of "+key, func() bool { // after an erasure, the next merge can take a minute
 				n.Settle()
 				return len(filesWith(n.Config.Data, traces[key][2:3])) > 0
 			})
