@@ -177,14 +177,13 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 			return err
 		}
 	}
-	if t.name != "" && l.assembler.inexact() {
-		if err := l.assembler.markStale(t.name, staleSelection); err != nil {
-			return err
-		}
+	if t.name == "" {
+		return nil
+	}
+	if err := l.assembler.checkPosition(t.name); err != nil {
+		return err
 	}
 	switch {
-	case t.name == "":
-		return nil
 	case t.layout.unsized && !l.feed.connector.outbox:
 		return l.markAmbiguous(t)
 	case t.layout.oldTemporals != nil && e.Rows == nil:

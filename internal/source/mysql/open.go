@@ -130,8 +130,8 @@ func (s *schemaTracker) compare(found map[string]*table) {
 	s.tracked = map[string]trackedTable{}
 	for name, t := range found {
 		s.tracked[name] = trackedTable{tableName: t.tableName, rows: t.rows, described: t, describedAt: time.Now()}
-		if s.checkpoint.Tables[name] == nil && s.catalog.lists(t.tableName) {
-			s.markPartInexact()
+		if s.checkpoint.Tables[name] == nil {
+			s.updatePart(func(p *part) { p.Added = append(p.Added, name) })
 		}
 		now, changed := s.compareTable(name, t)
 		if states[name] = now; changed {
@@ -148,7 +148,7 @@ func (s *schemaTracker) compare(found map[string]*table) {
 			states[name], s.tracked[name] = was, trackedTable{tableName: t}
 		default:
 			changes[name] = nil
-			s.markPartInexact()
+			s.updatePart(func(p *part) { p.Inexact = true })
 		}
 	}
 	if s.checkpoint.Tables = states; len(changes) > 0 {
@@ -156,10 +156,10 @@ func (s *schemaTracker) compare(found map[string]*table) {
 	}
 }
 
-// markPartInexact sets part.Inexact if the source resumes within a transaction.
-func (f *feed) markPartInexact() {
+// updatePart changes the checkpoint's part if the source resumes within a transaction.
+func (f *feed) updatePart(update func(*part)) {
 	if p := f.checkpoint.Part; len(p.name()) > 0 && !f.connector.outbox {
-		p.Inexact = true
+		update(p)
 		f.pending["part"] = *p
 	}
 }

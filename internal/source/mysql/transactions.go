@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -68,6 +69,7 @@ type txnAssembler struct {
 	pos              changePos
 	previousInDomain string // MariaDB only: the domain's position before the current transaction
 	rows             uint64
+	miscounted       bool // another read of the current transaction may count its rows differently
 	events           []source.Event
 	splitter         cdc.Splitter
 	tables           []*tabledef.Table // definitions that precede the events
@@ -153,7 +155,7 @@ func (t *txnAssembler) begin(g gtid, at time.Time, standalone bool) error {
 	if t.at.mariadb && len(t.at.bySource[g.sourceID].spans) > 0 {
 		t.previousInDomain = string(t.at.bySource[g.sourceID].append(nil))
 	}
-	t.events, t.tables, t.stale = nil, nil, nil
+	t.events, t.tables, t.stale, t.miscounted = nil, nil, nil, false
 	t.replayed = t.captured(g)
 	if t.covered = t.replayed; !t.covered {
 		return t.onBegin()
@@ -202,8 +204,19 @@ func (t *txnAssembler) captured(g gtid) bool {
 // inParts reports whether part of the current transaction is already in the log.
 func (t *txnAssembler) inParts() bool { return t.part != nil && t.part.GTID == t.pos.gtid.String() }
 
-// inexact returns part.Inexact for the current transaction.
-func (t *txnAssembler) inexact() bool { return t.part != nil && t.part.Inexact && t.inParts() }
+// inexact reports whether rows of the current transaction may be skipped or repeated.
+func (t *txnAssembler) inexact() bool { return t.inParts() && (t.part.Inexact || t.miscounted) }
+
+// checkPosition precedes the rows of a captured table. It marks the table as stale if they may be skipped or repeated.
+func (t *txnAssembler) checkPosition(name string) error {
+	if t.inParts() && t.rows < t.part.Rows && slices.Contains(t.part.Added, name) {
+		t.miscounted = true
+	}
+	if !t.inexact() {
+		return nil
+	}
+	return t.markStale(name, staleSelection)
+}
 
 // partNumber returns how many parts of the current transaction have been emitted.
 func (t *txnAssembler) partNumber() int {
