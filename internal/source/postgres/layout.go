@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -157,35 +156,4 @@ func (k rowKey) names(rel *Relation) (names []string) {
 		names = append(names, rel.Columns[i].Name)
 	}
 	return names
-}
-
-// publicationFilter is the column list and the row filter with which a table is published.
-type publicationFilter struct {
-	columns []string
-	where   string
-}
-
-// filtersSQL lists the filters in publication $1 of the tables whose names are passed as JSON.
-const filtersSQL = `select p.schemaname, p.tablename, coalesce(to_json(p.attnames), '[]'), p.rowfilter from pg_publication_tables p
-	where p.pubname = $1 and (p.schemaname::text, p.tablename::text) in (select w->>0, w->>1 from json_array_elements($2::json) w)`
-
-// filters returns the filters of those of the given tables that are published. It returns nil unless the user manages
-// the publication and the server is PostgreSQL 15 or later. version is server_version_num.
-func (p publications) filters(ctx context.Context, sql session, names []tableName, version int) (map[tableName]publicationFilter, error) {
-	if !p.userManaged || version < 150000 {
-		return nil, nil
-	}
-	all, err := sql.query(ctx, filtersSQL, p.name, jsonText(names))
-	if err != nil {
-		return nil, err
-	}
-	filters := map[tableName]publicationFilter{}
-	for _, row := range all {
-		filter := publicationFilter{where: row[3]}
-		if err := json.Unmarshal([]byte(row[2]), &filter.columns); err != nil {
-			return nil, err
-		}
-		filters[tableName{row[0], row[1]}] = filter
-	}
-	return filters, nil
 }
