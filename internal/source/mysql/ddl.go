@@ -171,7 +171,7 @@ func (s *schemaTracker) applyNamed(named []namedEffect, found map[string]*table,
 		t, captured := found[e.name], s.checkpoint.Tables[e.name] != nil
 		delete(s.uncaptured, s.catalog.fold(e.table))
 		switch {
-		case s.connector.outbox && e.kind == tableRowsChanged:
+		case s.connector.outbox && e.kind == tableRowsChanged && !s.skipsGaps:
 			return gap("%s %s, so events may be missing", e.name, e.reason)
 		case e.dropped && !s.catalog.lists(e.table):
 			s.drop(e.name, o)

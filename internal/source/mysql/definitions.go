@@ -32,6 +32,7 @@ func (s *schemaTracker) verify(ctx context.Context, at gtids) error {
 	}
 	s.merger.mu.Lock()
 	defer s.merger.mu.Unlock()
+	s.skipsGaps = false // the first read is the one of open
 	var existing []readTable
 	o := &outcome{}
 	for ; len(s.unverified) > 0 && s.unverified[0].executed.within(at); s.unverified = s.unverified[1:] {

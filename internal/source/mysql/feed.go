@@ -25,6 +25,7 @@ type feed struct {
 	snapshotStarts map[string]uint64 // log offset at which each table's snapshot began
 	pending        patch             // checkpoint changes made while opening that are not written yet
 	accepted       bool              // an operator has confirmed that nothing is missing
+	skipsGaps      bool              // it is accepted, and the stream has not reached the server's position at that time
 	resync         bool              // all tables need a new snapshot
 	skipped        bool              // the feed starts at the server's position, not at a checkpoint
 

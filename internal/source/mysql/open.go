@@ -29,6 +29,7 @@ func (s *schemaTracker) open(ctx context.Context) error {
 	}
 	first := s.checkpoint.Kind == ""
 	s.accepted = s.checkpoint.Resume == resumeAccept
+	s.skipsGaps = s.accepted
 	if s.checkpoint.Kind == "" || s.checkpoint.Resume == resumeResync {
 		s.resetCheckpoint(start)
 	} else if err = s.resume(ctx, start); err != nil {

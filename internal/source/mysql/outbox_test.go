@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // The MySQL outbox table from Debezium's documentation works unchanged. A row becomes an event even if it is deleted
@@ -115,5 +116,30 @@ func TestDocumentedOutbox(t *testing.T) {
 			t.Errorf("%+v", b.Events)
 		}
 		return
+	}
+}
+
+// Accepting a gap in the binlog keeps the rows around it, and does not cover a later gap.
+func TestOutboxContinuesAfterAcceptedGap(t *testing.T) {
+	for name, script := range map[string]string{
+		"swapped":   "create table staged like items; rename table items to away, staged to items; drop table away",
+		"statement": "set binlog_format = STATEMENT; insert into items values (0); set binlog_format = ROW",
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := databaseOn(t, kindMariaDB)
+			d.run("create table items(id int primary key)")
+			r := d.replicate(resource.MySQLSource{Tables: []string{"items"}})
+			r.connector.outbox, r.connector.fromEnd = true, true
+			must(t, r.tryDrain())
+			for round := 1; round <= 2; round++ {
+				d.script("insert into items values (1);" + script + "; insert into items values (2); delete from items")
+				if err := r.tryDrain(); !cdc.IsGap(err) {
+					t.Fatalf("got %v, want a gap", err)
+				}
+				r.checkpoint["resume"] = resumeAccept
+				must(t, r.tryDrain())
+				r.expectStreamed(2 * round)
+			}
+		})
 	}
 }

@@ -128,6 +128,9 @@ func (f *feed) delaySnapshot(name, reason string, o *outcome) {
 // onStale implements transactions.onStale.
 func (f *feed) onStale(name, reason string) (*outcome, error) {
 	if f.connector.outbox {
+		if f.skipsGaps {
+			return &outcome{}, nil
+		}
 		return nil, gap("rows of %s cannot be decoded, because %s", name, reason)
 	}
 	f.merger.mu.Lock()
