@@ -41,6 +41,7 @@ func (r *rewriter) buildDocument(function string, args []value) (built origin) {
 	if !exact {
 		built.sourceType = convertedDocument
 	}
+	built.inPostgres = allInPostgres(args)
 	built.parsed = function != "json_pretty"
 	return built
 }

@@ -11,6 +11,9 @@ import (
 
 func (v value) isMember() bool { return v.sourceType == documentValue && v.typ == Unknown }
 
+// mayBeFromMySQL reports whether MySQL's rules apply to a member.
+func (r *rewriter) mayBeFromMySQL(v value) bool { return r.readsMySQL && !v.inPostgres }
+
 const (
 	kindAdvice = "write cast(x -> 'name' as text) = 'true' for a boolean, " +
 		"iif(json_type(x, '$.name') in ('integer', 'real'), x ->> 'name', null) for a number, " +
@@ -31,7 +34,7 @@ func (r *rewriter) useAs(t Type, v value) {
 	case !v.isMember():
 	case t == Boolean:
 		misread := sqlite.JSONNumber | sqlite.JSONString | sqlite.JSONContainer
-		if r.readsMySQL { // it converts the text true to 0
+		if r.mayBeFromMySQL(v) { // it converts the text true to 0
 			misread |= sqlite.JSONBoolean
 		}
 		r.checkKinds(v, misread, v.warningWith("using its members as booleans", kindAdvice))
@@ -46,7 +49,7 @@ func (r *rewriter) useMember(op operation, v value) {
 	case !v.isMember():
 	case op == opArithmetic, op == opNumberCast:
 		r.useAs(number, v)
-	case op == opCondition && r.readsMySQL: // its conditions are numbers
+	case op == opCondition && r.mayBeFromMySQL(v): // its conditions are numbers
 		const misread = sqlite.JSONBoolean | sqlite.JSONString | sqlite.JSONContainer
 		r.checkKinds(v, misread, v.warningWith("using its members as conditions", kindAdvice))
 	case op == opCondition:
@@ -58,7 +61,7 @@ func (r *rewriter) useMember(op operation, v value) {
 
 // checkNull checks a value that has just been extracted. In MySQL, the member null is not NULL, whatever its use.
 func (r *rewriter) checkNull(v value) {
-	if r.readsMySQL && v.isMember() {
+	if r.mayBeFromMySQL(v) && v.isMember() {
 		r.checkKinds(v, sqlite.JSONNull, v.label+" has a JSON null, which is NULL here but not in MySQL; "+nullAdvice)
 	}
 }
@@ -181,7 +184,7 @@ func (r *rewriter) groupMembers(column int, cores ...*core) {
 // checkQuotient warns of the division of a member, which SQLite may truncate, unlike MySQL.
 func (r *rewriter) checkQuotient(operands ...value) {
 	for _, v := range operands {
-		if r.readsMySQL && v.isMember() && !anyIs(operands, Real) && !anyIs(operands, Decimal) {
+		if r.mayBeFromMySQL(v) && v.isMember() && !anyIs(operands, Real) && !anyIs(operands, Decimal) {
 			r.differs(v.warningWith(opIntegerDivision.String(), mysqlInteger.advice))
 		}
 	}

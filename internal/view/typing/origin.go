@@ -16,6 +16,8 @@ type origin struct {
 	sourceType *SourceType
 	// label names the column in warnings.
 	label string
+	// inPostgres is set if all captured columns that the value may come from are in PostgreSQL.
+	inPostgres bool
 	// hides is TableColumn.Hides, until the statement names the column.
 	hides string
 	// builtin is set for a column that a captured view has, but not its table.
@@ -39,7 +41,13 @@ func (o origin) as(t *SourceType) origin {
 	if t == nil {
 		return origin{}
 	}
-	return origin{sourceType: t, label: o.label}
+	return origin{sourceType: t, label: o.label, inPostgres: o.inPostgres}
+}
+
+// allInPostgres returns origin.inPostgres for a value that is computed from several values.
+func allInPostgres(values []value) bool {
+	isOther := func(v value) bool { return (v.sourceType != nil || v.derived) && !v.inPostgres }
+	return slices.ContainsFunc(values, func(v value) bool { return v.inPostgres }) && !slices.ContainsFunc(values, isOther)
 }
 
 // warning returns the message for a use of the value that may differ from the source database.
@@ -68,6 +76,7 @@ func commonOrigin(values []value) (common origin) {
 		common.lost |= v.lost | v.lostAmong(common.sourceType)
 		common.extractions |= v.extractions
 	}
+	common.inPostgres = allInPostgres(values)
 	common.supplied = every(values, func(v value) bool { return v.supplied })
 	return common
 }
@@ -97,6 +106,7 @@ func textOrigin(values []value) origin {
 		return v.sourceType == nil || !v.sourceType.hasCollation
 	}))
 	o := common.as(common.sourceType)
+	o.inPostgres = allInPostgres(values)
 	o.derived = slices.ContainsFunc(values, func(v value) bool { return v.derived || v.sourceType != nil })
 	return o
 }

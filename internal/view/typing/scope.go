@@ -172,6 +172,7 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 		t.onlyNumbers = c.OnlyNumbers
 		if from := c.Captured; from != (Captured{}) {
 			t.origin = origin{sourceType: from.Type, label: src.name + "." + c.Name, hides: from.Hides, builtin: from.Builtin}
+			t.inPostgres = from.Type != nil && !from.InMySQL
 			r.readsMySQL = r.readsMySQL || from.InMySQL
 		}
 		src.columns = append(src.columns, &column{
