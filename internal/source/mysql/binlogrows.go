@@ -65,11 +65,13 @@ func (l *listener) describe(e *replication.TableMapEvent, body []byte) error {
 		t = &binlogTable{name: name, cascades: l.schema.cascades.rules(table)}
 		l.tables[string(l.key(e))] = t
 	}
+	reopened := t.latest != nil && t.latest.TableID != e.TableID // as after any ALTER TABLE, even if it is not logged
 	if t.latest = e; t.name == "" {
 		return l.describeParent(t)
 	}
-	if t.layout == nil || !bytes.Equal(t.layout.raw, body[tableIDBytes:]) {
-		if err := l.updateLayout(t, body); err != nil {
+	redefined := t.layout != nil && !bytes.Equal(t.layout.raw, body[tableIDBytes:])
+	if t.layout == nil || redefined || reopened && t.layout.hasOldFractions() {
+		if err := l.updateLayout(t, body, redefined); err != nil {
 			return inTable(t.name, err)
 		}
 	}
@@ -103,22 +105,31 @@ func (l *listener) describeParent(t *binlogTable) error {
 }
 
 // updateLayout builds a table's layout from its latest table map, whose encoded form is body.
-func (l *listener) updateLayout(t *binlogTable, body []byte) (err error) {
-	hints := l.schema.hints(t.name, t.layout != nil)
-	if t.layout, err = layoutOf(t.latest, body, l.charsets, hints); err != nil || t.layout.ambiguous == "" {
+func (l *listener) updateLayout(t *binlogTable, body []byte, redefined bool) (err error) {
+	hints := l.schema.hints(t.name, redefined)
+	if t.layout, err = layoutOf(t.latest, body, l.charsets, hints); err != nil {
 		return err
 	}
-	// The stream did not show the column's definition, so it is the one in the catalog unless a later statement changes
-	// it. That statement then causes a snapshot.
+	if t.layout.ambiguous == "" && !t.layout.hasOldFractions() {
+		return nil
+	}
 	found, err := l.feed.catalog.find(l.charsets.ctx, tableName{string(t.latest.Schema), string(t.latest.Table)})
-	if err != nil || found[t.name] == nil {
+	current := found[t.name]
+	if err != nil || current == nil {
 		return err
 	}
-	known := hints.types
-	hints.types = l.feed.connector.assumedTypes(found[t.name]).byColumn()
-	maps.Copy(hints.types, known)
-	t.layout, err = layoutOf(t.latest, body, l.charsets, hints)
-	return err
+	// If the stream did not show a column's definition, it is the one in the catalog unless a later statement changes
+	// it. That statement then causes a snapshot.
+	known := newDeclaredTypes(hints.types).checkedAgainst(current.types)
+	hints.types = current.assumedTypes(nil).byColumn()
+	maps.Copy(hints.types, known.byColumn())
+	if t.layout, err = layoutOf(t.latest, body, l.charsets, hints); err != nil {
+		return err
+	}
+	if t.layout.unsized && current.problem == nil {
+		return l.schema.verifyLater(l.charsets.ctx, t.name, current)
+	}
+	return nil
 }
 
 // decode decodes a rows event, unless its rows are not needed or its transaction is already in the log.
@@ -160,7 +171,7 @@ func (l *listener) decodeRows(e *replication.RowsEvent, at int, data []byte) err
 func (l *listener) tryDecodeRows(e *replication.RowsEvent, at int, data []byte, columns []oldTemporal) {
 	original := e.Table
 	e.Table = asBitColumns(original, columns)
-	if l.decodeRows(e, at, data) != nil || !formatOldTemporals(e.Rows, columns) {
+	if l.decodeRows(e, at, data) != nil || violatesNotNull(e) || !formatOldTemporals(e.Rows, columns) {
 		e.Rows = nil
 	}
 	e.Table = original
@@ -184,7 +195,10 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 		return err
 	}
 	switch {
-	case t.layout.unsized && !l.feed.connector.outbox:
+	case t.layout.oldTemporals != nil && e.Rows == nil && l.feed.connector.outbox:
+		return l.assembler.markStale(t.name, oldTemporalReason(e.Table)) // a gap, because an outbox has no resync
+	case t.layout.unsized:
+		l.assembler.miscounted = true
 		return l.markAmbiguous(t)
 	case t.layout.oldTemporals != nil && e.Rows == nil:
 		return inTable(t.name, errOldTemporal(e.Table))

@@ -203,11 +203,13 @@ func (s *schemaTracker) typesAfter(e *namedEffect, t *table) declaredTypes {
 	case e.created:
 		return declaredTypes{}.altered(&e.effect)
 	}
-	switch {
+	switch replaced := s.checkpoint.Tables[e.name]; {
 	case was != nil:
 		return was.declaredTypes(nil).altered(&e.effect)
+	case t != nil && replaced != nil && s.connector.outbox: // no snapshot can replace its rows
+		return t.assumedTypes(replaced.Types)
 	case t != nil:
-		return s.connector.assumedTypes(t)
+		return t.assumedTypes(nil)
 	}
 	return declaredTypes{}
 }

@@ -89,17 +89,38 @@ func (d declaredTypes) withPrecisions(columns []string) declaredTypes {
 	return newDeclaredTypes(types)
 }
 
-// assumedTypes returns the types to use for a table until the stream has caught up with the catalog. Fractional
-// precisions are unknown until then, because a value of one precision is often valid in another. An outbox keeps them,
-// since no snapshot can replace its rows.
-func (cn *Connector) assumedTypes(t *table) declaredTypes {
-	types := t.types.byColumn()
-	for name, typ := range types {
-		if digits, _ := precisionOf(typ); digits > 0 && t.mariadb && !cn.outbox {
-			types[name] = declaredPrecision + "?"
+// withoutFractions marks the fractional precisions for which doubtful returns true as unknown. They must not be guessed,
+// because a value of one such precision is often valid in another.
+func (d declaredTypes) withoutFractions(doubtful func(column, typ string) bool) declaredTypes {
+	types := d.byColumn()
+	for column, typ := range types {
+		if digits, _ := precisionOf(typ); digits > 0 && doubtful(column, typ) {
+			types[column] = declaredPrecision + "?"
 		}
 	}
 	return newDeclaredTypes(types)
+}
+
+// confirmedBy keeps only the fractional precisions that other has too.
+func (d declaredTypes) confirmedBy(other declaredTypes) declaredTypes {
+	types := other.byColumn()
+	return d.withoutFractions(func(column, typ string) bool { return types[column] != typ })
+}
+
+// checkedAgainst keeps only the fractional precisions that the catalog does not contradict. The statement that changed
+// one may be further on in the binlog, but it may also have run earlier without being logged.
+func (d declaredTypes) checkedAgainst(catalog declaredTypes) declaredTypes {
+	types := catalog.byColumn()
+	return d.withoutFractions(func(column, typ string) bool { return types[column] != "" && types[column] != typ })
+}
+
+// assumedTypes returns the types to use for a table until the stream has caught up with the catalog. Fractional
+// precisions are unknown until then, unless they are among the expected types.
+func (t *table) assumedTypes(expected declaredTypes) declaredTypes {
+	if !t.mariadb {
+		return t.types
+	}
+	return t.types.confirmedBy(expected)
 }
 
 // altered returns the types after an ALTER TABLE statement.

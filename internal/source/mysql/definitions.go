@@ -25,6 +25,18 @@ type readTable struct {
 	*table
 }
 
+// verifyLater adds a catalog read for a table that has just been looked up.
+func (s *schemaTracker) verifyLater(ctx context.Context, name string, t *table) error {
+	executed, err := s.server.executed(ctx, s.sql)
+	if err != nil {
+		return err
+	}
+	s.merger.mu.Lock()
+	defer s.merger.mu.Unlock()
+	s.unverified = append(s.unverified, catalogRead{executed, []readTable{{name, s.tracked[name].version, t}}})
+	return nil
+}
+
 // verify defines the tables of the catalog reads that the stream has reached at the given position.
 func (s *schemaTracker) verify(ctx context.Context, at gtids) error {
 	if len(s.unverified) == 0 || !s.unverified[0].executed.within(at) {

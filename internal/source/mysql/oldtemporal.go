@@ -34,6 +34,11 @@ type oldTemporal struct {
 
 func (c oldTemporal) size() int { return oldTemporalSizes[c.typ][c.digits] }
 
+// hasOldFractions reports whether a column is known to have fractional seconds in an old format.
+func (l *layout) hasOldFractions() bool {
+	return slices.ContainsFunc(l.oldTemporals, func(c oldTemporal) bool { return c.digits > 0 })
+}
+
 // oldTemporalsOf returns the columns of a table map that have an old temporal format. types is the result of
 // declaredTypes.byColumn. A column of unknown precision is assumed to have whole seconds.
 func oldTemporalsOf(e *replication.TableMapEvent, types map[string]string) (all []oldTemporal) {
@@ -46,15 +51,20 @@ func oldTemporalsOf(e *replication.TableMapEvent, types map[string]string) (all 
 	return all
 }
 
-// errOldTemporal stops the source at rows that cannot be decoded without the precision of their temporal columns.
-func errOldTemporal(e *replication.TableMapEvent) error {
+// oldTemporalReason describes why the rows of a table with old temporal columns cannot be decoded.
+func oldTemporalReason(e *replication.TableMapEvent) string {
 	var names []string
 	for _, c := range oldTemporalsOf(e, nil) {
 		names = append(names, string(e.ColumnName[c.index]))
 	}
-	return stop("cannot decode a row: the binlog omits the precision of columns in the old temporal format (%s), "+
-		"and the row does not match the known definition; run: set global mysql56_temporal_format = ON; "+
-		"alter table %s force; then resync the source", strings.Join(names, ", "), quoted(string(e.Schema), string(e.Table)))
+	return "the binlog omits the precision of columns in the old temporal format (" + strings.Join(names, ", ") +
+		"), and it may have changed"
+}
+
+// errOldTemporal stops the source at rows that cannot be decoded without the precision of their temporal columns.
+func errOldTemporal(e *replication.TableMapEvent) error {
+	return stop("cannot decode a row: %s; run: set global mysql56_temporal_format = ON; alter table %s force; "+
+		"then resync the source", oldTemporalReason(e), quoted(string(e.Schema), string(e.Table)))
 }
 
 // asBitColumns returns a copy of a table map in which the given columns have the type BIT, so that the library returns
@@ -66,6 +76,19 @@ func asBitColumns(e *replication.TableMapEvent, columns []oldTemporal) *replicat
 		copied.ColumnType[c.index], copied.ColumnMeta[c.index] = mysql.MYSQL_TYPE_BIT, uint16(c.size())<<8
 	}
 	return &copied
+}
+
+// violatesNotNull reports whether a decoded row has NULL in a NOT NULL column. If a value is longer than expected, its
+// last byte can look like a further row that has only NULLs.
+func violatesNotNull(e *replication.RowsEvent) bool {
+	for r, row := range e.Rows {
+		for i, value := range row {
+			if value == nil && !bit(e.Table.NullBitmap, i) && !slices.Contains(e.SkippedColumns[r], i) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // formatOldTemporals replaces the integers that result from asBitColumns with text. It reports whether all are valid.

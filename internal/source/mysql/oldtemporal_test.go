@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // replicateOldTemporal runs a script on a MariaDB that uses the old temporal formats, and captures the table items.
@@ -81,7 +82,7 @@ func TestOldTemporalWhileLagging(t *testing.T) {
 	d.script("insert into items values (1, '-1:00:00.123', '-10:00:01');" +
 		"alter table items change V u time(4), drop w, add d datetime(6);" +
 		"insert into items values (2, '-1:00:00.1234', 20261221175716.123456);" +
-		"alter table items modify u time(5), modify d datetime")
+		"alter table items change u x time(5), drop d")
 	r.converge()
 	r.expectStreamed(2, `"V":"-01:00:00.123","w":"-10:00:01"`, `"u":"-01:00:00.1234","d":"2026-12-21T17:57:16.123456"`)
 }
@@ -105,10 +106,7 @@ func TestOldTemporalMismatchStops(t *testing.T) {
 	d.script("set sql_log_bin = 0; alter table items modify v datetime(6); set sql_log_bin = 1;" +
 		"insert into items values (1, 20261221175716.123456)")
 	err := r.tryDrain()
-	var stopped *source.StopError
-	if !errors.As(err, &stopped) || !strings.Contains(err.Error(), "old temporal format (v)") {
-		t.Fatalf("got %v, want a stop that names the format and the column", err)
-	}
+	expectOldTemporalStop(t, err)
 	_, remedy, _ := strings.Cut(err.Error(), "run: ")
 	remedy, _, _ = strings.Cut(remedy, "; then resync")
 	d.script(remedy)
@@ -167,4 +165,102 @@ func TestOldTemporalInDroppedTable(t *testing.T) {
 	d.script("insert into items values (1, 20260102); drop table items")
 	r.converge()
 	r.expectStreamed(1, `"v":"2026-01-02T00:00:00"`)
+}
+
+// The precisions 3 and 4 have the same size, so a value of one is valid in the other.
+func TestOldTemporalUnseenChange(t *testing.T) {
+	const alter, insert = "alter table items modify v time(3);", "insert into items values (2, '2:00:00.123')"
+	const unlogged = "set sql_log_bin = 0;" + alter + "set sql_log_bin = 1;" + insert
+	for name, change := range map[string]func(*database, *replica){
+		"running": func(d *database, _ *replica) { d.script(unlogged) },
+		"stopped": func(d *database, r *replica) {
+			r.close()
+			d.script(unlogged)
+		},
+		"upgraded": func(d *database, r *replica) {
+			r.close()
+			d.script(insert + "; alter table items modify v time(5)")
+			// Release 0.5 stored the catalog's columns when it reconnected, even if the stream was behind.
+			state := r.checkpoint["tables"].(map[string]any)[d.name+".items"].(map[string]any)
+			columns := state["columns"].([]any)
+			columns[1] = strings.Replace(columns[1].(string), "(4)", "(5)", 1)
+			state["types"], state["unread"] = []string{}, true
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, r := replicateOldTemporal(t, "create table items(id int primary key, v time(4))")
+			d.run("insert into items values (1, '1:00')")
+			r.converge()
+			change(d, r)
+			r.converge()
+			d.run("insert into items values (3, '3:00')")
+			r.converge()
+			r.expectStreamed(2, `"v":"03:00:00`)
+		})
+	}
+}
+
+func TestOldTemporalFractionIsNotARow(t *testing.T) {
+	d, r := replicateOldTemporal(t, "create table items(id int primary key, v timestamp null)")
+	r.close()
+	d.script("create table staged(id int primary key, v timestamp(2) null); rename table items to away, staged to items;" +
+		"insert into items values (1, 20260102030405.03); alter table items modify v timestamp null")
+	expectOldTemporalStop(t, r.tryDrain())
+}
+
+func expectOldTemporalStop(t *testing.T, err error) {
+	t.Helper()
+	var stopped *source.StopError
+	if !errors.As(err, &stopped) || !strings.Contains(err.Error(), "old temporal format (v)") {
+		t.Fatalf("got %v, want a stop that names the format and the column", err)
+	}
+}
+
+func TestOldTemporalOutbox(t *testing.T) {
+	const swap = "create table staged like items; rename table items to away, staged to items;"
+	const alter, insert = "alter table items modify v time(5)", "insert into items values (1, '-800:00:00.1234')"
+	for name, c := range map[string]struct {
+		script, remedy string // without a remedy, the gap is accepted
+		recovered      int
+	}{
+		"swapped":  {script: swap + insert, recovered: 1},
+		"altered":  {script: insert + ";" + alter, remedy: "alter table items modify v time(4)", recovered: 1},
+		"both":     {script: swap + insert + ";" + alter},
+		"unlogged": {script: "set sql_log_bin = 0;" + alter + "; set sql_log_bin = 1;" + insert},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, r := replicateOldTemporal(t, "create table items(id int primary key, v time(4))")
+			r.close()
+			r.connector.outbox = true
+			d.script(c.script)
+			if err := r.tryDrain(); !cdc.IsGap(err) {
+				t.Fatalf("got %v, want a gap", err)
+			}
+			if c.remedy == "" {
+				r.checkpoint["resume"] = resumeAccept
+			} else {
+				d.run(c.remedy)
+			}
+			must(t, r.tryDrain())
+			if c.recovered > 0 {
+				r.expectStreamed(1, `"v":"-800:00:00.1234"`)
+			}
+			d.run("insert into items values (2, '2:00')")
+			must(t, r.tryDrain())
+			r.expectStreamed(c.recovered+1, `"v":"02:00:00`)
+		})
+	}
+}
+
+// Rows of an uncertain precision cannot be counted, which shifts the position in a partly captured transaction.
+func TestOldTemporalChangeWithinTransaction(t *testing.T) {
+	d, listed := replicateOldTemporal(t, "create table items(n int); create table other(id int primary key, v time(3))")
+	listed.close()
+	r := d.replicate(resource.MySQLSource{})
+	r.connector.bounds.Events = 3
+	r.converge()
+	d.script("begin; insert into other values (1, '1:00'); insert into items select seq from seq_1_to_12; commit")
+	r.closeAfterPart()
+	d.run("alter table other modify v time(4)")
+	r.converge()
 }

@@ -144,7 +144,7 @@ func (s *schemaTracker) compare(found map[string]*table) {
 		case states[name] != nil:
 		case selected: // it is gone, but the stream may still have its rows
 			if was.Types != nil {
-				was.Types = was.Types.withPrecisions(was.Columns)
+				was.Types = s.resumedTypes(was, nil)
 			}
 			states[name], s.tracked[name] = was, trackedTable{tableName: t}
 		default:
@@ -172,7 +172,7 @@ func (s *schemaTracker) compareTable(name string, t *table) (now *tableState, ch
 	if was == nil {
 		now.NeedsSnapshot = !cn.fromEnd || s.resync
 		if !s.skipped { // the stream resumes at an earlier position
-			now.Types = cn.assumedTypes(t)
+			now.Types = t.assumedTypes(nil)
 		}
 		s.inheritKeys(name, now)
 		return now, true
@@ -188,9 +188,19 @@ func (s *schemaTracker) compareTable(name string, t *table) (now *tableState, ch
 	reason := was.changed(now, t)
 	now.inherit(was, nil)
 	now.Legacy = now.Legacy || was.Types == nil && len(was.Key) == 0 && len(now.Key) == 0 && !cn.outbox
-	now.Types = was.declaredTypes(t.types).withPrecisions(was.Columns)
+	now.Types = s.resumedTypes(was, t.types)
 	if now.NeedsSnapshot = was.NeedsSnapshot || was.RepeatSnapshot || reason != "" && !s.accepted && !cn.outbox; reason == "" {
 		now.ResumeKey, now.RepeatSnapshot = was.ResumeKey, was.RepeatSnapshot
 	}
 	return now, reason != "" || !was.same(now) || was.NeedsSnapshot != now.NeedsSnapshot
+}
+
+// resumedTypes returns a table's declared types at the checkpoint. current has the catalog's types.
+func (s *schemaTracker) resumedTypes(was *tableState, current declaredTypes) declaredTypes {
+	types := was.declaredTypes(current).withPrecisions(was.Columns)
+	// While a snapshot is pending, was.Columns may show a change that the stream has not reached.
+	if was.NeedsSnapshot && s.server.mariadb && !s.connector.outbox {
+		return types.confirmedBy(was.Types)
+	}
+	return types
 }

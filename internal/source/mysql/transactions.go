@@ -265,7 +265,8 @@ func (t *txnAssembler) add(c *cdc.Change) error {
 // split emits the first count buffered events as one part of a transaction that is too large for a single commit. They
 // must cover exactly the rows before the current one, because the checkpoint records that row count.
 func (t *txnAssembler) split(count int) error {
-	next := &part{GTID: t.pos.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1, Inexact: t.inexact()}
+	next := &part{GTID: t.pos.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1}
+	next.Inexact = t.inexact() || t.miscounted
 	t.part = next
 	events, rest, tables := t.events[:count:count], t.events[count:], t.tables
 	t.events, t.tables = append(make([]source.Event, 0, count), rest...), nil
