@@ -80,12 +80,12 @@ func (t *table) addSources(f *file, shard uint32, changes []change) error {
 
 // applyRemovals finds the streams that the new removal records affect, and marks them for recomputation.
 func (r *runner) applyRemovals(ctx context.Context, m member, end feed.Mark) (err error) {
-	backlog := feed.Backlog{UpTo: m.Removal}
+	backlog := feed.Backlog{UpTo: m.Removal, Required: end.Removal}
 	if m.Offset == 0 { // the table has read nothing that could be removed
-		backlog = feed.Backlog{UpTo: end.Removal, Complete: true}
+		backlog.UpTo = end.Removal
 	}
-	for !backlog.Complete {
-		if backlog, err = r.o.Feed.Backlog(ctx, r.shard, backlog.UpTo, end.Removal); err != nil {
+	for !backlog.IsComplete() {
+		if backlog, err = r.o.Feed.Backlog(ctx, r.shard, backlog.UpTo, backlog.Required); err != nil {
 			return err
 		}
 		check := r.newExpiryCheck(m, backlog.UpTo)

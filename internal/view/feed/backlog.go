@@ -18,30 +18,46 @@ type Backlog struct {
 	Lists map[uint64]*event.Offsets
 	// UpTo is the last of the records.
 	UpTo uint64
-	// Complete is set if the backlog ends with the replica's newest list. Otherwise it may lack events that were removed
-	// before UpTo, because a replica skips the lists that a later record repeats.
-	Complete bool
+	// Required is the record that the reader must reach. Until then, it may lack events that were removed before UpTo,
+	// because a replica skips the lists that a later record repeats.
+	Required uint64
 }
 
-// Backlog returns the events that were removed after a removal record. It is not complete before it has reached the record
-// atLeast. The caller continues after UpTo until it is.
-func (f *Feed) Backlog(ctx context.Context, shard uint32, after, atLeast uint64) (Backlog, error) {
-	b := Backlog{UpTo: after, Lists: map[uint64]*event.Offsets{}}
-	for size := 0; !b.Complete && size < maxBacklogBytes; {
-		r, upTo, err := f.Removals(ctx, shard, b.UpTo)
+// IsComplete reports whether the reader has received all events that were removed up to UpTo.
+func (b *Backlog) IsComplete() bool { return b.UpTo >= b.Required }
+
+// Backlog returns the events that were removed after a removal record. Until the result is complete, the caller continues
+// with its UpTo and Required.
+func (f *Feed) Backlog(ctx context.Context, shard uint32, after, required uint64) (Backlog, error) {
+	b := Backlog{UpTo: after, Required: required, Lists: map[uint64]*event.Offsets{}}
+	for size := 0; !b.IsComplete() && size < maxBacklogBytes; {
+		next, err := ask(ctx, f, methodRemovals, nextRemovals, request{Shard: shard, After: b.UpTo})
 		if err != nil {
 			return b, err
 		}
-		if upTo == b.UpTo {
+		if next.UpTo == b.UpTo {
 			return b, errors.New("the replica has not applied the newest removal yet")
+		}
+		r, err := event.DecodeRemoval(next.Record)
+		if err != nil {
+			return b, err
 		}
 		for _, list := range r.Lists {
 			b.Lists[list.Segment] = &list.Offsets
 			size += list.Offsets.Bytes()
 		}
 		b.Before = max(b.Before, r.Offset)
-		b.UpTo = upTo
-		b.Complete = upTo >= atLeast && len(r.ListRefs) == 0
+		b.UpTo = next.UpTo
+		for _, later := range r.ListRefs { // the next request may reach a replica that lacks them
+			b.Required = max(b.Required, later.Removal)
+		}
+		if next.Term == 0 { // releases up to 0.5 do not report the later lists, so any record may have one
+			newest, err := f.End(ctx, shard, false)
+			if err != nil {
+				return b, err
+			}
+			b.Required = max(b.Required, newest.Removal)
+		}
 	}
 	return b, nil
 }
