@@ -71,13 +71,9 @@ func (r *runner) withheldStates(ctx context.Context, m member, records []*record
 // recompute the stream, so new ones are read only after the next one. That includes a pending record, because an erased
 // event that the table has never read causes no recomputation.
 func (r *runner) erasedEventsOf(ctx context.Context, m member) (*erasedEvents, error) {
-	removal := r.newestRemoval()
-	if r.o.Feed.Local(r.shard) == nil || r.isReplicaBehind(ctx) { // the node that served the read may know a later one
-		end, err := r.o.Feed.End(ctx, r.shard, false)
-		if err != nil {
-			return nil, err
-		}
-		removal = max(removal, end.Removal)
+	removal, err := r.newestRemoval(ctx)
+	if err != nil {
+		return nil, err
 	}
 	erased := &m.lanes[r.shard].erasedEvents
 	if erased.removal >= removal {

@@ -122,16 +122,17 @@ func (r *runner) hasDueRemovals(m member, end feed.Mark) bool {
 	return !r.isBatchDue && !r.scheduler.hasEarlierQuery(m, r.shard)
 }
 
-// newestRemoval returns the newest removal record that is known to have hidden events from the runner's reads.
-func (r *runner) newestRemoval() uint64 {
-	applied, _ := r.log.LastRemoval()
-	return max(applied, r.mark.Removal)
+// newestRemoval returns the newest removal record that may have hidden events from the runner's reads so far.
+func (r *runner) newestRemoval(ctx context.Context) (uint64, error) {
+	// Only a linearizable request covers whichever other node has served a read.
+	readsLocally := r.replica != nil && r.replica == r.o.Feed.Local(r.shard)
+	end, err := r.o.Feed.End(ctx, r.shard, readsLocally)
+	return max(end.Removal, r.mark.Removal), err
 }
 
 // requiredRemoval returns cursor.Required for the batch that has just been read. If a pending removal has hidden events of
 // that batch, the table lacks them but still has the earlier ones, which is a state that the log never had.
-func (r *runner) requiredRemoval(ctx context.Context, m member) uint64 {
-	newest := r.newestRemoval()
+func (r *runner) requiredRemoval(ctx context.Context, m member, newest uint64) uint64 {
 	if m.Removal >= newest {
 		return 0
 	}

@@ -2,8 +2,10 @@ package view_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/peer"
 	"github.com/gesta-db/gesta/internal/view"
 	"github.com/gesta-db/gesta/internal/view/feed"
 )
@@ -23,6 +26,19 @@ type feedFaults struct {
 	stepDelay time.Duration
 	// lastRemoval is the newest removal record that can be read, or 0 for no limit.
 	lastRemoval atomic.Uint64
+	// onResponse is called before the views receive a response from another node.
+	onResponse func(method string, body []byte)
+}
+
+func (f *feedFaults) intercept(replicas []peer.Sender) []peer.Sender {
+	for i, send := range replicas {
+		replicas[i] = func(ctx context.Context, method string, request []byte) ([]byte, error) {
+			body, err := send(ctx, method, request)
+			f.onResponse(method, body)
+			return body, err
+		}
+	}
+	return replicas
 }
 
 type faultyReplica struct {
@@ -47,7 +63,8 @@ func (m *member) restartWith(faults *feedFaults) {
 	m.Stop()
 	m.Options = append(m.Options, node.WithViews(func(h *node.ViewHost) (node.ViewService, error) {
 		host := *h
-		host.Feed = &feed.Feed{Others: h.Feed.Others, Local: func(shard uint32) feed.Replica {
+		others := func(shard uint32) []peer.Sender { return faults.intercept(h.Feed.Others(shard)) }
+		host.Feed = &feed.Feed{Others: others, Local: func(shard uint32) feed.Replica {
 			if r := h.Feed.Local(shard); r != nil {
 				return faultyReplica{r, faults}
 			}
@@ -154,6 +171,44 @@ func TestQueriesSeeNoPartOfADeferredRemoval(t *testing.T) {
 		c.must(err)
 		c.must(c.eraseNow("t", "a", read, unread))
 		after := position.List{{Shard: 1, History: end.History, Offset: end.Offset}}
+		rows, _, err := n.query(t.Context(), view.Request{Views: []string{"v"}, After: after}, "select revision from v")
+		if err != nil || fmt.Sprint(rows) != "[3]" {
+			t.Errorf("got %v, %v; want only the last event", rows, err)
+		}
+	})
+}
+
+// The removal happens after a node without a replica has requested the end of the log, and before it reads the events.
+func TestQueriesSeeNoPartOfARemovalDuringARemoteRead(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
+		_, err := c.db.AddShard(t.Context(), 1)
+		c.must(err)
+		c.awaitLeaders()
+		c.apply("{kind: topic, name: t, shards: [2]}\n---\n{kind: view, name: v, topic: t, per_event: true}")
+		read := c.put("t", "a", "Set", "1")
+		n := c.members[slices.IndexFunc(c.members, func(m *member) bool { return m.host.Feed.Local(2) == nil })]
+		before, err := n.host.Feed.End(t.Context(), 2, false)
+		c.must(err)
+
+		erased, resume := context.WithCancel(t.Context())
+		defer resume()
+		n.restartWith(&feedFaults{onResponse: func(method string, body []byte) {
+			var end feed.Mark
+			if method == "views/removals" {
+				wait(time.Second)
+			} else if json.Unmarshal(body, &end) == nil && end.Offset > before.Offset {
+				<-erased.Done()
+			}
+		}})
+		c.awaitLeaders()
+		n.want("v", "select revision from v", "1")
+
+		unread := c.put("t", "a", "Set", "2")
+		c.put("t", "a", "Set", "3")
+		wait(time.Second)
+		c.must(c.eraseNow("t", "a", read, unread))
+		resume()
+		after := position.List{{Shard: 2, History: before.History, Offset: before.Offset + 2}}
 		rows, _, err := n.query(t.Context(), view.Request{Views: []string{"v"}, After: after}, "select revision from v")
 		if err != nil || fmt.Sprint(rows) != "[3]" {
 			t.Errorf("got %v, %v; want only the last event", rows, err)

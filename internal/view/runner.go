@@ -61,6 +61,8 @@ type runner struct {
 	mark     feed.Mark // the end of the log when the current step began
 	window   statebatch.Window
 	appends  appendWatch
+	// replica is the local replica when the current step began, or nil.
+	replica feed.Replica
 	// isBatchDue is set if the runner has applied removals since it last tried to advance.
 	isBatchDue bool
 	// eventBytes is the mean size of an event's rows in the last batch. It is 0 for the shared runner.
@@ -119,6 +121,7 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 	if r.log, err = r.o.Router.Shard(r.shard); err != nil {
 		return false, err
 	}
+	r.replica = r.o.Feed.Local(r.shard)
 	end, err := r.end(ctx, members)
 	if err != nil {
 		return false, err
@@ -230,6 +233,9 @@ func (r *runner) advance(ctx context.Context, members []member, end feed.Mark) (
 	if err := r.endAtCommit(ctx, b, end.Removal); err != nil {
 		return false, err
 	}
+	if b.removal, err = r.newestRemoval(ctx); err != nil {
+		return false, err
+	}
 	if b.end.Offset > ceiling {
 		b.records = slices.DeleteFunc(b.records, func(e record) bool { return e.Offset > ceiling })
 		b.end.Offset, b.last = ceiling, false
@@ -276,7 +282,7 @@ func (r *runner) mapBatch(ctx context.Context, m member, b *batch) (*update, err
 	if err != nil {
 		return nil, err
 	}
-	required := r.requiredRemoval(ctx, m)
+	required := r.requiredRemoval(ctx, m, b.removal)
 	u := &update{t: m.table, advance: func(c *cursor) {
 		c.Required = max(c.Required, required)
 		c.Initial = initial
@@ -348,7 +354,8 @@ type batch struct {
 	bytes   int
 	commits int
 	end     position.Position
-	last    bool // end is the end of the log
+	last    bool   // end is the end of the log
+	removal uint64 // the newest removal record that may have hidden some of its events
 }
 
 // add copies events out of a reader's buffer.
