@@ -49,7 +49,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		case difference == deleted:
 			v.waitFor, v.obstacle = t, "it has been deleted, and its table is being dropped"
 		case difference == redefined && slices.Contains(n.current, t.def.Name):
-			v.waitFor, v.obstacle = t, "its new definition is being built"
+			v.waitFor, v.obstacle = t, "its new definition is not ready: "+s.tables.replacementReason(t)
 		case t.foreign || (n.marks != nil && !t.isValid(s.o)):
 			v.waitFor, v.obstacle = t, "its table is being replaced"
 		case v.exact && t.newestLayout.Load().lacksSourceTypes():
@@ -102,6 +102,19 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 		v.warn(WarnNoLeader, "the definitions of the views may be outdated, because this node cannot reach the meta group's leader")
 	}
 	return v
+}
+
+// replacementReason describes why no table with the new definition has replaced t. The caller holds the read lock.
+func (s *tableSet) replacementReason(t *table) string {
+	if err := s.outcome.failure; err != nil {
+		return err.Error()
+	}
+	for _, next := range s.all {
+		if next.def.Resource == t.def.Resource && !next.def.Serving && !next.def.Successor {
+			return next.reason()
+		}
+	}
+	return "the build has not started"
 }
 
 func (v *verdict) warn(code WarningCode, format string, args ...any) {
