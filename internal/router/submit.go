@@ -240,7 +240,8 @@ func (s *Shard) retry() {
 	for _, f := range late {
 		if f.call.Err == nil {
 			f.call.Err = errs.New(errs.NoLeader,
-				"deadline exceeded before shard %d elected a leader; nothing was written, retry", s.number)
+				"deadline exceeded while earlier appends to shard %d were being retried; "+
+					"nothing was written; retry, or see gesta status for the cause", s.number)
 		}
 		f.complete()
 	}
