@@ -3,7 +3,7 @@
 from dataclasses import make_dataclass
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
-from enum import Enum
+from enum import CONFORM, EJECT, STRICT, Enum, Flag, FlagBoundary, IntFlag
 from pathlib import Path
 from typing import Annotated, Any, Literal
 from uuid import UUID
@@ -41,6 +41,24 @@ def test_member_arrives_unchanged(member: Any, shape: str) -> None:
     for holder in make_dataclass("Holder", [("x", annotation)]), pydantic.create_model("Holder", x=(annotation, ...)):
         encoded = _codec.encode(holder(x=value), None, Rules(strict=True))
         assert repr(_codec.decode(*encoded, holder).x) == repr(value)
+
+
+@pytest.mark.parametrize("base", [Flag, IntFlag])
+def test_combined_flags_are_keys(base: Any) -> None:
+    cls = base("Access", "READ WRITE RUN")
+    value = {cls(bits): cls(bits) for bits in range(8)}
+    annotation = dict[cls, cls]
+    for holder in make_dataclass("Holder", [("x", annotation)]), pydantic.create_model("Holder", x=(annotation, ...)):
+        encoded = _codec.encode(holder(x=value), None, Rules(strict=True))
+        assert repr(_codec.decode(*encoded, holder).x) == repr(value)
+
+
+@pytest.mark.parametrize("boundary", [STRICT, CONFORM, EJECT])
+@pytest.mark.parametrize("key", [b"9", b"-1", b"READ"])
+def test_unknown_flag_is_refused_as_a_key(boundary: FlagBoundary, key: bytes) -> None:
+    holder = make_dataclass("Holder", [("x", dict[Flag("Access", "READ WRITE", boundary=boundary), int])])
+    with pytest.raises(GestaError):
+        _codec.decode(_codec.JSON, b'{"x":{"%s":1}}' % key, holder)
 
 
 def test_member_selects_the_class_of_a_union() -> None:

@@ -4,6 +4,7 @@ pydantic compares the parsed JSON with each member's value, which fails for a va
 """
 
 from collections.abc import Callable, Mapping
+from enum import Flag
 from typing import Any
 
 from pydantic_core import to_json, to_jsonable_python
@@ -15,8 +16,20 @@ def _members(node: Mapping[str, Any]) -> list[Any]:
     return members
 
 
+def _flag(cls: type[Flag], key: Any) -> Flag | None:
+    """Return the flags that are written as a dict's key, or None. The schema does not list their combinations."""
+    try:
+        flag = cls(int(key))
+    except (ValueError, TypeError):
+        return None
+    is_exact = isinstance(flag, cls) and str(flag.value) == key  # a class may drop unknown bits, or return an int
+    return flag if is_exact else None
+
+
 def finder(node: Mapping[str, Any], as_key: bool) -> Callable[[Any], Any]:
     """Return a function that returns the member with the same JSON as its argument, or None."""
+    if as_key and issubclass(node.get("cls", object), Flag):
+        return lambda key: _flag(node["cls"], key)
 
     def encode(value: Any) -> bytes | None:
         try:
