@@ -156,3 +156,35 @@ func TestInexactRangeFramesWarn(t *testing.T) {
 		}
 	})
 }
+
+// The columns ref and buyer have the same numbers and text, but only ref has an index.
+func TestIndexDoesNotChangeRangeFrames(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := startShop(t)
+		f.put("order", "d", `{"ref": 2, "total": 0.1}`)
+		f.put("order", "e", `{"ref": "2", "total": 0.2}`)
+		f.put("order", "f", `{"total": 0.3}`)
+		for _, sql := range []string{
+			"select count(*) over (order by X range 1 preceding) from ROWS order by key",
+			"select sum(total) over w, first_value(placed) over w from ROWS window w as (order by X range 1 preceding) order by key",
+			"select max(total) over (w range 1 preceding) > 10, rank() over w from ROWS window w as (order by X) order by key",
+			"select count(*) over v from ROWS window w as (order by X desc), v as (w range 1 preceding) order by key",
+			"select X as n from ROWS window w as (order by n range 1 preceding) order by count(*) over w, key",
+			"select sum(count(*)) over (order by X range 1 preceding) from ROWS group by X order by X",
+			"select json_array(json_group_array(key) over (order by X range 1 preceding)) from ROWS order by key",
+		} {
+			for rows, wantWarning := range map[string]bool{
+				"orders": true, "(select * from orders)": true, "orders where typeof(ref) <> 'text'": false,
+			} {
+				run := func(column string) *client.QueryResult {
+					return f.query(strings.NewReplacer("X", column, "ROWS", rows).Replace(sql))
+				}
+				got, want := run("ref"), format(run("buyer").Rows)
+				if format(got.Rows) != want || slices.Contains(got.WarningCodes, "misread_expression") != wantWarning {
+					t.Errorf("%s with %s: got %s and %q, want %s and a warning: %t",
+						sql, rows, format(got.Rows), got.Warnings, want, wantWarning)
+				}
+			}
+		}
+	})
+}

@@ -82,6 +82,9 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		args[0] = r.orderedFor(opEquality, args[0])
 	}
 	v := r.compose(e, t, append(args, parts...)...)
+	if e.Over != nil {
+		v = s.ranges[e.Over].withKeyCheck(v)
+	}
 	if textVariant(name) == "json_extract" && len(args) == 2 {
 		return r.extracted(v, args[0].sql, call("path", args[1].sql), name+"(%s, '$')")
 	}

@@ -14,10 +14,12 @@ type rangeOrder struct {
 	offsets []ast.Expr
 	// edits has the new text of the term and the offsets. It is nil until the first of the windows is edited.
 	edits map[ast.Expr]edit
+	// indexedKey is the term if it is an indexed column that may have text; see withKeyCheck.
+	indexedKey string
 }
 
-// findRanges returns the rangeOrder of each window that has its term or one of its offsets. It searches the nodes of one
-// SELECT, whose WINDOW clause is named.
+// findRanges returns the rangeOrder of each window that has its term or one of its offsets, or that names such a window.
+// It searches the nodes of one SELECT, whose WINDOW clause is named.
 func findRanges[N ast.Node](r *rewriter, named []*ast.WindowDef, nodes ...N) map[*ast.WindowDef]*rangeOrder {
 	ranges := map[*ast.WindowDef]*rangeOrder{}
 	orderedBy := map[string]*ast.WindowDef{}
@@ -25,6 +27,9 @@ func findRanges[N ast.Node](r *rewriter, named []*ast.WindowDef, nodes ...N) map
 		ordering = w
 		if len(w.OrderBy) == 0 && w.Base != nil {
 			ordering = cmp.Or(orderedBy[fold(w.Base.Name)], w)
+		}
+		if w.NameOnly {
+			ranges[w] = ranges[ordering]
 		}
 		offsets := r.rangeOffsets(w)
 		if len(offsets) == 0 || len(ordering.OrderBy) == 0 {
@@ -104,7 +109,8 @@ func (r *rewriter) rangeKey(order *rangeOrder, v value) value {
 		r.misread(v.span, "RANGE with an offset cannot order by a stored decimal; order by cast(x as decimal)")
 	case v.computed:
 		v = r.decimalRangeKey(order, v)
-	case v.typ == Unknown && v.indexed && !v.onlyText: // a check would keep these numbers from being read in index order
+	case v.typ == Unknown && v.column != nil && v.indexed && !v.onlyText:
+		order.indexedKey = v.sql
 	case !v.typ.isNumber():
 		return checkedRangeKey(r.orderedFor(opSort, v))
 	}
@@ -118,6 +124,16 @@ func checkedRangeKey(v value) value {
 	}
 	v.sql = call("check_range_key", v.sql)
 	return v
+}
+
+// withKeyCheck returns the call of a window function with a check that the indexedKey of its row is not text. A check in
+// ORDER BY would prevent reading the rows in index order. order may be nil.
+func (order *rangeOrder) withKeyCheck(function value) value {
+	if order != nil && order.indexedKey != "" {
+		alwaysTrue := call("check_range_key", order.indexedKey) + " is " + order.indexedKey
+		function.sql = "(case when " + alwaysTrue + " then " + function.sql + " end)"
+	}
+	return function
 }
 
 // decimalRangeKey scales the offsets to integers, and converts v to a number to which SQLite adds them exactly.
