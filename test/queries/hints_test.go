@@ -14,6 +14,7 @@ func TestPostgresSyntaxHasHints(t *testing.T) {
 		for expression, want := range map[string]string{
 			"type ilike 'a%'": "like", "type NOT ILIKE ?": "like", "e.type ilike /* */ lower(key)": "like",
 			"recorded > now() - interval '7 days'": "datetime", "recorded + interval '1' day": "datetime",
+			"recorded + interval '1 month'": "'+1 month', 'floor'",
 			"date_trunc('month', recorded)": "start of month", "extract(year from recorded)": "strftime",
 			"revision::numeric": "cast", "(revision + 1) :: text": "cast", "'1'::int": "cast",
 			"recorded > date '2026-01-01'": "'2026-03-01'", "recorded at time zone 'UTC'": "at_zone",
@@ -34,6 +35,7 @@ func TestPostgresSyntaxHasHints(t *testing.T) {
 				}
 			}
 		}
+		f.want("2026-02-28 00:00:00", "select datetime('2026-01-31', '+1 month', 'floor')")
 		f.want("5", "select interval '1 day' from (select 5 as interval)")
 	})
 }

@@ -21,7 +21,7 @@ type foreignForm struct {
 
 var foreignForms = []foreignForm{
 	{"ilike", "ILIKE", "x like 'a%'"},
-	{"interval '", "INTERVAL", "datetime(x, '-7 days')"},
+	{"interval '", "INTERVAL", "datetime(x, '-7 days') or datetime(x, '+1 month', 'floor')"},
 	{"date_trunc (", "date_trunc", "datetime(x, 'start of month') or strftime('%Y-%m-%d %H:00:00', x)"},
 	{"extract ( _ from", "EXTRACT", "cast(strftime('%Y', x) as integer) or unixepoch(x)"},
 	{"date_part (", "date_part", "cast(strftime('%Y', x) as integer) or unixepoch(x)"},

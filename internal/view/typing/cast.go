@@ -11,7 +11,7 @@ import (
 var castAlternatives = map[string]string{
 	"time":     "time(x)",
 	"timetz":   "time(x)",
-	"interval": "a modifier, as in datetime(x, '+7 days')",
+	"interval": "a modifier, as in datetime(x, '+7 days') or datetime(x, '+1 month', 'floor')",
 	"json":     "json(x)",
 	"jsonb":    "json(x)",
 	"uuid":     "cast(x as text)",
