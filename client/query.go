@@ -20,7 +20,8 @@ type Query struct {
 	SQL string
 	// Params has the values of the positional parameters (?), and Named those of the named ones (:name). A value is nil,
 	// a string, number, bool, time.Time, [Decimal] or []byte. An encoding.TextMarshaler is sent as text, and any other
-	// value as JSON.
+	// value as JSON. A client that [Start] has returned sends a float32 or a json.Marshaler as the value that JSON
+	// stores for it. Other clients log a warning if that value differs from the one that they send.
 	Params []any
 	Named  map[string]any
 	// After makes the query see at least this position, without contacting the leader.
@@ -78,7 +79,7 @@ func (c *Client) Query(ctx context.Context, q Query) (*QueryResult, error) {
 }
 
 func (c *Client) query(ctx context.Context, q Query) (*QueryResult, error) {
-	request, err := c.queryRequest(q)
+	request, err := c.queryRequest(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +112,7 @@ func (c *Client) query(ctx context.Context, q Query) (*QueryResult, error) {
 // failure after the first batch is not retried.
 func (c *Client) QueryBatches(ctx context.Context, q Query) iter.Seq2[*QueryResult, error] {
 	return func(yield func(*QueryResult, error) bool) {
-		request, err := c.queryRequest(q)
+		request, err := c.queryRequest(ctx, q)
 		if err != nil {
 			yield(nil, err)
 			return
@@ -150,7 +151,7 @@ func (c *Client) QueryBatches(ctx context.Context, q Query) iter.Seq2[*QueryResu
 // each reconnect. It stops after yielding an error; see [Client.Query].
 func (c *Client) Watch(ctx context.Context, q Query) iter.Seq2[*QueryResult, error] {
 	return func(yield func(*QueryResult, error) bool) {
-		request, err := c.queryRequest(q)
+		request, err := c.queryRequest(ctx, q)
 		if err == nil {
 			request.Follow = true
 			err = (&liveQuery{client: c, request: request, yield: yield}).run(ctx)

@@ -157,7 +157,7 @@ func TestFloat32Parameters(t *testing.T) {
 	started.build.tables.Store(new(string))
 	q := Query{Params: []any{x}, Named: map[string]any{"x": &x}}
 	for c, want := range map[*Client]float64{started: 0.1, {}: float64(x)} {
-		request, err := c.queryRequest(q)
+		request, err := c.queryRequest(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,6 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -46,29 +45,6 @@ func (q Query) request() (*gestav1.QueryRequest, error) {
 		}
 	}
 	return m, nil
-}
-
-// withStoredFloats returns a copy of the query whose float32 parameters have the values that JSON stores for them.
-func (q Query) withStoredFloats() Query {
-	q.Params = slices.Clone(q.Params)
-	for i, v := range q.Params {
-		q.Params[i] = storedFloat(v)
-	}
-	q.Named = maps.Clone(q.Named)
-	for name, v := range q.Named {
-		q.Named[name] = storedFloat(v)
-	}
-	return q
-}
-
-// storedFloat converts a float32 by its shortest digits, which differ from its widened value. It keeps other values.
-func storedFloat(v any) any {
-	r := reflect.Indirect(reflect.ValueOf(v))
-	if _, isText := v.(encoding.TextMarshaler); isText || r.Kind() != reflect.Float32 {
-		return v
-	}
-	stored, _ := strconv.ParseFloat(strconv.FormatFloat(r.Float(), 'g', -1, 32), 64)
-	return stored
 }
 
 func encodeParameter(v any) (*gestav1.Value, error) {

@@ -244,11 +244,12 @@ func (b *startedBuild) tableNames() string {
 }
 
 // queryRequest encodes a query, with the settings of the client's build if it has one.
-func (c *Client) queryRequest(q Query) (*gestav1.QueryRequest, error) {
+func (c *Client) queryRequest(ctx context.Context, q Query) (*gestav1.QueryRequest, error) {
 	if c.build == nil {
+		c.warnOfParameters(ctx, q)
 		return q.request()
 	}
-	request, err := q.withStoredFloats().request()
+	request, err := q.withStoredValues().request()
 	if err == nil {
 		request.Typed = true
 		request.Strict = true
