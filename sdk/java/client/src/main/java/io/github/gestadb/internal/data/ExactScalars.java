@@ -112,6 +112,12 @@ final class ExactScalars {
             if (infinity != null && context.getAttribute(RequiredPrimitives.ENFORCED) == null) {
                 return (T) infinity;
             }
+            if (!quotable
+                    && input.hasToken(JsonToken.VALUE_STRING)
+                    && input.getString().equals("NaN")) {
+                throw new Refusal("NaN cannot be stored; correct the code that computes it, such as a fold that"
+                        + " divides 0 by 0, or use Optional for a missing number");
+            }
             boolean quoted =
                     quotable && input.hasToken(JsonToken.VALUE_STRING) && input.getStringLength() <= MAX_DIGITS;
             if (!quoted && !input.currentToken().isNumeric()) {

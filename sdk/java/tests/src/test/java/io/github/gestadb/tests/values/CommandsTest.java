@@ -236,6 +236,23 @@ class CommandsTest {
         assertEquals(ErrorCode.INVALID, error.code());
     }
 
+    @Test
+    void explainsANanThatFoldComputes(GestaClient gesta) {
+        record Amount(double value) {}
+        var ratio = Entity.builder("ratio", Amount.class, Amount.class, Amount.class)
+                .initial(() -> new Amount(0))
+                .decide(Amount.class, (state, amount, context) -> Decision.accept(amount))
+                .fold(Amount.class, (state, amount) -> new Amount(state.value() / amount.value()))
+                .build();
+        gesta.serve("ratios", ratio);
+        gesta.execute(ratio, "a", new Amount(1));
+        var error = assertThrows(GestaException.class, () -> {
+            gesta.execute(ratio, "a", new Amount(0));
+            gesta.state(ratio, "a");
+        });
+        assertTrue(error.getMessage().contains("state.value: NaN cannot be stored"), error.getMessage());
+    }
+
     static final class Ledger {
         public List<Integer> entries = new ArrayList<>(Collections.nCopies(2000, 0));
     }
