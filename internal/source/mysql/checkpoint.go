@@ -63,7 +63,8 @@ type part struct {
 	// Inexact reports that Rows was counted for a different set of tables, so rows may be skipped or repeated.
 	Inexact bool `json:"inexact,omitempty"`
 	// Added lists the tables that were first found when the source resumed here. Rows may or may not count their rows.
-	Added []string `json:"added,omitempty"`
+	// The next part removes the list, because nil is null in its merge patch.
+	Added []string `json:"added"`
 }
 
 // preparedTxn is an XA transaction that is prepared but not yet committed or rolled back. Previous is set only for

@@ -63,3 +63,23 @@ func TestUnrelatedTableCreatedWithinTransaction(t *testing.T) {
 		t.Errorf("a snapshot read %d rows, want none", got)
 	}
 }
+
+// A later part counts the rows of an added table, so a second restart needs no snapshots.
+func TestAddedTableAfterPosition(t *testing.T) {
+	d := databaseOn(t, kindMariaDB)
+	d.script("create table items(n int); create table other(id int primary key)")
+	r := d.replicate(resource.MySQLSource{Tables: []string{"i*"}})
+	r.connector.bounds.Events = 3
+	r.converge()
+	d.script("begin; insert into items select seq from seq_1_to_4; insert into other values (1);" +
+		"insert into items select seq from seq_5_to_12; commit")
+	r.closeAfterPart()
+	r.connector.resource.MySQL.Tables = []string{"*"}
+	must(t, r.open())
+	r.closeAfterPart()
+	r.converge()
+	r.expectStreamed(12)
+	if got := r.counts["RowRead items"]; got != 0 {
+		t.Errorf("a snapshot read %d rows, want none", got)
+	}
+}
