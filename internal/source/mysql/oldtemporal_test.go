@@ -264,3 +264,15 @@ func TestOldTemporalChangeWithinTransaction(t *testing.T) {
 	d.run("alter table other modify v time(4)")
 	r.converge()
 }
+
+func TestOldTemporalReopenedTable(t *testing.T) {
+	d, r := replicateOldTemporal(t, "create table items(id int primary key, v time(4))")
+	for id, statement := range []string{"do 0", "flush tables", "analyze table items", "optimize table items"} {
+		d.run(statement, fmt.Sprintf("insert into items values (%d, '1:00:00.1234')", id))
+		r.converge()
+	}
+	r.expectStreamed(4)
+	if got := r.counts["RowRead items"]; got != 0 {
+		t.Errorf("a snapshot read %d rows, want none", got)
+	}
+}
