@@ -136,7 +136,11 @@ func (f *feed) run(ctx context.Context, schema *schemaTracker) error {
 		drained:    func(at gtids) { f.drained.Store(&at) },
 	}
 	t.onEmitted = func(g gtid, at time.Time) error {
+		skippedGaps := f.skipsGaps
 		err := schema.verify(ctx, t.at)
+		if skippedGaps && !f.skipsGaps {
+			t.written = time.Time{} // makes the checkpoint due, so that a restart does not stop at an accepted gap
+		}
 		if err == nil {
 			f.merger.markEmitted(g, at)
 		}
@@ -151,18 +155,23 @@ func (f *feed) run(ctx context.Context, schema *schemaTracker) error {
 		}
 		f.state.SetPhase("streaming")
 	}
-	for check := true; ; {
+	for {
 		f.position, f.checkpoint.Newest, f.checkpoint.Prepared = t.at, t.newest, t.preparedTxns
-		l := newListener(ctx, schema, t)
-		err := l.follow(ctx, f.skippable(check))
-		if check && !l.received && errorNumber(err) == errBinlogRead {
-			check = false // the latest captured transaction was purged, which is not a gap by itself
-			continue
-		}
-		if !errors.Is(err, errRewind) {
+		if err := schema.follow(ctx, t); !errors.Is(err, errRewind) {
 			return err
 		}
 	}
+}
+
+// follow streams the binlog from the feed's position into t, until an error occurs.
+func (s *schemaTracker) follow(ctx context.Context, t *txnAssembler) error {
+	l := newListener(ctx, s, t)
+	err := l.follow(ctx, s.skippable(true))
+	if l.received || errorNumber(err) != errBinlogRead {
+		return err
+	}
+	// The latest captured transaction was purged, which is not a gap by itself.
+	return newListener(ctx, s, t).follow(ctx, s.skippable(false))
 }
 
 // name returns the GTID of the split transaction, or "" if p is nil.

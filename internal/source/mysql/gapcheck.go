@@ -1,12 +1,15 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // awaitCaptured waits until MySQL has finished committing the captured transactions. It sends a transaction to replicas
@@ -36,20 +39,45 @@ func (f *feed) awaitCaptured(ctx context.Context) error {
 
 // resume verifies that the server has the checkpoint's history and all later transactions. If an operator has accepted
 // a gap, it moves to the server's current position instead of failing.
-func (f *feed) resume(ctx context.Context, executed gtids) (err error) {
-	if f.position, err = f.checkpoint.gtids(); err != nil {
+func (s *schemaTracker) resume(ctx context.Context, executed gtids) (err error) {
+	if s.position, err = s.checkpoint.gtids(); err != nil {
 		return err
 	}
-	if f.checkpoint.mariadb() != f.server.mariadb {
-		err = gap("the server changed between MySQL and MariaDB (now %s)", f.server.version)
+	if s.checkpoint.mariadb() != s.server.mariadb {
+		err = gap("the server changed between MySQL and MariaDB (now %s)", s.server.version)
 	} else {
-		err = f.checkHistory(ctx, executed)
+		err = s.checkHistory(ctx, executed)
 	}
-	if f.accepted {
-		f.pending["resume"] = nil
-		if err != nil {
-			f.resetCheckpoint(executed)
-		}
+	if !s.accepted {
+		return err
+	}
+	s.pending["resume"] = nil
+	if err == nil {
+		err = s.probeBinlog(ctx)
+	}
+	if !cdc.IsGap(classify(err, s.connector.secrets)) {
+		return err
+	}
+	s.resetCheckpoint(executed)
+	return nil
+}
+
+// errProbed ends the stream of probeBinlog.
+var errProbed = errors.New("the binlog continues at the checkpoint")
+
+// probeBinlog streams the binlog up to the checkpoint, to find the gaps that only a stream shows: a reused GTID, and a
+// position that the server rejects.
+func (s *schemaTracker) probeBinlog(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	// MariaDB sends heartbeats only at the end of the binlog. MySQL also sends them while it skips transactions.
+	awaitsNewest := !s.server.mariadb && !s.skippable(false).within(s.skippable(true))
+	t := &txnAssembler{at: s.position, newest: s.checkpoint.Newest}
+	t.onBegin = func() error { return errProbed }
+	t.draining = func() bool { return !awaitsNewest || t.pos.gtid.String() == t.newest.GTID }
+	t.drained = func(gtids) { cancel(errProbed) }
+	err := s.follow(ctx, t)
+	if err = cmp.Or(context.Cause(ctx), err); errors.Is(err, errProbed) {
 		return nil
 	}
 	return err

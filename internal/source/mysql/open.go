@@ -120,7 +120,9 @@ func (f *feed) resetCheckpoint(executed gtids) {
 	f.position = executed
 	f.checkpoint.Kind, f.checkpoint.Newest, f.checkpoint.Part, f.checkpoint.Prepared = kind, nil, nil, nil
 	for _, m := range f.checkpoint.Tables {
-		m.NeedsSnapshot, m.ResumeKey, m.Explained = resync, nil, false
+		if resync {
+			m.NeedsSnapshot, m.ResumeKey, m.Explained = true, nil, false
+		}
 	}
 	f.resync, f.skipped = resync, true
 }
