@@ -118,6 +118,7 @@ func (f *feed) run(ctx context.Context, schema *schemaTracker) error {
 		onStale:    f.onStale,
 		onXACommit: f.merger.commitXA,
 		onRollback: f.merger.forget,
+		skipsGaps:  func() bool { return f.skipsGaps },
 		flagExcluded: func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error) {
 			f.merger.mu.Lock()
 			defer f.merger.mu.Unlock()

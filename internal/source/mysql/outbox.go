@@ -143,6 +143,7 @@ func (n *newRows) transactions(from gtids) *txnAssembler {
 		onStale:      func(string, string) (*outcome, error) { return &outcome{}, nil },
 		onXACommit:   func([]note, gtid) {},
 		onRollback:   func() {},
+		skipsGaps:    func() bool { return true },
 		onUnseenXA:   func(string) patch { return nil },
 		onPrepared:   func(map[string]preparedTxn) {},
 		draining:     func() bool { return false },

@@ -53,6 +53,8 @@ type txnAssembler struct {
 	onUnseenXA func(name string) patch
 	// onRollback is called when rows that were already translated are rolled back.
 	onRollback func()
+	// skipsGaps reports whether an operator has accepted the gaps in the current transaction.
+	skipsGaps func() bool
 
 	at           gtids // transactions that have been captured
 	newest       *commitStamp

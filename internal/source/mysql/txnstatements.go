@@ -7,9 +7,10 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// savepoint records the number of pending events and emitted parts at a SAVEPOINT.
+// savepoint records the number of rows, pending events and emitted parts at a SAVEPOINT.
 type savepoint struct {
 	name         string
+	rows         uint64
 	events, part int
 }
 
@@ -25,12 +26,14 @@ func (t *txnAssembler) statement(schema, text string) error {
 	case first == "COMMIT":
 		return t.finish()
 	case first == "ROLLBACK" && rest == "":
-		t.undo(0)
+		if err := t.undo(savepoint{}); err != nil {
+			return err
+		}
 		return t.finish()
 	case first == "ROLLBACK":
 		return t.rollbackTo(strings.TrimPrefix(rest, "TO "))
 	case first == "SAVEPOINT":
-		t.saved = append(t.saved, savepoint{rest, len(t.events), t.partNumber()})
+		t.saved = append(t.saved, savepoint{rest, t.rows, len(t.events), t.partNumber()})
 		return nil
 	}
 	if err := t.define(schema, text); err != nil || !t.standalone {
@@ -44,24 +47,33 @@ func (t *txnAssembler) statement(schema, text string) error {
 func (t *txnAssembler) rollbackTo(name string) error {
 	for i := len(t.saved) - 1; i >= 0 && !t.covered; i-- {
 		if s := t.saved[i]; strings.EqualFold(s.name, name) {
-			if s.part != t.partNumber() {
-				return gap("transaction %s rolled back to a savepoint after part of it was captured", t.pos.gtid)
-			}
 			t.saved = t.saved[:i+1]
-			t.undo(s.events)
-			return nil
+			return t.undo(s)
 		}
 	}
 	return nil
 }
 
-// undo discards all but the given number of buffered events, for a rollback.
-func (t *txnAssembler) undo(events int) {
-	if !t.covered && len(t.events) > events {
-		t.events = t.events[:events]
+// undo discards the buffered events since a savepoint. It reports a gap if rows since then are already in the log.
+func (t *txnAssembler) undo(to savepoint) error {
+	if t.covered {
+		return nil
+	}
+	// Rows decide, because the parts are not emitted again when the source resumes within the transaction.
+	crossesSplit := t.inParts() && to.rows < t.part.Rows && t.part.Rows < t.rows
+	if crossesSplit && !t.skipsGaps() {
+		return gap("transaction %s rolled back to a savepoint after part of it was captured, "+
+			"so the log has events for changes that were never committed", t.pos.gtid)
+	}
+	if to.part != t.partNumber() {
+		to.events = 0
+	}
+	if len(t.events) > to.events {
+		t.events = t.events[:to.events]
 		t.splitter.Split(t.events, 0, t.bounds)
 		t.onRollback()
 	}
+	return nil
 }
 
 // loadData processes LOAD DATA, which is logged as a statement that follows the file's contents.
