@@ -226,7 +226,8 @@ func (s *Erasures) eraseWithCopies(ctx context.Context, requests []eraseRequest,
 	return all, err
 }
 
-// notExpeditedReason describes a copy to which expediteCopies could not pass the deadline.
+// notExpeditedReason describes a copy to which expediteCopies could not pass the deadline. Owners' records store it,
+// and IsDelayedCopy recognizes it, so it must not change.
 const notExpeditedReason = "its copy is not being erased immediately; repeat the request once its source has caught up"
 
 // expediteCopies passes the deadline of an immediate erasure on to the copies to which a source propagates it. It adds

@@ -61,6 +61,8 @@ type request struct {
 	Subject  string   `json:"subject,omitempty"`
 	Now      bool     `json:"now,omitempty"`
 	Searches []search `json:"searches"`
+	// Reschedule is set until the copies of the streams that earlier requests have erased get this one's deadline.
+	Reschedule bool `json:"reschedule,omitempty"`
 	// Next is the index of the search at which the current pass continues. Found is set if that pass has found anything.
 	Next     int  `json:"next"`
 	Found    bool `json:"found,omitempty"`

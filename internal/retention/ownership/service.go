@@ -43,6 +43,7 @@ type Eraser interface {
 	CopiesOf(ctx context.Context, topic string, erased bool) retention.Copies
 	Unshipped(ctx context.Context, requested time.Time) ([]retention.Holder, []retention.Warning)
 	ExpediteTopic(ctx context.Context, topic string, now bool) (retention.Deletions, error)
+	RescheduleCopies(ctx context.Context, topic string, keys []string) []retention.Holder
 	CheckTopic(ctx context.Context, topic string) error
 }
 
@@ -197,7 +198,7 @@ func (s *Service) submit(ctx context.Context, q *gestav1.EraseOwnerRequest, sear
 		}
 	}
 	now := q.GetNow() || (r.Request.Now && !r.Request.Finished) // a promised deadline is never postponed
-	r.Request = request{Time: s.Clock.Now().UTC(), Now: now, Searches: searches}
+	r.Request = request{Time: s.Clock.Now().UTC(), Now: now, Searches: searches, Reschedule: now && r.Stored > 0}
 	if s.Meta.AuditPolicy() != nil {
 		r.Request.Subject = event.CallerOf(ctx).Subject
 	}

@@ -110,7 +110,7 @@ func (w *worker) readRequests(ctx context.Context) (err error) {
 	return err
 }
 
-// step erases a record's stored batch or, if there is none, searches for the next one. It stores the result.
+// step erases a record's stored batch, reschedules earlier ones, or searches for the next one. It stores the result.
 func (s *Service) step(ctx context.Context, key string) error {
 	r, err := s.loadRecord(ctx, key)
 	if err != nil || r.Request.Finished {
@@ -118,9 +118,12 @@ func (s *Service) step(ctx context.Context, key string) error {
 	}
 	ctx = event.WithCaller(ctx, event.Caller{Subject: r.Request.Subject})
 	var next *batch
-	if r.Erased < r.Stored {
+	switch {
+	case r.Erased < r.Stored:
 		err = s.eraseBatch(ctx, r)
-	} else {
+	case r.Request.Reschedule:
+		err = s.rescheduleCopies(ctx, r)
+	default:
 		next, err = s.nextBatch(ctx, r)
 	}
 	if err != nil {
@@ -202,6 +205,27 @@ func (s *Service) expediteDeletions(ctx context.Context, q *search, now bool) (d
 		q.Deletions = append(q.Deletions, part)
 	}
 	return d, nil
+}
+
+// rescheduleCopies covers the streams that earlier requests have erased, which a search cannot find again.
+func (s *Service) rescheduleCopies(ctx context.Context, r *record) error {
+	erased, err := s.loadResults(ctx, r)
+	if err != nil {
+		return err
+	}
+	r.Holders = slices.DeleteFunc(r.Holders, retention.Holder.IsDelayedCopy)
+	for _, topic := range r.Topics {
+		var keys []string
+		for t := range erased[topic] {
+			if t.Event == "" {
+				keys = append(keys, t.Key)
+			}
+		}
+		slices.Sort(keys)
+		r.Holders = addHolders(r.Holders, s.Erasures.RescheduleCopies(ctx, topic, keys)...)
+	}
+	r.Request.Reschedule = false
+	return nil
 }
 
 func (s *Service) eraseBatch(ctx context.Context, r *record) error {
