@@ -88,7 +88,8 @@ func (t *table) warnings() (all []Warning) {
 	}
 	if p.Unmatched > 0 {
 		all = append(all, Warningf(WarnSkippedEvents,
-			"view %s: where failed for %d of the events, which were skipped", name, p.Unmatched))
+			"view %s: where failed for %d of the events, which were skipped; correct the definition, or delete those events "+
+				"and run \"gesta views rebuild %[1]s\" to count again", name, p.Unmatched))
 	}
 	if p.HasUnknownVersion {
 		all = append(all, Warningf(WarnUnmigratedEvents,

@@ -84,6 +84,13 @@ func TestWarnings(t *testing.T) {
 
 		c.put("t", "c", "Set", `{"size":"large"}`)
 		wantWarnings("2|0", "where failed for 1")
+
+		_, err = c.db.DeleteStream(t.Context(), "t", "c", false)
+		c.must(err)
+		wantWarnings("2|0", `run "gesta views rebuild v"`)
+		c.Await("the problem is reported", func() bool { return n.hasProblem(health.ViewWarning, "v") })
+		c.must(c.db.RebuildView(t.Context(), "v"))
+		c.Await("the remedy has ended the problem", func() bool { return !n.hasProblem(health.ViewWarning, "v") })
 	})
 }
 
