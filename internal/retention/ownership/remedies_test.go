@@ -40,6 +40,11 @@ func (f *fixture) awaitCleanFiles() {
 		awaitSources()
 	}
 	want(f.t, f.fileWithSecret(), "")
+	for _, topic := range []string{"first", "second"} { // the original's rewrite may have cleaned a shared file
+		for e, err := range f.db.Erasures(f.t.Context(), topic, "17") {
+			want(f.t, must(e, err)(f.t).State, "erased")
+		}
+	}
 }
 
 func TestRepeatedRequestReachesDelayedCopies(t *testing.T) {
