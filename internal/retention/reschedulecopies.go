@@ -17,28 +17,27 @@ func (h Holder) IsDelayedCopy() bool { return h.Reason == notExpeditedReason }
 
 // RescheduleCopies makes the erasures due that have reached the derived copies of erased streams. It removes no further
 // events, so the keys may have been reused. It returns the topics that are still delayed, and requires feature level 9.
+// It accepts as many keys as Erase.
 func (s *Erasures) RescheduleCopies(ctx context.Context, topic string, keys []string) (delayed []Holder) {
 	deadline := time.Now().Add(propagationTimeout)
 	holder := func(topic string) Holder { return Holder{HolderTopic, topic, notExpeditedReason} }
-	for some := range slices.Chunk(keys, maxErasuresPerCall) {
-		searching, cancel := context.WithTimeout(ctx, lineageTimeout)
-		copies, err := s.o.Lineage.outputsWithSameKeys(searching, topic, some)
-		cancel()
-		if err != nil {
-			delayed = append(delayed, holder("*"))
+	searching, cancel := context.WithTimeout(ctx, lineageTimeout)
+	copies, err := s.o.Lineage.outputsWithSameKeys(searching, topic, keys)
+	cancel()
+	if err != nil {
+		delayed = append(delayed, holder("*"))
+	}
+	for _, c := range copies {
+		if !c.sameKeys {
+			continue
 		}
-		for _, c := range copies {
-			if !c.sameKeys {
-				continue
-			}
-			c.keys = some
-			done := s.rescheduleCopy(ctx, &c)
-			for !done && !c.paused && time.Now().Before(deadline) && retry.Sleep(ctx, leaderRetryInterval) == nil {
-				done = s.rescheduleCopy(ctx, &c)
-			}
-			if !done || c.followed && slices.Contains(delayed, holder(c.input)) {
-				delayed = append(delayed, holder(c.topic))
-			}
+		c.keys = keys
+		done := s.rescheduleCopy(ctx, &c)
+		for !done && !c.paused && time.Now().Before(deadline) && retry.Sleep(ctx, leaderRetryInterval) == nil {
+			done = s.rescheduleCopy(ctx, &c)
+		}
+		if !done || c.followed && slices.Contains(delayed, holder(c.input)) {
+			delayed = append(delayed, holder(c.topic))
 		}
 	}
 	return delayed

@@ -61,8 +61,10 @@ type request struct {
 	Subject  string   `json:"subject,omitempty"`
 	Now      bool     `json:"now,omitempty"`
 	Searches []search `json:"searches"`
-	// Reschedule is set until the copies of the streams that earlier requests have erased get this one's deadline.
-	Reschedule bool `json:"reschedule,omitempty"`
+	// Unscheduled counts the first batches, from earlier requests, whose copies have yet to get this one's deadline.
+	// Delayed has the topics that have missed it so far. Release 0.5 drops both.
+	Unscheduled int                `json:"unscheduled,omitempty"`
+	Delayed     []retention.Holder `json:"delayed,omitempty"`
 	// Next is the index of the search at which the current pass continues. Found is set if that pass has found anything.
 	Next     int  `json:"next"`
 	Found    bool `json:"found,omitempty"`

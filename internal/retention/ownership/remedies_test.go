@@ -1,10 +1,13 @@
 package ownership_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/test/testcluster"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // copyTwice stores the secret in an article, and in a chain of two derived topics.
@@ -96,5 +99,38 @@ func TestImmediateRequestReachesCopiesOfAScheduledOne(t *testing.T) {
 		f.erase(client.EraseOwnerOptions{})
 		want(t, f.delayedCopies(false), "")
 		f.awaitCleanFiles()
+	})
+}
+
+// Each request stores another batch, and a bystander reuses every key.
+func TestRepeatedRequestCoversAllBatchesAndShards(t *testing.T) {
+	testkit.Slow(t, "starts a cluster")
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t, []string{"n1", "n2", "n3"})
+		f.addShard(3)
+		f.apply("{kind: topic, name: article, shards: [1, 2]}\n---\n{kind: topic, name: first, shards: [2]}")
+		f.copyTwice()
+		keys := []string{"17", "a", "b", "c"}
+		for _, key := range keys {
+			f.put("article/"+key, `{"by": 17, "name": "$"}`)
+			awaitSources()
+			f.erase(client.EraseOwnerOptions{})
+			awaitSources()
+			f.put("article/"+key, `{"by": 18}`)
+		}
+		want(t, f.delayedCopies(false), "")
+		f.awaitCleanFiles()
+		for _, topic := range []string{"article", "first", "second"} {
+			for _, key := range keys {
+				var got []string
+				for e, err := range f.db.Erasures(t.Context(), topic, key) {
+					got = append(got, must(e, err)(t).State)
+				}
+				for e, err := range f.db.Read(t.Context(), client.StreamScope(topic, key), client.ReadOptions{}).All() {
+					got = append(got, must(e, err)(t).Type)
+				}
+				want(t, fmt.Sprint(got), "[erased gesta.deleted Changed]")
+			}
+		}
 	})
 }

@@ -198,7 +198,10 @@ func (s *Service) submit(ctx context.Context, q *gestav1.EraseOwnerRequest, sear
 		}
 	}
 	now := q.GetNow() || (r.Request.Now && !r.Request.Finished) // a promised deadline is never postponed
-	r.Request = request{Time: s.Clock.Now().UTC(), Now: now, Searches: searches, Reschedule: now && r.Stored > 0}
+	r.Request = request{Time: s.Clock.Now().UTC(), Now: now, Searches: searches}
+	if now {
+		r.Request.Unscheduled = r.Stored
+	}
 	if s.Meta.AuditPolicy() != nil {
 		r.Request.Subject = event.CallerOf(ctx).Subject
 	}

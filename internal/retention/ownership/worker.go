@@ -110,7 +110,7 @@ func (w *worker) readRequests(ctx context.Context) (err error) {
 	return err
 }
 
-// step erases a record's stored batch, reschedules earlier ones, or searches for the next one. It stores the result.
+// step erases a record's stored batch, reschedules an earlier one, or searches for the next one. It stores the result.
 func (s *Service) step(ctx context.Context, key string) error {
 	r, err := s.loadRecord(ctx, key)
 	if err != nil || r.Request.Finished {
@@ -121,7 +121,7 @@ func (s *Service) step(ctx context.Context, key string) error {
 	switch {
 	case r.Erased < r.Stored:
 		err = s.eraseBatch(ctx, r)
-	case r.Request.Reschedule:
+	case r.Request.Unscheduled > 0:
 		err = s.rescheduleCopies(ctx, r)
 	default:
 		next, err = s.nextBatch(ctx, r)
@@ -207,24 +207,23 @@ func (s *Service) expediteDeletions(ctx context.Context, q *search, now bool) (d
 	return d, nil
 }
 
-// rescheduleCopies covers the streams that earlier requests have erased, which a search cannot find again.
+// rescheduleCopies covers one batch of an earlier request, whose streams a search cannot find again. The record keeps
+// its delayed topics until all batches are covered.
 func (s *Service) rescheduleCopies(ctx context.Context, r *record) error {
-	erased, err := s.loadResults(ctx, r)
+	q := &r.Request
+	q.Unscheduled--
+	b, err := s.loadBatch(ctx, r, q.Unscheduled)
 	if err != nil {
 		return err
 	}
-	r.Holders = slices.DeleteFunc(r.Holders, retention.Holder.IsDelayedCopy)
-	for _, topic := range r.Topics {
-		var keys []string
-		for t := range erased[topic] {
-			if t.Event == "" {
-				keys = append(keys, t.Key)
-			}
-		}
-		slices.Sort(keys)
-		r.Holders = addHolders(r.Holders, s.Erasures.RescheduleCopies(ctx, topic, keys)...)
+	if keys, _ := b.split(); len(keys) > 0 {
+		q.Delayed = addHolders(q.Delayed, s.Erasures.RescheduleCopies(ctx, b.Topic, keys)...)
 	}
-	r.Request.Reschedule = false
+	if q.Unscheduled == 0 {
+		r.Holders = slices.DeleteFunc(r.Holders, retention.Holder.IsDelayedCopy)
+		r.Holders = addHolders(r.Holders, q.Delayed...)
+		q.Delayed = nil
+	}
 	return nil
 }
 
@@ -233,14 +232,7 @@ func (s *Service) eraseBatch(ctx context.Context, r *record) error {
 	if err != nil {
 		return err
 	}
-	var keys, events []string
-	for _, t := range b.Targets {
-		if t.Event == "" {
-			keys = append(keys, t.Key)
-		} else {
-			events = append(events, t.Event)
-		}
-	}
+	keys, events := b.split()
 	r.Erased++
 	r.erased = b
 	b.Results = map[int]result{}
@@ -249,6 +241,18 @@ func (s *Service) eraseBatch(ctx context.Context, r *record) error {
 		return err
 	}
 	return s.erase(ctx, r, b, nil, events)
+}
+
+// split returns the keys of a batch's streams, and the IDs of its individual events.
+func (b *batch) split() (keys, events []string) {
+	for _, t := range b.Targets {
+		if t.Event == "" {
+			keys = append(keys, t.Key)
+		} else {
+			events = append(events, t.Event)
+		}
+	}
+	return keys, events
 }
 
 // origin describes the request for the erasures in one of its topics.
