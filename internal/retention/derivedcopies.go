@@ -383,7 +383,8 @@ func (l *Lineage) copyReason(ctx context.Context, input, key string, o *output) 
 	case c.unknown > 0 && (!o.unrelated || o.indirect):
 		return fmt.Sprintf("it has events whose origin is no longer known; run \"gesta read %s\", and erase them only if they were derived from topic %s", stream, input), true
 	case c.erased && !(o.assumed && o.unrelated):
-		return fmt.Sprintf("its copy of the stream is erased too; run \"gesta erasures %s\" to track progress", stream), false
+		return fmt.Sprintf("its copy of the stream is no longer readable; "+
+			"run \"gesta erasures %s\" to check whether its files have been rewritten", stream), false
 	case o.untraced && !o.unrelated:
 		return "it has events that a deleted source derived from an unknown topic; if that was " + input + ", erase those derived from this stream", true
 	}

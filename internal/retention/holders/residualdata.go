@@ -103,10 +103,12 @@ func needsData(s *resource.Subscription, x resource.Expression) bool {
 // it.
 func isRekeyed(s *resource.Source) bool { return s.Events.Key != "" || s.Events.Split != "" }
 
-// derivedResidualData is the equivalent of residualData for a derived topic.
+// derivedResidualData is the equivalent of residualData for a derived topic. A definition does not show that a source
+// has propagated an erasure, so the result must not claim it.
 func derivedResidualData(s *resource.Source) string {
 	if isRekeyed(s) {
 		return "its derived events have different keys; erase the events derived from this stream in topic " + s.Topic
 	}
-	return fmt.Sprintf("the events derived from this stream are erased too; run \"gesta erasures %s\" to track progress", s.Topic)
+	return fmt.Sprintf("topic %s may still have events derived from this stream; "+
+		"run \"gesta erasures %[1]s\" to check whether the erasure has reached them", s.Topic)
 }

@@ -37,3 +37,26 @@ func TestReceiptsNameTheDependentsOfARemainingCopy(t *testing.T) {
 		}
 	})
 }
+
+func TestReceiptsDoNotCallAReadableCopyErased(t *testing.T) {
+	onArticles(t, "owners: [data.by]", func(t *testing.T, f *fixture) {
+		f.copyTwice()
+		want(t, f.db.PauseSource(t.Context(), "first", false), nil)
+		awaitSources()
+		f.erase(client.EraseOwnerOptions{Now: true})
+		awaitSources()
+		const remains = "topic second may still have"
+		wantText(t, f.articleReceipt("17"), remains)
+		wantText(t, f.receipt(), remains)
+
+		want(t, f.db.DeleteResource(t.Context(), "source", "first"), nil)
+		wantText(t, f.receipt(), "topic first may still have")
+		wantText(t, f.receipt(), "gesta read first/17")
+		for _, h := range f.receipt().Holders {
+			stored := h.Kind == "source" || strings.Contains(h.Reason, "caught up")
+			if marked := strings.Contains(h.Reason, "as of the erasure"); marked != stored {
+				t.Errorf("%v: marked as possibly outdated = %t, want %t", h, marked, stored)
+			}
+		}
+	})
+}

@@ -47,6 +47,17 @@ func (p *report) count(totals *gestav1.OwnerErasureTopic, t target, events uint6
 	}
 }
 
+// addRecorded adds holders from a record. They may be outdated, so it marks those that the report has not confirmed.
+func (p *report) addRecorded(holders []retention.Holder) {
+	for _, h := range holders {
+		marked := h
+		marked.Reason += " (as of the erasure; this may have changed)"
+		if !slices.Contains(p.holders, h) && !slices.Contains(p.holders, marked) {
+			p.holders = append(p.holders, marked)
+		}
+	}
+}
+
 func (p *report) message() *gestav1.OwnerErasure {
 	for _, h := range p.holders {
 		p.Holders = append(p.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
@@ -58,7 +69,7 @@ func (p *report) message() *gestav1.OwnerErasure {
 func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure {
 	ctx, cancel := withinDeadline(ctx, receiptTimeout)
 	defer cancel()
-	p := &report{holders: slices.Concat(r.Request.Refused, r.Holders), OwnerErasure: &gestav1.OwnerErasure{
+	p := &report{holders: slices.Clone(r.Request.Refused), OwnerErasure: &gestav1.OwnerErasure{
 		Ownership: r.Ownership, Owner: r.Owner, State: retention.StateErased, Requested: timestamppb.New(r.Request.Time),
 		MustRepeat: r.Request.Finished && r.Request.hasGaps(),
 	}}
@@ -72,6 +83,7 @@ func (s *Service) receipt(ctx context.Context, r *record) *gestav1.OwnerErasure 
 	if err != nil {
 		p.warn(warnIncomplete, "the receipt is incomplete: %v", err)
 	}
+	p.addRecorded(r.Holders)
 	s.addUnnotified(ctx, p, r)
 	if err != nil || !r.Request.Finished || p.MustRepeat {
 		p.State = retention.StateRequested
@@ -96,7 +108,7 @@ func (r *request) outputsOf(topic string) []string {
 
 // addUnnotified adds the places that the request may not have reached.
 func (s *Service) addUnnotified(ctx context.Context, p *report, r *record) {
-	p.holders = addHolders(p.holders, r.Request.Copies...)
+	p.addRecorded(r.Request.Copies)
 	holders, warnings := s.Erasures.Unshipped(ctx, r.Request.Time)
 	p.holders = addHolders(p.holders, holders...)
 	for _, w := range warnings {
@@ -127,7 +139,7 @@ func (s *Service) addParts(ctx context.Context, p *report, r *record) error {
 			p.warn(warnUndone, "a recovery or restore has undone erasures in topic %s; repeat the request", topic)
 		}
 	}
-	p.holders = addHolders(p.holders, r.Copies...)
+	p.addRecorded(r.Copies)
 	for _, q := range r.Request.Searches {
 		if r.Request.Finished && q.Coverage == nil {
 			if err := s.coverOldSearch(ctx, &q); err != nil {

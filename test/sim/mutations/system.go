@@ -178,7 +178,7 @@ var System = []Mutation{
 	{
 		Rule: "receipt: the copies of unsearched events are not named",
 		File: "internal/retention/ownership/receipt.go",
-		Old:  "p.holders = addHolders(p.holders, r.Copies...)",
+		Old:  "p.addRecorded(r.Copies)",
 		New:  "_ = r.Copies",
 	},
 	{
@@ -216,7 +216,7 @@ var System = []Mutation{
 	{
 		Rule: "receipt: the copies of streams without an owner are not named",
 		File: "internal/retention/ownership/receipt.go",
-		Old:  "p.holders = addHolders(p.holders, r.Request.Copies...)",
+		Old:  "p.addRecorded(r.Request.Copies)",
 		New:  "_ = r.Request",
 	},
 	{
