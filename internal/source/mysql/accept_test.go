@@ -65,6 +65,20 @@ func TestAcceptReplacedHistory(t *testing.T) {
 	}
 }
 
+func TestBinlogLacksOnlyTheLastCapturedTransaction(t *testing.T) {
+	forEachMode(t, []string{kindMariaDB}, func(t *testing.T, d *database, r *replica) {
+		d.run("insert into items values (1)")
+		must(t, r.tryDrain())
+		r.close()
+		d.purge()
+		d.run(resetStatements[d.kind], "delete from items", "set gtid_seq_no = 100", "insert into items values (2)")
+		r.acceptGap("is missing transaction")
+		d.run("insert into items values (3)")
+		must(t, r.tryDrain())
+		r.expectStreamed(3)
+	})
+}
+
 func TestAcceptWithoutGapSkipsNothing(t *testing.T) {
 	forEachMode(t, kinds, func(t *testing.T, d *database, r *replica) {
 		for _, script := range []string{"do 0", "insert into items values (1)", "do 0", "insert into items values (2)"} {

@@ -73,6 +73,7 @@ func (s *schemaTracker) probeBinlog(ctx context.Context) error {
 	// MariaDB sends heartbeats only at the end of the binlog. MySQL also sends them while it skips transactions.
 	awaitsNewest := !s.server.mariadb && !s.skippable(false).within(s.skippable(true))
 	t := &txnAssembler{at: s.position, newest: s.checkpoint.Newest}
+	t.skipsGaps = func() bool { return true } // the feed can pass these gaps without losing later changes
 	t.onBegin = func() error { return errProbed }
 	t.draining = func() bool { return !awaitsNewest || t.pos.gtid.String() == t.newest.GTID }
 	t.drained = func(gtids) { cancel(errProbed) }
@@ -132,11 +133,16 @@ func (f *feed) checkDomains(ctx context.Context) error {
 		last := f.position.last(domain)
 		covers := func(g gtid) bool { return g.sourceID == domain && g.server == last.server && g.number >= last.number }
 		if !slices.ContainsFunc(state, covers) {
-			return gap("the server's binlog is missing transaction %s, which was already captured: a lagging replica was "+
-				"promoted, or the server was reset or restored from a backup", last)
+			return errMissingTransaction(last)
 		}
 	}
 	return nil
+}
+
+// errMissingTransaction returns the gap for a captured transaction that MariaDB's binlog lacks.
+func errMissingTransaction(g gtid) error {
+	return gap("the server's binlog is missing transaction %s, which was already captured: a lagging replica was "+
+		"promoted, or the server was reset or restored from a backup", g)
 }
 
 // skippable returns the transactions that the server does not need to send. If recheck is true, it omits the latest

@@ -158,6 +158,9 @@ func (t *txnAssembler) begin(g gtid, at time.Time, standalone bool) error {
 		t.previousInDomain = string(t.at.bySource[g.sourceID].append(nil))
 	}
 	t.events, t.tables, t.stale, t.miscounted = nil, nil, nil, false
+	if t.passesPosition(g) && !t.skipsGaps() {
+		return errMissingTransaction(t.at.last(g.sourceID))
+	}
 	t.replayed = t.captured(g)
 	if t.covered = t.replayed; !t.covered {
 		return t.onBegin()
@@ -184,6 +187,16 @@ func (t *txnAssembler) restart(known gtids) {
 			t.replaying[domain] = true
 		}
 	}
+}
+
+// passesPosition reports whether a MariaDB stream has reached g without the last captured transaction of its domain. The
+// server checks only the earlier position at which the stream started.
+func (t *txnAssembler) passesPosition(g gtid) bool {
+	if !t.replaying[g.sourceID] {
+		return false
+	}
+	last := t.at.last(g.sourceID)
+	return g.server == last.server && g.number > last.number
 }
 
 // captured reports whether g, the next transaction of the stream, is in at. MariaDB's sequence numbers can repeat, so
