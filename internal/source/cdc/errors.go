@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/source"
@@ -17,8 +18,17 @@ func IsClassified(err error) bool {
 	return err == nil || IsGap(err) || errors.As(err, new(*source.StopError)) || errors.Is(err, source.ErrReopen)
 }
 
-// ForOutbox returns a classified error as it applies to an outbox, whose gaps a resync cannot repair.
+// SkipRemedy ends the message of a stop at changes that cannot be read. ForOutbox replaces it with outboxSkipRemedy.
+const SkipRemedy = "resync the source to continue after these changes"
+
+const outboxSkipRemedy = "delete the source and apply it again without order_by to continue with new rows. " +
+	"That loses the events of all rows that it has not read"
+
+// ForOutbox returns a classified error as it applies to an outbox, which cannot be resynced.
 func ForOutbox(err error) error {
+	if errors.As(err, new(*source.StopError)) && strings.Contains(err.Error(), SkipRemedy) {
+		return &source.StopError{Message: strings.ReplaceAll(err.Error(), SkipRemedy, outboxSkipRemedy)}
+	}
 	var lost *source.GapError
 	if !errors.As(err, &lost) {
 		return err
@@ -61,5 +71,5 @@ func (f *RepeatedFailure) Check(at string, err error, streamFailed bool) error {
 		return err
 	}
 	return &source.StopError{Message: "the database repeatedly fails to send the changes after " + at + ": " + f.text +
-		". Fix the problem upstream, or resync the source to skip them"}
+		". Fix the problem upstream, or " + SkipRemedy}
 }

@@ -172,10 +172,10 @@ func (c *column) complete(collation uint64, length int, charsets *charsets) (err
 			err = c.setCollation(collation, charsets)
 		}
 	case mysql.MYSQL_TYPE_DECIMAL:
-		return stop("the binlog omits the size of a DECIMAL in the format of MySQL 4.1; " +
-			"convert it with ALTER TABLE ... FORCE, then resync the source")
+		return stop("the binlog omits the size of a DECIMAL in the format of MySQL 4.1; "+
+			"convert it with ALTER TABLE ... FORCE, then %s", cdc.SkipRemedy)
 	case mariadbCompressedBlob, mariadbCompressedVarchar:
-		return stop("MariaDB's COMPRESSED columns are not supported; remove the attribute, then resync the source")
+		return stop("MariaDB's COMPRESSED columns are not supported; remove the attribute, then %s", cdc.SkipRemedy)
 	case mysql.MYSQL_TYPE_STRING:
 		if c.length = length; c.mariadbType != "" {
 			return nil

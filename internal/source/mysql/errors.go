@@ -29,7 +29,7 @@ func stop(format string, args ...any) error {
 // errMalformed stops the source at a binlog event that cannot be decoded, since a retry would fail in the same way.
 func errMalformed(err error) error {
 	reason := sensitive.Mark(sensitive.Subject{}, "it is malformed", err.Error()) // the decoder may quote rows of any table
-	return stop("cannot decode a binlog event: %s. Resync the source to continue after this event", reason)
+	return stop("cannot decode a binlog event: %s; %s", reason, cdc.SkipRemedy)
 }
 
 // errorNumber returns the server's error number for err, or 0.
@@ -97,7 +97,12 @@ func classify(err error, secrets redact.Redactor) error {
 
 // classify classifies an error for this source.
 func (cn *Connector) classify(err error) error {
-	if err = classify(err, cn.secrets); cn.outbox {
+	return cn.withRemedy(classify(err, cn.secrets))
+}
+
+// withRemedy adapts the remedy of a classified error to this source.
+func (cn *Connector) withRemedy(err error) error {
+	if cn.outbox {
 		return cdc.ForOutbox(err)
 	}
 	return err
