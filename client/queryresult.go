@@ -39,6 +39,7 @@ func (d *resultDecoder) fields(b []byte) iter.Seq[wire.Field] {
 
 // addResponse is like add, but fails if the server may have answered a query of the past for the present.
 func (r *QueryResult) addResponse(request *gestav1.QueryRequest, response []byte) (complete bool, err error) {
+	r.Started = request.GetStrict() // only a started client sets it
 	complete, err = r.add(response)
 	if err == nil && request.GetAt() != "" && r.At == "" {
 		return false, &Error{Code: CodeUnsupported, Message: "the node does not support queries of the past; upgrade it"}

@@ -97,6 +97,8 @@ func encodeParameter(v any) (*gestav1.Value, error) {
 //
 // NULL becomes the zero value; use a pointer to detect it. JSON is unmarshaled into the field, and text is passed to an
 // encoding.TextUnmarshaler. Decode returns CodeInvalid for a field without a column, or a value that does not fit.
+//
+// If the client came from [Start], a json.Unmarshaler takes precedence, and receives text as a JSON string.
 func (r *QueryResult) Decode(target any) error {
 	slice := reflect.ValueOf(target)
 	if slice.Kind() != reflect.Pointer || slice.Elem().Kind() != reflect.Slice {
@@ -114,7 +116,7 @@ func (r *QueryResult) Decode(target any) error {
 			for _, index := range b.path {
 				field = allocate(field).Field(index)
 			}
-			if err := assign(field, row[b.column]); err != nil {
+			if err := r.assignCell(field, row[b.column]); err != nil {
 				message := fmt.Sprintf("cannot decode column %q of row %d into %s: %v", r.Columns[b.column].Name, i+1, field.Type(), err)
 				return &Error{Code: CodeInvalid, Message: message, cause: err}
 			}
@@ -124,17 +126,34 @@ func (r *QueryResult) Decode(target any) error {
 	return nil
 }
 
+func (r *QueryResult) assignCell(field reflect.Value, cell any) error {
+	if r.Started {
+		return assignStored(field, cell)
+	}
+	return assign(field, cell)
+}
+
 // columnBinding assigns a column to the field at path, or to the whole row if path is empty.
 type columnBinding struct {
 	column int
 	path   []int
 }
 
+// isPlainValue reports whether a type takes one cell, instead of a column for each of its fields.
+func (r *QueryResult) isPlainValue(t reflect.Type) bool {
+	pointer := reflect.PointerTo(t)
+	if t.Kind() != reflect.Struct || implements[encoding.TextUnmarshaler](pointer) {
+		return true
+	}
+	unmarshals := r.Started && implements[json.Unmarshaler](pointer)
+	return unmarshals && !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported)
+}
+
 func (r *QueryResult) bind(row reflect.Type) ([]columnBinding, error) {
 	if row.Kind() == reflect.Pointer {
 		row = row.Elem()
 	}
-	if row.Kind() != reflect.Struct || reflect.PointerTo(row).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
+	if r.isPlainValue(row) {
 		if len(r.Columns) != 1 {
 			return nil, fmt.Errorf("the result has %d columns; use a slice of structs", len(r.Columns))
 		}
