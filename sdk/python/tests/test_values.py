@@ -359,6 +359,16 @@ def test_reader_does_not_guess_the_member_of_a_union_silently(cls, value, caplog
     assert "several members" in caplog.text
 
 
+def test_reader_warns_of_an_ambiguous_type_argument(caplog):
+    item = TypeVar("item")
+    page = make_dataclass("Page", [("content", list[item])], bases=(Generic[item],))
+    value = page([Debit(1)])
+    assert _codec.decode(*encode(value), page[Cat | Debit | None], strict=True) == value
+    assert not caplog.text
+    _codec.decode(*encode(value), page[Credit | Debit], strict=True)
+    assert "several members" in caplog.text
+
+
 def test_reader_finds_the_member_of_a_union():
     noted = make_dataclass("Noted", [("cents", int), ("note", str, "")])
     for cls, value in [

@@ -11,7 +11,8 @@ import math
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
-from typing import Any, Generic, TypeVar, cast
+from types import UnionType
+from typing import Any, Generic, TypeVar, Union, cast, get_args, get_origin
 
 import pydantic
 import pydantic_core
@@ -102,6 +103,15 @@ class Codec(Generic[T]):
             codecs.append(codec)
         return codecs
 
+    @functools.cached_property
+    def _narrowed(self) -> "list[Codec[T]]":
+        """For a generic class such as Page[A | B], the codecs of Page[A] and Page[B]."""
+        generic: Any = get_origin(self._cls)
+        arguments = get_args(self._cls)
+        if len(arguments) != 1 or get_origin(arguments[0]) not in (Union, UnionType) or not _is_class(generic):
+            return []
+        return [codec_for(generic[member]) for member in get_args(arguments[0])]
+
     @property
     def omits_fields(self) -> bool:
         """Whether the type declares excluded fields or private attributes."""
@@ -174,6 +184,8 @@ class Codec(Generic[T]):
     def decode_undeclared(self, content_type: str, data: bytes, event_type: str, strict: bool) -> T:
         """Decode a value whose writer did not know this type, and so has not marked the members of its unions."""
         value = self.decode(content_type, data)
+        if self._narrowed:
+            self._check_type_argument(value, data)
         if not self._reordered:
             return value
         found = {tuple(classes_in(value)): value}
@@ -192,6 +204,18 @@ class Codec(Generic[T]):
             raise invalid("data", f"cannot decode {self._cls}: {problem}")
         DEFAULT.report([Finding(Effect.CHANGED, (), problem)], self._cls, str(self._cls))
         return value
+
+    def _check_type_argument(self, value: T, data: bytes) -> None:
+        """Warn if another member has the same JSON. It is no error, since strict readers of 0.5 accept such data."""
+        for codec in self._narrowed:
+            try:
+                other = codec.decode(JSON, data)
+            except GestaError:
+                continue
+            if classes_in(other) != classes_in(value) and _is_encoded_as(other, data):
+                remedy = "give each class a Literal field, or put the value in a class that is not generic"
+                problem = f"the data matches several members of the union; {remedy}"
+                DEFAULT.report([Finding(Effect.CHANGED, (), problem)], self._cls, str(self._cls))
 
     def decode_row(self, row: dict[str, Any], json_columns: Mapping[str, str], field: str) -> T:
         """Validate a row of a query, whose `json_columns` are not parsed yet."""
