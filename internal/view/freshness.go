@@ -106,7 +106,7 @@ func (n *Snapshot) assess(running bool, definitions *comparison) (v verdict) {
 
 // replacementReason describes why no table with the new definition has replaced t. The caller holds the read lock.
 func (s *tableSet) replacementReason(t *table) string {
-	if err := s.outcome.failure; err != nil {
+	if err := s.outcome.errorOf(t.def.Name); err != nil {
 		return err.Error()
 	}
 	for _, next := range s.all {
