@@ -124,10 +124,8 @@ func (r *runner) hasDueRemovals(m member, end feed.Mark) bool {
 
 // newestRemoval returns the newest removal record that may have hidden events from the runner's reads so far.
 func (r *runner) newestRemoval(ctx context.Context) (uint64, error) {
-	// Only a linearizable request covers whichever other node has served a read.
-	readsLocally := r.replica != nil && r.replica == r.o.Feed.Local(r.shard)
-	end, err := r.o.Feed.End(ctx, r.shard, readsLocally)
-	return max(end.Removal, r.mark.Removal), err
+	newest, err := r.replicas.NewestRemoval(ctx)
+	return max(newest, r.mark.Removal), err
 }
 
 // requiredRemoval returns cursor.Required for the batch that has just been read. If a pending removal has hidden events of

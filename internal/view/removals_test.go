@@ -1,6 +1,7 @@
 package view_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,13 +29,20 @@ type feedFaults struct {
 	lastRemoval atomic.Uint64
 	// onResponse is called before the views receive a response from another node.
 	onResponse func(method string, body []byte)
+	// lacksQuorum makes other nodes fail linearizable requests for the end of the log.
+	lacksQuorum atomic.Bool
 }
 
 func (f *feedFaults) intercept(replicas []peer.Sender) []peer.Sender {
 	for i, send := range replicas {
 		replicas[i] = func(ctx context.Context, method string, request []byte) ([]byte, error) {
+			if f.lacksQuorum.Load() && method == "views/end" && !bytes.Contains(request, []byte("stale")) {
+				return nil, errors.New("no quorum")
+			}
 			body, err := send(ctx, method, request)
-			f.onResponse(method, body)
+			if f.onResponse != nil {
+				f.onResponse(method, body)
+			}
 			return body, err
 		}
 	}
@@ -178,15 +186,40 @@ func TestQueriesSeeNoPartOfADeferredRemoval(t *testing.T) {
 	})
 }
 
+// addRemoteView creates the view v of the topic t on shard 2, and returns a node without a replica of that shard.
+func (c *cluster) addRemoteView() *member {
+	_, err := c.db.AddShard(c.t.Context(), 1)
+	c.must(err)
+	c.awaitLeaders()
+	c.apply("{kind: topic, name: t, shards: [2]}\n---\n{kind: view, name: v, topic: t, per_event: true}")
+	c.awaitReady()
+	return c.members[slices.IndexFunc(c.members, func(m *member) bool { return m.host.Feed.Local(2) == nil })]
+}
+
+func TestRemoteViewAppliesCommittedEventsWithoutAQuorum(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, c *cluster) {
+		n := c.addRemoteView()
+		faults := &feedFaults{}
+		n.restartWith(faults)
+		c.awaitLeaders()
+		c.put("t", "a", "Set", "1")
+		n.want("v", "select count(*) from v", "1")
+
+		faults.lacksQuorum.Store(true)
+		c.put("t", "a", "Set", "2")
+		wait(10 * time.Second)
+		rows, _, err := n.query(t.Context(), view.Request{Views: []string{"v"}, Stale: true}, "select count(*) from v")
+		if err != nil || fmt.Sprint(rows) != "[2]" {
+			t.Errorf("got %v, %v; want both events", rows, err)
+		}
+	})
+}
+
 // The removal happens after a node without a replica has requested the end of the log, and before it reads the events.
 func TestQueriesSeeNoPartOfARemovalDuringARemoteRead(t *testing.T) {
 	withCluster(t, 3, func(t *testing.T, c *cluster) {
-		_, err := c.db.AddShard(t.Context(), 1)
-		c.must(err)
-		c.awaitLeaders()
-		c.apply("{kind: topic, name: t, shards: [2]}\n---\n{kind: view, name: v, topic: t, per_event: true}")
+		n := c.addRemoteView()
 		read := c.put("t", "a", "Set", "1")
-		n := c.members[slices.IndexFunc(c.members, func(m *member) bool { return m.host.Feed.Local(2) == nil })]
 		before, err := n.host.Feed.End(t.Context(), 2, false)
 		c.must(err)
 

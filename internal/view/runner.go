@@ -61,8 +61,8 @@ type runner struct {
 	mark     feed.Mark // the end of the log when the current step began
 	window   statebatch.Window
 	appends  appendWatch
-	// replica is the local replica when the current step began, or nil.
-	replica feed.Replica
+	// replicas are those that could serve reads when the current step began.
+	replicas feed.Replicas
 	// isBatchDue is set if the runner has applied removals since it last tried to advance.
 	isBatchDue bool
 	// eventBytes is the mean size of an event's rows in the last batch. It is 0 for the shared runner.
@@ -121,7 +121,7 @@ func (r *runner) step(ctx context.Context, members []member) (done bool, err err
 	if r.log, err = r.o.Router.Shard(r.shard); err != nil {
 		return false, err
 	}
-	r.replica = r.o.Feed.Local(r.shard)
+	r.replicas = r.o.Feed.Replicas(r.shard)
 	end, err := r.end(ctx, members)
 	if err != nil {
 		return false, err
