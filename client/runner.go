@@ -1,7 +1,6 @@
 package client
 
 import (
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -169,24 +168,11 @@ func (j *job) put(r *handling.Result, credit int, retained bool) (full bool) {
 		if o.data == nil {
 			o.data = framePool.Get(0)
 		}
-		*o.data = appendResult(*o.data, r)
+		*o.data = wire.AppendResult(*o.data, r)
 		o.credit += credit
 		full = len(*o.data) >= resultTarget
 	}
 	return full
-}
-
-// appendResult adds a result to a frame. If it does not fit, only its task fails, because an oversized frame would end
-// the attachment for all entities.
-func appendResult(frame []byte, r *handling.Result) []byte {
-	const creditBytes = 16 // room for the field that streamConn.send appends
-	extended := wire.AppendResult(frame, r)
-	if len(extended)+creditBytes <= maxMessage {
-		return extended
-	}
-	failure := fmt.Sprintf("its result of %d bytes does not fit in a message of %d; reduce the size of the state or the events",
-		len(extended)-len(frame), maxMessage)
-	return wire.AppendResult(frame, &handling.Result{TaskID: r.TaskID, Failed: true, Failure: failure})
 }
 
 // flush sends the accumulated results of a job.

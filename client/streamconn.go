@@ -3,27 +3,35 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
+	"strconv"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/api/wire"
 )
 
 var attachDesc = grpc.StreamDesc{StreamName: "Attach", ClientStreams: true, ServerStreams: true}
 
+// maxFrameHeader is the response header with the size of the largest frame that a node reads. Older nodes omit it.
+const maxFrameHeader = "gesta-max-frame-bytes"
+
 // streamConn is a handlerConn over a gesta.v1.Runtime stream.
 type streamConn struct {
-	addr   string
-	stream grpc.ClientStream
+	addr     string
+	stream   grpc.ClientStream
+	maxFrame int // in bytes
 }
 
 // attachTo sends Hello to a node and waits for its Welcome. build is nil for a secondary attachment.
 func attachTo(ctx context.Context, n *node, hello []byte, build *localBuild) (handlerConn, *gestav1.Welcome, string, error) {
-	l := &streamConn{addr: n.addr}
+	l := &streamConn{addr: n.addr, maxFrame: maxMessage}
 	stream, err := n.conn.NewStream(ctx, &attachDesc, gestav1.Runtime_Attach_FullMethodName, grpc.ForceCodecV2(rawCodec{}))
 	if err == nil {
 		l.stream = stream
@@ -43,8 +51,13 @@ func attachTo(ctx context.Context, n *node, hello []byte, build *localBuild) (ha
 	if f.Welcome == nil || proto.Unmarshal(f.Welcome, &w) != nil {
 		return nil, nil, "", &Error{Code: CodeUnsupported, Message: n.addr + " did not send a valid Welcome message; it may use another protocol version"}
 	}
+	header, _ := stream.Header() // it has arrived before the Welcome
+	for _, value := range header.Get(maxFrameHeader) {
+		if limit, err := strconv.Atoi(value); err == nil {
+			l.maxFrame = min(l.maxFrame, limit)
+		}
+	}
 	if build != nil {
-		header, _ := stream.Header() // it has arrived before the Welcome
 		build.onOlderNode.Store(len(header.Get(routingHeader)) == 0)
 	}
 	return l, &w, n.addr, nil
@@ -75,11 +88,36 @@ func (c *streamConn) failure(err error) error {
 	return e
 }
 
-// send appends the returned credit to the encoded results and sends them as one frame.
+// send appends the returned credit to the encoded results and sends them as one frame, if they fit.
 func (c *streamConn) send(o *outbox) {
 	last := wire.HandlerFrame{Credit: uint64(o.credit)}
-	*o.data = last.Append(*o.data)
-	_ = c.stream.SendMsg(&outFrame{o.data}) // receive reports a broken stream
+	results := *o.data
+	*o.data = last.Append(results)
+	if len(*o.data) <= c.maxFrame {
+		_ = c.stream.SendMsg(&outFrame{o.data}) // receive reports a broken stream
+		return
+	}
+	for len(results) > 0 {
+		_, _, size := protowire.ConsumeField(results)
+		frame := c.frameOf(results[:size])
+		_ = c.stream.SendMsg(&outFrame{&frame})
+		results = results[size:]
+	}
+	c.sendControl(last)
+	o.drop()
+}
+
+// frameOf returns a frame with one encoded result. If that does not fit, only its task fails, because an oversized frame
+// would end the attachment for all entities.
+func (c *streamConn) frameOf(result []byte) []byte {
+	if len(result) <= c.maxFrame {
+		return slices.Clone(result)
+	}
+	var decoded wire.HandlerFrame
+	_ = decoded.Read(result, wire.Options{}) // the task's ID precedes anything that can exceed the decoder's limits
+	const text = "its result of %d bytes does not fit in a message of %d; reduce the size of the state or the events"
+	failure := fmt.Sprintf(text, len(result), c.maxFrame)
+	return wire.AppendResult(nil, &handling.Result{TaskID: decoded.Results[0].TaskID, Failed: true, Failure: failure})
 }
 
 func (c *streamConn) startDrain(reason string) { c.sendControl(wire.HandlerFrame{Drain: &reason}) }

@@ -86,6 +86,8 @@ func TestSDKs(t *testing.T) {
 
 	all := append(slices.Clone(sdks), sdk{name: "go", driver: []string{testbin.Build(t, "test/apps/driver")}})
 	t.Run("proxies", func(t *testing.T) { forEach(t, all, testProxies) })
+	t.Run("oversized state", func(t *testing.T) { forEach(t, all, testOversizedState) })
+	t.Run("oversized frame", func(t *testing.T) { forEach(t, all, testOversizedFrame) })
 
 	c := startCluster(t)
 	t.Run("shows", func(t *testing.T) {

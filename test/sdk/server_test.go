@@ -16,12 +16,13 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
-// startServer runs the real binary on a new data directory until the test ends.
-func startServer(t *testing.T) (grpc, http string) {
+// startServer runs the real binary on a new data directory until the test ends. env overrides its settings.
+func startServer(t *testing.T, env ...string) (grpc, http string) {
 	t.Helper()
 	grpc, http = testkit.FreeAddr(t), testkit.FreeAddr(t)
 	cmd := withEnv(exec.Command(build(t)+"/gesta", "serve", "--data", filepath.Join(t.TempDir(), "data")),
 		"GESTA_GRPC="+grpc, "GESTA_HTTP="+http, "GESTA_LIMITS_COMMIT_BYTES=2MiB", "GESTA_LIMITS_COMMIT_EVENTS=256", "GESTA_LIMITS_SEGMENT_BYTES=16MiB")
+	cmd = withEnv(cmd, env...)
 	log := &readyLog{ready: make(chan struct{})}
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {

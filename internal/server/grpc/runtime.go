@@ -2,6 +2,7 @@ package grpc
 
 import (
 	"context"
+	"strconv"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -57,7 +58,9 @@ func (srv *Server) runtimeService() *grpc.ServiceDesc {
 			return errs.New(errs.Unsupported, "entities are not available on this node, because it was started without an entity runtime")
 		}
 		// Older nodes silently ignore the command fields in a Hello. An SDK needs to know that this one does not.
-		if err := stream.SetHeader(metadata.Pairs("gesta-routing", "fields")); err != nil {
+		header := metadata.Pairs("gesta-routing", "fields")
+		header.Set("gesta-max-frame-bytes", strconv.Itoa(srv.MaxRecvSize()))
+		if err := stream.SetHeader(header); err != nil {
 			return err
 		}
 		srv.streams.Add(1)

@@ -115,7 +115,7 @@ func New(o Options) *Server {
 
 func (srv *Server) options() []grpc.ServerOption {
 	s := Settings{
-		Pool: srv.opts.Pool, MaxRecvSize: cmp.Or(srv.opts.MaxRecvSize, oversizeFactor*srv.MaxFrameSize()), Buffer: ioBuffer, Streams: uint32(srv.opts.MaxStreams) + unaryReserve,
+		Pool: srv.opts.Pool, MaxRecvSize: srv.MaxRecvSize(), Buffer: ioBuffer, Streams: uint32(srv.opts.MaxStreams) + unaryReserve,
 		KeepaliveTime: keepaliveTime, KeepaliveTimeout: keepaliveTimeout, MinPingInterval: minPingInterval,
 	}
 	if srv.opts.TLS != nil {
@@ -136,6 +136,11 @@ func (srv *Server) options() []grpc.ServerOption {
 // MaxFrameSize returns the maximum size of one message, which follows from the per-connection in-flight limit.
 func (srv *Server) MaxFrameSize() int {
 	return int(max(srv.opts.Limits.InFlightBytes, int64(srv.opts.Limits.CommitBytes))) + frameSlack
+}
+
+// MaxRecvSize returns the size above which a message ends its call without being read.
+func (srv *Server) MaxRecvSize() int {
+	return cmp.Or(srv.opts.MaxRecvSize, oversizeFactor*srv.MaxFrameSize())
 }
 
 // Open sets the gateway and starts passing calls to the services.

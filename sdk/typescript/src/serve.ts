@@ -1,4 +1,4 @@
-import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 
 import type { Cluster } from "./cluster.js";
 import { GestaError, messageOf } from "./errors.js";
@@ -44,6 +44,8 @@ export interface Serving extends AsyncDisposable {
 
 /** The response header with which a node confirms that it records command fields. */
 const ROUTING_HEADER = "gesta-routing";
+/** The response header with the size of the largest frame that a node reads. Older nodes omit it. */
+const MAX_FRAME_HEADER = "gesta-max-frame-bytes";
 export const STARTUP_TIMEOUT_MS = 60_000;
 /** How long a handler that serves in the background waits after a failure. */
 export const RESTART_DELAY_MS = 5000;
@@ -133,12 +135,29 @@ export async function startServing(cluster: Cluster, service: Service, { timeout
   throw new GestaError("unavailable", canceled ? "the call was canceled" : `no server accepted the handler of ${options.service} within ${limit} ms; check the address and the server`);
 }
 
+/**
+ * Splits a frame of results that exceeds `maxBytes`, because it would end the attachment for all entities. A task fails if
+ * its result alone does not fit.
+ */
+function splitFrame(frame: Uint8Array, maxBytes: number): Uint8Array[] {
+  if (frame.length <= maxBytes) return [frame];
+  const { results, credit } = fromBinary(HandlerFrameSchema, frame);
+  const parts = results.map((result) => {
+    const part = encodeFrame({ results: [result] });
+    if (part.length <= maxBytes) return part;
+    const message = `its result of ${part.length} bytes does not fit in a message of ${maxBytes}; reduce the size of the state or the events`;
+    return encodeFrame({ results: [{ taskId: result.taskId, failure: { message } }] });
+  });
+  return [...parts, encodeFrame({ credit })];
+}
+
 /** A handler's connection to one node. Its cached states end with it. */
 class Attachment {
   welcomed = false;
 
   readonly #results = new FieldWriter(); // the next HandlerFrame
   #credit = 0;
+  #maxFrameBytes = Infinity;
   #writes = 0; // in progress
   #timer: NodeJS.Timeout | undefined;
 
@@ -155,6 +174,7 @@ class Attachment {
         const frame = decodeMessage(ServerFrameSchema, data);
         if (frame.welcome) {
           this.welcomed = true;
+          this.#maxFrameBytes = Number(this.stream.headers?.get(MAX_FRAME_HEADER)[0] ?? Infinity);
           attached?.(frame.welcome.nodeId);
         }
         this.#process(frame);
@@ -187,12 +207,15 @@ class Attachment {
   #flush(): void {
     if (this.#results.length === 0) return;
     this.#results.varint(HandlerFrameSchema.field.credit.number, this.#credit);
-    this.#writes++;
-    this.stream.send(this.#results.copy(), () => {
-      if (--this.#writes === 0) this.#flush();
-    });
+    const frames = splitFrame(this.#results.copy(), this.#maxFrameBytes);
     this.#results.reset();
     this.#credit = 0;
+    for (const frame of frames) {
+      this.#writes++;
+      this.stream.send(frame, () => {
+        if (--this.#writes === 0) this.#flush();
+      });
+    }
   }
 
   #drain(): void {

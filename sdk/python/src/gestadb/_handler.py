@@ -2,6 +2,7 @@
 
 import itertools
 import logging
+import sys
 import time
 from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable, Sequence
@@ -27,6 +28,7 @@ AnyEntity: TypeAlias = Entity[Any, Any, Any]
 METHOD = "/gesta.v1.Runtime/Attach"
 PROTOCOL_VERSION = 1
 ROUTING_HEADER = "gesta-routing"  # with it, a node confirms that it records command fields
+MAX_FRAME_HEADER = "gesta-max-frame-bytes"  # the size of the largest frame that a node reads; older nodes omit it
 CREDIT = 1024
 STARTUP_TIMEOUT = 60.0
 RESTART_DELAY = 5.0  # after a failure of a handler that serves in the background
@@ -239,6 +241,7 @@ class Handler:
         self._finished = False
         self.attached = False
         self._routed = False
+        self._max_frame_bytes = sys.maxsize
         self._closed = False
         send(service.hello + pb.HandlerFrame(ticket=invited.ticket if invited else None).SerializeToString())
 
@@ -250,7 +253,11 @@ class Handler:
                 del self._sessions[name]
 
     def opened(self, headers: Iterable[tuple[str, str | bytes]] | None) -> None:
-        self._routed = any(name == ROUTING_HEADER for name, _ in headers or ())
+        for name, value in headers or ():
+            if name == ROUTING_HEADER:
+                self._routed = True
+            elif name == MAX_FRAME_HEADER:
+                self._max_frame_bytes = int(value)
 
     def receive(self, data: bytes) -> Sequence[Invited]:
         """Process a frame, and return the secondaries to open."""
@@ -308,7 +315,29 @@ class Handler:
                 del results[-1]
         if credit:
             reply.credit = credit
-            self._send(reply.SerializeToString())
+            self._send_results(reply)
+
+    def _send_results(self, reply: pb.HandlerFrame) -> None:
+        """Send a frame, in parts if necessary. An oversized one would end the attachment for all entities."""
+        frame = reply.SerializeToString()
+        if len(frame) <= self._max_frame_bytes:
+            self._send(frame)
+            return
+        for result in reply.results:
+            self._send(self._frame_of(result))
+        self._send(pb.HandlerFrame(credit=reply.credit).SerializeToString())
+
+    def _frame_of(self, result: pb.Result) -> bytes:
+        """Return a frame with one result, or with the failure of its task if that does not fit."""
+        frame = pb.HandlerFrame(results=[result]).SerializeToString()
+        if len(frame) <= self._max_frame_bytes:
+            return frame
+        message = (
+            f"its result of {len(frame)} bytes does not fit in a message of {self._max_frame_bytes}; "
+            "reduce the size of the state or the events"
+        )
+        failed = pb.Result(task_id=result.task_id, failure={"message": message})
+        return pb.HandlerFrame(results=[failed]).SerializeToString()
 
     def poll(self, stopping: bool) -> bool:
         """Advance a graceful shutdown, and report whether the driver must cancel the call."""

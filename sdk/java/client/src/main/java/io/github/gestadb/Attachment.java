@@ -6,8 +6,10 @@ import io.github.gestadb.internal.entity.Tasks;
 import io.github.gestadb.internal.transport.AttemptException;
 import io.github.gestadb.internal.transport.Exchange;
 import io.github.gestadb.v1.Drain;
+import io.github.gestadb.v1.Failure;
 import io.github.gestadb.v1.Goodbye;
 import io.github.gestadb.v1.HandlerFrame;
+import io.github.gestadb.v1.Result;
 import io.github.gestadb.v1.ServerFrame;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +34,7 @@ final class Attachment {
     private Phase phase = Phase.CONNECTING;
     private long phaseBegan = System.nanoTime();
     private long lastActive = phaseBegan;
+    private long maxFrameBytes = Long.MAX_VALUE;
     private @Nullable String stopReason;
     private @Nullable AttemptException failure;
 
@@ -62,14 +65,41 @@ final class Attachment {
     private void process(ServerFrame frame) {
         if (frame.hasWelcome()) {
             enter(Phase.SERVING);
+            String limit = exchange.header("gesta-max-frame-bytes");
+            if (limit != null) { // Older nodes omit it.
+                maxFrameBytes = Long.parseLong(limit);
+            }
         }
         observer.accept(frame);
-        tasks.process(frame, exchange::send);
+        tasks.process(frame, this::sendResults);
         Thread.interrupted(); // A decider that interrupts its own thread must not stop the handler.
         lastActive = System.nanoTime();
         if (frame.hasDrain()) {
             leave();
         }
+    }
+
+    /** Sends a frame, in parts if necessary. An oversized one would end the attachment for all entities. */
+    private void sendResults(HandlerFrame frame) {
+        if (frame.getSerializedSize() <= maxFrameBytes) {
+            exchange.send(frame);
+            return;
+        }
+        frame.getResultsList().forEach(result -> exchange.send(frameOf(result)));
+        exchange.send(HandlerFrame.newBuilder().setCredit(frame.getCredit()).build());
+    }
+
+    /** Returns a frame with one result, or with the failure of its task if that does not fit. */
+    private HandlerFrame frameOf(Result result) {
+        HandlerFrame frame = HandlerFrame.newBuilder().addResults(result).build();
+        if (frame.getSerializedSize() <= maxFrameBytes) {
+            return frame;
+        }
+        String message = "its result of " + frame.getSerializedSize() + " bytes does not fit in a message of "
+                + maxFrameBytes + "; reduce the size of the state or the events";
+        var cause = Failure.newBuilder().setMessage(message);
+        var failed = Result.newBuilder().setTaskId(result.getTaskId()).setFailure(cause);
+        return HandlerFrame.newBuilder().addResults(failed).build();
     }
 
     private void advance() {

@@ -185,7 +185,7 @@ final class HandlerWorker extends Worker {
         if (frame.hasWelcome()) {
             Welcome welcome = frame.getWelcome();
             LOG.info("{} attached to node {} as {}", this, welcome.getNodeId(), welcome.getProcess());
-            onOlderNode = !exchange.hasHeader("gesta-routing");
+            onOlderNode = exchange.header("gesta-routing") == null;
             connected = true;
             reconnector.responded();
             accepted.complete(null);

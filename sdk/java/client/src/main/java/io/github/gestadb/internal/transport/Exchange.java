@@ -108,8 +108,8 @@ public final class Exchange<R extends Message> implements AutoCloseable {
         return ended;
     }
 
-    public boolean hasHeader(String name) {
-        return headers.containsKey(Headers.key(name));
+    public @Nullable String header(String name) {
+        return headers.get(Headers.key(name));
     }
 
     /** Sends a further request. The protocols limit their number, so there is no flow control. */
