@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.CheckReturnValue;
 import io.github.gestadb.internal.data.Wire;
 import io.github.gestadb.v1.AppendRequest;
 import io.github.gestadb.v1.StreamAppend;
+import java.util.ArrayList;
 import java.util.List;
 
 /** An atomic write to one or more streams of a shard. */
@@ -11,8 +12,28 @@ import java.util.List;
 public final class Append {
     final AppendRequest proto;
 
-    private Append(AppendRequest.Builder request) {
+    /** The events of all streams, in the request's order. */
+    private final List<NewEvent> allEvents;
+
+    private Append(AppendRequest.Builder request, List<NewEvent> allEvents) {
         this.proto = request.build();
+        this.allEvents = allEvents;
+    }
+
+    private Append with(AppendRequest.Builder request) {
+        return new Append(request, allEvents);
+    }
+
+    /** Returns the request, with the data in the form that the client sends. */
+    AppendRequest.Builder request(boolean started) {
+        var request = proto.toBuilder();
+        var events = allEvents.iterator();
+        for (var stream : request.getStreamsBuilderList()) {
+            for (var event : stream.getEventsBuilderList()) {
+                event.setData(events.next().bytes(started));
+            }
+        }
+        return request;
     }
 
     /** Appends events to a stream. Each is a {@link NewEvent}, or an argument of {@link NewEvent#of(Object)}. */
@@ -22,7 +43,7 @@ public final class Append {
 
     /** Appends a list of events to a stream. */
     public static Append to(String topic, String key, List<?> events) {
-        return new Append(AppendRequest.newBuilder().addStreams(stream(topic, key, events)));
+        return new Append(AppendRequest.newBuilder(), List.of()).and(topic, key, events);
     }
 
     /** Also appends to another stream. */
@@ -32,21 +53,22 @@ public final class Append {
 
     /** Also appends a list of events to another stream. */
     public Append and(String topic, String key, List<?> events) {
-        return new Append(proto.toBuilder().addStreams(stream(topic, key, events)));
-    }
-
-    private static StreamAppend stream(String topic, String key, List<?> events) {
         var stream =
                 StreamAppend.newBuilder().setTopic(Wire.text("topic", topic)).setKey(Wire.text("key", key));
-        events.forEach(event -> stream.addEvents(NewEvent.of(event).proto));
-        return stream.build();
+        List<NewEvent> all = new ArrayList<>(allEvents);
+        for (Object event : events) {
+            NewEvent encoded = NewEvent.of(event);
+            stream.addEvents(encoded.proto);
+            all.add(encoded);
+        }
+        return new Append(proto.toBuilder().addStreams(stream), all);
     }
 
     /** Sets the precondition of the stream that was added last. */
     public Append expecting(Expected expected) {
         var request = proto.toBuilder();
         request.getStreamsBuilder(request.getStreamsCount() - 1).setExpectation(expected.proto);
-        return new Append(request);
+        return with(request);
     }
 
     /** Adds a precondition on a stream that is not written. */
@@ -56,7 +78,7 @@ public final class Append {
                 .setTopic(Wire.text("topic", topic))
                 .setKey(Wire.text("key", key))
                 .setExpectation(expected.proto);
-        return new Append(request);
+        return with(request);
     }
 
     /** Fails with {@link ErrorCode#CONFLICT} if the topic has any matching event. */
@@ -72,21 +94,21 @@ public final class Append {
                 .setAfter(head)
                 .getFailIfEventsMatchBuilder()
                 .addAllItems(query.items);
-        return new Append(request);
+        return with(request);
     }
 
     /** Sets the idempotency key of the whole write. A duplicate returns the first result. */
     public Append withId(String id) {
-        return new Append(proto.toBuilder().setCommandId(Wire.id(id)));
+        return with(proto.toBuilder().setCommandId(Wire.id(id)));
     }
 
     /** Fails if a topic does not exist, instead of creating it. */
     public Append requireTopics() {
-        return new Append(proto.toBuilder().setNoCreate(true));
+        return with(proto.toBuilder().setNoCreate(true));
     }
 
     /** Allows appending to a deleted stream. */
     public Append allowRecreation() {
-        return new Append(proto.toBuilder().setNewLife(true));
+        return with(proto.toBuilder().setNewLife(true));
     }
 }

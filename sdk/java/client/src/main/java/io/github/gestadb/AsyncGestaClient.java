@@ -28,7 +28,7 @@ public final class AsyncGestaClient {
 
     /** Writes events atomically, and completes when they are durable. */
     public CompletableFuture<AppendResult> append(Append append) {
-        return start(Calls.append(append, client.traceparent()));
+        return start(Calls.append(append, client.startedBuild().isPresent(), client.traceparent()));
     }
 
     /** Returns the latest revision of a stream. */

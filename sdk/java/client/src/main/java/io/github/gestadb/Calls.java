@@ -47,8 +47,8 @@ final class Calls {
         return UUID.randomUUID().toString();
     }
 
-    static Call<AppendResult> append(Append append, String traceparent) {
-        var request = append.proto.toBuilder();
+    static Call<AppendResult> append(Append append, boolean started, String traceparent) {
+        var request = append.request(started);
         String commandId = request.getCommandId();
         List<String> ids = new ArrayList<>();
         List<StreamId> streams = new ArrayList<>();

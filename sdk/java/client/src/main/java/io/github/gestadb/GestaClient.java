@@ -120,7 +120,7 @@ public final class GestaClient implements AutoCloseable {
 
     /** Writes events atomically, and returns when they are durable. */
     public AppendResult append(Append append) {
-        return await(Calls.append(append, traceparent()));
+        return await(Calls.append(append, build != null, traceparent()));
     }
 
     /** Returns the latest revision of a stream. */

@@ -207,7 +207,8 @@ final class HandlerWorker extends Worker {
 
     private Attachment add(Exchange<ServerFrame> exchange, long welcomeTimeout, Consumer<ServerFrame> observer) {
         exchange.onArrival(arrivals::release);
-        var attachment = new Attachment(exchange, new Tasks(kinds, sessions), welcomeTimeout, observer);
+        var tasks = new Tasks(kinds, sessions, hello.getHello().getStarted());
+        var attachment = new Attachment(exchange, tasks, welcomeTimeout, observer);
         attachments.add(attachment);
         return attachment;
     }

@@ -63,7 +63,7 @@ record History<S, C, E>(Definition<S, C, E> kind, String key, List<Event> stored
     }
 
     Session<S, C, E> replay() {
-        var session = new Session<>(kind, key, 0, null);
+        var session = new Session<>(kind, key, 0, null, false);
         for (int i = 0; i < stored.size(); i++) {
             session.replay(stored.get(i), i + 1L);
         }
@@ -88,7 +88,7 @@ record History<S, C, E>(Definition<S, C, E> kind, String key, List<Event> stored
         require(decision.equals(execute(second, command)), "decide is not deterministic");
         require(stateOf(first).equals(stateOf(second)), "fold is not deterministic");
         if (kind.isComplete(snapshot)) {
-            var loaded = new Session<>(kind, key, 0, snapshot);
+            var loaded = new Session<>(kind, key, 0, snapshot, false);
             require(decision.equals(execute(loaded, command)), "the decision differs after loading a snapshot");
         }
         Acceptance accepted = decision.getAcceptance();

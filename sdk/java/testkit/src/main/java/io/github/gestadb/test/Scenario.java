@@ -83,7 +83,7 @@ public final class Scenario<S, C, E> {
         public Then thenReply(Object reply) {
             return check(
                     "the reply",
-                    comparable(Codec.encodeReply(reply)),
+                    comparable(Codec.encodeReply(reply, false)),
                     comparable(accepted().getReply()));
         }
 

@@ -37,28 +37,42 @@ public abstract class Codec<T> {
         return FailureCodec.appliesTo(type) ? new FailureCodec(type) : new JsonCodec(type);
     }
 
-    /** Encodes a value that has no declared type. */
+    /** Encodes a value that has no declared type, in the same way for every client. */
     public static Payload encodeAny(Object value) {
+        return encodeUndeclared(value).payload(false);
+    }
+
+    /** Encodes a value that has no declared type, and lets the client choose the form. */
+    public static Undeclared encodeUndeclared(Object value) {
+        Payload plain = encodePlain(value);
+        return isContainer(value) ? VariantTags.add(value, plain) : new Undeclared(plain);
+    }
+
+    private static boolean isContainer(Object value) {
+        return value instanceof Map || value instanceof Collection || value instanceof Optional;
+    }
+
+    private static Payload encodePlain(Object value) {
         if (value instanceof Data data) {
             return Wire.payload(data);
         }
         if (value instanceof byte[] bytes) {
             return Wire.payload(Data.raw("application/octet-stream", bytes));
         }
-        if (value instanceof Map || value instanceof Collection || value instanceof Optional) {
+        if (isContainer(value)) {
             return JsonCodec.encodeContainer(value);
         }
         return Codec.<Object>of(Types.of(value)).encode("data", value).payload();
     }
 
     /** Encodes a reply. Unlike an event, it has no name, so a variant of a sealed interface stores its own. */
-    public static Payload encodeReply(Object reply) {
+    public static Payload encodeReply(Object reply, boolean started) {
         for (Class<?> parent : reply.getClass().getInterfaces()) {
             if (Types.isSealed(parent) && !(reply instanceof Enum)) {
                 return Codec.<Object>of(parent).encode("data", reply).payload();
             }
         }
-        return encodeAny(reply);
+        return VariantTags.add(reply, encodePlain(reply)).payload(started);
     }
 
     /** Encodes a value. The paths in errors start with {@code root}. */

@@ -89,9 +89,18 @@ final class Comparison {
 
     private void requireSameClass(Object original, Object copy) {
         if (original.getClass() != copy.getClass()) {
-            throw refusal("%s would be read as %s; declare the exact type, or a sealed interface"
-                    .formatted(original.getClass().getName(), copy.getClass().getName()));
+            throw refusal("%s would be read as %s; %s"
+                    .formatted(original.getClass().getName(), copy.getClass().getName(), remedyForClass()));
         }
+    }
+
+    private String remedyForClass() {
+        String remedy = "declare the exact type, or a sealed interface";
+        if (rootType.getTypeParameters().length == 0) {
+            return remedy;
+        }
+        return "Java erases type arguments, so put the value in a record with a component of the type "
+                + rootType.getSimpleName() + "<...>, and for each argument and field " + remedy;
     }
 
     private void compareContainers(Object original, Object copy) {

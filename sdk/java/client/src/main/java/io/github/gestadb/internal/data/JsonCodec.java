@@ -97,7 +97,7 @@ final class JsonCodec extends Codec<Object> {
         }
     }
 
-    private static Payload payload(byte[] json) {
+    static Payload payload(byte[] json) {
         return Payload.newBuilder()
                 .setContentType(Json.CONTENT_TYPE)
                 .setData(UnsafeByteOperations.unsafeWrap(json))

@@ -60,7 +60,7 @@ final class StableOrder extends ValueSerializerModifier {
         return RANDOMIZED.stream().anyMatch(type::isTypeOrSuperTypeOf) ? new Sorting(type, standard) : standard;
     }
 
-    private static Object ordered(Object container) {
+    static Object ordered(Object container) {
         if (!RANDOMIZED.contains(container.getClass())) {
             return container;
         }

@@ -55,6 +55,7 @@ public final class Session<S, C, E> {
 
     private final Definition<S, C, E> kind;
     private final String key;
+    private final boolean started;
     private S state;
     private long revision;
     private boolean hasNewEvents;
@@ -66,10 +67,11 @@ public final class Session<S, C, E> {
     private long consecutiveWrites;
     private long snapshotRevision;
 
-    public Session(Definition<S, C, E> kind, String key, long id, @Nullable EntityState snapshot) {
+    public Session(Definition<S, C, E> kind, String key, long id, @Nullable EntityState snapshot, boolean started) {
         this.kind = kind;
         this.key = key;
         this.id = id;
+        this.started = started;
         this.state = snapshot == null ? kind.initial() : kind.decodeState(snapshot);
         this.revision = snapshot == null ? 0 : snapshot.getRevision();
         this.snapshotRevision = revision;
@@ -200,7 +202,7 @@ public final class Session<S, C, E> {
             copies.add(emitted.copy());
         }
         accepted.actions().forEach(action -> acceptance.addActions(kind.encodeAction(action, key)));
-        accepted.reply().ifPresent(reply -> acceptance.setReply(Codec.encodeReply(reply)));
+        accepted.reply().ifPresent(reply -> acceptance.setReply(Codec.encodeReply(reply, started)));
         acceptance.setDelete(accepted.deletes());
         return copies;
     }

@@ -47,11 +47,13 @@ public final class Tasks {
 
     private final Map<String, Definition<?, ?, ?>> kinds;
     private final SessionCache sessions;
+    private final boolean started;
     private final Map<Long, Load> loads = new HashMap<>();
 
-    public Tasks(Map<String, Definition<?, ?, ?>> kinds, SessionCache sessions) {
+    public Tasks(Map<String, Definition<?, ?, ?>> kinds, SessionCache sessions, boolean started) {
         this.kinds = kinds;
         this.sessions = sessions;
+        this.started = started;
     }
 
     public boolean isIdle() {
@@ -132,7 +134,8 @@ public final class Tasks {
         }
         Session<?, ?, ?> cached = task.getSession() == 0 ? null : sessions.take(this, load.entity());
         if (task.getBase() == TaskBase.TASK_BASE_COLD) {
-            return new Session<>(kind, task.getKey(), task.getSession(), task.hasCarried() ? task.getCarried() : null);
+            return new Session<>(
+                    kind, task.getKey(), task.getSession(), task.hasCarried() ? task.getCarried() : null, started);
         }
         return cached != null && cached.id == task.getSession() && cached.revision() <= task.getRevision()
                 ? cached

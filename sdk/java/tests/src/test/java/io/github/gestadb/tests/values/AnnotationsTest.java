@@ -265,7 +265,7 @@ class AnnotationsTest {
                 .decide(Handler.Inspect.class, (state, command, context) -> Decision.accept(command))
                 .fold(Handler.Inspect.class, (state, event) -> state)
                 .build());
-        var session = new Session<>(kind, "key", 1, null);
+        var session = new Session<>(kind, "key", 1, null, false);
         assertEquals("secret", kind.decodeState(session.encode(true)).getValue());
         assertFalse(kind.isComplete(session.encode(true)), "the server would store the state");
 

@@ -71,7 +71,7 @@ final class Handler {
                 })
                 .decide(Inspect.class, (state, command, context) -> Decision.reject("state", print.apply(state)))
                 .build());
-        var tasks = new Tasks(Map.of("kind", kind), new SessionCache(1));
+        var tasks = new Tasks(Map.of("kind", kind), new SessionCache(1), false);
         Command inspect = command("Inspect", "{}");
         Result result = run(tasks, TaskBase.TASK_BASE_COLD, command("Change", "{\"fail\":" + fail + "}"), inspect);
         assertEquals("", result.getFailure().getMessage());
@@ -95,7 +95,7 @@ final class Handler {
         Command command = command(type.getSimpleName(), json).toBuilder()
                 .setDirect(direct)
                 .build();
-        return run(new Tasks(Map.of("kind", kind), new SessionCache(1)), TaskBase.TASK_BASE_COLD, command)
+        return run(new Tasks(Map.of("kind", kind), new SessionCache(1), false), TaskBase.TASK_BASE_COLD, command)
                 .getDecisions(0)
                 .getRejection();
     }
