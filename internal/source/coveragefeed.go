@@ -41,6 +41,8 @@ type TableCoverage struct {
 	SnapshotLeads bool
 	// Collations is the value of coverage.Record.Collations. It is immutable.
 	Collations map[string]coverage.Collation
+	// TimeZone is the database's name for its default time zone.
+	TimeZone string
 }
 
 // SyncPoint is the result of CoverageFeed.Sync.

@@ -174,6 +174,9 @@ func (r *recorder) examineTable(name string, t TableCoverage, at moment) {
 		r.edit(key).Source = r.name
 		r.edit(key).Collations = t.Collations
 	}
+	if zone := coverage.TimeZoneOf(t.TimeZone); r.get(key).TimeZone != zone {
+		r.edit(key).TimeZone = zone
+	}
 	if isActive(coverage.ReadAhead) { // an earlier worker has opened it
 		r.untilHeartbeat[spanID{key, coverage.ReadAhead}] = at.heartbeat
 	}

@@ -77,6 +77,8 @@ type Record struct {
 	// Collations has the columns of a PostgreSQL table that do not use the database's default collation, which is
 	// deterministic, or those of a MySQL table with one of the flags. It is nil if they are unknown.
 	Collations map[string]Collation `json:"collations,omitzero"`
+	// TimeZone is the default time zone of the database when the source connected. It is empty for UTC.
+	TimeZone string `json:"time_zone,omitempty"`
 }
 
 // HasCausesOf reports whether the record of RemovalsKey includes the removals of a term, which is 0 if it is unknown.

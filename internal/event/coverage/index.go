@@ -78,6 +78,15 @@ func (x *Index) Collations(topic string) map[string]Collation {
 	return x.streams[CaptureKey(topic, ids[len(ids)-1])].Collations
 }
 
+// TimeZone returns the Record.TimeZone of a topic's current source.
+func (x *Index) TimeZone(topic string) string {
+	ids := x.sources[topic]
+	if len(ids) == 0 {
+		return ""
+	}
+	return x.streams[CaptureKey(topic, ids[len(ids)-1])].TimeZone
+}
+
 // HasImports reports whether an import into a topic is recorded.
 func (x *Index) HasImports(topic string) bool { return x.streams[ImportKey(topic)].Sequence > 0 }
 

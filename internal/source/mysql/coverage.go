@@ -22,6 +22,7 @@ func (f *feed) DescribeTable(name string, entry []byte) source.TableCoverage {
 	t.NeedsSnapshot = err != nil || state.NeedsSnapshot || state.RepeatSnapshot
 	t.NotStreamed = state.Legacy
 	t.Collations = state.collations()
+	t.TimeZone = f.server.timeZone()
 	return t
 }
 

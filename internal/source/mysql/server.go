@@ -55,7 +55,7 @@ type server struct {
 // variables lists the server variables that a source depends on. No server has all of them.
 const variables = `'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_metadata', 'binlog_row_value_options', 'gtid_mode', 'log_replica_updates',
 	'log_slave_updates', 'lower_case_table_names', 'binlog_expire_logs_seconds', 'expire_logs_days', 'version',
-	'innodb_native_foreign_keys'`
+	'innodb_native_foreign_keys', 'time_zone', 'system_time_zone'`
 
 // inspectServer reads the server variables that a source depends on.
 func inspectServer(ctx context.Context, db querier) (*server, error) {
@@ -102,6 +102,19 @@ func (s *server) engine() tabledef.Engine {
 		return tabledef.MariaDB
 	}
 	return tabledef.MySQL
+}
+
+// timeZone returns the default time zone of sessions. That of the system is only an abbreviation, so GMT may be London's.
+func (s *server) timeZone() string {
+	zone := s.values["time_zone"]
+	system := s.values["system_time_zone"]
+	switch {
+	case zone != "SYSTEM":
+		return zone
+	case system == "UTC", system == "Coordinated Universal Time":
+		return "UTC"
+	}
+	return "SYSTEM (" + system + ")"
 }
 
 // gtidVariable returns the variable that holds the transactions in the server's binlog.

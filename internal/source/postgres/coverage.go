@@ -21,6 +21,7 @@ func (f *feed) openCoverage(ctx context.Context) error {
 		described := c.rows.CoverageOf(c.source, &cdc.Relation{Schema: t.schema, Table: t.name})
 		described.NotStreamed = !t.hasIdentity || f.legacy(t) || len(omitted) > 0
 		described.SnapshotLeads = !t.keyed()
+		described.TimeZone = f.sql.defaultZone
 		f.covered[t.String()] = coveredTable{t.tableName(), described}
 	}
 	return err

@@ -16,7 +16,7 @@ import (
 // disable timeouts that could end a long snapshot or wait, and make row-level security fail a snapshot instead of silently hiding rows.
 // JIT is off because the planner overestimates the catalog queries, and compiling them takes far longer than running.
 var sessionSettings = map[string]string{
-	"datestyle": "ISO", "intervalstyle": "postgres", "timezone": "UTC", "extra_float_digits": "3", "bytea_output": "hex",
+	"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex",
 	"client_encoding": "UTF8", "row_security": "off", "jit": "off",
 	"synchronous_commit": "local", "statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "lock_timeout": "10s",
 	"default_transaction_read_only": "off", "default_transaction_isolation": "read committed",
@@ -32,6 +32,8 @@ const connectTimeout = 10 * time.Second
 // session is a connection for SQL statements and, in replication mode, replication commands.
 type session struct {
 	*pgconn.PgConn
+	// defaultZone is the time zone that the session had before it switched to UTC.
+	defaultZone string
 }
 
 // connect opens a session if the source's account permits a login.
@@ -46,6 +48,8 @@ func connect(ctx context.Context, config *pgconn.Config, params map[string]strin
 	if config.RuntimeParams["application_name"] == "" {
 		config.RuntimeParams["application_name"] = "gesta"
 	}
+	// A time zone among these parameters would hide the database's default.
+	maps.DeleteFunc(config.RuntimeParams, func(name, _ string) bool { return strings.EqualFold(name, "timezone") })
 	maps.Copy(config.RuntimeParams, sessionSettings)
 	maps.Copy(config.RuntimeParams, params)
 	if config.ConnectTimeout == 0 {
@@ -56,7 +60,8 @@ func connect(ctx context.Context, config *pgconn.Config, params map[string]strin
 	if err != nil {
 		return session{}, err
 	}
-	s, setup := session{c}, monetarySQL
+	s := session{PgConn: c, defaultZone: c.ParameterStatus("TimeZone")}
+	setup := monetarySQL + "; set timezone = 'UTC'"
 	if c.ParameterStatus("server_encoding") == "SQL_ASCII" {
 		// SQL_ASCII databases do no conversion, and UTF8 would fail on the first invalid byte.
 		setup += "; set client_encoding = 'SQL_ASCII'"

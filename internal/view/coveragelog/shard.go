@@ -242,3 +242,10 @@ func (s *Shard) Collations(topic string) map[string]coverage.Collation {
 	defer s.mu.RUnlock()
 	return s.index.Collations(topic)
 }
+
+// TimeZone is like Collations, for coverage.Index.TimeZone.
+func (s *Shard) TimeZone(topic string) string {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.index.TimeZone(topic)
+}
