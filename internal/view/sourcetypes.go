@@ -20,6 +20,7 @@ type SourceTypes struct {
 	table      *Table
 	layout     *layout
 	collations map[string]coverage.Collation
+	timeZone   string
 	dates      []typing.Dates
 }
 
@@ -31,14 +32,16 @@ func (t *Table) SourceTypes() (SourceTypes, bool) {
 	types := SourceTypes{table: t, layout: t.t.newestLayout.Load(), dates: t.t.plan.heldDates()}
 	if t.t.coverage != nil {
 		types.collations = t.t.coverage.Collations(t.Topic)
+		types.timeZone = t.t.coverage.TimeZone(t.Topic)
 	}
 	return types, true
 }
 
-// IsOutdated reports whether the view has since read another definition of its table, or another kind of date.
+// IsOutdated reports whether the view has since read another definition of its table, time zone or kind of date.
 func (s SourceTypes) IsOutdated() bool {
 	current, _ := s.table.SourceTypes()
-	return s.layout != current.layout || !maps.Equal(s.collations, current.collations) || !slices.Equal(s.dates, current.dates)
+	return s.layout != current.layout || s.timeZone != current.timeZone ||
+		!maps.Equal(s.collations, current.collations) || !slices.Equal(s.dates, current.dates)
 }
 
 // Columns describes the view's columns by their names in lower case. It omits those that the view's definition adds.
@@ -61,8 +64,9 @@ func (s SourceTypes) Columns() map[string]typing.Captured {
 	nameOf := func(i int) string { return p.columns[p.builtins+i].Name }
 	for i, c := range l.Columns {
 		columns[strings.ToLower(nameOf(i))] = typing.Captured{
-			Type:    l.sourceType(i, s.collations[c.Name]).WithDates(s.dates[i]),
-			InMySQL: l.Engine != "" && l.Engine != tabledef.Postgres,
+			Type:     l.sourceType(i, s.collations[c.Name]).WithDates(s.dates[i]),
+			TimeZone: s.timeZone,
+			InMySQL:  l.Engine != "" && l.Engine != tabledef.Postgres,
 		}
 	}
 	for i, c := range l.Columns {

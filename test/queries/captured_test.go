@@ -87,7 +87,8 @@ func TestCapturedColumnsOfMariaDB(t *testing.T) {
 	c.checkAdvice("e = 'm' from m", "x collate nocase", "e collate nocase = 'm' from m")
 	c.checkAdvice("q = 'AIR' from m", "x collate nocase", "q collate nocase = 'AIR' from m")
 	c.checkAdvice("id = '7abc' from m", "cast(y as real)", "id = cast('7abc' as real) from m")
-	c.agree(client.Query{SQL: "select concat('#', id), z + 1, z = '0007', count(*) / 2 from m"}, "select '#7', 8, 1, 0")
+	c.agree(client.Query{SQL: "select concat('#', id), z + 1, z = '0007' from m"}, "select '#7', 8, 1")
+	c.checkAdvice("count(*) / 2 from m", "as decimal", "cast(count(*) as decimal) / 2 from m")
 }
 
 // checkConditions runs conditions that must be right in the present, in the past and in the history table.
@@ -124,7 +125,11 @@ func (c *capture) checkConditions() {
 		{ours: "id in (select id from parcels full join modes using (mode) where mode = 'air')"},
 		{ours: "case when mode = 'air' then name end = 'air '"},
 
+		{"id in (select id from (select id, id * ? * 1.1 as x from parcels where x * 2 = ?))", "id = 1", []any{90, 198}},
+
 		// The workarounds for release 0.5.
+		{"round(id * 1250 / 100.0) * 100 = 1300 and id * 1.0 / 4 = 0.25 and cast(id as real) / 4 = 0.25", "id = 1", nil},
+		{"round(cast(id * 90 as decimal) * 0.35) = 32 and round(id * 90 * 1.1, 6) = 99", "id = 1", nil},
 		{ours: "mode = 'air   '"},
 		{ours: "mode in ('air   ', 'sea   ')"},
 		{ours: "rtrim(mode) = 'air' and trim(mode) = 'air' and length(rtrim(mode, ' ')) = 3"},
@@ -157,6 +162,11 @@ func (c *capture) checkConditions() {
 	result := c.run(client.Query{SQL: "select mode, max(sent), due - '2000-01-01' from parcels where id = 1", Typed: true})
 	if want := []any{"air   ", "2026-01-10", int64(26)}; !slices.Equal(result.Rows[0], want) || result.Columns[0].Type != "text" {
 		c.t.Errorf("got %v with the columns %v, want %v", result.Rows, result.Columns, want)
+	}
+	const numbers = "select id * 2.0, round(id, 2), cast(id as numeric) * 2, sum(id * 0.5) from parcels where id = 1"
+	result = c.run(client.Query{SQL: numbers, Typed: true})
+	if want := []any{2.0, 1.0, int64(2), 0.5}; !slices.Equal(result.Rows[0], want) {
+		c.t.Errorf("got %#v, want %#v", result.Rows[0], want)
 	}
 }
 

@@ -55,7 +55,32 @@ var matrixOperations = map[string][]string{
 		"length({a})", "{a} || '|'", "concat({a}, '|') || {a}", "upper({a}) || '|'", "lower({a}) = 'air'",
 		"substr({a}, 2, 3) || '|'", "rtrim({a}) || '|'", "replace({a}, 'a', '-') || '|'", "{a} like '%0'", "{a} like '% %'",
 	},
-	"date": {"date({a})", "cast({a} as date) = '2026-01-10'", "{a} < now()", "{a} <= current_date"},
+	"date": {
+		"date({a})", "cast({a} as date) = '2026-01-10'", "{a} < now()", "{a} <= current_date",
+		"date({a}) between '2026-01-01' and '2026-01-10 23:59:59'", "date({a}) = date({v})",
+	},
+	"spelling": {
+		"date({a}) < '2026-1-9'", "date({a}) = '20260110'", "date({a}) = 20260110", "cast({a} as date) in ('2026/01/10')",
+		"date({a}) = {v}", "date({a}) >= {v}", "date({a}) < 'epoch'", "{a} > date('2026-1-9')", "{a} > cast('20260109' as date)",
+		"time({a}) < '9:30'", "time({a}) = '09:00'", "select max(d) < '2026-1-9' from (select date({a}) as d from {t}) s",
+		"with p as (select date('2026-1-9') as d) select count(*) from p, {t} where {a} > d",
+	},
+	"fraction": {
+		"round({a} * 25, -2)", "round(sum({a}) over (order by id), -1)", "round({a} * 10 * 0.35)", "{a} * 10 * 1.1 = 99",
+		"round({a} * 0.1005, 2)", "floor({a} * (1 - 0.9))", "{a} % 2.5", "coalesce({a}, 0.0) / 4",
+		"{a} * 10 * case when id = 1 then 1.1 else 1 end = 99", "round(cast({a} as numeric) / count(*) over (), 2)",
+		"select sum(x) = 0.3 from (select {a} / 90.0 * id as x from {t} where id = 1 union all select 0.2) s",
+		"select sum(distinct {a} * 0.1), round(avg({a}), -1) from {t}", "mod({a} + 9007199254740992, 10)",
+		"{a} * 11 >= 90 * 1.1",
+	},
+	"conversion": {
+		"cast({a} * 0.75 as integer)", "select cast(avg({a}) as integer) from {t} where id < 3", "cast(sqrt({a} * 5) as integer)",
+		"cast(cast({a} as decimal(20, 2)) / 5 as integer)", "cast({a} as decimal(20))", "cast({a} as signed)",
+		"floor({a}) / 4", "mod({a}, 7) / 2", "select sum(cast({a} as bigint)) / 4 from {t}",
+		"select round(sum({a}) / sum(sum({a})) over (), 2) from {t} group by id order by id",
+		"select count(*) / sum(count(*)) over () from {t} group by id",
+		"cast({a} || '|' as char(1))",
+	},
 	"member": {
 		"select count(*) from {t} group by {a} ->> 'n', {a} ->> 's' order by 1",
 		"select count(*) from {t} x join {t} y on x.{a} ->> 'n' = y.{a} ->> 'n' and x.{a} ->> 's' = y.{a} ->> 's'",
@@ -101,7 +126,7 @@ var matrixPairs = []string{
 
 func TestSampleOfCapturedTypes(t *testing.T) {
 	t.Parallel()
-	for engine, names := range map[string]string{"postgres": "bpchar date float8 jsonb text size", "mariadb": "varchar date"} {
+	for engine, names := range map[string]string{"postgres": "bpchar date float8 int4 jsonb text size", "mariadb": "varchar date int"} {
 		t.Run(engine, func(t *testing.T) {
 			checkMatrix(t, engine, 2, func(name string) bool { return slices.Contains(strings.Fields(names), name) })
 		})
@@ -137,6 +162,10 @@ func checkMatrix(t *testing.T, engine string, constants int, include func(name s
 		m.types = m.mysqlTypes(include)
 	}
 	m.follow(m.createTables()...)
+	m.checkTypes(constants)
+}
+
+func (m *matrix) checkTypes(constants int) {
 	for i, typ := range m.types {
 		before := m.equal
 		for _, group := range slices.Sorted(maps.Keys(matrixOperations)) {
@@ -145,11 +174,11 @@ func checkMatrix(t *testing.T, engine string, constants int, include func(name s
 			}
 		}
 		if m.equal == before {
-			t.Errorf("%s: no result was compared", typ.declaration)
+			m.t.Errorf("%s: no result was compared", typ.declaration)
 		}
 		m.checkPairs(i)
 	}
-	t.Logf("%d types: %d equal results, %d warnings", len(m.types), m.equal, m.warned)
+	m.t.Logf("%d types: %d equal results, %d warnings", len(m.types), m.equal, m.warned)
 }
 
 func (m *matrix) createTables() (tables []string) {

@@ -55,8 +55,8 @@ create domain code as char(6)`
 var postgresSamples = map[string][]columnType{
 	"bool":    {{"bool", []string{"true", "'f'", "'yes'"}, comparisons}},
 	"int2":    {{"int2", integerValues, comparisons + " arithmetic"}},
-	"int4":    {{"int4", integerValues, comparisons + " arithmetic"}},
-	"int8":    {{"int8", integerValues, comparisons + " arithmetic"}},
+	"int4":    {{"int4", integerValues, comparisons + " arithmetic fraction"}},
+	"int8":    {{"int8", integerValues, comparisons + " arithmetic fraction"}},
 	"numeric": {{"numeric(8,2)", fractionValues, comparisons + " arithmetic"}},
 	"float4":  {{"float4", fractionValues, comparisons}},
 	"float8":  {{"float8", fractionValues, comparisons + " arithmetic"}},
@@ -192,7 +192,8 @@ func (c *capture) mysqlVariants(name string) []columnType {
 		return []columnType{{name, []string{"st_geomfromtext('" + shapes[name] + "')"}, ""}}
 	case strings.HasSuffix(name, "int"):
 		return []columnType{
-			{name, integerValues, comparisons + " arithmetic"}, {name + " unsigned", integerValues, comparisons + " arithmetic"},
+			{name, integerValues, comparisons + " arithmetic fraction"},
+			{name + " unsigned", integerValues, comparisons + " arithmetic"},
 			{name + "(4) zerofill", integerValues, comparisons + " arithmetic"},
 		}
 	case strings.HasSuffix(name, "char"):

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 )
 
 // Form is the spelling that a value must have to be compared with a captured column. The source database parses the
@@ -54,6 +55,12 @@ const (
 	PlainDateForm
 	// NumeralForm is the text of a number.
 	NumeralForm
+	// TimeForm is a time that SQLite's date functions read, the start of a date, or a label such as never.
+	TimeForm
+	// OffsetForm is a time with an offset from UTC, or a label.
+	OffsetForm
+	// WholeForm is a number without a fraction.
+	WholeForm
 	// TruncatedForm is a number that rounds toward zero.
 	TruncatedForm
 	// RoundedForm plus n is a number that is not halfway between two with n decimal places. It must be the last form.
@@ -66,6 +73,11 @@ var (
 	clockText  = regexp.MustCompile(`^\d\d:[0-5]\d:[0-5]\d(\.\d{0,5}[1-9])?$`)
 	uuidText   = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 	bytesText  = regexp.MustCompile(`^\\x([0-9a-f]{2})*$`)
+
+	timeText   = regexp.MustCompile(`^(\d{4}-\d\d-\d\d[ T]*)?(\d\d:\d\d(:\d\d(\.\d+)?)? *([Zz]|[-+]\d\d:\d\d)? *)?$`)
+	offsetText = regexp.MustCompile(`:[\d.]+ *[-+Zz]`)
+	// timeWord matches text that a source database may take for a time. Other text is a label.
+	timeWord = regexp.MustCompile(`(?i)\d|today|tomorrow|yesterday|epoch`)
 
 	// quotedInteger matches the text of the JSON values that SQLite returns as integers.
 	quotedInteger = regexp.MustCompile(`^(-?\d+|true|false)$`)
@@ -99,6 +111,10 @@ func (f Form) Convert(text string) (converted string, ok bool) {
 		return text, false
 	case PlainDateForm:
 		return text, datePrefix.MatchString(text)
+	case TimeForm:
+		return text, timeText.MatchString(text) || datePrefix.MatchString(text) || !timeWord.MatchString(text)
+	case OffsetForm:
+		return text, offsetText.MatchString(text) || !timeWord.MatchString(text)
 	case NumeralForm:
 		_, valid := Decimal(text)
 		return text, valid
@@ -106,8 +122,11 @@ func (f Form) Convert(text string) (converted string, ok bool) {
 	return text, true
 }
 
-// roundsAlike implements TruncatedForm and RoundedForm.
+// roundsAlike implements WholeForm, TruncatedForm and RoundedForm.
 func (f Form) roundsAlike(n float64) bool {
+	if f == WholeForm {
+		return n == math.Trunc(n)
+	}
 	if f == TruncatedForm {
 		return math.Round(n) == math.Trunc(n)
 	}
@@ -140,7 +159,7 @@ func conform(r Result, args arguments) {
 	case form == MemberForm:
 		r.c.checkMember(v, check)
 		return
-	case form == TruncatedForm, form >= RoundedForm:
+	case form == WholeForm, form == TruncatedForm, form >= RoundedForm:
 		if !form.roundsAlike(v.Float()) {
 			r.c.failedChecks |= check
 		}
@@ -158,6 +177,16 @@ func conform(r Result, args arguments) {
 	}
 	if !ok || kind == Blob || (kind != Text && form == TextForm) {
 		r.c.failedChecks |= check
+	}
+}
+
+// checkLength takes a value, a length and the number of a check, which fails if the value has more characters.
+// It returns the value.
+func checkLength(r Result, args arguments) {
+	r.value(args.at(0))
+	text, _ := cutMark(borrow(args.at(0).Bytes()))
+	if int64(utf8.RuneCountInString(text)) > args.at(1).Int() {
+		r.c.failedChecks |= 1 << uint(args.at(2).Int())
 	}
 }
 

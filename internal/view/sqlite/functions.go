@@ -62,6 +62,7 @@ var functions = [...]function{
 	{InternalPrefix + "timestamp", 1, toTimestamp, false},
 	{InternalPrefix + "range_key", 3, toRangeKey, false},
 	{InternalPrefix + "check_range_key", 1, checkRangeKey, false},
+	{InternalPrefix + "check_length", 3, checkLength, false},
 	{ConformFunction, 3, conform, false},
 	{InternalPrefix + "version_time", 3, reportVersionTime, true},
 	{PastFunction, 1, pastOffset, false},

@@ -2,9 +2,12 @@ package typing
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/sqlc-dev/meyer/ast"
+
+	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
 
 // castAlternatives lists types that SQLite would take for numeric, with what to write instead.
@@ -38,7 +41,16 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	if typ == Integer {
 		x = r.checkTruncation(x)
 	}
+	x = r.checkCastLimits(x, name, &target)
+	var kind timeKind
+	if isTime {
+		x, kind = r.castTimeKind(x, fold(target.Name))
+	}
 	v := r.compose(e, traits{typ: typ, affinity: true}, x)
+	v.decimalInSource = name == "numeric"
+	if name == "bigint" && x.captured && !r.readsMySQL {
+		v.origin = origin{sourceType: postgresBigint, label: "the result of the cast", inPostgres: true}
+	}
 	switch {
 	case isTime:
 		r.use(opDate, x)
@@ -52,7 +64,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	}
 	switch {
 	case name == "date":
-		v = v.replace(dateText, "date("+x.plain().sql+")")
+		v = v.replace(dateText, "date("+r.checkParsedTime(x).plain().sql+")")
 		v.dateCast = true
 	case isTime:
 		v = v.replace(Timestamp, call("timestamp", x.plain().sql))
@@ -77,6 +89,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	default:
 		return r.compose(e, v.traits, x.plain())
 	}
+	v.timeKind = kind
 	return v
 }
 
@@ -112,4 +125,22 @@ func affinityOf(name string) Type {
 		return Real
 	}
 	return number
+}
+
+// checkCastLimits returns the operand of a cast with a check for the limits of the target type, which SQLite ignores.
+func (r *rewriter) checkCastLimits(x value, name string, target *ast.TypeName) value {
+	isWhole := name == "signed" || name == "unsigned" || ((name == "decimal" || name == "numeric") && len(target.Args) == 1)
+	hasLength := affinityOf(name) == Text && len(target.Args) == 1
+	switch {
+	case !x.captured:
+	case isWhole && !x.fits(Integer):
+		return r.conform(x, sqlite.WholeForm, r.warningAbout(x, "keeps its fraction in this cast", "write round(x) first"))
+	case hasLength:
+		warning := r.warningAbout(x, "keeps its length in this cast", "write substr(cast(x as text), 1, n)")
+		x.sql = call("check_length", x.sql, target.Args[0], strconv.Itoa(r.checkFor(warning)))
+		if x.column != nil && x.typ.hasCollation() { // the cast keeps the column's collation, which the call drops
+			x.declared = x.typ
+		}
+	}
+	return x
 }

@@ -73,7 +73,8 @@ var utcOffset = regexp.MustCompile(`:[\d.]+(Z|[-+][\d:]+)$`)
 func comparesLocalWithInstant(values []value) bool {
 	isInstant := func(v value) bool {
 		text, _ := v.stringLiteral()
-		return v.typ == Timestamp || utcOffset.MatchString(text)
+		isLocal := v.zone != "" && v.timeKind == wallTime
+		return (v.typ == Timestamp && !isLocal) || utcOffset.MatchString(text)
 	}
 	return slices.ContainsFunc(values, func(v value) bool { return v.local }) && slices.ContainsFunc(values, isInstant)
 }

@@ -22,7 +22,13 @@ func (r *rewriter) expr(e ast.Expr, s *scope) value {
 	if e == nil || !r.spend(nodeWork) {
 		return value{}
 	}
-	return r.traceVersions(e, r.infer(e, s))
+	earlierReferences := r.capturedReferences
+	v := r.infer(e, s)
+	if r.capturedReferences > earlierReferences && !v.captured {
+		v.captured = true
+		v.zone = r.referencedZone
+	}
+	return r.traceVersions(e, v)
 }
 
 func (r *rewriter) infer(e ast.Expr, s *scope) value {
@@ -112,15 +118,22 @@ var literalTypes = map[ast.LiteralKind]Type{
 	ast.LitCurrentDate: dateText, ast.LitCurrentTime: Text, ast.LitCurrentTimestamp: timeText,
 }
 
+var literalTimeKinds = map[ast.LiteralKind]timeKind{
+	ast.LitCurrentDate: utcWallTime, ast.LitCurrentTime: utcWallTime, ast.LitCurrentTimestamp: absoluteTime,
+}
+
 func (r *rewriter) literal(e *ast.Literal) value {
 	v := r.compose(e, traits{typ: literalTypes[e.Kind]})
 	v.literal = e
 	v.supplied = true
+	v.timeKind = literalTimeKinds[e.Kind]
 	written := strings.ReplaceAll(e.Raw, "_", "")
 	if digits, ok := sqlite.Decimal(written); ok {
 		if _, err := strconv.ParseInt(written, 10, 64); err != nil {
 			v.typ = Real
 		}
+		isMySQLFloat := r.readsMySQL && strings.ContainsAny(written, "eE")
+		v.decimalInSource = v.typ == Real && !isMySQLFloat
 		v.exact = "'" + sqlite.Computed(digits, v.typ == Real) + "'"
 	}
 	return v
@@ -189,6 +202,7 @@ func (v value) canBeExact() bool {
 
 func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 	r.use(opArithmetic, x, y)
+	r.checkTimeKinds(x, y)
 	subtractsDates := operator == "-" && (x.typ == dateText || y.typ == dateText) && x.isDate() && y.isDate()
 	switch {
 	case subtractsDates && r.Typed:
@@ -200,15 +214,19 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 		r.checkNotTime(x)
 		r.checkNotTime(y)
 	}
+	if operator == "/" {
+		r.checkQuotient(x, y)
+		r.checkRemainderQuotient(x, y)
+	}
+	if anyCaptured(x, y) && yieldDecimal(x, y) {
+		return r.nearestResult(e, operator, x, y)
+	}
 	isReal := x.typ == Real || y.typ == Real
 	if common := commonOrigin([]value{x, y}); operator == "%" && isReal && common.sourceType != nil && x.typ != Decimal {
 		r.differs(common.warningWith("a remainder with a fraction", "write mod(x, y)"))
 	}
 	mayTruncate := !isReal && (operator == "/" || operator == "%")
-	if operator == "/" {
-		r.checkQuotient(x, y)
-	}
-	v := r.compose(e, traits{typ: number, origin: floatOrigin(x, y)}, x, y)
+	v := r.compose(e, traits{typ: number, origin: floatOrigin(x, y)}, x.nearestFor(y), y.nearestFor(x))
 	switch {
 	case x.typ == Decimal || y.typ == Decimal:
 		v.traits = computedDecimal
@@ -229,6 +247,7 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 		v.exact = call(operator, x.operand(), y.operand())
 		r.spend(len(v.exact))
 	}
+	v.decimalInSource = yieldDecimal(x, y)
 	return v
 }
 

@@ -40,6 +40,9 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	name := fold(e.Name.Name)
 	earlierReferences := r.capturedReferences
 	args := r.exprs(s, e.Args...)
+	if name == "count" {
+		r.referToRows(s)
+	}
 	parts := []value{{edit: r.predicate(e.Filter, s).edit}}
 	for _, term := range e.OrderBy {
 		parts = append(parts, r.orderedFor(opSort, r.expr(term.Expr, s)))
@@ -47,7 +50,12 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	if e.Over != nil {
 		parts = append(parts, value{edit: r.window(e.Over, s)})
 	}
+	kind := r.timeKindOfCall(name, args)
 	derived := r.useArguments(name, args)
+	derived.timeKind = kind
+	derived.isClock = name == "time"
+	isExact := needsExactCall(name, args)
+	exactName := value{edit: edit{e.Name.Span, sqlite.Quote(sqlite.InternalPrefix + name)}}
 	r.checkModifiers(name, args)
 	t := traits{typ: resultTypes[name], local: name == "at_zone", origin: derived}
 	if t.typ == Timestamp {
@@ -67,21 +75,34 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 		if args[0].typ == Decimal || (name == "mod" && anyIs(args, Decimal)) {
 			t = computedDecimal
 			t.origin = decimalOrigin(args...)
-			parts = append(parts, value{edit: edit{e.Name.Span, sqlite.Quote(sqlite.InternalPrefix + name)}})
+			parts = append(parts, exactName)
 		} else if t.typ == number && args[0].fits(Integer) {
 			t.typ = Integer
 		}
+		t.decimalInSource = returnsDecimal(name, args)
 	default:
 		t = r.passOn(name, args, t)
 	}
 	readsColumn := r.capturedReferences > earlierReferences
-	if r.readsMySQL && readsColumn && t.typ == Integer && t.sourceType == nil && resultTypes[name].isNumber() {
-		t.origin = origin{sourceType: mysqlInteger, label: "the result of " + name}
+	isUndecided := t.sourceType == nil || t.sourceType == postgresBigint || t.typ == Real
+	if result := r.resultSourceType(name, t.typ, args); result != nil && readsColumn && isUndecided {
+		t.sourceType = result
+		t.label = "the result of " + name
+		t.inPostgres = !r.readsMySQL
+	}
+	if isExact {
+		parts = append(parts, exactName)
+	}
+	if isExact && !e.Distinct { // equal decimals can have different text
+		args[0].sql = args[0].operand()
 	}
 	if e.Distinct && len(args) > 0 {
 		args[0] = r.orderedFor(opEquality, args[0])
 	}
 	v := r.compose(e, t, append(args, parts...)...)
+	if isExact {
+		v.sql = call("plain", v.sql)
+	}
 	if e.Over != nil {
 		v = s.ranges[e.Over].withKeyCheck(v)
 	}

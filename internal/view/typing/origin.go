@@ -1,6 +1,7 @@
 package typing
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 	"slices"
@@ -16,6 +17,15 @@ type origin struct {
 	sourceType *SourceType
 	// label names the column in warnings.
 	label string
+	// captured is set for any value that depends on a captured column, even if it has no source type. zone is that column's
+	// Captured.TimeZone.
+	captured bool
+	zone     string
+	timeKind timeKind
+	// isClock is set for the result of the function time.
+	isClock bool
+	// decimalInSource is set for an ordinary number that would be a decimal in the source database; see fractions.go.
+	decimalInSource bool
 	// inPostgres is set if all captured columns that the value may come from are in PostgreSQL.
 	inPostgres bool
 	// hides is TableColumn.Hides, until the statement names the column.
@@ -58,6 +68,12 @@ func (o origin) warningWith(use, advice string) string {
 		o.label, o.sourceType.description, use, advice)
 }
 
+// warningAbout returns the message for a value that may have no source type.
+func (r *rewriter) warningAbout(v value, problem, advice string) string {
+	subject := cmp.Or(v.label, r.original(v.span).sql, "a value")
+	return fmt.Sprintf("%.80s %s, so the result may differ from the source database; %s", subject, problem, advice)
+}
+
 // commonOrigin returns the origin of an expression that returns one of several values, which is the least understood one.
 func commonOrigin(values []value) (common origin) {
 	understood := func(t *SourceType) int {
@@ -75,7 +91,12 @@ func commonOrigin(values []value) (common origin) {
 	for _, v := range values {
 		common.lost |= v.lost | v.lostAmong(common.sourceType)
 		common.extractions |= v.extractions
+		common.zone = max(common.zone, v.zone)
+		common.timeKind = max(common.timeKind, v.timeKind)
+		common.isClock = common.isClock || v.isClock
 	}
+	common.captured = anyCaptured(values...)
+	common.decimalInSource = yieldDecimal(values...)
 	common.inPostgres = allInPostgres(values)
 	common.supplied = every(values, func(v value) bool { return v.supplied })
 	return common
@@ -198,6 +219,7 @@ func (r *rewriter) checkParameters(common origin, values []value) {
 // combine returns commonOrigin, and warns if the source database would convert one of the values to the type of another.
 func (r *rewriter) combine(values []value) origin {
 	r.combineMembers(values)
+	r.checkTimeKinds(values...)
 	common := commonOrigin(values)
 	captured := slices.IndexFunc(values, func(v value) bool { return v.sourceType != nil })
 	for _, v := range values {
@@ -245,12 +267,28 @@ func (r *rewriter) named(v value) value {
 	if v.hides != "" {
 		r.differs(fmt.Sprintf("%s is not the captured table's column of that name; write %s for that", v.label, v.hides))
 	}
-	if v.sourceType != nil {
-		r.capturedReferences++
-	}
+	r.refer(v.origin)
 	v.hides = ""
 	v.builtin = false
 	return v
+}
+
+// refer records that the enclosing expressions depend on a value.
+func (r *rewriter) refer(o origin) {
+	if o.captured || o.sourceType != nil {
+		r.capturedReferences++
+		r.referencedZone = o.zone
+	}
+}
+
+// referToRows is like refer, for count(*).
+func (r *rewriter) referToRows(s *scope) {
+	for _, src := range s.sources {
+		r.spend(nameWork * len(src.columns))
+		for _, c := range src.columns {
+			r.refer(c.origin)
+		}
+	}
 }
 
 // checkSubscript warns of tags[1] in a select list, which SQLite takes for a column and its alias.

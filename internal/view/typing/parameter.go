@@ -14,12 +14,16 @@ func (r *rewriter) parameter(e *ast.BindParam) value {
 		v.typ = r.Parameters[e.Number-1]
 	}
 	v.stored = v.typ == Decimal
+	v.supplied = true
 	if _, casts, ok := strings.Cut(e.Raw, "::"); ok && v.typ != Null {
 		for target := range strings.SplitSeq(fold(casts), "::") {
+			if target == "date" {
+				v = r.checkParsedTime(v)
+			}
 			v = castParameter(v, target)
+			v.supplied = true
 		}
 	}
-	v.supplied = true
 	return v
 }
 

@@ -3,6 +3,7 @@ package typing
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -36,6 +37,11 @@ func (v value) isFloat() bool {
 // checkRound returns the first argument of round with the check that it needs.
 func (r *rewriter) checkRound(args []value) value {
 	x := args[0]
+	hasNegativePlaces := len(args) > 1 && strings.HasPrefix(args[1].sql, "-")
+	if hasNegativePlaces && x.captured && x.typ != Decimal && !needsExactCall("round", args) {
+		r.differs(r.warningAbout(x, "is rounded only to an integer", "write round(cast(x as decimal), -2)"))
+		return x
+	}
 	if !x.isFloat() || x.typ == Decimal || (len(args) > 1 && !r.readsMySQL) { // PostgreSQL has no such function
 		return x
 	}
@@ -54,9 +60,10 @@ func (r *rewriter) checkRound(args []value) value {
 
 // checkTruncation returns the operand of a cast to an integer with the check that it needs.
 func (r *rewriter) checkTruncation(x value) value {
-	if !x.isFloat() && !x.isCapturedDecimal() {
+	isDecimal := x.captured && (x.typ == Decimal || x.decimalInSource)
+	if !x.isFloat() && !isDecimal {
 		return x
 	}
 	const advice = "write cast(round(x) as integer) to round it, or cast(trunc(x) as integer) to drop the fraction"
-	return r.conform(x, sqlite.TruncatedForm, x.warningWith("casting it to an integer", advice))
+	return r.conform(x, sqlite.TruncatedForm, r.warningAbout(x, "is truncated by the cast to an integer", advice))
 }

@@ -174,7 +174,12 @@ func (r *rewriter) table(name *ast.QualifiedName, env environment) *source {
 			t.origin = origin{sourceType: from.Type, label: src.name + "." + c.Name, hides: from.Hides, builtin: from.Builtin}
 			t.inPostgres = from.Type != nil && !from.InMySQL
 			r.readsMySQL = r.readsMySQL || from.InMySQL
+			t.captured = from.Type != nil
+			t.zone = from.TimeZone
+			r.readsCaptured = true
+			r.zone = max(r.zone, from.TimeZone)
 		}
+		t.timeKind = timeKindOfColumn(&c)
 		src.columns = append(src.columns, &column{
 			traits: t, name: c.Name, folded: fold(c.Name), source: src, hidden: c.Hidden,
 			fewNulls: c.FewNulls, mostlyNulls: c.MostlyNulls,

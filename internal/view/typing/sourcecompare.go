@@ -78,10 +78,11 @@ func (r *rewriter) checkStrayCollation(values []value) {
 
 // operandFor returns v as the right operand of a comparison with c, which may come from a captured column.
 func (r *rewriter) operandFor(c value, operator string, v value) value {
+	v = r.operandInZone(c, v.nearestFor(c))
 	t := c.sourceType
 	switch {
 	case t == nil:
-		return v
+		return r.operandForComputed(c, operator, v)
 	case v.isNumeric() && !t.understands(opNumberComparison):
 		r.use(opNumberComparison, c)
 		return v

@@ -85,6 +85,9 @@ func (r *rewriter) useArguments(function string, args []value) origin {
 			args[i] = r.checked(op, v)
 		}
 	}
+	if at := timeArgument(function, args); at >= 0 && op == opDate {
+		args[at] = r.checkParsedTime(args[at])
+	}
 	if function == "round" {
 		args[0] = r.checkRound(args)
 	}

@@ -143,6 +143,8 @@ var (
 	}
 	postgresInteger = &SourceType{description: "an integer", advice: numberAdvice, understood: opAll}
 	postgresBigint  = &SourceType{description: "an integer", advice: numberAdvice, understood: opAll}
+	// A postgresRemainder is a result of mod, which SQLite returns as a real.
+	postgresRemainder = &SourceType{description: "an integer", advice: "write x % y", understood: opAll &^ opString}
 	// The quotient of a mysqlInteger has a fraction. So does that of a sum of postgresBigint.
 	mysqlInteger = &SourceType{
 		description: "an integer", understood: opAll &^ (opIntegerDivision | opDate),

@@ -69,6 +69,8 @@ type Captured struct {
 	Type *SourceType
 	// InMySQL is set for a table of MySQL or MariaDB.
 	InMySQL bool
+	// TimeZone is the default time zone of the database, or "" for UTC.
+	TimeZone string
 	// Builtin means that the view has the column, but its table does not.
 	Builtin bool
 	// Hides is the name in the view of the table's column that would otherwise have this one's name.
@@ -159,8 +161,14 @@ type rewriter struct {
 	anonymous []*ast.BindParam
 	// readsMySQL is set after the first table with Captured.InMySQL.
 	readsMySQL bool
-	// capturedReferences counts the references to values with a source type.
+	// readsCaptured is set after the first captured table, and zone after the first with a Captured.TimeZone.
+	readsCaptured bool
+	zone          string
+	// hasUncheckedTime is set if text was parsed as a time before readsCaptured was set.
+	hasUncheckedTime bool
+	// capturedReferences counts the references to captured values. referencedZone is the zone of the latest.
 	capturedReferences int
+	referencedZone     string
 	// traced has the values of the expressions so far. It is nil unless Options.ReadsVersionTimes is set.
 	traced map[ast.Node]value
 	// tables caches Options.Table, because source types are compared by identity.
@@ -210,18 +218,20 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 	return &r.result, nil
 }
 
-// editRoot edits the statement until a pass learns nothing new about its JSON members; see extraction.go.
+// editRoot edits the statement until a pass learns nothing new about its times or its JSON members; see extraction.go.
 func (r *rewriter) editRoot() relation {
 	next := *r
 	for {
 		knownItems := len(r.lateItems)
 		rows := r.query(r.root, environment{}, nil)
 		isStable := slices.Equal(r.needed, r.applied) && len(r.lateItems) == knownItems
-		if r.err != nil || isStable {
+		missedTime := r.hasUncheckedTime && r.readsCaptured
+		if r.err != nil || (isStable && !missedTime) {
 			return rows
 		}
 		next.applied = r.needed
 		next.embedded = r.embedded
+		next.readsCaptured = r.readsCaptured
 		next.work = r.work
 		*r = next
 	}

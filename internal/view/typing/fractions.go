@@ -1,0 +1,94 @@
+package typing
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
+)
+
+// In the source databases, 0.35, an average of integers and a cast to numeric are decimals. Here they are ordinary numbers,
+// and programs rely on that type. An operation on captured values is therefore exact, but returns the nearest double.
+
+// isExactInSource reports whether v is an ordinary number that the source database has as an integer or a decimal.
+func (v value) isExactInSource() bool {
+	return v.fits(Integer) || (v.decimalInSource && v.typ.isNumber())
+}
+
+// yieldDecimal returns origin.decimalInSource for a number that is computed from several values.
+func yieldDecimal(values ...value) bool {
+	return every(values, value.isExactInSource) && slices.ContainsFunc(values, func(v value) bool { return v.decimalInSource })
+}
+
+func anyCaptured(values ...value) bool {
+	return slices.ContainsFunc(values, func(v value) bool { return v.captured })
+}
+
+// nearestResult returns the result of an operator for whose operands yieldDecimal is true.
+func (r *rewriter) nearestResult(e ast.Expr, operator string, x, y value) value {
+	v := r.compose(e, traits{typ: number, origin: origin{decimalInSource: true}}, x, y)
+	if x.typ == Real || y.typ == Real {
+		v.typ = Real
+	}
+	v.exact = call(operator, x.operand(), y.operand())
+	v.sql = call("plain", v.exact)
+	r.spend(len(v.sql))
+	return v
+}
+
+// nearestFor returns v as an operand next to c. If that is captured, a constant such as 1 - 0.9 is computed exactly.
+func (v value) nearestFor(c value) value {
+	if c.captured && v.decimalInSource && v.exact != "" && v.literal == nil {
+		v.sql = call("plain", v.exact)
+	}
+	return v
+}
+
+// needsExactCall reports whether SQLite's own function would differ from the source database for ordinary numbers.
+func needsExactCall(function string, args []value) bool {
+	if !anyCaptured(args...) || !every(args, value.isExactInSource) {
+		return false
+	}
+	switch function {
+	case "round", "mod": // SQLite ignores negative places, and converts large integers to doubles
+		return len(args) == 2
+	case "sum", "total", "avg":
+		return args[0].decimalInSource
+	}
+	return false
+}
+
+// returnsDecimal returns origin.decimalInSource for the result of one of exactFunctions.
+func returnsDecimal(function string, args []value) bool {
+	alsoOfIntegers := function == "avg" || len(args) == 2
+	return yieldDecimal(args...) || (alsoOfIntegers && every(args, value.isExactInSource))
+}
+
+// floatFunctions return a float in the source databases, even for integers.
+var floatFunctions = strings.Fields("pow power sqrt exp ln log log2 log10")
+
+// resultSourceType returns the source type of a function's result, or nil if its captured arguments determine that.
+func (r *rewriter) resultSourceType(function string, result Type, args []value) *SourceType {
+	switch {
+	case slices.Contains(floatFunctions, function):
+		return computedFloat
+	case function == "mod" && !r.readsMySQL && every(args, func(v value) bool { return v.fits(Integer) }):
+		return postgresRemainder
+	case result != Integer || !resultTypes[function].isNumber():
+		return nil
+	case r.readsMySQL, slices.Contains([]string{"floor", "ceil", "ceiling", "trunc", "sign"}, function):
+		return mysqlInteger
+	case function == "count", function == "sum":
+		return postgresBigint
+	}
+	return nil
+}
+
+// checkRemainderQuotient warns if PostgreSQL would divide two integers, of which one is a result of mod.
+func (r *rewriter) checkRemainderQuotient(operands ...value) {
+	isRemainder := func(v value) bool { return v.sourceType == postgresRemainder }
+	at := slices.IndexFunc(operands, isRemainder)
+	if at >= 0 && every(operands, func(v value) bool { return v.typ == Integer || isRemainder(v) }) {
+		r.differs(operands[at].warning(opIntegerDivision.String()))
+	}
+}
