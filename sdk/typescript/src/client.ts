@@ -25,6 +25,7 @@ import { Owners } from "./gen/gesta/v1/owners_pb.js";
 import { Queries, type QueryRequest, type QueryResponse } from "./gen/gesta/v1/queries_pb.js";
 import { Resources } from "./gen/gesta/v1/resources_pb.js";
 import { Subscriptions } from "./gen/gesta/v1/subscriptions_pb.js";
+import { Jobs } from "./jobs.js";
 import { QuerySender } from "./lookups.js";
 import { decodeMessage, encodeMessage } from "./messages.js";
 import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
@@ -33,11 +34,11 @@ import { encodeQuery, type Params, Query, type QueryChannel, type QueryOptions, 
 import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
 import { type ApplyOptions, type Effect, retryApply } from "./resources.js";
 import { interruption, unary, type Write } from "./retry.js";
-import { DRAIN_TIMEOUT_MS, type Run, serve, type ServeOptions, type Serving, startServing, type StartServingOptions } from "./serve.js";
+import { type Run, serve, type ServeOptions, type Serving, startServing, type StartServingOptions } from "./serve.js";
 import { serviceOf, serviceOptions } from "./service.js";
 import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
 import { type Table, tableOf } from "./tables.js";
-import { dateOf, linked, within } from "./time.js";
+import { dateOf } from "./time.js";
 import { encodeCommand, encodeCommands, type TransactionCommand, type TransactionCommands, type TransactionResult } from "./transactions.js";
 import { waitForState, waitForWrite, writtenTo } from "./waits.js";
 import type { Expect, WriteResult } from "./writes.js";
@@ -184,8 +185,8 @@ const executeOptions = [...deleteOptions, "returnState"];
 export class Client {
   readonly #cluster: Cluster;
   readonly #queries: QuerySender;
-  readonly #stopping = new AbortController();
-  readonly #background = new Set<Promise<void>>(); // running handlers and consumers
+  readonly #consumers = new Jobs();
+  readonly #handlers = new Jobs();
   #closed: Promise<void> | undefined;
 
   constructor(options: ClientOptions = {}) {
@@ -346,7 +347,7 @@ export class Client {
     if (typeof handle !== "function") throw invalid("handle", "must be a function");
     // Calling a generator function does not run its body, so its events would be acknowledged without being handled.
     if (Object.prototype.toString.call(handle).includes("Generator")) throw invalid("handle", "must not be a generator");
-    return this.#run(options.signal, (stop) => subscribe(this.#cluster, name, handle, options, stop));
+    return this.#run(this.#consumers, options.signal, (stop) => subscribe(this.#cluster, name, handle, options, stop));
   }
 
   /** Validates a command and sends it to an entity. Resolves when the outcome is durable. */
@@ -531,7 +532,8 @@ export class Client {
     if (typeof options !== "object") throw invalid("options", 'must be an object such as { service: "orders" }');
     checkMembers(options, serviceOptions, "options");
     const service = serviceOf([entities].flat(), options, this.#cluster.settings);
-    return this.#run(options.signal, (stop) => serve(this.#cluster, service, stop, (id) => options.onAttach?.(id)));
+    const onAttach = (nodeId: string) => options.onAttach?.(nodeId);
+    return this.#run(this.#handlers, options.signal, (stop) => serve(this.#cluster, service, stop, onAttach));
   }
 
   /**
@@ -542,7 +544,7 @@ export class Client {
     if (typeof options !== "object") throw invalid("options", 'must be an object such as { service: "orders" }');
     checkMembers(options, [...serviceOptions, "timeoutMs"], "options");
     const service = serviceOf([entities].flat(), options, this.#cluster.settings);
-    return startServing(this.#cluster, service, options, (signal, job) => this.#run(signal, job));
+    return startServing(this.#cluster, service, options, (signal, job) => this.#run(this.#handlers, signal, job));
   }
 
   /**
@@ -550,12 +552,12 @@ export class Client {
    * @internal
    */
   buildChannel(): { cluster: Cluster; run: Run } {
-    return { cluster: this.#cluster, run: (signal, job) => this.#run(signal, job) };
+    return { cluster: this.#cluster, run: (signal, job) => this.#run(this.#handlers, signal, job) };
   }
 
   /**
-   * Stops the handlers and consumers, waits up to 10 seconds for their work in progress, and closes the connections.
-   * Other calls in progress then fail.
+   * Stops the consumers and then the handlers, waits up to 10 seconds for the work of each group, and closes the
+   * connections. Other calls in progress then fail.
    */
   close(): Promise<void> {
     return (this.#closed ??= this.#close());
@@ -566,24 +568,19 @@ export class Client {
   }
 
   async #close(): Promise<void> {
-    this.#stopping.abort();
-    if (this.#background.size > 0) await within(Promise.allSettled(this.#background), DRAIN_TIMEOUT_MS);
+    // A consumer may still send commands to a handler. A client without jobs closes synchronously.
+    for (const jobs of [this.#consumers, this.#handlers]) {
+      const drained = jobs.drain();
+      if (!jobs.idle) await drained;
+    }
     this.#cluster.close();
   }
 
   /** Runs a handler or a consumer, which `close` stops and waits for. */
-  async #run(signal: AbortSignal | undefined, run: (stop: AbortSignal) => Promise<void>): Promise<void> {
+  async #run(jobs: Jobs, signal: AbortSignal | undefined, run: (stop: AbortSignal) => Promise<void>): Promise<void> {
     const closed = interruption(this.#cluster, undefined);
     if (closed) throw closed;
-    const [stop, detach] = linked(signal, this.#stopping.signal);
-    const running = run(stop.signal);
-    this.#background.add(running);
-    try {
-      await running;
-    } finally {
-      this.#background.delete(running);
-      detach();
-    }
+    return jobs.run(signal, run);
   }
 
   async #call<I extends DescMessage, O extends DescMessage>(

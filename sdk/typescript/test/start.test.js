@@ -177,3 +177,19 @@ describe("start", { concurrency: 2 }, () => {
     assert.deepEqual([result.columns.map(({ type }) => type), result.rows], [["text", "integer"], [{ name: "one", number: 1 }]]);
   });
 });
+
+test("a consumer can send commands to its own process while the client closes", async (t) => {
+  const { launch } = await fixture(t);
+  const kinds = [record("note", z.object({}))];
+  const resources = "{kind: subscription, name: notes, topic: note, from: start}";
+  const db = await launch({ service: "notes", kinds, resources });
+  const write = (key) => db.execute("note", key, { type: "Save", data: {} });
+  await write("first");
+  let sent = 0;
+  await db.subscribe("notes", async () => {
+    void db.close();
+    // A draining handler still decides the first commands.
+    for (; sent < 50; sent++) await write(`k${sent}`);
+  });
+  assert.equal(sent, 50);
+});
