@@ -12,7 +12,8 @@ import (
 // be called again with the same arguments, on any machine. Decide must not modify the state. Fold may modify its
 // argument and return it. Calls for one entity are sequential, and calls for different entities may be concurrent. If
 // either function panics, the panic is logged and the command fails with [CodeInternal]; earlier decisions are
-// unaffected. If Decide does modify the state and then returns an error or panics, the change is undone.
+// unaffected. If Decide does modify the state and then returns an error or panics, the change is undone. With [Start],
+// it is also undone after an accepted command, at the latest before the state is next stored or returned.
 //
 // Protobuf messages are encoded as Protobuf, byte slices are stored as is, and all other values are encoded as JSON.
 // A value that JSON would change causes a warning, or with Strict an error; see "Values" in the package

@@ -34,6 +34,7 @@ type model[S, C, E any] struct {
 	// omittedEventField names a field of an event that JSON omits and that is not transient, if there is one.
 	omittedEventField string
 	losses            lossRecord
+	modifications     modificationRecord
 	sharedTargets     sharedTargets
 	initialWatch      *initialWatch // set for JSON states that New creates
 }

@@ -60,6 +60,7 @@ type scratch struct {
 	report   func(panicError)
 	logger   *slog.Logger
 	strict   bool
+	started  bool          // the service belongs to Start
 	decided  []shadowEvent // the events of the current decision, if the copy has a shadow
 	copy     any           // the entity copy of the current task
 }
@@ -212,7 +213,7 @@ func (ew *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, 
 	if a.Kept = valid && t.Session != 0; a.Kept {
 		a.Revision = h.revision
 	}
-	ew.measure(w, h)
+	ew.measure(w, h, remeasureBytes)
 	// An exhausted copy counts as evicted. Without Kept, the server would treat the handler as stateless.
 	ew.release(h, a.Kept && !h.shadow.exhausted())
 	w.reset()
@@ -223,8 +224,8 @@ func (ew *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, 
 const remeasureBytes = 16 << 10
 
 // measure encodes the state to update its size estimate if many events have been folded since it was last encoded.
-func (ew *entityWorker[S, C, E]) measure(w *scratch, h *entityCopy[S]) {
-	if h.foldedBytes < remeasureBytes+2*h.stateBytes {
+func (ew *entityWorker[S, C, E]) measure(w *scratch, h *entityCopy[S], minBytes int64) {
+	if h.foldedBytes < minBytes+2*h.stateBytes {
 		return
 	}
 	if _, err := ew.stateData(w, h); err != nil {
@@ -260,6 +261,7 @@ func (ew *entityWorker[S, C, E]) decide(
 		ew.sharedTargets.restore(saved)
 		return ew.undoDecide(w, h)
 	}
+	onAccepted := ew.watchDecide(w, h, c.Name)
 	d, err := ew.callDecide(w, h, c)
 	if err != nil {
 		*into = errorDecision(err)
@@ -269,10 +271,19 @@ func (ew *entityWorker[S, C, E]) decide(
 		*into = failedDecision(err)
 		return undo() == nil
 	}
+	if onAccepted != nil {
+		onAccepted()
+	}
+	if w.started {
+		ew.sharedTargets.restore(saved)
+	}
 	err = ew.apply(w, h, &d, want, a, into)
 	if err == nil && len(d.Events) == 0 && inTransaction(c) {
 		// If the transaction is aborted, the server discards only the copies that have events in it.
 		err = undo()
+	}
+	if err == nil {
+		err = ew.verifyAccepted(w, h)
 	}
 	if err == nil && (c.ReturnState || h.revision >= h.nextSnapshot && want.wantsFinalState(len(d.Events), h.revision)) {
 		into.StateRevision = h.revision
@@ -416,6 +427,9 @@ func (ew *entityWorker[S, C, E]) addIntermediateState(w *scratch, h *entityCopy[
 // writeState encodes the state into the result buffer. A state that would not be read back identically is an error,
 // unless a caller has requested it and the policy admits it. It is then marked, so that it does not become a snapshot.
 func (ew *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *resultBuffer, requested bool) (*handling.State, error) {
+	if err := ew.verifyState(w, h); err != nil {
+		return nil, err
+	}
 	change, err := ew.stateData(w, h)
 	if err != nil {
 		return nil, err

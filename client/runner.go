@@ -57,6 +57,7 @@ func (a *attachment) startRunner(j *job) {
 	r.admitted = make(chan bool, 1)
 	r.scratch.report, r.scratch.logger = a.report, a.service.Logger
 	r.scratch.strict = a.service.Strict
+	r.scratch.started = a.service.started
 	r.current.Store(j)
 	a.mu.Lock()
 	a.runners[r] = struct{}{}

@@ -11,9 +11,9 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 )
 
-// shadow undoes the changes that Decide makes to a state before it rejects a command or fails. Copying the state for
-// each command would be slow, so it only records the latest snapshot and the events after it. A second state, which
-// Decide never receives, is folded from them when it is needed.
+// shadow undoes the changes that Decide makes to a state. Copying the state for each command would be slow, so it only
+// records the latest snapshot and the events after it. A second state, which Decide never receives, is folded from them
+// when it is needed.
 type shadow[S any] struct {
 	snapshot *handling.State // nil for the initial state
 	events   []shadowEvent
@@ -22,6 +22,8 @@ type shadow[S any] struct {
 	truncated bool
 	second    *S
 	folded    int // number of events that second includes
+	// unverified is set if a command has been accepted or an event recorded since verifyState.
+	unverified bool
 }
 
 // shadowEvent is an encoded event.
@@ -51,6 +53,14 @@ func (s *shadow[S]) reset(snapshot *handling.State) {
 			Data:        bytes.Clone(snapshot.Data),
 		}}
 	}
+}
+
+// advance is like reset, for a snapshot of a verified state. It keeps the second state, which has none of the snapshot's
+// losses.
+func (s *shadow[S]) advance(snapshot *handling.State) {
+	second := s.second
+	s.reset(snapshot)
+	s.second = second
 }
 
 // exhausted reports whether the last unmodified state has been used. The entity must then be loaded again.
@@ -94,13 +104,17 @@ func newShadowEvent(codec *valueCodec, contentType string, data []byte) shadowEv
 
 // record adds an event that has been folded into the entity's state.
 func (m *model[S, C, E]) record(s *shadow[S], e shadowEvent) error {
+	if s.exhausted() {
+		return nil
+	}
+	s.unverified = true
 	s.events = append(s.events, e)
 	s.bytes += shadowEventOverhead + int64(len(e.data))
 	if s.bytes < maxShadowBytes {
 		return nil
 	}
 	err := m.foldShadow(s)
-	*s = shadow[S]{second: s.second, truncated: true}
+	*s = shadow[S]{second: s.second, truncated: true, unverified: true}
 	return err
 }
 

@@ -46,7 +46,12 @@ func (m *model[S, C, E]) adoptSnapshot(w *scratch, h *entityCopy[S], s *handling
 		m.warnOfLosses(w, h.state, s.Data)
 	}
 	// A rejection brings back the shadow's snapshot with its losses, so a lossy one is used only to limit the folding.
-	if !m.losses.found.Load() || h.shadow.length() >= maxLosslessEvents {
+	if m.losses.found.Load() && h.shadow.length() < maxLosslessEvents {
+		return
+	}
+	if w.started && h.shadow != nil {
+		h.shadow.advance(s)
+	} else {
 		h.shadow.reset(s)
 	}
 }

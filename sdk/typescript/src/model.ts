@@ -16,6 +16,7 @@ import { type EntityState, EntityStateSchema } from "./gen/gesta/v1/entities_pb.
 import type { Event } from "./gen/gesta/v1/event_pb.js";
 import { type EntityKind, EntityKindSchema } from "./gen/gesta/v1/runtime_pb.js";
 import { lossesOf } from "./losses.js";
+import { Modifications } from "./modifications.js";
 import { normalizeEvent, reportStripped } from "./normalize.js";
 import { defaults } from "./options.js";
 import { filesOf, PROTOBUF_TYPE, ProtoCodec, protoOf } from "./proto-codec.js";
@@ -57,6 +58,7 @@ export interface Accepted {
 
 /** A validated entity definition. It calls the user's functions and schemas, and does no I/O. */
 export class Model {
+  readonly modifications = new Modifications(this);
   readonly kind: string;
   /** The description of the kind for the server. */
   readonly description: EntityKind;

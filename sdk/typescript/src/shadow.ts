@@ -1,7 +1,8 @@
-// Undoes the changes that `decide` makes to a state before it rejects a command or fails. Copying the state for each
-// command would be slow, so a session only records its latest snapshot and the events after it. A second state, which
-// `decide` never receives, is folded from them when it is needed.
+// Undoes the changes that `decide` makes to a state. Copying the state for each command would be slow, so a session
+// only records its latest snapshot and the events after it. A second state, which `decide` never receives, is folded
+// from them when it is needed.
 
+import type { Policy } from "./changes.js";
 import type { Model, Snapshot, StoredEvent } from "./model.js";
 
 /** The size at which the recorded events are folded and discarded. */
@@ -16,6 +17,8 @@ const pack = (data: Uint8Array): string => Buffer.from(data.buffer, data.byteOff
 const unpack = (data: string): Uint8Array => Buffer.from(data, "latin1");
 
 export class Shadow {
+  /** Whether a command has been accepted or an event recorded since `verify`. */
+  unverified = false;
   readonly #snapshot: Packed<Snapshot> | undefined;
   #events: Packed<StoredEvent>[] = [];
   #eventBytes = 0;
@@ -24,11 +27,14 @@ export class Shadow {
   /** The second state, and the number of recorded events that it includes. */
   #second: { state: unknown; folded: number } | undefined;
 
-  /** Starts from a snapshot, or else from the initial state. */
+  /** Starts from a snapshot, or else from the initial state. `verified` passes on its second state. */
   constructor(
     private readonly model: Model,
     snapshot: Snapshot | undefined,
+    verified?: Shadow,
   ) {
+    const second = verified ? verified.#second : undefined;
+    if (second) this.#second = { state: second.state, folded: 0 };
     if (!snapshot) return;
     const { type, version, contentType, data } = snapshot;
     this.#snapshot = { type, version, contentType, data: pack(data) };
@@ -51,6 +57,8 @@ export class Shadow {
 
   /** Records an event that has been folded into the session's state. */
   record({ type, schemaVersion, contentType, data }: StoredEvent): void {
+    if (this.exhausted) return;
+    this.unverified = true;
     this.#events.push({ type, schemaVersion, contentType, data: pack(data) });
     this.#eventBytes += EVENT_OVERHEAD + data.length;
     if (this.#eventBytes < MAX_EVENT_BYTES) return;
@@ -64,6 +72,18 @@ export class Shadow {
   restore(state: unknown): unknown {
     const second = this.#fold();
     if (this.model.sameState(state, second)) return state;
+    this.#second = undefined;
+    return second;
+  }
+
+  /** Is like `restore`, after accepted commands. It keeps a state that differs only in what is not stored. */
+  verify(state: unknown, policy: Policy): unknown {
+    if (!this.unverified || this.exhausted) return state;
+    this.unverified = false;
+    const restoreShared = this.model.checkpointShared(); // shared objects must not receive an event twice
+    const second = this.#fold();
+    restoreShared?.();
+    if (this.model.modifications.matches(state, second, policy)) return state;
     this.#second = undefined;
     return second;
   }

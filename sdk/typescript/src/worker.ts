@@ -24,6 +24,11 @@ const SESSION_OVERHEAD = 256;
 const MANY_EVENTS = 50;
 /** How many events a shadow records instead of starting from a snapshot that may have losses. */
 const MAX_LOSSLESS_EVENTS = 1000;
+/** The encoded size up to which a state is verified after every command. */
+const SMALL_STATE_BYTES = 256;
+/** How many bytes of events may be folded before a state, or a small state, is measured again. */
+const REMEASURE_BYTES = 16 << 10;
+const REMEASURE_SMALL_BYTES = 1 << 10;
 
 /** The handler's copy of an entity. */
 interface Session {
@@ -34,7 +39,7 @@ interface Session {
   id: bigint;
   revision: number;
   state: unknown;
-  /** Restores the state after a command that has no effect. A session that only serves a read has none. */
+  /** Undoes the changes that `decide` makes to the state. A session that only serves a read has none. */
   shadow: Shadow | undefined;
   policy: Policy;
   /** Whether the JSON of the state lacked data when it was last encoded. */
@@ -204,7 +209,7 @@ export class Worker {
     const kept = session.id !== 0n && !deleted;
     // An exhausted session counts as evicted. Without `kept`, the server would treat the handler as stateless.
     if (kept && !session.shadow?.exhausted) {
-      measure(session);
+      measure(session, REMEASURE_BYTES);
       this.#cache.put(session);
     }
     return { taskId: first.id, decisions, kept, revision: kept ? BigInt(session.revision) : 0n, ...(state && { state }) };
@@ -215,6 +220,7 @@ export class Worker {
     const { model, key, revision } = session;
     const context = { kind: model.kind, key, id: command.id, revision, metadata: command.metadata, now: new Date(Number(command.receivedUnixNanos / 1_000_000n)) };
     const restoreShared = model.checkpointShared();
+    const onAccepted = model.modifications.watch(command.name, session.state, this.#policy);
     let outcome;
     try {
       outcome = model.decide(session.state, command.name, command.payload ?? NO_PAYLOAD, context, this.#policy);
@@ -228,6 +234,8 @@ export class Worker {
     if (outcome instanceof Rejection) {
       return { outcome: { case: "rejection", value: { code: outcome.code, message: truncate(outcome.message, MAX_TEXT_BYTES), details: outcome.details } } };
     }
+    if (!isGuard(command, outcome)) onAccepted?.();
+    if (this.#policy.started) restoreShared?.();
     return apply(session, outcome, command.returnState, wanted);
   }
 }
@@ -236,6 +244,19 @@ export class Worker {
 function restore(session: Session, restoreShared: (() => void) | undefined): void {
   restoreShared?.();
   if (session.shadow) session.state = session.shadow.restore(session.state);
+}
+
+/** Undoes the changes of accepted commands. Only `start` does so, because an older program may depend on them. */
+function verify(session: Session): void {
+  if (session.policy.started && session.shadow) session.state = session.shadow.verify(session.state, session.policy);
+}
+
+/** Follows an accepted command. It verifies the state if that is cheap or has been necessary before. */
+function verifyAccepted(session: Session): void {
+  if (!session.policy.started) return;
+  const isSmall = session.stateBytes <= SMALL_STATE_BYTES;
+  if (isSmall || session.model.modifications.found) verify(session);
+  if (isSmall) measure(session, REMEASURE_SMALL_BYTES);
 }
 
 /**
@@ -269,6 +290,7 @@ function replay(session: Session, { events }: Task): void {
 function apply(session: Session, accepted: Accepted, returnState: boolean, wanted: WantedStates): Decision {
   const { events, reply } = accepted;
   const states: EntityState[] = [];
+  if (session.shadow) session.shadow.unverified = true;
   for (const { stored, decoded } of events) {
     session.state = session.model.fold(session.state, decoded);
     session.shadow?.record(stored);
@@ -280,6 +302,7 @@ function apply(session: Session, accepted: Accepted, returnState: boolean, wante
       wanted.budget -= session.stateBytes;
     }
   }
+  verifyAccepted(session);
   if (accepted.delete) session.revision++; // the tombstone
   const complete = events.length > 0 && states.length === events.length;
   const due = session.revision >= wanted.at;
@@ -299,6 +322,7 @@ function apply(session: Session, accepted: Accepted, returnState: boolean, wante
 }
 
 function snapshot(session: Session): EntityState {
+  verify(session);
   const { model } = session;
   const changes: Change[] = [];
   const losses: Change[] = [];
@@ -313,7 +337,8 @@ function snapshot(session: Session): EntityState {
   if (stored) for (const loss of losses) model.warnOfLoss(session.policy, loss);
   // A rejection brings back the shadow's snapshot with its losses, so a lossy one is used only to limit the folding.
   const replacesShadow = !model.hadLosses || (session.shadow?.length ?? 0) >= MAX_LOSSLESS_EVENTS;
-  if (stored && replacesShadow) session.shadow &&= new Shadow(model, state);
+  const verified = session.policy.started ? session.shadow : undefined;
+  if (stored && replacesShadow) session.shadow &&= new Shadow(model, state, verified);
   session.checked = true;
   session.stateBytes = state.data.length;
   session.foldedBytes = 0;
@@ -321,8 +346,8 @@ function snapshot(session: Session): EntityState {
 }
 
 /** Updates the size estimate of a state if many events have been folded since it was last encoded. */
-function measure(session: Session): void {
-  if (session.foldedBytes < (16 << 10) + 2 * session.stateBytes) return;
+function measure(session: Session, minBytes: number): void {
+  if (session.foldedBytes < minBytes + 2 * session.stateBytes) return;
   session.stateBytes = session.model.encodeState(session.state, ignore).data.length;
   session.foldedBytes = 0;
 }

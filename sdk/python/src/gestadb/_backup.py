@@ -1,7 +1,7 @@
 """Undoes what `decide` has done to a state.
 
 Copying a state for each command would take time in proportion to its size. A backup is copied rarely, and is brought
-up to date and compared only after a command without events.
+up to date and compared only when the handler asks for it.
 """
 
 import copy
@@ -54,8 +54,13 @@ class Backup:
         self._events.append(clone(event))
         self.outdated = len(self._events) >= MAX_EVENTS
 
-    def restore(self, state: Any, fold: Callable[[Any, Any], Any]) -> Any:
-        """Return the state that the events produce. This is `state` itself, unless it has been modified."""
+    def restore(
+        self, state: Any, fold: Callable[[Any, Any], Any], matches: Callable[[Any, Any], bool] | None = None
+    ) -> Any:
+        """Return the state that the events produce. This is `state` itself, unless it has been modified.
+
+        `matches` receives the two states if they are not identical, and may accept the difference.
+        """
         for event in self._events:
             self._state = fold(self._state, event)
         self._events.clear()
@@ -64,7 +69,9 @@ class Backup:
             intact = _identical(state, self._state)
         except Exception:  # a cycle, or a value whose == fails
             intact = False
-        return state if intact else clone(self._state)
+        if intact or (matches and matches(state, self._state)):
+            return state
+        return clone(self._state)
 
 
 def clone(value: T) -> T:

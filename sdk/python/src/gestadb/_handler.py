@@ -17,6 +17,7 @@ from gestadb._entity import INCOMPLETE, TOMBSTONE, Context, Entity
 from gestadb._errors import USER_ERRORS, GestaError, Rejected, RetryAfter, describe, invalid, truncate, utf8
 from gestadb._fields import Fields, command_fields
 from gestadb._findings import DEFAULT, Rules
+from gestadb._modifications import Modifications
 from gestadb._pb import entities_pb2, event_pb2
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._results import snapshot_of, time_of
@@ -37,6 +38,8 @@ DRAIN_QUIET_PERIOD = 0.5  # how long a draining handler waits for further tasks 
 MAX_TEXT_BYTES = 4 << 10
 MAX_STATE_BYTES = 4 << 20  # of the optional states in one result
 MAX_OPTIONAL_TYPES_BYTES = 1 << 20  # without `start`, more could make a server refuse a Hello that it used to accept
+SMALL_STATE_BYTES = 256  # up to this encoded size, a state is verified after every command
+REMEASURE_EVENTS = 32  # after this many events, a small state is measured again
 RESULT_TARGET_BYTES = 256 << 10  # results are sent at this size, even if their frame has more tasks
 
 
@@ -57,6 +60,7 @@ class Service:
         self.entities = {entity.kind: entity._served_with(rules) for entity in entities}
         if not (entities or started) or len(self.entities) < len(entities):
             raise invalid("entities", "serve needs at least one entity, and their kinds must be distinct")
+        self.modifications = {kind: Modifications(entity, started) for kind, entity in self.entities.items()}
         self.name, self.cache_size = name, cache_size
         self.sessions: OrderedDict[tuple[int, str, str], _Session] = OrderedDict()  # by attachment, kind and key
         self.attachment_ids = itertools.count()
@@ -144,17 +148,40 @@ class _Session:
     """The cached state of one entity."""
 
     entity: AnyEntity
+    modifications: Modifications
     id: int
     revision: int
     state: Any
     checked: bool = False  # a state of this session has been encoded and read back
     next_snapshot: int = 0  # after a state that lost a value, the revision at which to try again
     backup: Backup | None = None
+    unverified: bool = False  # an accepted command may have made a change that must be undone
+    small: bool = True
+    next_measurement: int = 0  # a revision
+
+    def verify(self) -> None:
+        """Undo the changes that accepted commands have made to the state."""
+        if self.unverified and self.backup:
+            self.unverified = False
+            self.state = self.backup.restore(self.state, self.entity._fold, self.modifications.matches)
+
+    def verify_accepted(self) -> None:
+        """Verify the state after an accepted command, if that is cheap or has been necessary before."""
+        if self.small or self.modifications.found:
+            self.verify()
+        if self.small and self.revision >= self.next_measurement:
+            stored = self.modifications.stored_data(self.state)
+            self.small = stored is not None and len(stored.data) <= SMALL_STATE_BYTES
+            self.next_measurement = self.revision + REMEASURE_EVENTS
 
     def encode(self) -> tuple[entities_pb2.EntityState, bool]:
         """Encode the state, and report whether it may become a snapshot."""
+        self.verify()
         self.checked = True
-        return self.entity._write_state(self.state, self.revision)
+        state, complete = self.entity._write_state(self.state, self.revision)
+        self.small = len(state.data) <= SMALL_STATE_BYTES
+        self.next_measurement = self.revision + REMEASURE_EVENTS
+        return state, complete
 
     def snapshot(self) -> entities_pb2.EntityState | None:
         """Return the state for the server to store, unless it would lose a value."""
@@ -173,6 +200,8 @@ class _Session:
         return state
 
     def back_up(self) -> Backup:
+        if self.backup and self.backup.outdated:
+            self.verify()  # a new backup would include the changes
         if self.backup is None or self.backup.outdated:
             self.backup = Backup(self.state)
         return self.backup
@@ -182,6 +211,7 @@ class _Session:
         for recorded in events:
             if recorded.revision <= self.revision:
                 continue
+            self.verify()
             self.backup = None
             event = recorded.event
             if event.type == TOMBSTONE:
@@ -407,9 +437,12 @@ class Handler:
         cached = self._sessions.pop((self._id, entity.kind, task.key), None) if number else None
         if task.base != pb.TASK_BASE_COLD:
             return cached if cached and cached.id == number and cached.revision <= task.revision else None
+        modifications = self._service.modifications[entity.kind]
         if task.HasField("carried"):
-            return _Session(entity, task.session, task.carried.revision, entity.decode_state(snapshot_of(task.carried)))
-        return _Session(entity, task.session, 0, clone(entity.initial()))  # it may return a shared object
+            state = entity.decode_state(snapshot_of(task.carried))
+            return _Session(entity, modifications, task.session, task.carried.revision, state)
+        initial = clone(entity.initial())  # it may return a shared object
+        return _Session(entity, modifications, task.session, 0, initial)
 
     def _finish(
         self, task: pb.Task, last: pb.Task, commands: list[pb.Command], session: _Session, result: pb.Result
@@ -436,8 +469,6 @@ class Handler:
             if not isinstance(decided, list) or not decided:
                 session.state = backup.restore(session.state, session.entity._fold)
             if isinstance(decided, list):
-                for event in decided:
-                    backup.add(event)
                 _apply(session, decided, acceptance, command.return_state, states)
                 deleted = acceptance.delete
             else:
@@ -477,12 +508,15 @@ def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptanc
             return _rejection("invalid", e.message, e.details)
         metadata, now = dict(command.metadata or ()), time_of(command.received_unix_nanos)
         context = Context(entity.kind, key, name, command.id, session.revision, metadata, now)
+        on_accepted = session.modifications.watch(name, session.state)
         decided = entity._decide(session.state, data, context)
         if decided.delete:
             into.delete = True
         events = entity._emit_all(into, session.state, decided.events, context)
         if not events:
             into.SetInParent()
+        elif on_accepted:
+            on_accepted()
         if decided.actions:
             into.actions.extend(entity._write_actions(decided.actions, key))
         if decided.reply is not None:
@@ -501,7 +535,10 @@ def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptanc
 def _apply(session: _Session, events: list[Any], into: pb.Acceptance, return_state: bool, want: _WantedStates) -> None:
     """Fold the events of a decision and attach the requested states. An exception fails the whole task."""
     entity = session.entity
+    assert session.backup
+    session.unverified = session.modifications.undone and bool(events)  # without events, it has just been restored
     for i, event in enumerate(events, 1):
+        session.backup.add(event)
         session.state = entity._fold(session.state, event)
         session.revision += 1
         if want.every_event and want.budget > 0 and i < len(events):
@@ -523,6 +560,8 @@ def _apply(session: _Session, events: list[Any], into: pb.Acceptance, return_sta
         want.budget -= len(state.data)
     if events and not session.checked:
         session.encode()  # reveals a state that cannot be stored at the first command, not at the first snapshot
+    if session.unverified:
+        session.verify_accepted()
     want.reached = due
 
 
