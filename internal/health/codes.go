@@ -193,7 +193,7 @@ var catalog = map[Code]Definition{
 	CommandsMissing:          warning("entity", "deploy a build that declares the commands, or end them with gesta timers cancel and gesta actions abandon, after which they never run"),
 	SchemaViolated:           warning("schema", "correct the producer or the schema; see gesta schemas list"),
 	NoFittingBuild:           failure("entity", "start a build of SUBJECT that writes the state version"),
-	StaleSnapshots:           warning("entity", "increase the state version of SUBJECT, deploy that build, and then run gesta subscriptions rebuild for each table that stores its states"),
+	StaleSnapshots:           warning("entity", "check that decide does not modify the state, increase the state version of SUBJECT, deploy that build, and then run gesta subscriptions rebuild for each table that stores its states"),
 	OldStatesDiffer:          advice(1, "entity", "if the difference is not intended, increase the state version of SUBJECT without old_states"),
 	RetentionStalled:         warning("shard", "correct the cause; retention resumes automatically"),
 	RetentionPaused:          warning("cluster", "check the policies, then run gesta topics resume-retention --all, which deletes the expired events"),

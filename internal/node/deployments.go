@@ -70,7 +70,7 @@ func (n *Node) staleStateProblems() (problems []health.Problem) {
 	for _, s := range n.gateway.StaleStates() {
 		subject := sensitive.Event(s.Kind, s.Key, s.Revision)
 		name := sensitive.Mark(subject, "an entity of "+s.Kind, fmt.Sprintf("%s/%s", s.Kind, s.Key))
-		code, reason := health.StaleSnapshots, "fold or a migration has changed within"
+		code, reason := health.StaleSnapshots, "decide has modified the state, or fold or a migration has changed within"
 		if s.Converted {
 			code, reason = health.OldStatesDiffer, "the difference comes from the conversion by old_states to"
 		}

@@ -338,7 +338,8 @@ func (s *tableSet) stateProblems(states States, t *table) (all []health.Problem)
 	}
 	if t.progress.StaleSnapshots && (len(attached) == 0 || slices.Contains(attached, t.version())) {
 		cause := fmt.Sprintf("%s (found by the rebuild of view %s)", t.staleness(), t.def.Name)
-		remedy := "increase the state version of " + t.plan.topic + ", deploy that build, " +
+		remedy := "check that decide does not modify the state, " +
+			"increase the state version of " + t.plan.topic + ", deploy that build, " +
 			"and then run gesta subscriptions rebuild for each table that stores its states"
 		all = append(all, health.Problem{Code: health.StaleSnapshots, Subject: t.plan.topic, Cause: cause, Remedy: remedy})
 	}
