@@ -71,7 +71,8 @@ var matrixOperations = map[string][]string{
 		"{a} * 10 * case when id = 1 then 1.1 else 1 end = 99", "round(cast({a} as numeric) / count(*) over (), 2)",
 		"select sum(x) = 0.3 from (select {a} / 90.0 * id as x from {t} where id = 1 union all select 0.2) s",
 		"select sum(distinct {a} * 0.1), round(avg({a}), -1) from {t}", "mod({a} + 9007199254740992, 10)",
-		"{a} * 11 >= 90 * 1.1",
+		"{a} * 11 >= 90 * 1.1", "count(*) over (order by ({a} * 0 + id + 6) * 0.1 range 0.1 preceding)",
+		"select count(*) over (order by x range 0.1 preceding) from (select (id + 6) / 10.0 as x from {t}) s order by x",
 	},
 	"conversion": {
 		"cast({a} * 0.75 as integer)", "select cast(avg({a}) as integer) from {t} where id < 3", "cast(sqrt({a} * 5) as integer)",
