@@ -32,6 +32,7 @@ func TestCapturedTimesInAnotherZone(t *testing.T) {
 			testkit.Eventually(t, "the view knows the zone", func() bool { return differs(m.query("select date(a0) from t0")) })
 			m.checkTypes(1)
 			m.checkZoneAlternatives()
+			m.checkParametersInZone()
 			m.checkCurrentTimeInZone()
 		})
 	}
@@ -54,6 +55,23 @@ func (c *capture) checkZoneAlternatives() {
 	c.agree(q, "select a0 >= '2026-01-10', a0 < b0, date(a1), a1 > a2"+from)
 }
 
+// checkParametersInZone checks that a parameter warns only if it has no offset.
+func (c *capture) checkParametersInZone() {
+	for _, statement := range []string{
+		"select a0 >= coalesce(?, a0) from t0",
+		"select a0 >= $1::timestamptz from t0",
+		"select a0 >= datetime($1::timestamptz, '+0 days') from t0",
+		"with p as (select cast(? as timestamptz) as since) select a0 >= since from p, t0",
+	} {
+		q := client.Query{SQL: statement + " order by id", Params: []any{"2026-01-09T16:00:00Z"}}
+		c.agree(q, "select a0 >= '2026-01-10' from t0 order by id")
+		q.Params = []any{"2026-01-10 00:00:00"}
+		if !differs(c.run(q)) {
+			c.t.Errorf("%s: got no warning, want one for a local time", statement)
+		}
+	}
+}
+
 // checkCurrentTimeInZone checks only the warnings, because the results differ just for recent rows.
 func (c *capture) checkCurrentTimeInZone() {
 	for expression, want := range map[string]bool{
@@ -69,6 +87,13 @@ func (c *capture) checkCurrentTimeInZone() {
 		"julianday('now') - julianday(a1)":     true,
 		"coalesce(a1, current_timestamp)":      true,
 		"strftime('%H', max(a0))":              true,
+
+		"a0 > datetime(1700000000, 'unixepoch')":                       false,
+		"a0 > datetime('now', '+8 hours', 'start of day', '-8 hours')": false,
+		"a0 > strftime('%Y-%m-%dT%H:%M:%SZ', 'now', '-1 day')":         false,
+		"strftime('%Y-%m-%dT%H:%M:%fZ', a0)":                           false,
+		"strftime('%Y-%m-%dT00:00:00Z', a0)":                           true,
+		"a0 > datetime('2026-01-10')":                                  true,
 	} {
 		if result := c.query("select " + expression + " from t0"); differs(result) != want {
 			c.t.Errorf("%s: got the warnings %q, want one: %t", expression, result.Warnings, want)

@@ -202,16 +202,23 @@ func (r *rewriter) choose(values []value) traits {
 // checkParameters checks the spelling of the parameters that are alternatives to a captured value.
 func (r *rewriter) checkParameters(common origin, values []value) {
 	t := common.sourceType
-	if t == nil || t.form == sqlite.AnyForm || t.form == sqlite.StringForm {
+	if t == nil {
 		return
 	}
 	form := t.form
-	if t.isDate() { // the value may be returned, so it must not be converted
+	warning := common.warning("combining it with this value")
+	switch {
+	case t == instant && common.zone != "":
+		form = sqlite.OffsetForm
+		warning = r.zoneWarning(value{traits: traits{origin: common}}, common.zone)
+	case form == sqlite.AnyForm, form == sqlite.StringForm:
+		return
+	case t.isDate(): // the value may be returned, so it must not be converted
 		form = sqlite.PlainDateForm
 	}
 	for i, v := range values {
 		if v.parameter && v.typ == Text {
-			values[i] = r.conform(v, form, common.warning("combining it with this value"))
+			values[i] = r.conform(v, form, warning)
 		}
 	}
 }

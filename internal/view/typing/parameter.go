@@ -20,7 +20,12 @@ func (r *rewriter) parameter(e *ast.BindParam) value {
 			if target == "date" {
 				v = r.checkParsedTime(v)
 			}
+			var kind timeKind
+			if target == "date" || slices.Contains(parameterCasts[Timestamp], target) {
+				v, kind = r.castTimeKind(v, target)
+			}
 			v = castParameter(v, target)
+			v.timeKind = kind
 			v.supplied = true
 		}
 	}

@@ -232,6 +232,7 @@ func (r *rewriter) editRoot() relation {
 		next.applied = r.needed
 		next.embedded = r.embedded
 		next.readsCaptured = r.readsCaptured
+		next.zone = r.zone
 		next.work = r.work
 		*r = next
 	}

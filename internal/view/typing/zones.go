@@ -27,6 +27,8 @@ var (
 	zoneShift = regexp.MustCompile(`hour|minute|^[-+]?\d\d:|localtime`)
 	// calendarModifier matches one whose result depends on the zone.
 	calendarModifier = regexp.MustCompile(` of |weekday`)
+	// instantFormat matches a literal format of strftime whose result means the same in every zone.
+	instantFormat = regexp.MustCompile(`^'(%s|.*%[SfT].*(Z|\+00:00))'$`)
 )
 
 // timeKindOfColumn returns the kind of a table's column.
@@ -96,7 +98,8 @@ func (r *rewriter) timeKindOfCall(function string, args []value) timeKind {
 			return pattern.MatchString(fold(text))
 		})
 	}
-	showsFields := function == "date" || function == "time" || (function == "strftime" && len(args) > 0 && args[0].sql != "'%s'")
+	formatsFields := function == "strftime" && len(args) > 0 && !instantFormat.MatchString(args[0].sql)
+	showsFields := function == "date" || function == "time" || formatsFields
 	switch {
 	case !showsFields && !has(calendarModifier):
 		return kind
@@ -111,6 +114,8 @@ func (r *rewriter) castTimeKind(x value, target string) (value, timeKind) {
 	kind := x.parsedKind()
 	hasZone := target == "timestamptz" || target == "timestamp with time zone"
 	switch {
+	case hasZone && x.typ == Text && !r.readsCaptured:
+		r.hasUncheckedTime = true
 	case hasZone && x.typ == Text && r.zone != "":
 		return r.conform(x, sqlite.OffsetForm, r.zoneWarning(x, r.zone)), absoluteTime
 	case hasZone && kind == wallTime && x.zone != "":
@@ -146,6 +151,9 @@ func (r *rewriter) operandInZone(c, v value) value {
 	}
 	r.checkTimeKinds(c, v)
 	if !c.isInstant() || v.timeKind != anyTime || v.literal != nil || v.mustStayBare("=") {
+		return v
+	}
+	if v.typ == timeText && !v.captured { // as in datetime(?, 'unixepoch'), which is in UTC although it shows no offset
 		return v
 	}
 	return r.conform(v, sqlite.OffsetForm, r.zoneWarning(c, c.zone))
