@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -34,7 +35,7 @@ type model[S, C, E any] struct {
 	// omittedEventField names a field of an event that JSON omits and that is not transient, if there is one.
 	omittedEventField string
 	losses            lossRecord
-	modifications     modificationRecord
+	modified          atomic.Bool // a state has differed from the fold of its events
 	sharedTargets     sharedTargets
 	initialWatch      *initialWatch // set for JSON states that New creates
 }

@@ -261,7 +261,6 @@ func (ew *entityWorker[S, C, E]) decide(
 		ew.sharedTargets.restore(saved)
 		return ew.undoDecide(w, h)
 	}
-	onAccepted := ew.watchDecide(w, h, c.Name)
 	d, err := ew.callDecide(w, h, c)
 	if err != nil {
 		*into = errorDecision(err)
@@ -270,9 +269,6 @@ func (ew *entityWorker[S, C, E]) decide(
 	if err := ew.encodeDecision(w, h, &d, a, into); err != nil {
 		*into = failedDecision(err)
 		return undo() == nil
-	}
-	if onAccepted != nil {
-		onAccepted()
 	}
 	if w.started {
 		ew.sharedTargets.restore(saved)

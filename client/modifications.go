@@ -1,52 +1,16 @@
 package client
 
-import (
-	"bytes"
-	"strings"
-	"sync"
-	"sync/atomic"
-)
+import "bytes"
 
-// This file handles a Decide that modifies the state and accepts the command. Every handler watches its first commands,
-// in order to warn. Only that of Start undoes the change, because an older program may depend on it. Only stored data
-// counts, so a cache may change.
+// This file handles a Decide that modifies the state and accepts the command. Only the handler of Start undoes the
+// change, because an older program may depend on it. Only stored data counts, so a cache may change.
 
 const (
-	// watchedCommands is how many commands of each name are watched, which takes time proportional to the state's size.
-	watchedCommands = 16
 	// smallStateBytes is the encoded size up to which a state is verified after every command.
 	smallStateBytes = 256
 	// remeasureSmallBytes is how many bytes of events may be folded before a small state is measured again.
 	remeasureSmallBytes = 1 << 10
 )
-
-// modificationRecord records the modifications of one kind's states.
-type modificationRecord struct {
-	found    atomic.Bool
-	commands sync.Map // name → *atomic.Int64
-}
-
-// watches counts a command, and reports whether it is among the first of its name.
-func (r *modificationRecord) watches(command string) bool {
-	count, ok := r.commands.Load(command)
-	if !ok {
-		count, _ = r.commands.LoadOrStore(strings.Clone(command), new(atomic.Int64))
-	}
-	return !r.found.Load() && count.(*atomic.Int64).Add(1) <= watchedCommands
-}
-
-// watchDecide is called before Decide. For a watched command, it returns the function to call if Decide accepts it.
-func (m *model[S, C, E]) watchDecide(w *scratch, h *entityCopy[S], command string) (accepted func()) {
-	if !m.mutableState || !m.modifications.watches(command) {
-		return nil
-	}
-	before := m.storedData(h.state)
-	return func() {
-		if !m.sameData(before, m.storedData(h.state)) {
-			m.warnOfModification(w, "Decide modified the state for the command "+command)
-		}
-	}
-}
 
 // verifyAccepted follows an accepted command. It verifies the state if that is cheap or has been necessary before.
 func (ew *entityWorker[S, C, E]) verifyAccepted(w *scratch, h *entityCopy[S]) error {
@@ -57,7 +21,7 @@ func (ew *entityWorker[S, C, E]) verifyAccepted(w *scratch, h *entityCopy[S]) er
 	if h.stateBytes <= smallStateBytes {
 		ew.measure(w, h, remeasureSmallBytes)
 	}
-	if h.stateBytes > smallStateBytes && !ew.modifications.found.Load() {
+	if h.stateBytes > smallStateBytes && !ew.modified.Load() {
 		return nil
 	}
 	return ew.verifyState(w, h)
@@ -80,7 +44,10 @@ func (ew *entityWorker[S, C, E]) verifyState(w *scratch, h *entityCopy[S]) (err 
 	if ew.sameState(h.state, *s.second) || ew.sameData(ew.storedData(h.state), ew.storedData(*s.second)) {
 		return nil
 	}
-	ew.warnOfModification(w, "Decide modified the state, or Fold or New is not deterministic")
+	if !ew.modified.Swap(true) {
+		warningLogger(w.logger).Warn("only Fold may change the state; the change is undone",
+			"kind", ew.Kind, "reason", "Decide modified the state, or Fold or New is not deterministic")
+	}
 	h.state = *s.second
 	s.second = nil
 	return nil
@@ -113,15 +80,4 @@ func (m *model[S, C, E]) sameData(a, b []byte) (same bool) {
 		return err
 	})
 	return err == nil && same
-}
-
-func (m *model[S, C, E]) warnOfModification(w *scratch, cause string) {
-	if m.modifications.found.Swap(true) {
-		return
-	}
-	effect := "snapshots and views can differ from the events"
-	if w.started {
-		effect = "the change is undone"
-	}
-	warningLogger(w.logger).Warn("only Fold may change the state; "+effect, "kind", m.Kind, "reason", cause)
 }

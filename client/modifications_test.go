@@ -70,7 +70,7 @@ func TestAcceptedDecideModifiesState(t *testing.T) {
 				t.Errorf("%d decisions saw a change, want %d", wrongInputs, c.wrongInputs)
 			}
 			want := 1
-			if c.from == never {
+			if c.from == never || !c.started {
 				want = 0
 			}
 			if strings.Count(log.String(), "Decide modified the state") != want {

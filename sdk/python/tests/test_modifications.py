@@ -1,7 +1,8 @@
-"""A `decide` that modifies the state and accepts the command causes a warning, and `start` undoes the change."""
+"""If `decide` modifies the state and accepts the command, `start` undoes the change and warns."""
 
 import functools
 import json
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 import pytest
@@ -73,4 +74,31 @@ def test_accepted_decide_modifies_state(caplog, started, padding, first_modified
             if started and state.data:
                 assert json.loads(state.data)["n"] == state.revision
     assert sum(wrong) == wrong_inputs
-    assert caplog.text.count("decide modified the state") == (first_modified != NEVER)
+    assert caplog.text.count("decide modified the state") == (started and first_modified != NEVER)
+
+
+def decide_all(entity, started, amounts, **fields):
+    sent = []
+    task = pb.Task(kind="counter", session=1, base=pb.TASK_BASE_COLD, **fields)
+    for amount in amounts:
+        task.commands.add(name="Add", payload={"data": b'{"amount":%d}' % amount}, return_state=True)
+    handler = Handler(Service([entity], "s", "", "", 10, started=started), sent.append)
+    handler.receive(pb.ServerFrame(tasks=[task]).SerializeToString())
+    (result,) = pb.HandlerFrame.FromString(sent[-1]).results
+    return json.loads(result.decisions[-1].acceptance.state.data)
+
+
+@dataclass
+class Amounts:
+    items: Iterable[int] = ()  # pydantic loads it as an iterator
+
+
+@pytest.mark.parametrize("started", [False])
+def test_only_fold_reads_an_iterator(started):
+    entity = counter(
+        state=Amounts,
+        decide=lambda state, command, ctx: Decision([Added(command.amount)]),
+        fold=lambda state, event: Amounts([*state.items, event.amount]),
+    )
+    snapshot = {"type": entity._kind.state.name, "revision": 2, "data": b'{"items":[1,2]}'}
+    assert decide_all(entity, started, [3, 4], revision=2, carried=snapshot) == {"items": [1, 2, 3, 4]}

@@ -220,7 +220,6 @@ export class Worker {
     const { model, key, revision } = session;
     const context = { kind: model.kind, key, id: command.id, revision, metadata: command.metadata, now: new Date(Number(command.receivedUnixNanos / 1_000_000n)) };
     const restoreShared = model.checkpointShared();
-    const onAccepted = model.modifications.watch(command.name, session.state, this.#policy);
     let outcome;
     try {
       outcome = model.decide(session.state, command.name, command.payload ?? NO_PAYLOAD, context, this.#policy);
@@ -234,7 +233,6 @@ export class Worker {
     if (outcome instanceof Rejection) {
       return { outcome: { case: "rejection", value: { code: outcome.code, message: truncate(outcome.message, MAX_TEXT_BYTES), details: outcome.details } } };
     }
-    if (!isGuard(command, outcome)) onAccepted?.();
     if (this.#policy.started) restoreShared?.();
     return apply(session, outcome, command.returnState, wanted);
   }

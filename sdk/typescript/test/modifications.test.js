@@ -1,4 +1,4 @@
-// A decide that modifies the state and accepts the command causes a warning, and start undoes the change.
+// If decide modifies the state and accepts the command, start undoes the change and warns.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,7 +24,7 @@ for (const options of [
   { from: 50, padding: 1000, everyState: true },
   { from: 1000, warnings: 0 },
   { from: 1000, started: false, warnings: 0 },
-  { from: 0, started: false, wrongInputs: 59 },
+  { from: 0, started: false, wrongInputs: 59, warnings: 0 },
 ]) {
   test(`an accepted decide modifies the state: ${JSON.stringify(options)}`, () => {
     const { from, shared, everyState, events = [added, added], padding = 0, started = true } = options;

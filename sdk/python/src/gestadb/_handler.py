@@ -508,15 +508,12 @@ def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptanc
             return _rejection("invalid", e.message, e.details)
         metadata, now = dict(command.metadata or ()), time_of(command.received_unix_nanos)
         context = Context(entity.kind, key, name, command.id, session.revision, metadata, now)
-        on_accepted = session.modifications.watch(name, session.state)
         decided = entity._decide(session.state, data, context)
         if decided.delete:
             into.delete = True
         events = entity._emit_all(into, session.state, decided.events, context)
         if not events:
             into.SetInParent()
-        elif on_accepted:
-            on_accepted()
         if decided.actions:
             into.actions.extend(entity._write_actions(decided.actions, key))
         if decided.reply is not None:
