@@ -2,6 +2,7 @@
 
 import functools
 import json
+import threading
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -93,7 +94,7 @@ class Amounts:
     items: Iterable[int] = ()  # pydantic loads it as an iterator
 
 
-@pytest.mark.parametrize("started", [False])
+@pytest.mark.parametrize("started", [False, True])
 def test_only_fold_reads_an_iterator(started):
     entity = counter(
         state=Amounts,
@@ -102,3 +103,32 @@ def test_only_fold_reads_an_iterator(started):
     )
     snapshot = {"type": entity._kind.state.name, "revision": 2, "data": b'{"items":[1,2]}'}
     assert decide_all(entity, started, [3, 4], revision=2, carried=snapshot) == {"items": [1, 2, 3, 4]}
+
+
+class LockedTotal:
+    def __init__(self, n):
+        self.lock = threading.Lock()
+        self.n = n
+
+
+@dataclass
+class Indexed:
+    n: int = 0
+
+    @functools.cached_property
+    def total(self):
+        return LockedTotal(self.n)
+
+
+def test_part_that_cannot_be_copied_receives_each_event_once():
+    def decide(state, command, ctx):
+        return Decision([Added(1)] * command.amount)
+
+    def fold(state, event):
+        state.total.n += event.amount
+        state.n = state.total.n
+        return state
+
+    entity = counter(state=Indexed, decide=decide, fold=fold)
+    stored = {"revision": 1, "event": {"type": "Added", "data": b'{"amount":1}'}}
+    assert decide_all(entity, True, [1, 2, 0, 1], revision=1, events=[stored]) == {"n": 5}

@@ -8,6 +8,7 @@ import copy
 import functools
 import itertools
 import operator
+import threading
 from collections import OrderedDict, deque
 from collections.abc import Callable, Collection
 from datetime import date, datetime, time, timedelta
@@ -25,6 +26,8 @@ MAX_EVENTS = 100  # a backup that is further behind is replaced, which limits it
 
 _FIELDS_SET = "__pydantic_fields_set__"  # mutable even in a frozen model, and not a part of its value
 _COPY_METHODS = ("__new__", "__deepcopy__", "__reduce__", "__reduce_ex__", "__getstate__")
+_LOCKS = (type(threading.Lock()), type(threading.RLock()))
+_UNCOPIED = 0  # a key of the memo that is no object's ID
 _IMMUTABLE = frozenset(
     {str, int, float, bool, bytes, type(None), Decimal, UUID, date, datetime, time, timedelta, object}
 )
@@ -42,10 +45,11 @@ class _Layout(NamedTuple):
 class Backup:
     """A copy of an earlier state, which `decide` has never seen, and the events since then."""
 
-    __slots__ = ("_events", "_state", "outdated")
+    __slots__ = ("_events", "_state", "outdated", "shares_data")
 
     def __init__(self, state: Any) -> None:
-        self._state = clone(state)
+        self.shares_data = False  # a part could not be copied, so folding the backup may modify the state
+        self._state = self._copy(state)
         self._events: list[Any] = []
         self.outdated = False
 
@@ -71,7 +75,13 @@ class Backup:
             intact = False
         if intact or (matches and matches(state, self._state)):
             return state
-        return clone(self._state)
+        return self._copy(self._state)
+
+    def _copy(self, state: Any) -> Any:
+        memo: dict[int, Any] = {}
+        cloned = _clone(state, memo)
+        self.shares_data = _UNCOPIED in memo
+        return cloned
 
 
 def clone(value: T) -> T:
@@ -122,6 +132,8 @@ def _clone(value: Any, memo: dict[int, Any]) -> Any:
             cloned = copy.deepcopy(value, memo)
         except Exception:
             cloned = value
+            if cls not in _LOCKS:
+                memo[_UNCOPIED] = value
     memo[id(value)] = cloned
     return cloned
 

@@ -161,7 +161,7 @@ class _Session:
 
     def verify(self) -> None:
         """Undo the changes that accepted commands have made to the state."""
-        if self.unverified and self.backup:
+        if self.unverified and self.backup and not self.backup.shares_data:
             self.unverified = False
             self.state = self.backup.restore(self.state, self.entity._fold, self.modifications.matches)
 
@@ -202,6 +202,8 @@ class _Session:
     def back_up(self) -> Backup:
         if self.backup and self.backup.outdated:
             self.verify()  # a new backup would include the changes
+        if self.backup and self.backup.shares_data and self.modifications.undone:
+            self.backup = None  # a new one has no events to fold
         if self.backup is None or self.backup.outdated:
             self.backup = Backup(self.state)
         return self.backup
