@@ -369,6 +369,13 @@ def test_reader_warns_of_an_ambiguous_type_argument(caplog):
     assert "several members" in caplog.text
 
 
+def test_check_of_a_type_argument_cannot_fail_a_read():
+    item = TypeVar("item")
+    methods = {"__post_init__": lambda self: range(self.size)}
+    sized = make_dataclass("Sized", [("size", item)], bases=(Generic[item],), namespace=methods)
+    assert _codec.decode(*encode(sized(1)), sized[int | float]) == sized(1)
+
+
 def test_reader_finds_the_member_of_a_union():
     noted = make_dataclass("Noted", [("cents", int), ("note", str, "")])
     for cls, value in [

@@ -210,9 +210,10 @@ class Codec(Generic[T]):
         for codec in self._narrowed:
             try:
                 other = codec.decode(JSON, data)
-            except GestaError:
+                ambiguous = classes_in(other) != classes_in(value) and _is_encoded_as(other, data)
+            except Exception:  # a validator may raise anything for a type that the caller did not ask for
                 continue
-            if classes_in(other) != classes_in(value) and _is_encoded_as(other, data):
+            if ambiguous:
                 remedy = "give each class a Literal field, or put the value in a class that is not generic"
                 problem = f"the data matches several members of the union; {remedy}"
                 DEFAULT.report([Finding(Effect.CHANGED, (), problem)], self._cls, str(self._cls))
