@@ -55,7 +55,7 @@ type QueryResult struct {
 	// At is the absolute point that [Query.At] resolved to: time:RFC3339 or pos:TOKEN. It is empty for the present.
 	At string
 	// Started reports whether the client came from [Start], which affects [QueryResult.Decode].
-	Started bool
+	Started bool `json:",omitempty"`
 }
 
 // Column describes a column of a result or a table.
