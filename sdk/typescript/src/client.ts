@@ -556,8 +556,8 @@ export class Client {
   }
 
   /**
-   * Stops the consumers and then the handlers, waits up to 10 seconds for the work of each group, and closes the
-   * connections. Other calls in progress then fail.
+   * Stops the handlers and consumers, waits up to 10 seconds for their work in progress, and closes the connections.
+   * Other calls in progress then fail. A client from `start` stops the consumers first, and waits for each group.
    */
   close(): Promise<void> {
     return (this.#closed ??= this.#close());
@@ -568,11 +568,13 @@ export class Client {
   }
 
   async #close(): Promise<void> {
-    // A consumer may still send commands to a handler. A client without jobs closes synchronously.
-    for (const jobs of [this.#consumers, this.#handlers]) {
-      const drained = jobs.drain();
-      if (!jobs.idle) await drained;
-    }
+    // A consumer may still send commands to a handler. Programs without `start` may depend on a single timeout.
+    const started = this.#cluster.buildTables !== undefined;
+    const consumers = this.#consumers.drain();
+    if (started && !this.#consumers.idle) await consumers;
+    const handlers = this.#handlers.drain();
+    const idle = this.#consumers.idle && this.#handlers.idle; // such a client closes synchronously
+    if (!idle) await Promise.all([consumers, handlers]);
     this.#cluster.close();
   }
 
