@@ -20,8 +20,11 @@ const maxFrameElements = 1 << 19
 // decodeFrame decodes a frame and applies size limits. Only its Hello and its Ticket point into b. An error ends the
 // attachment.
 func decodeFrame(b []byte) (*wire.HandlerFrame, error) {
-	f := &wire.HandlerFrame{}
-	if err := f.Read(b, wire.Options{Unknown: checkUnknownField, MaxElements: maxFrameElements}); err != nil {
+	f, err := readFrame(b)
+	if isTooMany(err) {
+		f, err = readFrame(failLargeResults(b))
+	}
+	if err != nil {
 		return nil, frameError(err)
 	}
 	f.Credit = min(f.Credit, math.MaxInt32)
@@ -34,6 +37,54 @@ func decodeFrame(b []byte) (*wire.HandlerFrame, error) {
 		}
 	}
 	return f, nil
+}
+
+func readFrame(b []byte) (*wire.HandlerFrame, error) {
+	f := &wire.HandlerFrame{}
+	return f, f.Read(b, wire.Options{Unknown: checkUnknownField, MaxElements: maxFrameElements})
+}
+
+func isTooMany(err error) bool {
+	_, ok := errors.AsType[wire.TooMany](err)
+	return ok
+}
+
+// failLargeResults returns a copy of a frame with too many elements, in which failures replace the results that can be
+// the cause. One decision then cannot end the attachment for all entities.
+func failLargeResults(frame []byte) []byte {
+	// A smaller result has at most 65,536 elements, so it exceeds no limit by itself.
+	const largeResultBytes = 128 << 10
+	const resultsField = 2
+	const failure = "its result has too many events, actions and states for one message; emit fewer for each command"
+	var reduced []byte
+	var field wire.Field
+	for {
+		rest, ok := field.Next(frame)
+		if !ok {
+			return append(reduced, frame...) // readFrame reports a malformed field
+		}
+		encoded := frame[:len(frame)-len(rest)]
+		frame = rest
+		if field.Is(resultsField, wire.Bytes) && len(encoded) > largeResultBytes && mayExceedLimits(encoded) {
+			encoded = wire.AppendResult(nil, &entity.Result{TaskID: taskID(field.Bytes), Failed: true, Failure: failure})
+		}
+		reduced = append(reduced, encoded...)
+	}
+}
+
+// mayExceedLimits reports whether a frame with one result exceeds a limit or has half of the allowed elements. The SDKs
+// add no result to a frame that is large enough for the other half.
+func mayExceedLimits(frame []byte) bool {
+	var f wire.HandlerFrame
+	return isTooMany(f.Read(frame, wire.Options{Share: true, MaxElements: maxFrameElements / 2}))
+}
+
+// taskID returns the task ID of an encoded result.
+func taskID(result []byte) (id uint64) {
+	for c := wire.Read(result, wire.Options{}); c.Fields("result"); {
+		wire.Number(&c, 1, &id)
+	}
+	return id
 }
 
 // clampDecision limits the fields of a decision that are retained or returned to callers.
