@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
@@ -49,8 +50,12 @@ func (rel *Relation) WithExcluded(excluded func(i int) bool) *Relation {
 
 // ResumeKey returns what a checkpoint may store of the last key that a snapshot has read. Checkpoints are written to
 // the log, so the result is nil if a key column is excluded; an interrupted snapshot of that table starts over.
+// The same applies to a key with invalid UTF-8, which JSON would replace with a character that sorts differently.
 func (s *Streams) ResumeKey(rel *Relation, key []string) []string {
 	if s.Events != nil && s.Events.Table(rel).refused != "" {
+		return nil
+	}
+	if slices.ContainsFunc(key, func(text string) bool { return !utf8.ValidString(text) }) {
 		return nil
 	}
 	return key

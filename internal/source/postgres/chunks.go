@@ -3,8 +3,6 @@ package postgres
 import (
 	"context"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -53,28 +51,6 @@ func (s *snapshotter) read(ctx context.Context, t *table) error {
 	}
 }
 
-// keyRange selects up to limit rows after a key, in key order. Only the server compares keys, because their order
-// depends on its collations.
-type keyRange struct {
-	after   []string // nil for the start of the table
-	limit   int
-	keyOnly bool // all non-key columns are NULL
-}
-
-// query starts the query for the range. rel has the columns to read, and filter is the publication's row filter.
-func (r keyRange) query(ctx context.Context, sql session, t *table, rel *Relation, filter string) *pgconn.ResultReader {
-	var names, places []string
-	for i, name := range rel.KeyOrder {
-		names, places = append(names, quoted(name)), append(places, "$"+strconv.Itoa(i+1))
-	}
-	key, after := strings.Join(names, ", "), ""
-	if r.after != nil {
-		after = "(" + key + ") > (" + strings.Join(places, ", ") + ")"
-	}
-	text := selectSQL(rel, t, andConditions(filter, after), r.keyOnly) + " order by " + key + " limit " + strconv.Itoa(r.limit)
-	return sql.ExecParams(ctx, text, paramsOf(r.after), nil, nil, nil)
-}
-
 // andConditions returns the conjunction of two SQL conditions, either of which may be empty.
 func andConditions(a, b string) string {
 	if a == "" || b == "" {
@@ -91,7 +67,11 @@ func (s *snapshotter) chunk(ctx context.Context, t *table, r keyRange) (found *c
 	}
 	found = &chunk{table: t, rel: l.rel, version: version, seen: seen, keys: l.key.indexes(l.rel)}
 	found.rows = make([][]Cell, 0, r.limit)
-	size, cut, err := s.collectRows(ctx, r.query(ctx, s.sql, t, l.rel, l.where), found)
+	result, err := r.query(ctx, s.sql, t, l.rel, l.where)
+	if err != nil {
+		return nil, 0, err
+	}
+	size, cut, err := s.collectRows(ctx, result, found)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -218,7 +218,11 @@ func (r *tableReader) Scan(ctx context.Context, def *tabledef.Table, yield func(
 			_, _, err = r.yieldRows(ctx, p, r.sql.ExecParams(ctx, selectSQL(p.rel, p.table, p.filter, false), nil, nil, nil, nil), yield)
 			return err
 		}
-		count, last, err := r.yieldRows(ctx, p, next.query(ctx, r.sql, p.table, p.rel, p.filter), yield)
+		result, err := next.query(ctx, r.sql, p.table, p.rel, p.filter)
+		if err != nil {
+			return r.connector.classify(err)
+		}
+		count, last, err := r.yieldRows(ctx, p, result, yield)
 		if next.after = last; err != nil || count < next.limit {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 // JIT is off because the planner overestimates the catalog queries, and compiling them takes far longer than running.
 var sessionSettings = map[string]string{
 	"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "bytea_output": "hex",
-	"client_encoding": "UTF8", "row_security": "off", "jit": "off",
+	"client_encoding": "UTF8", "row_security": "off", "jit": "off", "array_nulls": "on",
 	"synchronous_commit": "local", "statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "lock_timeout": "10s",
 	"default_transaction_read_only": "off", "default_transaction_isolation": "read committed",
 }
