@@ -261,14 +261,13 @@ func (c *column) appendNumber(to []byte, v int64) ([]byte, error) {
 		return c.charset.append(to, c.labels[v-1])
 	case mysql.MYSQL_TYPE_SET:
 		var err error
-		for i, some := 0, false; i < len(c.labels) && err == nil; i++ {
+		for i, start := 0, len(to); i < len(c.labels) && err == nil; i++ {
 			if uint64(v)&(1<<i) == 0 {
 				continue
 			}
-			if some {
+			if len(to) > start { // the server writes no comma after a leading empty label
 				to = append(to, ',')
 			}
-			some = true
 			to, err = c.charset.append(to, c.labels[i])
 		}
 		return to, err
