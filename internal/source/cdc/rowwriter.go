@@ -43,6 +43,13 @@ func (w *RowWriter) Add(ctx context.Context, c *Change) (err error) {
 	return err
 }
 
+// AddRow is like Add for a row that was read. Cells that follow the relation's columns are passed only to Progress.
+func (w *RowWriter) AddRow(ctx context.Context, rel *Relation, row []Cell) error {
+	err := w.Add(ctx, &Change{Op: Read, Relation: rel, New: row[:len(rel.Columns)]})
+	w.previous = row
+	return err
+}
+
 // Flush queues the remaining events with a checkpoint update, which may be nil.
 func (w *RowWriter) Flush(ctx context.Context, update Patch) (err error) {
 	b := source.Batch{Events: w.Pending}

@@ -233,3 +233,11 @@ func (a *alteration) changesRows(dropped []string, t *table) string {
 	}
 	return ""
 }
+
+// mayReorder reports whether the statement redefines a text column of the key, which resets its collation.
+func (a *alteration) mayReorder(t *table) bool {
+	return slices.ContainsFunc(a.modified, func(d definition) bool {
+		i := t.column(d.name)
+		return i >= 0 && t.columns[i].key && t.columns[i].collation != ""
+	})
+}

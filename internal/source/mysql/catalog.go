@@ -34,6 +34,8 @@ type table struct {
 	mariadb     bool
 	types       declaredTypes
 	foreignKeys []foreignKey
+	// unorderedKey reports that a unique index has a key column as a prefix or in descending order.
+	unorderedKey bool
 }
 
 // catalogColumn describes a column as information_schema reports it. typ is the full type, such as varchar(20).
@@ -230,7 +232,8 @@ const describeSQL = `select table_schema, table_name, table_type, engine, table_
 	select table_schema, table_name, column_name, column_type, data_type, character_set_name, collation_name,
 		column_default is not null and column_default <> 'NULL' or is_nullable = 'NO' or extra like '%%GENERATED%%' and extra not like 'DEFAULT%%' or
 		extra like '%%auto_increment%%', is_nullable = 'YES', column_key = 'PRI' from information_schema.columns where %[1]s order by ordinal_position;
-	select table_schema, table_name, index_name, column_name from information_schema.statistics where non_unique = 0 and %[1]s order by seq_in_index`
+	select table_schema, table_name, index_name, column_name, sub_part is not null or collation <> 'A'
+		from information_schema.statistics where non_unique = 0 and %[1]s order by seq_in_index`
 
 // queryCatalog runs describeSQL for tables in one round trip.
 func (c *catalog) queryCatalog(ctx context.Context, names []tableName) (results [3][][]string, err error) {
@@ -281,6 +284,10 @@ func (c *catalog) describe(ctx context.Context, names []tableName) (map[tableNam
 	indexes := map[tableName]map[string][]string{}
 	for _, row := range results[2] {
 		name := tableName{row[0], row[1]}
+		if t := found[name]; t != nil && row[4] != "0" {
+			i := t.column(row[3])
+			t.unorderedKey = t.unorderedKey || i >= 0 && t.columns[i].key
+		}
 		if indexes[name] == nil {
 			indexes[name] = map[string][]string{}
 		}

@@ -28,9 +28,9 @@ func (s *snapshotter) readChunks(ctx context.Context, name string, m *tableState
 			return err
 		}
 	}
-	before, after, limit := s.merger.begin(), m.ResumeKey, initialChunkRows
+	before, after, limit := s.merger.begin(), q.resumeAt(m.ResumeKey), initialChunkRows
 	for q != nil && s.stillCurrent(name, m) {
-		found, size, err := s.chunk(ctx, q, q.afterKey(after), limit)
+		found, size, err := s.nextChunk(ctx, q, after, limit)
 		if timedOut(err) && limit > 1 {
 			limit = max(1, limit/8)
 			continue
@@ -67,9 +67,14 @@ func (s *snapshotter) readChunks(ctx context.Context, name string, m *tableState
 		if found.last == nil {
 			return s.finishSnapshot(ctx, name, m, found.rel)
 		}
-		after, limit = found.last, nextLimit(limit, count, size)
+		after, limit = q.cursorOf(found.last), nextLimit(limit, count, size)
 	}
 	return nil
+}
+
+// nextChunk reads up to limit rows after a position.
+func (f *feed) nextChunk(ctx context.Context, q *tableQuery, after cursor, limit int) (*chunk, int, error) {
+	return q.next(after, limit, func(where string, limit int) (*chunk, int, error) { return f.chunk(ctx, q, where, limit) })
 }
 
 // chunk reads up to limit rows that match where. Only the server compares keys, because their order depends on its
@@ -112,13 +117,19 @@ func (s *snapshotter) write(ctx context.Context, name string, m *tableState, q *
 	if found.rel, err = s.flagQueried(ctx, name, found.rel); err != nil {
 		return false, err
 	}
-	progress := func(key []string) patch {
-		return patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, key)}}}
+	progress := func(row []cdc.Cell) patch {
+		key := q.resumeKey(row)
+		if key != nil && s.streams.ResumeKey(found.rel, key) == nil { // remove a key from before the column's exclusion
+			return patch{"tables": patch{name: patch{"after": nil}}}
+		}
+		return progressPatch(name, key)
 	}
 	w := s.newRowWriter(s.translator)
-	w.Progress = func(row []cdc.Cell) patch { return progress(q.keyOf(row)) }
+	if !q.approximateOrder {
+		w.Progress = progress
+	}
 	for _, row := range found.rows {
-		if err = w.Add(ctx, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}); err != nil {
+		if err = w.AddRow(ctx, found.rel, row); err != nil {
 			return false, err
 		}
 	}

@@ -232,6 +232,9 @@ func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, 
 		}
 		now.inherit(base, slices.Collect(maps.Keys(e.renames)))
 		reason = cmp.Or(reason, e.alter.changesRows(now.Dropped, t), base.changed(now, t))
+		if was.NeedsSnapshot && e.alter.mayReorder(t) {
+			reason = cmp.Or(reason, "has a key column that was redefined during its snapshot")
+		}
 	}
 	now.Types, tracked.version, tracked.described, tracked.describedAt = types, s.generation, t, time.Now()
 	s.tracked[e.name] = tracked

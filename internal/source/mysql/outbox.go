@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -46,8 +45,8 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 	}
 	q := orderedBy(t, f.connector.orderBy)
 	f.state.Update(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", q.rows })
-	for after, limit := f.checkpoint.Tables[name].ResumeKey, initialChunkRows; ; limit = min(2*limit, maxChunkRows) {
-		found, _, err := f.chunk(ctx, q, q.afterKey(after), limit)
+	for after, limit := q.resumeAt(f.checkpoint.Tables[name].ResumeKey), initialChunkRows; ; limit = min(2*limit, maxChunkRows) {
+		found, _, err := f.nextChunk(ctx, q, after, limit)
 		if err != nil {
 			return err
 		}
@@ -70,38 +69,33 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 		if err = f.emitOutbox(ctx, to, name, q, found, newer); err != nil || found.last == nil {
 			return err
 		}
-		after = found.last
+		after = q.cursorOf(found.last)
 	}
 }
 
 // emitOutbox emits the events for a chunk's rows, skipping rows inserted after the source started.
 func (f *feed) emitOutbox(ctx context.Context, to cdc.Translator, name string, q *tableQuery, found *chunk, newer *newRows) error {
 	w := f.newRowWriter(to)
-	w.Progress = func(row []cdc.Cell) patch { return patch{"tables": patch{name: patch{"after": q.keyOf(row)}}} }
+	w.Progress = func(row []cdc.Cell) patch { return progressPatch(name, q.resumeKey(row)) }
 	for _, row := range found.rows {
 		if newer.has(found.rel.RowID(row)) {
 			continue
 		}
-		if err := w.Add(ctx, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}); err != nil {
+		if err := w.AddRow(ctx, found.rel, row); err != nil {
 			return err
 		}
 	}
 	f.state.Update(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
-	return w.Flush(ctx, patch{"tables": patch{name: patch{"after": found.last, "unread": found.last != nil, "read": time.Now().Unix()}}})
+	if found.last != nil {
+		return w.Flush(ctx, w.Progress(found.last))
+	}
+	return w.Flush(ctx, patch{"tables": patch{name: patch{"after": nil, "unread": false, "read": time.Now().Unix()}}})
 }
 
 // orderedBy builds a query that orders a table by the given column and then by its primary key.
 func orderedBy(t *table, column string) *tableQuery {
-	q := queryOf(t)
-	at := t.column(column)
-	q.keys = slices.DeleteFunc(q.keys, func(i int) bool { return i == at })
-	q.keys = append([]int{at}, q.keys...)
-	names := make([]string, len(q.keys))
-	for i, k := range q.keys {
-		names[i] = quoted(t.columns[k].name)
-	}
-	q.order = " order by " + strings.Join(names, ", ")
-	return q
+	rest := slices.DeleteFunc(slices.Clone(t.key), func(name string) bool { return t.column(name) == t.column(column) })
+	return queryInOrder(t, append([]string{column}, rest...))
 }
 
 // canOrder returns an error if a table cannot be read in the order of the given column.

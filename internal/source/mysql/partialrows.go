@@ -33,7 +33,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 	for i, column := range c.Relation.Columns {
 		n := slices.IndexFunc(q.rel.Columns, func(now cdc.Column) bool { return now.Name == column.Name })
 		if column.Key && n >= 0 && c.New[i].Kind == cdc.Text {
-			where = append(where, quoted(column.Name)+" = "+q.columns[n].literal(string(c.New[i].Text)))
+			where = append(where, q.columns[n].equals(column.Name, string(c.New[i].Text)))
 		}
 	}
 	if len(where) == 0 {

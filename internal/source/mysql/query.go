@@ -19,19 +19,25 @@ import (
 // tableQuery reads a table in key order.
 type tableQuery struct {
 	rel     *cdc.Relation
-	columns []column
-	rows    uint64 // estimated row count
-	keys    []int  // indexes of the key columns, in index order
+	columns []column // those of rel, and then the extra cells of the keys
+	rows    uint64   // estimated row count
+	keys    []sortKey
 	selects string
 	from    string
 	order   string
 	version uint64 // the table's trackedTable.version before the catalog was read
+	// approximateOrder reports that the server may sort strings without an index. It then ignores what follows their
+	// first max_sort_length bytes, and in some collations the order differs from that of comparisons.
+	approximateOrder bool
 }
 
 // queryOf builds a query that selects all columns of a table, as the binlog does.
-func queryOf(t *table) *tableQuery {
+func queryOf(t *table) *tableQuery { return queryInOrder(t, t.key) }
+
+// queryInOrder is like queryOf, but orders the rows by the given columns.
+func queryInOrder(t *table, order []string) *tableQuery {
 	q := &tableQuery{rel: &cdc.Relation{Schema: t.schema, Table: t.name, KeyOrder: t.key}, rows: t.rows, from: " from " + quoted(t.schema, t.name)}
-	var selected, order []string
+	var selected []string
 	declared := t.types.byColumn()
 	for _, c := range t.columns {
 		column := columnOf(&c)
@@ -46,29 +52,9 @@ func queryOf(t *table) *tableQuery {
 		}
 		selected = append(selected, text)
 	}
-	for _, name := range t.key {
-		q.keys = append(q.keys, t.column(name))
-		order = append(order, quoted(name))
-	}
 	q.selects = strings.Join(selected, ", ")
-	if len(order) > 0 {
-		q.order = " order by " + strings.Join(order, ", ")
-	}
+	q.orderBy(t, order)
 	return q
-}
-
-// afterKey returns the condition for the rows after a key, in a form that can use the index: a >= x and (a > x or b >
-// y).
-func (q *tableQuery) afterKey(after []string) string {
-	if after == nil {
-		return ""
-	}
-	i := q.keys[len(q.keys)-len(after)]
-	name, value := q.columns[i].expression(q.rel.Columns[i].Name), q.columns[i].literal(after[0])
-	if len(after) == 1 {
-		return name + " > " + value
-	}
-	return name + " >= " + value + " and (" + name + " > " + value + " or " + q.afterKey(after[1:]) + ")"
 }
 
 // expression returns the SQL for the value of the column with the given name. MariaDB logs and sorts a year(2) with its
@@ -110,13 +96,18 @@ func (c *column) literal(text string) string {
 	return "_utf8mb4 x'" + hex.EncodeToString([]byte(text)) + "'"
 }
 
-// keyOf returns the text of a row's key columns, in sort order.
-func (q *tableQuery) keyOf(row []cdc.Cell) []string {
-	texts := make([]string, len(q.keys))
-	for i, k := range q.keys {
-		texts[i] = string(row[k].Text)
+// equals returns the condition that the column with the given name has a cell's text. Several values of an ENUM can have
+// the same text, and that of the invalid value 0 is empty.
+func (c *column) equals(name, text string) string {
+	values := []string{c.literal(text)}
+	if c.labels != nil && c.typ != mysql.MYSQL_TYPE_SET {
+		for number, label := range slices.Concat([][]byte{nil}, c.labels) {
+			if string(label) == text {
+				values = append(values, strconv.Itoa(number))
+			}
+		}
 	}
-	return texts
+	return quoted(name) + " in (" + strings.Join(slices.Compact(values), ", ") + ")"
 }
 
 // columnOf returns the information needed to convert a query's values to the same text as the binlog's.
@@ -227,18 +218,18 @@ func (q *tableQuery) scan(ctx context.Context, db querier, statement string, yie
 var errLarge = errors.New("snapshot chunk is larger than expected")
 
 // collect stores the rows of a statement in found. If the rows are much larger than expected, it cancels the statement
-// and keeps the rows read so far.
+// and keeps the rows read so far, which are at least two.
 func (q *tableQuery) collect(ctx context.Context, db querier, statement string, limit int, found *chunk) (size int, err error) {
 	var kept cdc.Arena
 	err = q.scan(ctx, db, statement, func(texts [][]byte) error {
 		row, n := kept.Row(texts)
-		if found.rows, size = append(found.rows, row), size+n; size > 2*chunkBytes {
+		if found.rows, size = append(found.rows, row), size+n; size > 2*chunkBytes && len(found.rows) > 1 {
 			return errLarge
 		}
 		return nil
 	})
 	if errors.Is(err, errLarge) || err == nil && len(found.rows) == limit {
-		found.last, err = q.keyOf(found.rows[len(found.rows)-1]), nil
+		found.last, err = found.rows[len(found.rows)-1], nil
 	}
 	return size, err
 }

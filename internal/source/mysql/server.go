@@ -24,7 +24,7 @@ const maxIdleTime = 15 * time.Second
 // because an ALTER TABLE would wait for them and block all other sessions.
 func open(a *address.Address, account *login.Account) (*pool, error) {
 	config := a.Config()
-	config.Params["sql_mode"] = "''"
+	config.Params["sql_mode"] = "'ALLOW_INVALID_DATES'" // a snapshot may continue after a key such as 2026-02-31
 	config.Params["autocommit"] = "1"
 	config.Params["completion_type"] = "NO_CHAIN"
 	config.Params["sql_select_limit"] = "18446744073709551615"

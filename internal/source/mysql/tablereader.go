@@ -174,21 +174,25 @@ func (r tableReader) Scan(ctx context.Context, def *tabledef.Table, yield func(t
 		if len(p.keys) == 0 {
 			return p.scan(ctx, f.sql, f.server.untimed("select "+p.selects+p.from), p.passTexts)
 		}
-		for after, limit := []string(nil), initialChunkRows; ; {
+		read := func(where string, limit int) (*chunk, int, error) {
 			found := &chunk{}
-			size, err := p.collect(ctx, f.sql, f.server.withTimeout(p.page(p.afterKey(after), limit)), limit, found)
+			size, err := p.collect(ctx, f.sql, f.server.withTimeout(p.page(where, limit)), limit, found)
+			return found, size, err
+		}
+		for after, limit := cursor(nil), initialChunkRows; ; {
+			found, size, err := p.next(after, limit, read)
 			if timedOut(err) && limit > 1 {
 				limit = max(1, limit/8)
 				continue
 			}
-			for n := 0; n < len(found.rows) && err == nil; n++ {
+			for n := 0; err == nil && n < len(found.rows); n++ {
 				row := found.rows[n]
 				err = p.pass(func(i int) ([]byte, bool) { return row[i].Text, row[i].Kind == cdc.Null })
 			}
 			if err != nil || found.last == nil {
 				return err
 			}
-			after, limit = found.last, nextLimit(limit, len(found.rows), size)
+			after, limit = p.cursorOf(found.last), nextLimit(limit, len(found.rows), size)
 		}
 	})
 }
@@ -241,12 +245,12 @@ func (p *projection) keyCondition(def *tabledef.Table, key []tabledef.Value) (co
 		if !possible {
 			return "", false
 		}
-		literal := c.literal(text)
+		part := c.equals(name, text)
 		if _, collation, ok := strings.Cut(p.rel.Columns[i].SQLType.Native, " collate "); ok && c.labels == nil {
 			charset, _, _ := strings.Cut(collation, "_") // comparing fails if the text has characters that it lacks
-			literal = "convert(" + literal + " using " + quoted(charset) + ") collate " + quoted(collation)
+			part = quoted(name) + " = convert(" + c.literal(text) + " using " + quoted(charset) + ") collate " + quoted(collation)
 		}
-		parts = append(parts, quoted(p.rel.Columns[i].Name)+" = "+literal)
+		parts = append(parts, part)
 	}
 	return "(" + strings.Join(parts, " and ") + ")", len(parts) > 0
 }

@@ -225,6 +225,6 @@ func (m *merger) merge(c *chunk) bool {
 type chunk struct {
 	low, high gtids
 	rel       *cdc.Relation
-	rows      [][]cdc.Cell
-	last      []string // key of the last row, or nil at the end of the table
+	rows      [][]cdc.Cell // with the extra cells of the query's keys
+	last      []cdc.Cell   // the row after which the next chunk starts, or nil at the end of the table
 }
