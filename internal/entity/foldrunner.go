@@ -29,6 +29,9 @@ type fold struct {
 	early bool                        // it checks the early snapshot; see KindConfig.earlyLimit
 	done  func(o *Outcome, err error) // receives the result; nil for a read
 
+	optional bool // the check may be skipped; see maySkipCheck
+	skipped  bool // the check, or that of a read's base snapshot, was skipped
+
 	// Fields of an audit (auditrun.go), which also sets done.
 	audited *binding     // the only handler that may run it
 	maxBase uint64       // the highest revision of a snapshot that it may start from
@@ -202,6 +205,12 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 		fr.foundHead(f, l)
 		return true
 	}
+	if f.optional && f.isLongCheck(l) {
+		l.release()
+		f.skipped = true
+		fr.end(f, nil, nil)
+		return true
+	}
 	restart := !fr.applyCache(f, l)
 	if l.Err == nil && !l.binding.conf.AllowRecreate && hasEventsAfterTombstone(l) {
 		got.Deleted, got.Events, got.More = true, nil, false
@@ -273,7 +282,7 @@ func (fr *foldRunner) foundHead(f *fold, l *LoadRequest) {
 }
 
 // abortParts sends an empty final part for a multipart load that its fold has abandoned, because the handler keeps its
-// partial state until the last part arrives.
+// partial state until the last part arrives. Evict cannot identify a task without a session. The result is ignored.
 func (fr *foldRunner) abortParts(l *LoadRequest) {
 	if l.taskID != 0 && !l.binding.attachment.detached {
 		fr.emit(l.binding, &fold{call: l.fold.call, kind: l.fold.kind, finished: true}, &Task{ID: l.taskID, Kind: l.fold.kind.name, Key: l.fold.call.Key, Follows: true})

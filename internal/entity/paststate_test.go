@@ -25,6 +25,7 @@ type pastModel struct {
 	version          uint32
 	salt             uint64
 	stateless        bool
+	started, follows bool // see Hello.Started and Call.Follows
 	migrations       Migrations
 	partSize         int // events per load
 
@@ -53,6 +54,7 @@ func (m *pastModel) reattach() {
 	m.core.Detach(m.att, "redeployed")
 	m.att = m.attach(&gestav1.EntityKind{NewLife: true, Snapshots: policy, State: &gestav1.StateType{Name: "S", Version: m.version, Incomplete: m.incomplete}})
 	m.core.entities.kinds["k"].bindings[0].stateless = m.stateless
+	m.core.entities.kinds["k"].bindings[0].conf.Started = m.started
 }
 
 func (m *pastModel) step(state, revision uint64) uint64 { return state*1_000_003 + revision + m.salt }
@@ -179,6 +181,7 @@ func (m *pastModel) handle(t *Task) {
 func (m *pastModel) read(at uint64) *Call {
 	m.loaded, m.folded = 0, 0
 	c := &Call{Request: Request{Kind: "k", Key: "a"}, Received: m.now, Deadline: m.now.Add(time.Minute)}
+	c.Follows = m.follows
 	m.core.Fold(c, at)
 	for range 10_000 {
 		step := m.core.Take()
@@ -390,4 +393,28 @@ func TestMarkedStateOnlyAnswersItsRead(t *testing.T) {
 	if got := m.read(27).Outcome.State.Type; got != "S" {
 		t.Errorf("the caller received the type %q", got)
 	}
+}
+
+// A long stream's first snapshot of a state version can only be recomputed from the first event.
+func TestOnlyFollowingReadsSkipALongCheck(t *testing.T) {
+	m := newPastModel(t, 10, false)
+	m.write(maxOptionalCheckEvents)
+	m.version++
+	m.write(4)
+	m.started, m.follows = true, true
+	m.reattach()
+	m.expect(m.head)
+	if m.folded != 3 {
+		t.Errorf("folded %d events, want the 3 after the snapshot", m.folded)
+	}
+
+	m.changeFold(false)
+	m.read(m.head - 2)
+	m.read(m.head - 1)
+	m.follows = false
+	m.expect(m.head) // a query must not continue from those results
+
+	m.started, m.follows = false, true
+	m.reattach()
+	m.expect(m.head)
 }
