@@ -171,3 +171,15 @@ def test_server_reports_why_it_did_not_start():
         pass
     with pytest.raises(RuntimeError, match="no-such-flag"), server("--no-such-flag"):
         pass
+
+
+@pytest.mark.parametrize("want_state", [False, True])
+def test_read_that_ends_early_fails_only_if_its_state_is_wanted(want_state, caplog):
+    sent = []
+    first = pb.Task(id=1, kind="counter", key="k", revision=9, base=pb.TASK_BASE_COLD, more=True)
+    frame = pb.ServerFrame(tasks=[first, pb.Task(id=1, want_state=want_state)])
+    Handler(Service([counter()], "s", "", "", 10), sent.append).receive(frame.SerializeToString())
+    [result] = pb.HandlerFrame.FromString(sent[-1]).results
+    assert result.HasField("failure") == want_state
+    assert bool(caplog.records) == want_state
+    assert not result.HasField("state")

@@ -152,6 +152,7 @@ export class Worker {
     const task = continued ?? { first: part };
     if (part.more) this.#open.set(part.id, task);
     else this.#open.delete(part.id);
+    if (continued && isAbandoned(task.first, part)) return { taskId: part.id };
     try {
       if (!continued) task.session = this.#begin(part);
       if (task.session) replay(task.session, part);
@@ -348,4 +349,10 @@ function measure(session: Session, minBytes: number): void {
   if (session.foldedBytes < minBytes + 2 * session.stateBytes) return;
   session.stateBytes = session.model.encodeState(session.state, ignore).data.length;
   session.foldedBytes = 0;
+}
+
+/** Reports whether a part ends its task early and requests nothing, as after the timeout of a read. */
+function isAbandoned(first: Task, part: Task): boolean {
+  const wantsState = first.wantState || part.wantState;
+  return !part.more && first.session === 0n && !wantsState && part.commands.length === 0;
 }

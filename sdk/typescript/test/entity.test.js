@@ -216,3 +216,12 @@ test("the kit detects impure functions", () => {
   }
   given(counter({ fold: increment }), added(1)).when(add(1)).state({ n: 2 }); // fold may modify its argument
 });
+
+test("a read that ends early fails only if its state is wanted", () => {
+  const run = handler(counter());
+  const read = { session: 0n, revision: 9n, commands: [] };
+  run({ ...read, more: true });
+  assert.deepEqual(run(read), { taskId: 1n });
+  run({ ...read, more: true });
+  assert.match(run({ ...read, wantState: true }).failure.message, /revision 9/);
+});

@@ -405,6 +405,8 @@ class Handler:
         """Process a task or one of its parts. After the last part, fill in the result and return True."""
         task_id = result.task_id = part.id
         task = self._tasks.pop(task_id, None)
+        if task and _is_abandoned(task.first, part):
+            return True
         try:
             if task is None:
                 task = _Task(part)
@@ -490,6 +492,11 @@ class _WantedStates:
     every_event: bool
     budget: int = MAX_STATE_BYTES
     reached: bool = False  # an earlier decision has reached at_revision
+
+
+def _is_abandoned(first: pb.Task, part: pb.Task) -> bool:
+    """Report whether a part ends its task early and requests nothing, as after the timeout of a read."""
+    return not (part.more or first.session or first.want_state or part.want_state or part.commands)
 
 
 def _decide(session: _Session, key: str, command: pb.Command, into: pb.Acceptance) -> list[Any] | pb.Decision:

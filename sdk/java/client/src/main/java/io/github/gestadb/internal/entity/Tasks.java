@@ -40,6 +40,12 @@ public final class Tasks {
             this.first = first;
         }
 
+        /** Reports whether a part ends the task early and requests nothing, as after the timeout of a read. */
+        boolean isAbandonedBy(Task part) {
+            boolean wantsState = first.getWantState() || part.getWantState();
+            return !part.getMore() && first.getSession() == 0 && !wantsState && part.getCommandsCount() == 0;
+        }
+
         StreamId entity() {
             return new StreamId(first.getKind(), first.getKey());
         }
@@ -100,6 +106,9 @@ public final class Tasks {
     /** Processes a task or one of its parts, and returns the result after the last part. */
     private @Nullable Result processPart(Task part) {
         Load begun = loads.remove(part.getId());
+        if (begun != null && begun.isAbandonedBy(part)) {
+            return Result.newBuilder().setTaskId(part.getId()).build();
+        }
         Load load = begun == null ? new Load(part) : begun;
         try {
             if (begun == null) {
