@@ -154,5 +154,9 @@ func (w *worker) stateFailure(kind string, err error) error {
 	}
 	f.Partial = f.Partial && w.pipeline.Spec.Scope != event.ScopeTopic // the streams of a topic share their handlers
 	f.Message = "cannot compute the entity state after the event: " + f.Message
+	if errs.As(err).Details["limit"] == "state_bytes" {
+		f.Message += "; later events cannot make this state smaller, so raise limits.state_bytes on every node, " +
+			"or run gesta subscriptions skip for each event whose state is too large"
+	}
 	return f
 }
