@@ -70,6 +70,7 @@ func (p *buildPlan) prepare(ctx context.Context) error {
 		p.authorizeStored,
 		p.selectChanges,
 		p.findAbandoned,
+		p.reportLostResources,
 		p.checkFindings,
 		p.checkConstraintTopics,
 		p.checkViews,

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema/exprcheck"
 )
@@ -143,4 +144,51 @@ func (p *buildPlan) findAbandoned(ctx context.Context) error {
 			"without --refold, that requires gesta delete unique %[1]s", r.Name))
 	}
 	return nil
+}
+
+// reportLostResources warns a reconnecting process about the shared resources that its restart would apply. It does not
+// apply them, because a loss in a restore cannot be distinguished from a deletion by an operator.
+func (p *buildPlan) reportLostResources(ctx context.Context) error {
+	if p.resumed == nil || !p.declaration.GetServes() {
+		return nil
+	}
+	restart := &buildPlan{Builds: p.Builds, buildRequest: buildRequest{declaration: p.declaration}, version: p.version}
+	steps := []func(context.Context) error{
+		restart.read,
+		restart.authorizeDeclaration,
+		restart.completeResources,
+		restart.authorizeStored,
+		restart.selectChanges,
+	}
+	for _, step := range steps {
+		if err := step(ctx); err != nil { // the process must keep its tables regardless
+			p.note("cannot check whether the cluster still has the build's resources: " + errs.As(err).Message)
+			return nil
+		}
+	}
+	for _, d := range slices.DeleteFunc(restart.changed, isView) {
+		p.note(fmt.Sprintf("service %s is running without its definition of %s, which was deleted, or was lost when "+
+			"the cluster was restored or replaced; to apply it again, %s",
+			p.hello.Service, describeResource(d.Kind, d.Name), p.lostResourceRemedy(d)))
+	}
+	return nil
+}
+
+// lostResourceRemedy describes how to restore a resource. The running handler recreates a lost topic that accepts all
+// writers. A restart does not lock them out, and would therefore be refused for a constraint on that topic.
+func (p *buildPlan) lostResourceRemedy(d *resource.Declaration) string {
+	var reserved string
+	switch body := d.Body.(type) {
+	case *resource.Unique:
+		reserved = body.Topic
+	case *resource.Topic:
+		if body.Writers == resource.WritersHandler {
+			reserved = d.Name
+		}
+	}
+	stored := overlay{store: p.server.store}
+	if reserved == "" || stored.topicSpec(reserved).Writers == resource.WritersHandler {
+		return "restart the process"
+	}
+	return "first run gesta apply on a topic resource for " + reserved + " with writers: handler, then restart the process"
 }
