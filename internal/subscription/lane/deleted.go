@@ -26,6 +26,7 @@ func (dl *deadLetters) unpark(p subscription.HoldKey, at time.Time) {
 	h := dl.progress.Holds[p]
 	h.Attempts, h.Since = 0, 0
 	h.Attributed = 0
+	h.Requested = false
 	h.RetryAt = at.UnixMilli()
 	dl.progress.Holds[p] = h
 	dl.retries.scheduleRetry(at)
@@ -33,15 +34,43 @@ func (dl *deadLetters) unpark(p subscription.HoldKey, at time.Time) {
 	dl.health.redactLast()
 }
 
-// HasHolds reports whether the checkpoint is loaded and has a hold.
-func (c *Core) HasHolds() bool { return c.stored.load == ioDone && len(c.progress.Holds) > 0 }
+// MayBeBlocked reports whether Blockers can have a result. It is cheap.
+func (c *Core) MayBeBlocked(now time.Time) bool {
+	return c.stored.load == ioDone && (len(c.progress.Holds) > 0 || c.health.awaitsRetry(now))
+}
 
-// Erased records that an event has been erased. If a hold is still parked at it, the stream continues.
-func (c *Core) Erased(now time.Time, p subscription.HoldKey, revision uint64) {
+// Blockers returns the failed events that are parked, or whose retry is due after the given time.
+func (c *Core) Blockers(at time.Time) map[subscription.HoldKey]subscription.Hold {
+	all := map[subscription.HoldKey]subscription.Hold{}
+	for p, h := range c.progress.Holds {
+		if blocksAt(h, at) {
+			all[p] = h
+		}
+	}
+	if d := c.health.delay; c.health.awaitsRetry(at) {
+		all[d.event] = subscription.Hold{Revision: d.event.EventRevision, Offset: d.offset, RetryAt: d.until.UnixMilli()}
+	}
+	return all
+}
+
+// blocksAt reports whether a hold is parked, or in the retry delay of a failed event.
+func blocksAt(h subscription.Hold, at time.Time) bool {
+	return h.Parked() || h.Since != 0 && h.RetryAt > at.UnixMilli()
+}
+
+// Erased records that the event of one of the Blockers has been removed. If it still blocks others, they continue.
+func (c *Core) Erased(now time.Time, p subscription.HoldKey, blocker subscription.Hold) {
 	c.now = now
-	if h, ok := c.progress.Holds[p]; ok && h.Parked() && h.Revision == revision {
-		delete(c.retries.notes, p.Event(revision))
+	h, held := c.progress.Holds[p]
+	unchanged := held && h.Revision == blocker.Revision && h.Parked() == blocker.Parked()
+	if unchanged && blocksAt(h, now) {
+		delete(c.retries.notes, p.Event(h.Revision))
 		c.deadLetters.unpark(p, now)
+	}
+	if c.health.awaitsRetry(now) && c.health.delay.event == p {
+		c.health.delay.erased = true
+		c.health.backoffUntil = now
+		c.health.redactLast()
 	}
 }
 

@@ -28,6 +28,7 @@ type health struct {
 	namesCommand           bool      // stopReason names the command that continues the lane
 	attempts               int       // in strict order, the failure count of the first event
 	failingSince           time.Time // time of the first of those failures
+	delay                  strictDelay
 	lastFailure            *subscription.Failure
 	lastFailed             subscription.HoldKey // the event of the last failure; its revision is 0 if that no longer blocks anything
 }

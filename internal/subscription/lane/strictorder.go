@@ -78,6 +78,24 @@ func (fh *failureHandler) handleStrictFailure(d *Delivery, f *subscription.Failu
 		wait = min(wait, MaxBackoff)
 	}
 	h.backoffUntil = fh.now.Add(max(wait, f.RetryAfter))
+	if it := d.items[0]; h.delay.offset != it.offset() {
+		h.delay = strictDelay{event: it.key(), offset: it.offset()}
+	}
+	h.delay.until = h.backoffUntil
+}
+
+// strictDelay is the newest retry delay in strict order, where a failing event has no hold.
+type strictDelay struct {
+	event  subscription.HoldKey
+	offset uint64
+	until  time.Time
+	// erased is set once the event's removal has ended a delay. Further failures are those of the rest of its commit.
+	erased bool
+}
+
+// awaitsRetry reports whether the lane's backoff is the retry delay of h.delay.event.
+func (h *health) awaitsRetry(now time.Time) bool {
+	return !h.delay.erased && h.delay.until.After(now) && h.delay.until.Equal(h.backoffUntil)
 }
 
 // waitsForSink reports whether a failure in strict order is exempt from an error policy that would drop the event.
