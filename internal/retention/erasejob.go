@@ -39,10 +39,11 @@ type eraseJob struct {
 	eraseState
 
 	// Requests use these fields concurrently.
-	count      atomic.Int64 // len(pending)
-	mu         sync.Mutex
-	hiddenUpTo uint64        // erasures up to this offset are hidden from readers
-	changed    chan struct{} // closed when hiddenUpTo advances
+	count       atomic.Int64 // len(pending)
+	pausedUntil atomic.Int64 // the end of the last pause that has delayed a rewrite, in Unix nanoseconds
+	mu          sync.Mutex
+	hiddenUpTo  uint64        // erasures up to this offset are hidden from readers
+	changed     chan struct{} // closed when hiddenUpTo advances
 }
 
 // eraseState is the part of an eraseJob that only its rounds use. A panic discards it.
@@ -111,7 +112,7 @@ func (e *eraseJob) nextBatch() (hide, erase []*event.Erasure, err error) {
 		return hide, erase, nil
 	}
 	stats, err := e.w.Shard.SegmentStats()
-	if err != nil || e.w.Clock.Now().Sub(e.lastRewrite) >= erasePause(e.w.fragmentation(stats)) {
+	if err != nil || !e.mustWait(erasePause(e.w.fragmentation(stats))) {
 		return hide, erase, err
 	}
 	for _, one := range erase {
@@ -120,6 +121,24 @@ func (e *eraseJob) nextBatch() (hide, erase []*event.Erasure, err error) {
 		}
 	}
 	return hide, nil, nil
+}
+
+// mustWait reports whether a due rewrite must wait for a pause after the last one, whose end it records for receipts.
+func (e *eraseJob) mustWait(pause time.Duration) bool {
+	end := e.lastRewrite.Add(pause)
+	waits := end.After(e.w.Clock.Now())
+	if waits {
+		e.pausedUntil.Store(end.UnixNano())
+	}
+	return waits
+}
+
+// pauseEnd returns the time for which a due rewrite waits, or zero if none does. It is safe for concurrent use.
+func (e *eraseJob) pauseEnd() time.Time {
+	if end := time.Unix(0, e.pausedUntil.Load()); end.After(e.w.Clock.Now()) {
+		return end.UTC()
+	}
+	return time.Time{}
 }
 
 // rollIfOverdue seals the open segment if its removals have waited long enough, since files are rewritten only after
@@ -138,7 +157,7 @@ func (e *eraseJob) rollIfOverdue(ctx context.Context) error {
 	open := &stats[len(stats)-1]
 	old := open.FirstTime > 0 && now.Sub(time.Unix(0, open.FirstTime)) >= maxDeletionDelay
 	blocked := erases && e.w.Shard.LastRemoval() != e.sealing
-	if open.Sealed || !old && !(blocked && now.Sub(e.lastRewrite) >= max(erasePause(e.w.fragmentation(stats)), e.rollPause)) {
+	if open.Sealed || !old && (!blocked || e.mustWait(max(erasePause(e.w.fragmentation(stats)), e.rollPause))) {
 		return nil
 	}
 	e.lastRewrite, e.rollPause = now, min(2*e.rollPause+time.Second, maxRollPause)

@@ -158,6 +158,8 @@ type eraseResult struct {
 	Recorded uint64 `json:",omitempty"`
 	// History is that of the shard's log. It is set only in listings, and not by release 0.5.
 	History uint64 `json:",omitempty"`
+	// NextBatch is when the shard resumes its rewrites, or zero if none waits. It is set only in listings.
+	NextBatch time.Time `json:",omitzero"`
 	// Unread is that of the topic's coverage record. It is set only in listings.
 	Unread []coverage.Unread `json:",omitempty"`
 	// Listed is not nil in a first result that only lists the shards that a response covers; see fanOutToLeaders.

@@ -182,6 +182,7 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 			}
 			f.History = end.History
 			f.Unread = record.Unread
+			f.NextBatch = w.eraseJob.pauseEnd()
 			f.Deleted = w.tombstoneTime(ctx, &f.Erasure)
 			if q.Reported {
 				f.Erasure, _ = tracer.reported(ctx, &f.Erasure)
@@ -354,7 +355,7 @@ func (f *eraseResult) readerCopyReason(r *Reader) string {
 	case f.Event != "":
 		return "may have received the event and is not notified of its erasure; clean up its output manually"
 	case r.HasParked != nil && r.HasParked(f.Topic, f.Key):
-		return fmt.Sprintf("the stream is parked after a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name,
+		return fmt.Sprintf("the stream is blocked by a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name,
 			usertext.ShellWord(f.Topic+"/"+f.Key))
 	case !had && r.Kind == HolderSource: // a restore erases the copies itself
 		return "has not reached the deletion yet; its topic may have the data until then"
@@ -377,6 +378,7 @@ func (f *eraseResult) nodeCopyReason(node string, nodes map[string]fileProgress)
 	there, answers := nodes[node]
 	upTo, known := there.UpTo[f.Shard]
 	checked, checks := there.Checked[f.Shard]
+	awaitsRewrite := f.Removal == 0 || upTo < f.Removal
 	switch {
 	case !answers:
 		return "unreachable; it will erase the events when it returns"
@@ -384,6 +386,9 @@ func (f *eraseResult) nodeCopyReason(node string, nodes map[string]fileProgress)
 		return "the rewriting of its files is being scheduled"
 	case f.Removal == 0 && f.Due.IsZero():
 		return "files will be rewritten once enough of their events have been deleted; use gesta erase to set a deadline"
+	case awaitsRewrite && f.NextBatch.After(f.Due):
+		return "files may not be rewritten before " + f.NextBatch.Format("2006-01-02 15:04:05 MST") +
+			", because the shard batches rewrites to limit its number of small segments"
 	case f.Removal == 0:
 		return "files will be rewritten at " + f.Due.Format("2006-01-02 15:04 MST") + " or later"
 	case !known || upTo < f.Removal || (checks && checked < f.Recorded):

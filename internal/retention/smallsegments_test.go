@@ -3,6 +3,7 @@ package retention
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -128,4 +129,35 @@ func TestTrimsShareSegments(t *testing.T) {
 			t.Errorf("%d of %d segments are worth a removal: %v", x.gone, x.all, got)
 		}
 	}
+}
+
+func TestReceiptReportsBatching(t *testing.T) {
+	l := smallLimits()
+	l.SegmentBytes = 1 << 20
+	x := newMemoryFixture(t, l, 1)
+	for i := range 3 * smallSegmentAllowance {
+		key := fmt.Sprint(i)
+		x.put("people", key, key, 1, nil)
+		x.remove(eraseRequest{Topic: "people", Key: key, Erase: true, Now: true})
+		x.round(0)
+		listed, err := x.w.list(t.Context(), &listRequest{Topic: "people", Keys: []string{key}, Limit: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := &listed[0]
+		f.NextBatch = x.w.eraseJob.pauseEnd()
+		reason := f.nodeCopyReason("n", map[string]fileProgress{"n": {}})
+		waits := f.Removal == 0
+		if strings.Contains(reason, "batches") != waits {
+			t.Fatalf("erasure %d has the reason %q; want it to mention batches: %t", i, reason, waits)
+		}
+		if waits {
+			x.round(f.NextBatch.Sub(x.clock.Now()))
+			if e, _, err := x.w.erasure(t.Context(), f.Name()); err != nil || e.Removal == 0 {
+				t.Errorf("got %+v, %v; want a rewrite at the reported time", e, err)
+			}
+			return
+		}
+	}
+	t.Error("no erasure was batched")
 }

@@ -20,7 +20,7 @@ type EraseCmd struct {
 	File               string   `name:"file" short:"f" placeholder:"FILE" help:"File that lists the streams to erase, one per line; - reads standard input."`
 	Event              []string `name:"event" sep:"none" placeholder:"ID" help:"Erase only the event with this ID. Repeatable. The latest event of a stream cannot be erased this way, because it records the stream's revision; append another event first."`
 	Owner              []string `name:"owner" sep:"none" placeholder:"OWNERSHIP/ID" help:"Erase every stream that a resource of kind ownership assigns to this owner, for example user/u-17."`
-	Now                bool     `name:"now" help:"Rewrite the log files immediately, without waiting for the deduplication window to pass. If a producer then retries the append of an erased event, the event is written again, so make sure that no producer is still retrying."`
+	Now                bool     `name:"now" help:"Rewrite the log files without waiting for the deduplication window to pass. A shard with many small segments still batches rewrites, for up to an hour. If a producer then retries the append of an erased event, the event is written again, so make sure that no producer is still retrying."`
 	Yes                bool     `name:"yes" help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
 	Stream             []string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, for example customers/ann. With --event, TOPIC selects the events without a key."`
 }
@@ -181,9 +181,10 @@ func (c *EraseCmd) printSummary(a *command.App, all []client.Erasure) error {
 	a.Note("erased %s; stream names are kept", display.Count(n, "event"))
 	switch {
 	case c.Now:
-		a.Note("rewriting log files now; a late retry of an erased append would be written again")
+		a.Note("log files will be rewritten now, or within an hour if the shard batches its rewrites; " +
+			"a late retry of an erased append would be written again")
 	case !due.IsZero():
-		a.Note("log files will be rewritten by %s; use --now to rewrite them immediately", display.TimeText(due))
+		a.Note("log files will be rewritten by %s; use --now to rewrite them sooner", display.TimeText(due))
 	}
 	return nil
 }
