@@ -294,12 +294,12 @@ func erasedWith(copies []derivedCopy, e *eraseResult) (holders []Holder) {
 }
 
 // holders returns, for each erasure of a topic, the former derived topics that have or had a copy of its events, and
-// the derived topics in which it may remove other events too. It includes the result of renamedCopies. known is
+// the derived topics in which it may remove other events too. It includes the result of rowCopies. known is
 // the value of Copies.Outputs at the time of the erasures, or nil. remaining names the topics that may still have a copy.
 func (l *Lineage) holders(
 	ctx context.Context, input string, erasures []eraseResult, known []string,
 ) (all [][]Holder, remaining [][]string) {
-	all = l.renamedCopies(ctx, input, erasures)
+	all = l.rowCopies(ctx, input, erasures)
 	remaining = make([][]string, len(erasures))
 	if len(erasures) == 0 {
 		return all, remaining

@@ -102,6 +102,10 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 	if err != nil {
 		return e, 0, err
 	}
+	log := Lineage{Read: w.Log.Read}
+	if e.RowKeys, err = log.updatedKeys(ctx, newest); err != nil {
+		return e, 0, err
+	}
 	var commit *event.Commit
 	switch {
 	case removesHistory(newest):
@@ -357,6 +361,9 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 	}
 	if e.Reimport = q.reimport; before != nil && !q.erasesStream() {
 		e.Reimport = before.Reimport
+	}
+	if before != nil {
+		e.RowKeys = addRowKeys(e.RowKeys, before.RowKeys...)
 	}
 	if commit != nil {
 		e.Actions = q.actions

@@ -215,9 +215,9 @@ func (s *Erasures) erase(ctx context.Context, requests []eraseRequest) (*gestav1
 	}
 	var recorded []*gestav1.Erasure
 	inBackups := s.unmatchedHolders(ctx, all)
-	a, renamed := &gestav1.EraseResponse{}, s.o.Lineage.renamedCopies(ctx, q.Topic, all)
+	a, sameRow := &gestav1.EraseResponse{}, s.o.Lineage.rowCopies(ctx, q.Topic, all)
 	for i := range all {
-		holders := slices.Concat(erasedWith(copies, &all[i]), omitted[all[i].Key], renamed[i])
+		holders := slices.Concat(erasedWith(copies, &all[i]), omitted[all[i].Key], sameRow[i])
 		if all[i].Unmatched {
 			holders = append(holders, inBackups...)
 		}

@@ -73,7 +73,7 @@ func (b *commitBuilder) forTables() {
 	b.limits.MetadataBytes += b.limits.EventBytes
 }
 
-// newID returns a new event ID.
+// newID returns a new event ID. Erasure receipts recognize the update of a row's key by its consecutive IDs.
 func (b *commitBuilder) newID() string {
 	b.ids++
 	var room [64]byte

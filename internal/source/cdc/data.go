@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/api/jsonquote"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -137,10 +138,7 @@ func (t *Table) key(row []Cell) string {
 	}
 	parts := make([]string, len(t.keys))
 	for k, i := range t.keys {
-		parts[k] = escapeKey(t.columns[i].codec.Key(row[i].Text))
+		parts[k] = t.columns[i].codec.Key(row[i].Text)
 	}
-	if len(parts) == 0 {
-		return strings.TrimSuffix(t.prefix, "/") // a table without a key is a single stream
-	}
-	return t.prefix + strings.Join(parts, "/")
+	return tabledef.JoinKey(t.prefix, parts)
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -240,29 +241,17 @@ func (t *Table) EmitDelete(rel *Relation, key string, add func(*Change) error) e
 // KeyTexts splits a stream key into the values of the key columns. It returns nil if the key does not belong to a row
 // or was built from different key columns.
 func (t *Table) KeyTexts(key string) []string {
-	rest, ok := strings.CutPrefix(key, t.prefix)
-	if !ok {
-		return nil
-	}
-	texts := []string{rest}
-	if len(t.keys) > 1 {
-		texts = strings.Split(rest, "/")
-	}
-	if len(texts) != len(t.keys) {
+	texts := tabledef.SplitKey(t.prefix, key, len(t.keys))
+	if texts == nil {
 		return nil
 	}
 	for i, column := range t.keys {
-		if len(texts) > 1 {
-			texts[i] = keyUnescapes.Replace(texts[i])
-		}
 		if c := t.columns[column].codec; !c.IsValidKey(texts[i]) || c.Key([]byte(texts[i])) != texts[i] {
 			return nil
 		}
 	}
 	return texts
 }
-
-var keyUnescapes = strings.NewReplacer("%2F", "/", "%25", "%")
 
 // maxUnconfirmedDeletes is the number of rows that a resync may always delete without an operator's confirmation.
 const maxUnconfirmedDeletes = 1000

@@ -264,12 +264,7 @@ func (d *Database) KeyPrefix(s *resource.Source, rel *Relation) string {
 	case s.SingleTopic() == "" || len(tables) == 1 && !resource.IsPattern(tables[0]):
 		return ""
 	case d.isDefaultSchema(rel.Schema):
-		return escapeKey(rel.Table) + "/"
+		return tabledef.EscapeKey(rel.Table) + "/"
 	}
-	return escapeKey(rel.Schema+"."+rel.Table) + "/"
+	return tabledef.EscapeKey(rel.Schema+"."+rel.Table) + "/"
 }
-
-var keyEscapes = strings.NewReplacer("%", "%25", "/", "%2F")
-
-// escapeKey escapes one component of a slash-separated key.
-func escapeKey(part string) string { return keyEscapes.Replace(part) }

@@ -1,0 +1,85 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// A captured row moves to another stream when its table gets another name, topic or key, or when its key is updated. A
+// receipt only names that stream, because a reused key may belong to another row.
+
+// rowCopies returns, for each erasure of a topic, the other streams that may have the same captured row.
+func (l *Lineage) rowCopies(ctx context.Context, topic string, erasures []eraseResult) [][]Holder {
+	ctx, cancel := context.WithTimeout(ctx, lineageTimeout)
+	defer cancel()
+	all, byShard := make([][]Holder, len(erasures)), map[uint32][]layoutChange{}
+	for i, e := range erasures {
+		changes, known := byShard[e.Shard]
+		if !known {
+			tables, err := l.Definitions(ctx, e.Shard)
+			if err != nil {
+				all[i] = []Holder{{HolderTopic, "*", "it could not be checked whether a captured row has other streams: " + err.Error()}}
+				continue
+			}
+			changes = layoutChangesOf(topic, tables)
+			byShard[e.Shard] = changes
+		}
+		all[i] = l.copiesOfRow(ctx, &e.Erasure, changes)
+	}
+	return all
+}
+
+// copiesOfRow returns the result of rowCopies for one erasure.
+func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []layoutChange) (holders []Holder) {
+	add := func(topic, reason string) {
+		if h := (Holder{HolderTopic, topic, reason}); !slices.Contains(holders, h) {
+			holders = append(holders, h)
+		}
+	}
+	addStream := func(topic, key, cause string) {
+		isErased := topic == e.Topic && key == e.Key
+		if !isErased && l.mayHaveData(ctx, topic, key) {
+			add(topic, fmt.Sprintf("%s; if stream %s has the same row, erase it too", cause, usertext.ShellWord(topic+"/"+key)))
+		}
+	}
+	for _, key := range e.RowKeys {
+		addStream(e.Topic, key, "either the row's key was updated, or an unrelated row was deleted or inserted at the same time")
+	}
+	for _, c := range changes {
+		values, ok := c.from.parseKey(e.Key)
+		if !ok {
+			continue
+		}
+		switch key, known := c.otherKey(values); {
+		case known:
+			addStream(c.to.Topic, key, "the captured table appears to have changed its name, topic or key")
+		case !slices.Contains(l.Topics(), c.to.Topic):
+		case len(c.to.Key) == 0:
+			add(c.to.Topic, fmt.Sprintf("table %s was also captured without a key, so its rows share a stream; "+
+				"erase any events of this row there with --event", c.to.QualifiedName()))
+		default:
+			add(c.to.Topic, fmt.Sprintf("table %s was also captured with another key (%s); "+
+				"if the row has a stream under that key, erase it too", c.to.QualifiedName(), strings.Join(c.to.Key, ", ")))
+		}
+	}
+	return holders
+}
+
+// mayHaveData reports whether a stream has events that are not erased, or cannot be read.
+func (l *Lineage) mayHaveData(ctx context.Context, topic, key string) (hasData bool) {
+	last := streamSpec(topic, key)
+	last.From = event.Point{Kind: event.End}
+	last.Backwards = true
+	last.Limit = 1
+	err := l.each(ctx, last, func(e *eventwire.Recorded) error {
+		hasData = !removesHistory(e)
+		return nil
+	})
+	return hasData || err != nil
+}

@@ -1,0 +1,78 @@
+package retention
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
+)
+
+func TestRowCopiesInOtherLayouts(t *testing.T) {
+	x := newMemoryFixture(t, smallLimits(), 1)
+	for _, key := range []string{"1", "a/b", "t/1", "1/a%2Fb"} {
+		x.put("t", key, "e", 1, nil)
+	}
+	l := Lineage{Read: x.w.Log.Read, Topics: func() []string { return []string{"t", "u"} }}
+	columns := []tabledef.Column{
+		{ID: 1, Name: "id", Type: tabledef.Type{Kind: tabledef.Int}},
+		{ID: 2, Name: "code", Type: tabledef.Type{Kind: tabledef.Text}},
+	}
+	table := func(name, topic, prefix string, key ...string) *tabledef.Table {
+		return &tabledef.Table{Name: name, Topic: topic, KeyPrefix: prefix, Columns: columns, Key: key}
+	}
+	byID, byBoth := table("t", "t", "", "id"), table("t", "t", "", "code", "id")
+	dropped := table("t", "t", "", "id")
+	dropped.Dropped = true
+	similar := table("u", "u", "", "id")
+	similar.SourceID = 2
+	for name, c := range map[string]struct {
+		before, after *tabledef.Table
+		erased, want  string
+	}{
+		"unchanged":       {byID, byID, "1", ""},
+		"wider key":       {byID, byBoth, "1/x", "stream t/1 "},
+		"newer row":       {byID, byBoth, "2/x", ""},
+		"narrower key":    {byBoth, byID, "1", "another key (code, id)"},
+		"escaped value":   {table("t", "t", "", "code"), table("t", "u", "", "id", "code"), "1/a%2Fb", "stream t/a/b "},
+		"first key":       {table("t", "t", ""), byID, "1", "without a key"},
+		"other topic":     {byBoth, table("t", "u", "", "id", "code"), "1/a%2Fb", "t/1/a%2Fb"},
+		"prefix added":    {byID, table("t", "t", "t/", "id"), "t/1", "stream t/1 "},
+		"prefix removed":  {table("t", "t", "t/", "id"), byID, "1", "stream t/t/1 "},
+		"renamed":         {dropped, table("u", "u", "", "id"), "1", "stream t/1 "},
+		"similar table":   {dropped, similar, "1", ""},
+		"unrelated table": {byID, table("u", "u", "", "id"), "1", ""},
+	} {
+		changes := layoutChangesOf(c.after.Topic, []*tabledef.Table{c.before, c.after})
+		got := l.copiesOfRow(t.Context(), &event.Erasure{Topic: c.after.Topic, Key: c.erased}, changes)
+		if len(got) != min(len(c.want), 1) || len(got) > 0 && !strings.Contains(got[0].Reason, c.want) {
+			t.Errorf("%s: got %v, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestRowCopiesAfterKeyUpdate(t *testing.T) {
+	x := newMemoryFixture(t, smallLimits(), 1)
+	row := func(key, typ, id string, second int64) *event.Commit {
+		return event.NewSystem("t", key, event.Expect{}, &event.Event{ID: id, Type: typ, Time: time.Unix(second, 0)}, nil)
+	}
+	x.append(row("old", typeRowDeleted, "w-z", 1).With(row("other", "RowUpdated", "w-y", 1)).With(row("ann", typeRowInserted, "w-10", 1)))
+	x.append(row("new", typeRowInserted, "w-12", 2).With(row("ann", typeRowDeleted, "w-11", 2)))
+	x.append(row("other", typeRowDeleted, "w-13", 3).With(row("ann", typeRowInserted, "w-14", 4)))
+	for _, erase := range []bool{false, true} {
+		x.remove(eraseRequest{Topic: "t", Key: "ann", Erase: erase})
+		x.round(time.Second)
+		x.put("t", "ann", newID(), 1, nil)
+	}
+	e, _, err := x.w.erasure(t.Context(), "t/ann")
+	if err != nil || !slices.Equal(e.RowKeys, []string{"old", "new"}) {
+		t.Fatalf("got %+v, %v; want the keys old and new", e, err)
+	}
+	x.remove(eraseRequest{Topic: "t", Key: "new", Erase: true})
+	l := Lineage{Read: x.w.Log.Read}
+	if got := l.copiesOfRow(t.Context(), e, nil); len(got) != 1 || !strings.Contains(got[0].Reason, "stream t/old ") {
+		t.Errorf("got %v, want only t/old", got)
+	}
+}
