@@ -39,3 +39,20 @@ func TestPostgresSyntaxHasHints(t *testing.T) {
 		f.want("5", "select interval '1 day' from (select 5 as interval)")
 	})
 }
+
+func TestParenthesizedOperandsHaveHint(t *testing.T) {
+	testcluster.Run(t, func(t *testing.T) {
+		f := start(t)
+		for statement, want := range map[string]bool{
+			"(select 1 limit 1) union select 2":         true,
+			"select 1 union all (select 2)":             true,
+			"select * from ((select 1) union select 2)": true,
+			"select count(*) union selec 2":             false,
+		} {
+			message := f.fail(client.CodeInvalid, client.Query{SQL: statement}).Message
+			if strings.Contains(message, "write select * from (") != want {
+				t.Errorf("%s: got %q, want a hint: %t", statement, message, want)
+			}
+		}
+	})
+}

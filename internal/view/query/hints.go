@@ -39,6 +39,25 @@ var foreignForms = []foreignForm{
 	{"[", "subscripts", "x ->> 0"},
 }
 
+var parenthesizedOperand = foreignForm{
+	name:    "parentheses around a statement or an operand of UNION, INTERSECT or EXCEPT",
+	example: "select * from (select ... limit 1) union select ...",
+}
+
+func (f foreignForm) hint() string {
+	return "; Gesta uses SQLite's dialect, which has no " + f.name + "; write " + f.example + " instead"
+}
+
+// isAtParenthesizedOperand reports whether a token starts or follows a SELECT in parentheses that is not a subquery.
+func isAtParenthesizedOperand(tokens sqllex.Tokens, at int) bool {
+	follows := func(words ...string) bool { return at > 0 && tokens[at-1].Is(words...) }
+	if tokens[at].Is("union", "intersect", "except") {
+		return follows(")")
+	}
+	startsQuery := tokens[at].Is("(") && at+1 < len(tokens) && tokens[at+1].Is("select", "with", "values", "(")
+	return startsQuery && (at == 0 || follows("union", "all", "intersect", "except", ")"))
+}
+
 // foreignSyntaxHint returns what to write instead of the construct at the offset of an error, or "".
 func foreignSyntaxHint(sql string, offset int) string {
 	tokens := sqllex.SQLite.Scan(sql)
@@ -46,12 +65,15 @@ func foreignSyntaxHint(sql string, offset int) string {
 	if offset < 0 || failed < 0 {
 		return ""
 	}
+	if isAtParenthesizedOperand(tokens, failed) {
+		return parenthesizedOperand.hint()
+	}
 	for _, form := range foreignForms {
 		pattern := strings.Fields(form.pattern)
 		// SQLite may take the last token for an alias, and then fails at the next one.
 		for start := max(failed-len(pattern), 0); start <= failed; start++ {
 			if matchesPattern(sql, tokens[start:], pattern) {
-				return "; Gesta uses SQLite's dialect, which has no " + form.name + "; write " + form.example + " instead"
+				return form.hint()
 			}
 		}
 	}
