@@ -52,8 +52,16 @@ var matrixOperations = map[string][]string{
 	},
 	"arithmetic": {"{a} + 1", "{a} - {b}", "{a} * 2", "-{a}", "abs({a})", "select sum({a}) from {t}", "{a} > 9"},
 	"text": {
-		"length({a})", "{a} || '|'", "concat({a}, '|') || {a}", "upper({a}) || '|'", "lower({a}) = 'air'",
+		"length({a})", "{a} || '|'", "upper({a}) || '|'", "lower({a}) = 'air'",
 		"substr({a}, 2, 3) || '|'", "rtrim({a}) || '|'", "replace({a}, 'a', '-') || '|'", "{a} like '%0'", "{a} like '% %'",
+		"select concat({a}, '|') from {t} where {a} is not null order by id", "{a} like '1!0' escape '!'",
+	},
+	"dialect": {
+		`{a} like '1\0'`, `{a} || '_' like '%\_'`, "{a} like 'äir%'", "concat({a}, '|')", "'#' || {a} + 1", "log({a} + 3)",
+		"cast({a} as dec(20, 1))", "cast({a} as signed) / 4", "sign({a}) / 2", "nullif({a}, 0.0) / 4", "coalesce({a}, 1) % 2",
+		"coalesce({a}, 1) / 2", "(abs(coalesce({a}, id)) + 2) / 2", "case when id = 1 then {a} else id end / 4",
+		"select x / 2 from (select id, {a} as x from {t} union all select -id, id from {t}) s order by id",
+		"select count(*) from (select {a} from {t} union select {b} from {t} intersect select {b} from {t} where id = 1) s",
 	},
 	"date": {
 		"date({a})", "cast({a} as date) = '2026-01-10'", "{a} < now()", "{a} <= current_date",
@@ -71,6 +79,9 @@ var matrixOperations = map[string][]string{
 		"{a} * 10 * case when id = 1 then 1.1 else 1 end = 99", "round(cast({a} as numeric) / count(*) over (), 2)",
 		"select sum(x) = 0.3 from (select {a} / 90.0 * id as x from {t} where id = 1 union all select 0.2) s",
 		"select sum(distinct {a} * 0.1), round(avg({a}), -1) from {t}", "mod({a} + 9007199254740992, 10)",
+		"{a} * 10 * 1.1 = (select 90 * 1.1)", "coalesce(abs(90 * 1.1), 0) = {a} * 10 * 1.1",
+		"with p(n) as (select 90), q(x) as (select n * 1.1 from p) select id from q, {t} where {a} * 10 * 1.1 = x",
+		"{a} * 0.1 - 0.6 in (select sum(x) from (select 0.1 as x union all select 0.2) s)",
 		"{a} * 11 >= 90 * 1.1", "count(*) over (order by ({a} * 0 + id + 6) * 0.1 range 0.1 preceding)",
 		"select count(*) over (order by x range 0.1 preceding) from (select (id + 6) / 10.0 as x from {t}) s order by x",
 	},

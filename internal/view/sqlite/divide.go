@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"math"
 	"math/bits"
 
 	"github.com/cockroachdb/apd/v3"
@@ -74,4 +75,17 @@ func divideSmall(d, x, y *apd.Decimal) {
 func mulDiv(a, b, divisor uint64) (quotient, remainder uint64) {
 	high, low := bits.Mul64(a, b)
 	return bits.Div64(high, low, divisor)
+}
+
+// divideAsFloats is like SQLite's operator, but keeps the fraction of a quotient of integers.
+func divideAsFloats(r Result, args arguments) {
+	x, y := args.at(0), args.at(1)
+	areIntegers := x.Kind() == Integer && y.Kind() == Integer
+	switch {
+	case y.Float() == 0:
+	case areIntegers && x.Int() != math.MinInt64 && x.Int()%y.Int() == 0:
+		r.Int(x.Int() / y.Int())
+	default:
+		r.float(x.Float() / y.Float())
+	}
 }

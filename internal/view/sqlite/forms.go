@@ -59,6 +59,8 @@ const (
 	TimeForm
 	// OffsetForm is a time with an offset from UTC, or a label.
 	OffsetForm
+	// UnescapedForm is a pattern of LIKE without a backslash.
+	UnescapedForm
 	// WholeForm is a number without a fraction.
 	WholeForm
 	// TruncatedForm is a number that rounds toward zero.
@@ -100,6 +102,8 @@ func (f Form) Convert(text string) (converted string, ok bool) {
 		return text, strings.HasPrefix(text, `"`) || !json.Valid([]byte(text))
 	case UnpaddedForm:
 		return text, !strings.HasSuffix(text, " ")
+	case UnescapedForm:
+		return text, !strings.Contains(text, `\`)
 	case Float32Form:
 		n, err := strconv.ParseFloat(text, 64)
 		printsExactly := strconv.FormatFloat(n, 'e', -1, 32) == strconv.FormatFloat(n, 'e', -1, 64)
@@ -187,6 +191,14 @@ func checkLength(r Result, args arguments) {
 	text, _ := cutMark(borrow(args.at(0).Bytes()))
 	if int64(utf8.RuneCountInString(text)) > args.at(1).Int() {
 		r.c.failedChecks |= 1 << uint(args.at(2).Int())
+	}
+}
+
+// checkNotNull takes a value and the number of a check, which fails if the value is NULL. It returns the value.
+func checkNotNull(r Result, args arguments) {
+	r.value(args.at(0))
+	if args.at(0).Kind() == Null {
+		r.c.failedChecks |= 1 << uint(args.at(1).Int())
 	}
 }
 

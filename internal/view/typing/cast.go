@@ -20,6 +20,9 @@ var castAlternatives = map[string]string{
 	"uuid":     "cast(x as text)",
 }
 
+// numberCasts lists the types that SQLite rightly takes for numeric.
+var numberCasts = []string{"decimal", "numeric", "signed", "unsigned"}
+
 func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	x := r.expr(e.X, s)
 	var target ast.TypeName
@@ -38,6 +41,13 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 		r.misread(e.Span, "there is no cast to %s; use %s", name, alternative)
 	}
 	typ := affinityOf(fold(target.Name))
+	isKnown := typ != number || isTime || isBoolean || alternative != "" || slices.Contains(numberCasts, name)
+	if !isKnown && r.followsSource() {
+		r.differsAt(e, "an unknown type converts the value to a number", "cast it to text or decimal instead")
+	}
+	if isTime && x.captured && len(target.Args) == 1 && target.Args[0] != "6" {
+		r.differsAt(e, "the precision is ignored", "write datetime(x) to drop the fraction of a second, or omit the precision")
+	}
 	if typ == Integer {
 		x = r.checkTruncation(x)
 	}
@@ -48,6 +58,7 @@ func (r *rewriter) cast(e *ast.CastExpr, s *scope) value {
 	}
 	v := r.compose(e, traits{typ: typ, affinity: true}, x)
 	v.decimalInSource = name == "numeric"
+	v.keepsFraction = r.readsMySQL && typ == number && (name == "signed" || name == "unsigned")
 	if name == "bigint" && x.captured && !r.readsMySQL {
 		v.origin = origin{sourceType: postgresBigint, label: "the result of the cast", inPostgres: true}
 	}
@@ -130,14 +141,18 @@ func affinityOf(name string) Type {
 // checkCastLimits returns the operand of a cast with a check for the limits of the target type, which SQLite ignores.
 func (r *rewriter) checkCastLimits(x value, name string, target *ast.TypeName) value {
 	isWhole := name == "signed" || name == "unsigned" || ((name == "decimal" || name == "numeric") && len(target.Args) == 1)
-	hasLength := affinityOf(name) == Text && len(target.Args) == 1
+	limits := target.Args
+	if len(limits) == 0 && !r.readsMySQL && slices.Contains([]string{"char", "character"}, fold(target.Name)) {
+		limits = []string{"1"}
+	}
+	hasLength := affinityOf(name) == Text && len(limits) == 1
 	switch {
 	case !x.captured:
 	case isWhole && !x.fits(Integer):
 		return r.conform(x, sqlite.WholeForm, r.warningAbout(x, "keeps its fraction in this cast", "write round(x) first"))
 	case hasLength:
 		warning := r.warningAbout(x, "keeps its length in this cast", "write substr(cast(x as text), 1, n)")
-		x.sql = call("check_length", x.sql, target.Args[0], strconv.Itoa(r.checkFor(warning)))
+		x.sql = call("check_length", x.sql, limits[0], strconv.Itoa(r.checkFor(warning)))
 		if x.column != nil && x.typ.hasCollation() { // the cast keeps the column's collation, which the call drops
 			x.declared = x.typ
 		}

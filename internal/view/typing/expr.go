@@ -183,14 +183,6 @@ func (r *rewriter) binary(e *ast.BinaryExpr, s *scope) value {
 	return r.compose(e, traits{typ: Integer}, r.plainExprs(s, opArithmetic, e.X, e.Y)...)
 }
 
-func (r *rewriter) like(e *ast.LikeExpr, s *scope) value {
-	op := opLike
-	if fold(e.Op.Name) == "match" { // a full-text search has no counterpart in the source database
-		op = opNone
-	}
-	return r.compose(e, condition, append(r.plainExprs(s, op, e.X), r.plainExprs(s, opText, e.Y, e.Escape)...)...)
-}
-
 // operand returns v as an argument of an exact function, which converts numbers itself.
 func (v value) operand() string { return cmp.Or(v.exact, v.sql) }
 
@@ -218,11 +210,12 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 		r.checkQuotient(x, y)
 		r.checkRemainderQuotient(x, y)
 	}
-	if anyCaptured(x, y) && yieldDecimal(x, y) {
+	if yieldDecimal(x, y) && (anyCaptured(x, y) || (onlyRounds(e, x, y) && r.followsSource())) {
 		return r.nearestResult(e, operator, x, y)
 	}
 	isReal := x.typ == Real || y.typ == Real
-	if common := commonOrigin([]value{x, y}); operator == "%" && isReal && common.sourceType != nil && x.typ != Decimal {
+	common := commonOrigin([]value{x, y})
+	if operator == "%" && (isReal || x.isFloat() || y.isFloat()) && common.sourceType != nil && x.typ != Decimal {
 		r.differs(common.warningWith("a remainder with a fraction", "write mod(x, y)"))
 	}
 	mayTruncate := !isReal && (operator == "/" || operator == "%")
@@ -239,6 +232,8 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 		if operator == "/" && !isCast {
 			r.use(opIntegerDivision, v)
 		}
+	case operator == "/" && !isReal && common.captured && common.keepsFraction:
+		v.sql = call("float_quotient", x.nearestFor(y).sql, y.nearestFor(x).sql)
 	case x.canBeExact() && y.canBeExact() && !mayTruncate:
 		// In total * (1 - 0.07), the factor must not pass through floating point.
 		if isReal {
@@ -248,6 +243,7 @@ func (r *rewriter) arithmetic(e ast.Expr, operator string, x, y value) value {
 		r.spend(len(v.exact))
 	}
 	v.decimalInSource = yieldDecimal(x, y)
+	v.keepsFraction = common.keepsFraction && operator != "%"
 	return v
 }
 

@@ -9,6 +9,7 @@ import (
 
 // In the source databases, 0.35, an average of integers and a cast to numeric are decimals. Here they are ordinary numbers,
 // and programs rely on that type. An operation on captured values is therefore exact, but returns the nearest double.
+// The statement's other operations must round in the same way, because their results may be compared.
 
 // isExactInSource reports whether v is an ordinary number that the source database has as an integer or a decimal.
 func (v value) isExactInSource() bool {
@@ -22,6 +23,17 @@ func yieldDecimal(values ...value) bool {
 
 func anyCaptured(values ...value) bool {
 	return slices.ContainsFunc(values, func(v value) bool { return v.captured })
+}
+
+// onlyRounds reports whether an operation may have a rounding error in SQLite, but otherwise has the exact result.
+func onlyRounds(e ast.Expr, x, y value) bool {
+	switch operatorOf(e) {
+	case ast.OpAdd, ast.OpSub, ast.OpMul:
+		return true
+	case ast.OpDiv:
+		return x.typ == Real || y.typ == Real
+	}
+	return false
 }
 
 // nearestResult returns the result of an operator for whose operands yieldDecimal is true.
@@ -45,15 +57,15 @@ func (v value) nearestFor(c value) value {
 }
 
 // needsExactCall reports whether SQLite's own function would differ from the source database for ordinary numbers.
-func needsExactCall(function string, args []value) bool {
-	if !anyCaptured(args...) || !every(args, value.isExactInSource) {
+func (r *rewriter) needsExactCall(function string, args []value) bool {
+	if len(args) == 0 || !every(args, value.isExactInSource) {
 		return false
 	}
 	switch function {
 	case "round", "mod": // SQLite ignores negative places, and converts large integers to doubles
-		return len(args) == 2
+		return len(args) == 2 && (anyCaptured(args...) || (isDigits(args[1].sql) && r.followsSource()))
 	case "sum", "total", "avg":
-		return args[0].decimalInSource
+		return args[0].decimalInSource && r.followsSource()
 	}
 	return false
 }

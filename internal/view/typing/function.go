@@ -54,9 +54,10 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 	derived := r.useArguments(name, args)
 	derived.timeKind = kind
 	derived.isClock = name == "time"
-	isExact := needsExactCall(name, args)
+	isExact := r.needsExactCall(name, args)
 	exactName := value{edit: edit{e.Name.Span, sqlite.Quote(sqlite.InternalPrefix + name)}}
 	r.checkModifiers(name, args)
+	r.checkMeaning(e, args)
 	t := traits{typ: resultTypes[name], local: name == "at_zone", origin: derived}
 	if t.typ == Timestamp {
 		t.declared = Timestamp
@@ -80,11 +81,12 @@ func (r *rewriter) function(e *ast.FuncCall, s *scope) value {
 			t.typ = Integer
 		}
 		t.decimalInSource = returnsDecimal(name, args)
+		t.keepsFraction = args[0].keepsFraction
 	default:
 		t = r.passOn(name, args, t)
 	}
 	readsColumn := r.capturedReferences > earlierReferences
-	isUndecided := t.sourceType == nil || t.sourceType == postgresBigint || t.typ == Real
+	isUndecided := t.sourceType == nil || t.sourceType == postgresBigint || t.typ == Real || name == "sign"
 	if result := r.resultSourceType(name, t.typ, args); result != nil && readsColumn && isUndecided {
 		t.sourceType = result
 		t.label = "the result of " + name
@@ -167,6 +169,7 @@ func (r *rewriter) extreme(e *ast.FuncCall, args []value) traits {
 func (r *rewriter) nullif(e *ast.FuncCall, args []value) value {
 	r.checkDateCast(args)
 	first := args[0]
+	isWidened := first.captured && first.typ == Integer && (args[1].typ == Real || args[1].typ == Decimal)
 	if first.isMember() {
 		args[1].affinity = false // nullif does not convert the member
 	}
@@ -187,6 +190,10 @@ func (r *rewriter) nullif(e *ast.FuncCall, args []value) value {
 		v.sql = "nullif(" + v.sql + ", " + r.withNumberedParameters(args[1]).integerOrText().sql + ")"
 	}
 	v.traits = first.ofValue()
+	if isWidened && first.sourceType.understands(opIntegerDivision) { // PostgreSQL converts it to the other type
+		v.sourceType = mysqlInteger
+		v.label = "the result of nullif"
+	}
 	return v
 }
 

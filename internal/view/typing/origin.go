@@ -26,6 +26,9 @@ type origin struct {
 	isClock bool
 	// decimalInSource is set for an ordinary number that would be a decimal in the source database; see fractions.go.
 	decimalInSource bool
+	// keepsFraction is set for a number that may be an integer here, but whose quotient has a fraction in the source
+	// database, such as coalesce(weight, 1).
+	keepsFraction bool
 	// inPostgres is set if all captured columns that the value may come from are in PostgreSQL.
 	inPostgres bool
 	// hides is TableColumn.Hides, until the statement names the column.
@@ -93,6 +96,7 @@ func commonOrigin(values []value) (common origin) {
 		common.extractions |= v.extractions
 		common.zone = max(common.zone, v.zone)
 		common.timeKind = max(common.timeKind, v.timeKind)
+		common.keepsFraction = common.keepsFraction || v.keepsFraction || v.typ == Real
 		common.isClock = common.isClock || v.isClock
 	}
 	common.captured = anyCaptured(values...)

@@ -38,7 +38,7 @@ func (v value) isFloat() bool {
 func (r *rewriter) checkRound(args []value) value {
 	x := args[0]
 	hasNegativePlaces := len(args) > 1 && strings.HasPrefix(args[1].sql, "-")
-	if hasNegativePlaces && x.captured && x.typ != Decimal && !needsExactCall("round", args) {
+	if hasNegativePlaces && x.captured && x.typ != Decimal && !r.needsExactCall("round", args) {
 		r.differs(r.warningAbout(x, "is rounded only to an integer", "write round(cast(x as decimal), -2)"))
 		return x
 	}

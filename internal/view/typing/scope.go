@@ -223,6 +223,7 @@ func (r *rewriter) addColumns(src *source, columns []*column) {
 // from adds the items of a FROM clause to the scope. Their expressions are edited later, when all names are known.
 func (r *rewriter) from(refs []*ast.TableRef, c *core) {
 	first := len(c.sources)
+	comma := first
 	for _, ref := range refs {
 		before := len(c.sources)
 		if ref.List != nil {
@@ -232,6 +233,10 @@ func (r *rewriter) from(refs []*ast.TableRef, c *core) {
 			r.traceItems(src, &c.scope)
 			c.sources = append(c.sources, src)
 		}
+		if joins(ref, ast.JoinComma) {
+			comma = before
+		}
+		r.checkJoinAfterComma(ref, c.sources[first:comma], c.sources[comma:before])
 		added := c.sources[before:]
 		if ref.List != nil && ref.Alias != nil {
 			for _, src := range added {

@@ -202,6 +202,7 @@ func (r *rewriter) unite(cores []*core) (columns []*column) {
 			col.affinity = every(values, func(v value) bool { return v.affinity })
 			col.onlyText = every(values, func(v value) bool { return v.onlyText || v.typ == Text || v.typ == Null })
 		}
+		common.keepsFraction = common.keepsFraction || (col.typ == number && anyIs(values, Real))
 		col.origin = common
 		col.indexed = col.indexed && len(cores) == 1 && first.keepsIndexes()
 		for j, c := range cores {
@@ -256,6 +257,7 @@ func (r *rewriter) clauses(c *core, compound []*core) (edits []edit) {
 		edits = append(edits, r.groupBy(e, c))
 	}
 	edits = append(edits, r.predicate(q.Having, s).edit)
+	r.checkHavingNames(q.Having, c)
 	for _, term := range q.OrderBy {
 		edits = append(edits, r.orderBy(term.Expr, compound))
 	}

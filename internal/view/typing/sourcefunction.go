@@ -2,8 +2,12 @@ package typing
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/sqlc-dev/meyer/ast"
 
 	"github.com/gesta-db/gesta/internal/view/sqlite"
 )
@@ -123,4 +127,40 @@ func (r *rewriter) checkUnpadded(result, argument value) value {
 	checked := r.conform(result, sqlite.UnpaddedForm, argument.warning(opText.String()))
 	checked.unchecked = result.sql
 	return checked
+}
+
+// postgresFormat matches the specifiers of PostgreSQL's format that SQLite lacks.
+var postgresFormat = regexp.MustCompile(`%(\d+\$|-?\d*[IL])`)
+
+// checkMeaning warns of a call with captured arguments that seems to be meant for the source database's function.
+func (r *rewriter) checkMeaning(e *ast.FuncCall, args []value) {
+	if !anyCaptured(args...) {
+		return
+	}
+	name := fold(e.Name.Name)
+	inMySQL := r.readsMySQL && !allInPostgres(args)
+	firstText, _ := args[0].stringLiteral()
+	lastText, endsWithText := args[len(args)-1].stringLiteral()
+	switch {
+	case name == "concat" && inMySQL:
+		for i, v := range args {
+			if v.literal == nil || v.typ == Null {
+				const advice = "write x || y for a result of NULL, or concat_ws('', x, y) to skip NULL"
+				check := r.checkFor(r.warningAbout(v, "is NULL, which concat skips", advice))
+				args[i].sql = call("check_not_null", v.sql, strconv.Itoa(check))
+			}
+		}
+	case name == "log" && inMySQL && len(args) == 1:
+		r.differsAt(e, "the base is 10", "write ln(x) or log10(x)")
+	case name == "hex" && inMySQL && args[0].isNumeric():
+		r.differsAt(e, "the number is encoded as text", "write printf('%X', x)")
+	case name == "timediff" && inMySQL:
+		r.differsAt(e, "the difference has years, months and days", "write unixepoch(a) - unixepoch(b) for seconds")
+	case name == "format" && (args[0].isNumeric() || postgresFormat.MatchString(strings.ReplaceAll(firstText, "%%", ""))):
+		r.differsAt(e, "format means printf", "write printf('%,.2f', x) for a number, or printf('%Q', x) to quote text")
+	case name == "substring" && endsWithText && !isDigits(strings.TrimPrefix(lastText, "-")):
+		r.differsAt(e, "the pattern is read as a position", "find the position with instr(x, y)")
+	case name == "lag" && len(args) > 1 && strings.HasPrefix(args[1].sql, "-") && args[1].sql != "-1":
+		r.differsAt(e, "a negative offset may miss rows", "write lead(x, n)")
+	}
 }

@@ -21,8 +21,7 @@ func (r *rewriter) checkParsedTime(v value) value {
 	if !v.isMember() && (v.typ != Text || !(v.supplied || isCapturedText)) {
 		return v
 	}
-	if !r.readsCaptured {
-		r.hasUncheckedTime = true
+	if !r.followsSource() {
 		return v
 	}
 	return r.conform(v, sqlite.TimeForm, r.warningAbout(v, "is not a time that SQLite can read", spellingAdvice))

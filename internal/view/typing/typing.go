@@ -164,8 +164,8 @@ type rewriter struct {
 	// readsCaptured is set after the first captured table, and zone after the first with a Captured.TimeZone.
 	readsCaptured bool
 	zone          string
-	// hasUncheckedTime is set if text was parsed as a time before readsCaptured was set.
-	hasUncheckedTime bool
+	// assumedUncaptured is set if followsSource has returned false.
+	assumedUncaptured bool
 	// capturedReferences counts the references to captured values. referencedZone is the zone of the latest.
 	capturedReferences int
 	referencedZone     string
@@ -210,6 +210,9 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
+	if r.readsCaptured {
+		r.checkGrammar(query)
+	}
 	if !explained {
 		for _, c := range rows.columns {
 			r.result.Columns = append(r.result.Columns, Column{Type: c.typ, Declared: c.declared, Computed: c.computed})
@@ -218,15 +221,15 @@ func Rewrite(sql string, o Options) (*Statement, error) {
 	return &r.result, nil
 }
 
-// editRoot edits the statement until a pass learns nothing new about its times or its JSON members; see extraction.go.
+// editRoot edits the statement until a pass learns nothing new about its tables or its JSON members; see extraction.go.
 func (r *rewriter) editRoot() relation {
 	next := *r
 	for {
 		knownItems := len(r.lateItems)
 		rows := r.query(r.root, environment{}, nil)
 		isStable := slices.Equal(r.needed, r.applied) && len(r.lateItems) == knownItems
-		missedTime := r.hasUncheckedTime && r.readsCaptured
-		if r.err != nil || (isStable && !missedTime) {
+		missedSource := r.assumedUncaptured && r.readsCaptured
+		if r.err != nil || (isStable && !missedSource) {
 			return rows
 		}
 		next.applied = r.needed
@@ -236,6 +239,12 @@ func (r *rewriter) editRoot() relation {
 		next.work = r.work
 		*r = next
 	}
+}
+
+// followsSource reports whether the statement reads a captured table. If one turns up later, editRoot repeats the pass.
+func (r *rewriter) followsSource() bool {
+	r.assumedUncaptured = r.assumedUncaptured || !r.readsCaptured
+	return r.readsCaptured
 }
 
 func (r *rewriter) fail(err error) {

@@ -114,8 +114,7 @@ func (r *rewriter) castTimeKind(x value, target string) (value, timeKind) {
 	kind := x.parsedKind()
 	hasZone := target == "timestamptz" || target == "timestamp with time zone"
 	switch {
-	case hasZone && x.typ == Text && !r.readsCaptured:
-		r.hasUncheckedTime = true
+	case hasZone && x.typ == Text && !r.followsSource():
 	case hasZone && x.typ == Text && r.zone != "":
 		return r.conform(x, sqlite.OffsetForm, r.zoneWarning(x, r.zone)), absoluteTime
 	case hasZone && kind == wallTime && x.zone != "":

@@ -1,0 +1,56 @@
+package sqlite
+
+import (
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+	lib "modernc.org/sqlite/lib"
+)
+
+// maxCheckedPattern limits the work of checkLike, which runs before SQLite applies its own limit.
+const maxCheckedPattern = 256
+
+// checkLike takes a pattern, a value, an escape character and the number of a check. The check fails if LIKE would have
+// another result if it ignored accents and the case of all letters. It returns the pattern.
+func checkLike(r Result, args arguments) {
+	r.value(args.at(0))
+	pattern := borrow(args.at(0).Bytes())
+	text := borrow(args.at(1).Bytes())
+	basePattern := strings.Map(baseLetter, pattern)
+	baseText := strings.Map(baseLetter, text)
+	if basePattern == pattern && baseText == text {
+		return
+	}
+	escape, _ := utf8.DecodeRune(args.at(2).Bytes())
+	if len(pattern) > maxCheckedPattern || r.c.like(pattern, text, escape) != r.c.like(basePattern, baseText, escape) {
+		r.c.failedChecks |= 1 << uint(args.at(3).Int())
+	}
+}
+
+func (c *Conn) like(pattern, text string, escape rune) bool {
+	p, freePattern := c.cString(pattern)
+	defer freePattern()
+	t, freeText := c.cString(text)
+	defer freeText()
+	return lib.Xsqlite3_strlike(c.tls, p, t, uint32(escape)) == 0
+}
+
+// letterVariants has the letters that common collations equate with another one, although Unicode does not decompose them.
+var letterVariants = map[rune]rune{'ß': 's', 'ø': 'o', 'ł': 'l', 'đ': 'd', 'ð': 'd', 'ħ': 'h'}
+
+// baseLetter returns a letter outside ASCII in lower case and without its accents.
+func baseLetter(letter rune) rune {
+	if letter < utf8.RuneSelf {
+		return letter
+	}
+	if parts := norm.NFD.PropertiesString(string(letter)).Decomposition(); parts != nil {
+		letter, _ = utf8.DecodeRune(parts)
+	}
+	letter = unicode.ToLower(unicode.ToUpper(letter))
+	if base, ok := letterVariants[letter]; ok {
+		return base
+	}
+	return letter
+}

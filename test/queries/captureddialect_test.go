@@ -1,0 +1,96 @@
+//go:build unix
+
+package queries
+
+import (
+	"strings"
+
+	"github.com/gesta-db/gesta/client"
+)
+
+const (
+	wordsTable = "create table words (id int primary key, n int, f float8, s varchar(20))"
+	wordsRows  = "insert into words values (1, 90, null, 'a_b'), (2, 7, 3, 'José'), (3, 1, 2.5, 'ÉA'), (4, 2, 1, null)"
+)
+
+// dialectDifferences has statements on the table words that SQLite reads differently than an engine, or than all engines.
+var dialectDifferences = []struct{ engine, statement, advice, alternative string }{
+	{"", `s like 'a\_b'`, `escape '\'`, `s like 'a\_b' escape '\'`},
+	{"", "(id = 1) = s like 'a%'", "", "(id = 1) = (cast(s as text) like 'a%')"},
+	{"", "cast(n as dec(9, 2)) / 4", "text or decimal", "cast(n as decimal(9, 2)) / 4"},
+	{"", "n / nullif(id, 0.0) = 3.5", "as decimal", "cast(n as decimal) / nullif(id, 0.0) = 3.5"},
+	{"", "lag(id, -2) over (order by id)", "lead(", "lead(id, 2) over (order by id)"},
+	{
+		"", "id from words union select 2 intersect select 2 order by 1", "subquery",
+		"id from words union select * from (select 2 intersect select 2) order by 1",
+	},
+	{
+		"", "count(*) from words a, words b right join words c on b.id = c.n", "parentheses",
+		"count(*) from words a, (words b right join words c on b.id = c.n)",
+	},
+	{
+		"", "sum(a.n * c.n) from words a, words b join words c using (id)", "parentheses",
+		"sum(a.n * c.n) from words a, (words b join words c using (id))",
+	},
+	{"", "date '2026-03-01' from (select id as date from words) w", "single string", "'2026-03-01' from words"},
+	{"postgres", "'#' || id + 1", "parentheses", "'#' || (id + 1)"},
+	{"postgres", "n * 100 || '%'", "parentheses", "(n * 100) || '%'"},
+	{"postgres", "true is distinct from id = 1", "parentheses", "true is distinct from (id = 1)"},
+	{"postgres", "floor(random() * 0.5)", "pow(2, 64)", "floor((random() / pow(2, 64) + 0.5) * 0.5)"},
+	{"postgres", "cast(s as char)", "substr(", "substr(s, 1, 1)"},
+	{"postgres", "format('%L', s)", "%Q", "printf('%Q', s)"},
+	{"postgres", "substring(s, 'b')", "instr(", "substr(s, nullif(instr(s, 'b'), 0), 1)"},
+	{"mariadb", "s like 'jose%'", "collate nocase", "s collate nocase like 'josé%'"},
+	{"mariadb", "s not like 'é%'", "collate nocase", "s collate nocase not like 'É%'"},
+	{"mariadb", "concat(s, '!')", "x || y", "s || '!'"},
+	{"mariadb", `s || '\n'`, "parameter", "s || char(10)"},
+	{"mariadb", "id | 2 & 1", "parentheses", "id | (2 & 1)"},
+	{"mariadb", "log(n)", "ln(x)", "ln(n)"},
+	{"mariadb", "hex(n)", "%X", "printf('%X', n)"},
+	{"mariadb", "format(n * 100, 2)", "%,.2f", "printf('%,.2f', n * 100)"},
+	{"mariadb", "sum(n) as n from words having n > 95", "repeat", "sum(n) as n from words having sum(n) > 95"},
+}
+
+// ordinaryStatements resemble dialectDifferences, but have the same result in all engines.
+var ordinaryStatements = []string{
+	"s like 'Jos%'", "s like '%é'", "s like 'a!_b' escape '!'", "s || '-' || id like 'a%' || '1'",
+	"concat(coalesce(s, ''), id)", "id & 1 | 2", "id & 1 = 1", "not id = 1", "substring(s, 2)", "log(2, n)",
+	"coalesce(f, 1) / 2", "coalesce(sum(f), 0) / count(*) from words",
+	"id from words intersect select 2 union select 3 order by 1",
+	"count(*) from words a, words b left join words c on b.id = c.n",
+	"count(*) from words a right join words b using (id), words c",
+	"sum(n) as n from words having sum(n) > 95", "n + 1 as n from words group by n having n > 50",
+}
+
+// onWords completes an expression. It returns a statement with FROM unchanged.
+func onWords(text string) string {
+	if strings.Contains(text, " from words") {
+		return text
+	}
+	return text + " from words order by id"
+}
+
+func (c *capture) checkDialect() {
+	for _, test := range dialectDifferences {
+		if test.engine == "" || test.engine == c.engine {
+			c.checkAdvice(onWords(test.statement), test.advice, onWords(test.alternative))
+		}
+	}
+	for _, text := range ordinaryStatements {
+		statement := "select " + onWords(text)
+		c.agree(client.Query{SQL: statement}, statement)
+	}
+	for _, pattern := range []string{"a%", `a\_b`, "Jos%"} { // the statement is cached
+		result := c.query("select id from words where coalesce(s, ?) like ? and id > ?", "", pattern, 0)
+		wantsWarning := strings.Contains(pattern, `\`)
+		if differs(result) != wantsWarning || (len(result.Rows) == 0) != wantsWarning {
+			c.t.Errorf("%s: got %v and %q, want a warning instead of a row: %t", pattern, result.Rows, result.Warnings, wantsWarning)
+		}
+	}
+	if result := c.query("select id from words where id = 1 || id = 2"); !differs(result) {
+		c.t.Errorf("|| between conditions: got %v without a warning, want source_type", result.Rows)
+	}
+	// Without a captured table, SQLite's rules apply and nothing warns.
+	const uncaptured = `select 90 * 1.1 = 99, '1' || 1 + 1, 'a_' like 'a\_', coalesce(1, 0.5) / 2`
+	c.agree(client.Query{SQL: uncaptured}, "select 0, 12, 0, 0")
+}
