@@ -10,6 +10,7 @@ from typing import Any, Literal, Self, TypeVar, cast, overload
 
 from gestadb import _consumer, _handler, _query, _read
 from gestadb._attachments import TaskAttachments
+from gestadb._cancellation import Shielded, reopening
 from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
 from gestadb._cluster import Attempt, Cluster, closed_error
 from gestadb._conditions import AppendCondition, Conditions, Decide, EventQuery
@@ -82,6 +83,7 @@ class AsyncReader:
         """
         return self._read.head
 
+    @reopening
     async def batches(self) -> AsyncIterator[Batch]:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
@@ -125,6 +127,7 @@ async def _frames(transports: Transports[Tasks], read: _read.Read) -> AsyncItera
             await _sleep(read.failed(failure), read.overdue)
 
 
+@reopening
 async def _events(transports: Transports[Tasks], read: _read.Read) -> AsyncIterator[RecordedEvent]:
     frames = _frames(transports, read)
     while True:
@@ -330,7 +333,7 @@ class AsyncClient(BaseClient[AsyncReader]):
         the current result each time. Leaving the loop cancels it.
         """
         query = _query.Query(sql, params, into, after, stale, self._rules, self._warnings, follow=True, typed=typed)
-        return self._watch(query)
+        return Shielded(self._watch(query))
 
     async def tables(self, *, timeout: float | None = None) -> list[Table]:
         """Return the tables that the caller may query, sorted by name."""
