@@ -59,6 +59,7 @@ class Build:
         check_seconds("start_timeout", timeout)
         if timeout is not None and not timeout > 0:
             raise invalid("start_timeout", f"start_timeout must be a positive number of seconds, got {timeout}")
+        client._rules = client._rules._replace(started=True)
         discovers = client._transports.newest.discovers
         served = Service(entities, service, build, process, cache_size, client._rules, discovers, started=True)
         hello = runtime_pb2.HandlerFrame.FromString(served.hello).hello

@@ -46,6 +46,7 @@ from gestadb._round_trip import (
     composite_key,
     not_finite,
 )
+from gestadb._sets import sort_sets
 from gestadb._unsupported import unsupported
 from gestadb._writer import Mode, Writer, declared_exclusions, write_bytes
 
@@ -499,7 +500,7 @@ def mode_of(rules: Rules, default: Mode = Mode.STORE) -> Mode:
 def parameter(value: object, field: str, rules: Rules) -> Any:
     """Return a parameter of a query as dicts, lists and scalars, in the form in which an event would store it."""
     untyped = _Untyped(mode_of(rules), field)
-    complete = untyped.replace(_WRITER.read_ahead(value, mode_of(rules)), ())
+    complete = untyped.replace(_WRITER.read_ahead(sort_sets(value, rules.started), mode_of(rules)), ())
     lost = [finding for finding in untyped.findings if finding.effect is not Effect.EXPOSED]
     rules.report(lost, type(value), "the parameter of a query", field)
     return pydantic_core.to_jsonable_python(complete)
@@ -519,6 +520,7 @@ def encode(
     if declared and codec.content_type == _protobuf.CONTENT_TYPE and _protobuf.name_of(declared):
         codec = codec_for(declared)  # refuses another message, whose bytes the reader could misinterpret
     mode = mode_of(rules)
+    value = sort_sets(value, rules.started)
     encoded = None
     if declared and declared is not cls and codec.content_type == codec_for(declared).content_type == JSON:
         encoded = _encode_as(declared, value, mode)
@@ -561,7 +563,7 @@ def encode_reply(value: object, rules: Rules = DEFAULT, kind: str = "an entity")
         return "", b""
     cls: type = type(value)
     codec = codec_for(cls)
-    encoded = codec.encode_undeclared(value, mode_of(rules, Mode.REPLY))
+    encoded = codec.encode_undeclared(sort_sets(value, rules.started), mode_of(rules, Mode.REPLY))
     if encoded.findings:
         rules.report(encoded.findings, cls, f"the reply {cls.__name__} of {kind}")
     return codec.content_type, encoded.data

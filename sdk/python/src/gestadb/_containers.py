@@ -236,7 +236,7 @@ def changed_parts(state: Any, loaded: Any, in_place: bool) -> list[Finding]:
 
 def _problem(part: Any, loaded: Any) -> str | None:
     cls: type = type(part)
-    if cls in SCALARS or fields_of(cls) is not None:
+    if fields_of(cls) is not None or parts_of(part) is None:  # _retyped checks scalars
         return None
     if cls is not type(loaded):
         return f"this {cls.__name__} is loaded from a snapshot as {type(loaded).__name__}; {_REMEDY}"

@@ -20,8 +20,10 @@ from gestadb._omissions import Emitted, OmissionCheck
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
 from gestadb._repairs import Repairs
 from gestadb._results import RecordedEvent, Snapshot
+from gestadb._retyped import retyped_scalars
 from gestadb._round_trip import Encoded
 from gestadb._schema import TYPE
+from gestadb._sets import sort_sets
 from gestadb._writes import set_attributes
 
 S = TypeVar("S")
@@ -302,7 +304,7 @@ class Entity(Generic[S, C, E]):
             into.schema_version = version
         codec: Codec[E] = codec_for(type(event))
         into.content_type = codec.content_type
-        encoded = codec.encode_and_read(event, mode_of(self._rules))
+        encoded = codec.encode_and_read(sort_sets(event, self._rules.started), mode_of(self._rules))
         if encoded.unreadable:
             raise self._unreadable(into.type, encoded)
         if encoded.findings:
@@ -342,7 +344,7 @@ class Entity(Generic[S, C, E]):
 
     def _encode_state(self, state: S, check_classes: bool = True) -> tuple[Encoded, list[Finding]]:
         """Encode a state, and return what it loses. Only a state that loses nothing may become a snapshot."""
-        encoded = self._state.round_trip(state, mode_of(self._rules))
+        encoded = self._state.round_trip(sort_sets(state, self._rules.started), mode_of(self._rules))
         exposed = [finding for finding in encoded.findings if finding.effect is Effect.EXPOSED]
         lost = [finding for finding in encoded.findings if finding.effect is not Effect.EXPOSED]
         equal = False
@@ -359,13 +361,16 @@ class Entity(Generic[S, C, E]):
         if error := self._rules.first_error(lost):
             message = f"the state of {self.kind} changes when it is stored and loaded"
             raise Changed("invalid", f"{message}: {dotted(error.path)}: {error.problem}", {"field": "state"})
+        if not lost and self._rules.started:  # not an error, because a replay restores these types
+            lost = retyped_scalars(state, encoded.read)
         if lost:
             subject = f"the state of {self.kind}" + ("" if self._kind.snapshots.never else " (no snapshot is taken)")
-            self._rules.report(lost, type(state), subject)
+            DEFAULT.report(lost, type(state), subject)
         elif check_classes and not self._kind.snapshots.never:  # not an error, since releases have accepted it
             # A fold that copies its state may still return it for an event that it ignores.
             in_place = self._folds_in_place >= max(self._copying_folds, 1)
-            DEFAULT.report(changed_parts(state, encoded.read, in_place), type(state), f"the state of {self.kind}")
+            changes = changed_parts(state, encoded.read, in_place) + retyped_scalars(state, encoded.read)
+            DEFAULT.report(changes, type(state), f"the state of {self.kind}")
         if exposed:
             self._rules.report(exposed, type(state), f"the state of {self.kind}")
         return encoded, lost

@@ -44,9 +44,11 @@ class Rules(NamedTuple):
 
     strict: bool = False
     reveal_hidden: bool = False
+    started: bool = False
+    """Whether the client comes from `start`, and so need not store exactly what release 0.5 did."""
 
     def __or__(self, other: "Rules") -> "Rules":
-        return Rules(self.strict or other.strict, self.reveal_hidden or other.reveal_hidden)
+        return Rules(*(mine or theirs for mine, theirs in zip(self, other, strict=True)))
 
     def first_error(self, findings: Iterable[Finding]) -> Finding | None:
         """Return the first finding that prevents a value from being stored."""

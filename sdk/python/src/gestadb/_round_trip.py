@@ -31,6 +31,7 @@ from gestadb._errors import invalid
 from gestadb._findings import REVEAL, Effect, Finding, dotted
 from gestadb._iterators import has_iterator
 from gestadb._schema import ZONES, Schema
+from gestadb._sets import original_class, sort_like
 from gestadb._writer import Mode, Plan, Trace, Writer
 
 EXCLUDED_FIELD = (
@@ -141,7 +142,7 @@ class RoundTrip:
             if has_iterator(converted) and self._writer.needs_schema(self._value):
                 return self._value  # validation has turned the list in an Iterable field into an iterator
             if not difference(converted, self._schema.convert(converted)):
-                return converted
+                return sort_like(converted, self._value)
         return self._value
 
     def _first_attempt(self) -> Attempt:
@@ -307,7 +308,7 @@ def _count_secrets(value: Any) -> int:
 
 def changed(found: Difference) -> Finding:
     """Describe a difference and its remedy."""
-    written = type(found.written).__name__
+    written = original_class(found.written).__name__
     read = type(found.read).__name__
     if isinstance(found.written, Mapping) and isinstance(found.read, Mapping):
         remedy = "annotate their type, such as dict[int, Decimal] instead of dict"
@@ -322,7 +323,7 @@ def changed(found: Difference) -> Finding:
             f"this {written} would be read back with another value; annotate it precisely, and check that its "
             "serializers, validators and aliases reverse each other, and that it does not have init=False"
         )
-    return Finding(Effect.CHANGED, found.path, problem, type(found.written))
+    return Finding(Effect.CHANGED, found.path, problem, original_class(found.written))
 
 
 def composite_key(value: Any) -> str | None:

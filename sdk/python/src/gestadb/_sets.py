@@ -1,0 +1,129 @@
+"""Sorts encoded sets, because the server compares repeated requests and recomputed states by their encoding."""
+
+import copy
+import math
+import os
+import sys
+from collections import deque
+from collections.abc import Iterable, Iterator
+from collections.abc import Set as AbstractSet
+from datetime import date, time
+from enum import Enum
+from pathlib import PurePath
+from typing import Any, TypeVar
+
+from gestadb._compare import SCALARS, SECRETS, fields_of, has_only_scalars, parts_of
+from gestadb._iterators import composite_parts, with_changes
+
+T = TypeVar("T")
+
+_HAS_RANDOM_SEED = bool(sys.flags.ignore_environment) or not os.environ.get("PYTHONHASHSEED", "").isdigit()
+
+
+class _SortedSet(set[Any]):
+    def __iter__(self) -> Iterator[Any]:
+        return _in_order(super().__iter__())
+
+
+class _SortedFrozenset(frozenset[Any]):
+    def __iter__(self) -> Iterator[Any]:
+        return _in_order(super().__iter__())
+
+
+_SORTED: dict[type, type] = {set: _SortedSet, frozenset: _SortedFrozenset}
+_PLAIN = {replacement: plain for plain, replacement in _SORTED.items()}
+
+
+def sort_sets(value: T, always: bool) -> T:
+    """Return a value for the encoder in which sets iterate in order. The original is not modified.
+
+    Unless `always` is set, a value that has the same bytes in every process keeps them: they may have been stored.
+    """
+    is_flat = SCALARS.issuperset(map(type, value.values())) if isinstance(value, dict) else has_only_scalars(value)
+    if is_flat:
+        return value
+    sets = [part for part in composite_parts(value) if type(part) in _SORTED and len(part) > 1]
+    if not sets or not (always or any(map(_has_random_order, sets))):
+        return value
+    replaced: T = _replace(value, {})
+    return replaced
+
+
+def sort_like(value: T, original: object) -> T:
+    """Sort the sets of a value that validation has rebuilt, if those of the original were sorted."""
+    return sort_sets(value, always=any(type(part) in _PLAIN for part in composite_parts(original)))
+
+
+def original_class(value: object) -> type:
+    """Return the class that a value had before `sort_sets`."""
+    return _PLAIN.get(type(value), type(value))
+
+
+def _has_random_order(members: AbstractSet[Any]) -> bool:
+    return _HAS_RANDOM_SEED and any(map(_has_seeded_hash, members))
+
+
+def _has_seeded_hash(value: Any) -> bool:
+    if isinstance(value, (str, bytes, PurePath, *SECRETS)):
+        return True
+    if isinstance(value, Enum):
+        return hash(value) == hash(value.name)
+    if isinstance(value, (date, time)):
+        return getattr(value, "tzinfo", None) is None
+    items = tuple(item for _, item in parts_of(value) or ())
+    try:
+        hashes_items = isinstance(value, frozenset) or hash(value) in map(hash, (items, *items))
+    except TypeError:  # its class has its own hash function
+        return False
+    return hashes_items and any(map(_has_seeded_hash, items))
+
+
+def _replace(value: Any, replaced: dict[int, tuple[Any, Any]]) -> Any:
+    """Replace the sets in copies of their owners. `replaced` keeps each part alive, so that no ID is reused."""
+    if id(value) not in replaced:
+        replaced[id(value)] = value, value  # ends a cycle
+        items = {step: item for step, item in parts_of(value) or () if type(item) not in SCALARS}
+        changes = {step: new for step, item in items.items() if (new := _replace(item, replaced)) is not item}
+        replaced[id(value)] = value, _rebuild(value, changes)
+    return replaced[id(value)][1]
+
+
+def _rebuild(value: Any, changes: dict[Any, Any]) -> Any:
+    """Apply changes to a copy of the same class, on which the application's serializers may depend."""
+    if type(value) in _SORTED:
+        return _SORTED[type(value)](with_changes(value, changes) if changes else value)
+    if not changes or isinstance(value, Enum):
+        return value
+    try:
+        if isinstance(value, tuple) or fields_of(value.__class__) is not None:
+            return with_changes(value, changes)
+        if not isinstance(value, (dict, list, deque)):  # a copy may share its storage with the original
+            return value
+        copied = copy.copy(value)
+        for step, item in changes.items():
+            copied[step] = item
+    except Exception:  # the application's class is immutable, or cannot be copied
+        return value
+    return copied
+
+
+def _in_order(members: Iterable[Any]) -> Iterator[Any]:
+    items = list(members)
+    is_comparable = set(map(type, items)) in ({str}, {int})
+    return iter(sorted(items, key=None if is_comparable else _sort_key))
+
+
+def _sort_key(value: Any, owners: tuple[int, ...] = ()) -> tuple[Any, ...]:
+    """Return a key that depends only on the content of a value, and can be compared with that of any other value."""
+    if isinstance(value, SECRETS):
+        return _sort_key(value.get_secret_value(), owners)
+    if isinstance(value, str):
+        return "string", str.__str__(value)
+    if isinstance(value, int) or (isinstance(value, float) and not math.isnan(value)):
+        return "number", value
+    parts = parts_of(value)
+    if parts is None:
+        return "scalar", str(value)
+    owners = (*owners, id(value))
+    keys = [_sort_key(item, owners) for _, item in parts if id(item) not in owners]
+    return "parts", sorted(keys) if isinstance(value, AbstractSet) else keys, original_class(value).__name__
