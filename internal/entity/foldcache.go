@@ -191,6 +191,9 @@ func (fr *foldRunner) cacheResult(f *fold, o *Outcome) {
 		since = f.cachedStart.chainStart
 	}
 	f.cacheEntry.last = foldedState{revision: o.Revision, position: o.Position, state: o.State, fromEvents: f.fromEvents, chainStart: since}
-	f.cacheEntry.last.unchecked = f.skipped || f.cachedStart.unchecked
+	f.cacheEntry.last.unchecked = f.isUnchecked()
 	fr.cache.updateSize(f.cacheEntry)
 }
+
+// isUnchecked reports whether a read's result depends on a snapshot whose check was skipped.
+func (f *fold) isUnchecked() bool { return f.skipped || f.cachedStart.unchecked }
