@@ -101,8 +101,10 @@ type Erasure struct {
 	// Outputs has the topics that may have been derived from Topic, also indirectly, at the time of the request. It is nil
 	// if they are unknown.
 	Outputs []string `json:"outputs,omitzero"`
-	// RowKeys has the keys in Topic that a captured row may have had before or after an update of its key.
+	// RowKeys has the keys in Topic that a captured row has had before or after an update of its key.
 	RowKeys []string `json:"row_keys,omitempty"`
+	// RowKeysIncomplete is set if RowKeys may lack a key.
+	RowKeysIncomplete bool `json:"row_keys_incomplete,omitempty"`
 	// Repositories has the backup repositories that were known when this record, or one that it replaces, was requested.
 	Repositories []ErasureRepository `json:"repositories,omitempty"`
 	// Unmatched is set if the request found no stream. It has no tombstone and no receipt, but a restore repeats it.

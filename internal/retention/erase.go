@@ -56,7 +56,8 @@ type eraseRequest struct {
 	actions     uint64   // the value for Erasure.Actions
 	uncounted   bool     // set if there may be more actions than that
 
-	repositories []event.ErasureRepository // the value for Erasure.Repositories
+	repositories      []event.ErasureRepository // the value for Erasure.Repositories
+	keySearchDeadline time.Time                 // see findRowKeys
 }
 
 // erasesStream reports whether the request erases all events of a stream.
@@ -102,10 +103,6 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 	if err != nil {
 		return e, 0, err
 	}
-	log := Lineage{Read: w.Log.Read}
-	if e.RowKeys, err = log.updatedKeys(ctx, newest); err != nil {
-		return e, 0, err
-	}
 	var commit *event.Commit
 	switch {
 	case removesHistory(newest):
@@ -124,6 +121,9 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		e.End = floor + 1
 		commit = event.NewErasureTombstone(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.None}, w.Clock.Now())
 	default:
+		if mayBeCapturedRow(newest) {
+			w.findRowKeys(ctx, &e, q.keySearchDeadline)
+		}
 		e.End = newest.Revision + 1
 		commit = event.NewErasureTombstone(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.Exact, Revision: newest.Revision}, w.Clock.Now())
 	}
@@ -363,7 +363,8 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 		e.Reimport = before.Reimport
 	}
 	if before != nil {
-		e.RowKeys = addRowKeys(e.RowKeys, before.RowKeys...)
+		addRowKeys(&e, before.RowKeys...)
+		e.RowKeysIncomplete = e.RowKeysIncomplete || before.RowKeysIncomplete
 	}
 	if commit != nil {
 		e.Actions = q.actions

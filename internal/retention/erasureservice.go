@@ -419,6 +419,7 @@ func (s *Erasures) executeLocal(ctx context.Context, info *TopicInfo, requests [
 		if w == nil {
 			continue
 		}
+		q.keySearchDeadline = startedAt.Add(keySearchTimeout)
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()

@@ -49,7 +49,11 @@ func (l *Lineage) copiesOfRow(ctx context.Context, e *event.Erasure, changes []l
 		}
 	}
 	for _, key := range e.RowKeys {
-		addStream(e.Topic, key, "either the row's key was updated, or an unrelated row was deleted or inserted at the same time")
+		addStream(e.Topic, key, "the row's key was updated, but another row may have used either key too")
+	}
+	if e.RowKeysIncomplete {
+		add(e.Topic, fmt.Sprintf("the key updates of stream %s could not be traced completely; "+
+			"if the row has had other keys, erase their streams too, unless you already have", usertext.ShellWord(e.Name())))
 	}
 	for _, c := range changes {
 		values, ok := c.from.parseKey(e.Key)

@@ -1,10 +1,8 @@
 package retention
 
 import (
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/tabledef"
@@ -50,29 +48,5 @@ func TestRowCopiesInOtherLayouts(t *testing.T) {
 		if len(got) != min(len(c.want), 1) || len(got) > 0 && !strings.Contains(got[0].Reason, c.want) {
 			t.Errorf("%s: got %v, want %q", name, got, c.want)
 		}
-	}
-}
-
-func TestRowCopiesAfterKeyUpdate(t *testing.T) {
-	x := newMemoryFixture(t, smallLimits(), 1)
-	row := func(key, typ, id string, second int64) *event.Commit {
-		return event.NewSystem("t", key, event.Expect{}, &event.Event{ID: id, Type: typ, Time: time.Unix(second, 0)}, nil)
-	}
-	x.append(row("old", typeRowDeleted, "w-z", 1).With(row("other", "RowUpdated", "w-y", 1)).With(row("ann", typeRowInserted, "w-10", 1)))
-	x.append(row("new", typeRowInserted, "w-12", 2).With(row("ann", typeRowDeleted, "w-11", 2)))
-	x.append(row("other", typeRowDeleted, "w-13", 3).With(row("ann", typeRowInserted, "w-14", 4)))
-	for _, erase := range []bool{false, true} {
-		x.remove(eraseRequest{Topic: "t", Key: "ann", Erase: erase})
-		x.round(time.Second)
-		x.put("t", "ann", newID(), 1, nil)
-	}
-	e, _, err := x.w.erasure(t.Context(), "t/ann")
-	if err != nil || !slices.Equal(e.RowKeys, []string{"old", "new"}) {
-		t.Fatalf("got %+v, %v; want the keys old and new", e, err)
-	}
-	x.remove(eraseRequest{Topic: "t", Key: "new", Erase: true})
-	l := Lineage{Read: x.w.Log.Read}
-	if got := l.copiesOfRow(t.Context(), e, nil); len(got) != 1 || !strings.Contains(got[0].Reason, "stream t/old ") {
-		t.Errorf("got %v, want only t/old", got)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/event/coverage"
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 )
 
 // TypeRefused is the type of the placeholder event that replaces an event that could not be written.
@@ -73,7 +74,7 @@ func (b *commitBuilder) forTables() {
 	b.limits.MetadataBytes += b.limits.EventBytes
 }
 
-// newID returns a new event ID. Erasure receipts recognize the update of a row's key by its consecutive IDs.
+// newID returns a new event ID. tabledef.KeyUpdateID depends on its form.
 func (b *commitBuilder) newID() string {
 	b.ids++
 	var room [64]byte
@@ -185,6 +186,9 @@ func (b *commitBuilder) event(e *Event, renamed bool) event.Event {
 	}
 	if renamed || e.ID == "" {
 		built.ID = b.newID()
+		if e.UpdatesKey {
+			built.ID = tabledef.KeyUpdateID(built.ID)
+		}
 	}
 	if e.ContentType == "" && len(e.Data) > 0 && !b.verbatim {
 		built.ContentType = contentTypeJSON

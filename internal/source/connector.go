@@ -193,6 +193,7 @@ type Event struct {
 	Type          string
 	SchemaVersion uint32
 	ReadAhead     bool   // the row may have values of a later transaction; see coverage.ReadAhead
+	UpdatesKey    bool   // it is one of the two consecutive events of a key update; see tabledef.KeyUpdateID
 	ContentType   string // defaults to application/json
 	Data          []byte
 	Time          time.Time // upstream time of the change, or zero if unknown
