@@ -20,7 +20,7 @@ const (
 
 // read takes the snapshot of a table with a key, chunk by chunk.
 func (s *snapshotter) read(ctx context.Context, t *table) error {
-	after, limit := s.resumeKey(t), initialChunkRows
+	after, limit := cursorOf(s.resumeKey(t), nil), initialChunkRows
 	for {
 		if err := s.awaitFence(ctx); err != nil {
 			return err
@@ -75,8 +75,17 @@ func (s *snapshotter) chunk(ctx context.Context, t *table, r keyRange) (found *c
 	if err != nil {
 		return nil, 0, err
 	}
+	var stored []string
+	for i, row := range found.rows {
+		found.rows[i], stored = row[:len(l.rel.Columns)], stored[:0]
+		for _, cell := range row[len(l.rel.Columns):] {
+			stored = append(stored, string(cell.Text))
+			found.lossy = found.lossy || cell.Kind == cdc.Text
+		}
+	}
 	if len(found.rows) == r.limit || cut {
-		found.last = keyTexts(found.rows[len(found.rows)-1], found.keys)
+		found.lastKey = keyTexts(found.rows[len(found.rows)-1], found.keys)
+		found.last = cursorOf(found.lastKey, stored)
 	}
 	if _, err = s.sql.run(ctx, "rollback"); err != nil {
 		return nil, 0, err
@@ -93,7 +102,7 @@ func unsendable(err error) bool {
 // unsendableRowChunk handles a row that the server failed to send, for example because a value is too large. reason is
 // the server's error, and after is the key of the preceding row. It returns a one-row chunk with only the row's key and
 // the reason, so that the snapshot can report the row and continue.
-func (s *snapshotter) unsendableRowChunk(ctx context.Context, t *table, after []string, reason error) (*chunk, error) {
+func (s *snapshotter) unsendableRowChunk(ctx context.Context, t *table, after cursor, reason error) (*chunk, error) {
 	found, _, err := s.chunk(ctx, t, keyRange{after: after, limit: 1, keyOnly: true})
 	if err == nil {
 		found.unsendableReason = "the database cannot send the row: " + s.connector.secrets.Redact(reason.Error())
@@ -140,7 +149,10 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 		return err
 	}
 	progress := func(key []string) patch {
-		return patch{"tables": patch{found.table.String(): patch{"after": s.streams.ResumeKey(found.rel, key)}}}
+		if key = s.streams.ResumeKey(found.rel, key); key != nil && found.lossy {
+			return patch{} // the previous key remains
+		}
+		return patch{"tables": patch{found.table.String(): patch{"after": key}}}
 	}
 	w, change := s.newRowWriter(s.translator), &Change{Op: opRead, Relation: found.rel, Refused: found.unsendableReason}
 	w.Progress = func(row []Cell) patch { return progress(keyTexts(row, found.keys)) }
@@ -151,7 +163,7 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 	}
 	s.countRows(found.table, len(found.rows))
 	if found.last != nil {
-		return w.Flush(ctx, progress(found.last))
+		return w.Flush(ctx, progress(found.lastKey))
 	}
 	if len(found.rows) > 0 {
 		if err := w.Flush(ctx, w.Progress(change.New)); err != nil {

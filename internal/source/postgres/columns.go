@@ -58,15 +58,15 @@ func (tc typeCache) complete(ctx context.Context, sql session, rel *Relation) er
 }
 
 // selectSQL returns the query that reads a table's rows, excluding those of inheriting tables. If keyOnly is true, all
-// non-key columns are NULL.
-func selectSQL(rel *Relation, t *table, where string, keyOnly bool) string {
+// non-key columns are NULL. The extra expressions follow the columns.
+func selectSQL(rel *Relation, t *table, where string, keyOnly bool, extra ...string) string {
 	names := make([]string, len(rel.Columns))
 	for i, c := range rel.Columns {
 		if names[i] = quoted(c.Name); keyOnly && !c.Key {
 			names[i] = "null"
 		}
 	}
-	sql := "select " + strings.Join(names, ", ") + " from "
+	sql := "select " + strings.Join(append(names, extra...), ", ") + " from "
 	if t.kind != "p" {
 		sql += "only "
 	}

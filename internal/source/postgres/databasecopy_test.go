@@ -38,6 +38,11 @@ type copiedRow struct {
 // uses it.
 func newDatabaseCopy(t *testing.T, setup string, configure ...func(*resource.Source)) *databaseCopy {
 	url, _ := database(t)
+	return newDatabaseCopyAt(t, url, setup, configure...)
+}
+
+// newDatabaseCopyAt is like newDatabaseCopy for an existing database.
+func newDatabaseCopyAt(t *testing.T, url, setup string, configure ...func(*resource.Source)) *databaseCopy {
 	c := &databaseCopy{
 		fakeLog: newFakeLog(t, settings{url: url}), url: url, log: newMemStreams(),
 		history: map[string][]*tabledef.Table{}, rows: map[string][]copiedRow{}, reads: map[string]int{},

@@ -41,6 +41,7 @@ type feed struct {
 	types    typeCache
 	pending  patch    // checkpoint changes made while opening that are not written yet
 	warnings []string // warnings that apply for the lifetime of the feed
+	notes    []string
 
 	unpublished bool // the result of outboxUnpublished when the feed was opened
 
@@ -261,6 +262,7 @@ func (f *feed) committed(at LSN) {
 // Status implements source.Feed.
 func (f *feed) Status() source.FeedStatus {
 	s := f.state.Status()
+	s.Notes = f.notes
 	s.Warnings = append(slices.Clip(s.Warnings), f.backup.warnings()...)
 	return s
 }

@@ -3,9 +3,9 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -13,24 +13,28 @@ import (
 // keyRange selects up to limit rows after a key, in key order. Only the server compares keys, because their order
 // depends on its collations.
 type keyRange struct {
-	after   []string // nil for the start of the table
+	after   cursor
 	limit   int
 	keyOnly bool // all non-key columns are NULL
 }
 
-// query starts the query for the range. rel has the columns to read, and filter is the publication's row filter.
+// query starts the query for the range. rel has the columns to read, and filter is the publication's row filter. If
+// the server's encoding is lossy, each row ends with a cell of storedKeySQL for each key column.
 func (r keyRange) query(ctx context.Context, sql session, t *table, rel *Relation, filter string) (*pgconn.ResultReader, error) {
 	after, err := r.condition(ctx, sql, t, rel.KeyOrder)
 	if err != nil {
 		return nil, err
 	}
-	var names []string
+	var names, extra []string
 	for _, name := range rel.KeyOrder {
 		names = append(names, quoted(name))
+		if sql.hasLossyEncoding() {
+			extra = append(extra, fmt.Sprintf(storedKeySQL, quoted(name)))
+		}
 	}
-	text := selectSQL(rel, t, andConditions(filter, after), r.keyOnly) +
+	text := selectSQL(rel, t, andConditions(filter, after), r.keyOnly, extra...) +
 		" order by " + strings.Join(names, ", ") + " limit " + strconv.Itoa(r.limit)
-	return sql.ExecParams(ctx, text, paramsOf(r.after), nil, nil, nil), nil
+	return sql.ExecParams(ctx, text, nil, nil, nil, nil), nil
 }
 
 // hiddenOperatorsSQL lists the key columns of table $1 for which > does not resolve to the operator that ORDER BY uses.
@@ -43,7 +47,7 @@ const hiddenOperatorsSQL = `select a.attname from pg_index i
 	where i.indrelid = $1::regclass and i.indisunique and o.opcdefault
 		and (not pg_opclass_is_visible(o.oid) or y.typtype = 'd' and o.opcintype = 'anyenum'::regtype)`
 
-// condition returns the SQL condition for the rows that sort after r.after, whose values are its parameters.
+// condition returns the SQL condition for the rows that sort after r.after.
 func (r keyRange) condition(ctx context.Context, sql session, t *table, key []string) (string, error) {
 	if r.after == nil {
 		return "", nil
@@ -58,10 +62,9 @@ func (r keyRange) condition(ctx context.Context, sql session, t *table, key []st
 	}
 	var columns, values []string
 	for i, name := range key {
-		column, value := quoted(name), keyParameter(i, name)
-		if mayBeLossy(sql, r.after[i]) {
-			value = r.storedValue(t, key, i, hidden)
-		}
+		// COALESCE has the column's base type, and the planner reduces it to the literal. A cast would need a privilege on
+		// the type's schema.
+		column, value := quoted(name), "coalesce("+r.after[i]+", "+quoted(name)+")"
 		if hidden[name] {
 			// Arrays compare their elements as ORDER BY does.
 			column, value = "array[coalesce("+column+", null)]", "array["+value+"]"
@@ -71,29 +74,26 @@ func (r keyRange) condition(ctx context.Context, sql session, t *table, key []st
 	return "(" + strings.Join(columns, ", ") + ") > (" + strings.Join(values, ", ") + ")", nil
 }
 
-// keyParameter returns the SQL for the parameter of key column i. COALESCE has the column's base type, and the planner
-// reduces it to the parameter. A cast would need a privilege on the type's schema.
-func keyParameter(i int, name string) string {
-	return fmt.Sprintf("coalesce($%d, %s)", i+1, quoted(name))
-}
+// cursor is a position in the order of a key, with one SQL literal per column. The start of the table is nil. Unlike a
+// parameter, a literal can have any bytes of the server's encoding.
+type cursor []string
 
-// mayBeLossy reports whether the server may convert a text to another value than the one that it was read from. The EUC
-// encodings have several codes for some characters.
-func mayBeLossy(sql session, text string) bool {
-	return strings.HasPrefix(sql.ParameterStatus("server_encoding"), "EUC_") && utf8.RuneCountInString(text) < len(text)
-}
-
-// storedValue returns the SQL for key column i of the row that r.after was read from. The server scans the table only
-// if the index has no such key, and uses the parameter if the row has been deleted.
-func (r keyRange) storedValue(t *table, key []string, i int, hidden map[string]bool) string {
-	var sameKey, sameText string
-	for n, name := range key {
-		text := fmt.Sprintf("convert_to(concat(%s), 'UTF8') = decode('%x', 'hex')", quoted(name), r.after[n])
-		if sameText = andConditions(sameText, text); !hidden[name] {
-			sameKey = andConditions(sameKey, quoted(name)+" = "+keyParameter(n, name))
+// cursorOf returns the position of a key. stored has the row's cells for storedKeySQL, if there are any.
+func cursorOf(key, stored []string) (at cursor) {
+	for i, text := range key {
+		if len(stored) == 0 || stored[i] == "" {
+			at = append(at, literal(text))
+			continue
 		}
+		var escaped strings.Builder
+		for digits := range slices.Chunk([]byte(stored[i]), 2) {
+			escaped.WriteString(`\x` + string(digits))
+		}
+		at = append(at, "E'"+escaped.String()+"'")
 	}
-	column := &Relation{Columns: []Column{{Name: key[i]}}}
-	indexed, scanned := selectSQL(column, t, andConditions(sameKey, sameText), false), selectSQL(column, t, sameText, false)
-	return fmt.Sprintf("coalesce((%s limit 1), (%s limit 1), %s)", indexed, scanned, keyParameter(i, key[i]))
+	return at
 }
+
+// storedKeySQL returns the text of a column in the server's encoding and in hexadecimal, or NULL if its UTF-8 is exact.
+const storedKeySQL = `encode(nullif(convert_to(concat(%[1]s), getdatabaseencoding()),
+	convert(convert_to(concat(%[1]s), 'UTF8'), 'UTF8', getdatabaseencoding())), 'hex') as "stored key"`

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/event/tabledef"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
@@ -25,7 +26,7 @@ func TestKeyRangesVisitEveryRow(t *testing.T) {
 		"numeric":       "'NaN', '1.00', '1e-30'",
 		"money":         "'-1', '1000.01'",
 		"char(3)":       `'', 'a', e'a\t', 'abc'`,
-		"varchar(3)":    "'', 'a', 'a ', 'B'",
+		"varchar(3)":    `'', 'a', 'a ', 'B', '''', '\'''`,
 		"bit(3)":        "'001', '010', '110'",
 		"bytea":         `'', '\x00', '\xff'`,
 		"timestamptz":   "'-infinity', '0001-01-01 BC', '2026-11-01 01:30-04', '2026-11-01 01:30-05'",
@@ -49,18 +50,60 @@ func TestKeyRangesVisitEveryRow(t *testing.T) {
 	}
 }
 
-// The first and the last code convert to characters whose preferred codes sort elsewhere.
+// The first and the last code convert to characters whose preferred codes sort elsewhere. The last two have
+// the same text.
 func TestKeyRangesInLossyEncoding(t *testing.T) {
-	url, admin := database(t)
-	run(t, admin, "create database "+t.Name()+"_jp encoding 'EUC_JP' locale 'C' template template0")
-	sql := sessionAt(t, strings.Replace(url, "?", "_jp?", 1))
+	sql := sessionAt(t, lossyDatabase(t))
 	run(t, sql, `create table items(k varchar(9), id int, primary key (k, id));
 		insert into items select convert_from(decode(code, 'hex'), 'EUC_JP'), id
-		from unnest(array['8fa2f1', 'a4a2', 'b0a1', 'adf0']) code, generate_series(1, 2) id`)
+		from unnest(array['8fa2f1', 'a4a2', 'b0a1', 'a2e2', 'adf0']) code, generate_series(1, 2) id`)
 	want, err := sql.query(t.Context(), "select k, id from items order by k, id")
 	must(t, err)
 	if got, err := readRowByRow(t, sql, []string{"k", "id"}, len(want)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("read %q, %v; want %q", got, err, want)
+	}
+}
+
+// lossyDatabase returns the URL of a new database with the encoding EUC_JP.
+func lossyDatabase(t *testing.T) string {
+	url, admin := database(t)
+	run(t, admin, "create database "+t.Name()+"_jp encoding 'EUC_JP' locale 'C' template template0")
+	return strings.Replace(url, "?", "_jp?", 1)
+}
+
+// The text of the first key converts to a code that follows the second.
+func TestKeyWithLossyText(t *testing.T) {
+	c := newDatabaseCopyAt(t, lossyDatabase(t), `create table items(k text, id int, body text, primary key (k, id));
+		alter table items alter body set storage external;
+		insert into items values (e'\x8f\xa2\xf1', 1, repeat('x', 5000)), (e'\xa4\xa2', 1, '')`)
+	if notes := c.feed.Status().Notes; len(notes) != 1 || !strings.Contains(notes[0], "public.items.k") {
+		t.Errorf("got the notes %q, want one about the key", notes)
+	}
+	c.exec("update items set id = 2") // the stream omits the body
+	c.expectEqual("items")
+
+	reader, count := c.reader(), 0
+	defer reader.Close()
+	keys := [][]tabledef.Value{{[]byte(`"№"`), []byte("2")}, {[]byte(`"あ"`), []byte("2")}}
+	must(t, reader.Lookup(t.Context(), c.definition("items"), keys, func(tabledef.Row) error {
+		count++
+		return nil
+	}))
+	if count != 2 {
+		t.Errorf("the lookup found %d rows, want 2", count)
+	}
+
+	f := c.feed.(*feed)
+	s := newSnapshotter(f, plainTranslator{})
+	s.sql = sessionAt(t, c.url)
+	first, _, err := s.chunk(t.Context(), f.tables[0], keyRange{limit: 1})
+	must(t, err)
+	c.exec("delete from items where body <> ''")
+	second, _, err := s.chunk(t.Context(), f.tables[0], keyRange{after: first.last, limit: 2})
+	must(t, err)
+	if len(second.rows) != 1 || !first.lossy || second.lossy {
+		t.Errorf("got %d rows after the deleted one, lossy %v and %v; want 1, true and false",
+			len(second.rows), first.lossy, second.lossy)
 	}
 }
 
@@ -70,14 +113,15 @@ func readRowByRow(t *testing.T, sql session, key []string, count int) (all rows,
 	for _, name := range key {
 		rel.Columns = append(rel.Columns, Column{Name: name})
 	}
-	for next := (keyRange{limit: 1}); len(all) <= count; next.after = all[len(all)-1] {
+	for next := (keyRange{limit: 1}); len(all) <= count; {
 		reader, err := next.query(t.Context(), sql, &table{schema: "public", name: "items"}, rel, "")
 		must(t, err)
 		result := reader.Read()
 		if len(result.Rows) == 0 {
 			return all, result.Err
 		}
-		all = append(all, textsOf(result)...)
+		row := textsOf(result)[0]
+		all, next.after = append(all, row[:len(key)]), cursorOf(row[:len(key)], row[len(key):])
 	}
 	return all, nil
 }

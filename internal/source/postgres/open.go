@@ -37,6 +37,10 @@ func (f *feed) open(ctx context.Context) error {
 		return err
 	}
 	f.warnings = append(f.warnings, f.identityWarnings()...)
+	var err error
+	if f.notes, err = f.ambiguousKeyNotes(ctx); err != nil {
+		return err
+	}
 	if err := f.openCoverage(ctx); err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func (p *pipeline) prepare(ctx context.Context, c *Change, at changePos) (skip b
 	case c.Op == opUpdate || c.Op == opDelete:
 		return true, lost, nil // the partitions' own keys do not identify a row of the table, so it is polled
 	}
-	if err = p.complete(ctx, c, at); errors.Is(err, errColumnGone) {
+	if err = p.complete(ctx, c, at); errors.Is(err, errNeedsSnapshot) {
 		unreliable, err = true, nil
 	}
 	if unreliable {

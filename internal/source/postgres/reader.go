@@ -231,6 +231,23 @@ func (r *tableReader) Scan(ctx context.Context, def *tabledef.Table, yield func(
 
 // Lookup implements tabledef.RowReader.
 func (r *tableReader) Lookup(ctx context.Context, def *tabledef.Table, keys [][]tabledef.Value, yield func(tabledef.Row) error) error {
+	if err := r.ready(ctx); err != nil {
+		return r.connector.classify(err)
+	}
+	uncertain := cdc.UncertainKeys{Table: def, Yield: yield}
+	for _, key := range keys {
+		if slices.ContainsFunc(key, func(v tabledef.Value) bool { return r.sql.mayMiss(v) }) {
+			uncertain.Add(key)
+		}
+	}
+	if err := r.queryKeys(ctx, def, keys, uncertain.Found); err != nil {
+		return err
+	}
+	return uncertain.ScanMissing(ctx, r)
+}
+
+// queryKeys yields the rows that the server finds by the text of their keys.
+func (r *tableReader) queryKeys(ctx context.Context, def *tabledef.Table, keys [][]tabledef.Value, yield func(tabledef.Row) error) error {
 	keys = slices.DeleteFunc(slices.Clone(keys), func(key []tabledef.Value) bool {
 		return slices.ContainsFunc(key, func(v tabledef.Value) bool { return v == nil })
 	})
@@ -250,10 +267,10 @@ func (r *tableReader) Lookup(ctx context.Context, def *tabledef.Table, keys [][]
 	if len(keys) == 1 { // the key comes from a copy and is not a value of the column's type
 		return nil
 	}
-	if err = r.Lookup(ctx, def, keys[:len(keys)/2], yield); err != nil {
+	if err = r.queryKeys(ctx, def, keys[:len(keys)/2], yield); err != nil {
 		return err
 	}
-	return r.Lookup(ctx, def, keys[len(keys)/2:], yield)
+	return r.queryKeys(ctx, def, keys[len(keys)/2:], yield)
 }
 
 // keysCondition returns the SQL condition that selects the rows with the given keys, and its parameters.
@@ -303,8 +320,8 @@ var elementEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 // errInvalidValue marks the server's error for a parameter that is not a value of its type.
 var errInvalidValue = errors.New("invalid value")
 
-// yieldRows converts the rows of a query and ends the transaction. It returns their number and the key of the last one.
-func (r *tableReader) yieldRows(ctx context.Context, p projection, result *pgconn.ResultReader, yield func(tabledef.Row) error) (count int, last []string, err error) {
+// yieldRows converts the rows of a query and ends the transaction. It returns their number and the last position.
+func (r *tableReader) yieldRows(ctx context.Context, p projection, result *pgconn.ResultReader, yield func(tabledef.Row) error) (count int, last cursor, err error) {
 	row, codecs := make(tabledef.Row, len(p.rel.Columns)), make([]*codec, len(p.rel.Columns))
 	keys, key := make([]int, len(p.rel.KeyOrder)), make([][]byte, len(p.rel.KeyOrder))
 	for i := range p.rel.Columns {
@@ -314,10 +331,14 @@ func (r *tableReader) yieldRows(ctx context.Context, p projection, result *pgcon
 		}
 	}
 	var buffer []byte
+	var stored []string
 	for ; result.NextRow(); count++ {
 		values := result.Values()
-		buffer = buffer[:0]
-		for i, text := range values {
+		buffer, stored = buffer[:0], stored[:0]
+		for _, text := range values[len(row):] {
+			stored = append(stored, string(text))
+		}
+		for i, text := range values[:len(row)] {
 			if start := len(buffer); text == nil {
 				row[i] = nil
 			} else {
@@ -342,8 +363,9 @@ func (r *tableReader) yieldRows(ctx context.Context, p projection, result *pgcon
 	if code := sqlState(err); strings.HasPrefix(code, "22") || code == "23514" { // a data exception, or a domain's check
 		return count, nil, fmt.Errorf("%w: %w", errInvalidValue, r.connector.classify(err))
 	}
+	var texts []string
 	for _, text := range key {
-		last = append(last, string(text))
+		texts = append(texts, string(text))
 	}
-	return count, last, r.connector.classify(err)
+	return count, cursorOf(texts, stored), r.connector.classify(err)
 }

@@ -52,15 +52,16 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	}
 	if sqlState(err) == "42P01" {
 		err = nil
-	} else if err != nil && !errors.Is(err, errColumnGone) {
+	} else if err != nil && !errors.Is(err, errNeedsSnapshot) {
 		return err
 	}
 	_, ended := f.sql.run(ctx, "rollback")
 	return cmp.Or(ended, err)
 }
 
-// errColumnGone reports that only a snapshot can supply a value, because its column has been renamed or dropped since.
-var errColumnGone = errors.New("the column no longer exists")
+// errNeedsSnapshot reports that only a snapshot can supply a value, because its column has been renamed or dropped
+// since, or because the text of the key may not identify its row.
+var errNeedsSnapshot = errors.New("the value cannot be fetched")
 
 // publishedColumns caches which columns of a table are published, so that fetching a TOAST value needs no catalog
 // query.
@@ -110,7 +111,7 @@ func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing [
 		return !sent.Excluded && slices.Contains(missing, sent.Name) &&
 			slices.ContainsFunc(rel.Columns, func(now Column) bool { return now.Number == sent.Number && now.Name != sent.Name })
 	}) {
-		return false, errColumnGone
+		return false, errNeedsSnapshot
 	}
 	captured := slices.DeleteFunc(slices.Clone(missing), func(name string) bool {
 		return !slices.ContainsFunc(rel.Columns, func(c Column) bool { return c.Name == name && !c.Excluded })
@@ -132,8 +133,10 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 	for i, name := range missing {
 		names[i] = quoted(name)
 	}
+	mayMiss := false
 	for i, column := range c.Relation.Columns {
 		if column.Key {
+			mayMiss = mayMiss || f.sql.mayMiss(c.New[i].Text)
 			params = append(params, string(c.New[i].Text))
 			where = append(where, fmt.Sprintf("%s = $%d", quoted(column.Name), len(params)))
 		}
@@ -150,7 +153,10 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 	if sqlState(result.Err) == "42P01" || sqlState(result.Err) == "42703" && l != nil {
 		return false, nil // the stream is behind a change of the table
 	} else if sqlState(result.Err) == "42703" {
-		return false, errColumnGone
+		return false, errNeedsSnapshot
+	}
+	if result.Err == nil && len(result.Rows) == 0 && mayMiss {
+		return false, errNeedsSnapshot
 	}
 	if result.Err != nil || len(result.Rows) != 1 {
 		return false, result.Err

@@ -51,7 +51,9 @@ type chunk struct {
 	// unsendableReason is set if the server could not send the chunk's only row. It holds the reason, and the row has
 	// only its key.
 	unsendableReason string
-	last             []string // key of the last row in text form, or nil at the end of the table
+	last             cursor   // position of the last row, or nil at the end of the table
+	lastKey          []string // its key in text form
+	lossy            bool     // the text of some row's key would resume at another position
 }
 
 // note records a streamed change.
